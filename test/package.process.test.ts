@@ -1,9 +1,9 @@
 import { cpSync, readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { startCluster } from '../src/embedded/testing.ts'
-import { temporaryDirectory } from '../src/runtime/node/files/temporary-directory.ts'
 import { execute, tryExecuteSync } from './support/processes.ts'
+import { testDirectory } from './support/test-directory.ts'
 
 const ROOT = resolve(import.meta.dirname, '..')
 
@@ -111,9 +111,8 @@ it('offers the names of kafkajs in sluice/kafkajs: by name, as a writable defaul
 
 describe('the launcher', () => {
   function scratchDirectory(): string {
-    const folder = temporaryDirectory('sluice-launcher-')
-    onTestFinished(folder.remove)
-    return folder.path
+    const folder = testDirectory()
+    return folder
   }
 
   function start(root: string, preload: string, cwd = scratchDirectory()) {

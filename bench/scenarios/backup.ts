@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -9,9 +9,11 @@ import { createNodeClock } from '../../src/runtime/node/timers/clock.ts'
 import { freePort } from '../../test/cluster/support/free-port.ts'
 import { scrapePort } from '../../test/cluster/support/scrape.ts'
 import { PASSWORD, startS3 } from '../../test/integration/connectors/servers.ts'
+import { memoryKiB } from '../../test/support/process-usage.ts'
 import { execute } from '../../test/support/processes.ts'
 import { sluiceCommand, spawnSluice } from '../../test/support/sluice.ts'
 import { startCountedBroker } from '../support/full-collections.ts'
+import { median } from '../support/percentile.ts'
 import { startBroker } from '../support/servers.ts'
 
 const { values: options, positionals: parts } = parseArgs({
@@ -31,7 +33,6 @@ writeFileSync(keyFile, Buffer.alloc(32, 1).toString('base64'))
 Object.assign(process.env, { AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: PASSWORD })
 const s3 = await startS3(mkdtempSync(join(options['store-dir'], 'sluice-s3-')))
 
-const median = (values: number[]) => values.toSorted((a, b) => a - b)[values.length >> 1]
 const run = (...words: string[]) => execute(sluiceCommand(words))
 const settingsFor = (prefix: string) => ({
   'object.store.url': `s3://lake/${prefix}`,
@@ -49,7 +50,7 @@ async function peakDuring(work: Promise<unknown>, read: () => number) {
 
 function residentBytesOf(pid: number) {
   try {
-    return 1024 * Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1] ?? 0)
+    return 1024 * memoryKiB(pid)
   } catch {
     return 0
   }

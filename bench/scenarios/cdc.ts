@@ -16,9 +16,9 @@ import { startPostgres } from '../../test/integration/connectors/servers.ts'
 import { spawnDebezium } from '../../test/interop/support/cdc/debezium.ts'
 import { HISTORY, spawnMysqlDebezium } from '../../test/interop/support/cdc-mysql/debezium.ts'
 import { spawnWorker } from '../../test/services/connect/support.ts'
+import { cpuSeconds, megabytes } from '../../test/support/process-usage.ts'
 import { eventually } from '../../test/support/wait.ts'
 import { median, percentile } from '../support/percentile.ts'
-import { cpuSeconds, megabytes } from '../support/process-usage.ts'
 
 const ROUND_ROWS = 100_000
 const TRANSACTION_ROWS = 100
@@ -69,11 +69,11 @@ async function startCapture({ server, client }, worker, name: string) {
 }
 
 async function eventsPerCpuSecond({ session }, worker, capture): Promise<number> {
-  const before = cpuSeconds(worker)
+  const before = cpuSeconds(worker.child.pid)
   for (let rows = 0; rows < ROUND_ROWS; rows += TRANSACTION_ROWS)
     await capture.insert(session, TRANSACTION_ROWS)
   await capture.caughtUp()
-  return Math.round(ROUND_ROWS / (cpuSeconds(worker) - before))
+  return Math.round(ROUND_ROWS / (cpuSeconds(worker.child.pid) - before))
 }
 
 /** The time starts when the statement is sent, so it includes the commit. A late writer inserts all rows that are due. */
@@ -155,13 +155,13 @@ async function measureVerification(setting, name: string, start): Promise<void> 
     await capture.caughtUp()
 
     const rate = await threeRounds(async () => {
-      const before = cpuSeconds(worker)
+      const before = cpuSeconds(worker.child.pid)
       let { body: report } = await worker.call(`POST ${path}`, { rowsPerSecond: 1e9 })
       while (/PENDING|RUNNING/.test(report.state))
         report = (await sleep(500).then(() => worker.call(`GET ${path}`))).body
       if (report.totals?.rows !== capture.rows || report.differences.length > 0)
         throw new Error(JSON.stringify(report))
-      return Math.round(capture.rows / (cpuSeconds(worker) - before))
+      return Math.round(capture.rows / (cpuSeconds(worker.child.pid) - before))
     })
     console.log(
       `${name}: ${rows} rows, verified per CPU second ${rate}, peak RSS ${megabytes(worker, 'VmHWM')} MB`,

@@ -11,8 +11,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../../src/client/index.ts'
 import { spawnJavaWorker } from '../../test/interop/support/connect/java-worker.ts'
 import { spawnWorker } from '../../test/services/connect/support.ts'
+import { cpuSeconds, megabytes } from '../../test/support/process-usage.ts'
 import { eventually } from '../../test/support/wait.ts'
-import { cpuSeconds, megabytes } from '../support/process-usage.ts'
 
 const [bootstrap, lineCount = '1000000'] = process.argv.slice(2)
 if (bootstrap === undefined) throw new Error('Usage: npm run bench -- connect BOOTSTRAP [LINES]')
@@ -30,11 +30,11 @@ async function copy(worker): Promise<number> {
   const output = join(directory, topic)
   topics.push(topic)
   await client.admin.createTopics([{ name: topic, partitions: 1 }])
-  const before = cpuSeconds(worker)
+  const before = cpuSeconds(worker.child.pid)
   await worker.create(`${topic}-in`, { 'connector.class': 'FileStreamSource', file: input, topic })
   await worker.create(`${topic}-out`, { 'connector.class': 'FileStreamSink', file: output, topics: topic })
   await eventually(() => statSync(output, { throwIfNoEntry: false })?.size === statSync(input).size, 600_000)
-  const rate = Math.round(Number(lineCount) / (cpuSeconds(worker) - before))
+  const rate = Math.round(Number(lineCount) / (cpuSeconds(worker.child.pid) - before))
   for (const end of ['in', 'out']) await worker.call(`DELETE /connectors/${topic}-${end}`)
   rmSync(output)
   return rate

@@ -1,14 +1,10 @@
-/**
- * A worker's peak memory while the JDBC source copies a table and one ten times as large: `npm run bench -- connector-memory [ROWS]`.
- * Needs Linux and CONNECTOR_SERVERS.
- */
-import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../../src/client/index.ts'
 import { BrokerCluster } from '../../test/cluster/support/broker-cluster.ts'
 import { insertOrders, ordersTable } from '../../test/integration/connectors/pipeline.ts'
 import { startMysql } from '../../test/integration/connectors/servers.ts'
 import { spawnWorker } from '../../test/services/connect/support.ts'
+import { memoryMiB } from '../../test/support/process-usage.ts'
 import { eventually } from '../../test/support/wait.ts'
 
 const rowsMax = Number(process.argv[2] ?? 1_000_000)
@@ -49,7 +45,6 @@ for (const rows of [rowsMax / 10, rowsMax]) {
       const [end] = await client.admin.listOffsets([{ topic, partition: 0 }], 'latest').catch(() => [])
       return end?.offset === rows
     }, 600_000)
-    const [, peakKib] = /VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${worker.child.pid}/status`, 'utf8'))
-    console.log(`${mode}, ${rows} rows: ${Math.round(peakKib / 1024)} MiB`)
+    console.log(`${mode}, ${rows} rows: ${memoryMiB(worker.child.pid, 'VmHWM')} MiB`)
   }
 }

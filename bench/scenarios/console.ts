@@ -12,6 +12,7 @@ import { startBroker } from '../../test/cluster/support/broker-process.ts'
 import { launchBrowser } from '../../test/integration/console/browser.ts'
 import { consoleClient } from '../../test/services/console/support.ts'
 import { spawnService } from '../../test/services/support.ts'
+import { memoryMiB } from '../../test/support/process-usage.ts'
 
 const RECORD_COUNT = 2_000_000
 const TOPIC_COUNT = 10_000
@@ -25,10 +26,6 @@ const order = (n: number) => ({
 
 async function median(measure: () => Promise<number>): Promise<number> {
   return Math.round([await measure(), await measure(), await measure()].sort((a, b) => a - b)[1])
-}
-
-function residentMiB(pid: number | string): number {
-  return Math.round(Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1]) / 1024)
 }
 
 const broker = await startBroker()
@@ -96,8 +93,8 @@ async function measureTail(filter?: string): Promise<void> {
   })()
   while (performance.now() < endMs) {
     await tail.next()
-    peak.console = Math.max(peak.console, residentMiB(pid))
-    peak.filter = Math.max(peak.filter, child ? residentMiB(child) : 0)
+    peak.console = Math.max(peak.console, memoryMiB(pid))
+    peak.filter = Math.max(peak.filter, child ? memoryMiB(child) : 0)
   }
   await producing
   console.log(
@@ -128,13 +125,13 @@ async function measureTopicList(): Promise<void> {
     return { scrollMedianMs: scrolls[150], scrollP95Ms: scrolls[285], sortMs, keysMs }
   })
   console.log(
-    `${TOPIC_COUNT} topics: shown in ${Math.round(ms)} ms; console at ${residentMiB(pid)} MiB;`,
+    `${TOPIC_COUNT} topics: shown in ${Math.round(ms)} ms; console at ${memoryMiB(pid)} MiB;`,
     frames,
   )
 }
 
 try {
-  console.log(`idle: ${residentMiB(pid)} MiB`)
+  console.log(`idle: ${memoryMiB(pid)} MiB`)
   await measureFirstView()
   await measureFilter()
   await measureTail()

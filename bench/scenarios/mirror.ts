@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../../src/client/index.ts'
 import { JVM_FLAGS, kafkaClasspath } from '../../test/interop/support/connect/java-worker.ts'
+import { cpuSeconds, megabytes } from '../../test/support/process-usage.ts'
 import { launch } from '../../test/support/processes.ts'
-import { cpuSeconds, megabytes } from '../support/process-usage.ts'
 
 const [from, to, recordCount = '1000000'] = process.argv.slice(2)
 if (to === undefined) throw new Error('Usage: npm run bench -- mirror SOURCE TARGET [RECORDS]')
@@ -59,12 +59,12 @@ async function measure(name: string, commandOf: (file: string) => string[]): Pro
         topic,
         Array.from({ length: 1_000 }, (_, index) => ({ key: `key-${sent + index}`, value: 'v'.repeat(100) })),
       )
-    const before = cpuSeconds(mirror)
+    const before = cpuSeconds(mirror.child.pid)
     await transaction.commit()
     for (let left = count; left > 0; )
       for (const { records } of await consumer.poll({ signal: AbortSignal.timeout(120_000) }))
         left -= records.length
-    return cpuSeconds(mirror) - before
+    return cpuSeconds(mirror.child.pid) - before
   }
   try {
     // Waits for the start, which is not measured.

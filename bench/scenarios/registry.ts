@@ -1,15 +1,14 @@
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../../src/client/index.ts'
 import { startCluster } from '../../src/embedded/testing.ts'
+import { cpuSeconds, memoryKiB } from '../../test/support/process-usage.ts'
 import { launch } from '../../test/support/processes.ts'
 
 const SCHEMA_COUNT = 100_000
 const CONNECTION_COUNT = 20
 const LOOKUPS_PER_CONNECTION = 3_000
-const TICKS_PER_SECOND = 100
 
 const schemaOf = (index: number) =>
   JSON.stringify({
@@ -27,16 +26,11 @@ async function startServer(words: string[]) {
   const startMs = performance.now()
   const { child, line, kill } = launch([process.execPath, ...words], { stdio: ['ignore', 'pipe', 'ignore'] })
   const [, port] = await line(/:(\d+)\s*$/)
-  const proc = (file: string) => readFileSync(`/proc/${child.pid}/${file}`, 'utf8')
   return {
     startMs: performance.now() - startMs,
     port: Number(port),
-    rssMiB: () => Number(/VmRSS:\s+(\d+)/.exec(proc('status'))?.[1]) / 1024,
-    cpuSeconds: () =>
-      proc('stat')
-        .split(' ')
-        .slice(13, 15)
-        .reduce((sum, ticks) => sum + Number(ticks), 0) / TICKS_PER_SECOND,
+    rssMiB: () => memoryKiB(child.pid) / 1024,
+    cpuSeconds: () => cpuSeconds(child.pid),
     [Symbol.asyncDispose]: async () => void (await kill('SIGTERM')),
   }
 }

@@ -1,16 +1,8 @@
-/**
- * Measures the REST Proxy: startup, idle memory, and batched produce beside `sluice/client`. It needs Linux.
- *
- *   npm run bench -- rest
- *
- * Each figure is the median of three. Rates are per CPU second of the proxy, or of this process while it runs the client.
- */
-import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from 'sluice/client'
 import { startBroker } from '../../test/cluster/support/broker-process.ts'
 import { spawnService } from '../../test/services/support.ts'
-import { cpuSecondsOf } from '../support/nexmark/measure.ts'
+import { cpuSeconds, memoryKiB } from '../../test/support/process-usage.ts'
 import { median } from '../support/percentile.ts'
 
 const BATCH_RECORDS = 1_000
@@ -23,9 +15,9 @@ async function recordsPerCpuSecond(pid: number, send: () => Promise<unknown>): P
     for (let batch = 0; batch < BATCHES_PER_SENDER; batch++) await send()
   }
   await sendAll()
-  const before = cpuSecondsOf(pid)
+  const before = cpuSeconds(pid)
   await Promise.all(Array.from({ length: SENDERS }, sendAll))
-  return (SENDERS * BATCHES_PER_SENDER * BATCH_RECORDS) / (cpuSecondsOf(pid) - before)
+  return (SENDERS * BATCHES_PER_SENDER * BATCH_RECORDS) / (cpuSeconds(pid) - before)
 }
 
 await using cleanup = new AsyncDisposableStack()
@@ -39,8 +31,7 @@ for (let round = 0; round < 3; round++) {
   await using proxy = await spawnService('rest', [bootstrap])
   const figures = { 'start, ms': performance.now() - startMs }
   await sleep(3_000)
-  figures['idle, MiB'] =
-    Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${proxy.child.pid}/status`, 'utf8'))[1]) / 1_024
+  figures['idle, MiB'] = memoryKiB(proxy.child.pid) / 1_024
   for (const [format, sent] of Object.entries({ json: value, binary: btoa(JSON.stringify(value)) })) {
     const headers = { 'content-type': `application/vnd.kafka.${format}.v2+json` }
     const body = JSON.stringify({ records: Array(BATCH_RECORDS).fill({ value: sent }) })

@@ -18,6 +18,8 @@ import { kafkaOf } from '../../test/cluster/support/kafkajs-client.ts'
 import { RawConnection } from '../../test/cluster/support/raw-connection.ts'
 import { batchOf, createTopic, produceTo } from '../../test/cluster/support/raw-requests.ts'
 import { pause, textArgument } from '../../test/faults/support/script.ts'
+import { cpuSeconds } from '../../test/support/process-usage.ts'
+import { median } from '../support/percentile.ts'
 
 const ROUNDS = 3
 /** Neither broker syncs, so that the disk does not hide the difference. */
@@ -25,16 +27,10 @@ const NO_SYNC = { 'log.flush.interval.ms': '3600000' }
 const largeMessages = Array.from({ length: 50 }, () => ({ value: Buffer.alloc(10_000, 'x') }))
 const LARGE_BYTES = 500_000
 
-const median = (values: number[]) => values.toSorted((a, b) => a - b)[values.length >> 1]
-
 async function cpuSecondsOf(pid: number, work: () => Promise<unknown>): Promise<number> {
-  const ticks = () => {
-    const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1].split(' ')
-    return Number(fields[11]) + Number(fields[12])
-  }
-  const before = ticks()
+  const before = cpuSeconds(pid)
   await work()
-  return (ticks() - before) / 100
+  return cpuSeconds(pid) - before
 }
 
 /** Calls `onBytes` with the size of each batch's values, until it returns true. */

@@ -11,7 +11,7 @@ import { Client } from '../../src/client/index.ts'
 import { RegistryClient, writeFrame } from '../../src/serde/index.ts'
 import { startBroker } from '../../test/cluster/support/broker-process.ts'
 import { spawnService } from '../../test/services/support.ts'
-import { cpuSeconds } from '../support/process-usage.ts'
+import { cpuSeconds } from '../../test/support/process-usage.ts'
 
 const ROUNDS = 5
 const BATCHES = 1_500
@@ -33,9 +33,9 @@ async function compare(
   const rates = Object.fromEntries(Object.keys(variants).map((name) => [name, []]))
   for (let round = 0; round <= ROUNDS; round++)
     for (const [name, { server, work }] of Object.entries(variants)) {
-      const before = cpuSeconds(server)
+      const before = cpuSeconds(server.child.pid)
       const count = await work()
-      if (round > 0) rates[name].push(Math.round(count / (cpuSeconds(server) - before)))
+      if (round > 0) rates[name].push(Math.round(count / (cpuSeconds(server.child.pid) - before)))
     }
 
   for (const [name, all] of Object.entries(rates))

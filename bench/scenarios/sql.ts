@@ -4,7 +4,7 @@
  *
  *   npm run bench -- sql [--records 300000] [--rounds 3] [--queries q1,q3|none]
  */
-import { readFileSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { Agent, request } from 'node:http'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -14,6 +14,7 @@ import { temporaryDirectory } from '../../src/runtime/node/files/temporary-direc
 import { startBroker } from '../../test/cluster/support/broker-process.ts'
 import { sqlClient } from '../../test/services/sql/api.ts'
 import { spawnService } from '../../test/services/support.ts'
+import { memoryMiB } from '../../test/support/process-usage.ts'
 import { writeEvents } from '../support/nexmark/events.ts'
 import { digestOf, measure } from '../support/nexmark/measure.ts'
 import { QUERIES } from '../support/nexmark/queries.ts'
@@ -147,9 +148,7 @@ for (const round of rounds) {
   )
   const startedMs = Math.round(performance.now() - startMs)
   await sleep(1_000)
-  const idleMiB = Math.round(
-    Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${server.child.pid}/status`, 'utf8'))[1]) / 1_024,
-  )
+  const idleMiB = memoryMiB(server.child.pid)
   const api = sqlClient(server.url)
   await api.execute(
     "CREATE SOURCE TABLE names (id STRING PRIMARY KEY, name STRING) WITH (KAFKA_TOPIC='person', VALUE_FORMAT='JSON');",

@@ -5,9 +5,9 @@ import { parseArgs } from 'node:util'
 import { Client } from 'sluice/client'
 import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import { startBroker } from '../../test/cluster/support/broker-process.ts'
+import { memoryMiB } from '../../test/support/process-usage.ts'
 import { executeSync, launch } from '../../test/support/processes.ts'
 import { until } from '../../test/support/wait.ts'
-import { peakMiBOf } from '../support/nexmark/measure.ts'
 
 const { values: options } = parseArgs({
   options: {
@@ -95,7 +95,7 @@ async function measureState() {
     await waitUntil(() => isDone(instance))
     const seconds = secondsSince(startMs)
     await checkEveryTenthKey()
-    const peakMiB = peakMiBOf(instance.pid)
+    const peakMiB = memoryMiB(instance.pid, 'VmHWM')
     await instance.stop('SIGTERM')
     const diskMiB = Number.parseInt(executeSync(['du', '-sm', path]), 10)
     console.log({ phase, seconds, peakMiB, diskMiB })

@@ -1,11 +1,9 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { cpuSeconds, memoryKiB } from '../../test/support/process-usage.ts'
 import { type Launched, launch } from '../../test/support/processes.ts'
 import { setFlags, spawnSluice } from '../../test/support/sluice.ts'
-
-/** Clock ticks of /proc on Linux. */
-const TICKS_PER_SECOND = 100
 
 export interface Measurable {
   readonly port: number
@@ -22,28 +20,14 @@ export interface Server extends Measurable {
   close(): Promise<void>
 }
 
-export function cpuTimesOf(pid: number | undefined): { userSeconds: number; systemSeconds: number } {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? []
-  return {
-    userSeconds: Number(fields[11]) / TICKS_PER_SECOND,
-    systemSeconds: Number(fields[12]) / TICKS_PER_SECOND,
-  }
-}
-
-export function cpuSecondsOf(pid: number | undefined): number {
-  const { userSeconds, systemSeconds } = cpuTimesOf(pid)
-  return userSeconds + systemSeconds
-}
-
 async function started(name: string, { child, line, kill }: Launched, directory: string): Promise<Server> {
   const [, port] = await line(/listening on .*:(\d+)$/)
   return {
     name,
     port: Number(port),
     directory,
-    cpuSeconds: () => cpuSecondsOf(child.pid),
-    residentBytes: () =>
-      Number(/VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${child.pid}/status`, 'utf8'))?.[1]) * 1024,
+    cpuSeconds: () => cpuSeconds(child.pid),
+    residentBytes: () => memoryKiB(child.pid) * 1024,
     kill,
     async close() {
       await kill('SIGKILL')
@@ -72,5 +56,5 @@ export function startSkeleton(): Promise<Server> {
 
 /** A broker that is already running on this machine. */
 export function otherBroker(port: number, pid: number): Measurable {
-  return { port, cpuSeconds: () => cpuSecondsOf(pid) }
+  return { port, cpuSeconds: () => cpuSeconds(pid) }
 }

@@ -1,5 +1,4 @@
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import kafkajs from 'kafkajs'
 import { beforeEach, expect, it, onTestFinished } from 'vitest'
@@ -8,6 +7,7 @@ import { accepted } from '../broker/config/support.ts'
 import { freePortWith } from '../cluster/support/free-port.ts'
 import { launch } from '../support/processes.ts'
 import { sluiceCommand } from '../support/sluice.ts'
+import { testDirectory } from '../support/test-directory.ts'
 
 /** Offsets of the client, replication and controller ports of four nodes. */
 const PORTS = [0, 1, 2, 3].flatMap((node) => [node, 100 + node, 1_000 + node])
@@ -15,8 +15,7 @@ const CONFIG = '--config sluice-security/node/server.properties'
 
 let directory: string
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'sluice-security-'))
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
+  directory = testDirectory()
 })
 
 function sluice(command: string) {

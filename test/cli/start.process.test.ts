@@ -1,19 +1,18 @@
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { readdirSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, expect, it, onTestFinished } from 'vitest'
 import { freePort, freePortWith } from '../cluster/support/free-port.ts'
 import { executeSync, launch } from '../support/processes.ts'
 import { sluiceCommand } from '../support/sluice.ts'
+import { testDirectory } from '../support/test-directory.ts'
 
 /** Offsets of the client, observability and controller ports of three nodes. */
 const CLUSTER_PORTS = [0, 1, 2].flatMap((node) => [node, 10 + node, 1_000 + node])
 
 let directory: string
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'sluice-start-'))
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
+  directory = testDirectory()
 })
 
 function sluice(command: string, environment: Record<string, string> = {}) {

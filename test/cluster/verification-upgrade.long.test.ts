@@ -1,11 +1,11 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { PROGRESS_FILE } from '../../src/broker/verification/progress-file.ts'
 import { tryExecuteSync } from '../support/processes.ts'
 import { buildRelease, FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE } from '../support/releases.ts'
 import { PROGRAM, sluiceCommand } from '../support/sluice.ts'
+import { testDirectory } from '../support/test-directory.ts'
 import { BrokerCluster } from './support/broker-cluster.ts'
 
 const WAIT = { timeout: 30_000 }
@@ -14,8 +14,7 @@ it.each([FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE])(
   'works beside %s, and rolls back',
   { timeout: 180_000 },
   async (commit) => {
-    const parent = mkdtempSync(join(tmpdir(), 'sluice-release-'))
-    onTestFinished(() => rmSync(parent, { recursive: true }))
+    const parent = testDirectory()
     const old = join(buildRelease(commit, parent), 'bin/sluice.js')
     let upgraded = []
     const cluster = await BrokerCluster.start({

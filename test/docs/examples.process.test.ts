@@ -1,8 +1,8 @@
 import { symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
-import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
+import { expect, it } from 'vitest'
 import { tryExecuteSync } from '../support/processes.ts'
+import { testDirectory } from '../support/test-directory.ts'
 import { EXAMPLE_CONTEXTS } from './example-contexts.ts'
 import { PAGES, ROOT, read } from './pages.ts'
 
@@ -34,8 +34,7 @@ it('has a context only for pages with examples', () => {
 })
 
 it('compiles every TypeScript example', () => {
-  const { path, remove } = temporaryDirectory('sluice-examples-')
-  onTestFinished(remove)
+  const path = testDirectory()
   symlinkSync(join(ROOT, 'node_modules'), join(path, 'node_modules'))
   // NestJS is not installed, and its example uses nothing of Sluice's API.
   const files = EXAMPLES.filter(({ code }) => !code.includes("from '@nestjs/")).map(

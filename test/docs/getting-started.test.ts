@@ -1,11 +1,11 @@
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { Client } from '../../src/client/index.ts'
 import { freePortWith } from '../cluster/support/free-port.ts'
 import { execute, launch } from '../support/processes.ts'
 import { PROGRAM, sluiceCommand } from '../support/sluice.ts'
+import { testDirectory } from '../support/test-directory.ts'
 import { ROOT, read } from './pages.ts'
 import { sqlTutorialSteps } from './sql-tutorial.ts'
 
@@ -105,8 +105,7 @@ async function followSqlTutorial(cwd: string, port: number): Promise<void> {
 }
 
 test('the tutorials work one after the other on one cluster, also after a retention check', async () => {
-  const cwd = mkdtempSync(join(tmpdir(), 'sluice-docs-'))
-  onTestFinished(() => rmSync(cwd, { recursive: true, force: true }))
+  const cwd = testDirectory()
   const port = await freePortWith([0, 1, 2, 1_000, 1_001, 1_002])
 
   await followGettingStarted(cwd, port)

@@ -1,9 +1,9 @@
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { startCluster } from '../../src/embedded/testing.ts'
-import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import { execute } from '../support/processes.ts'
+import { testDirectory } from '../support/test-directory.ts'
 
 const ROOT = resolve(import.meta.dirname, '../..')
 
@@ -27,8 +27,7 @@ it.each([
 ])('the samples of docs/%s run', async (page, outputs) => {
   await using plain = await startCluster({ topics: ['signups'], records: { signups: ['eve'] } })
   await using secure = await startCluster({ tls: true, users: { alice: 'secret' }, topics: ['visible'] })
-  const { path: cwd, remove } = temporaryDirectory('sluice-client-docs-')
-  onTestFinished(remove)
+  const cwd = testDirectory()
   mkdirSync(join(cwd, 'node_modules'))
   symlinkSync(ROOT, join(cwd, 'node_modules/sluice'))
   writeFileSync(join(cwd, 'ca.pem'), secure.clientOptions().ssl.ca)

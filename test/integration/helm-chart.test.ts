@@ -3,9 +3,9 @@ import { resolve } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { parse, parseAllDocuments } from 'yaml'
 import { loadConfig } from '../../src/broker/config/load-config.ts'
-import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import { hasPrerequisite } from '../support/prerequisites.ts'
 import { execute, tryExecuteSync } from '../support/processes.ts'
+import { testDirectory } from '../support/test-directory.ts'
 
 const ROOT = resolve(import.meta.dirname, '../..')
 const CHART = `${ROOT}/deploy/helm/sluice`
@@ -98,8 +98,7 @@ async function objectsOf(name: string, kind?: string) {
 }
 
 describe.skipIf(!hasTools)('the Helm chart', () => {
-  const folder = temporaryDirectory('sluice-chart-')
-  afterAll(() => folder.remove())
+  const folder = testDirectory(afterAll)
 
   it('passes the linter, and has the version of the package', async () => {
     expect(await helm(['lint', '--strict'], COMBINATIONS.platform)).toContain('0 chart(s) failed')
@@ -108,7 +107,7 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
   })
 
   it("renders objects that fit Kubernetes' schemas", async () => {
-    const file = `${folder.path}/all.yaml`
+    const file = `${folder}/all.yaml`
     writeFileSync(file, (await Promise.all(Object.keys(COMBINATIONS).map(render))).join('\n'))
     const stdout = await execute(['kubernetes-validate', '--strict', file])
     expect(stdout).toContain('passed for resource statefulset/sluice-sql')

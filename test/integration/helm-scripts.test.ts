@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
-import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
+import { expect, it } from 'vitest'
 import { tryExecuteSync } from '../support/processes.ts'
+import { testDirectory } from '../support/test-directory.ts'
 
 const SCRIPTS = resolve(import.meta.dirname, '../../deploy/helm/sluice/scripts')
 
@@ -56,15 +56,14 @@ it.each([
 ])(
   'the restore in %s, with the files %j and the open ports %s, ends with %s',
   (HOSTNAME, files, OPEN, outcome) => {
-    const directory = temporaryDirectory('sluice-chart-')
-    onTestFinished(() => directory.remove())
-    for (const file of files) writeFileSync(`${directory.path}/${file}`, '')
+    const directory = testDirectory()
+    for (const file of files) writeFileSync(`${directory}/${file}`, '')
 
     const { code, stdout } = runScript('restore', VOTER_PORTS, {
       HOSTNAME,
       OPEN,
       VOTERS: '3',
-      DATA_DIR: directory.path,
+      DATA_DIR: directory,
     })
     expect([code, stdout.trim().split('\n').at(-1)]).toEqual([0, expect.stringMatching(outcome)])
   },

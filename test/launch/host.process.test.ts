@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import { freePortWith } from '../cluster/support/free-port.ts'
 import { tryExecuteSync } from '../support/processes.ts'
 import { sluiceCommand, spawnSluice } from '../support/sluice.ts'
+import { testDirectory } from '../support/test-directory.ts'
 
 const WAIT = { timeout: 60_000, interval: 50 }
 
@@ -34,14 +34,13 @@ it.runIf(process.platform === 'linux')(
   'keeps every record while the number of brokers changes',
   { timeout: 240_000 },
   async () => {
-    const directory = temporaryDirectory('sluice-host-')
-    onTestFinished(() => directory.remove())
+    const directory = testDirectory()
     const port = await freePortWith([0, 1, 2, 1000])
     const flags = [
       '--listen',
       String(port),
       '--data-dir',
-      directory.path,
+      directory,
       '--set',
       'offsets.topic.num.partitions=2',
     ]
@@ -97,11 +96,10 @@ it.runIf(process.platform === 'linux')(
   'answers the health checks for all brokers of the host',
   { timeout: 240_000 },
   async () => {
-    const directory = temporaryDirectory('sluice-host-')
-    onTestFinished(() => directory.remove())
+    const directory = testDirectory()
     const port = await freePortWith([0, 1, 2, 3, 1000])
     const flags = [
-      ...['--listen', String(port), '--data-dir', directory.path, '--brokers', '2'],
+      ...['--listen', String(port), '--data-dir', directory, '--brokers', '2'],
       ...['--set', `observability.listener=127.0.0.1:${port + 2}`],
     ]
     const check = async (path: string) => {

@@ -16,10 +16,10 @@ import {
 } from 'sluice/serde'
 import { startCluster } from 'sluice/testing'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import { createAuthority, issueCertificate } from '../../src/security/tls/certificates.ts'
 import { startRegistry } from '../../src/services/registry/registry.ts'
 import { serviceContext } from '../services/support.ts'
+import { testDirectory } from '../support/test-directory.ts'
 import { ORDER, orderOptions, SHOP } from './shop-schemas.ts'
 import { field, record } from './support.ts'
 
@@ -207,8 +207,7 @@ it('covers versions, configs, modes and deletes', async () => {
 })
 
 it('connects with mutual TLS and a password', async () => {
-  const { path, remove } = temporaryDirectory('sluice-serde-')
-  onTestFinished(remove)
+  const path = testDirectory()
   const file = (name, text) => {
     writeFileSync(join(path, name), text)
     return join(path, name)

@@ -12,6 +12,7 @@ import { ServiceConfig } from '../../src/services/common/config.ts'
 import type { ServiceWorld } from '../../src/services/common/world.ts'
 import { CLIENT_PORT } from '../../src/simulation/simulated-node.ts'
 import { VirtualClock } from '../../src/simulation/virtual-clock.ts'
+import { untilPasses } from '../support/wait.ts'
 import { httpClient } from './support.ts'
 import { connectSocket, serveVirtually, virtualHttpClient } from './virtual/http.ts'
 import { turnWithoutFileRequests, VirtualTime } from './virtual/time.ts'
@@ -65,17 +66,9 @@ class VirtualServices {
   }
 
   /** Lets time pass until `check` neither throws nor returns false, and returns its result. */
-  async until(check, limitMs = 120_000) {
-    const deadlineMs = this.#time.nowMs + limitMs
-    for (; ; await this.pass(POLL_MS)) {
-      try {
-        const result = await this.run(async () => check())
-        if (result === false) throw new Error(`Still false after ${limitMs} ms: ${check}`)
-        return result
-      } catch (error) {
-        if (this.#time.nowMs >= deadlineMs) throw error
-      }
-    }
+  until(check, limitMs = 120_000) {
+    const time = { nowMs: () => this.#time.nowMs, step: () => this.pass(POLL_MS) }
+    return untilPasses(time, String(check), limitMs, () => this.run(async () => check()))
   }
 
   /** Await its calls through `run`. */

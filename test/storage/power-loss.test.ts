@@ -185,8 +185,7 @@ it.each([
   ['by a process that crashed', (world: ManagedWorld) => world.kill()],
   ['by a process that shut down gracefully', (world: ManagedWorld) => world.stop()],
 ])('a log created %s keeps its topic id once a record is durable', async (_, end) => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   const { topicId } = world.create()
   await end(world)
   if (!world.manager.isRunning) await world.start()
@@ -200,8 +199,7 @@ it.each([
 })
 
 it('an empty log keeps its topic id and start offset once that offset is durable', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   const log = world.create()
   let isOver = false
   log.truncateFullyAndStartAt(7, () => {
@@ -220,8 +218,7 @@ it('an empty log keeps its topic id and start offset once that offset is durable
 
 it('timestamp lookups work after a clean shutdown and a power loss', async () => {
   for (let seed = 0; seed < 20; seed++) {
-    const world = new ManagedWorld({ indexIntervalBytes: 100 })
-    await world.start()
+    const world = await ManagedWorld.started({ indexIntervalBytes: 100 })
     const log = world.create()
     for (const baseTimestamp of [1_000, 3_000, 2_000])
       log.append(sizedBatch(200, { baseTimestamp }), { origin: 'coordinator', leaderEpoch: 0, nowMs: 1_000 })
@@ -238,8 +235,7 @@ it('timestamp lookups work after a clean shutdown and a power loss', async () =>
 })
 
 it('a timestamp lookup works after a power loss if the segment was sealed during an index sync', async () => {
-  const world = new ManagedWorld({ verifiesTransactions: false, indexIntervalBytes: 50 })
-  await world.start()
+  const world = await ManagedWorld.started({ verifiesTransactions: false, indexIntervalBytes: 50 })
   const log = world.create()
   const options = { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 } as const
   const producer = { producerId: 7n, producerEpoch: 0 }
@@ -267,8 +263,7 @@ it('a timestamp lookup works after a power loss if the segment was sealed during
 
 it('a partition survives if its creator was killed before syncing anything', async () => {
   const own = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
-  const world = new ManagedWorld({}, ['/data', '/other'])
-  await world.start()
+  const world = await ManagedWorld.started({}, ['/data', '/other'])
   for (const partition of [0, 1]) world.create(partition).append(testBatch(), own)
   world.clock.turn()
   world.kill()
@@ -285,8 +280,7 @@ it('a partition survives if its creator was killed before syncing anything', asy
 })
 
 it('a compaction gap followed by zeros from a power loss is not corruption', async () => {
-  const world = new ManagedWorld({ compacts: true })
-  await world.start()
+  const world = await ManagedWorld.started({ compacts: true })
   const fetched = { origin: 'replica', leaderEpoch: 0, nowMs: 0 } as const
   world.create().append(testBatch({ baseOffset: 2, leaderEpoch: 0 }), fetched)
   world.log().whenDurable(() => {})

@@ -5,6 +5,7 @@ import { startSimulation } from '../../src/embedded/testing.ts'
 import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import { defineTopic, Streams, StreamsBuilder, serializers } from '../../src/streams/index.ts'
 import { MemoryBackend } from '../../src/streams/state/backend.ts'
+import { steppedTime, untilIn } from '../support/wait.ts'
 
 export const topic = (name: string) =>
   defineTopic(name, { key: serializers.string, value: serializers.json() })
@@ -94,10 +95,8 @@ export async function simulated(topics = TOPICS, configs = {}, nodes = 1) {
   }
   const send = (to, ...records) => world.settled(producer.send(to, records))
   const until = async (condition, limitMs = 30_000) => {
-    for (let waitedMs = 0; !condition(); waitedMs += 50) {
-      if (waitedMs > limitMs) throw new Error(`Still false after ${limitMs} ms: ${condition}`)
-      await world.advance(50)
-    }
+    const time = steppedTime(50, (ms) => world.advance(ms))
+    await untilIn(time, String(condition), limitMs, () => Boolean(condition()))
   }
   const offsets = async (name, position = 'latest') =>
     (await world.settled(client.admin.listOffsets([name], position))).map(({ offset }) => offset)

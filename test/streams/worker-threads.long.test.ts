@@ -7,7 +7,7 @@ import { Worker } from 'node:worker_threads'
 import { expect, it, onTestFinished } from 'vitest'
 import { Client } from '../../src/client/index.ts'
 import { startCluster } from '../../src/embedded/testing.ts'
-import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
+import { testDirectory } from '../support/test-directory.ts'
 import { expectedOf, followOutputs, inputOf, TOPICS } from './faults/workload.ts'
 
 const POLL = { timeout: 40_000 }
@@ -30,19 +30,18 @@ function startThread(workerData) {
 }
 
 it('shares tasks between threads, and goes on when one of them ends', async () => {
-  const directory = temporaryDirectory('sluice-streams-')
-  onTestFinished(directory.remove)
+  const directory = testDirectory()
   await using cluster = await startCluster({ topics: TOPICS })
   const { bootstrap } = cluster
   await using client = new Client({ bootstrap })
-  const options = { applicationId: 'app', client: { bootstrap }, stateDir: directory.path }
+  const options = { applicationId: 'app', client: { bootstrap }, stateDir: directory }
   const [first, second] = [startThread(options), startThread(options)]
   const input = inputOf(200, (limit) => randomInt(limit))
   const producer = client.producer()
   const send = (records) => Promise.all(records.map(({ to, ...record }) => producer.send(to, record)))
   const results = followOutputs(client)
   await expect.poll(() => Math.min(first.activeCount, second.activeCount), POLL).toBeGreaterThan(0)
-  expect(readdirSync(join(directory.path, 'app'))).toEqual(['0', '1'])
+  expect(readdirSync(join(directory, 'app'))).toEqual(['0', '1'])
 
   await send(input.slice(0, 100))
   await expect.poll(() => results().counts, POLL).toEqual((await expectedOf(input.slice(0, 100))).counts)

@@ -10,6 +10,18 @@ interface Time {
   step(): Promise<unknown>
 }
 
+/** Virtual time that counts only its own steps. */
+export function steppedTime(stepMs: number, advance: (ms: number) => Promise<unknown>): Time {
+  let passedMs = 0
+  return {
+    nowMs: () => passedMs,
+    step() {
+      passedMs += stepMs
+      return advance(stepMs)
+    },
+  }
+}
+
 export class WaitTimeout extends Error {}
 
 /** Polls in the given time, and resolves to the check's result. An error of the check ends the wait. */
@@ -20,6 +32,43 @@ export async function untilIn<T>(time: Time, what: string, timeoutMs: number, ch
     if (time.nowMs() > deadlineMs)
       throw new WaitTimeout(`Timed out after ${timeoutMs} ms waiting for: ${what}`)
   }
+}
+
+/** Polls until `check` neither throws nor returns false, and resolves to its result. On timeout, throws the last error. */
+export async function untilPasses<T>(time: Time, what: string, timeoutMs: number, check: () => T) {
+  let failure: unknown
+  const attempt = async () => {
+    failure = undefined
+    try {
+      const result = await check()
+      return result !== false && { result }
+    } catch (error) {
+      failure = error
+      return false
+    }
+  }
+
+  const { result } = await untilIn(time, what, timeoutMs, attempt).catch((error) => {
+    throw error instanceof WaitTimeout ? (failure ?? error) : error
+  })
+  return result
+}
+
+/** Advances a manual clock with `step` until the promise settles. */
+export async function stepUntilSettled<T>(
+  promise: Promise<T>,
+  stepsMax: number,
+  step: (count: number) => unknown,
+): Promise<T> {
+  let isDone = false
+  const finish = () => (isDone = true)
+  promise.then(finish, finish)
+
+  for (let steps = 0; !isDone; steps++) {
+    if (steps > stepsMax) throw new WaitTimeout(`A promise did not settle within ${stepsMax} steps`)
+    await step(steps + 1)
+  }
+  return promise
 }
 
 /** Polls in real time. */

@@ -1,14 +1,13 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { tryExecuteSync } from '../support/processes.ts'
+import { testDirectory } from '../support/test-directory.ts'
 
 const CHECK = join(import.meta.dirname, '../../tools/check-imports.ts')
 
 function check(script: string) {
-  const cwd = mkdtempSync(join(tmpdir(), 'sluice-imports-'))
-  onTestFinished(() => rmSync(cwd, { recursive: true }))
+  const cwd = testDirectory()
   writeFileSync(
     join(cwd, 'a.ts'),
     'export const value = 1; export interface Shape {}; export default 2; throw 3',

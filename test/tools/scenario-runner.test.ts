@@ -1,12 +1,12 @@
-import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { bench } from '../../bench/main.ts'
 import { scenarioFile } from '../../tools/scenario-runner.ts'
 import { faults } from '../faults/main.ts'
 import { interop } from '../interop/main.ts'
 import { launch, tryExecuteSync } from '../support/processes.ts'
+import { testDirectory } from '../support/test-directory.ts'
 
 const RUNNER = new URL('../../tools/scenario-runner.ts', import.meta.url)
 
@@ -14,8 +14,7 @@ const runNode = (...args: string[]) => tryExecuteSync([process.execPath, ...args
 
 /** Returns the entry point of a suite whose only scenario is `probe`. */
 function writeSuite(source: string, file = 'probe.ts'): string {
-  const directory = mkdtempSync(join(tmpdir(), 'sluice-scenarios-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = testDirectory()
   const suite = { command: 'sample', directory, scenarios: { probe: { file, skipsBuild: true } } }
   const main = join(directory, 'main.mjs')
   writeFileSync(join(directory, file), source, { mode: 0o755 })

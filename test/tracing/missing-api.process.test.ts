@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { build } from 'rolldown'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { startCluster } from '../../src/embedded/testing.ts'
-import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import { execute } from '../support/processes.ts'
+import { testDirectory } from '../support/test-directory.ts'
 
 const PROGRAM = `
 import { Client } from ${JSON.stringify(join(import.meta.dirname, '../../src/client/index.ts'))}
@@ -23,8 +23,7 @@ await client.close()
 `
 
 it('sends without the package, and warns once if an SDK is registered', async () => {
-  const { path, remove } = temporaryDirectory('sluice-tracing-')
-  onTestFinished(remove)
+  const path = testDirectory()
   const input = join(path, 'program.mjs')
   const file = join(path, 'bundle.mjs')
   writeFileSync(input, PROGRAM)

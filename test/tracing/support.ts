@@ -5,6 +5,7 @@ import { onTestFinished } from 'vitest'
 import { Client, headerText } from '../../src/client/index.ts'
 import { startSimulation } from '../../src/embedded/testing.ts'
 import { createNodeTracer } from '../../src/runtime/node/tracer.ts'
+import { steppedTime, untilIn } from '../support/wait.ts'
 
 export const TRACE_ID = 'a'.repeat(32)
 export const SPAN_ID = 'b'.repeat(16)
@@ -56,10 +57,8 @@ export async function startTraced(topics = ['in', 'out']) {
       return batches.flatMap(({ records }) => records)
     },
     async until(condition) {
-      for (let waitedMs = 0; !condition(); waitedMs += 100) {
-        if (waitedMs > 60_000) throw new Error(`Still false: ${condition}`)
-        await cluster.advance(100)
-      }
+      const time = steppedTime(100, (ms) => cluster.advance(ms))
+      await untilIn(time, String(condition), 60_000, () => Boolean(condition()))
     },
   }
 }

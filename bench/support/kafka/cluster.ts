@@ -6,11 +6,10 @@ import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { createAuthority, issueCertificate } from '../../../src/security/tls/certificates.ts'
 import { freePort } from '../../../test/cluster/support/free-port.ts'
 import { kafkaClassPath } from '../../../test/integration/client-kafka.ts'
+import { cpuSeconds, cpuTimes, megabytes } from '../../../test/support/process-usage.ts'
 import { executeSync, type Launched, launch } from '../../../test/support/processes.ts'
 import { PROGRAM } from '../../../test/support/sluice.ts'
 import { until } from '../../../test/support/wait.ts'
-import { megabytes } from '../process-usage.ts'
-import { cpuSecondsOf, cpuTimesOf } from '../servers.ts'
 import { type Endpoint, Link } from './link.ts'
 
 export interface Product {
@@ -106,12 +105,12 @@ async function awaitBrokers(endpoint: Endpoint, count: number, node: Launched): 
 
 /** Waits until background work, mostly a JVM's compiler, would no longer take cores from the next turn. */
 export async function awaitQuiet(clusters: readonly Cluster[]): Promise<void> {
-  const cpuSeconds = (): number => clusters.reduce((sum, cluster) => sum + cluster.cpuSeconds(), 0)
+  const usedSeconds = (): number => clusters.reduce((sum, cluster) => sum + cluster.cpuSeconds(), 0)
   const nodes = clusters.flatMap((cluster) => cluster.nodes).length
   for (let waitedMs = 0; waitedMs < QUIET.waitMsMax; waitedMs += QUIET.windowMs) {
-    const before = cpuSeconds()
+    const before = usedSeconds()
     await sleep(QUIET.windowMs)
-    if ((cpuSeconds() - before) * 1_000 <= QUIET.windowMs * QUIET.coresPerNode * nodes) return
+    if ((usedSeconds() - before) * 1_000 <= QUIET.windowMs * QUIET.coresPerNode * nodes) return
   }
 }
 
@@ -142,8 +141,8 @@ export async function startCluster(product: Product, count: number, hasTls = fal
     nodes,
     tls: { port: ports[0].tls, ca: authority.certificate },
     startMs: performance.now() - startedMs,
-    cpuSeconds: () => children.reduce((sum, { child }) => sum + cpuSecondsOf(child.pid), 0),
-    userSeconds: () => children.reduce((sum, { child }) => sum + cpuTimesOf(child.pid).userSeconds, 0),
+    cpuSeconds: () => children.reduce((sum, { child }) => sum + cpuSeconds(child.pid), 0),
+    userSeconds: () => children.reduce((sum, { child }) => sum + cpuTimes(child.pid).userS, 0),
     residentMegabytes: () => children.reduce((sum, { child }) => sum + megabytes({ child }, 'VmRSS'), 0),
     stop: () => kill('SIGTERM'),
     async close() {

@@ -1,21 +1,11 @@
 import { createHash } from 'node:crypto'
-import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Client } from 'sluice/client'
+import { cpuSeconds, memoryMiB } from '../../../test/support/process-usage.ts'
 import { launch } from '../../../test/support/processes.ts'
 
-const TICKS_PER_SECOND = 100
 const SAMPLE_INTERVAL_MS = 200
 const RUN_MS_MAX = 600_000
-
-export function cpuSecondsOf(pid: number): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1].split(' ')
-  return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND
-}
-
-export function peakMiBOf(pid: number): number {
-  return Math.round(Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1]) / 1024)
-}
 
 /** Returns the sum of the group's offsets, and whether it has consumed its inputs and its repartition topics. */
 async function progressOf({ admin }: Client, groupId: string, inputs: readonly string[]) {
@@ -50,14 +40,14 @@ export async function measure(
       if (!isRunning() || Date.now() > endMs) throw new Error(`${groupId} did not finish: ${stderr()}`)
       // Only the first sample of a commit, whose CPU time includes the least uncommitted work.
       if (progress.isDone || progress.consumed !== samples.at(-1)?.consumed)
-        samples.push({ ...progress, cpuSeconds: cpuSecondsOf(child.pid) })
+        samples.push({ ...progress, cpuSeconds: cpuSeconds(child.pid) })
     }
     const last = samples.at(-1)
     const half = samples.findLast(({ consumed }) => consumed <= last.consumed / 2)
     return {
       cpuSeconds: last.cpuSeconds,
       warmCpuSeconds: (last.cpuSeconds - half.cpuSeconds) / (1 - half.consumed / last.consumed),
-      peakMiB: peakMiBOf(child.pid),
+      peakMiB: memoryMiB(child.pid, 'VmHWM'),
     }
   } finally {
     await kill('SIGTERM')

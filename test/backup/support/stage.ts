@@ -10,6 +10,7 @@ import { MemoryStore } from '../../../src/runtime/objects/memory-store.ts'
 import { pause } from '../../../src/runtime/scheduling/waiting.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 import { capturingTerminal, streamOf } from '../../cli/simulated-terminal.ts'
+import { untilPasses } from '../../support/wait.ts'
 
 export const URL = 's3://bucket/prod'
 export const KEYS = { '/key': Buffer.alloc(32, 1), '/other-key': Buffer.alloc(32, 2) }
@@ -98,17 +99,9 @@ export function createStage({
     },
 
     /** Lets time pass until `check` neither throws nor returns false. */
-    async until(check, limitMs = 60_000) {
-      const deadlineMs = simulation.queue.nowMs + limitMs
-      for (; ; await run(pause(clock, 200))) {
-        try {
-          const result = await check()
-          if (result === false) throw new Error(`Still false after ${limitMs} ms: ${check}`)
-          return result
-        } catch (error) {
-          if (simulation.queue.nowMs >= deadlineMs) throw error
-        }
-      }
+    until(check, limitMs = 60_000) {
+      const time = { nowMs: () => simulation.queue.nowMs, step: () => run(pause(clock, 200)) }
+      return untilPasses(time, String(check), limitMs, check)
     },
 
     /** The committed records of each partition. Throws if a transaction is open. */

@@ -1,17 +1,10 @@
 /** A consumer's parked fetch, with real handlers on an in-memory network and clock. */
-import { afterEach, expect, it, vi } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { PartitionWatchers } from '../../../src/broker/partitions/partition-watchers.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
-import { ReplicaCluster } from '../replication/replica-cluster.ts'
+import { startReplicas } from '../replication/replica-cluster.ts'
 import { fetchFrom, produceTo } from '../replication/replication-requests.ts'
-
-let cluster: ReplicaCluster | null = null
-
-afterEach(async () => {
-  await cluster?.stop()
-  cluster = null
-})
 
 it.each([
   ['more bytes than arrive', 2],
@@ -19,12 +12,11 @@ it.each([
 ])(
   'wakes on the next record even if retention removed old segments meanwhile, %s',
   async (_case, segments) => {
-    const made = await ReplicaCluster.start({
+    const made = await startReplicas({
       assignments: [[1]],
       racks: [null],
       logConfig: { segmentBytes: 300, retentionMs: -1 },
     })
-    cluster = made
     const producer = await made.connect(1)
     const produce = () => made.settle(produceTo(producer, made.topicId, { value: 'v'.repeat(200) }))
     for (let i = 0; i < 3; i++) await produce()
@@ -44,8 +36,7 @@ it.each([
 )
 
 it('does not reread the log for every batch when min_bytes is large', async () => {
-  const made = await ReplicaCluster.start({ assignments: [[1]], racks: [null] })
-  cluster = made
+  const made = await startReplicas({ assignments: [[1]], racks: [null] })
   const producer = await made.connect(1)
   const consumer = await made.connect(1)
   const partition = { partition: 0, fetchOffset: 0n, partitionMaxBytes: 1_000_000 }
@@ -80,8 +71,7 @@ it('does not reread the log for every batch when min_bytes is large', async () =
 })
 
 it('watches each partition once if one advances while another is being read', async () => {
-  const made = await ReplicaCluster.start({ assignments: [[1], [1]], racks: [null] })
-  cluster = made
+  const made = await startReplicas({ assignments: [[1], [1]], racks: [null] })
   const producer = await made.connect(1)
   const produce = (index: number) => made.settle(produceTo(producer, made.topicId, { index }))
   for (const index of [0, 1]) await produce(index)
@@ -123,8 +113,7 @@ it.each([
   ['stops reading once a batch misses a nearly full response', 10_400, [true, false, false]],
   ['still adds smaller batches to a response with space', 15_000, [true, false, true]],
 ])('%s', async (_case, maxBytes, haveRecords) => {
-  const made = await ReplicaCluster.start({ assignments: [[1], [1], [1]], racks: [null] })
-  cluster = made
+  const made = await startReplicas({ assignments: [[1], [1], [1]], racks: [null] })
   const client = await made.connect(1)
   for (const [index, sizeBytes] of [10_000, 10_000, 10].entries())
     await made.settle(produceTo(client, made.topicId, { index, value: 'v'.repeat(sizeBytes) }))
@@ -140,8 +129,7 @@ it.each([
 
 it('limits the response to fetch.max.bytes', async () => {
   const settings = { 'fetch.max.bytes': '1024' }
-  const made = await ReplicaCluster.start({ assignments: [[1]], racks: [null], settings })
-  cluster = made
+  const made = await startReplicas({ assignments: [[1]], racks: [null], settings })
   const client = await made.connect(1)
   for (let i = 0; i < 4; i++) await made.settle(produceTo(client, made.topicId, { value: 'v'.repeat(300) }))
   const { part } = await made.settle(fetchFrom(client, made.topicId, { offset: 0 }))

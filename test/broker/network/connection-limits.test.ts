@@ -3,9 +3,9 @@ import { loadConfig } from '../../../src/broker/config/load-config.ts'
 import { createBroker } from '../../../src/broker/node/broker.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
 import type { Connection } from '../../../src/runtime/network.ts'
-import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { createNodeWorld } from '../../../src/runtime/node/world.ts'
 import { noPeers } from '../../../src/runtime/peers.ts'
+import { testDirectory } from '../../support/test-directory.ts'
 import { FakeSocket } from './support/fake-socket.ts'
 
 it.each([
@@ -16,12 +16,11 @@ it.each([
   [100_000, { 'max.connections': '10020' }, 10_020],
   [100_000, { 'max.connections': '20000', 'max.connections.per.ip': '10010' }, 10_010],
 ])('with %i descriptors and %j, accepts %i connections', async (descriptorsMax, configs, expected) => {
-  const folder = temporaryDirectory('sluice-connections-')
-  onTestFinished(folder.remove)
+  const folder = testDirectory()
   const loaded = loadConfig({
     files: [],
     environment: {},
-    overrides: Object.entries({ ...configs, 'log.dirs': folder.path, listeners: 'PLAINTEXT://127.0.0.1:0' }),
+    overrides: Object.entries({ ...configs, 'log.dirs': folder, listeners: 'PLAINTEXT://127.0.0.1:0' }),
   })
   if (!loaded.ok) throw new Error(loaded.problems.join())
   const world = createNodeWorld(silentLog, noPeers)

@@ -2,17 +2,16 @@ import { expect, it, onTestFinished } from 'vitest'
 import { loadConfig } from '../../../src/broker/config/load-config.ts'
 import { createBroker } from '../../../src/broker/node/broker.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
-import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { createNodeWorld } from '../../../src/runtime/node/world.ts'
 import { noPeers } from '../../../src/runtime/peers.ts'
+import { testDirectory } from '../../support/test-directory.ts'
 
 it.each([
   [{}, 'localhost'],
   [{ listeners: 'PLAINTEXT://127.0.0.1:9092' }, '127.0.0.1'],
 ])('with %j, binds %s', async (configs, expected) => {
-  const directory = temporaryDirectory('sluice-listener-')
-  onTestFinished(directory.remove)
-  const overrides = Object.entries({ ...configs, 'log.dirs': directory.path })
+  const directory = testDirectory()
+  const overrides = Object.entries({ ...configs, 'log.dirs': directory })
   const loaded = loadConfig({ files: [], environment: {}, overrides })
   if (!loaded.ok) throw new Error(loaded.problems.join())
   const world = createNodeWorld(silentLog, noPeers)

@@ -67,6 +67,16 @@ class Bench {
   }
 }
 
+/** A broker that has shut down cleanly, with one record in a log that lacks its topic id. */
+async function stoppedWithoutTopicId(): Promise<Bench> {
+  const bench = new Bench()
+  await bench.start()
+  bench.open(uuid(1)).append(testBatch(), { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 })
+  await bench.stop()
+  bench.world.disk.remove(FILE)
+  return bench
+}
+
 describe('a log without a topic id', () => {
   it.each([
     ['is not adopted by a newer topic after a power failure', 'cut', 0],
@@ -87,11 +97,7 @@ describe('a log without a topic id', () => {
 })
 
 it('a log that got its topic id late keeps its records through an immediate power failure', async () => {
-  const bench = new Bench()
-  await bench.start()
-  bench.open(uuid(1)).append(testBatch(), { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 })
-  await bench.stop()
-  bench.world.disk.remove(FILE)
+  const bench = await stoppedWithoutTopicId()
   bench.world.disk.syncDirectorySync('/data/t-0')
   await bench.start()
   expect(bench.open(uuid(1)).logEndOffset).toBe(1)
@@ -102,11 +108,7 @@ it('a log that got its topic id late keeps its records through an immediate powe
 })
 
 it('a log without a topic id keeps its records if the broker is killed before it learns of the partition', async () => {
-  const bench = new Bench()
-  await bench.start()
-  bench.open(uuid(1)).append(testBatch(), { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 })
-  await bench.stop()
-  bench.world.disk.remove(FILE)
+  const bench = await stoppedWithoutTopicId()
   for (let life = 0; life < 2; life++) {
     await bench.start()
     bench.kill()
@@ -116,11 +118,7 @@ it('a log without a topic id keeps its records if the broker is killed before it
 })
 
 it('a log waits if a full disk blocks its topic id, and the broker keeps running', async () => {
-  const bench = new Bench()
-  await bench.start()
-  bench.open(uuid(1)).append(testBatch(), { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 })
-  await bench.stop()
-  bench.world.disk.remove(FILE)
+  const bench = await stoppedWithoutTopicId()
   await bench.start()
   bench.world.disk.fault = (_, path) => (path.startsWith(FILE) ? 'ENOSPC' : null)
   expect(bench.storage?.logs.open('t', uuid(1), 0, bench.world.config, true)).toBeNull()
@@ -138,11 +136,7 @@ it('the metadata log regains a topic id that a power failure dropped', async () 
 })
 
 it('a disk error while writing the topic id fails the directory, so another replica can lead', async () => {
-  const bench = new Bench()
-  await bench.start()
-  bench.open(uuid(1)).append(testBatch(), { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 })
-  await bench.stop()
-  bench.world.disk.remove(FILE)
+  const bench = await stoppedWithoutTopicId()
   await bench.start()
   bench.world.disk.fault = (_, path) => (path.startsWith(FILE) ? 'EIO' : null)
   expect(bench.storage?.logs.open('t', uuid(1), 0, bench.world.config, true)).toBeNull()

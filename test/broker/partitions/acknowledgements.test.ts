@@ -8,8 +8,7 @@ import { partitionOn } from '../support/partition.ts'
 
 /** Appends four records in turn, and returns the log's offsets at each acknowledgement. */
 async function offsetsAtAcks(settings: Settings, acks: 1 | 'all', replicas: number[]) {
-  const storage = new ManagedWorld({ durability: settings.logConfig('t').durability })
-  await storage.start()
+  const storage = await ManagedWorld.started({ durability: settings.logConfig('t').durability })
   const partition = partitionOn(storage, { replicas })
   const synced: number[] = []
   const visible: number[] = []

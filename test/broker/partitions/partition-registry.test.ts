@@ -1,6 +1,6 @@
 /** Replicas whose log could not be created because the disk was full. */
 
-import { afterEach, expect, it } from 'vitest'
+import { expect, it } from 'vitest'
 import { type LogStore, PartitionRegistry } from '../../../src/broker/partitions/partition-registry.ts'
 import { emptyImage, topicByName } from '../../../src/coordination/metadata/image/image.ts'
 import { deltaBetween } from '../../../src/coordination/metadata/image/image-delta.ts'
@@ -10,15 +10,8 @@ import { MetricsRegistry } from '../../../src/runtime/metrics/metrics.ts'
 import { defaultLogConfig } from '../../../src/storage/log/log-config.ts'
 import { applyOrThrow, cluster as clusterOf, withTopic } from '../../coordination/metadata/support.ts'
 import { TestClock } from '../../storage/support/world.ts'
-import { ReplicaCluster } from '../replication/replica-cluster.ts'
+import { type ReplicaCluster, startReplicas } from '../replication/replica-cluster.ts'
 import { SETTINGS } from '../support/partition.ts'
-
-let cluster: ReplicaCluster | null = null
-
-afterEach(async () => {
-  await cluster?.stop()
-  cluster = null
-})
 
 /** Adds node 2 as a replica. */
 function addedReplica(made: Pick<ReplicaCluster, 'topicId' | 'image'>, partitionId: number): MetadataRecord {
@@ -33,8 +26,7 @@ function addedReplica(made: Pick<ReplicaCluster, 'topicId' | 'image'>, partition
 }
 
 async function withHomelessReplica(): Promise<ReplicaCluster> {
-  const made = await ReplicaCluster.start({ assignments: [[1, 3]] })
-  cluster = made
+  const made = await startReplicas({ assignments: [[1, 3]] })
   const { disk } = made.node(2).storage
   disk.fault = (operation) => (operation === 'makeDirectory' ? 'ENOSPC' : null)
   made.commit([addedReplica(made, 0)])
@@ -85,8 +77,7 @@ it('is dropped with its topic, even if the broker has no other partition of it',
 })
 
 it('does not retry every replica while the disk is full', async () => {
-  const made = await ReplicaCluster.start({ assignments: Array.from({ length: 20 }, () => [1, 3]) })
-  cluster = made
+  const made = await startReplicas({ assignments: Array.from({ length: 20 }, () => [1, 3]) })
   const { disk } = made.node(2).storage
   let tries = 0
   disk.fault = (operation) => {
@@ -140,8 +131,7 @@ it.each([
 ])(
   'confirms the leadership of a sole ISR member only if no other replica is electable: %s',
   async (_case, eligible, isSure) => {
-    const made = await ReplicaCluster.start()
-    cluster = made
+    const made = await startReplicas()
     for (const other of ['host-2', 'host-3']) made.network.partition('host-1', other)
     // Keep the followers from rejoining the ISR on their earlier progress.
     made.controllerResponds = false

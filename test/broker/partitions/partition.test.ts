@@ -15,8 +15,7 @@ function led(storage: ManagedWorld, leaderEpoch: number, replicas = [1]): Partit
 }
 
 it('applies the latest config to a log that was copied under an older one', async () => {
-  const storage = new ManagedWorld({ retentionMs: 1_000 }, ['/data', '/other'])
-  await storage.start()
+  const storage = await ManagedWorld.started({ retentionMs: 1_000 }, ['/data', '/other'])
   const { manager } = storage
   const partition = led(storage, 0)
   const path = partition.log.directoryPath === '/data' ? '/other' : '/data'
@@ -30,8 +29,7 @@ it('applies the latest config to a log that was copied under an older one', asyn
 })
 
 it("appends nothing under its successor's epoch", async () => {
-  const storage = new ManagedWorld({}, ['/data', '/other'])
-  await storage.start()
+  const storage = await ManagedWorld.started({}, ['/data', '/other'])
   const partition = led(storage, 4, [1, 2])
   const produce = () => partition.append(testBatch(), { origin: 'client', nowMs: 0 })
   produce()
@@ -55,8 +53,7 @@ it("appends nothing under its successor's epoch", async () => {
 const UP_TO_EPOCH_4 = { leaderEpoch: 4, endOffset: 1 }
 
 async function ledAnew(): Promise<{ storage: ManagedWorld; partition: Partition }> {
-  const storage = new ManagedWorld({}, ['/data', '/other'])
-  await storage.start()
+  const storage = await ManagedWorld.started({}, ['/data', '/other'])
   const partition = led(storage, 4)
   partition.append(testBatch(), { origin: 'client', nowMs: 0 })
   storage.settle()
@@ -88,8 +85,7 @@ it('keeps its leader epoch when the log moves to another directory', async () =>
 })
 
 it('acknowledges nothing early after a rollback below the high watermark that it had followed', async () => {
-  const storage = new ManagedWorld()
-  await storage.start()
+  const storage = await ManagedWorld.started()
   const partition = led(storage, 4)
   partition.append(testBatch(), { origin: 'client', nowMs: 0 })
   storage.settle()
@@ -117,8 +113,7 @@ it('acknowledges nothing early after a rollback below the high watermark that it
 })
 
 it('lets followers join the ISR at the log end when replicated records roll back after its election', async () => {
-  const storage = new ManagedWorld()
-  await storage.start()
+  const storage = await ManagedWorld.started()
   const proposed: number[][] = []
   const controller = {
     proposeIsr: ({ isr }: IsrProposal) => proposed.push(isr.map(({ brokerId }) => brokerId)),
@@ -148,8 +143,7 @@ it('syncs pending records as soon as flushing is no longer relaxed', async () =>
     flushMessages: Number.POSITIVE_INFINITY,
     flushMs: Number.POSITIVE_INFINITY,
   } as const
-  const storage = new ManagedWorld({ durability: relaxed })
-  await storage.start()
+  const storage = await ManagedWorld.started({ durability: relaxed })
   const partition = led(storage, 0)
   partition.append(testBatch(), { origin: 'client', nowMs: 0 })
   storage.settle()
@@ -161,8 +155,7 @@ it('syncs pending records as soon as flushing is no longer relaxed', async () =>
 })
 
 it('keeps the log start offset at or below the log end after a rollback', async () => {
-  const storage = new ManagedWorld()
-  await storage.start()
+  const storage = await ManagedWorld.started()
   const partition = led(storage, 4)
   partition.append(testBatch(), { origin: 'client', nowMs: 0 })
   storage.settle()
@@ -178,8 +171,7 @@ it('keeps the log start offset at or below the log end after a rollback', async 
 })
 
 it('does not fail an append that follows a rollback', async () => {
-  const storage = new ManagedWorld()
-  await storage.start()
+  const storage = await ManagedWorld.started()
   const partition = led(storage, 0)
   const produce = () => partition.append(testBatch(), { origin: 'client', nowMs: 0 })
   storage.disk.capacityBytes = storage.disk.usedBytes()

@@ -7,6 +7,7 @@ import { encodeResponse } from '../../../src/protocol/header.ts'
 import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
 import type { Connection } from '../../../src/runtime/network.ts'
 import { TestClock } from '../../storage/support/world.ts'
+import { stepUntilSettled } from '../../support/wait.ts'
 import { MemoryNetwork } from '../replication/memory-network.ts'
 
 const VERSION = 3
@@ -57,18 +58,11 @@ class Leader {
 
   /** Advances time until the promise settles. */
   async run<T>(promise: Promise<T>, eachMs: (passedMs: number) => void = () => {}): Promise<T> {
-    let isDone = false
-    const finished = promise.finally(() => {
-      isDone = true
-    })
-    // Awaited below. This avoids an unhandled rejection until then.
-    finished.catch(() => {})
-    for (let passedMs = 1; !isDone && passedMs < 20_000; passedMs++) {
+    return await stepUntilSettled(promise, 20_000, (passedMs) => {
       this.clock.advance(1)
       eachMs(passedMs)
-      await new Promise((resolve) => setImmediate(resolve))
-    }
-    return finished
+      return new Promise((resolve) => setImmediate(resolve))
+    })
   }
 }
 

@@ -9,8 +9,7 @@ import { ManagedWorld } from '../../storage/support/managed-world.ts'
 import { partitionOn, SETTINGS } from '../support/partition.ts'
 
 it('neither fetches nor appends while an earlier truncation is in flight', async () => {
-  const storage = new ManagedWorld()
-  await storage.start()
+  const storage = await ManagedWorld.started()
   const { clock } = storage
   const partition = partitionOn(storage, { leader: 2, replicas: [1, 2] })
   const elect = (leader: number, epoch: number): void => {

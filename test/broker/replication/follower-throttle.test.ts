@@ -1,17 +1,10 @@
 /** Throttled partitions resume when the throttle changes. */
-import { afterEach, expect, it } from 'vitest'
-import { ReplicaCluster } from './replica-cluster.ts'
+import { expect, it } from 'vitest'
+import { type ReplicaCluster, startReplicas } from './replica-cluster.ts'
 import { produceTo } from './replication-requests.ts'
 
 const TOPIC = 2
 const BROKER = 4
-
-let cluster: ReplicaCluster | null = null
-
-afterEach(async () => {
-  await cluster?.stop()
-  cluster = null
-})
 
 function set(made: ReplicaCluster, resourceType: number, resourceName: string, name: string, value: string) {
   made.commit([{ type: 'ConfigRecord', value: { resourceType, resourceName, name, value } }])
@@ -23,7 +16,7 @@ async function throttledCluster(rate: string): Promise<{
   copied: (index: number) => number
   produce: (index: number) => Promise<unknown>
 }> {
-  const made = await ReplicaCluster.start({
+  const made = await startReplicas({
     assignments: [
       [1, 2],
       [1, 2],
@@ -31,7 +24,6 @@ async function throttledCluster(rate: string): Promise<{
     ],
     settings: { 'replica.fetch.max.bytes': '1000' },
   })
-  cluster = made
   const client = await made.connect(1)
   const produce = (index: number) =>
     made.settle(produceTo(client, made.topicId, { index, value: 'x'.repeat(100) }))

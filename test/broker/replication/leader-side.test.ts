@@ -3,7 +3,7 @@
  * clock.
  */
 
-import { afterEach, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { nearestReplica } from '../../../src/broker/fetch/preferred-replica.ts'
 import { throttledPartitions } from '../../../src/broker/partitions/replication-throttle.ts'
 import { unchangedPartition } from '../../../src/coordination/metadata/partitions/unchanged-partition.ts'
@@ -12,26 +12,14 @@ import { listOffsets } from '../../../src/protocol/messages/list-offsets.ts'
 import { offsetForLeaderEpoch } from '../../../src/protocol/messages/offset-for-leader-epoch.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { limits } from '../../../src/runtime/limits.ts'
-import { ReplicaCluster } from './replica-cluster.ts'
+import { type ReplicaCluster, startReplicas } from './replica-cluster.ts'
 import { batch, fetchFrom, produceTo } from './replication-requests.ts'
 
 const RACK_AWARE = 'org.apache.kafka.common.replica.RackAwareReplicaSelector'
 
-let cluster: ReplicaCluster | null = null
-
-async function start(options: Parameters<typeof ReplicaCluster.start>[0] = {}): Promise<ReplicaCluster> {
-  cluster = await ReplicaCluster.start(options)
-  return cluster
-}
-
-afterEach(async () => {
-  await cluster?.stop()
-  cluster = null
-})
-
 /** A cluster in which the test sends one follower's fetches in place of its fetcher. */
 async function withManualFollower(): Promise<ReplicaCluster> {
-  const made = await start({ assignments: [[1, 2]], racks: [null, null] })
+  const made = await startReplicas({ assignments: [[1, 2]], racks: [null, null] })
   made.network.partition('host-1', 'host-2')
   await made.run(10)
   return made
@@ -92,7 +80,7 @@ describe('a follower fetch', () => {
   })
 
   it('from a non-replica gets UNKNOWN_LEADER_EPOCH', async () => {
-    const made = await start({ assignments: [[1, 2]] })
+    const made = await startReplicas({ assignments: [[1, 2]] })
     const client = await made.connect(1)
     const replica = { id: 3, epoch: 3n }
     const fetched = await made.settle(fetchFrom(client, made.topicId, { replica, leaderEpoch: 0 }))
@@ -161,7 +149,9 @@ describe('a follower fetch', () => {
 
 describe('producers', () => {
   it('below min ISR, get error 19 before the append and 20 after it', async () => {
-    const made = await start({ settings: { 'min.insync.replicas': '2', 'replica.lag.time.max.ms': '2000' } })
+    const made = await startReplicas({
+      settings: { 'min.insync.replicas': '2', 'replica.lag.time.max.ms': '2000' },
+    })
     const client = await made.connect(1)
     made.network.partition('host-1', 'host-2')
     made.network.partition('host-1', 'host-3')
@@ -199,7 +189,7 @@ describe('producers', () => {
   })
 
   it('are rejected by a follower, and by a leader that was deposed while they waited', async () => {
-    const made = await start()
+    const made = await startReplicas()
     const follower = await made.connect(2)
     expect((await made.settle(produceTo(follower, made.topicId))).errorCode).toBe(6)
     made.network.partition('host-1', 'host-2')
@@ -218,7 +208,7 @@ describe('a sequence gap', () => {
   })
 
   it('is rejected permanently by a leader whose followers keep fetching', async () => {
-    const made = await start()
+    const made = await startReplicas()
     const client = await made.connect(1)
     expect((await made.settle(produceTo(client, made.topicId, sequenced(0)))).errorCode).toBe(0)
     await made.run(5_000)
@@ -226,7 +216,7 @@ describe('a sequence gap', () => {
   })
 
   it('is redirected by a leader that may have been deposed, because its successor may have the missing batches', async () => {
-    const made = await start()
+    const made = await startReplicas()
     const client = await made.connect(1)
     expect((await made.settle(produceTo(client, made.topicId, sequenced(0)))).errorCode).toBe(0)
     made.network.partition('host-1', 'host-2')
@@ -235,7 +225,7 @@ describe('a sequence gap', () => {
   })
 
   it('is rejected by a sole replica', async () => {
-    const made = await start({ assignments: [[1]], racks: [null] })
+    const made = await startReplicas({ assignments: [[1]], racks: [null] })
     const client = await made.connect(1)
     expect((await made.settle(produceTo(client, made.topicId, sequenced(0)))).errorCode).toBe(0)
     expect((await made.settle(produceTo(client, made.topicId, sequenced(7)))).errorCode).toBe(45)
@@ -245,7 +235,7 @@ describe('a sequence gap', () => {
 describe('consumers', () => {
   it('are sent to the nearest replica, which serves them up to its high watermark (KIP-392)', async () => {
     const settings = { 'replica.selector.class': RACK_AWARE }
-    const made = await start({ racks: ['east', 'west', 'west'], settings })
+    const made = await startReplicas({ racks: ['east', 'west', 'west'], settings })
     const leader = await made.connect(1)
     await made.settle(produceTo(leader, made.topicId, { count: 3 }))
     const sent = await made.settle(fetchFrom(leader, made.topicId, { rackId: 'west' }))
@@ -265,7 +255,7 @@ describe('consumers', () => {
   })
 
   it('wait at a follower, and are woken when its high watermark moves', async () => {
-    const made = await start({ settings: { 'replica.selector.class': RACK_AWARE } })
+    const made = await startReplicas({ settings: { 'replica.selector.class': RACK_AWARE } })
     const leader = await made.connect(1)
     const near = await made.connect(2)
     const waiting = fetchFrom(near, made.topicId, { maxWaitMs: 20_000 })
@@ -278,7 +268,7 @@ describe('consumers', () => {
   })
 
   it('get no latest offset until a new leader knows it', async () => {
-    const made = await start()
+    const made = await startReplicas()
     const first = await made.connect(1)
     await made.settle(produceTo(first, made.topicId, { count: 4 }))
     made.network.partition('host-2', 'host-1')
@@ -323,7 +313,7 @@ describe('other requests', () => {
   })
 
   it('DeleteRecords completes when every live replica has deleted', async () => {
-    const made = await start()
+    const made = await startReplicas()
     const client = await made.connect(1)
     for (let i = 0; i < 3; i++) await made.settle(produceTo(client, made.topicId, { count: 2 }))
     const request = (timeoutMs: number, offset: bigint) =>
@@ -341,7 +331,7 @@ describe('other requests', () => {
 })
 
 it('a Produce request that times out reports which partitions have committed', async () => {
-  const made = await start({
+  const made = await startReplicas({
     assignments: [
       [1, 2],
       [1, 3],
@@ -362,7 +352,7 @@ it('a Produce request that times out reports which partitions have committed', a
 
 describe('a replica whose log directory has failed', () => {
   it('resigns as the leader', async () => {
-    const made = await start({ assignments: [[1, 2]] })
+    const made = await startReplicas({ assignments: [[1, 2]] })
     const client = await made.connect(1)
     made.node(1).storage.disk.fault = (operation) => (operation === 'write' ? 'EIO' : null)
     const { errorCode } = await made.settle(produceTo(client, made.topicId, { count: 1 }))
@@ -372,7 +362,7 @@ describe('a replica whose log directory has failed', () => {
   })
 
   it("does not rejoin the ISR, even at the leader's log end offset", async () => {
-    const made = await start({ assignments: [[1, 2]] })
+    const made = await startReplicas({ assignments: [[1, 2]] })
     const client = await made.connect(1)
     expect((await made.settle(produceTo(client, made.topicId, { count: 1 }))).errorCode).toBe(0)
     made.node(1).storage.disk.fault = (operation) => (operation === 'write' ? 'EIO' : null)
@@ -393,7 +383,7 @@ describe('throttles', () => {
   it.each(['leader', 'follower'])(
     '%s: limit a lagging replica to the rate, but never an ISR member',
     async (side) => {
-      const made = await start({ settings: { 'replica.fetch.max.bytes': '1000' } })
+      const made = await startReplicas({ settings: { 'replica.fetch.max.bytes': '1000' } })
       const config = (resourceType: number, resourceName: string, name: string, value: string) =>
         ({ type: 'ConfigRecord', value: { resourceType, resourceName, name, value } }) as const
       made.commit([

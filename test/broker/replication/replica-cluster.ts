@@ -5,6 +5,7 @@
  */
 
 import { setImmediate } from 'node:timers/promises'
+import { onTestFinished } from 'vitest'
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts'
 import { Settings } from '../../../src/broker/config/settings.ts'
 import { FetchSessions } from '../../../src/broker/fetch/fetch-sessions.ts'
@@ -41,6 +42,7 @@ import type { World } from '../../../src/runtime/world.ts'
 import { applied, cluster, withTopic } from '../../coordination/metadata/support.ts'
 import { ManagedWorld } from '../../storage/support/managed-world.ts'
 import type { TestClock } from '../../storage/support/world.ts'
+import { stepUntilSettled } from '../../support/wait.ts'
 import { metricLines } from '../support/metric-values.ts'
 import { MemoryNetwork } from './memory-network.ts'
 
@@ -299,15 +301,8 @@ export class ReplicaCluster {
     return this.clock.nowMs - beganMs
   }
 
-  async settle<T>(promise: Promise<T>): Promise<T> {
-    let isDone = false
-    const finished = promise.finally(() => {
-      isDone = true
-    })
-    // The caller that awaits the result sees the rejection.
-    finished.catch(() => {})
-    await this.until(() => isDone, 120_000)
-    return finished
+  settle<T>(promise: Promise<T>): Promise<T> {
+    return stepUntilSettled(promise, 120_000, () => this.run(1))
   }
 
   connect(id: number): Promise<BrokerConnection> {
@@ -367,4 +362,11 @@ export class ReplicaCluster {
   async stop(): Promise<void> {
     for (const node of this.nodes.values()) await node.kill()
   }
+}
+
+/** The cluster stops when the current test ends. */
+export async function startReplicas(options?: Parameters<typeof ReplicaCluster.start>[0]) {
+  const cluster = await ReplicaCluster.start(options)
+  onTestFinished(() => cluster.stop())
+  return cluster
 }

@@ -1,23 +1,11 @@
 /** Follower replication, with real handlers, connections and logs on an in-memory network and clock. */
 
-import { afterEach, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { unchangedPartition } from '../../../src/coordination/metadata/partitions/unchanged-partition.ts'
-import { ReplicaCluster } from './replica-cluster.ts'
+import { type ReplicaCluster, startReplicas } from './replica-cluster.ts'
 import { batch, produceTo } from './replication-requests.ts'
 
 const RACK_AWARE = 'org.apache.kafka.common.replica.RackAwareReplicaSelector'
-
-let cluster: ReplicaCluster | null = null
-
-async function start(options: Parameters<typeof ReplicaCluster.start>[0] = {}): Promise<ReplicaCluster> {
-  cluster = await ReplicaCluster.start(options)
-  return cluster
-}
-
-afterEach(async () => {
-  await cluster?.stop()
-  cluster = null
-})
 
 /** Appends straight to a leader's log. */
 function append(made: ReplicaCluster, id: number, count = 1, index = 0): void {
@@ -50,7 +38,7 @@ function highWatermarks(made: ReplicaCluster, index = 0): number[] {
 
 describe('replication', () => {
   it('acknowledges acks=all when every ISR member has persisted it, with byte-identical logs', async () => {
-    const made = await start()
+    const made = await startReplicas()
     const client = await made.connect(1)
     const answers = Array.from({ length: 20 }, (_, i) =>
       produceTo(client, made.topicId, { count: 3, value: `r${i}` }),
@@ -68,7 +56,7 @@ describe('replication', () => {
   })
 
   it('counts only persisted records, but fetches without waiting for the sync', async () => {
-    const made = await start()
+    const made = await startReplicas()
     const { storage } = made.node(2)
     const { later } = storage
     const held = holdSyncs(made, 2)
@@ -88,7 +76,7 @@ describe('replication', () => {
   })
 
   it('reports a partial sync at once while the rest is syncing', async () => {
-    const made = await start()
+    const made = await startReplicas()
     const held = holdSyncs(made, 2)
     append(made, 1, 2)
     await made.until(() => made.node(2).partition().log.logEndOffset === 2)
@@ -102,7 +90,7 @@ describe('replication', () => {
   })
 
   it('releases response memory once the log has written it', async () => {
-    const made = await start()
+    const made = await startReplicas()
     const name = 'sluice_replication_receive_memory_bytes'
     const copySome = async () => {
       const until = made.node(1).partition().log.logEndOffset + 400
@@ -123,7 +111,7 @@ describe('replication', () => {
   })
 
   it('sends about one request per response, which carries the persisted offset', async () => {
-    const made = await start()
+    const made = await startReplicas()
     const client = await made.connect(1)
     const requests = 'kafka_server_fetcherstats_requests_total'
     const before = made.node(2).metric(requests)
@@ -133,7 +121,7 @@ describe('replication', () => {
   })
 
   it('is idle while there is nothing to replicate', async () => {
-    const made = await start({ assignments: Array.from({ length: 50 }, () => [1, 2, 3]) })
+    const made = await startReplicas({ assignments: Array.from({ length: 50 }, () => [1, 2, 3]) })
     await made.run(1_000)
     const before = made.node(2).metric('kafka_server_fetcherstats_requests_total')
     await made.run(5_000)
@@ -144,7 +132,7 @@ describe('replication', () => {
     ['at once where consumers may read from them', RACK_AWARE, 20],
     ['in a while elsewhere', '', 120],
   ])('sends followers a high watermark without new records: %s', async (_where, selector, msMax) => {
-    const made = await start({ settings: { 'replica.selector.class': selector } })
+    const made = await startReplicas({ settings: { 'replica.selector.class': selector } })
     append(made, 1)
     await made.until(() => made.node(1).partition().log.highWatermark === 1)
     const tookMs = await made.until(() => highWatermarks(made).every((offset) => offset === 1))
@@ -152,7 +140,7 @@ describe('replication', () => {
   })
 
   it('adds a new partition while a fetch is in flight', async () => {
-    const made = await start({
+    const made = await startReplicas({
       assignments: [
         [1, 2],
         [1, 3],
@@ -176,7 +164,7 @@ describe('replication', () => {
   })
 
   it('continues with other partitions when one cannot be fetched', async () => {
-    const made = await start({
+    const made = await startReplicas({
       assignments: [
         [1, 2, 3],
         [1, 2, 3],
@@ -195,7 +183,7 @@ describe('replication', () => {
 
 describe('leader changes', () => {
   it('followers switch to the new leader and truncate what only the old one had', async () => {
-    const made = await start()
+    const made = await startReplicas()
     append(made, 1, 3)
     await made.until(() => highWatermarks(made).every((offset) => offset === 3))
     made.node(1).ignoresMetadata = true
@@ -220,7 +208,7 @@ describe('leader changes', () => {
   })
 
   it('a former follower appends in its own epoch, and the old leader follows it', async () => {
-    const made = await start()
+    const made = await startReplicas()
     append(made, 1, 2)
     await made.until(() => highWatermarks(made).every((offset) => offset === 2))
     made.elect(3)
@@ -232,7 +220,7 @@ describe('leader changes', () => {
   })
 
   it('a follower reconnects to a dead leader with a growing back-off', async () => {
-    const made = await start()
+    const made = await startReplicas()
     append(made, 1, 1)
     await made.until(() => ends(made).every((offset) => offset === 1))
     made.network.partition('host-1', 'host-2')
@@ -246,7 +234,7 @@ describe('leader changes', () => {
   })
 
   it('a follower reconnects to an unresponsive leader before TCP retransmits', async () => {
-    const made = await start()
+    const made = await startReplicas()
     append(made, 1, 1)
     await made.until(() => ends(made).every((offset) => offset === 1))
     made.network.stall('host-1', 'host-2')
@@ -256,7 +244,7 @@ describe('leader changes', () => {
   })
 
   it('it does so even after the leader was unreachable for a while', async () => {
-    const made = await start()
+    const made = await startReplicas()
     made.network.partition('host-1', 'host-2')
     await made.run(6_000)
     made.network.join('host-1', 'host-2')
@@ -272,7 +260,7 @@ describe('leader changes', () => {
 
 describe('returning replicas', () => {
   it('a killed follower rejoins the ISR soon after its restart', async () => {
-    const made = await start()
+    const made = await startReplicas()
     append(made, 1, 3)
     await made.until(() => highWatermarks(made).every((offset) => offset === 3))
     await made.node(2).kill()
@@ -286,7 +274,7 @@ describe('returning replicas', () => {
   })
 
   it("a follower behind the leader's log start restarts there, even inside a batch", async () => {
-    const made = await start()
+    const made = await startReplicas()
     made.network.partition('host-1', 'host-2')
     made.elect(1, 0, [1, 3])
     append(made, 1, 10)
@@ -301,7 +289,7 @@ describe('returning replicas', () => {
   })
 
   it('an unusable log leaves the ISR, and is kept until it may be replaced', async () => {
-    const made = await start()
+    const made = await startReplicas()
     for (let i = 0; i < 5; i++) append(made, 1, 2)
     await made.until(() => highWatermarks(made).every((offset) => offset === 10))
     const { log } = made.node(2).partition()
@@ -318,7 +306,7 @@ describe('returning replicas', () => {
   })
 
   it('a replica whose directory failed leaves the ISR, even without new records', async () => {
-    const made = await start({
+    const made = await startReplicas({
       assignments: [
         [1, 2, 3],
         [1, 2, 3],
@@ -337,7 +325,7 @@ describe('returning replicas', () => {
   })
 
   it('a replica that was reassigned away is deleted', async () => {
-    const made = await start()
+    const made = await startReplicas()
     append(made, 1, 2)
     await made.until(() => ends(made).every((offset) => offset === 2))
     made.commit([

@@ -15,6 +15,8 @@
  * did not host. It also prints the time to rejoin every ISR and the longest disk sync, which is a lower
  * bound. The script fails if the raw producers' median gap exceeds 0.5 s after a kill or 3 s after a freeze.
  */
+
+import { percentile } from '../../../bench/support/percentile.ts'
 import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
 import { describeQuorum } from '../../../src/protocol/messages/describe-quorum.ts'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
@@ -232,11 +234,6 @@ export async function measureFailover(
     networks?.remove()
   }
   return results
-}
-
-function percentile(values: readonly number[], share: number): number {
-  const sorted = [...values].sort((a, b) => a - b)
-  return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? Number.NaN
 }
 
 function lineOf(fault: Fault, round: Round): string {

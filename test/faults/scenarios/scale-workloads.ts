@@ -6,7 +6,6 @@
  * Each cost is measured at a quarter, half and all of the count, and should grow linearly. 0 skips a workload.
  * `--dedupe-mib` (128) sets `log.cleaner.dedupe.buffer.size`. Keys that do not fit into it go through a spill file.
  */
-import { cpuSeconds, megabytes } from '../../../bench/support/process-usage.ts'
 import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
@@ -21,8 +20,9 @@ import { buildBatch } from '../../../src/protocol/records/builder.ts'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
 import { RawConnection } from '../../cluster/support/raw-connection.ts'
 import { batchOf, createTopic, fetchBody, fetchFrom, produceTo } from '../../cluster/support/raw-requests.ts'
+import { cpuSeconds, cpuTimes, megabytes } from '../../support/process-usage.ts'
 import { until } from '../../support/wait.ts'
-import { type Costs, costLine, cpuTimes } from '../support/costs.ts'
+import { type Costs, costLine } from '../support/costs.ts'
 import { numberArgument, pause } from '../support/script.ts'
 
 const TOPIC = 'scale'
@@ -46,9 +46,9 @@ function check<Response extends { errorCode: number }>(response: Response): Resp
 
 /** The broker's CPU seconds during `work`. */
 async function cpuOf(cluster: BrokerCluster, work: () => Promise<unknown>): Promise<number> {
-  const before = cpuSeconds(brokerOf(cluster))
+  const before = cpuSeconds(brokerOf(cluster).child.pid)
   await work()
-  return cpuSeconds(brokerOf(cluster)) - before
+  return cpuSeconds(brokerOf(cluster).child.pid) - before
 }
 
 /** Runs `work` for each index below `count`, on one connection at a time per lane. */
@@ -112,7 +112,12 @@ async function manyGroups(cluster: BrokerCluster, count: number): Promise<Costs>
   const restarted = await connect(cluster)
   await awaitListed(restarted, count)
   restarted.close()
-  return { joinCpuS, heartbeatAndCommitCpuS, residentMB, restartCpuS: cpuSeconds(brokerOf(cluster)) }
+  return {
+    joinCpuS,
+    heartbeatAndCommitCpuS,
+    residentMB,
+    restartCpuS: cpuSeconds(brokerOf(cluster).child.pid),
+  }
 }
 
 /** Every connection waits in a Fetch on one partition, and receives each of ten records. */

@@ -1,19 +1,10 @@
-/**
- * Measures the cost of many partitions: creation time, idle memory and CPU, failover time and restart time.
- *
- *   npm run faults -- scale [--one 10000] [--three 1000] [--at-once]     (Linux: reads /proc)
- *
- * Each cost is measured at a quarter, half and all of the count, and should grow linearly. `--one` is the
- * partition count for one node, and `--three` for three nodes with three replicas; 0 skips that case.
- * `--at-once` creates all partitions in one request instead of a few hundred at a time.
- */
-import { readFileSync } from 'node:fs'
 import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
 import { RawConnection } from '../../cluster/support/raw-connection.ts'
+import { cpuSeconds, memoryKiB } from '../../support/process-usage.ts'
 import { until } from '../../support/wait.ts'
-import { type Costs, costLine, cpuTimes } from '../support/costs.ts'
+import { type Costs, costLine } from '../support/costs.ts'
 import { GapWriter } from '../support/gap-writer.ts'
 import { isProgram, numberArgument, pause } from '../support/script.ts'
 
@@ -29,15 +20,7 @@ const WAIT_MS_MAX = 600_000
 const average = (values: readonly number[]): number =>
   values.reduce((sum, value) => sum + value, 0) / values.length
 
-function residentMiB(pid: number): number {
-  const kib = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]
-  return Number(kib) / 1_024
-}
-
-function cpuSeconds(pid: number): number {
-  const { userS, systemS } = cpuTimes(pid)
-  return userS + systemS
-}
+const residentMiB = (pid: number): number => memoryKiB(pid) / 1_024
 
 class Scene {
   readonly #cluster: BrokerCluster

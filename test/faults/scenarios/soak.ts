@@ -12,9 +12,9 @@
 
 import { readdirSync } from 'node:fs'
 import kafkajs, { type Kafka } from 'kafkajs'
-import { megabytes } from '../../../bench/support/process-usage.ts'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
 import { consumerOf, kafkaOf, readTopic, unique } from '../../cluster/support/kafkajs-client.ts'
+import { megabytes } from '../../support/process-usage.ts'
 import { limitedContainers } from '../support/memory-limit/containers.ts'
 import { stallConsumers, writeLargeRecords } from '../support/memory-limit/stalled-consumers.ts'
 import { conclude, numberArgument, pause } from '../support/script.ts'

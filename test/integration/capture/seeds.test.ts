@@ -8,12 +8,12 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { Client } from '../../../src/client/index.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
-import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { SeededRandom } from '../../../src/runtime/seeded-random.ts'
 import { workerApi } from '../../services/connect/support.ts'
 import { IS_FULL } from '../../support/counts.ts'
 import { buildRelease, THIRD_RELEASE } from '../../support/releases.ts'
 import { spawnSluice } from '../../support/sluice.ts'
+import { testDirectory } from '../../support/test-directory.ts'
 import { startWithBinlog } from '../connectors/cdc-mysql-support.ts'
 import { startPostgres } from '../connectors/servers.ts'
 import { Capture, TABLES, WAIT } from './capture.ts'
@@ -191,12 +191,8 @@ it('streams beside a locked table of PostgreSQL, and repairs no rows that a filt
 }, 240_000)
 
 it('continues the captures of 0.2.0 with the same keys, and without a snapshot or a warning', async () => {
-  const directory = temporaryDirectory('sluice-capture-')
-  onTestFinished(directory.remove)
-  const { stage, each } = await startStage(
-    0,
-    join(buildRelease(THIRD_RELEASE, directory.path), 'bin/sluice.js'),
-  )
+  const directory = testDirectory()
+  const { stage, each } = await startStage(0, join(buildRelease(THIRD_RELEASE, directory), 'bin/sluice.js'))
   const countReads = async (capture) =>
     (await capture.records('t1')).filter(({ value }) => JSON.parse(value)?.payload.op === 'r').length
   const reads = await each(countReads)

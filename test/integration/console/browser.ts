@@ -1,8 +1,10 @@
 /** Drives the console in Chromium, which comes from $CHROMIUM or the PATH. */
+import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import axe from 'axe-core'
 import { type Browser, chromium, type Page } from 'playwright-core'
+import { until } from '../../support/wait.ts'
 
 const NAMES = ['chromium', 'chromium-browser', 'google-chrome']
 const TIMEOUT_MS = 20_000
@@ -117,6 +119,21 @@ export class Visit {
     await this.dialog.getByRole('button', { name: button, exact: true }).click()
     await this.page.locator('.toasts').getByText(success).waitFor()
     await this.page.getByRole('dialog').waitFor({ state: 'detached' })
+  }
+
+  /** Checks the page on a dark, narrow screen and on a light, wide one. */
+  async checkAccessibility(): Promise<void> {
+    for (const [colorScheme, width] of [
+      ['dark', 380],
+      ['light', 1440],
+    ] as const) {
+      await this.page.emulateMedia({ colorScheme })
+      await this.page.setViewportSize({ width, height: 900 })
+      assert.deepEqual(await this.violations(), [])
+      const fits = async () =>
+        (await this.page.evaluate<number>('document.documentElement.scrollWidth')) <= width
+      await until(`the page fits in ${width} pixels`, 20_000, fits)
+    }
   }
 
   /** The serious and critical violations that axe finds. */

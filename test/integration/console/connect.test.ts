@@ -33,20 +33,6 @@ async function whenWorkerSays(state: string, taskCount: number): Promise<void> {
   await visit.page.evaluate('document.dispatchEvent(new Event("visibilitychange", { bubbles: true }))')
 }
 
-async function checkAccessibility(): Promise<void> {
-  for (const [colorScheme, width] of [
-    ['dark', 380],
-    ['light', 1440],
-  ]) {
-    await visit.page.emulateMedia({ colorScheme })
-    await visit.page.setViewportSize({ width, height: 900 })
-    expect(await visit.violations()).toEqual([])
-    await eventually(() => visit.page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(
-      width,
-    )
-  }
-}
-
 beforeAll(async () => {
   const launching = launchBrowser()
   cluster = await startCluster({ records: { lines: ['not JSON'] } })
@@ -85,14 +71,14 @@ it('creates a connector only with a valid config, and shows why its task fails',
   await visit.submit('Create anyway', `Created connector ${NAME}`)
   await whenWorkerSays('FAILED', 1)
   await visit.page.getByRole('alert').getByText('Task 0').waitFor()
-  await checkAccessibility()
+  await visit.checkAccessibility()
 })
 
 it('shows the failed connector on the overview', async () => {
   await visit.click('Overview')
   await visit.see('1 of 1 tasks failed.')
   expect(await visit.page.getByText('Healthy').count()).toBe(0)
-  await checkAccessibility()
+  await visit.checkAccessibility()
   await visit.click(NAME)
 })
 
@@ -132,7 +118,7 @@ it('lists connectors and plugins, and deletes after asking', async () => {
   await visit.click('Plugins')
   await visit.click('org.apache.kafka.connect.file.FileStreamSourceConnector')
   await visit.see('batch.size')
-  await checkAccessibility()
+  await visit.checkAccessibility()
   await visit.click('Plugins')
   await visit.page
     .getByRole('link', { name: /JdbcSourceConnector/ })

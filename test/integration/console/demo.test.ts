@@ -1,22 +1,21 @@
 /** After `sluice start --demo`, every page under Cluster and Data has live content. */
-import { expect, it, onTestFinished } from 'vitest'
-import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
+import { expect, it } from 'vitest'
 import { freePortWith } from '../../cluster/support/free-port.ts'
 import { spawnSluice } from '../../support/sluice.ts'
+import { testDirectory } from '../../support/test-directory.ts'
 import { launchBrowser, Visit } from './browser.ts'
 
 const LISTENERS = ['SCHEMA_REGISTRY', 'KAFKA_REST', 'CONNECT', 'KSQL', 'CONSOLE']
 
 it('fills the console', { timeout: 180_000 }, async () => {
-  const directory = temporaryDirectory('sluice-demo-')
-  onTestFinished(directory.remove)
+  const directory = testDirectory()
   const environment = {
     ...Object.fromEntries(LISTENERS.map((prefix) => [`${prefix}_LISTENERS`, '127.0.0.1:0'])),
-    KSQL_KSQL_STREAMS_STATE_DIR: `${directory.path}/sql`,
+    KSQL_KSQL_STREAMS_STATE_DIR: `${directory}/sql`,
   }
   const listen = `127.0.0.1:${await freePortWith([0])}`
   await using sluice = spawnSluice(
-    ['start', '--listen', listen, '--data-dir', `${directory.path}/data`, '--demo'],
+    ['start', '--listen', listen, '--data-dir', `${directory}/data`, '--demo'],
     environment,
   )
   await using browser = await launchBrowser()

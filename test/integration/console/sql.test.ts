@@ -23,20 +23,6 @@ async function run(text: string): Promise<void> {
   await visit.page.keyboard.press('ControlOrMeta+Enter')
 }
 
-async function checkAccessibility(): Promise<void> {
-  for (const [colorScheme, width] of [
-    ['dark', 380],
-    ['light', 1440],
-  ]) {
-    await visit.page.emulateMedia({ colorScheme })
-    await visit.page.setViewportSize({ width, height: 900 })
-    expect(await visit.violations()).toEqual([])
-    await eventually(() => visit.page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(
-      width,
-    )
-  }
-}
-
 beforeAll(async () => {
   const launching = launchBrowser()
   cluster = await startCluster()
@@ -62,7 +48,7 @@ SELECT * FROM totals EMIT CHANGES;`)
   await eventually(() => visit.cells('Rows')).toEqual([[KEY, '9007199254740992']])
   await sql(`INSERT INTO clicks VALUES ('${KEY}', 1)`)
   await eventually(() => visit.cells('Rows')).toEqual([[KEY, '9007199254740993']])
-  await checkAccessibility()
+  await visit.checkAccessibility()
   expect(await sql('SHOW QUERIES')).toContain('PUSH')
   await visit.click('Graph')
   await eventually(() => sql('SHOW QUERIES')).not.toContain('PUSH')
@@ -70,7 +56,7 @@ SELECT * FROM totals EMIT CHANGES;`)
 
 it('draws the graph, and describes a query', async () => {
   await visit.see('table on TOTALS')
-  await checkAccessibility()
+  await visit.checkAccessibility()
   await visit.page.getByRole('link', { name: /^CTAS_TOTALS/ }).click()
   await visit.heading('Plan').waitFor()
 })

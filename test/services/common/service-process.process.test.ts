@@ -2,21 +2,20 @@
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { serviceDefaults } from '../../../src/launch/service-defaults.ts'
-import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { freePortWith } from '../../cluster/support/free-port.ts'
 import { spawnSluice } from '../../support/sluice.ts'
+import { testDirectory } from '../../support/test-directory.ts'
 import { avro } from '../registry/schemas.ts'
 import { httpClient } from '../support.ts'
 
 const FREE_PORTS = { SCHEMA_REGISTRY_LISTENERS: '127.0.0.1:0', KAFKA_REST_LISTENERS: '127.0.0.1:0' }
 
 function startWith(services: string, environment, ...flags) {
-  const directory = temporaryDirectory('sluice-with-')
-  onTestFinished(directory.remove)
+  const directory = testDirectory()
   return spawnSluice(
-    ['start', '--listen', '127.0.0.1:0', '--data-dir', directory.path, '--with', services, ...flags],
+    ['start', '--listen', '127.0.0.1:0', '--data-dir', directory, '--with', services, ...flags],
     environment,
   )
 }
@@ -81,9 +80,8 @@ it('listens on every address in the image', () => {
 
 describe('on a cluster from sluice security init', () => {
   async function initialize() {
-    const directory = temporaryDirectory('sluice-with-')
-    onTestFinished(directory.remove)
-    const keys = `${directory.path}/keys`
+    const directory = testDirectory()
+    const keys = `${directory}/keys`
     const port = await freePortWith([0, 100])
     await spawnSluice(['security', 'init', '--dir', keys, '--port', String(port)]).exited
     const start = [
@@ -91,7 +89,7 @@ describe('on a cluster from sluice security init', () => {
       '--config',
       `${keys}/node/server.properties`,
       '--data-dir',
-      `${directory.path}/data`,
+      `${directory}/data`,
       '--with',
     ]
     return { keys, start, login: { SLUICE_COMMAND_CONFIG: `${keys}/admin.properties` } }

@@ -1,14 +1,14 @@
 /** How the configs of workers, connectors and plugins are read, and where plugins are found. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { defineConfig, key, validateConfig } from '../../../src/services/connect/api/index.ts'
 import { inspectConnector } from '../../../src/services/connect/config/connector-config.ts'
 import { TopicPattern } from '../../../src/services/connect/config/patterns.ts'
 import { Secrets } from '../../../src/services/connect/config/secrets.ts'
 import { loadPluginPath } from '../../../src/services/connect/plugins/plugin-path.ts'
 import { entryOf, Plugins } from '../../../src/services/connect/plugins/plugins.ts'
+import { testDirectory } from '../../support/test-directory.ts'
 import { asText, workerConfig } from './runtime/support.ts'
 import { recordingLog } from './test-clock.ts'
 
@@ -341,8 +341,7 @@ describe('plugins', () => {
     `{ name: '${name}', type: '${type}', config: { keys: {} }, startTask() {} }`
 
   function load(files, ...paths) {
-    const root = mkdtempSync(join(tmpdir(), 'plugins-'))
-    onTestFinished(() => rmSync(root, { recursive: true }))
+    const root = testDirectory()
     for (const [name, text] of Object.entries(files)) {
       mkdirSync(dirname(join(root, name)), { recursive: true })
       writeFileSync(join(root, name), text)

@@ -1,9 +1,8 @@
 /** The state that the records of a worker's topics describe, a standalone worker's files, and the harness for plugins. */
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { readdirSync, writeFileSync } from 'node:fs'
 import { open } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import {
   defineConfig,
   defineSink,
@@ -18,6 +17,7 @@ import { ConfigState, configRecords } from '../../../src/services/connect/storag
 import { fileLog } from '../../../src/services/connect/storage/state-log.ts'
 import { StatusState, statusKeys } from '../../../src/services/connect/storage/status-state.ts'
 import { openStandaloneStores } from '../../../src/services/connect/storage/stores.ts'
+import { testDirectory } from '../../support/test-directory.ts'
 
 describe('the config topic', () => {
   const { connector, tasks, targetState, taskCount } = configRecords
@@ -100,8 +100,7 @@ it("keeps a connector's topics apart from the statuses", () => {
 
 describe("a standalone worker's stores", () => {
   function temporaryFile() {
-    const directory = mkdtempSync(join(tmpdir(), 'offsets-'))
-    onTestFinished(() => rmSync(directory, { recursive: true }))
+    const directory = testDirectory()
     return { directory, path: join(directory, 'offsets') }
   }
 

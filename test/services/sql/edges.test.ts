@@ -2,8 +2,7 @@
 
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
-import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
+import { describe, expect, it } from 'vitest'
 import { RowBudget } from '../../../src/services/sql/expressions/budget.ts'
 import { compile } from '../../../src/services/sql/expressions/compiler.ts'
 import { FunctionLibrary } from '../../../src/services/sql/functions/library.ts'
@@ -12,6 +11,7 @@ import { Cursor } from '../../../src/services/sql/syntax/cursor.ts'
 import { parseExpression } from '../../../src/services/sql/syntax/expression-parser.ts'
 import { jsonWriter } from '../../../src/services/sql/types/json-writers.ts'
 import { printType } from '../../../src/services/sql/types/sql-types.ts'
+import { testDirectory } from '../../support/test-directory.ts'
 
 const world = {
   clock: { wallMs: () => 86_400_001 },
@@ -264,8 +264,7 @@ COALESCE(DAYS, 1) ==> ! Column DAYS is not available`))
 
 describe('user-defined functions', () => {
   async function load(files) {
-    const { path, remove } = temporaryDirectory('sql-functions-')
-    onTestFinished(remove)
+    const path = testDirectory()
     for (const [name, text] of Object.entries(files))
       writeFileSync(join(path, name), `export default ${text}`)
     return new FunctionLibrary(await loadFunctions(path))

@@ -6,6 +6,7 @@ import { Producer } from '../../../src/client/producer/producer.ts'
 import { promiseTurn } from '../../../src/runtime/node/timers/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 import { createTopic, reassign } from '../../client/admin-calls.ts'
+import { untilIn } from '../../support/wait.ts'
 
 type Configs = Readonly<Record<string, string>>
 
@@ -42,11 +43,7 @@ export async function replicaCluster({ nodes = 3, replicas, configs = {}, settin
     condition: () => boolean | Promise<boolean>,
     step: () => Promise<unknown> = () => simulation.pass(POLL_MS),
   ) => {
-    const deadlineMs = simulation.queue.nowMs + WAIT_MS_MAX
-    while (!(await condition())) {
-      expect(simulation.queue.nowMs, `waiting for ${condition}`).toBeLessThan(deadlineMs)
-      await step()
-    }
+    await untilIn({ nowMs: () => simulation.queue.nowMs, step }, String(condition), WAIT_MS_MAX, condition)
   }
   const untilInSync = (node: number) => until(async () => (await partition()).isrNodes.includes(node))
   const assign = (to: readonly number[]) =>

@@ -9,6 +9,7 @@ import { promiseTurn } from '../../../src/runtime/node/timers/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 import { createTopic } from '../../client/admin-calls.ts'
 import { readPartition } from '../../faults/support/read-partition.ts'
+import { steppedTime, untilIn } from '../../support/wait.ts'
 
 export const TOPIC = 'orders'
 export const PARTITIONS = 6
@@ -128,8 +129,8 @@ export async function sickCluster({ nodes = 3, extraBrokers = 0, settings = {}, 
     },
 
     async until(what: string, limitMs: number, holds: () => boolean) {
-      for (const endMs = simulation.queue.nowMs + limitMs; !holds(); await simulation.pass(100))
-        if (simulation.queue.nowMs > endMs) expect.fail(`Not within ${limitMs} ms: ${what}`)
+      const time = steppedTime(100, (ms) => simulation.pass(ms))
+      await untilIn(time, what, limitMs, holds)
     },
 
     async untilWell(limitMs = 60_000) {

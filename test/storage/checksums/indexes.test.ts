@@ -31,8 +31,7 @@ function transact(world: ManagedWorld, commits: boolean): void {
 
 /** The first transaction spans two segments. */
 async function worldWithAborts(config = {}): Promise<ManagedWorld> {
-  const world = new ManagedWorld(config)
-  await world.start()
+  const world = await ManagedWorld.started(config)
   world.create()
   for (const commits of [false, true, false, false]) transact(world, commits)
   world.clock.advance(300)

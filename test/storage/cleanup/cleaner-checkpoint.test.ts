@@ -36,8 +36,7 @@ async function clean(world: ManagedWorld, log: Log): Promise<void> {
 }
 
 async function cleanedLog(): Promise<ManagedWorld> {
-  const world = new ManagedWorld({ compacts: true, deletes: false, deleteRetentionMs: 0 })
-  await world.start()
+  const world = await ManagedWorld.started({ compacts: true, deletes: false, deleteRetentionMs: 0 })
   const log = world.create()
   append(world, log, [{ key: 'a' }, { key: 'b' }, { key: 'c' }])
   await clean(world, log)
@@ -79,8 +78,7 @@ it('a deleted key does not reappear in a log that was recreated just before a cr
 })
 
 it('a crash after compaction loses nothing, although recovery does not know the topic config', async () => {
-  const world = new ManagedWorld({ compacts: true, deletes: false, segmentBytes: 100 })
-  await world.start()
+  const world = await ManagedWorld.started({ compacts: true, deletes: false, segmentBytes: 100 })
   const log = world.create()
   append(world, log, [{ key: 'k' }, { key: 'k' }, { key: 'k' }, { key: 'x' }])
   await clean(world, log)
@@ -94,8 +92,7 @@ it('a crash after compaction loses nothing, although recovery does not know the 
 })
 
 it("recovery accepts the gaps that Kafka's cleaner leaves between segments", async () => {
-  const world = new ManagedWorld({ compacts: true, deletes: false })
-  await world.start()
+  const world = await ManagedWorld.started({ compacts: true, deletes: false })
   append(world, world.create(), [{ key: 'a' }, { key: 'k' }, { key: 'k' }, { key: 'x' }])
   world.kill()
   world.disk.remove('/data/t-0/00000000000000000001.log')
@@ -106,8 +103,7 @@ it("recovery accepts the gaps that Kafka's cleaner leaves between segments", asy
 })
 
 it('recovery accepts gaps in a cleaned segment that a truncation made active', async () => {
-  const world = new ManagedWorld({ compacts: true, deletes: false })
-  await world.start()
+  const world = await ManagedWorld.started({ compacts: true, deletes: false })
   const log = world.create()
   append(world, log, [{ key: 'a' }, { key: 'k' }, { key: 'k' }, { key: 'x' }])
   await clean(world, log)
@@ -123,8 +119,7 @@ it('recovery accepts gaps in a cleaned segment that a truncation made active', a
 })
 
 it('records lost after a truncation are not mistaken for a compaction gap', async () => {
-  const world = new ManagedWorld({ compacts: true, deletes: false })
-  await world.start()
+  const world = await ManagedWorld.started({ compacts: true, deletes: false })
   const log = world.create()
   append(world, log, [{ key: 'a' }, { key: 'b' }, { key: 'c' }, { key: 'd' }])
   world.manager.directoryOf(log)?.setCleanerOffset('t-0', 4)
@@ -144,8 +139,7 @@ it('records lost after a truncation are not mistaken for a compaction gap', asyn
 })
 
 it('lost records are not mistaken for a compaction gap when the default policy is compact', async () => {
-  const world = new ManagedWorld({ compacts: true, deletes: false })
-  await world.start()
+  const world = await ManagedWorld.started({ compacts: true, deletes: false })
   const log = world.create()
   for (const key of ['a', 'b', 'c']) {
     log.append(testBatch({ records: [{ key }] }), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
@@ -160,8 +154,7 @@ it('lost records are not mistaken for a compaction gap when the default policy i
 })
 
 it('a truncation above the recovery point lowers the cleaner checkpoint', async () => {
-  const world = new ManagedWorld({ compacts: true })
-  await world.start()
+  const world = await ManagedWorld.started({ compacts: true })
   const log = world.create()
   for (let count = 0; count < 4; count++)
     log.append(testBatch(), { origin: 'client', leaderEpoch: 0, nowMs: 0 })

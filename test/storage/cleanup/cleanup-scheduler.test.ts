@@ -53,8 +53,7 @@ describe('the cleanup scheduler', () => {
   })
 
   it('follows changes of log.cleaner.backoff.ms', async () => {
-    const world = new ManagedWorld()
-    await world.start()
+    const world = await ManagedWorld.started()
     let cleanerBackoffMs = 100
     const maintenance = new CleanupScheduler(world.manager, world.clock, silentLog, {
       retentionCheckIntervalMs: 1_000_000,

@@ -7,8 +7,7 @@ import { ManagedWorld } from '../support/managed-world.ts'
 it.each([1, 7])(
   'keeps the sequence of a producer whose next %i batches may still be truncated',
   async (count) => {
-    const world = new ManagedWorld({ compacts: true, minCleanableDirtyRatio: 0 })
-    await world.start()
+    const world = await ManagedWorld.started({ compacts: true, minCleanableDirtyRatio: 0 })
     const log = world.create()
     const options = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
     const records = [{ key: 'k' }]

@@ -50,8 +50,7 @@ function checkAgainstModel(
 
 async function history(seed: number): Promise<void> {
   const roll = dice(seed)
-  const world = new ManagedWorld(CONFIG, ['/data'], seed)
-  await world.start()
+  const world = await ManagedWorld.started(CONFIG, ['/data'], seed)
   let log = world.create()
   const model = new Model()
   let cleanedTo = 0
@@ -90,8 +89,7 @@ async function history(seed: number): Promise<void> {
 
 /** A durable log of several segments, with one key per batch. */
 async function withSixtyKeys(): Promise<{ readonly world: ManagedWorld; readonly log: Log }> {
-  const world = new ManagedWorld(CONFIG)
-  await world.start()
+  const world = await ManagedWorld.started(CONFIG)
   const log = world.create()
   for (let i = 0; i < 60; i++) {
     const records = [{ key: `k${i}`, value: 'v' }]
@@ -108,8 +106,7 @@ describe('compaction', () => {
 
   it('survives a crash at every disk operation', async () => {
     for (let failAt = 1; failAt < 400; failAt++) {
-      const world = new ManagedWorld(CONFIG, ['/data'], 9)
-      await world.start()
+      const world = await ManagedWorld.started(CONFIG, ['/data'], 9)
       const log = world.create()
       const model = new Model()
       const roll = dice(11)
@@ -191,8 +188,7 @@ describe('compaction', () => {
   })
 
   it('keeps serving a log with a malformed batch that an older leader accepted', async () => {
-    const world = new ManagedWorld({ ...CONFIG, compacts: false })
-    await world.start()
+    const world = await ManagedWorld.started({ ...CONFIG, compacts: false })
     const log = world.create()
     const append = (batch: Buffer): boolean =>
       log.append(batch, { origin: 'client', leaderEpoch: 0, nowMs: 1 }).ok
@@ -214,8 +210,7 @@ describe('compaction', () => {
   })
 
   it('keeps a tombstone until its horizon, then drops it', async () => {
-    const world = new ManagedWorld(CONFIG)
-    await world.start()
+    const world = await ManagedWorld.started(CONFIG)
     const log = world.create()
     const append = (key: string, value: string | null): void => {
       const batch = testBatch({ records: [{ key, value }], baseTimestamp: world.clock.nowMs })
@@ -245,8 +240,7 @@ describe('compaction', () => {
   })
 
   it('drops aborted data at once, and its marker only after the horizon', async () => {
-    const world = new ManagedWorld({ ...CONFIG, segmentBytes: 100_000 })
-    await world.start()
+    const world = await ManagedWorld.started({ ...CONFIG, segmentBytes: 100_000 })
     const log = world.create()
     const model = new Model()
     const always = (value: number) => (): number => value
@@ -287,8 +281,11 @@ describe('compaction', () => {
   })
 
   it('still reports transactions that were aborted while an older one was open', async () => {
-    const world = new ManagedWorld({ ...CONFIG, segmentBytes: 100_000, verifiesTransactions: false })
-    await world.start()
+    const world = await ManagedWorld.started({
+      ...CONFIG,
+      segmentBytes: 100_000,
+      verifiesTransactions: false,
+    })
     const log = world.create()
     const append = (batch: Buffer): void => {
       log.append(batch, { origin: 'coordinator', leaderEpoch: 0, nowMs: 1 })
@@ -314,8 +311,7 @@ describe('compaction', () => {
   })
 
   it('skips an empty batch for consumers and returns it to replicas', async () => {
-    const world = new ManagedWorld(CONFIG)
-    await world.start()
+    const world = await ManagedWorld.started(CONFIG)
     const log = world.create()
     const producer = { producerId: 5n, producerEpoch: 0 }
     const append = (sequence: number, key: string): void => {
@@ -357,8 +353,7 @@ describe('compaction', () => {
   })
 
   it('aborts on a full disk and leaves the log unchanged', async () => {
-    const world = new ManagedWorld(CONFIG)
-    await world.start()
+    const world = await ManagedWorld.started(CONFIG)
     const log = world.create()
     const model = new Model()
     for (let i = 0; i < 60; i++) model.append(world, log, dice(i), 4)
@@ -375,8 +370,7 @@ describe('compaction', () => {
   })
 
   it('waits for appends that are queued for a rolled segment', async () => {
-    const world = new ManagedWorld({ ...CONFIG, segmentBytes: 2.5 * ASYNC_BYTES })
-    await world.start()
+    const world = await ManagedWorld.started({ ...CONFIG, segmentBytes: 2.5 * ASYNC_BYTES })
     const log = world.create()
     const append = (key: string, sizeBytes: number): void => {
       const records = [{ key, value: 'v'.repeat(sizeBytes) }]
@@ -439,8 +433,7 @@ describe('compaction', () => {
   })
 
   it('aborts when the log is truncated concurrently', async () => {
-    const world = new ManagedWorld(CONFIG)
-    await world.start()
+    const world = await ManagedWorld.started(CONFIG)
     const log = world.create()
     const model = new Model()
     for (let i = 0; i < 60; i++) model.append(world, log, dice(i), 4)

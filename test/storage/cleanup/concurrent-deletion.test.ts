@@ -7,8 +7,7 @@ const LARGE = { segmentBytes: 1_500_000, fileDeleteDelayMs: 0, retentionBytes: 0
 
 /** Twenty 100 kB records from an earlier process, which are read asynchronously in chunks. */
 async function largeLog(compacts: boolean): Promise<ManagedWorld> {
-  const world = new ManagedWorld({ ...LARGE, compacts, minCleanableDirtyRatio: 0 })
-  await world.start()
+  const world = await ManagedWorld.started({ ...LARGE, compacts, minCleanableDirtyRatio: 0 })
   const log = world.create()
   for (let i = 0; i < 20; i++) {
     const records = [{ key: `key ${i}`, value: 'x'.repeat(100_000) }]

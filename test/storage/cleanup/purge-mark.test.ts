@@ -17,8 +17,7 @@ const FILE = '/a/t-0/purged-offset-checkpoint'
 
 /** A log with `user=secret` at offset 0. */
 async function logWithUser() {
-  const world = new ManagedWorld(CONFIG, ['/a', '/b'])
-  await world.start()
+  const world = await ManagedWorld.started(CONFIG, ['/a', '/b'])
   world.create()
   const append = (key: string, value: string | null): void => {
     const { nowMs } = world.clock

@@ -87,8 +87,11 @@ describe('retention', () => {
   })
 
   it('advances the log start offset and never reuses an offset after a power loss', async () => {
-    const world = new ManagedWorld({ segmentBytes: 1_000, retentionMs: 60_000, fileDeleteDelayMs: 1_000 })
-    await world.start()
+    const world = await ManagedWorld.started({
+      segmentBytes: 1_000,
+      retentionMs: 60_000,
+      fileDeleteDelayMs: 1_000,
+    })
     const log = world.create()
     const starts: number[] = []
     log.setListener({
@@ -124,8 +127,7 @@ describe('retention', () => {
   })
 
   it('DeleteRecords advances the log start offset at once and durably, and segments follow', async () => {
-    const world = new ManagedWorld({ segmentBytes: 1_000, retentionMs: -1 })
-    await world.start()
+    const world = await ManagedWorld.started({ segmentBytes: 1_000, retentionMs: -1 })
     const log = world.create()
     for (let i = 0; i < 9; i++) log.append(sizedBatch(400), OPTIONS)
     log.whenDurable(() => {})
@@ -143,8 +145,7 @@ describe('retention', () => {
   })
 
   it('advances the log start offset even if the disk is too full for a rename', async () => {
-    const world = new ManagedWorld({ segmentBytes: 1_000, retentionBytes: 1_000, retentionMs: -1 })
-    await world.start()
+    const world = await ManagedWorld.started({ segmentBytes: 1_000, retentionBytes: 1_000, retentionMs: -1 })
     const log = world.create()
     for (let i = 0; i < 9; i++) log.append(sizedBatch(400), OPTIONS)
     log.whenDurable(() => {})
@@ -159,8 +160,7 @@ describe('retention', () => {
   })
 
   it('does not delete a segment because of a corrupt time index', async () => {
-    const world = new ManagedWorld({ segmentBytes: 1_000, retentionMs: 60_000 })
-    await world.start()
+    const world = await ManagedWorld.started({ segmentBytes: 1_000, retentionMs: 60_000 })
     const log = world.create()
     const baseTimestamp = world.clock.nowMs
     for (let i = 0; i < 9; i++) log.append(sizedBatch(400, { baseTimestamp }), OPTIONS)
@@ -179,8 +179,7 @@ describe('retention', () => {
 })
 
 it('reads little of a segment whose first record has the max timestamp', async () => {
-  const world = new ManagedWorld({ segmentBytes: 8_000_000, retentionMs: 60_000 })
-  await world.start()
+  const world = await ManagedWorld.started({ segmentBytes: 8_000_000, retentionMs: 60_000 })
   const log = world.create()
   for (let i = 0; i < 80; i++) {
     log.append(sizedBatch(90_000, { baseTimestamp: i === 0 ? 2_000 : 1_000 }), OPTIONS)
@@ -199,8 +198,11 @@ it('reads little of a segment whose first record has the max timestamp', async (
 })
 
 it('does not read a segment that is deleted regardless of age', async () => {
-  const world = new ManagedWorld({ segmentBytes: 1_000, retentionMs: 60_000, retentionBytes: 1_000 })
-  await world.start()
+  const world = await ManagedWorld.started({
+    segmentBytes: 1_000,
+    retentionMs: 60_000,
+    retentionBytes: 1_000,
+  })
   const log = world.create()
   for (let i = 0; i < 9; i++) log.append(sizedBatch(400, { baseTimestamp: world.clock.nowMs }), OPTIONS)
   log.whenDurable(() => {})
@@ -217,8 +219,7 @@ describe('data after a corrupt batch', () => {
 
   /** One batch, then others almost a retention period later, two per segment. */
   async function withNewerBatches(batches: number): Promise<ManagedWorld> {
-    const world = new ManagedWorld(config)
-    await world.start()
+    const world = await ManagedWorld.started(config)
     const log = world.create()
     for (let i = 0; i < batches; i++) {
       log.append(sizedBatch(400, { baseTimestamp: world.clock.nowMs }), OPTIONS)
@@ -259,8 +260,11 @@ describe('data after a corrupt batch', () => {
 })
 
 it('leaves no index of a deleted segment that could not be sealed on a full disk', async () => {
-  const world = new ManagedWorld({ retentionMs: 1_000, segmentBytes: 1_000, indexIntervalBytes: 100 })
-  await world.start()
+  const world = await ManagedWorld.started({
+    retentionMs: 1_000,
+    segmentBytes: 1_000,
+    indexIntervalBytes: 100,
+  })
   const log = world.create()
   const append = (): void => {
     log.append(sizedBatch(300, { baseTimestamp: world.clock.nowMs }), OPTIONS)

@@ -50,8 +50,7 @@ async function cleanWithUnfinishedSwap(world: ManagedWorld, log: Log): Promise<v
 it.each(['.log', '.index', '.timeindex', '.log.swap', '.timeindex.swap'])(
   'keeps every key when renaming a %s fails once',
   async (ending) => {
-    const world = new ManagedWorld({ compacts: true, deletes: false, fileDeleteDelayMs: 100 })
-    await world.start()
+    const world = await ManagedWorld.started({ compacts: true, deletes: false, fileDeleteDelayMs: 100 })
     const log = world.create()
     append(world, log, ['a', 'b', 'a', 'c'])
     world.disk.fault = (operation, path) =>
@@ -72,8 +71,7 @@ it.each(['.log', '.index', '.timeindex', '.log.swap', '.timeindex.swap'])(
 )
 
 it('keeps the aborts of a cleaned segment that a truncation makes active again', async () => {
-  const world = new ManagedWorld({ compacts: true, deletes: false, verifiesTransactions: false })
-  await world.start()
+  const world = await ManagedWorld.started({ compacts: true, deletes: false, verifiesTransactions: false })
   const log = world.create()
   append(world, log, ['a', 'b', 'c', 'd'])
   await clean(world, log)
@@ -89,8 +87,7 @@ it('keeps the aborts of a cleaned segment that a truncation makes active again',
 })
 
 it('loses nothing in a crash during the compaction after an unfinished swap', async () => {
-  const world = new ManagedWorld({ compacts: true, deletes: false })
-  await world.start()
+  const world = await ManagedWorld.started({ compacts: true, deletes: false })
   const log = world.create()
   append(world, log, ['a', 'b', 'a', 'c'])
   await cleanWithUnfinishedSwap(world, log)
@@ -107,8 +104,7 @@ it('loses nothing in a crash during the compaction after an unfinished swap', as
 })
 
 it('appends to a segment with an unfinished swap, and finds it after a restart', async () => {
-  const world = new ManagedWorld({ compacts: true, deletes: false, verifiesTransactions: false })
-  await world.start()
+  const world = await ManagedWorld.started({ compacts: true, deletes: false, verifiesTransactions: false })
   const log = world.create()
   append(world, log, ['a', 'b', 'c', 'd'])
   await cleanWithUnfinishedSwap(world, log)
@@ -126,8 +122,7 @@ it('appends to a segment with an unfinished swap, and finds it after a restart',
 it('does not undo a truncation during any disk call of a compaction', async () => {
   let isOver = false
   for (let waitsAt = 0; !isOver; waitsAt++) {
-    const world = new ManagedWorld({ compacts: true, deletes: false })
-    await world.start()
+    const world = await ManagedWorld.started({ compacts: true, deletes: false })
     const log = world.create()
     const own = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
     for (const key of ['a', 'b', 'c', 'd']) log.append(testBatch({ records: [{ key }] }), own)
@@ -160,8 +155,7 @@ it('does not undo a truncation during any disk call of a compaction', async () =
 
 it('keeps aborted records hidden after a crash at any point of an aborted swap', async () => {
   const config = { compacts: true, deletes: false, verifiesTransactions: false }
-  const world = new ManagedWorld(config)
-  await world.start()
+  const world = await ManagedWorld.started(config)
   const log = world.create()
   const own = { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 } as const
   const producer = { producerId: 7n, producerEpoch: 0 }
@@ -180,16 +174,14 @@ it('keeps aborted records hidden after a crash at any point of an aborted swap',
   await clean(world, log)
   expect(left.length).toBeGreaterThan(4)
   for (const disk of left) {
-    const next = new ManagedWorld(config, ['/data'], 1, undefined, disk)
-    await next.start()
+    const next = await ManagedWorld.started(config, ['/data'], 1, undefined, disk)
     next.log().setHighWatermark(5)
     expect(consume(next, next.log()).map(({ key }) => key)).toEqual(['a', 'b', 'c'])
   }
 })
 
 it('removes all files of a deleted segment with an unfinished swap', async () => {
-  const world = new ManagedWorld({ compacts: true, deletes: false })
-  await world.start()
+  const world = await ManagedWorld.started({ compacts: true, deletes: false })
   append(world, world.create(), ['a', 'b', 'c'])
   await cleanWithUnfinishedSwap(world, world.log())
   world.log().truncateFullyAndStartAt(5, () => {})
@@ -201,8 +193,7 @@ it('removes all files of a deleted segment with an unfinished swap', async () =>
 })
 
 it('removes no record that a pending truncation relies on', async () => {
-  const world = new ManagedWorld({ compacts: true, deletes: false })
-  await world.start()
+  const world = await ManagedWorld.started({ compacts: true, deletes: false })
   const log = world.create()
   append(world, log, ['a', 'a', 'b'])
   await world.checkpoint()

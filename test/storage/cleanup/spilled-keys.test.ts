@@ -26,8 +26,7 @@ interface Fixture {
 }
 
 async function emptyLog(deleteRetentionMs = 86_400_000): Promise<Fixture> {
-  const world = new ManagedWorld({ ...CONFIG, deleteRetentionMs })
-  await world.start()
+  const world = await ManagedWorld.started({ ...CONFIG, deleteRetentionMs })
   return { world, log: world.create(), model: new Model() }
 }
 

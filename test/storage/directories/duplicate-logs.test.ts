@@ -7,8 +7,7 @@ import { ManagedWorld } from '../support/managed-world.ts'
 const OPTIONS = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
 
 it.each(['EIO', 'ENOSPC'] as const)('the promoted log stays current after %s', async (code) => {
-  const world = new ManagedWorld({}, ['/a', '/b'])
-  await world.start()
+  const world = await ManagedWorld.started({}, ['/a', '/b'])
   world.create().append(testBatch(), OPTIONS)
   world.settle()
   world.disk.fault = (operation, path) => (operation === 'rename' && path === '/a/t-0' ? code : null)

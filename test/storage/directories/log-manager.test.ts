@@ -37,8 +37,7 @@ describe('the log manager', () => {
   })
 
   it('rejects a second broker on the same directory', async () => {
-    const world = new ManagedWorld()
-    await world.start()
+    const world = await ManagedWorld.started()
     expect(world.another().openDirectories()).toMatchObject([
       { isLocked: true, failure: 'another process uses it' },
     ])
@@ -47,8 +46,7 @@ describe('the log manager', () => {
   })
 
   it('removes the clean shutdown marker before loading, and writes it after closing everything', async () => {
-    const world = new ManagedWorld()
-    await world.start()
+    const world = await ManagedWorld.started()
     world.create().append(testBatch(), OPTIONS)
     await world.stop()
     expect(world.disk.status('/data/.kafka_cleanshutdown')).not.toBeNull()
@@ -63,8 +61,7 @@ describe('the log manager', () => {
   })
 
   it('ignores the checkpoints of a log that was emptied after a clean shutdown, also after a crash', async () => {
-    const world = new ManagedWorld()
-    await world.start()
+    const world = await ManagedWorld.started()
     world.create().append(testBatch(), OPTIONS)
     await world.stop()
     world.disk.removeDirectory('/data/t-0')
@@ -84,8 +81,7 @@ describe('the log manager', () => {
   })
 
   it('syncs what a killed process wrote above a new log start offset before it counts as durable', async () => {
-    const world = new ManagedWorld()
-    await world.start()
+    const world = await ManagedWorld.started()
     world.create().truncateFullyAndStartAt(100, () => {})
     world.settle()
     // The recovery point is below the first segment, and no sync is requested for these appends.
@@ -105,8 +101,7 @@ describe('the log manager', () => {
   })
 
   it('detects corruption again at the next startup, even after a graceful shutdown', async () => {
-    const world = new ManagedWorld({ segmentBytes: 1_000 })
-    await world.start()
+    const world = await ManagedWorld.started({ segmentBytes: 1_000 })
     const log = world.create()
     const appended = (count: number): void => {
       for (let i = 0; i < count; i++) log.append(sizedBatch(400), OPTIONS)
@@ -128,8 +123,7 @@ describe('the log manager', () => {
   })
 
   it('never mistakes corruption at the end of durable data for a torn tail on later startups', async () => {
-    const world = new ManagedWorld()
-    await world.start()
+    const world = await ManagedWorld.started()
     for (let i = 0; i < 3; i++) world.create(i)
     for (let i = 0; i < 3; i++) world.log().append(sizedBatch(400), OPTIONS)
     world.log().whenDurable(() => {})
@@ -152,8 +146,7 @@ describe('the log manager', () => {
   })
 
   it('retries the leader epoch checkpoint once disk space is available', async () => {
-    const world = new ManagedWorld()
-    await world.start()
+    const world = await ManagedWorld.started()
     world.create().append(testBatch(), OPTIONS)
     world.log().whenDurable(() => {})
     world.settle()
@@ -166,8 +159,7 @@ describe('the log manager', () => {
   })
 
   it('rate-limits rollback warnings on a full disk', async () => {
-    const world = new ManagedWorld()
-    await world.start()
+    const world = await ManagedWorld.started()
     world.create()
     world.disk.fault = (operation) => (operation === 'write' ? 'ENOSPC' : null)
     for (let i = 0; i < 100; i++) {
@@ -183,8 +175,7 @@ describe('the log manager', () => {
   describe('a segment whose indexes do not fit on the disk', () => {
     /** Rolls while the disk is too full for the first segment's last index entries. */
     async function rolledOnFullDisk(): Promise<ManagedWorld> {
-      const world = new ManagedWorld({ segmentBytes: 1_000, indexIntervalBytes: 100 })
-      await world.start()
+      const world = await ManagedWorld.started({ segmentBytes: 1_000, indexIntervalBytes: 100 })
       const log = world.create()
       const append = (baseTimestamp: number): void => {
         log.append(sizedBatch(300, { baseTimestamp }), OPTIONS)
@@ -226,8 +217,7 @@ describe('the log manager', () => {
   })
 
   it('does not trust the page cache after a failed sync in an earlier incarnation', async () => {
-    const world = new ManagedWorld()
-    await world.start()
+    const world = await ManagedWorld.started()
     world.create().append(testBatch(), OPTIONS)
     world.log().whenDurable(() => {})
     world.settle()
@@ -254,8 +244,7 @@ describe('the log manager', () => {
     ['in the same segment', false],
     ['in the next one', true],
   ])('keeps a truncation whose sync failed, when the log continues %s', async (_, rolls) => {
-    const world = new ManagedWorld()
-    await world.start()
+    const world = await ManagedWorld.started()
     world.create()
     const append = async (baseTimestamp: number): Promise<Buffer> => {
       const batch = testBatch({ baseTimestamp })
@@ -283,8 +272,7 @@ describe('the log manager', () => {
   })
 
   it('takes only the partitions of a failed directory offline', async () => {
-    const world = new ManagedWorld({}, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({}, ['/a', '/b'])
     const logs = [0, 1, 2, 3].map((partition) => world.create(partition))
     const failed: string[] = []
     world.manager.onDirectoryFailed = (directory) => failed.push(directory.path)
@@ -320,8 +308,7 @@ describe('the log manager', () => {
   })
 
   it('starts the other directories if one cannot be opened', async () => {
-    const world = new ManagedWorld({}, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({}, ['/a', '/b'])
     for (let partition = 0; partition < 4; partition++) world.create(partition)
     await world.stop()
     world.disk.fault = (operation, path) => (path.startsWith('/b') && operation === 'list' ? 'EIO' : null)
@@ -331,8 +318,7 @@ describe('the log manager', () => {
   })
 
   it('deletes a partition at once and its files later, and allows a new log with its name', async () => {
-    const world = new ManagedWorld({ fileDeleteDelayMs: 1_000 })
-    await world.start()
+    const world = await ManagedWorld.started({ fileDeleteDelayMs: 1_000 })
     const old = world.create()
     old.append(testBatch(), OPTIONS)
     old.requestDurable()
@@ -362,8 +348,7 @@ describe('the log manager', () => {
     ['created in the same incarnation', false],
     ['created in the next incarnation', true],
   ])("does not apply a deleted log's checkpoints to a new log %s", async (_when, dies) => {
-    const world = new ManagedWorld({ segmentBytes: 1_000 })
-    await world.start()
+    const world = await ManagedWorld.started({ segmentBytes: 1_000 })
     const old = world.create()
     for (let i = 0; i < 9; i++) old.append(sizedBatch(400), OPTIONS)
     old.whenDurable(() => {})
@@ -397,8 +382,7 @@ describe('the log manager', () => {
   })
 
   it('keeps the directory online when a log is deleted while its marker is being removed', async () => {
-    const world = new ManagedWorld()
-    await world.start()
+    const world = await ManagedWorld.started()
     world.create().append(testBatch(), OPTIONS)
     await world.checkpoint()
     world.manager.delete('t', 0)
@@ -418,8 +402,7 @@ describe('the log manager', () => {
   })
 
   it('ignores unrelated entries and a partition that exists in two directories', async () => {
-    const world = new ManagedWorld({}, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({}, ['/a', '/b'])
     world.create()
     await world.stop()
     world.disk.makeDirectory('/b/t-0')
@@ -432,8 +415,7 @@ describe('the log manager', () => {
   })
 
   it('never writes into an unknown directory', async () => {
-    const world = new ManagedWorld()
-    await world.start()
+    const world = await ManagedWorld.started()
     world.disk.makeDirectory('/data/t-0')
     const foreign = world.disk.open('/data/t-0/00000000000000000000.log', 'create')
     foreign.writeSync([Buffer.from('somebody else’s')], 0)
@@ -445,8 +427,7 @@ describe('the log manager', () => {
   })
 
   it('keeps an unknown directory if the disk is too full to rename it', async () => {
-    const world = new ManagedWorld()
-    await world.start()
+    const world = await ManagedWorld.started()
     world.disk.makeDirectory('/data/t-0')
     world.disk.fault = (operation) => (operation === 'rename' ? 'ENOSPC' : null)
     expect(world.manager.create('t', 0, null).ok).toBe(false)
@@ -454,8 +435,7 @@ describe('the log manager', () => {
   })
 
   it('checkpoints high watermarks and recovery points only when they change', async () => {
-    const world = new ManagedWorld()
-    await world.start()
+    const world = await ManagedWorld.started()
     const log = world.create()
     log.append(testBatch(), OPTIONS)
     log.requestDurable()

@@ -15,8 +15,7 @@ const OWN = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
 const FOLDER_NAMES = /-0/
 
 async function withTwoLogs(): Promise<ManagedWorld> {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   for (const partition of [0, 1]) world.create(partition).append(testBatch(), OWN)
   world.settle()
   return world
@@ -50,8 +49,7 @@ it('frees the space for the rename itself', async () => {
 
 it('never restores part of a deleted log, since the partition may be assigned again', async () => {
   for (let seed = 1; seed <= 30; seed++) {
-    const world = new ManagedWorld({ segmentBytes: 200 })
-    await world.start()
+    const world = await ManagedWorld.started({ segmentBytes: 200 })
     const log = world.create(0)
     log.requestDurable()
     for (let batch = 0; batch < 6; batch++) log.append(testBatch(), OWN)
@@ -93,8 +91,7 @@ it('keeps the directory while it cannot be removed', async () => {
 })
 
 it('keeps other logs online when a replica moves away from a full disk', async () => {
-  const world = new ManagedWorld({}, ['/a', '/b'])
-  await world.start()
+  const world = await ManagedWorld.started({}, ['/a', '/b'])
   for (const partition of [0, 1, 2]) world.create(partition).append(testBatch(), OWN)
   world.settle()
   expect([0, 2].map((partition) => world.log(partition).directoryPath)).toEqual(['/a', '/a'])
@@ -111,8 +108,7 @@ it('keeps other logs online when a replica moves away from a full disk', async (
 it.each(['rename', 'syncDirectory'])(
   'keeps other logs online when promoting a future log fails with %s',
   async (failing) => {
-    const world = new ManagedWorld({}, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({}, ['/a', '/b'])
     for (const partition of [0, 1]) world.create(partition).append(testBatch(), OWN)
     world.settle()
     world.manager.createFuture('t', 0, '/b')
@@ -137,8 +133,7 @@ it.each([
 ] as const)(
   'keeps other logs online when the source directory cannot be renamed yet: %s, %s',
   async (failing, code) => {
-    const world = new ManagedWorld({}, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({}, ['/a', '/b'])
     for (const partition of [0, 1, 2]) world.create(partition).append(testBatch(), OWN)
     world.settle()
     world.manager.createFuture('t', 0, '/b')
@@ -158,8 +153,7 @@ it.each([
 
 it('sends pending writes to the deleted directory, not to a new log with its name', async () => {
   const asyncBytes = limits.syncWriteBytesMax + 1
-  const world = new ManagedWorld({ segmentBytes: asyncBytes + 1_000 })
-  await world.start()
+  const world = await ManagedWorld.started({ segmentBytes: asyncBytes + 1_000 })
   const producer = { producerId: 7n, producerEpoch: 0 }
   const old = world.create()
   old.append(sizedBatch(asyncBytes, { ...producer, baseSequence: 0 }), OWN)
@@ -181,8 +175,7 @@ it('sends pending writes to the deleted directory, not to a new log with its nam
 })
 
 it('does not remove the epoch file that a new log with the same name is writing', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   const old = world.create()
   old.append(testBatch(), OWN)
   world.settle()
@@ -201,8 +194,7 @@ it('does not remove the epoch file that a new log with the same name is writing'
 })
 
 it('never restores part of a deleted log after a crash before its marker was synced', async () => {
-  const world = new ManagedWorld({ segmentBytes: 100 })
-  await world.start()
+  const world = await ManagedWorld.started({ segmentBytes: 100 })
   const log = world.create()
   for (let batch = 0; batch < 5; batch++) log.append(testBatch(), OWN)
   log.whenDurable(() => {})
@@ -222,8 +214,7 @@ it('never restores part of a deleted log after a crash before its marker was syn
   await world.start()
   expect(world.manager.log('t', 0)).toBeNull()
   for (const disk of left) {
-    const next = new ManagedWorld({}, ['/data'], 1, undefined, disk)
-    await next.start()
+    const next = await ManagedWorld.started({}, ['/data'], 1, undefined, disk)
     const back = next.manager.log('t', 0)
     if (back !== null && back.logEndOffset > 0)
       expect([back.logStartOffset, back.logEndOffset]).toEqual([0, 5])
@@ -231,8 +222,7 @@ it('never restores part of a deleted log after a crash before its marker was syn
 })
 
 it('does not hide a new log of which a power loss left only the directory', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   for (let batch = 0; batch < 5; batch++)
     (world.manager.log('t', 0) ?? world.create()).append(testBatch(), OWN)
   world.log().whenDurable(() => {})
@@ -267,8 +257,7 @@ describe('a deleted log whose directory could not be renamed', () => {
   }
 
   it('passes no epochs to the next log with its name', async () => {
-    const world = new ManagedWorld()
-    await world.start()
+    const world = await ManagedWorld.started()
     const { state } = world.create()
     for (const epoch of [5, 7]) {
       world.log().assignLeaderEpoch(epoch)
@@ -280,8 +269,7 @@ describe('a deleted log whose directory could not be renamed', () => {
   })
 
   it('does not remove the marker of the next log with its name', async () => {
-    const world = new ManagedWorld()
-    await world.start()
+    const world = await ManagedWorld.started()
     world.create()
     await world.checkpoint()
     world.manager.delete('t', 0)
@@ -308,8 +296,7 @@ it('does not harm the next log with its name after a crash while its creation wa
   world.disk.fault = () => null
   expect(left.length).toBeGreaterThan(2)
   for (const disk of left) {
-    const next = new ManagedWorld({}, ['/data'], 1, world.clock, disk)
-    await next.start()
+    const next = await ManagedWorld.started({}, ['/data'], 1, world.clock, disk)
     expect(next.manager.log('t', 0)?.corruption ?? null).toBeNull()
     next.kill()
   }

@@ -10,8 +10,7 @@ const SENT = { producerId: 7n, producerEpoch: 0 }
 
 /** Three durable records, and a future log that has them too. */
 async function copied(): Promise<ManagedWorld> {
-  const world = new ManagedWorld({}, ['/a', '/b'])
-  await world.start()
+  const world = await ManagedWorld.started({}, ['/a', '/b'])
   const log = world.create()
   for (let baseSequence = 0; baseSequence < 3; baseSequence++)
     log.append(testBatch({ ...SENT, baseSequence }), OPTIONS)
@@ -69,8 +68,7 @@ it('records deleted during a move stay deleted across crashes before and after t
 })
 
 it('the future log of a topic with a very long name is found after a restart', async () => {
-  const world = new ManagedWorld({}, ['/a', '/b'])
-  await world.start()
+  const world = await ManagedWorld.started({}, ['/a', '/b'])
   const topic = 't'.repeat(249)
   expect(world.manager.create(topic, 0, 'AAAAAAAAAAAAAAAAAAAAAQ').ok).toBe(true)
   expect(world.manager.createFuture(topic, 0, '/b').ok).toBe(true)
@@ -80,8 +78,7 @@ it('the future log of a topic with a very long name is found after a restart', a
 })
 
 it('a move restores no deleted records after a power loss left only the future directory', async () => {
-  const world = new ManagedWorld({}, ['/a', '/b'])
-  await world.start()
+  const world = await ManagedWorld.started({}, ['/a', '/b'])
   for (let i = 0; i < 5; i++) (world.manager.log('t', 0) ?? world.create()).append(testBatch(), OPTIONS)
   world.log().whenDurable(() => {})
   world.settle()
@@ -101,8 +98,7 @@ it('a move restores no deleted records after a power loss left only the future d
 })
 
 it('a move backs off while its source is partly truncated', async () => {
-  const world = new ManagedWorld({}, ['/a', '/b'])
-  await world.start()
+  const world = await ManagedWorld.started({}, ['/a', '/b'])
   for (let i = 0; i < 3; i++) (world.manager.log('t', 0) ?? world.create()).append(testBatch(), OPTIONS)
   world.log().whenDurable(() => {})
   world.settle()
@@ -128,8 +124,7 @@ it('a move backs off while its source is partly truncated', async () => {
 })
 
 it('deleting a partition while a move reads it fails no directory', async () => {
-  const world = new ManagedWorld({ fileDeleteDelayMs: 5 }, ['/a', '/b'])
-  await world.start()
+  const world = await ManagedWorld.started({ fileDeleteDelayMs: 5 }, ['/a', '/b'])
   world.create().append(testBatch({ ...SENT, baseSequence: 0 }), OPTIONS)
   world.log().whenDurable(() => {})
   world.settle()
@@ -144,8 +139,7 @@ it('deleting a partition while a move reads it fails no directory', async () => 
 })
 
 it('a move away from a failing disk keeps the target directory online', async () => {
-  const world = new ManagedWorld({}, ['/a', '/b'])
-  await world.start()
+  const world = await ManagedWorld.started({}, ['/a', '/b'])
   world.create().append(testBatch({ ...SENT, baseSequence: 0 }), OPTIONS)
   world.log().roll(world.clock.nowMs)
   world.log().append(testBatch({ ...SENT, baseSequence: 1 }), OPTIONS)

@@ -8,8 +8,7 @@ const OPTIONS = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
 
 describe('a move between log directories', () => {
   it('delays the promotion while the future directory is being synced', async () => {
-    const world = new ManagedWorld({}, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({}, ['/a', '/b'])
     world.create()
     const created = world.manager.createFuture('t', 0, '/b')
     if (!created.ok) throw new Error(created.message)
@@ -21,8 +20,7 @@ describe('a move between log directories', () => {
   })
 
   it('moves the partition and deletes the source log', async () => {
-    const world = new ManagedWorld({ fileDeleteDelayMs: 1_000, segmentBytes: 1_000 }, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({ fileDeleteDelayMs: 1_000, segmentBytes: 1_000 }, ['/a', '/b'])
     const log = world.create()
     for (let i = 0; i < 6; i++) log.append(sizedBatch(400), OPTIONS)
     log.whenDurable(() => {})
@@ -53,8 +51,7 @@ describe('a move between log directories', () => {
   })
 
   it('keeps the start offset of an empty log across a power loss', async () => {
-    const world = new ManagedWorld({}, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({}, ['/a', '/b'])
     const { topicId } = world.create()
     world.log().truncateFullyAndStartAt(7, () => {})
     world.settle()
@@ -67,8 +64,7 @@ describe('a move between log directories', () => {
   })
 
   it('keeps the start offset after a graceful shutdown with an empty future log', async () => {
-    const world = new ManagedWorld({}, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({}, ['/a', '/b'])
     const { topicId } = world.create()
     world.log().truncateFullyAndStartAt(7, () => {})
     world.settle()
@@ -83,8 +79,7 @@ describe('a move between log directories', () => {
   })
 
   it('does not restore the source log after a power loss', async () => {
-    const world = new ManagedWorld({}, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({}, ['/a', '/b'])
     world.create().append(testBatch(), OPTIONS)
     world.manager.createFuture('t', 0, '/b')
     world.log().requestDurable()
@@ -102,8 +97,7 @@ describe('a move between log directories', () => {
   })
 
   it('checkpoints a partition that moved away and back', async () => {
-    const world = new ManagedWorld({}, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({}, ['/a', '/b'])
     for (let i = 0; i < 3; i++) (world.manager.log('t', 0) ?? world.create()).append(testBatch(), OPTIONS)
     world.log().whenDurable(() => {})
     await world.checkpoint()
@@ -122,8 +116,7 @@ describe('a move between log directories', () => {
   })
 
   it('keeps the source log if the rename of the future log cannot be synced', async () => {
-    const world = new ManagedWorld({}, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({}, ['/a', '/b'])
     world.create().append(testBatch(), OPTIONS)
     world.log().whenDurable(() => {})
     world.manager.createFuture('t', 0, '/b')
@@ -142,8 +135,7 @@ describe('a move between log directories', () => {
   })
 
   it('follows concurrent appends, truncations and deletions', async () => {
-    const world = new ManagedWorld({ fileDeleteDelayMs: 100, segmentBytes: 2_000 }, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({ fileDeleteDelayMs: 100, segmentBytes: 2_000 }, ['/a', '/b'])
     const log = world.create()
     const append = (epoch: number): void => {
       for (let i = 0; i < 5; i++) world.log().append(sizedBatch(400), { ...OPTIONS, leaderEpoch: epoch })
@@ -186,8 +178,7 @@ describe('a move between log directories', () => {
   })
 
   it.each([[[2]], [[2, 5]]])('copies again after the source diverged with epochs %j', async (epochs) => {
-    const world = new ManagedWorld({}, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({}, ['/a', '/b'])
     const log = world.create()
     const append = (leaderEpoch: number): void => {
       for (let i = 0; i < 3; i++)
@@ -213,8 +204,7 @@ describe('a move between log directories', () => {
   })
 
   it('moves a partition that starts inside a batch', async () => {
-    const world = new ManagedWorld({}, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({}, ['/a', '/b'])
     const log = world.create()
     log.append(testBatch({ records: [{}, {}, {}] }), OPTIONS)
     log.append(testBatch(), OPTIONS)
@@ -232,8 +222,7 @@ describe('a move between log directories', () => {
   })
 
   it('restores no records deleted during the move, even after a crash', async () => {
-    const world = new ManagedWorld({}, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({}, ['/a', '/b'])
     for (let i = 0; i < 5; i++) (world.manager.log('t', 0) ?? world.create()).append(testBatch(), OPTIONS)
     world.log().whenDurable(() => {})
     world.settle()
@@ -250,8 +239,7 @@ describe('a move between log directories', () => {
   })
 
   it('does not hide the records of a new log that replaces an abandoned future log', async () => {
-    const world = new ManagedWorld({}, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({}, ['/a', '/b'])
     const there = world.manager.directories[1]?.properties?.directoryId ?? null
     for (let i = 0; i < 5; i++) (world.manager.log('t', 0) ?? world.create()).append(testBatch(), OPTIONS)
     world.log().whenDurable(() => {})
@@ -275,8 +263,7 @@ describe('a move between log directories', () => {
   })
 
   it('abandons a future log of an earlier topic that a power loss restored', async () => {
-    const world = new ManagedWorld({}, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({}, ['/a', '/b'])
     const log = world.create()
     const created = world.manager.createFuture('t', 0, '/b')
     if (!created.ok) throw new Error(created.message)
@@ -295,8 +282,7 @@ describe('a move between log directories', () => {
   })
 
   it('sets aside the remains of a move that crashed', async () => {
-    const world = new ManagedWorld({}, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({}, ['/a', '/b'])
     world.create().append(testBatch(), OPTIONS)
     await world.stop()
     world.disk.makeDirectory('/b/t-0')
@@ -311,8 +297,7 @@ describe('a move between log directories', () => {
   })
 
   it('abandons a future log in the same directory as the current log', async () => {
-    const world = new ManagedWorld({ fileDeleteDelayMs: 100 }, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({ fileDeleteDelayMs: 100 }, ['/a', '/b'])
     world.create()
     world.manager.createFuture('t', 0, '/b')
     await world.stop()
@@ -332,8 +317,7 @@ describe('a move between log directories', () => {
   })
 
   it('is independent of a stalled move of an earlier topic with the same name', async () => {
-    const world = new ManagedWorld({}, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({}, ['/a', '/b'])
     const outcomes: string[] = []
     const begin = (name: string): void => {
       world.create().append(testBatch(), OPTIONS)
@@ -354,8 +338,7 @@ describe('a move between log directories', () => {
   })
 
   it('is not mistaken for an earlier log in the target directory after a power loss', async () => {
-    const world = new ManagedWorld({}, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({}, ['/a', '/b'])
     const there = world.manager.directories[1]?.properties?.directoryId ?? null
     const old = world.manager.create('t', 0, null, there)
     if (!old.ok) throw new Error(old.message)
@@ -375,8 +358,7 @@ describe('a move between log directories', () => {
   })
 
   it('does not restore a segment that the future log had deleted', async () => {
-    const world = new ManagedWorld({ fileDeleteDelayMs: 1_000 }, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({ fileDeleteDelayMs: 1_000 }, ['/a', '/b'])
     world.create().append(testBatch(), OPTIONS)
     world.settle()
     const created = world.manager.createFuture('t', 0, '/b')
@@ -391,8 +373,7 @@ describe('a move between log directories', () => {
   })
 
   it('deletes the future log of a stray partition', async () => {
-    const world = new ManagedWorld({}, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({}, ['/a', '/b'])
     const log = world.create()
     expect(world.manager.createFuture('t', 0, '/b').ok).toBe(true)
     world.manager.remove(log, 'stray')
@@ -400,8 +381,7 @@ describe('a move between log directories', () => {
   })
 
   it('finds an unfinished future log after a restart, and can abandon it', async () => {
-    const world = new ManagedWorld({}, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({}, ['/a', '/b'])
     world.create()
     world.manager.createFuture('t', 0, '/b')
     world.manager.futureLog('t', 0)?.whenDurable(() => {})
@@ -417,8 +397,7 @@ describe('a move between log directories', () => {
 })
 
 it('backs off on a full disk', async () => {
-  const world = new ManagedWorld({}, ['/a', '/b'])
-  await world.start()
+  const world = await ManagedWorld.started({}, ['/a', '/b'])
   world.create().append(testBatch(), OPTIONS)
   world.settle()
   world.manager.createFuture('t', 0, '/b')
@@ -439,8 +418,7 @@ it('backs off on a full disk', async () => {
 })
 
 it('restores a topic id lost in a power loss before the promotion', async () => {
-  const world = new ManagedWorld({}, ['/a', '/b'])
-  await world.start()
+  const world = await ManagedWorld.started({}, ['/a', '/b'])
   const { topicId } = world.create()
   world.log().append(testBatch(), OPTIONS)
   world.log().requestDurable()
@@ -462,8 +440,7 @@ it('restores a topic id lost in a power loss before the promotion', async () => 
 it.each([0, 3])(
   'detects duplicates of batches that retention deleted, after %i failures on a full disk',
   async (refusals) => {
-    const world = new ManagedWorld({ segmentBytes: 500, retentionBytes: 100 }, ['/a', '/b'])
-    await world.start()
+    const world = await ManagedWorld.started({ segmentBytes: 500, retentionBytes: 100 }, ['/a', '/b'])
     world.create()
     const sent = { producerId: 7n, producerEpoch: 0, baseSequence: 0 }
     world.log().append(testBatch(sent), OPTIONS)

@@ -11,8 +11,7 @@ it.each([
   ['restarts at a lower offset', 'truncateFullyAndStartAt'],
   ['truncates below its start', 'truncateTo'],
 ] as const)('a follower that %s keeps later appends across a crash', async (_, method) => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   const log = world.create()
   for (let offset = 0; offset < 4; offset++)
     log.append(testBatch(), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
@@ -34,8 +33,7 @@ it.each([
 })
 
 it('a log start offset that was rolled back on a full disk hides nothing after a crash', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   const log = world.create()
   const own = { origin: 'client', leaderEpoch: 2, nowMs: 0 } as const
   log.append(testBatch(), own)
@@ -68,8 +66,7 @@ it('a log start offset that was rolled back on a full disk hides nothing after a
 })
 
 it('the log start offset survives a power loss that restores deleted segments', async () => {
-  const world = new ManagedWorld({ segmentBytes: 100 })
-  await world.start()
+  const world = await ManagedWorld.started({ segmentBytes: 100 })
   const log = world.create()
   for (let offset = 0; offset < 5; offset++)
     log.append(testBatch(), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
@@ -91,8 +88,7 @@ it('the log start offset survives a power loss that restores deleted segments', 
 it('a log start offset above the log end after a power loss does not hide new appends', async () => {
   // With relaxed durability, deleted records may never have been synced.
   const durability = { kind: 'operating-system', flushMessages: 1_000, flushMs: 60_000 } as const
-  const world = new ManagedWorld({ durability })
-  await world.start()
+  const world = await ManagedWorld.started({ durability })
   const append = (count: number): void => {
     for (let i = 0; i < count; i++)
       world.log().append(testBatch(), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
@@ -117,8 +113,7 @@ it('a log start offset above the log end after a power loss does not hide new ap
 })
 
 it('recovers the epoch of records that reappear because only the epochs were checkpointed', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   const log = world.create()
   log.append(testBatch({ records: [{}, {}, {}] }), { origin: 'client', leaderEpoch: 1, nowMs: 0 })
   log.whenDurable(() => {})

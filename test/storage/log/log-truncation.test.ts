@@ -8,8 +8,7 @@ const CHECKPOINT = '/data/recovery-point-offset-checkpoint.tmp'
 
 /** A log of five records below its recovery point. */
 async function checkpointedLog(config: Partial<LogConfig> = {}): Promise<ManagedWorld> {
-  const world = new ManagedWorld(config)
-  await world.start()
+  const world = await ManagedWorld.started(config)
   const log = world.create()
   for (let i = 0; i < 5; i++) log.append(testBatch(), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
   log.whenDurable(() => {})
@@ -243,8 +242,7 @@ it.each([
   ['where compaction left a gap', [{ baseOffset: 0 }, { baseOffset: 10 }, { baseOffset: 20 }], 15, 11],
   ['inside a batch', [{ baseOffset: 0 }, { baseOffset: 1, records: [{}, {}, {}] }], 3, 1],
 ])('a truncation %s leaves a valid log for the next startup', async (_, batches, offset, endOffset) => {
-  const world = new ManagedWorld({ compacts: true })
-  await world.start()
+  const world = await ManagedWorld.started({ compacts: true })
   const log = world.create()
   for (const batch of batches)
     log.append(testBatch({ ...batch, leaderEpoch: 0 }), { origin: 'replica', leaderEpoch: 0, nowMs: 0 })
@@ -292,8 +290,7 @@ it('a checkpoint in flight before a truncation does not cover later appends', as
 })
 
 it('a truncation below the first segment keeps other logs online if the new segment cannot be created yet', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   const log = world.create()
   log.truncateFullyAndStartAt(5, () => {})
   world.settle()
@@ -390,8 +387,7 @@ it('a truncation to the end of a segment removes garbage after its last batch', 
 })
 
 it('a truncation ignores an index entry that points past it', async () => {
-  const world = new ManagedWorld({ indexIntervalBytes: 100 })
-  await world.start()
+  const world = await ManagedWorld.started({ indexIntervalBytes: 100 })
   const batch = sizedBatch(300)
   const log = world.create()
   for (let i = 0; i < 10; i++) log.append(Buffer.from(batch), { origin: 'client', leaderEpoch: 0, nowMs: 0 })

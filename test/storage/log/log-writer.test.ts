@@ -187,8 +187,7 @@ describe('writing to a log', () => {
   })
 
   it('rejects an append if no file can be opened, and does not treat the retry as a duplicate', async () => {
-    const world = new ManagedWorld()
-    await world.start()
+    const world = await ManagedWorld.started()
     const append = (baseSequence: number) =>
       world.append(testBatch({ producerId: 9n, producerEpoch: 0, baseSequence }))
     world.create()
@@ -202,8 +201,7 @@ describe('writing to a log', () => {
   })
 
   it('keeps the directory online if an evicted file cannot be reopened', async () => {
-    const world = new ManagedWorld()
-    await world.start()
+    const world = await ManagedWorld.started()
     const log = world.create()
     const own = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
     log.append(testBatch(), own)
@@ -222,8 +220,7 @@ describe('writing to a log', () => {
     ['ENOSPC', false],
     ['EMFILE', true],
   ] as const)('reports an abort although its index cannot be written: %s', async (code, hasIndex) => {
-    const world = new ManagedWorld({ verifiesTransactions: false })
-    await world.start()
+    const world = await ManagedWorld.started({ verifiesTransactions: false })
     world.create()
     const abort = (producerId: bigint): void => {
       const options = { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 } as const

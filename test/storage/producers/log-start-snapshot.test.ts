@@ -19,8 +19,7 @@ function append(log: Log, baseSequence: number) {
 /** Two batches per segment. */
 async function logOf(batches: number, retentionMs = -1): Promise<ManagedWorld> {
   const config = { segmentBytes: 2 * testBatch().length, retentionMs }
-  const world = new ManagedWorld(config, ['/data', '/other'])
-  await world.start()
+  const world = await ManagedWorld.started(config, ['/data', '/other'])
   const log = world.create()
   for (let sequence = 0; sequence < batches; sequence++) appendDurably(world, sequence)
   log.setHighWatermark(batches)
@@ -147,8 +146,7 @@ it('retention syncs nothing if no producer batch is deleted', async () => {
 })
 
 it('retention does not snapshot a producer epoch from a later marker', async () => {
-  const world = new ManagedWorld({ verifiesTransactions: false, retentionMs: -1 })
-  await world.start()
+  const world = await ManagedWorld.started({ verifiesTransactions: false, retentionMs: -1 })
   const log = world.create()
   log.append(testBatch({ producerId: 9n, producerEpoch: 0, baseSequence: 0, attributes: 0x10 }), OWN)
   log.roll(world.clock.nowMs)
@@ -218,8 +216,7 @@ it('a snapshot does not restore truncated producer state when the epoch checkpoi
 
 it('an epoch bumped by a marker survives whatever a power loss restores', async () => {
   for (let kept = 0; kept < 20; kept++) {
-    const world = new ManagedWorld({ verifiesTransactions: false, retentionMs: -1 })
-    await world.start()
+    const world = await ManagedWorld.started({ verifiesTransactions: false, retentionMs: -1 })
     const log = world.create()
     log.append(testBatch({ producerId: 9n, producerEpoch: 0, baseSequence: 0, attributes: 0x10 }), OWN)
     log.append(markerBatch({ producerId: 9n, producerEpoch: 1, commits: true }), OWN)
@@ -260,8 +257,7 @@ it('a snapshot at the log end survives the removal of the torn segment after it'
   world.disk.fault = () => null
   const starts = new Set<number>()
   for (const disk of left) {
-    const next = new ManagedWorld({}, ['/data'], 1, world.clock, disk)
-    await next.start()
+    const next = await ManagedWorld.started({}, ['/data'], 1, world.clock, disk)
     starts.add(next.log().logStartOffset)
     append(next.log())
     next.clock.turn()

@@ -10,8 +10,7 @@ function batch(baseSequence: number): Buffer {
 }
 
 it('acknowledges several duplicate batches only if all are in the log', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   const log = world.create()
   log.append(Buffer.concat([batch(0), batch(1)]), OPTIONS)
   const again = log.append(Buffer.concat([batch(0), batch(1)]), OPTIONS)

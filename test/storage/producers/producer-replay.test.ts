@@ -16,8 +16,7 @@ const isAbort = (step: ContentStep): boolean => step.kind === 'write' && step.by
 
 /** A transaction with a record in each of two segments, and no snapshot at the start of the second. */
 async function withTransaction(...then: readonly Buffer[]): Promise<ManagedWorld> {
-  const world = new ManagedWorld({ verifiesTransactions: false, retentionMs: -1 })
-  await world.start()
+  const world = await ManagedWorld.started({ verifiesTransactions: false, retentionMs: -1 })
   const producer = { producerId: 9n, producerEpoch: 0, attributes: 0x10 }
   world.create().append(testBatch({ ...producer, baseSequence: 0 }), OWN)
   world.log().roll(world.clock.nowMs)
@@ -50,8 +49,7 @@ it('a transaction reopens when a power loss removes its marker', async () => {
 })
 
 it('a synced abort stays on disk while startup replays the producers', async () => {
-  const world = new ManagedWorld({ verifiesTransactions: false })
-  await world.start()
+  const world = await ManagedWorld.started({ verifiesTransactions: false })
   const producer = { producerId: 9n, producerEpoch: 0, attributes: 0x10 }
   world.create().append(testBatch({ ...producer, baseSequence: 0 }), OWN)
   world.log().append(marker(false), OWN)
@@ -75,8 +73,7 @@ it('a synced abort stays on disk while startup replays the producers', async () 
 })
 
 it('an index entry for a lost abort does not hide later appends', async () => {
-  const world = new ManagedWorld({ verifiesTransactions: false })
-  await world.start()
+  const world = await ManagedWorld.started({ verifiesTransactions: false })
   const sent = { producerId: 9n, producerEpoch: 0, attributes: 0x10, baseSequence: 0 }
   const log = world.create()
   for (const batch of [testBatch(sent), marker(false)]) log.append(batch, OWN)
@@ -94,8 +91,7 @@ it('an index entry for a lost abort does not hide later appends', async () => {
 })
 
 it('ignores zeros that a power loss left in a transaction index', async () => {
-  const world = new ManagedWorld({ verifiesTransactions: false })
-  await world.start()
+  const world = await ManagedWorld.started({ verifiesTransactions: false })
   const log = world.create()
   const sent = { producerId: 9n, producerEpoch: 0, attributes: 0x10, baseSequence: 0 }
   log.append(testBatch(), OWN)
@@ -117,8 +113,7 @@ it('ignores zeros that a power loss left in a transaction index', async () => {
 })
 
 it('an abort is reported while its batches exist, wherever their deletion crashed', async () => {
-  const world = new ManagedWorld({ verifiesTransactions: false, retentionMs: -1 })
-  await world.start()
+  const world = await ManagedWorld.started({ verifiesTransactions: false, retentionMs: -1 })
   const log = world.create()
   log.append(testBatch({ producerId: 9n, producerEpoch: 0, baseSequence: 0, attributes: 0x10 }), OWN)
   log.append(marker(false), OWN)
@@ -137,8 +132,7 @@ it('an abort is reported while its batches exist, wherever their deletion crashe
   expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(0)
   world.disk.fault = () => null
   for (const disk of left) {
-    const next = new ManagedWorld({}, ['/data'], 1, world.clock, disk)
-    await next.start()
+    const next = await ManagedWorld.started({}, ['/data'], 1, world.clock, disk)
     const isThere = next.log().logStartOffset === 0
     expect(next.log().abortedTransactions(0, 3)).toHaveLength(isThere ? 1 : 0)
     next.kill()

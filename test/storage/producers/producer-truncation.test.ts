@@ -3,8 +3,7 @@ import { markerBatch, testBatch } from '../support/batches.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
 
 it('a truncated abort hides nothing after a clean shutdown and a power loss', async () => {
-  const world = new ManagedWorld({ verifiesTransactions: false })
-  await world.start()
+  const world = await ManagedWorld.started({ verifiesTransactions: false })
   const transact = (producerEpoch: number, commits: boolean): void => {
     const producer = { producerId: 7n, producerEpoch }
     const options = { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 } as const
@@ -29,8 +28,7 @@ it('a truncated abort hides nothing after a clean shutdown and a power loss', as
 })
 
 it('a truncation that cannot replay the producer state marks the log as corrupt', async () => {
-  const world = new ManagedWorld({ segmentBytes: 3 * 90 })
-  await world.start()
+  const world = await ManagedWorld.started({ segmentBytes: 3 * 90 })
   const log = world.create()
   const batch = (baseSequence: number) => testBatch({ producerId: 7n, producerEpoch: 0, baseSequence })
   for (let i = 0; i < 5; i++) log.append(batch(i), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
@@ -53,8 +51,7 @@ it('a truncation that cannot replay the producer state marks the log as corrupt'
 })
 
 it('a truncated abort is not reported from a partial index write on a full disk', async () => {
-  const world = new ManagedWorld({ verifiesTransactions: false })
-  await world.start()
+  const world = await ManagedWorld.started({ verifiesTransactions: false })
   const log = world.create()
   const transact = (producerEpoch: number, commits: boolean): void => {
     const producer = { producerId: 7n, producerEpoch }
@@ -82,8 +79,7 @@ it('a truncated abort is not reported from a partial index write on a full disk'
 })
 
 it('a truncation discards a snapshot that was waiting for disk space', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   const append = (batch: Buffer): void => {
     world.append(batch)
     world.log().requestDurable()
@@ -104,8 +100,7 @@ it('a truncation discards a snapshot that was waiting for disk space', async () 
 })
 
 it('a shutdown during a truncation does not snapshot the truncated producers', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   const append = (baseSequence: number) =>
     world.append(testBatch({ producerId: 9n, producerEpoch: 0, baseSequence }))
   world.create()
@@ -128,8 +123,7 @@ it('a shutdown during a truncation does not snapshot the truncated producers', a
 it.each([5, 300])(
   'truncates uncommitted batches from a log of %d batches without reading the rest',
   async (batches) => {
-    const world = new ManagedWorld()
-    await world.start()
+    const world = await ManagedWorld.started()
     const log = world.create()
     const append = (baseSequence: number) =>
       world.append(

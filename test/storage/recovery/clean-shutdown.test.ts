@@ -16,8 +16,7 @@ function append(world: ManagedWorld, log: Log, count: number): void {
 
 /** A log of three records, with checkpoint entries of an earlier log of the same name that started at 5. */
 async function withStaleCheckpoints(): Promise<ManagedWorld> {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   const old = world.create()
   append(world, old, 5)
   old.deleteRecordsBefore(5)
@@ -65,8 +64,7 @@ it('retries removing the marker of a new log', async () => {
 })
 
 it('retries a checkpoint once disk space is available', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   append(world, world.create(), 3)
   world.log().deleteRecordsBefore(2)
   world.disk.fault = (_operation, path) => (path.startsWith('/data/log-start-offset') ? 'ENOSPC' : null)
@@ -82,8 +80,7 @@ it('retries a checkpoint once disk space is available', async () => {
 const firstOnly: Survival = { keepsNames: () => true, content: () => firstSteps(1) }
 
 it('a torn batch that recovery truncated does not reappear after a clean shutdown', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   append(world, world.create(), 3)
   await world.checkpoint()
   const { log } = world.log().state.segments.active
@@ -98,8 +95,7 @@ it('a torn batch that recovery truncated does not reappear after a clean shutdow
 })
 
 it.each([0, 3])('a short write after %i batches does not reappear after a clean shutdown', async (count) => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   append(world, world.create(), count)
   const { log } = world.log().state.segments.active
   world.disk.fault = (operation, path) => {
@@ -138,8 +134,7 @@ function foundAt(world: ManagedWorld, timestampMs: number): TimestampedOffset | 
 }
 
 it('a segment keeps its max timestamp across a clean shutdown after a roll failed on a full disk', async () => {
-  const world = new ManagedWorld({ segmentBytes: 1_000 })
-  await world.start()
+  const world = await ManagedWorld.started({ segmentBytes: 1_000 })
   world.create()
   appendAt(world, 1_000)
   // The time index now has an entry, which the next incarnation trusts.
@@ -157,8 +152,7 @@ it('a segment keeps its max timestamp across a clean shutdown after a roll faile
 
 describe('a segment whose time index cannot be opened for lack of descriptors', () => {
   async function worldWith(segmentBytes: number): Promise<ManagedWorld> {
-    const world = new ManagedWorld({ segmentBytes })
-    await world.start()
+    const world = await ManagedWorld.started({ segmentBytes })
     world.create()
     appendAt(world, 1_000)
     await world.stop()
@@ -233,8 +227,7 @@ describe('a segment whose time index cannot be opened for lack of descriptors', 
 })
 
 it('the first abort in a segment survives a clean shutdown and a power loss', async () => {
-  const world = new ManagedWorld({ verifiesTransactions: false })
-  await world.start()
+  const world = await ManagedWorld.started({ verifiesTransactions: false })
   const own = { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 } as const
   const producer = { producerId: 7n, producerEpoch: 0 }
   append(world, world.create(), 1)
@@ -251,8 +244,7 @@ it.each([
   ['EMFILE', false],
   ['EIO', true],
 ])('a transaction index that fails with %s is reported, not thrown', async (code, isOffline) => {
-  const world = new ManagedWorld({ verifiesTransactions: false })
-  await world.start()
+  const world = await ManagedWorld.started({ verifiesTransactions: false })
   const own = { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 } as const
   const producer = { producerId: 7n, producerEpoch: 0 }
   world.create().append(testBatch({ ...producer, baseSequence: 0, attributes: 0x10 }), own)
@@ -266,8 +258,7 @@ it.each([
 })
 
 it('an abort that a future log could not index on a full disk is reported after promotion', async () => {
-  const world = new ManagedWorld({ verifiesTransactions: false }, ['/a', '/b'])
-  await world.start()
+  const world = await ManagedWorld.started({ verifiesTransactions: false }, ['/a', '/b'])
   const own = { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 } as const
   const producer = { producerId: 7n, producerEpoch: 0 }
   world.create().append(testBatch({ ...producer, baseSequence: 0, attributes: 0x10 }), own)
@@ -287,8 +278,7 @@ it('an abort that a future log could not index on a full disk is reported after 
 })
 
 it('an empty future log does not prevent a clean shutdown', async () => {
-  const world = new ManagedWorld({}, ['/a', '/b'])
-  await world.start()
+  const world = await ManagedWorld.started({}, ['/a', '/b'])
   append(world, world.create(), 3)
   world.log().deleteRecordsBefore(2)
   world.manager.createFuture('t', 0, '/b')
@@ -298,8 +288,7 @@ it('an empty future log does not prevent a clean shutdown', async () => {
 
 it('a checkpoint in flight does not prevent a clean shutdown', async () => {
   for (let slowMs = 1; slowMs < 40; slowMs++) {
-    const world = new ManagedWorld()
-    await world.start()
+    const world = await ManagedWorld.started()
     append(world, world.create(), 1)
     let syncs = 0
     // The second sync is that of the partition directory.

@@ -7,8 +7,7 @@ import { ManagedWorld } from '../support/managed-world.ts'
 const OWN = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
 
 it('a failed sync is not retried when a concurrent call ran out of descriptors', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   const log = world.create()
   log.append(testBatch(), OWN)
   world.clock.turn()
@@ -27,8 +26,7 @@ it('a failed sync is not retried when a concurrent call ran out of descriptors',
 })
 
 it('ENOSPC from the sync of a truncation fails the directory, because the batches could reappear', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   const log = world.create()
   for (let i = 0; i < 3; i++) log.append(testBatch(), OWN)
   log.whenDurable(() => {})
@@ -40,8 +38,7 @@ it('ENOSPC from the sync of a truncation fails the directory, because the batche
 })
 
 it('a topic id whose sync failed survives the next power loss', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   const log = world.create()
   log.append(testBatch(), OWN)
   world.disk.fault = (operation, path) =>
@@ -66,8 +63,7 @@ it('a topic id whose sync failed survives the next power loss', async () => {
 it.each<DiskErrorCode>(['EIO', 'ENOSPC'])(
   'a producer snapshot whose sync failed with %s survives the next power loss',
   async (code) => {
-    const world = new ManagedWorld({ retentionBytes: 10 })
-    await world.start()
+    const world = await ManagedWorld.started({ retentionBytes: 10 })
     const repeat = () =>
       world.log().append(testBatch({ producerId: 9n, producerEpoch: 0, baseSequence: 0 }), OWN)
     const persist = (): void => {
@@ -101,8 +97,7 @@ it.each<DiskErrorCode>(['EIO', 'ENOSPC'])(
 )
 
 it('a failed sync is recorded for the next process even without a free descriptor', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   const persist = (): void => {
     world.log().append(testBatch(), OWN)
     world.log().whenDurable(() => {})
@@ -128,8 +123,7 @@ it('a failed sync is recorded for the next process even without a free descripto
 })
 
 it('a failed sync writes its marker while related syncs are in flight', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   const log = world.create()
   world.later = (callback, operation) =>
     world.clock.schedule(operation === 'syncDirectory' ? 50 : 1, callback)
@@ -141,8 +135,7 @@ it('a failed sync writes its marker while related syncs are in flight', async ()
 })
 
 it('a failed sync of a truncation writes its marker while the epochs are being saved', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   const log = world.create()
   for (let i = 0; i < 3; i++) log.append(testBatch(), { ...OWN, leaderEpoch: i })
   log.whenDurable(() => {})
@@ -157,8 +150,7 @@ it('a failed sync of a truncation writes its marker while the epochs are being s
 })
 
 it('an abort survives a power loss when its index sync was retried after ENOSPC', async () => {
-  const world = new ManagedWorld({ verifiesTransactions: false })
-  await world.start()
+  const world = await ManagedWorld.started({ verifiesTransactions: false })
   const log = world.create()
   const producer = { producerId: 7n, producerEpoch: 0 }
   log.append(testBatch({ ...producer, baseSequence: 0, attributes: 0x10 }), OWN)
@@ -176,8 +168,7 @@ it('an abort survives a power loss when its index sync was retried after ENOSPC'
 })
 
 it('a failed sync writes its marker before a waiting log closes', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   const log = world.create()
   log.append(testBatch({ producerId: 7n, producerEpoch: 0, baseSequence: 0 }), OWN)
   log.close(() => {})

@@ -16,8 +16,7 @@ const epochsOf = (world: ManagedWorld): number[][] =>
 
 /** One record of epoch 1, which is checkpointed. */
 async function worldWithRecord(): Promise<ManagedWorld> {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   world.create().assignLeaderEpoch(1)
   append(world, 1)
   await world.checkpoint()

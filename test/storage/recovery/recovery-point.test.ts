@@ -165,8 +165,7 @@ it('no checkpoint covers data that a power loss can remove', async () => {
 })
 
 it('the recovery point waits for a concurrent epoch checkpoint, which may fail on a full disk', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   const log = world.create()
   log.append(testBatch(), { ...OPTIONS, leaderEpoch: 1 })
   log.whenDurable(() => {})
@@ -179,8 +178,7 @@ it('the recovery point waits for a concurrent epoch checkpoint, which may fail o
 })
 
 it('a truncation inside a batch causes no corruption after running out of descriptors', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   const log = world.create()
   for (const key of ['a', 'b']) log.append(testBatch({ records: [{ key }, { key }] }), OPTIONS)
   log.whenDurable(() => {})

@@ -65,8 +65,7 @@ describe('open files', () => {
   })
 
   it('serve many more logs than the limit', async () => {
-    const world = new ManagedWorld({ segmentBytes: 2_000, indexIntervalBytes: 300 })
-    await world.start()
+    const world = await ManagedWorld.started({ segmentBytes: 2_000, indexIntervalBytes: 300 })
     const logs = Array.from({ length: 60 }, (_, partition) => world.create(partition))
     for (let round = 0; round < 8; round++) {
       for (const log of logs) log.append(sizedBatch(500), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
@@ -81,8 +80,7 @@ describe('open files', () => {
 })
 
 it('keep other logs online when one log gets no descriptor', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   world.create(0)
   // Removing a directory needs a descriptor too.
   world.disk.fault = (operation) => (operation === 'open' || operation === 'remove' ? 'EMFILE' : null)

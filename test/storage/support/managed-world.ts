@@ -6,6 +6,7 @@ import { type LoadedLogs, LogManager } from '../../../src/storage/directories/lo
 import type { AppendOutcome } from '../../../src/storage/log/append/append-outcome.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../../src/storage/log/log-config.ts'
+import { stepUntilSettled } from '../../support/wait.ts'
 import { TestClock } from './world.ts'
 
 /** A seeded random number generator (mulberry32). */
@@ -57,6 +58,12 @@ export class ManagedWorld {
     this.manager = this.#create()
   }
 
+  static async started(...args: ConstructorParameters<typeof ManagedWorld>): Promise<ManagedWorld> {
+    const world = new ManagedWorld(...args)
+    await world.start()
+    return world
+  }
+
   /** Another manager on the same disk: a second broker, or the next incarnation. */
   another(): LogManager {
     return this.#create()
@@ -84,16 +91,8 @@ export class ManagedWorld {
   }
 
   /** Advances the clock until the promise settles. */
-  async #finish<T>(promise: Promise<T>): Promise<T> {
-    let isDone = false
-    const finished = promise.finally(() => {
-      isDone = true
-    })
-    while (!isDone) {
-      this.clock.advance(1)
-      await Promise.resolve()
-    }
-    return finished
+  #finish<T>(promise: Promise<T>): Promise<T> {
+    return stepUntilSettled(promise, Number.POSITIVE_INFINITY, () => this.clock.advance(1))
   }
 
   async stop(): Promise<void> {

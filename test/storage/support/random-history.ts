@@ -13,6 +13,7 @@ import { ReplicaMove } from '../../../src/storage/directories/replica-move.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
 import type { LogConfig } from '../../../src/storage/log/log-config.ts'
 import { SYNC_FAILED_FILE } from '../../../src/storage/recovery/tail-rewrite.ts'
+import { stepUntilSettled } from '../../support/wait.ts'
 import { checkLookups } from './lookups.ts'
 import { dice, ManagedWorld } from './managed-world.ts'
 import { PartitionModel } from './partition-model.ts'
@@ -154,16 +155,8 @@ export class RandomHistory {
     }
   }
 
-  async #finish<T>(promise: Promise<T>): Promise<T> {
-    let isDone = false
-    const finished = promise.finally(() => {
-      isDone = true
-    })
-    for (let ms = 0; !isDone; ms++) {
-      if (ms > ENDS_WITHIN_MS) throw new Error('it never ends')
-      await this.pass(1)
-    }
-    return finished
+  #finish<T>(promise: Promise<T>): Promise<T> {
+    return stepUntilSettled(promise, ENDS_WITHIN_MS, () => this.pass(1))
   }
 
   /** Starts a process on the disk and checks what it loads against the model. */

@@ -34,8 +34,7 @@ it.each([
   ['a member sends a request', (groups: GroupCoordinators) => groups.of('payments')],
   ['a client lists the groups', (groups: GroupCoordinators) => [...groups.all()][0]],
 ])('starts a coordinator whose leadership waited for a truncation, when %s', async (_case, ask) => {
-  const storage = new ManagedWorld()
-  await storage.start()
+  const storage = await ManagedWorld.started()
   const { clock } = storage
   const follower = { leader: 2, leaderEpoch: 0, partitionEpoch: 0, replicas: [1, 2], isr: [1, 2] }
   const partition = partitionOn(storage, follower)
@@ -70,8 +69,7 @@ it.each([
 ])(
   'confirms offsets only if it cannot have been deposed: %s',
   async (_case, leaderId, isLeaseHeld, isFollowed, expected) => {
-    const storage = new ManagedWorld()
-    await storage.start()
+    const storage = await ManagedWorld.started()
     const partition = partitionOn(storage, { replicas: [1, 2] })
     const groups = groupsOn(storage, partition, { leaderId, isLeaseHeld, isFollowed })
     groups.follow(image, [])

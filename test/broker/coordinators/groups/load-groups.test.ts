@@ -26,8 +26,7 @@ function loaded(world: ManagedWorld): LoadResult<GroupsState> | null {
 }
 
 it('fails on a corrupt log instead of rolling offsets back', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   world.create()
   expect(loaded(world)).toMatchObject({ ok: true })
   world.log().append(sizedBatch(400), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
@@ -40,8 +39,7 @@ it('fails on a corrupt log instead of rolling offsets back', async () => {
 })
 
 it('skips records of retired and future types', async () => {
-  const world = new ManagedWorld()
-  await world.start()
+  const world = await ManagedWorld.started()
   world.create()
   const value = { offset: 5n, metadata: '', commitTimestamp: 1n, expireTimestamp: -1n }
   const committed = encodeGroupRecord(

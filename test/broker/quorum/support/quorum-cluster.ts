@@ -4,6 +4,7 @@
  */
 import type { MetadataCommand } from '../../../../src/broker/quorum/metadata-quorum.ts'
 import { openRaftQuorum } from '../../../../src/broker/quorum/open-raft-quorum.ts'
+import { stepUntilSettled } from '../../../support/wait.ts'
 // The quorum imports this lazily, which takes real time that the virtual clock would not wait for.
 import '../../../../src/broker/quorum/transport/peer-codec.ts'
 import type { RaftQuorum } from '../../../../src/broker/quorum/raft-quorum.ts'
@@ -322,18 +323,8 @@ export class QuorumCluster {
   }
 
   /** Advances time until the promise settles. */
-  async settled<T>(promise: Promise<T>): Promise<T> {
-    let isDone = false
-    const finished = promise.finally(() => {
-      isDone = true
-    })
-    // Awaited below. This avoids an unhandled rejection until then.
-    finished.catch(() => {})
-    for (let passed = 0; !isDone; passed++) {
-      if (passed > 20_000) throw new Error('a promise was never settled')
-      await this.tick()
-    }
-    return finished
+  settled<T>(promise: Promise<T>): Promise<T> {
+    return stepUntilSettled(promise, 20_000, () => this.tick())
   }
 
   /** Sets a config through the leader and waits for the response. */

@@ -1,8 +1,8 @@
 /** The SASL configs of a broker, and PLAIN. The messages for clients are those of Kafka 4.3. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
+import { testDirectory } from '../../../support/test-directory.ts'
 import { exchange, LISTENER, openSasl, PREFIX } from './support.ts'
 
 const MECHANISMS = 'sasl.enabled.mechanisms'
@@ -14,8 +14,7 @@ const PLAIN = {
 const SCRAM = { [MECHANISMS]: 'SCRAM-SHA-256' }
 const INTER_BROKER = { 'inter.broker.listener.name': LISTENER }
 
-const directory = mkdtempSync(join(tmpdir(), 'sluice-jaas-'))
-afterAll(() => rmSync(directory, { recursive: true }))
+const directory = testDirectory(afterAll)
 
 test.each([
   ['\0alice\0hunter2', { principal: 'User:alice' }],

@@ -1,11 +1,11 @@
 /** Captures one transaction of a million rows, and freezes the broker on the way. */
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../../../../src/client/index.ts'
 import { BrokerCluster } from '../../../cluster/support/broker-cluster.ts'
 import { captureConfig } from '../../../integration/connectors/cdc-support.ts'
 import { spawnWorker } from '../../../services/connect/support.ts'
+import { memoryMiB } from '../../../support/process-usage.ts'
 import { eventually } from '../../../support/wait.ts'
 
 const ROWS = 1_000_000
@@ -17,10 +17,7 @@ export async function checkMemory(postgres): Promise<void> {
   const cluster = cleanup.adopt(await BrokerCluster.start({ nodes: 1 }), (started) => started.close())
   const worker = cleanup.use(await spawnWorker([cluster.bootstrap]))
   const client = cleanup.use(new Client({ bootstrap: cluster.bootstrap }))
-  const peakMib = () =>
-    Math.round(
-      Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${worker.child.pid}/status`, 'utf8'))[1]) / 1024,
-    )
+  const peakMib = () => memoryMiB(worker.child.pid, 'VmHWM')
   const arrived = (rows: number) =>
     eventually(async () => {
       const ends = await client.admin

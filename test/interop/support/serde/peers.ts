@@ -4,27 +4,19 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { executeForBytes, executeSync } from '../../../support/processes.ts'
 
-function install(name: string, marker: string, command: string, ...words: string[]): string {
+const NPM_INSTALL = ['npm', 'install', '--prefix', '.', '--ignore-scripts', '--no-audit']
+const PIP_INSTALL = ['python3', '-m', 'pip', 'install', '-q', '--target', '.']
+
+function install(name: string, marker: string, ...command: string[]): string {
   const directory = join(tmpdir(), 'sluice-interop', name)
   mkdirSync(directory, { recursive: true })
-  if (!existsSync(join(directory, marker)))
-    executeSync([command, ...words], { cwd: directory, stdio: 'inherit' })
+  if (!existsSync(join(directory, marker))) executeSync(command, { cwd: directory, stdio: 'inherit' })
   return directory
 }
 
 function nodePeers(): string {
   const packages = ['@bufbuild/buf@1.76.0', '@confluentinc/schemaregistry@1.10.1']
-  return install(
-    'serde-node',
-    'node_modules/@confluentinc',
-    'npm',
-    'install',
-    '--prefix',
-    '.',
-    '--ignore-scripts',
-    '--no-audit',
-    ...packages,
-  )
+  return install('serde-node', 'node_modules/@confluentinc', ...NPM_INSTALL, ...packages)
 }
 
 export function requirePeer(name: string) {
@@ -42,31 +34,14 @@ export function pythonPath(): string {
   return install(
     'serde-python',
     'confluent_kafka',
-    'python3',
-    '-m',
-    'pip',
-    'install',
-    '-q',
-    '--target',
-    '.',
+    ...PIP_INSTALL,
     'confluent-kafka[avro,json,protobuf,schemaregistry]==2.16.2',
   )
 }
 
 export function pythonFormatsPath(): string {
   const packages = ['avro==1.12.2', 'grpcio-tools']
-  return install(
-    'serde-formats',
-    'avro',
-    'python3',
-    '-m',
-    'pip',
-    'install',
-    '-q',
-    '--target',
-    '.',
-    ...packages,
-  )
+  return install('serde-formats', 'avro', ...PIP_INSTALL, ...packages)
 }
 
 export function openTelemetryProtos(): string {

@@ -1,12 +1,12 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
-import { temporaryDirectory } from '../../../../src/runtime/node/files/temporary-directory.ts'
+import { expect, it } from 'vitest'
 import { SeededRandom } from '../../../../src/runtime/seeded-random.ts'
 import { parseConfig } from '../../../../src/services/connect/api/config.ts'
 import { testSource } from '../../../../src/services/connect/api/harness.ts'
 import { datagenSource } from '../../../../src/services/connect/connectors/datagen/connector.ts'
 import { QUICKSTARTS } from '../../../../src/services/connect/connectors/datagen/quickstarts.ts'
+import { testDirectory } from '../../../support/test-directory.ts'
 import { startVirtual } from '../../virtual.ts'
 import { readRecords, startWorker } from '../virtual.ts'
 
@@ -93,12 +93,11 @@ it('repeats the sequence of a seed across a restart, and gives each task its own
 })
 
 it('runs each quickstart on a worker, and reads a schema file only from an allowed directory', async () => {
-  const directory = temporaryDirectory('sluice-datagen-')
-  onTestFinished(directory.remove)
-  const file = join(directory.path, 'a.avsc')
+  const directory = testDirectory()
+  const file = join(directory, 'a.avsc')
   writeFileSync(file, schemaOf({ type: 'long', logicalType: 'timestamp-millis' }))
   await using virtual = await startVirtual()
-  const worker = await startWorker(virtual, { 'allowed.directories': directory.path })
+  const worker = await startWorker(virtual, { 'allowed.directories': directory })
   const create = (name, config) =>
     worker.create(name, {
       'connector.class': 'Datagen',

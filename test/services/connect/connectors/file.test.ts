@@ -3,7 +3,6 @@ import {
   appendFileSync,
   copyFileSync,
   mkdirSync,
-  mkdtempSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -11,18 +10,17 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { open } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { testSink, testSource } from '../../../../src/services/connect/api/index.ts'
 import { LineReader } from '../../../../src/services/connect/connectors/file/line-reader.ts'
 import { fileSink } from '../../../../src/services/connect/connectors/file/sink.ts'
 import { fileSource } from '../../../../src/services/connect/connectors/file/source.ts'
+import { testDirectory } from '../../../support/test-directory.ts'
 import { recordingLog, TestClock } from '../test-clock.ts'
 
 function setUp(content) {
-  const directory = mkdtempSync(join(tmpdir(), 'file-source-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = testDirectory()
   const file = join(directory, 'app.log')
   if (content !== null) writeFileSync(file, content)
   const offsets = new Map()

@@ -1,12 +1,11 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { nodeServiceWorld } from '../../../../src/services/common/world.ts'
 import { readMirrorConfig } from '../../../../src/services/connect/mirror/mirror-config.ts'
+import { testDirectory } from '../../../support/test-directory.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'mirror-config-'))
-afterAll(() => rmSync(directory, { recursive: true }))
+const directory = testDirectory(afterAll)
 
 const BASE = `clusters = A, B
 A.bootstrap.servers = a1:9092, a2:9092
