@@ -1,3 +1,4 @@
+/** The manifest, the lock file, the exports and the launcher. test/integration/install.test.ts installs the package for real. */
 import { cpSync, readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { describe, expect, it } from 'vitest'

@@ -1,3 +1,4 @@
+/** The one test of `npm test` with real processes: three nodes, kafkajs and the CLI, through the loss of a node. */
 import { expect, it, onTestFinished } from 'vitest'
 import { BrokerCluster } from './cluster/support/broker-cluster.ts'
 import { kafkaOf, readTopic } from './cluster/support/kafkajs-client.ts'

@@ -1,3 +1,9 @@
+/**
+ * The cost of backups to a broker, the rate of a restore, the memory of both at two sizes, and what merging adds to the uploads
+ * of slowly growing partitions. It needs the connectors' servers.
+ *
+ *   npm run bench -- backup [--megabytes 100] [--seconds 15] [--store-dir /dev/shm] [cost] [size] [merging]
+ */
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,3 +1,14 @@
+/**
+ * Records per CPU second of the client, for Sluice's and the other Node.js clients, against one broker.
+ *
+ *   npm run bench -- client [--rdkafka DIRECTORY] [--records 1000000] [--rounds 3] [--only NAME]
+ *                           [--mode produce|consume|idle]
+ *
+ * `--rdkafka` is the directory of an installed node-rdkafka or @confluentinc/kafka-javascript. `--records` applies to
+ * 100-byte records, and half as many have 1 KiB. Records have keys and go to six partitions, uncompressed. Only
+ * Sluice's producer is idempotent. Every topic that a client wrote is read back, and all consumers read the same one.
+ * `--only kafkajs` compares kafkajs with its replacement.
+ */
 import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { LATEST, lookUpOffset } from '../../src/client/consumer/list-offsets.ts'

@@ -1,3 +1,7 @@
+/**
+ * A worker's peak memory while the JDBC source copies a table and one ten times as large: `npm run bench -- connector-memory [ROWS]`.
+ * Needs Linux and CONNECTOR_SERVERS.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../../src/client/index.ts'
 import { BrokerCluster } from '../../test/cluster/support/broker-cluster.ts'

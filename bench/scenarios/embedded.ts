@@ -1,3 +1,15 @@
+/**
+ * Measures the startup time and memory of `startCluster`.
+ *
+ *   npm run bench -- embedded [--starts 200] [--cold 20]
+ *
+ * - Warm: consecutive starts in one process.
+ * - Cold: one process per start, from the import until the cluster serves.
+ * - Memory: a process with a cluster, alternating with an empty process.
+ *
+ * `--other COMMAND --other-stop COMMAND [--turns 5]` also measures another cluster. Each turn starts it once,
+ * then runs a share of Sluice's starts.
+ */
 import { parseArgs } from 'node:util'
 import { executeSync } from '../../test/support/processes.ts'
 import { percentile } from '../support/percentile.ts'

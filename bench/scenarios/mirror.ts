@@ -1,3 +1,9 @@
+/**
+ * Copies topics between two clusters with `sluice mirror` and with MirrorMaker 2, and reports each one's CPU and memory. Both run
+ * exactly once. It needs Linux, Java and Maven.
+ *
+ *   npm run bench -- mirror SOURCE TARGET [RECORDS]
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,3 +1,10 @@
+/**
+ * Measures the Schema Registry: startup, idle memory, loading 100,000 schemas, and lookups by id beside a bare fastify route.
+ *
+ *   npm run bench -- registry
+ *
+ * Each figure is the median of three. Lookups are compared by the server's CPU time, which the load generator cannot limit.
+ */
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'

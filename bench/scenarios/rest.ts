@@ -1,3 +1,10 @@
+/**
+ * Measures the REST Proxy: startup, idle memory, and batched produce beside `sluice/client`. It needs Linux.
+ *
+ *   npm run bench -- rest
+ *
+ * Each figure is the median of three. Rates are per CPU second of the proxy, or of this process while it runs the client.
+ */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from 'sluice/client'
 import { startBroker } from '../../test/cluster/support/broker-process.ts'

@@ -1,3 +1,9 @@
+/**
+ * The memory that `sluice/streams` needs for a large state, and the time in which a standby takes over. It needs Linux, and disk
+ * space for three times the state.
+ *
+ *   npm run bench -- streams [--only state|takeover] [--state-mib 2048] [--rounds 5]
+ */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -1,3 +1,9 @@
+/**
+ * Reads of tiered history, their effect on the tail, the replacement of a node, and the cost to other topics. It needs the
+ * connectors' servers.
+ *
+ *   npm run bench -- tiering [--megabytes 600] [history] [tail] [replace] [others]
+ */
 import { rmSync } from 'node:fs'
 import { connect, createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'

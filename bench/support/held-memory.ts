@@ -1,3 +1,10 @@
+/**
+ * Touches memory and releases it just before a measurement.
+ *
+ * A hypervisor reclaims a guest's free memory. The first touch of such pages costs about 2 CPU seconds per
+ * GB, ten times the cost of writing to the page cache, so a produce benchmark would measure the hypervisor. A
+ * separate process holds the memory and releases it by exiting.
+ */
 import { freemem } from 'node:os'
 import { launch } from '../../test/support/processes.ts'
 

@@ -1,3 +1,4 @@
+/** End-to-end latency of Sluice with and without syncing, and optionally of another broker. */
 import { join } from 'node:path'
 import { launch } from '../../test/support/processes.ts'
 import { median } from './percentile.ts'

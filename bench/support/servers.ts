@@ -1,3 +1,4 @@
+/** Starts the measured server processes, and reads their CPU time and memory from /proc. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

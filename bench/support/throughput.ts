@@ -1,3 +1,8 @@
+/**
+ * Runs the same load in alternation against the broker, the skeleton and optionally another broker.
+ *
+ * The main figure is CPU per request, which is the least sensitive to a noisy machine.
+ */
 import { join } from 'node:path'
 import { launch } from '../../test/support/processes.ts'
 import { holdMemory } from './held-memory.ts'

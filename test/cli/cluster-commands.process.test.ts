@@ -1,3 +1,4 @@
+/** Runs admin commands against a cluster started with `start --nodes 3`. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,3 +1,4 @@
+/** `sluice security` as a process, and the clusters that start from its files. */
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import kafkajs from 'kafkajs'

@@ -1,3 +1,4 @@
+/** `sluice start` as a process: its output, config validation and the `--nodes` supervisor. */
 import { readdirSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'

@@ -1,3 +1,4 @@
+/** The HTTP health checks and the CLI's deadline, on broker processes that are killed and frozen. */
 import { expect, onTestFinished, test } from 'vitest'
 import { tryExecuteSync } from '../support/processes.ts'
 import { sluiceCommand } from '../support/sluice.ts'

@@ -1,3 +1,4 @@
+/** Starts a broker on log directories that Kafka 4.3.1 wrote, after a clean and an unclean shutdown. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'

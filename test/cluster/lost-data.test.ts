@@ -1,3 +1,4 @@
+/** Operator mistakes on real processes with default configs, checked with kafkajs. */
 import { createHash } from 'node:crypto'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

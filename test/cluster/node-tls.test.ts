@@ -1,3 +1,4 @@
+/** Broker processes with mutual TLS in the quorum form a cluster and reject untrusted nodes. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

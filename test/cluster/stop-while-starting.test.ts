@@ -1,3 +1,4 @@
+/** One signal gracefully stops a node that is still waiting for its quorum. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

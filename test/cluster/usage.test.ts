@@ -1,3 +1,4 @@
+/** `sluice usage` on broker processes with SASL and ACLs, after a kafkajs workload and a shutdown of all nodes. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Kafka, logLevel, Partitioners } from 'kafkajs'

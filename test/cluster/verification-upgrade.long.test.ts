@@ -1,3 +1,4 @@
+/** The background check and `sluice partition verify` beside a node of an earlier release. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'

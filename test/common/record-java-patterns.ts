@@ -1,3 +1,9 @@
+/**
+ * Runs generated regular expressions and time patterns in Java 17, and prints those for which Sluice has another result.
+ *
+ *   node test/common/record-java-patterns.ts             rewrites what java-patterns.test.ts replays
+ *   node test/common/record-java-patterns.ts SEED COUNT  only compares, and exits with 1 on a difference
+ */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'

@@ -1,3 +1,4 @@
+/** Rewrites java-text.tsv with what Java prints and parses. It needs Java and Maven: `node test/common/record-java-text.ts`. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { java } from '../interop/support/programs.ts'

@@ -1,3 +1,4 @@
+/** Loads a metadata log, a metadata snapshot and a `__consumer_offsets` log that Kafka wrote. */
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { applyRecord, applyTransactionEnd } from '../../src/coordination/groups/apply.ts'

@@ -1,3 +1,4 @@
+/** Runs the `console` blocks of a page, and compares their output. `…` in the documented output stands for any text. */
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { expect } from 'vitest'

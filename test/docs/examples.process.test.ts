@@ -1,3 +1,4 @@
+/** Compiles every TypeScript example of the Markdown files in one run of tsc, against the source. */
 import { symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'

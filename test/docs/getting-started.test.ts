@@ -1,3 +1,7 @@
+/**
+ * Follows docs/start/getting-started.md and then docs/start/sql-tutorial.md on one real cluster, on other ports, and compares the
+ * documented output.
+ */
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'

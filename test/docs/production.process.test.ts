@@ -1,3 +1,4 @@
+/** Builds the cluster of the production page with its commands. Three loopback addresses stand for the machines. */
 import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import kafkajs from 'kafkajs'
 import { expect, it, onTestFinished } from 'vitest'

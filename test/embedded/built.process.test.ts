@@ -1,3 +1,8 @@
+/**
+ * The built `sluice/testing` package in a bare process, under node:test, and under the compiler.
+ *
+ * Needs `npm run build` and `npm run types`, which `npm test` runs first.
+ */
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'

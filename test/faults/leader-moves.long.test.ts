@@ -1,3 +1,4 @@
+/** Short runs of the leader moves script. It gets a process of its own, because kafkajs has other defaults under NODE_ENV=test. */
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { tryExecute } from '../support/processes.ts'

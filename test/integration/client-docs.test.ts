@@ -1,3 +1,4 @@
+/** Runs the samples of the client's guide against the built package. */
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { expect, it } from 'vitest'

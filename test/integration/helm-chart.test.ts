@@ -1,3 +1,4 @@
+/** Lints the Helm chart, and checks what it renders against Kubernetes' schemas and the broker's config loader. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'

@@ -1,3 +1,4 @@
+/** The decisions of the chart's scripts, with shell functions in place of the network. `test/kubernetes` runs them in pods. */
 import { writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { expect, it } from 'vitest'

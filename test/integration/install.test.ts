@@ -1,3 +1,4 @@
+/** Follows the README's Install section outside the checkout, on the oldest supported Node.js and on 24. Needs git and the npm registry. */
 import { cpSync, existsSync, readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'

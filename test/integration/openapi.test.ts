@@ -1,3 +1,4 @@
+/** Generates a client from each service's OpenAPI document with openapi-typescript, type-checks it and runs it. Needs the npm registry. */
 import { writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'

@@ -1,3 +1,4 @@
+/** Rolling upgrades to this checkout from the earlier releases, which are built from git history. */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

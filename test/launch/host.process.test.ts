@@ -1,3 +1,4 @@
+/** `sluice start --brokers` with real processes: a single node grows, loses a broker and its supervisor, and shrinks again. */
 import { readFileSync } from 'node:fs'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { freePortWith } from '../cluster/support/free-port.ts'

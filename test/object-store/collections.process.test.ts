@@ -1,3 +1,4 @@
+/** The built broker and its transfer thread. */
 import { writeFileSync } from 'node:fs'
 import { expect, it, onTestFinished } from 'vitest'
 import { startCountedBroker } from '../../bench/support/full-collections.ts'

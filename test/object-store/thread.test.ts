@@ -1,3 +1,4 @@
+/** A store whose calls run in the transfer thread. */
 import { expect, it, vi } from 'vitest'
 import { openBackupStore } from '../../src/broker/backup/restore/open-store.ts'
 import { errorFieldsOf } from '../../src/broker/object-store/thread-store.ts'

@@ -1,3 +1,4 @@
+/** `npm run test:planted [TEXT]`: checks that the tests catch each planted bug whose file or name has the text. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

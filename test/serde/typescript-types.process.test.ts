@@ -1,3 +1,4 @@
+/** Compiles the generated types together with values that the codecs decoded. */
 import { expect, it } from 'vitest'
 import { Decimal, Timestamp, typescriptTypes } from '../../src/serde/index.ts'
 import { checkTypes } from '../support/compiler.ts'

@@ -1,3 +1,4 @@
+/** Runs a range of seeds with one process per core, and prints the results. */
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import type { RunReport } from '../../src/simulation/run.ts'

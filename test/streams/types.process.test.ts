@@ -1,3 +1,4 @@
+/** Compiles uses of the DSL, one per line, and checks which lines the compiler refuses. */
 import { expect, it } from 'vitest'
 import { checkTypes } from '../support/compiler.ts'
 

@@ -1,3 +1,4 @@
+/** Builds earlier releases from git history, for the tests of upgrades. */
 import { mkdirSync, symlinkSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { executeSync } from './processes.ts'

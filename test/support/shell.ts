@@ -1,3 +1,4 @@
+/** Runs commands as a user would, outside the checkout. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { delimiter, dirname, join } from 'node:path'
 import { execute } from './processes.ts'

@@ -1,3 +1,4 @@
+/** The import check of `npm run check` reports each kind of broken import, and no valid one. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'

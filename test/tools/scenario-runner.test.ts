@@ -1,3 +1,4 @@
+/** The lists of scenarios match the files, and the runner is transparent to the scenario that it starts. */
 import { existsSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'

@@ -1,3 +1,4 @@
+/** A bundle of the client in a directory without `@opentelemetry/api`. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { build } from 'rolldown'

@@ -1,3 +1,4 @@
+/** Starts one or three nodes of Sluice or Apache Kafka with the same configs. Linux only. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,3 +1,4 @@
+/** The least that a produce can cost in this run: the same bytes through a socket into a file, and nothing else. */
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { pipeline } from 'node:stream/promises'

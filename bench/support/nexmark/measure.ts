@@ -1,3 +1,4 @@
+/** Measures a process that runs a query, from outside: its progress by its committed offsets, and its costs in Linux's /proc. */
 import { createHash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Client } from 'sluice/client'

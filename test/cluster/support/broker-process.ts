@@ -1,3 +1,4 @@
+/** Runs the built broker as a process, on a free port and with its own data directory. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,3 +1,4 @@
+/** A certificate authority for one test, and the certificates that it issues with openssl. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

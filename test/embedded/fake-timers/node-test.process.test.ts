@@ -1,3 +1,4 @@
+/** The built package under the mock timers of node:test. */
 import { expect, it } from 'vitest'
 import { execute } from '../../support/processes.ts'
 

@@ -1,3 +1,12 @@
+/**
+ * Starts three nodes with default configs from a fresh clone of HEAD. kafkajs and @platformatic/kafka each send a file to an
+ * auto-created topic while every node is killed in turn and one loses its data. Consumer groups then read everything back.
+ *
+ *   npm run faults -- end-to-end --mode compose --file FILE
+ *   npm run faults -- end-to-end --mode nodes --file FILE [--port FIRST_PORT]
+ *
+ * `--acks all` overrides the default of @platformatic/kafka, acks=1, with which a killed leader can lose records.
+ */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'

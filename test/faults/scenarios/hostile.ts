@@ -1,3 +1,11 @@
+/**
+ * Runs misbehaving clients against a broker that it starts, and measures the effect on a normal client.
+ *
+ *   npm run faults -- hostile --seconds 60          (per kind of client)
+ *
+ * The broker must stay up, grow by at most 256 MiB, log no internal error and respond normally afterwards.
+ * The normal client's p99 must stay within three times its baseline.
+ */
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

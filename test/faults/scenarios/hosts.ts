@@ -1,3 +1,12 @@
+/**
+ * Loses one of three hosts, each with two brokers, under acks=all load, and checks every acknowledged record.
+ *
+ *   npm run faults -- hosts [--seconds 10]    (root, Linux: network namespaces)
+ *
+ * The lost host is that of the active controller. Its packets are dropped, its processes are killed and its data is deleted.
+ * The records are read back from the two other hosts. The host then returns with an empty disk, and must catch up.
+ * `--seconds` is how long the load runs before and after the loss.
+ */
 import { readFileSync, rmSync } from 'node:fs'
 import { Admin, type Cluster, clusterHealth, healthProblems } from '../../../src/client/internal.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'

@@ -1,3 +1,11 @@
+/**
+ * Worker processes share one partition on three real brokers, while workers and brokers are killed. Every job must be
+ * done, none may be delivered after a confirmed acceptance, and the group's lag must end at 0.
+ *
+ *   npm run faults -- job-queue --jobs 100000 --workers 20 --kills 40
+ *
+ * The kills are spread over the jobs. Every fourth hits a broker: in turn the partition's leader and the next node.
+ */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,3 +1,13 @@
+/**
+ * Restarts nodes and moves leaders under stock kafkajs producers, and counts their acknowledged records.
+ *
+ *   npm run faults -- leader-moves [--restarts 100] [--moves 500] [--network direct|secure|proxy] [--forwarding off]
+ *                                    [--only REGEX]
+ *
+ * A move is a preferred election or a reassignment of three partitions. Halfway through the moves a fourth node joins, and
+ * the balancer fills it. At the end it is drained and stopped. `secure` is TLS with SASL and ACLs. `proxy` puts a proxy
+ * before each node that accepts connections even while its node is down, as Docker's does.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'

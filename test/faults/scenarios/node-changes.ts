@@ -1,3 +1,12 @@
+/**
+ * Reassigns partitions and replaces a node of a real cluster under load.
+ *
+ *   npm run faults -- node-changes [--megabytes 1024] [--partitions 100]
+ *
+ * The script reassigns every partition of a filled topic, adds a fourth node as a voter, and drains, stops
+ * and removes the first. It then kills each remaining node in turn. No retrying producer may see an error,
+ * and no acknowledged write may be lost. It prints the duration of each step.
+ */
 import { describeBrokers, quorumOf, unfinished } from '../../../src/client/admin/cluster/cluster.ts'
 import type { PartitionMove } from '../../../src/client/admin/reassignment/plan.ts'
 import { describeTopics } from '../../../src/client/admin/topics.ts'

@@ -1,3 +1,12 @@
+/**
+ * Repeatedly cuts the power of a broker's disk and checks what it recovers.
+ *
+ *   npm run faults -- power-cut --rounds 50        (root, Linux: ext4 on a loop device)
+ *
+ * The workload is `ClusterLedger`, with rolling segments. Each round stops the disk at a random moment, kills
+ * the broker, remounts and restarts. Every fourth round also cuts the power during startup. No acknowledged
+ * write may be lost, duplicated, reordered or rolled back.
+ */
 import { join } from 'node:path'
 import { type BrokerProcess, startBroker } from '../../cluster/support/broker-process.ts'
 import { spawnSluice } from '../../support/sluice.ts'

@@ -1,3 +1,12 @@
+/**
+ * Measures the cost of many partitions: creation time, idle memory and CPU, failover time and restart time.
+ *
+ *   npm run faults -- scale [--one 10000] [--three 1000] [--at-once]     (Linux: reads /proc)
+ *
+ * Each cost is measured at a quarter, half and all of the count, and should grow linearly. `--one` is the
+ * partition count for one node, and `--three` for three nodes with three replicas; 0 skips that case.
+ * `--at-once` creates all partitions in one request instead of a few hundred at a time.
+ */
 import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'

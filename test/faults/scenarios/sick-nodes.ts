@@ -1,3 +1,11 @@
+/**
+ * Sends a file with kafkajs through three nodes on small file systems, while one disk is full, then the syncs of one node
+ * hang, and then all disks are full until a topic is deleted. Nodes and clients have their default settings.
+ *
+ *   npm run faults -- sick-nodes [--file PATH] [--disk-mib 96] [--hung-node ID]
+ *
+ * It needs root and a C compiler. By default the node that hangs is the active controller.
+ */
 import { randomBytes } from 'node:crypto'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,3 +1,9 @@
+/**
+ * Runs examples/exactly-once.js against three real nodes, kills nodes and the application in turn, and checks that every
+ * transfer is booked exactly once.
+ *
+ *   npm run faults -- transfers --kills 30
+ */
 import { resolve } from 'node:path'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
 import { kafkaOf } from '../../cluster/support/kafkajs-client.ts'

@@ -1,3 +1,8 @@
+/**
+ * Temporary file systems that a test can fill or power off: ext4 on a loop device, or a tmpfs.
+ *
+ * They need root, and touch nothing outside their own directory.
+ */
 import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,3 +1,10 @@
+/**
+ * Puts each test node in its own network namespace, connected to the clients by a bridge.
+ *
+ * Partitions drop packets inside one namespace, so they can be one-way. This needs root. All resources use
+ * this module's names, and leftovers of an earlier run are removed first. The only other change is one
+ * firewall rule for the bridge.
+ */
 import { executeSync, tryExecuteSync } from '../../support/processes.ts'
 
 const BRIDGE = 'sluicebr0'

@@ -1,3 +1,4 @@
+/** Starts the real servers that the connectors talk to, on loopback, from the environment of `.ci/connector-servers`. */
 import { closeSync, cpSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

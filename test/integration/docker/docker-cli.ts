@@ -1,3 +1,4 @@
+/** The `docker` and Compose command lines. */
 import { randomUUID } from 'node:crypto'
 import { execute, tryExecute, tryExecuteSync } from '../../support/processes.ts'
 import { until } from '../../support/wait.ts'

@@ -1,3 +1,4 @@
+/** Follows docs/secure/security.md and docs/secure/tls.md: a secure Compose cluster with its services, through a kill and a certificate rotation. */
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { request } from 'node:https'

@@ -1,3 +1,4 @@
+/** The shipped dashboard and alert rules, against a real Prometheus and `promtool`. */
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'

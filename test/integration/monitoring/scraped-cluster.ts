@@ -1,3 +1,4 @@
+/** Three brokers under a kafkajs workload, scraped by a real Prometheus, which must be on the PATH. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,3 +1,17 @@
+/**
+ * Runs programs in other languages against Sluice. Needs a JDK with Maven, Python and Go.
+ *
+ *   npm run interop -- clients [--only NAME]
+ *   npm run interop -- clients --peer HOST:PORT    runs the clients against another broker, to confirm the expected errors
+ *
+ * Each client commits, aborts and gets fenced. Each framework copies a topic while every node is killed in turn (`--only StormApp`).
+ * Four clients move a live group to KIP-848 and back (`--only migration`).
+ * Sluice's consumer shares groups with Java and kafkajs consumers (`--only shared-group`).
+ * Java's and librdkafka's share consumers and Kafka's share tools must do the same on Sluice and on Kafka (`--only share`).
+ * Then each client logs in with each SASL mechanism over TLS (`--only sasl`).
+ * A Streams application on the streams protocol loses an instance and its coordinator (`--only streams-protocol`).
+ */
+
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
 import { kafkaOf } from '../../cluster/support/kafkajs-client.ts'
 import { CommittedReader } from '../../faults/support/committed-reader.ts'

@@ -1,3 +1,8 @@
+/**
+ * Runs the scenario of tiered storage against Kafka, with its LocalTieredStorage, and against Sluice. Needs Java and Maven.
+ *
+ *   npm run interop -- tiering-kafka [--record]    also rewrites the recording that `npm test` compares with
+ */
 import { existsSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,3 +1,10 @@
+/**
+ * Writes a transactional topic that is ten times as large as the file systems of three nodes together, through kills, a replaced
+ * disk and an outage of the bucket. Then kafkajs, librdkafka and the Java client read it. Needs root, SeaweedFS, Java, Maven and
+ * Python.
+ *
+ *   npm run interop -- tiering [--disk-mib 48] [--times 10]
+ */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { explainTopic } from '../../../src/client/admin/explain/partitions.ts'

@@ -1,3 +1,5 @@
+/** Has a Java framework copy a topic while each node is killed in turn. */
+
 import { Admin, Producer } from '../../../src/client/internal.ts'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import type { BrokerCluster } from '../../cluster/support/broker-cluster.ts'

@@ -1,3 +1,4 @@
+/** Four clients share a classic group under load, and restart one by one with KIP-848, and then back. */
 import { join } from 'node:path'
 import { listAllGroups } from '../../../src/client/admin/groups/groups.ts'
 import { kafkaOf } from '../../cluster/support/kafkajs-client.ts'

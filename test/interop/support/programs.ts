@@ -1,3 +1,4 @@
+/** Builds the programs of this directory outside the checkout, and returns the commands that run them. */
 import { cpSync, existsSync, mkdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,3 +1,7 @@
+/**
+ * Logs in with Java, librdkafka and franz-go over TLS: with each mechanism, and with valid and invalid credentials.
+ * Sessions are short, so each client also re-authenticates. `kafka-configs` creates and deletes the SCRAM user.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

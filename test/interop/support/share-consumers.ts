@@ -1,3 +1,4 @@
+/** Runs Java's and librdkafka's share consumers and Kafka's share tools on Sluice and on Kafka, and compares their output. */
 import { alterConfigs } from '../../../src/client/admin/configs.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { createTopic } from '../../client/admin-calls.ts'

@@ -1,3 +1,7 @@
+/**
+ * Sluice's consumer shares a group with other clients under load. Each side leads the group once, and every record
+ * must be delivered exactly once, because all members leave gracefully.
+ */
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { assignors } from '../../../src/client/group/assignors.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'

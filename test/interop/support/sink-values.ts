@@ -1,3 +1,7 @@
+/**
+ * Passes the extremes of every type through each format of the S3 sink and through the file sink, and has pyarrow, DuckDB, Apache
+ * Avro and Python's own parsers read them back. `s3-files.ts` runs it.
+ */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { logicalTypeOf, testSink } from '../../../src/services/connect/api/index.ts'

@@ -1,3 +1,7 @@
+/**
+ * A stateful Java Streams application on the streams protocol (KIP-1071) loses an instance, and then its coordinator.
+ * Every count must be written exactly once, and the instances must know where the store's partitions are.
+ */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,3 +1,4 @@
+/** The bundles decode in WebAssembly where it is available, and with the other decoders where it is not. */
 import { join, resolve } from 'node:path'
 import { build } from 'rolldown'
 import { afterAll, beforeAll, expect, test } from 'vitest'

@@ -1,3 +1,4 @@
+/** Each bomb gets a process of its own, whose memory is measured. */
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { executeSync } from '../../support/processes.ts'

@@ -1,3 +1,4 @@
+/** Real timers never fire early or after cancellation. */
 import { expect, test } from 'vitest'
 import { createNodeClock } from '../../../src/runtime/node/timers/clock.ts'
 import { tryExecuteSync } from '../../support/processes.ts'

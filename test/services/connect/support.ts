@@ -1,3 +1,4 @@
+/** Starts Connect workers in the test's process or as child processes, and drives them through the REST API. */
 import { startConnect } from '../../../src/services/connect/connect.ts'
 import { eventually } from '../../support/wait.ts'
 import { httpClient, serviceContext, spawnService } from '../support.ts'

@@ -1,3 +1,4 @@
+/** Extracts log directories that Kafka wrote, and reads Kafka's dump of them. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

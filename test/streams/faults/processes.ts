@@ -1,3 +1,12 @@
+/**
+ * Kills, pauses and restarts three instances on RocksDB and deletes their state, while input arrives. The committed results must
+ * equal those of the test driver, which has no faults.
+ *
+ *   npm run faults -- streams [--kills 30] [--bootstrap HOST:PORT]
+ *
+ * Without `--bootstrap` it starts a broker. Another one must not have the workload's topics yet, and needs the configs in
+ * `BROKER_CONFIGS`.
+ */
 import { randomInt } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'

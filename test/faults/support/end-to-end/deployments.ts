@@ -1,3 +1,4 @@
+/** The two documented ways to start three nodes from a clone, with the faults that an operator can cause in each. */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { ComposeProject, docker } from '../../../integration/docker/docker-cli.ts'

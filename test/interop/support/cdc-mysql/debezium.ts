@@ -1,3 +1,4 @@
+/** Runs Debezium's connectors for MySQL and MariaDB on Kafka's Connect worker. */
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { spawnJavaWorker } from '../connect/java-worker.ts'

@@ -1,3 +1,4 @@
+/** Confluent's Avro converter is not on Maven Central, so Debezium's events are encoded by Apicurio's, which derives from it. */
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { loadParser } from '../../../../src/serde/index.ts'

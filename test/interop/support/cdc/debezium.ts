@@ -1,3 +1,4 @@
+/** Runs Debezium's PostgreSQL connector on Kafka's Connect worker. */
 import { existsSync, mkdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

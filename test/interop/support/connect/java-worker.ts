@@ -1,3 +1,4 @@
+/** Starts Kafka's own Connect worker. */
 import { writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

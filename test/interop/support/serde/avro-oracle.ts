@@ -1,3 +1,4 @@
+/** Compares validity, printed text and compatibility verdicts with those of Apache Avro for Java, on generated pairs. */
 import { loadParser } from '../../../../src/serde/formats.ts'
 import { InvalidSchemaError } from '../../../../src/serde/schema.ts'
 import { chooser } from '../../../serde/generated/random.ts'

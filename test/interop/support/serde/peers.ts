@@ -1,3 +1,4 @@
+/** Installs buf, other clients and public schemas outside the checkout. */
 import { existsSync, mkdirSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'

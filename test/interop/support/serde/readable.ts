@@ -1,3 +1,4 @@
+/** Has Apache Avro and protobuf for Python read the bytes that the readable form wrote. */
 import { join } from 'node:path'
 import { loadParser } from '../../../../src/serde/index.ts'
 import { generateSchema } from '../../../serde/generated/schemas.ts'

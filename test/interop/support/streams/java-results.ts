@@ -1,3 +1,4 @@
+/** Runs generated cases on Java's TopologyTestDriver. Its results are cached by case, in the temporary directory. */
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

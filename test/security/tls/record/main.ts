@@ -1,3 +1,8 @@
+/**
+ * Writes test/golden/tls.json.gz: stores from keytool and openssl, and names as Java and Kafka compute them.
+ *
+ * Usage: node test/security/tls/record/main.ts KAFKA_CLASSPATH
+ */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
