@@ -1,3 +1,5 @@
+/** Prints the costs of a workload beside those of half the workload. */
+
 /** Each name ends in its unit. */
 export type Costs = Readonly<Record<string, number>>
 
