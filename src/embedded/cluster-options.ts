@@ -101,6 +101,7 @@ export function brokerConfigs(options: TestClusterOptions): Record<string, strin
     'min.insync.replicas': nodeCount(options) >= REPLICAS_MAX ? '2' : '1',
     'offsets.topic.replication.factor': replicas,
     'offsets.topic.num.partitions': '1',
+    'log.journal.bytes': '0',
     'share.coordinator.state.topic.num.partitions': '1',
     'group.initial.rebalance.delay.ms': '0',
     // Each cleaner run is one step when a test advances time by days.

@@ -248,6 +248,18 @@ export const limits = {
   syncRetryMs: 100,
   /** Concurrent syncs per log directory. It is below the size of the thread pool. */
   syncsPerDirectoryMax: 8,
+  /** A log with more unsynced bytes than this bypasses the journal, because writing them twice costs more than a sync. */
+  journalAppendBytesMax: 32 * KiB,
+  journalFrameBytesMax: 1 * MiB,
+  /** The smallest journal, and the largest share of a disk's spare space that one may take. */
+  journalBytesMin: 32 * KiB,
+  journalSpareShareMax: 1 / 8,
+  /** Writing this much of a new journal costs about as much as one small sync. */
+  journalBytesPerSmallSync: 256 * KiB,
+  /** Journaled segments are synced before Linux writes them back after 30 s, whose errors a closed file can miss. */
+  journalCheckpointMs: 10_000,
+  /** A checkpoint's concurrent syncs. The journal's own syncs queue behind them in the device. */
+  journalCheckpointSyncsMax: 2,
   /** Metadata log entries per append request. A larger batch is sent alone. */
   quorumEntriesBytesMax: MiB,
   /**

@@ -142,6 +142,9 @@ const VERIFICATION_MS = [8_000, 1_500] as const
 /** With the small size a follower catches up in several reads, and gets the later ones as file regions. */
 const FOLLOWER_FETCH_BYTES = [1_048_576, 4_096] as const
 
+/** The small journal is often full. */
+const JOURNAL_BYTES = [262_144, 262_144, 65_536, 0] as const
+
 function configsOf(seed: number, nodes: number): Readonly<Record<string, string>> {
   const random = new SeededRandom(seed).stream('settings')
   const { replicationFactor, insyncMin } = sizeOf(nodes)
@@ -155,6 +158,7 @@ function configsOf(seed: number, nodes: number): Readonly<Record<string, string>
     'disk.stall.timeout.ms': String(random.pick(STALL_MS)),
     'log.verification.interval.ms': String(random.pick(VERIFICATION_MS)),
     'replica.fetch.max.bytes': String(random.pick(FOLLOWER_FETCH_BYTES)),
+    'log.journal.bytes': String(random.pick(JOURNAL_BYTES)),
     'default.replication.factor': String(replicationFactor),
     'offsets.topic.replication.factor': String(replicationFactor),
     'transaction.state.log.replication.factor': String(replicationFactor),

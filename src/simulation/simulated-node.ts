@@ -321,6 +321,7 @@ export class SimulatedNode {
       overrides: Object.entries({
         'node.id': String(this.id),
         'log.dirs': DATA,
+        'log.journal.bytes': '262144',
         listeners: `PLAINTEXT://${this.host}:${CLIENT_PORT},CONTROLLER://${this.host}:${CONTROLLER_PORT}`,
         'controller.quorum.voters': listed,
         ...settings,

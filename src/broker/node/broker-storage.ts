@@ -48,6 +48,8 @@ export interface BrokerStorage {
   readonly logs: PartitionLogStore
   /** Ties all directories to the history and to each other. Throws `DiskError`. */
   bindTo(history: ClusterHistory): void
+  /** Lets the log directories create their journals once `isFinalized` returns true. */
+  allowJournals(isFinalized: () => boolean): void
   /** Starts retention, compaction and producer expiry. */
   startMaintenance(roles: ReplicaRoles): void
   /** Applies retention ahead of its schedule, once maintenance has started. */
@@ -137,6 +139,9 @@ export async function openStorage(
       },
       logs,
       bindTo: (committed) => bindDirectories(manager, committed),
+      allowJournals(isFinalized) {
+        manager.journalBytes = () => (isFinalized() ? settings.number('log.journal.bytes') : 0)
+      },
       startMaintenance: (roles) => maintenance.start(roles),
       hurryRetention: () => maintenance.hurryRetention(),
       dropUploaded: () => maintenance.dropUploaded(),

@@ -194,6 +194,7 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'clock.confirmed.time': { type: 'STRING' },
   'disk.reserve.bytes': { type: 'LONG', default: '-1', valid: '[-1,...]' },
   'disk.stall.timeout.ms': { type: 'INT', default: '5000', valid: '[1000,...]' },
+  'log.journal.bytes': { type: 'INT', default: '33554432', valid: '[0,...,268435456]' },
   'log.verification.bytes.per.second': { type: 'LONG', default: '8388608', valid: '[131072,...]' },
   'log.verification.interval.ms': { type: 'LONG', default: '604800000', valid: '[-1,...]' },
   'object.store.access.key.id': { type: 'STRING', update: 'read-only' },

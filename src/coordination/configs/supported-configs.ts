@@ -92,6 +92,8 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'log.read.verify.enable':
     'Verifies the checksum of every batch that a consumer gets from a file. `false` allows `sendfile`, which can serve corrupt bytes.',
   'log.retention.check.interval.ms': 'Time between checks for expired segments.',
+  'log.journal.bytes':
+    'Size of the journal in each log directory, which syncs the small appends of all partitions at once. Below 32 KiB there is none.',
   'log.verification.bytes.per.second': 'Rate at which a broker reads its segments for the background check.',
   'log.verification.interval.ms':
     'Time between the starts of two [background checks](../operate/corruption.md) of all segments; -1 or 0 means never.',

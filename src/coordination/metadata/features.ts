@@ -28,6 +28,12 @@ export const STREAMS_FEATURE = 'streams.version'
 /** 0 disables transactions, 1 enables them, and 2 adds the epoch bump per transaction (KIP-890). */
 export const TRANSACTION_FEATURE = 'transaction.version'
 
+/** 1 lets brokers acknowledge small appends from the journal of their log directory. */
+export const JOURNAL_FEATURE = 'sluice.journal'
+
+/** Kafka refuses a metadata log with a feature that it does not know. So the journal's level is stored as a config of this type. */
+export const PRIVATE_FEATURE_RESOURCE_TYPE = 120
+
 /** The quorum stores this level in control records. It is not in the image. */
 export const KRAFT_VERSION = 'kraft.version'
 
@@ -38,6 +44,7 @@ export const supportedFeatures: readonly FeatureRange[] = [
   { name: KRAFT_VERSION, min: 0, max: 1 },
   { name: 'metadata.version', min: 7, max: METADATA_VERSION },
   { name: SHARE_FEATURE, min: 0, max: 1 },
+  { name: JOURNAL_FEATURE, min: 0, max: 1 },
   { name: STREAMS_FEATURE, min: 0, max: 1 },
   { name: TRANSACTION_FEATURE, min: 0, max: 2 },
 ]

@@ -4,8 +4,14 @@
  * Every node can read the records of the finalized level, including a node that has not been upgraded yet. A
  * new record version must therefore be tied to a new level here.
  */
+
 import { encodeMetadataRecord } from '../../protocol/stored/metadata.ts'
-import { ELIGIBLE_LEADERS_FEATURE, METADATA_VERSION } from './features.ts'
+import {
+  ELIGIBLE_LEADERS_FEATURE,
+  JOURNAL_FEATURE,
+  METADATA_VERSION,
+  PRIVATE_FEATURE_RESOURCE_TYPE,
+} from './features.ts'
 import type { MetadataImage } from './image/image.ts'
 import type { MetadataRecord, RegisterBrokerRecord } from './record.ts'
 
@@ -60,6 +66,17 @@ export function asStored(record: MetadataRecord, features: FinalizedLevels): Met
   const version = recordVersion(record.type, features)
   const noEligibleLeaders = { eligibleLeaderReplicas: null, lastKnownElr: null }
   switch (record.type) {
+    case 'FeatureLevelRecord': {
+      const { name, featureLevel } = record.value
+      if (name !== JOURNAL_FEATURE) return record
+      const value = {
+        resourceType: PRIVATE_FEATURE_RESOURCE_TYPE,
+        resourceName: '',
+        name,
+        value: String(featureLevel),
+      }
+      return { type: 'ConfigRecord', value }
+    }
     case 'RegisterBrokerRecord':
       if (version >= 4) return record
       return {

@@ -14,6 +14,7 @@ import { alterationsInPlace } from '../altered-batches.ts'
 import type { History, ObservedBatch, ReplicaObservation } from '../history.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 import { withoutFaults } from '../without-faults.ts'
+import { JournalObserver } from './journal-observer.ts'
 import { contentOf, ReplicaTracker } from './replica-tracker.ts'
 
 const DATA = '/data'
@@ -40,6 +41,7 @@ export class DiskObserver {
   readonly #partitions: readonly ObservedPartition[]
   readonly #trackers = new Map<string, ReplicaTracker>()
   readonly #files = new Map<number, DirectoryFiles>()
+  readonly #journals = new Map<number, JournalObserver>()
   readonly #decodedBatches = new Set<string>()
   readonly #metadataSeenMs = new Map<string, number>()
 
@@ -78,9 +80,12 @@ export class DiskObserver {
   }
 
   #newTracker(node: SimulatedNode, name: string, isCompacted: boolean): ReplicaTracker {
+    const journal = this.#journals.get(node.id) ?? new JournalObserver()
+    this.#journals.set(node.id, journal)
     return new ReplicaTracker(joinPath(DATA, name), {
       isSyncedOnly: !name.startsWith(METADATA_TOPIC),
       isCompacted,
+      findJournaled: () => journal.writesOf(node.disk, name),
       findAltered: () => alterationsInPlace(node, name),
       ...(isCompacted && { onBatch: (batch, bytes) => this.#recordTombstones(name, batch, bytes) }),
     })

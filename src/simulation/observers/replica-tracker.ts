@@ -23,6 +23,7 @@ import { DELETED_TOPIC_ID } from '../../storage/directories/deletion-marker.ts'
 import { PARTITION_METADATA_FILE } from '../../storage/log/metadata-files.ts'
 import type { ObservedBatch } from '../history.ts'
 import { readingSynced } from '../without-faults.ts'
+import { type SegmentWrite, withWrites } from './journal-observer.ts'
 import type { AlteredBatch } from './observed-batch.ts'
 
 const SWAP = '.swap'
@@ -134,6 +135,7 @@ export interface TrackerOptions {
   /** Allows gaps between offsets. */
   readonly isCompacted: boolean
   readonly findAltered?: () => readonly AlteredBatch[]
+  readonly findJournaled?: () => readonly SegmentWrite[]
   /** Receives each batch that a scan reads, possibly more than once. */
   readonly onBatch?: (batch: ObservedBatch, bytes: Buffer) => void
 }
@@ -143,8 +145,9 @@ export class ReplicaTracker {
   readonly #options: TrackerOptions
   #batches: ObservedBatch[] = []
   #altered: readonly AlteredBatch[] = []
+  #journaled: readonly SegmentWrite[] = []
   #mark: Mark | null = null
-  #lastChange: number | null = null
+  #lastChange: string | null = null
   #last: ReplicaScan | null = null
 
   constructor(directory: string, options: TrackerOptions) {
@@ -169,7 +172,8 @@ export class ReplicaTracker {
   }
 
   #scanIfChanged(disk: MemoryDisk, isRunning: boolean): ReplicaScan {
-    const lastChange = disk.lastChangeIn(this.#directory)
+    this.#journaled = this.#options.findJournaled?.() ?? []
+    const lastChange = `${disk.lastChangeIn(this.#directory)} ${this.#journaled.length} ${this.#journaled.at(-1)?.position}`
     if (this.#last === null || this.#lastChange !== lastChange) {
       this.#last = this.#rescan(disk, isRunning)
       // Syncing the directory's own entry or the topic id does not count as a change in the directory, so
@@ -258,22 +262,22 @@ export class ReplicaTracker {
     const last = this.#batches.at(-1)
     if (this.#mark === null || last === undefined) return false
     const { segment, position, endPosition } = this.#mark
-    const bytes = originalContentOf(
-      disk,
-      joinPath(this.#directory, segment),
-      this.#altered,
-      position,
-      endPosition,
-    )
+    const bytes = this.#contentOf(disk, joinPath(this.#directory, segment), position, endPosition)
     if (bytes === null) return false
     const [found] = validBatches(bytes)
     return found !== undefined && isSameBatch(found, last)
   }
 
+  #contentOf(disk: MemoryDisk, path: string, position: number, endPosition?: number): Buffer | null {
+    const bytes = originalContentOf(disk, path, this.#altered, position, endPosition)
+    const writes = this.#journaled.filter((write) => write.path === path)
+    return bytes && withWrites(bytes, position, writes)
+  }
+
   #read(disk: MemoryDisk, segment: string): SegmentEnd {
     const from = this.#mark?.segment === segment ? this.#mark.endPosition : 0
     const path = joinPath(this.#directory, segment)
-    const bytes = originalContentOf(disk, path, this.#altered, from)
+    const bytes = this.#contentOf(disk, path, from)
     const status = disk.status(path)
     if (bytes === null || status === null) return 'invalid'
     let read = 0

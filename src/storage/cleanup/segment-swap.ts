@@ -2,7 +2,7 @@
  * Replaces a group of segments with their cleaned segment. A crash leaves either the old segments or the new
  * one.
  *
- * 1. Write the new files as `.cleaned` and sync them.
+ * 1. Write the new files as `.cleaned` and sync them. Release the old segments' journal entries.
  * 2. Rename them to `.swap`, the log file last. From here on, a restart completes the swap.
  * 3. Rename the old files to `.deleted`.
  * 4. Remove the `.swap` suffix.
@@ -74,7 +74,11 @@ export async function swapSegments(
 ): Promise<boolean> {
   const files = existingFiles(cleaned)
   for (const file of files) await syncFile(file)
+  const { journal } = state.environment
+  while (replaced.some((segment) => journal.holds(segment)))
+    await new Promise<void>((resolve) => journal.release(replaced, resolve))
   if (!isValid()) return false
+
   for (const file of files) rename(state, file, CLEANED, SWAP)
   // Do not yield between the first rename and the last. A restart would complete the swap and undo a
   // truncation that ran in between.

@@ -1,5 +1,5 @@
 /**
- * One log directory: its lock, `meta.properties`, logs, checkpoints and failure state.
+ * One log directory: its lock, `meta.properties`, logs, journal, checkpoints and failure state.
  *
  * A failure takes the directory's partitions offline, not the broker. The clean-shutdown marker is removed
  * before any log is opened, and written only after every log is closed.
@@ -13,6 +13,9 @@ import { parentOf, readSmallFile, replaceFileSync } from '../atomic-file.ts'
 import type { PartitionOffset } from '../checkpoint-format.ts'
 import { catchDiskError, isTransient, toDiskError } from '../disk-errors.ts'
 import { forEachLimited } from '../for-each-limited.ts'
+import { Journal } from '../journal/journal.ts'
+import type { JournalEnvironment } from '../journal/journal-environment.ts'
+import { replayJournal } from '../journal/journal-replay.ts'
 import { WriteLatency } from '../log/append/write-latency.ts'
 import type { Log } from '../log/log.ts'
 import type { LogEnvironment } from '../log/log-environment.ts'
@@ -38,12 +41,13 @@ import {
 import { partitionDirName } from './partition-dir-names.ts'
 import { NEW_LOG_FILE, StaleCheckpoints } from './stale-checkpoints.ts'
 
-export type DirectoryWorld = Pick<World, 'clock' | 'disk' | 'log'> & { readonly volumes?: Volumes }
+export type DirectoryWorld = Pick<World, 'clock' | 'disk' | 'log' | 'random'> & { readonly volumes?: Volumes }
 
 export class LogDirectory {
   readonly path: string
   readonly environment: LogEnvironment
   readonly #world: DirectoryWorld
+  readonly #journalEnvironment: JournalEnvironment
   readonly #checkpoints: DirectoryCheckpoints
   readonly #onFailure: (directory: LogDirectory, error: DiskError) => void
   #lock: DirectoryLock | null = null
@@ -69,29 +73,37 @@ export class LogDirectory {
   constructor(
     path: string,
     world: DirectoryWorld,
-    shared: Pick<LogEnvironment, 'files' | 'buffers' | 'recentAppends' | 'payloads' | 'corruptionFound'>,
+    shared: Pick<LogEnvironment, 'files' | 'buffers' | 'recentAppends' | 'payloads' | 'corruptionFound'> &
+      Pick<JournalEnvironment, 'journalBytes'>,
     onFailure: (directory: LogDirectory, error: DiskError) => void,
   ) {
     this.path = path
     this.#world = world
     this.#onFailure = onFailure
     this.#checkpoints = new DirectoryCheckpoints(world.disk, path)
-    this.environment = {
+    this.#journalEnvironment = {
       clock: world.clock,
       disk: world.disk,
       logger: world.log,
+      random: world.random,
       ...shared,
+      writeLatency: new WriteLatency(world.clock),
+      volume: world.volumes?.of(path) ?? unmonitoredVolume(world.clock),
+      directoryPath: path,
+      directoryFailed: (error) => this.fail(error),
+      markJournal: (hasJournal) => this.#markJournal(hasJournal),
+    }
+    this.environment = {
+      ...shared,
+      ...this.#journalEnvironment,
+      journal: new Journal(this.#journalEnvironment),
       rollbackWarnings: new RateLimitedWarning(
         world.clock,
         world.log,
         'Rolled back appends after a failed write',
       ),
       syncs: new Semaphore(limits.syncsPerDirectoryMax),
-      writeLatency: new WriteLatency(world.clock),
-      volume: world.volumes?.of(path) ?? unmonitoredVolume(world.clock),
       directorySyncer: new DirectorySyncer(world.disk, path),
-      directoryPath: path,
-      directoryFailed: (error) => this.fail(error),
       lowerRecoveryPoint: (topic, partition, recoveryPoint, done) =>
         this.#writeWithRetry('recoveryPoint', () =>
           this.environment.lowerCleanedOffset(topic, partition, recoveryPoint, done),
@@ -190,8 +202,24 @@ export class LogDirectory {
     this.#properties = properties
   }
 
-  /** Reads the checkpoints and durably removes the clean-shutdown marker. Throws `DiskError`. */
+  #markJournal(hasJournal: boolean): void {
+    if (this.#properties === null || !(hasJournal || this.#properties.hasJournal)) return
+    const properties = { ...this.#properties, hasJournal }
+    // A failed write may have replaced the file, so assume the mark until a write has cleared it.
+    this.#properties = { ...properties, hasJournal: true }
+    this.#storedProperties = null
+    replaceFileSync(
+      this.#world.disk,
+      joinPath(this.path, META_PROPERTIES_FILE),
+      encodeMetaProperties(properties),
+    )
+    this.#properties = properties
+  }
+
+  /** Replays the journal, reads the checkpoints and durably removes the clean-shutdown marker. Throws `DiskError`. */
   beginLoading(): void {
+    replayJournal(this.#journalEnvironment, this.#properties?.hasJournal === true)
+
     const { disk } = this.#world
     const markerPath = joinPath(this.path, CLEAN_SHUTDOWN_FILE)
     const marker = readSmallFile(disk, markerPath)
@@ -264,6 +292,7 @@ export class LogDirectory {
       reason: error.message,
     })
     for (const log of [...this.logs.values(), ...this.futureLogs.values()]) log.goOffline(error)
+    this.environment.journal.stop()
     this.#onFailure(this, error)
   }
 
@@ -382,6 +411,8 @@ export class LogDirectory {
     // Log start offsets go first, because the logs then trim their epoch checkpoints to them. The other files
     // follow one by one: encoding ten thousand entries needs an event loop turn of its own.
     const end = (): void => {
+      // The marker also protects a new log from the journal entries of a removed one.
+      isComplete &&= !this.environment.journal.isReleasing
       this.staleEntries.onWriteEnded(isComplete)
       this.#isDirty ||= !isComplete
       forEachLimited(
@@ -447,24 +478,25 @@ export class LogDirectory {
     this.#isDirty = true
   }
 
-  /** Closes every log, writes the checkpoints and then the clean-shutdown marker, and releases the lock. */
+  /** Closes the logs and the journal, writes the checkpoints and then the clean-shutdown marker, and releases the lock. */
   stop(brokerEpoch: number, done: () => void): void {
     const logs = [...this.logs.values(), ...this.futureLogs.values()]
     forEachLimited(
       logs,
       limits.concurrentLogOperationsMax,
       (log, next) => log.close(next),
-      () => {
-        this.#isDirty = true
-        this.#isCheckpointing = false
-        this.checkpoint((isComplete) => {
-          // With the marker, the next startup would trust outdated log start offsets and entries of deleted
-          // logs.
-          if (isComplete) this.#markClean(brokerEpoch)
-          this.release()
-          done()
-        })
-      },
+      () =>
+        this.environment.journal.close(() => {
+          this.#isDirty = true
+          this.#isCheckpointing = false
+          this.checkpoint((isComplete) => {
+            // With the marker, the next startup would trust outdated log start offsets and entries of deleted
+            // logs.
+            if (isComplete) this.#markClean(brokerEpoch)
+            this.release()
+            done()
+          })
+        }),
     )
   }
 
@@ -493,6 +525,7 @@ export class LogDirectory {
 
   /** Releases the lock without closing anything. */
   release(): void {
+    this.environment.journal.abandon()
     this.#lock?.release()
     this.#lock = null
   }

@@ -29,7 +29,7 @@ import { type PartitionDirName, partitionDirName, suffixedDirName } from './part
 import { removeUnfinished } from './stale-checkpoints.ts'
 import { StrayLogs } from './stray-logs.ts'
 
-export type StorageWorld = DirectoryWorld & Pick<World, 'random' | 'codecPool' | 'container'>
+export type StorageWorld = DirectoryWorld & Pick<World, 'codecPool' | 'container'>
 
 export interface LogManagerOptions {
   /** `log.dirs`, without duplicates. */
@@ -97,6 +97,8 @@ export class LogManager {
   onDirectoryFailed: (directory: { readonly path: string; readonly directoryId: string | null }) => void =
     () => {}
   onCorruptionFound: (topic: string, partition: number) => void = () => {}
+  /** The size of each directory's journal, or 0 for none. */
+  journalBytes: () => number = () => 0
 
   constructor(world: StorageWorld, options: LogManagerOptions) {
     this.#world = world
@@ -109,6 +111,7 @@ export class LogManager {
       recentAppends: new RecentAppends(),
       payloads: new PayloadStreams(world.clock, world.codecPool, world.container),
       corruptionFound: (topic: string, partition: number) => this.onCorruptionFound(topic, partition),
+      journalBytes: () => this.journalBytes(),
     }
     const { directories, metadataDirectory } = options
     this.#directories = (metadataDirectory ? [...directories, metadataDirectory] : directories).map(
@@ -406,6 +409,10 @@ export class LogManager {
       // The checkpoint may already hold the future log's start offset.
       directory.staleEntries.onLogRemoved(key)
     }
+    // A stray may be the last copy, and a replay would not find it under its new name.
+    if (kind === 'stray')
+      for (const { log: file, isRetired } of log.syncer.journalTail.heldSegments)
+        if (!isRetired) directory.tryIo(() => file.use().syncSync())
     log.retire()
     this.#deleter.moveAside(directory, log, kind)
   }

@@ -11,6 +11,14 @@ export const META_PROPERTIES_FILE = 'meta.properties'
 
 const PROPERTIES_TRAILER: Trailer = { before: '#crc32c=', after: '\n' }
 
+/**
+ * Kafka and earlier releases would ignore a journal, and lose its records. The only thing that all of them refuse before they
+ * change a file is another node's directory. The last value of a key counts, so this line overrides `node.id` for them.
+ */
+const JOURNAL_GUARD = 'node.id:2147483647'
+const JOURNAL_COMMENT =
+  '#The journal is in use. Before you run Kafka or an earlier release, start and gracefully stop Sluice 0.3.0 or later.'
+
 export interface MetaProperties {
   readonly nodeId: number
   readonly clusterId: string
@@ -24,6 +32,8 @@ export interface MetaProperties {
   readonly nodeDirectoryIds?: readonly string[]
   /** The protections that the node last ran with, such as `tls`. */
   readonly security?: readonly string[]
+  /** The directory has a journal, which must be replayed before its logs are opened. */
+  readonly hasJournal?: boolean
 }
 
 export function encodeMetaProperties(properties: MetaProperties): Buffer {
@@ -40,6 +50,7 @@ export function encodeMetaProperties(properties: MetaProperties): Buffer {
   if (properties.nodeDirectoryIds !== undefined)
     lines.push(`sluice.directory.ids=${properties.nodeDirectoryIds.join(',')}`)
   if (properties.security?.length) lines.push(`sluice.security=${properties.security.join(',')}`)
+  if (properties.hasJournal) lines.push(JOURNAL_COMMENT, JOURNAL_GUARD)
   return withChecksum(Buffer.from(`${lines.join('\n')}\n`), PROPERTIES_TRAILER)
 }
 
@@ -65,7 +76,8 @@ function parseProperties(text: string): Map<string, string> {
 export function decodeMetaProperties(content: Buffer): MetaProperties | null {
   // A change of more than one bit counts as an operator's edit.
   const verified = verifiedContent(content, PROPERTIES_TRAILER) ?? content
-  const properties = parseProperties(verified.toString('utf8'))
+  const text = verified.toString('utf8')
+  const properties = parseProperties(text.replace(JOURNAL_GUARD, ''))
   const nodeId = properties.get('node.id')
   const clusterId = properties.get('cluster.id')
   const directoryId = properties.get('directory.id')
@@ -84,5 +96,6 @@ export function decodeMetaProperties(content: Buffer): MetaProperties | null {
     ...(history && { history }),
     ...(directoryIds && { nodeDirectoryIds: directoryIds.split(',') }),
     ...(security && { security: security.split(',') }),
+    ...(text.includes(JOURNAL_GUARD) && { hasJournal: true }),
   }
 }

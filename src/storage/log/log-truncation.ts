@@ -2,13 +2,14 @@
  * Truncates an open log in an order that is safe against a crash at any point:
  *
  * 1. Wait for the writes and syncs in flight.
- * 2. Plan where the log will end, and lower the recovery point on disk to that offset.
+ * 2. Plan where the log will end. Release its journal entries, and lower the recovery point on disk to that offset.
  * 3. Truncate the segments, indexes, leader epochs and producer state.
  * 4. Sync the truncation. A power loss could otherwise restore a removed segment beside newer appends.
  *
  * The caller must not append until then. A transient disk error causes a retry.
  */
 
+import { assert } from '../../common/assert.ts'
 import type { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { awaitAll, isTransient, toDiskError } from '../disk-errors.ts'
@@ -145,10 +146,14 @@ export class LogTruncator {
 
   #execute(job: TruncationJob, done: (isTruncated: boolean) => void): void {
     const { recoveryPoint, removesFiles, truncate } = job
-    const { state, recoveryTracker } = this.#log
+    const { state, syncer, recoveryTracker } = this.#log
     const startBefore = state.logStartOffset
-    recoveryTracker.lowerRecoveryPoint(recoveryPoint, () => {
+    const prepare = (next: () => void): void =>
+      recoveryTracker.lowerRecoveryPoint(recoveryPoint, () => syncer.journalTail.release(next))
+
+    prepare(() => {
       if (this.#log.isOffline || this.#log.isClosing) return this.#end(() => done(false))
+      assert(syncer.journalTail.heldSegments.length === 0, 'no replay undoes a truncation')
       state.truncationCount++
       this.#owner.clearReadCursors()
       const failure = recoveryTracker.runTruncation(truncate)
@@ -352,7 +357,7 @@ function shortenLog(state: LogState, syncer: LogSyncer, plan: Shortening): LogCo
   state.logStartOffset = Math.min(state.logStartOffset, endOffset)
   state.epochs.truncateFromEnd(endOffset)
   syncer.truncateTo(endOffset)
-  syncer.onWritten(last)
+  syncer.onChanged(last)
 
   // Undo in memory where possible. Producers wait while a follower truncates, and a replay could read the
   // whole log.

@@ -94,7 +94,7 @@ export class Log implements PartitionLog {
     })
     if (!opened.wasClean) {
       // After an unclean shutdown, the last writes or a truncation may exist only in the page cache.
-      for (const segment of state.segments.from(opened.durableOffset - 1)) this.syncer.onWritten(segment)
+      for (const segment of state.segments.from(opened.durableOffset - 1)) this.syncer.onChanged(segment)
       this.syncer.markDirChanged()
     }
 
@@ -236,11 +236,9 @@ export class Log implements PartitionLog {
       assert(state.writtenOffset <= append.endOffset, 'appends are written in the order of their offsets')
       assert(append.endOffset <= state.logEndOffset, 'nothing is written beyond the log end offset')
       this.recoveryTracker.onWritten(append)
+      this.syncer.onAppended(append)
       state.writtenOffset = append.endOffset
     }
-
-    const last = appends.at(-1)
-    if (last !== undefined) this.syncer.onWritten(last.segment)
     this.recoveryTracker.afterWrite()
 
     for (const append of appends) {
@@ -265,7 +263,7 @@ export class Log implements PartitionLog {
     }
     // Sync the removal of the short write, even if the log continues in another segment. A power loss must
     // not undo it.
-    if (first.segment.hasLog) this.syncer.onWritten(first.segment)
+    if (first.segment.hasLog) this.syncer.onChanged(first.segment)
     state.logEndOffset = first.endOffsetBefore
     // On a follower, the leader may already have moved the log start offset or the high watermark past these
     // appends.
@@ -322,6 +320,7 @@ export class Log implements PartitionLog {
     this.#listener = noopListener
     this.state.epochFile.abandon()
     this.goOffline(new DiskError('ENOENT', this.state.dir, 'the partition is deleted'))
+    this.syncer.journalTail.release()
   }
 
   /**

@@ -183,7 +183,9 @@ export function openLog(
 /** Recovers an open log as after a crash, and retires it in favour of the result. Returns null if it is busy or the disk fails. */
 export function reopenLog(log: Log, cleanedOffset: number): Log | null {
   const { environment, topic, partition, dir: folder, config, logStartOffset, highWatermark } = log.state
-  if (!log.isIdle) return null
+  // Recovery may truncate the segments.
+  log.syncer.journalTail.release()
+  if (!log.isIdle || log.syncer.journalTail.heldSegments.length > 0) return null
   try {
     const reopened = openLog(environment, { topic, partition, folder }, config, {
       wasClean: false,

@@ -9,6 +9,8 @@ import { assert } from '../../common/assert.ts'
 import { type Disk, DiskError, type DiskFile, type OpenMode } from '../../runtime/disk.ts'
 import { asSyncFailure, toDiskError } from '../disk-errors.ts'
 
+type SyncDone = (error: DiskError | null) => void
+
 export class OpenFiles {
   readonly disk: Disk
   readonly #filesMax: number
@@ -67,6 +69,8 @@ export class PooledFile {
   readonly #files: OpenFiles
   #handle: DiskFile | null = null
   #pins = 0
+  /** The syncs that wait for the one in flight. Null if none is in flight. */
+  #waitingSyncs: SyncDone[] | null = null
   #isRecentlyUsed = false
   #closesWhenUnpinned = false
 
@@ -104,8 +108,17 @@ export class PooledFile {
     if (this.#pins === 0 && this.#closesWhenUnpinned) this.close()
   }
 
-  /** A failed sync is reported as fatal. A failure to open the file keeps its own error code. */
-  sync(done: (error: DiskError | null) => void): void {
+  /**
+   * A failed sync is reported as fatal. A failure to open the file keeps its own error code.
+   *
+   * Syncs run in turn, because the kernel reports a failed write to only one of them.
+   */
+  sync(done: SyncDone): void {
+    if (this.#waitingSyncs !== null) {
+      this.#waitingSyncs.push(done)
+      return
+    }
+
     let handle: DiskFile
     try {
       handle = this.pin()
@@ -113,9 +126,14 @@ export class PooledFile {
       done(toDiskError(error))
       return
     }
+
+    const waiting: SyncDone[] = []
+    this.#waitingSyncs = waiting
     handle.sync((error) => {
+      this.#waitingSyncs = null
+      if (error === null) for (const next of waiting.splice(0)) this.sync(next)
       this.unpin()
-      done(asSyncFailure(error))
+      for (const report of [done, ...waiting]) report(asSyncFailure(error))
     })
   }
 

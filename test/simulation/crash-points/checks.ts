@@ -1,5 +1,6 @@
 /** The table of operations and the assertions that the quick and the long crash point tests share. */
 import { expect } from 'vitest'
+import * as journal from './journal-operations.ts'
 import type { Operation, OperationName } from './operation.ts'
 import * as quorum from './quorum-operations.ts'
 import * as storage from './storage-operations.ts'
@@ -26,6 +27,17 @@ export const operations: Readonly<Record<OperationName, Operation>> = {
   'start after a power cut': storage.startTorn,
   'start during a compaction swap': storage.startDuringSwap,
   'start during a deletion on a full disk': storage.startDuringDeletion,
+  'journal creation': journal.creation,
+  'journaled append': journal.append,
+  'journal checkpoint and second lap': journal.laps,
+  'truncation of journaled records': journal.truncation,
+  'full truncation of journaled records': journal.fullTruncation,
+  'compaction of journaled records': journal.compaction,
+  'retention of journaled records': journal.retention,
+  'deletion of a journaled log': journal.deletion,
+  'replacement of a journaled log': journal.replacement,
+  'clean shutdown with a journal': journal.cleanStop,
+  'journal replay': journal.replay,
   vote: quorum.vote,
   'start during a vote': quorum.startDuringVote,
   'metadata snapshot': quorum.snapshot,

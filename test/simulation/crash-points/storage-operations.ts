@@ -162,7 +162,11 @@ export const spillingCompaction: Operation = {
 }
 
 /** Truncates the log and, once that completes, appends in a new leader epoch. */
-async function truncateAndAppend(scene: Scene, log: Log, cut: (done: () => void) => void): Promise<void> {
+export async function truncateAndAppend(
+  scene: Scene,
+  log: Log,
+  cut: (done: () => void) => void,
+): Promise<void> {
   let isDone = false
   cut(() => {
     isDone = true

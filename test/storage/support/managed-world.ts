@@ -30,6 +30,8 @@ export class ManagedWorld {
   config: LogConfig
   /** The logged warnings. */
   readonly warnings: string[] = []
+  readonly errors: string[] = []
+  journalBytes = 0
   manager: LogManager
 
   constructor(
@@ -70,7 +72,11 @@ export class ManagedWorld {
   }
 
   #create(): LogManager {
-    const log = { ...silentLog, warn: (event: string) => this.warnings.push(event) }
+    const log = {
+      ...silentLog,
+      warn: (event: string) => this.warnings.push(event),
+      error: (event: string) => this.errors.push(event),
+    }
     return new LogManager(
       { clock: this.clock, disk: this.disk, random: this.random, log },
       {
@@ -85,6 +91,7 @@ export class ManagedWorld {
   /** Opens, formats and loads the directories. */
   async start(): Promise<LoadedLogs> {
     this.manager = this.#create()
+    this.manager.journalBytes = () => this.journalBytes
     this.manager.openDirectories()
     this.manager.format(1, 'cluster')
     return this.#finish(this.manager.load())

@@ -7,6 +7,7 @@ import { silentLog } from '../../../src/runtime/log.ts'
 import { MemoryDisk } from '../../../src/runtime/memory/memory-disk.ts'
 import { RateLimitedWarning } from '../../../src/runtime/rate-limited-warning.ts'
 import { DirectorySyncer } from '../../../src/storage/directories/directory-syncer.ts'
+import { Journal } from '../../../src/storage/journal/journal.ts'
 import type { AppendOptions, AppendOutcome } from '../../../src/storage/log/append/append-outcome.ts'
 import { WriteLatency } from '../../../src/storage/log/append/write-latency.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
@@ -121,6 +122,11 @@ export class TestWorld {
       syncs: new Semaphore(limits.syncsPerDirectoryMax),
       writeLatency: new WriteLatency(this.clock),
       volume: unmonitoredVolume(this.clock),
+      journal: new Journal({
+        directoryPath: DIRECTORY,
+        volume: unmonitoredVolume(this.clock),
+        journalBytes: () => 0,
+      }),
       directorySyncer: new DirectorySyncer(this.disk, DIRECTORY),
       directoryPath: DIRECTORY,
       directoryFailed: (error) => {

@@ -8,6 +8,7 @@
  * The records of a metadata transaction take effect atomically at its EndTransactionRecord (KIP-868).
  */
 
+import { PRIVATE_FEATURE_RESOURCE_TYPE } from '../features.ts'
 import type { MetadataRecord } from '../record.ts'
 import {
   applyBrokerChange,
@@ -120,7 +121,9 @@ function applyRecord(draft: Draft, record: MetadataRecord): string | undefined {
     case 'ProducerIdsRecord':
       return applyProducerIds(draft, record.value)
     case 'ConfigRecord':
-      return applyConfig(draft, record.value)
+      return record.value.resourceType === PRIVATE_FEATURE_RESOURCE_TYPE
+        ? applyFeatureLevel(draft, { name: record.value.name, featureLevel: Number(record.value.value) })
+        : applyConfig(draft, record.value)
     case 'ClientQuotaRecord':
       return applyQuota(draft, record.value)
     case 'AccessControlEntryRecord':

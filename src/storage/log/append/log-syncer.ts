@@ -4,15 +4,20 @@
  * An offset is reported durable only after a sync that started after its write, and that also covered the
  * directory entries of new files. A failed sync is never retried, because the kernel may have dropped the
  * dirty pages.
+ *
+ * If the log has only appended a few bytes to one segment, the directory's journal takes the place of the sync.
  */
+
 import { assert } from '../../../common/assert.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import type { DiskError } from '../../../runtime/disk.ts'
 import { limits } from '../../../runtime/limits.ts'
 import { awaitAll, isTransient } from '../../disk-errors.ts'
+import { JournalTail } from '../../journal/journal-tail.ts'
 import type { Segment } from '../../segment/segment.ts'
 import type { LogState } from '../log-state.ts'
 import { syncTopicId } from '../metadata-files.ts'
+import type { QueuedAppend } from './log-writer.ts'
 
 export interface SyncerOwner {
   /** Everything below `offset` now survives a power loss. */
@@ -33,6 +38,7 @@ type Job = (done: (error: DiskError | null) => void) => void
 export class LogSyncer {
   readonly #state: LogState
   readonly #owner: SyncerOwner
+  readonly journalTail: JournalTail
   #durableOffset: number
   #requestedOffset = 0
   /** The lowest truncation offset since the current sync started. The sync proves nothing above it. */
@@ -51,6 +57,7 @@ export class LogSyncer {
   constructor(state: LogState, durableOffset: number, isDirNew: boolean, owner: SyncerOwner) {
     this.#state = state
     this.#owner = owner
+    this.journalTail = new JournalTail(state.environment.journal, (endOffset) => this.#onJournaled(endOffset))
     this.#durableOffset = durableOffset
     this.#isDirNew = isDirNew
     this.#isDirChanged = isDirNew
@@ -79,12 +86,22 @@ export class LogSyncer {
     return this.#durableOffset
   }
 
-  onWritten(segment: Segment): void {
-    if (segment.syncedBytes === 0) this.#isDirChanged = true
+  onAppended(append: QueuedAppend): void {
+    const { durability } = this.#state.config
+    // A log that syncs rarely would keep the copy for nothing.
+    if (durability.kind === 'group-commit' || durability.flushMessages === 1) this.journalTail.add(append)
+    else this.journalTail.invalidate()
+    this.#markUnsynced(append.segment)
+  }
+
+  /** Call after any change of a segment file other than an append. */
+  onChanged(segment: Segment): void {
+    this.journalTail.invalidate()
     this.#markUnsynced(segment)
   }
 
   #markUnsynced(segment: Segment): void {
+    if (segment.syncedBytes === 0) this.#isDirChanged = true
     // Search from the end, where the active segment is.
     if (this.#unsynced.lastIndexOf(segment) < 0) this.#unsynced.push(segment)
   }
@@ -124,8 +141,21 @@ export class LogSyncer {
     const needsDataSync = this.#durableOffset < this.#requestedOffset && this.#durableOffset < writtenOffset
     if (!needsDataSync && !this.#isFileSyncRequested) return
     this.#isSyncing = true
+
+    // A replay needs the file's name to be durable, and skips a log with the marker.
+    const mayJournal = !(this.#isFileSyncRequested || this.#isDirChanged || this.#state.hasNewMarker)
+    if (mayJournal && this.journalTail.trySubmit()) return
     this.#isFileSyncRequested = false
     this.#state.environment.syncs.acquire(this.#start)
+  }
+
+  #onJournaled(endOffset: number | null): void {
+    assert(this.#isSyncing, 'only a sync in flight completes')
+    this.#isSyncing = false
+    if (this.journalTail.isEmpty) this.#unsynced.length = 0
+    if (endOffset === null) this.maybeSync()
+    else this.#onSyncSucceeded(endOffset)
+    this.#runIdleWaiters()
   }
 
   readonly #start = (): void => {
@@ -141,6 +171,7 @@ export class LogSyncer {
     this.#isDirChanged = false
     this.#isDirNew = false
     this.#isTopicIdUnsynced = false
+    this.journalTail.onSegmentSyncStarted()
 
     const jobs = this.#jobs(work)
     const finish = awaitAll(
@@ -162,7 +193,8 @@ export class LogSyncer {
   }
 
   #syncSegment(segment: Segment, done: (error: DiskError | null) => void): void {
-    const { writtenBytes } = segment
+    const { writtenBytes, syncedBytes } = segment
+    this.#state.environment.journal.onSegmentSync(segment, writtenBytes - syncedBytes)
     segment.log.sync((error) => {
       if (error === null) segment.syncedBytes = Math.max(segment.syncedBytes, writtenBytes)
       done(error)
@@ -173,7 +205,7 @@ export class LogSyncer {
     assert(this.#isSyncing, 'only a sync in flight completes')
     this.#state.environment.syncs.release()
     this.#isSyncing = false
-    if (error === null) this.#onSyncSucceeded(target)
+    if (error === null) this.#onSyncSucceeded(Math.min(target, this.#truncatedOffset))
     else if (isTransient(error)) this.#retryLater(work)
     else this.stop()
     this.#runIdleWaiters()
@@ -181,7 +213,7 @@ export class LogSyncer {
 
   #onSyncSucceeded(target: number): void {
     if (this.#isStopped) return
-    this.#durableOffset = Math.max(this.#durableOffset, Math.min(target, this.#truncatedOffset))
+    this.#durableOffset = Math.max(this.#durableOffset, target)
     this.#owner.durable(this.#durableOffset)
     this.maybeSync()
   }

@@ -1,0 +1,137 @@
+/**
+ * Writes the batches of a journal back to their segments, before the logs are opened. Recovery then finds every segment
+ * as if it had been synced itself. A replay can be interrupted and repeated.
+ */
+import { joinPath } from '../../runtime/disk.ts'
+import { parentOf, readSmallFile } from '../atomic-file.ts'
+import { NEW_LOG_FILE } from '../directories/stale-checkpoints.ts'
+import { catchDiskError, isTransient } from '../disk-errors.ts'
+import { PooledFile } from '../segment/open-files.ts'
+import { scanSegment } from '../segment/segment-scan.ts'
+import type { JournalEnvironment } from './journal-environment.ts'
+import { decodeJournal, JOURNAL_FILE, type JournaledWrite } from './journal-format.ts'
+import { UNFINISHED_JOURNAL_FILE } from './journal-ring.ts'
+
+type ReplayEnvironment = Pick<
+  JournalEnvironment,
+  'disk' | 'logger' | 'files' | 'buffers' | 'directoryPath' | 'markJournal'
+>
+
+const UNREPLAYED_JOURNAL_FILE = `${JOURNAL_FILE}.unreplayed`
+const CONSEQUENCE =
+  'If the machine lost power, the last records may be missing on this node. Other replicas supply them, where there are any.'
+
+/** Replays and removes the journal, if there is one. `isExpected` is `MetaProperties.hasJournal`. Throws `DiskError`. */
+export function replayJournal(environment: ReplayEnvironment, isExpected: boolean): void {
+  const { disk, logger, directoryPath: directory } = environment
+  const path = joinPath(directory, JOURNAL_FILE)
+  const content = disk.status(path) === null ? null : readSmallFile(disk, path)
+  if (content === null && isExpected)
+    logger.error(`The journal ${path} is missing. ${CONSEQUENCE}`, { directory })
+
+  const problems = content === null || content.length === 0 ? [] : replay(environment, content)
+  if (problems.length > 0) {
+    const kept = joinPath(directory, UNREPLAYED_JOURNAL_FILE)
+    for (const problem of problems)
+      logger.error(`The journal ${path} ${problem}, and is kept as ${kept}. ${CONSEQUENCE}`, { directory })
+    disk.rename(path, kept)
+    disk.syncDirectorySync(directory)
+  }
+  removeJournal(environment)
+}
+
+/** Returns what could not be replayed. */
+function replay(environment: ReplayEnvironment, content: Buffer): string[] {
+  const { disk, logger, files, directoryPath: directory } = environment
+  const { writes, isComplete } = decodeJournal(content)
+  const problems = isComplete ? [] : ['is corrupt']
+  for (const [name, ofSegment] of writes) {
+    const path = joinPath(directory, name)
+    const dir = parentOf(path)
+    const hasDir = disk.status(dir) !== null
+    if (!hasDir)
+      logger.warn(`Skipped the journal's records for ${dir}, which was deleted or moved`, { directory })
+    // Retention has deleted a missing segment. A log with the marker has only the name of the log that wrote the entries.
+    if (disk.status(path) === null || disk.status(joinPath(dir, NEW_LOG_FILE)) !== null) {
+      // A killed process may not have synced the deletion. A power loss must not bring the segment back without its end.
+      if (hasDir) disk.syncDirectorySync(dir)
+      disk.syncDirectorySync(directory)
+      continue
+    }
+
+    const file = new PooledFile(files, path)
+    try {
+      if (!replaySegment(environment, file, ofSegment)) problems.push(`does not match ${name}`)
+    } finally {
+      file.close()
+    }
+  }
+
+  logger.info(`Replayed the journal of ${directory}`, { directory, segments: writes.size })
+  return problems
+}
+
+/**
+ * Writes even what the file already shows, because after a failed sync that may be only in the page cache. Never leaves a gap
+ * or overwrites other valid batches, in case the journal has lost a release or an operator has replaced the file. Returns
+ * whether it has written everything.
+ */
+function replaySegment(
+  environment: ReplayEnvironment,
+  file: PooledFile,
+  writes: readonly JournaledWrite[],
+): boolean {
+  let isComplete = true
+  for (const write of writes) {
+    const { position, bytes } = write
+    const found = Buffer.alloc(bytes.length)
+    file.use().readSync(found, 0, found.length, position)
+    // A lost page reads as zeros on most file systems, which spares the scan.
+    const isSameOrLost = found.equals(bytes) || found.every((byte, at) => byte === 0 || byte === bytes[at])
+    const fits: boolean =
+      position <= file.use().sizeBytes() &&
+      (isSameOrLost || (isComplete && isTorn(environment, file, write, found)))
+    if (fits) file.use().writeSync([bytes], position)
+    isComplete &&= fits
+  }
+  file.use().syncSync()
+  return isComplete
+}
+
+/** Whether the segment's valid batches end inside the write, and equal it up to there. */
+function isTorn(
+  { buffers }: ReplayEnvironment,
+  file: PooledFile,
+  { position, bytes }: JournaledWrite,
+  found: Buffer,
+): boolean {
+  const offsetMin = Number.parseInt(file.path.slice(parentOf(file.path).length + 1), 10)
+  const scan = { startPosition: 0, endPosition: file.use().sizeBytes(), offsetMin, visit: () => true }
+  const validBytes = scanSegment(file, buffers, scan).endPosition - position
+  return validBytes >= 0 && found.subarray(0, validBytes).equals(bytes.subarray(0, validBytes))
+}
+
+/**
+ * Call once every segment with entries is synced. The journal is emptied first, which needs no free space. If the disk is
+ * too full for the other steps, the next start repeats them. Throws `DiskError`.
+ */
+export function removeJournal({ disk, files, directoryPath, markJournal }: ReplayEnvironment): void {
+  const paths = [JOURNAL_FILE, UNFINISHED_JOURNAL_FILE]
+    .map((name) => joinPath(directoryPath, name))
+    .filter((path) => disk.status(path) !== null)
+  for (const path of paths) {
+    const file = new PooledFile(files, path)
+    try {
+      file.use().truncateSync(0)
+      file.use().syncSync()
+    } finally {
+      file.close()
+    }
+  }
+
+  const failure = catchDiskError(() => {
+    markJournal(false)
+    for (const path of paths) disk.remove(path)
+  })
+  if (failure !== null && !isTransient(failure)) throw failure
+}

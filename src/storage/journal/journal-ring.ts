@@ -1,0 +1,163 @@
+/**
+ * The journal's file. It is written in full before its first use, and from then on only overwritten. A sync therefore
+ * has no size or allocation to record, and costs one write and one flush of the device.
+ *
+ * The caller runs one operation at a time.
+ */
+import { assert } from '../../common/assert.ts'
+import { type DiskError, joinPath } from '../../runtime/disk.ts'
+import { limits } from '../../runtime/limits.ts'
+import { catchDiskError } from '../disk-errors.ts'
+import { PooledFile } from '../segment/open-files.ts'
+import type { JournalEnvironment } from './journal-environment.ts'
+import {
+  BLOCK_BYTES,
+  encodeFrame,
+  FRAME_HEADER_BYTES,
+  JOURNAL_FILE,
+  type JournalEntry,
+  RING_POSITION,
+} from './journal-format.ts'
+
+export const UNFINISHED_JOURNAL_FILE = `${JOURNAL_FILE}.tmp`
+
+type Done = (error: DiskError | null) => void
+
+/** The place of a frame. */
+export interface RingMark {
+  readonly sequence: number
+  /** Counts the bytes of all laps. */
+  readonly distance: number
+}
+
+const wholeBlocks = (bytes: number): number => bytes - (bytes % BLOCK_BYTES)
+
+export class JournalRing {
+  readonly #environment: JournalEnvironment
+  readonly #file: PooledFile
+  readonly #salt: bigint
+  readonly #capacityBytes: number
+  /** Has the size of the largest frame. */
+  readonly #buffer: Buffer
+  /** The oldest frame that the file names as needed. Nothing from there on may be overwritten. */
+  #start: RingMark = { sequence: 0, distance: 0 }
+  #end = this.#start
+
+  constructor(environment: JournalEnvironment, sizeBytes: number) {
+    this.#environment = environment
+    this.#file = new PooledFile(
+      environment.files,
+      joinPath(environment.directoryPath, UNFINISHED_JOURNAL_FILE),
+    )
+    this.#salt = environment.random.bytes(8).readBigUInt64BE(0)
+    this.#capacityBytes = wholeBlocks(sizeBytes) - RING_POSITION
+    this.#buffer = Buffer.alloc(Math.min(limits.journalFrameBytesMax, wholeBlocks(this.#capacityBytes / 4)))
+  }
+
+  /** The place of the next frame, or of the one that is being written. */
+  get end(): RingMark {
+    return this.#end
+  }
+
+  /** For all entries of one frame. */
+  get bodyBytesMax(): number {
+    return this.#buffer.length - FRAME_HEADER_BYTES
+  }
+
+  get isHalfFull(): boolean {
+    return this.#end.distance - this.#start.distance >= this.#capacityBytes / 2
+  }
+
+  get isFull(): boolean {
+    return this.#end.distance - this.#start.distance + this.#buffer.length > this.#capacityBytes
+  }
+
+  /** The file gets its final name only when it is complete. It stays unfinished if `mayContinue` returns false. */
+  create(mayContinue: () => boolean, done: Done): void {
+    const { disk, directoryPath } = this.#environment
+    const sizeBytes = RING_POSITION + this.#capacityBytes
+    const step =
+      (work: () => void): Done =>
+      (error) => {
+        if (error !== null || !mayContinue()) return done(error)
+        const failure = catchDiskError(work)
+        if (failure !== null) done(failure)
+      }
+    const publish = (): void => {
+      const path = joinPath(directoryPath, JOURNAL_FILE)
+      disk.rename(this.#file.path, path)
+      this.#file.onRenamed(path)
+      disk.syncDirectory(directoryPath, done)
+    }
+    // Each piece is synced, because the syncs of the logs would otherwise wait behind the whole file.
+    const fillFrom = (position: number): void => {
+      const zeros = this.#buffer.subarray(0, sizeBytes - position)
+      if (zeros.length === 0) this.advanceStart(this.#start, step(publish))
+      else
+        this.#writeDurably(
+          zeros,
+          position,
+          step(() => fillFrom(position + zeros.length)),
+        )
+    }
+    step(() => {
+      this.#file.useOrCreate().truncateSync(0)
+      fillFrom(0)
+    })(null)
+  }
+
+  /** After an error, the next frame takes the same place and sequence number. */
+  append(entries: readonly JournalEntry[], done: Done): void {
+    assert(!this.isFull, 'a frame overwrites only what no replay needs')
+    const { sequence, distance } = this.#end
+    const offset = distance % this.#capacityBytes
+    const frame = encodeFrame(this.#buffer, this.#salt, sequence, entries)
+
+    // Skip the end of the lap if the largest frame would not fit there.
+    const lapBytesLeft = this.#capacityBytes - offset
+    const usedBytes = lapBytesLeft - frame.length < this.#buffer.length ? lapBytesLeft : frame.length
+    this.#writeDurably(frame, RING_POSITION + offset, (error) => {
+      if (error === null) this.#end = { sequence: sequence + 1, distance: distance + usedBytes }
+      done(error)
+    })
+  }
+
+  /** Gives up the frames before `start`. The two copies are written in turn, so that one survives a torn write. */
+  advanceStart(start: RingMark, done: Done): void {
+    assert(start.sequence >= this.#start.sequence, 'the start of the journal only advances')
+    const frame = encodeFrame(this.#buffer, this.#salt, start.sequence, [])
+    this.#writeDurably(frame, 0, (firstError) => {
+      if (firstError !== null) return done(firstError)
+      this.#writeDurably(frame, BLOCK_BYTES, (error) => {
+        if (error === null) this.#start = start
+        done(error)
+      })
+    })
+  }
+
+  /** Writes on the event loop under the same conditions as `LogWriter`. */
+  #writeDurably(bytes: Buffer, position: number, done: Done): void {
+    const { clock, writeLatency, volume } = this.#environment
+    const file = this.#file
+    const onWritten: Done = (error) => (error === null ? file.sync(done) : done(error))
+    const startedMs = clock.monotonicMs()
+    if (bytes.length <= limits.syncWriteBytesMax && !writeLatency.isSlow(startedMs) && !volume.isSlow) {
+      const error = catchDiskError(() => file.use().writeSync([bytes], position))
+      writeLatency.onSyncWrite(startedMs)
+      onWritten(error)
+      return
+    }
+
+    const failure = catchDiskError(() =>
+      file.pin().write([bytes], position, (error) => {
+        file.unpin()
+        onWritten(error)
+      }),
+    )
+    if (failure !== null) done(failure)
+  }
+
+  close(): void {
+    this.#file.close()
+  }
+}
