@@ -55,7 +55,7 @@ export const append = journaled({ run: appendToBoth })
 export const laps = journaled({
   async run(scene) {
     for (let frame = 0; frame < 7; frame++) {
-      scene.append(0, 'a', 1)
+      scene.append(frame % 2, 'a', 1)
       await scene.pass(3)
     }
     await scene.pass(10)
@@ -90,6 +90,8 @@ export const compaction = journaled(storage.compaction, (scene) => {
 /** The new log gives the journaled positions to other records at once. */
 export const replacement = journaled(
   {
+    // The new log's marker is created before its segment.
+    needsOrder: true,
     async run(scene) {
       for (let turn = 0; turn < 6; turn++) scene.append(0, 'new', 2)
       await scene.pass(10)

@@ -117,12 +117,14 @@ export const compaction: Operation = {
       scene.errors.push('nothing can be cleaned')
       return
     }
+    let isDone = false
     const cleaning = log.cleanup.clean(plan).then((result) => {
+      isDone = true
       const { cleanedOffset } = result ?? { cleanedOffset: null }
       if (cleanedOffset === null) scene.errors.push('the cleaning was aborted')
       else scene.world.manager.directoryOf(log)?.setCleanerOffset('t-0', cleanedOffset)
     })
-    await scene.pass(60)
+    while (!isDone) await scene.pass(60)
     await cleaning
     void scene.world.manager.checkpoint()
     await scene.pass(30)
