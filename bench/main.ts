@@ -55,8 +55,8 @@ export const bench: Suite = {
     },
     kafka: {
       summary: 'Sluice beside Apache Kafka, on one and three nodes',
-      needs: 'Linux, Java, Maven',
-      duration: '45 minutes',
+      needs: 'Linux, Java, Maven, a C compiler',
+      duration: 'over an hour',
     },
     'leader-produce': {
       summary: "The leader's CPU time for a small Produce request, beside release 0.2.0",

@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- kafka`: Sluice and Apache Kafka take the same loads in turns. Needs Linux, Java and Maven.
+ * `npm run bench -- kafka`: Sluice and Apache Kafka take the same loads in turns. Needs Linux, Java, Maven and a C compiler.
  *
  * - Words select the scenarios that have a row whose name contains one of them.
  * - `--rounds N` (3) follow one unmeasured turn of each scenario.
@@ -51,9 +51,13 @@ async function measure(scenario: Scenario, clusters: readonly Cluster[]): Promis
 
 const all: Result[] = []
 console.log(tableHead([SLUICE, peer]))
-for (const [nodes, group] of Map.groupBy(selected, (scenario) => scenario.nodes)) {
+for (const group of Map.groupBy(selected, ({ nodes, disk = 'local' }) => `${nodes} ${disk}`).values()) {
+  const [{ nodes, disk }] = group
   const hasTls = nodes === 1
-  const clusters = [await startCluster(SLUICE, nodes, hasTls), await startCluster(peer, nodes, hasTls)]
+  const clusters = [
+    await startCluster(SLUICE, nodes, hasTls, disk),
+    await startCluster(peer, nodes, hasTls, disk),
+  ]
   for (const cluster of clusters) await warmUp(cluster, warmUpSeconds * (nodes === 1 ? 1_000 : 2_000))
   for (const scenario of group)
     for (const result of await measure(scenario, clusters)) {

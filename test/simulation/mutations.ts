@@ -32,6 +32,19 @@ export const mutations: readonly Mutation[] = [
     to: '    if (dirEntries && parentDir) jobs.push(',
   },
   {
+    name: 'the journal is not replayed',
+    file: 'src/storage/journal/journal-replay.ts',
+    from: '    if (fits) file.use().writeSync([bytes], position)\n',
+    to: '',
+    faults: ['power cut', 'power cut of all'],
+  },
+  {
+    name: 'the journal is not synced',
+    file: 'src/storage/journal/journal-ring.ts',
+    from: '(error === null ? file.sync(done) : done(error))',
+    to: '(error === null && position < RING_POSITION ? file.sync(done) : done(error))',
+  },
+  {
     name: 'acks=all does not wait for replication',
     file: 'src/broker/partitions/partition.ts',
     from: '    else if (this.#log.highWatermark >= ack.endOffset) ack.settle(0)',

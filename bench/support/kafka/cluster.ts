@@ -19,6 +19,9 @@ export interface Product {
   readonly program: string | null
 }
 
+/** See `cloud-disk.c`. */
+export type Disk = 'local' | 'cloud'
+
 export interface Cluster {
   readonly product: Product
   /** The plaintext listeners. Node ids start at 1. */
@@ -115,7 +118,19 @@ export async function awaitQuiet(clusters: readonly Cluster[]): Promise<void> {
   }
 }
 
-export async function startCluster(product: Product, count: number, hasTls = false): Promise<Cluster> {
+/** Returns the prefix of a command whose syncs are slowed down. */
+function onCloudDisk(directory: string): string[] {
+  const library = join(directory, 'cloud-disk.so')
+  executeSync(['cc', '-O1', '-shared', '-fPIC', '-o', library, join(import.meta.dirname, 'cloud-disk.c')])
+  return ['env', `LD_PRELOAD=${library}`]
+}
+
+export async function startCluster(
+  product: Product,
+  count: number,
+  hasTls = false,
+  disk: Disk = 'local',
+): Promise<Cluster> {
   const directory = mkdtempSync(join(tmpdir(), 'sluice-bench-'))
   const authority = createAuthority({ name: 'bench', nowMs: Date.now() })
   const node = issueCertificate(authority, { name: 'node', hosts: ['127.0.0.1'], nowMs: Date.now() })
@@ -124,10 +139,11 @@ export async function startCluster(product: Product, count: number, hasTls = fal
   while (ports.length < count)
     ports.push({ plain: await freePort(), tls: await freePort(), controller: await freePort() })
   const commands: string[][] = []
+  const prefix = disk === 'cloud' ? onCloudDisk(directory) : []
   for (let id = 1; id <= count; id++) {
     const file = join(directory, `${id}.properties`)
     writeFileSync(file, propertiesOf(product, id, ports, directory, hasTls))
-    commands.push(commandOf(product, file))
+    commands.push([...prefix, ...commandOf(product, file)])
   }
   const startedMs = performance.now()
   const children = commands.map((command) => launch(command, { stdio: ['ignore', 'ignore', 'inherit'] }))

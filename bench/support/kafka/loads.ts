@@ -20,6 +20,8 @@ export interface ProduceLoad {
   readonly inFlight: number
   readonly codec: CompressionCodec
   readonly batches: number
+  /** For as many partitions. It must divide `batches`, and is 1 by default. */
+  readonly batchesPerRequest?: number
   readonly recordBytes: number
   readonly batchRecords: number
 }
@@ -46,25 +48,27 @@ function batchOf({ codec, recordBytes, batchRecords }: ProduceLoad): Buffer {
   return buildBatch(records, { compression: codec })
 }
 
-/** Sends one batch per request, to each leader's partitions in turn. Resolves with the acknowledged records. */
+/** Sends to each leader's partitions in turn. Resolves with the acknowledged records. */
 export async function produceAll({ name, leaders }: Topic, load: ProduceLoad): Promise<number> {
   const records = batchOf(load)
+  const { batchesPerRequest = 1 } = load
   let sent = 0
   const toLeader = ({ endpoint, partitions }: Leader): Promise<unknown>[] => {
-    const frames = partitions.map((index) =>
+    const groups = Map.groupBy(partitions, (_, rank) => Math.floor(rank / batchesPerRequest))
+    const frames = [...groups.values()].map((indexes) =>
       frameOf(produce, 9, {
         transactionalId: null,
         acks: load.acks,
         timeoutMs: 30_000,
-        topicData: [{ name, partitionData: [{ index, records }] }],
+        topicData: [{ name, partitionData: indexes.map((index) => ({ index, records })) }],
       }),
     )
     let turn = 0
     const sendAll = async (link: Link): Promise<void> => {
       while (sent < load.batches) {
-        sent++
+        sent += batchesPerRequest
         const { responses } = decode(produce, 9, await link.send(frames[turn++ % frames.length]))
-        check(responses[0].partitionResponses[0].errorCode, 'Produce')
+        for (const { errorCode } of responses[0].partitionResponses) check(errorCode, 'Produce')
       }
     }
     return Array.from({ length: load.connections }, () =>

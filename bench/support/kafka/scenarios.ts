@@ -1,9 +1,12 @@
 /** What is measured. A scenario's turn yields one value for each of its rows. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { holdMemory } from '../held-memory.ts'
 import { endToEnd } from '../latency.ts'
-import { type Cluster, startCluster } from './cluster.ts'
+import { percentile } from '../percentile.ts'
+import { type Cluster, type Disk, startCluster } from './cluster.ts'
+import { connectKafkajs } from './kafkajs-load.ts'
 import { decode, frameOf } from './link.ts'
 import { consume, LARGE_RECORDS, type ProduceLoad, produceAll, SMALL_RECORDS, verify } from './loads.ts'
 import { createTopic, type Durability, deleteTopic, type Topic, withLink } from './topic.ts'
@@ -11,7 +14,7 @@ import { createTopic, type Durability, deleteTopic, type Topic, withLink } from 
 export interface Row {
   readonly name: string
   /** Less is better, except for MB/s. */
-  readonly unit: 'CPU s/GB' | 'MB/s' | 'ms' | 'MB'
+  readonly unit: 'CPU s/GB' | 'CPU ms' | 'MB/s' | 'ms' | 'MB'
   /** Set if the row compares with passing this much through a socket into a file. */
   readonly floorGigabytes?: number | undefined
 }
@@ -21,6 +24,7 @@ export type Sample = number | { readonly total: number; readonly user: number }
 
 export interface Scenario {
   readonly nodes: 1 | 3
+  readonly disk?: Disk
   readonly rows: readonly Row[]
   /** The warm-up turn may differ in length. */
   turn(cluster: Cluster, isWarmUp: boolean): Promise<Sample[]>
@@ -44,6 +48,7 @@ const HELD_BYTES = 1024 ** 3
 const LATENCY = { recordsPerSecond: 10_000, warmUpMs: 2_000, measureMs: 10_000 }
 /** At 1,000 requests per second, the JIT compilers need this long for the small produce and fetch paths. */
 const LATENCY_WARM_UP_MS = 30_000
+const KAFKAJS = { partitions: 24, firstWarmUpMs: 120_000, warmUpMs: 5_000, measureMs: 20_000 }
 const METADATA = { topics: 110, partitions: 100, requests: 200 }
 const IDLE_MS = 10_000
 
@@ -59,10 +64,11 @@ async function onTopic(
   return values
 }
 
-async function timed(cluster: Cluster, work: () => Promise<unknown>) {
+async function timed<Result>(cluster: Cluster, work: () => Promise<Result>) {
   const [cpuBefore, userBefore, startedMs] = [cluster.cpuSeconds(), cluster.userSeconds(), performance.now()]
-  await work()
+  const result = await work()
   return {
+    result,
     cpuSeconds: cluster.cpuSeconds() - cpuBefore,
     userSeconds: cluster.userSeconds() - userBefore,
     seconds: (performance.now() - startedMs) / 1_000,
@@ -132,6 +138,41 @@ function latency(name: string, nodes: 1 | 3, acks: 1 | -1, durability: Durabilit
   }
 }
 
+function kafkajsApplication(disk: Disk): Scenario {
+  const run = async (cluster: Cluster, topic: Topic, warmUpMs: number): Promise<Sample[]> => {
+    const application = await connectKafkajs(cluster, topic.name)
+    const warmUp = await application.send(warmUpMs)
+    const { cpuSeconds, userSeconds, result } = await timed(cluster, () =>
+      application.send(KAFKAJS.measureMs),
+    )
+    await application.close()
+    await verify(topic, warmUp.length + result.length)
+
+    const cpu = { total: (cpuSeconds * 1_000) / result.length, user: (userSeconds * 1_000) / result.length }
+    return [cpu, percentile(result, 0.5), percentile(result, 0.99)]
+  }
+  return {
+    nodes: 3,
+    disk,
+    rows: [
+      { name: `kafkajs, ${disk} disk, cost of a record`, unit: 'CPU ms' },
+      { name: `kafkajs, ${disk} disk, end-to-end p50`, unit: 'ms' },
+      { name: `kafkajs, ${disk} disk, end-to-end p99`, unit: 'ms' },
+    ],
+    turn: (cluster, isWarmUp) =>
+      onTopic(cluster, KAFKAJS.partitions, 'default', (topic) =>
+        run(cluster, topic, isWarmUp ? KAFKAJS.firstWarmUpMs : KAFKAJS.warmUpMs),
+      ),
+  }
+}
+
+/** Batches of 1 KB to 100 partitions. */
+function smallBatches(disk: Disk, durability: Durability): Scenario {
+  const load = { partitions: 100, recordBytes: 100, batchRecords: 9, batches: 100_000, batchesPerRequest: 10 }
+  const rate = `Small batches, ${disk} disk, ${durability === 'sync' ? 'both' : 'neither'} syncing`
+  return { ...throughput({ ...load, durability, rate }), disk }
+}
+
 /** Leaves its partitions behind, so it is the last scenario on its cluster. */
 const metadataOfAll: Scenario = {
   nodes: 1,
@@ -194,6 +235,11 @@ const gracefulShutdown: Scenario = {
 }
 
 export const scenarios: readonly Scenario[] = [
+  kafkajsApplication('local'),
+  kafkajsApplication('cloud'),
+  smallBatches('local', 'no sync'),
+  smallBatches('local', 'sync'),
+  smallBatches('cloud', 'sync'),
   footprint,
   gracefulShutdown,
   throughput({ partitions: 1, acks: 1, cpu: 'Produce, 1 partition, acks=1' }),

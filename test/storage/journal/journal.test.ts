@@ -1,0 +1,248 @@
+/** What the journal syncs, and when. `test/simulation/crash-points` interrupts each of its operations. */
+import { describe, expect, it } from 'vitest'
+import { decodeMetaProperties } from '../../../src/storage/directories/meta-properties.ts'
+import { OpenFiles, PooledFile } from '../../../src/storage/segment/open-files.ts'
+import { testBatch } from '../support/batches.ts'
+import { JOURNAL, JournalWorld, SEGMENT } from './support.ts'
+
+const LARGE = 'x'.repeat(40_000)
+const numbers = (count: number) => Array.from({ length: count }, (_, index) => String(index))
+
+describe('appends', () => {
+  it.each([
+    ['small', 1],
+    ['x'.repeat(10_000), 4],
+  ])('of 24 partitions share their syncs, and survive a power loss (%#)', async (value, frames) => {
+    const world = await JournalWorld.open(24)
+    const syncs = world.syncsOf(() => {
+      for (let partition = 0; partition < 24; partition++) world.send(value, partition)
+      world.clock.advance(1)
+    })
+    expect(syncs).toEqual([JOURNAL])
+    const durable = () => [...world.manager.logs()].filter((log) => log.durableOffset === 2)
+    expect(durable()).toHaveLength(24 / frames)
+
+    world.settle()
+    expect(durable()).toHaveLength(24)
+    world.losePower()
+    expect(await world.valuesAfterStart(23)).toEqual(['first', value])
+    expect([...world.manager.logs()].map((log) => log.logEndOffset)).toEqual(Array(24).fill(2))
+  })
+
+  it('bypass the journal if they are large or start a segment, and return to it', async () => {
+    const world = await JournalWorld.open()
+    expect(world.syncsOf(() => world.store('a', LARGE, 'b'))).toEqual([JOURNAL, SEGMENT, JOURNAL])
+    world.log().roll(0)
+    expect(world.syncsOf(() => world.store('c', 'd'))).toEqual([SEGMENT.replace('0.log', '4.log'), JOURNAL])
+    world.losePower()
+    expect(await world.valuesAfterStart()).toEqual(['first', 'a', LARGE, 'b', 'c', 'd'])
+    expect(world.errors).toEqual([])
+  })
+
+  it.each(['small', LARGE])('are not durable by a frame that was written before them (%#)', async (value) => {
+    const world = await JournalWorld.open()
+    world.send('a')
+    world.clock.turn()
+    world.send(value)
+    world.send('c')
+    world.clock.advance(1)
+    expect(world.log().durableOffset).toBe(2)
+    world.clock.advance(5)
+    world.losePower()
+    expect(await world.valuesAfterStart()).toEqual(['first', 'a', value, 'c'])
+  })
+
+  it.each([
+    [1, JOURNAL],
+    [2, SEGMENT],
+  ])('with flush.messages=%i sync %s', async (flushMessages, path) => {
+    const world = await JournalWorld.open()
+    world
+      .log()
+      .updateConfig({
+        ...world.config,
+        durability: { kind: 'operating-system', flushMessages, flushMs: Infinity },
+      })
+    expect(world.syncsOf(() => world.store('a'))).toEqual([path])
+  })
+
+  it('to the metadata log are never journaled', async () => {
+    const world = await JournalWorld.open()
+    const { log } = world.manager.create('__cluster_metadata', 0, 'AAAAAAAAAAAAAAAAAAAAAQ')
+    for (const value of numbers(3)) {
+      log.append(testBatch({ records: [{ value }] }), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
+      log.requestDurable()
+      world.settle()
+    }
+    expect([log.durableOffset, world.journaledPaths]).toEqual([3, []])
+  })
+})
+
+describe('the ring', () => {
+  it.each([30, 31, 47, 48, 49, 200])(
+    'is reused, and has what a replay needs after %i frames',
+    async (count) => {
+      const world = await JournalWorld.open()
+      const syncs = world.syncsOf(() => world.store(...numbers(count)))
+      expect(syncs.filter((path) => path === SEGMENT).length).toBeLessThan(count / 15)
+      expect(world.content(JOURNAL)).toHaveLength(world.journalBytes)
+      world.losePower()
+      expect(await world.valuesAfterStart()).toEqual(['first', ...numbers(count)])
+      expect(world.errors).toEqual([])
+    },
+  )
+
+  it('is not overwritten while a checkpoint hangs', async () => {
+    const world = await JournalWorld.open(2)
+    world.send('held', 1)
+    world.log(1).state.segments.active.log.sync = () => {}
+    world.store(...numbers(100))
+    world.losePower()
+    expect(await world.valuesAfterStart(1)).toEqual(['first', 'held'])
+    expect(world.log().logEndOffset).toBe(101)
+  })
+
+  it('is emptied after ten seconds, and then left alone', async () => {
+    const world = await JournalWorld.open()
+    for (const value of ['a', 'b']) {
+      world.store(value)
+      expect(world.syncsOf(() => world.clock.advance(9_900))).toEqual([])
+      expect(world.syncsOf(() => world.clock.advance(30_000))).toEqual([SEGMENT, JOURNAL, JOURNAL])
+      expect([world.journaledPaths, world.log().syncer.journalTail.heldSegments]).toEqual([[], []])
+    }
+  })
+
+  it('is created only after enough small syncs', async () => {
+    const world = await JournalWorld.open(1, 1024 * 1024)
+    world.store('a', 'b', LARGE)
+    world.settle()
+    expect(world.disk.status(JOURNAL)).toBeNull()
+    world.store('c')
+    world.settle()
+    expect(world.disk.status(JOURNAL)?.sizeBytes).toBe(1024 * 1024)
+  })
+})
+
+describe('stale entries', () => {
+  it.each([0, 9_999, 10_001])('do not undo a truncation after %i ms', async (waitMs) => {
+    const world = await JournalWorld.open()
+    world.store('kept')
+    world.clock.advance(waitMs)
+    world.store('truncated')
+    world.clock.advance(5)
+    world.log().truncateTo(2, () => {})
+    world.settle()
+    world.losePower()
+    expect(await world.valuesAfterStart()).toEqual(['first', 'kept'])
+  })
+
+  it('do not reach a new log of the same name, even if their release cannot be written', async () => {
+    const world = await JournalWorld.open()
+    world.store('old')
+    world.disk.fault = (operation, path) => (operation === 'write' && path === JOURNAL ? 'ENOSPC' : null)
+    world.manager.delete('t', 0)
+    world.create()
+    world.store('again')
+    world.clock.advance(1_000)
+    world.losePower()
+    expect(await world.valuesAfterStart()).toEqual(['again'])
+    expect(world.errors).toEqual([])
+  })
+
+  it('keep a new log of the same name out of the journal only until a checkpoint', async () => {
+    const world = await JournalWorld.open()
+    world.store('old')
+    world.manager.delete('t', 0)
+    world.create()
+    world.store('again', 'a')
+    expect(world.journaledPaths).toEqual([])
+    world.clock.advance(300)
+    expect(world.syncsOf(() => world.store('b'))).toEqual([JOURNAL])
+    world.losePower()
+    expect(await world.valuesAfterStart()).toEqual(['again', 'a', 'b'])
+  })
+
+  it('leave a stray log complete', async () => {
+    const world = await JournalWorld.open()
+    world.store('last')
+    const log = world.log()
+    world.manager.remove(log, 'stray')
+    world.losePower(true)
+    expect(world.content(log.state.segments.active.log.path).includes('last')).toBe(true)
+  })
+})
+
+describe('a failing disk', () => {
+  it('fails the directory and acknowledges nothing if the journal cannot be synced', async () => {
+    const world = await JournalWorld.open()
+    world.disk.fault = (operation, path) => (operation === 'sync' && path === JOURNAL ? 'ENOSPC' : null)
+    world.send('a')
+    world.settle()
+    expect(world.log()).toMatchObject({ isOffline: true, durableOffset: 1 })
+  })
+
+  it('keeps the journal if a segment cannot be synced, and rewrites the segment at the next start', async () => {
+    const world = await JournalWorld.open()
+    world.store('a')
+    await world.checkpoint()
+    world.disk.fault = (operation, path) => (operation === 'sync' && path === SEGMENT ? 'EIO' : null)
+    await world.stop()
+    world.disk.fault = () => null
+    expect(await world.start()).toMatchObject({ wasClean: false })
+    world.losePower()
+    expect(await world.valuesAfterStart()).toEqual(['first', 'a'])
+  })
+
+  it('syncs the segments while the journal cannot be overwritten, as on a full copy-on-write file system', async () => {
+    const world = await JournalWorld.open()
+    world.disk.fault = (operation, path) => (operation === 'write' && path === JOURNAL ? 'ENOSPC' : null)
+    world.store('a', 'b')
+    world.losePower()
+    expect(await world.valuesAfterStart()).toEqual(['first', 'a', 'b'])
+  })
+
+  it('reports a failed sync to every caller that waits for the file', async () => {
+    const world = await JournalWorld.open()
+    const faults = ['EIO']
+    world.disk.fault = (operation) => (operation === 'sync' ? (faults.pop() ?? null) : null)
+    const file = new PooledFile(new OpenFiles(world.disk, 1), SEGMENT)
+    const codes = []
+    for (const _ of [1, 2]) file.sync((error) => codes.push(error?.code))
+    world.clock.advance(5)
+    expect(codes).toEqual(['EIO', 'EIO'])
+  })
+})
+
+describe('meta.properties', () => {
+  const nodeIdForOthers = (world: JournalWorld) =>
+    [...String(world.content('/data/meta.properties')).matchAll(/^node\.id[=:](\d+)$/gm)].at(-1)?.[1]
+
+  it.each(['stop', 'replay'])('names another node for Kafka and earlier releases until a %s', async (end) => {
+    const world = await JournalWorld.open()
+    world.store('a')
+    expect(nodeIdForOthers(world)).toBe('2147483647')
+    expect(decodeMetaProperties(world.content('/data/meta.properties'))).toMatchObject({
+      nodeId: 1,
+      hasJournal: true,
+    })
+
+    if (end === 'stop') await world.stop()
+    else {
+      world.losePower()
+      await world.start()
+    }
+    expect([nodeIdForOthers(world), world.disk.status(JOURNAL)]).toEqual(['1', null])
+    world.losePower()
+    expect(world.content(SEGMENT)).toHaveLength(world.log().sizeBytes)
+  })
+
+  it.each([1, 3, 8, 9, 10])('is left clean by a stop %i ms into the creation', async (waitMs) => {
+    const world = await JournalWorld.open(0)
+    world.create()
+    world.send('first')
+    world.clock.advance(waitMs)
+    await world.stop()
+    expect(world.disk.list('/data').filter(({ name }) => name.includes('journal'))).toEqual([])
+    expect(nodeIdForOthers(world)).toBe('1')
+  })
+})

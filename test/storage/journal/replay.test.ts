@@ -1,0 +1,117 @@
+/** The replay of a journal that is corrupt, missing, or does not match its segments. */
+import { expect, it } from 'vitest'
+import { crc32c } from '../../../src/protocol/records/crc32c.ts'
+import {
+  BLOCK_BYTES,
+  decodeJournal,
+  encodeFrame,
+  RING_POSITION,
+} from '../../../src/storage/journal/journal-format.ts'
+import { testBatch } from '../support/batches.ts'
+import { JOURNAL, JournalWorld, SEGMENT } from './support.ts'
+
+const ALL = ['first', 'a', 'b', 'c']
+const PATH = SEGMENT.slice('/data/'.length)
+const BATCH = testBatch({ records: [{ value: 'a' }] })
+const GARBAGE = Buffer.alloc(16, 0x55)
+
+const frame = (sequence: number, entries = [], salt = 7n) =>
+  encodeFrame(Buffer.alloc(BLOCK_BYTES, 1), salt, sequence, entries)
+const entry = (position: number, path = PATH, bytes = BATCH) => ({ path, position, buffers: [bytes] })
+const positionsIn = (...frames: Buffer[]) =>
+  decodeJournal(Buffer.concat(frames))
+    .writes.get(PATH)
+    ?.map(({ position }) => position)
+
+async function afterPowerLoss(): Promise<JournalWorld> {
+  const world = await JournalWorld.open()
+  world.store('a', 'b', 'c')
+  world.losePower()
+  return world
+}
+
+it('keeps the bytes of version 1', () => {
+  expect(frame(2, [entry(3, 't-0/x', Buffer.from([9]))]).toString('hex', 0, 50)).toMatchInlineSnapshot(
+    `"27ce103a0000000100000000000000070000000000000002000000101c12001c00000003000000010005742d302f78090000"`,
+  )
+})
+
+it('takes the frames from the later start on, in the order of their sequence numbers', () => {
+  const ring = [frame(6, [entry(60)]), frame(4, [entry(40)]), frame(5, [entry(50)])]
+  expect(positionsIn(frame(5), frame(4), ...ring)).toEqual([50, 60])
+})
+
+it.each([
+  ["another salt, as a client's record could have", frame(1, [entry(2)], 8n)],
+  ['a path outside the directory', frame(1, [entry(2), entry(3, `../${PATH}`)])],
+  ['a part of a batch', frame(1, [entry(2, PATH, BATCH.subarray(0, -1))])],
+  ['bytes after a batch', frame(1, [entry(2, PATH, Buffer.concat([BATCH, GARBAGE]))])],
+  ['an invalid batch', frame(1, [entry(2, PATH, Buffer.from(BATCH).fill(1, 40, 44))])],
+])('ignores a frame with %s', (_, last) => {
+  expect(positionsIn(frame(0), frame(0), frame(0, [entry(1)]), last)).toEqual([1])
+})
+
+it('corrects a flipped bit anywhere in the last frame', () => {
+  const intact = Buffer.concat([frame(0), frame(0), frame(0, [entry(1)])])
+  for (let at = RING_POSITION; at < RING_POSITION + 150; at++) {
+    const flipped = Buffer.from(intact)
+    flipped[at] ^= 1 << (at % 8)
+    expect(decodeJournal(flipped)).toEqual(decodeJournal(intact))
+  }
+})
+
+it.each([
+  ['the first start', [0], ALL, false],
+  ['the second start', [BLOCK_BYTES], ALL, false],
+  ['both starts', [0, BLOCK_BYTES], ALL, true],
+  ["a frame's header", [RING_POSITION + BLOCK_BYTES], ['first', 'a'], true],
+  ["a frame's body", [RING_POSITION + BLOCK_BYTES + 80], ['first', 'a'], true],
+])('saves what it can if %s is destroyed', async (_, positions, values, isReported) => {
+  const world = await afterPowerLoss()
+  for (const position of positions) world.disk.corrupt(JOURNAL, position, GARBAGE)
+  expect(await world.valuesAfterStart()).toEqual(values)
+  expect(world.errors.join().includes('is corrupt')).toBe(isReported)
+  expect(world.disk.status(`${JOURNAL}.unreplayed`) !== null).toBe(isReported)
+})
+
+it('reports a missing journal', async () => {
+  const world = await afterPowerLoss()
+  world.disk.remove(JOURNAL)
+  await world.start()
+  expect(world.errors).toEqual([expect.stringContaining('/data/journal is missing')])
+})
+
+it('warns about the records of a partition that was moved away', async () => {
+  const world = await afterPowerLoss()
+  world.disk.rename('/data/t-0', '/t-0')
+  await world.start()
+  expect(world.warnings).toEqual([expect.stringContaining('/data/t-0, which was deleted or moved')])
+})
+
+it('takes the directory offline, and changes nothing, for a later version', async () => {
+  const world = await afterPowerLoss()
+  const header = world.content(JOURNAL).subarray(0, 32)
+  header.writeUInt32BE(2, 4)
+  header.writeUInt32BE(crc32c(header, 4, 32), 0)
+  world.disk.corrupt(JOURNAL, 0, header)
+  await world.start()
+  expect(world.manager.directories[0].failure?.message).toContain('A later version')
+  await world.stop()
+  expect(world.content(JOURNAL)).toHaveLength(world.journalBytes)
+})
+
+it('overwrites garbage where the records were lost', async () => {
+  const world = await afterPowerLoss()
+  world.disk.open(SEGMENT, 'read-write').writeSync([Buffer.alloc(100, 0x55)], world.content(SEGMENT).length)
+  expect(await world.valuesAfterStart()).toEqual(ALL)
+  expect(world.errors).toEqual([])
+})
+
+it('never overwrites other valid batches, as in a segment that an operator has replaced', async () => {
+  const other = await JournalWorld.open()
+  other.store('X', 'Y', 'Z')
+  const world = await afterPowerLoss()
+  world.disk.open(SEGMENT, 'read-write').writeSync([other.content(SEGMENT)], 0)
+  expect(await world.valuesAfterStart()).toEqual(['first', 'X', 'Y', 'Z'])
+  expect(world.errors).toEqual([expect.stringContaining(`does not match ${PATH}`)])
+})
