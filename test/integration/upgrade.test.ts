@@ -355,3 +355,37 @@ it.each([FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE])(
   },
   TEST_MS,
 )
+
+it.each([FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE])(
+  'uses the journal after %s only once it is finalized, and keeps that release away from it',
+  async (release) => {
+    const onRelease = new Set([1])
+    const settingsOf = () => (onRelease.has(1) ? {} : { 'log.journal.bytes': '262144' })
+    const cluster = await startNodes(release, onRelease, { nodes: 1, settingsOf })
+    const files = () => readdirSync(cluster.dataDirectory(1))
+    await sluice(cluster, `topic create ${TOPIC} --partitions 3`)
+    await cluster.kill(1, 'SIGTERM')
+    onRelease.clear()
+    await cluster.startNode(1)
+
+    const load = new Load(kafkaOf(cluster))
+    await load.advance()
+    expect(files()).not.toContain('journal')
+    expect(await sluice(cluster, 'cluster upgrade')).toMatchObject({ failed: false })
+    await vi.waitUntil(() => files().includes('journal'), WAIT)
+    await load.advance()
+    await load.stop()
+
+    await cluster.kill(1, 'SIGKILL')
+    onRelease.add(1)
+    await expect(cluster.startNode(1)).rejects.toThrow('belongs to node 2147483647')
+    onRelease.clear()
+    await cluster.startNode(1)
+    const { consumer, inbox } = await startConsumer(kafkaOf(cluster), 'audit', [TOPIC])
+    await vi.waitFor(() => expect(inbox.all).toHaveLength(load.acknowledged.length), WAIT)
+    await consumer.disconnect()
+    await cluster.kill(1, 'SIGTERM')
+    expect(files()).not.toContain('journal')
+  },
+  TEST_MS,
+)
