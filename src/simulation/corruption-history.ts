@@ -34,5 +34,7 @@ export class CorruptionHistory {
   readonly metadataAlterations: Alteration[] = []
   /** The files other than segments that have had a bit flipped. */
   readonly alteredFiles: { readonly node: number; readonly path: string }[] = []
+  /** Reads that missed the page cache, and so the bytes that only the journal has synced. */
+  readonly staleReads: Omit<CorruptionReport, 'reason'>[] = []
   readonly served: ServedBatch[] = []
 }

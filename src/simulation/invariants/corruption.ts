@@ -74,7 +74,12 @@ function noAlteredReads({ corruption, finalLogs }: History): string[] {
  * A broker reports no corrupt range in a replica whose bytes no fault has changed. A torn write is not corruption.
  */
 function noFalseReports({ corruption, corruptions }: History): string[] {
-  const faults = [...corruption.alterations, ...corruption.metadataAlterations, ...corruptions]
+  const faults = [
+    ...corruption.alterations,
+    ...corruption.metadataAlterations,
+    ...corruption.staleReads,
+    ...corruptions,
+  ]
   return corruption.reports
     .filter(
       ({ atMs, node, topicPartition }) =>

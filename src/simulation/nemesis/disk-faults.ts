@@ -78,7 +78,9 @@ export class DiskFaults {
         })
       }
       case 'stale read':
-        return await this.#failOnce(node, 'read', { kind: 'stale-read' })
+        return await this.#failOnce(node, 'read', { kind: 'stale-read' }, (path) =>
+          this.#recordStaleRead(node, path),
+        )
       case 'dead disk':
         node.disk.fault = DEAD
         await this.#context.downtime()
@@ -96,17 +98,29 @@ export class DiskFaults {
     }
   }
 
+  #recordStaleRead(node: SimulatedNode, path: string): void {
+    const { corruption, simulation } = this.#context
+    const topicPartition = path.split('/').at(-2) ?? ''
+    corruption.staleReads.push({ atMs: simulation.queue.nowMs, node: node.id, topicPartition })
+  }
+
   /** Ends every disk fault. */
   heal(): void {
     for (const node of this.#context.simulation.nodes) node.repairDisk()
   }
 
   /** Fails the next `operation`. A later fault on the same disk replaces this one. */
-  async #failOnce(node: SimulatedNode, operation: DiskOperation, fault: DiskFault): Promise<boolean> {
+  async #failOnce(
+    node: SimulatedNode,
+    operation: DiskOperation,
+    fault: DiskFault,
+    onInjected?: (path: string) => void,
+  ): Promise<boolean> {
     let isInjected = false
-    const failOnce: MemoryDisk['fault'] = (called) => {
+    const failOnce: MemoryDisk['fault'] = (called, path) => {
       if (isInjected || called !== operation) return null
       isInjected = true
+      onInjected?.(path)
       return fault
     }
     await this.#failTemporarily(node, failOnce)
