@@ -34,7 +34,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'the journal is not replayed',
     file: 'src/storage/journal/journal-replay.ts',
-    from: '    if (fits) file.use().writeSync([bytes], position)\n',
+    from: '    if (fits) writeUsingReserve(environment, file, write)\n',
     to: '',
     faults: ['power cut', 'power cut of all'],
   },

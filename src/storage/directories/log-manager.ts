@@ -26,7 +26,7 @@ import type { MetaProperties } from './meta-properties.ts'
 import { PartitionDeleter } from './partition-deleter.ts'
 import { fullTopicName, moveStrayDirAside, renameFutureDir } from './partition-dir.ts'
 import { type PartitionDirName, partitionDirName, suffixedDirName } from './partition-dir-names.ts'
-import { removeUnfinished } from './stale-checkpoints.ts'
+import { markAsNew, removeUnfinished } from './stale-checkpoints.ts'
 import { StrayLogs } from './stray-logs.ts'
 
 export type StorageWorld = DirectoryWorld & Pick<World, 'codecPool' | 'container'>
@@ -222,13 +222,19 @@ export class LogManager {
     const { directory, path } = stray
     const folder = joinPath(directory.path, partitionDirName(topic, partition))
     directory.tryIo(() => {
+      // The journal may still have entries of the log that had this name.
+      const needsMarker = directory.environment.journal.isReleasing
+      if (needsMarker) {
+        markAsNew(this.#world.disk, path)
+        this.#world.disk.syncDirectorySync(path)
+      }
       this.#world.disk.rename(path, folder)
       this.#world.disk.syncDirectorySync(directory.path)
       const log = openLog(
         directory.environment,
         { topic, partition, folder },
         this.#options.configOf(topic),
-        UNCHECKPOINTED,
+        { ...UNCHECKPOINTED, ignoresNewMarker: needsMarker },
       )
       if (log !== null) this.#add(directory, log)
       this.#world.log.warn(`Restored partition ${topic}-${partition} from ${path}`, { topic, partition })

@@ -1,9 +1,27 @@
 /** Reads the log of a stopped broker without recovering or changing it. */
+import { lastOffset } from '../../protocol/records/batch.ts'
 import { type Disk, joinPath } from '../../runtime/disk.ts'
+import { batchesIn } from '../../storage/backup/extent-reader.ts'
+import { readSmallFile } from '../atomic-file.ts'
+import { decodeJournal, JOURNAL_FILE } from '../journal/journal-format.ts'
 import { BufferPool } from '../segment/buffer-pool.ts'
 import { OpenFiles, PooledFile } from '../segment/open-files.ts'
 import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
 import { type SegmentScanResult, scanSegment } from '../segment/segment-scan.ts'
+import { NEW_LOG_FILE } from './stale-checkpoints.ts'
+
+/** The offsets at which a replay of the log directory's journal will end its segments, by their paths. Throws `DiskError`. */
+export function readJournaledEnds(disk: Disk, directoryPath: string): Map<string, number> {
+  const ends = new Map<string, number>()
+  const content = readSmallFile(disk, joinPath(directoryPath, JOURNAL_FILE))
+  const journal = content && decodeJournal(content)
+  if (!journal?.isComplete) return ends
+
+  for (const [name, writes] of journal.writes)
+    for (const { bytes } of writes.slice(-1))
+      for (const batch of batchesIn(bytes)) ends.set(joinPath(directoryPath, name), lastOffset(batch, 0) + 1)
+  return ends
+}
 
 export class OfflineLogReader {
   readonly #disk: Disk
@@ -27,10 +45,13 @@ export class OfflineLogReader {
     return this.#baseOffsets[0] ?? 0
   }
 
-  /** The offset after the last valid batch of the last segment. */
-  endOffset(): number {
+  /** The offset after the last valid batch of the last segment, in its file or in the journal. */
+  endOffset(journaledEnds: ReadonlyMap<string, number>): number {
     const last = this.#baseOffsets.at(-1)
-    return last === undefined ? 0 : this.#scan(last).nextOffset
+    if (last === undefined) return 0
+    const isReplayed = this.#disk.status(joinPath(this.#path, NEW_LOG_FILE)) === null
+    const journaledEnd = journaledEnds.get(joinPath(this.#path, segmentFileName(last, 'log'))) ?? 0
+    return Math.max(this.#scan(last).nextOffset, isReplayed ? journaledEnd : 0)
   }
 
   #scan(baseOffset: number): SegmentScanResult {

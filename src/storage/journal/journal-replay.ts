@@ -14,7 +14,7 @@ import { UNFINISHED_JOURNAL_FILE } from './journal-ring.ts'
 
 type ReplayEnvironment = Pick<
   JournalEnvironment,
-  'disk' | 'logger' | 'files' | 'buffers' | 'directoryPath' | 'markJournal'
+  'disk' | 'logger' | 'files' | 'buffers' | 'volume' | 'directoryPath' | 'markJournal'
 >
 
 const UNREPLAYED_JOURNAL_FILE = `${JOURNAL_FILE}.unreplayed`
@@ -91,11 +91,24 @@ function replaySegment(
     const fits: boolean =
       position <= file.use().sizeBytes() &&
       (isSameOrLost || (isComplete && isTorn(environment, file, write, found)))
-    if (fits) file.use().writeSync([bytes], position)
+    if (fits) writeUsingReserve(environment, file, write)
     isComplete &&= fits
   }
   file.use().syncSync()
   return isComplete
+}
+
+/** Unlike an append, a replay may use the disk's reserve: the node must start before it can free space. */
+function writeUsingReserve(
+  { volume, directoryPath }: ReplayEnvironment,
+  file: PooledFile,
+  { position, bytes }: JournaledWrite,
+): void {
+  for (;;) {
+    const failure = catchDiskError(() => file.use().writeSync([bytes], position))
+    if (failure === null) return
+    if (!volume.onFailed(failure, joinPath(directoryPath, JOURNAL_FILE), bytes.length)) throw failure
+  }
 }
 
 /** Whether the segment's valid batches end inside the write, and equal it up to there. */

@@ -9,14 +9,14 @@
  */
 import { assert } from '../../common/assert.ts'
 import type { Timer } from '../../runtime/clock.ts'
-import type { DiskError } from '../../runtime/disk.ts'
+import { type DiskError, joinPath } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { parentOf } from '../atomic-file.ts'
 import { catchDiskError, isTransient } from '../disk-errors.ts'
 import { forEachLimited } from '../for-each-limited.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { JournalEnvironment } from './journal-environment.ts'
-import { entryBytes, isLiveSegmentPath, type JournalEntry } from './journal-format.ts'
+import { entryBytes, isLiveSegmentPath, JOURNAL_FILE, type JournalEntry } from './journal-format.ts'
 import { removeJournal } from './journal-replay.ts'
 import { JournalRing, type RingMark } from './journal-ring.ts'
 
@@ -56,6 +56,7 @@ export class Journal {
   #isCheckpointing = false
   /** The segments of all frames before it are synced, but the file does not say so yet. */
   #nextStart: RingMark | null = null
+  #isFileDeleted = false
   #isStopped = false
 
   constructor(environment: JournalEnvironment) {
@@ -117,6 +118,8 @@ export class Journal {
   /** Everything before the request's position must be durable. Returns false if the caller must sync the segment itself. */
   tryAppend(segment: Segment, request: JournalRequest): boolean {
     if (request.sizeBytes > this.appendBytesMax || this.#releases.has(segment)) return false
+    if (this.#isFileDeleted || this.#environment.journalBytes() < limits.journalBytesMin) return false
+
     let hold = this.#holds.get(segment)
     if (hold === undefined) {
       const path = this.#pathOf(segment)
@@ -237,7 +240,21 @@ export class Journal {
     this.#isCheckpointing = true
     this.#checkpointTimer?.cancel()
     this.#checkpointTimer = null
+    // After an error, the next checkpoint looks again.
+    catchDiskError(() => this.#detectDeletion())
     this.#syncHeldSegments(() => this.#requestStart(start))
+  }
+
+  /** Writes to an open file succeed after its deletion, but no replay would find them. Throws `DiskError`. */
+  #detectDeletion(): void {
+    const { disk, logger, directoryPath: directory } = this.#environment
+    const path = joinPath(directory, JOURNAL_FILE)
+    if (this.#isFileDeleted || disk.status(path) !== null) return
+    this.#isFileDeleted = true
+    logger.error(
+      `The journal ${path} was deleted. Each log syncs its own segments until the node restarts.`,
+      { directory },
+    )
   }
 
   #requestStart(start: RingMark): void {

@@ -60,6 +60,8 @@ export interface LogCheckpoints extends RecoveryInput {
   readonly rewritesTail: boolean
   /** The last process kept the marks of first segments up to date. Kafka and earlier releases do not. */
   readonly hasCurrentMarks?: boolean
+  /** These values are not those of an earlier log with the same name, so they apply even to a marked log. */
+  readonly ignoresNewMarker?: boolean
 }
 
 /**
@@ -127,8 +129,8 @@ export function openLog(
   const isEmptyDir = files.length === 0
   if (isEmptyDir) markAsNew(environment.disk, identity.folder)
   const isMarked = isEmptyDir || has(NEW_LOG_FILE)
-  const checkpoints =
-    isMarked && !checkpointed.wasClean ? { ...checkpointed, ...NO_CHECKPOINTS } : checkpointed
+  const areStale = isMarked && !checkpointed.wasClean && !checkpointed.ignoresNewMarker
+  const checkpoints = areStale ? { ...checkpointed, ...NO_CHECKPOINTS } : checkpointed
 
   const segmentFiles = findSegments(environment, identity, files, checkpoints)
   const segments = segmentFiles.map((segment) => new Segment(environment.files, identity.folder, segment))

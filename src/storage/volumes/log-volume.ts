@@ -1,5 +1,6 @@
 /** What a log needs to know about the disk that holds it. */
 import type { Clock } from '../../runtime/clock.ts'
+import type { DiskError } from '../../runtime/disk.ts'
 import type { AppendOrigin } from '../log/append/append-outcome.ts'
 
 export interface LogVolume {
@@ -19,6 +20,8 @@ export interface LogVolume {
   readonly segmentBytesMax: number
   /** Returns why the records must not be appended now, or null after it has counted them as written. */
   admit(topic: string, origin: AppendOrigin, records: Buffer): string | null
+  /** Reports a failed write. Returns whether reserved space was freed for a retry. */
+  onFailed(error: DiskError, path: string, sizeBytes: number): boolean
   /** Runs `remove` after `delayMs`, or sooner if the disk is full. */
   scheduleRemoval(delayMs: number, remove: () => void): void
   /** Runs the scheduled removals now. */
@@ -36,6 +39,7 @@ export function unmonitoredVolume(clock: Clock): LogVolume {
     isStalled: false,
     segmentBytesMax: Number.POSITIVE_INFINITY,
     admit: () => null,
+    onFailed: () => false,
     scheduleRemoval: (delayMs, remove) => void clock.schedule(delayMs, remove),
     runRemovals() {},
   }

@@ -57,12 +57,10 @@ describe('appends', () => {
     [2, SEGMENT],
   ])('with flush.messages=%i sync %s', async (flushMessages, path) => {
     const world = await JournalWorld.open()
-    world
-      .log()
-      .updateConfig({
-        ...world.config,
-        durability: { kind: 'operating-system', flushMessages, flushMs: Infinity },
-      })
+    world.log().updateConfig({
+      ...world.config,
+      durability: { kind: 'operating-system', flushMessages, flushMs: Infinity },
+    })
     expect(world.syncsOf(() => world.store('a'))).toEqual([path])
   })
 
@@ -110,6 +108,23 @@ describe('the ring', () => {
       expect(world.syncsOf(() => world.clock.advance(30_000))).toEqual([SEGMENT, JOURNAL, JOURNAL])
       expect([world.journaledPaths, world.log().syncer.journalTail.heldSegments]).toEqual([[], []])
     }
+  })
+
+  it('is not used while its size is configured as 0', async () => {
+    const world = await JournalWorld.open()
+    world.journalBytes = 0
+    expect(world.syncsOf(() => world.store('a'))).toEqual([SEGMENT])
+  })
+
+  it('is not used once a checkpoint has found its file deleted', async () => {
+    const world = await JournalWorld.open()
+    world.store('a')
+    world.disk.remove(JOURNAL)
+    world.clock.advance(11_000)
+    expect(world.errors).toEqual([expect.stringContaining('was deleted')])
+    world.store('b')
+    world.losePower(true)
+    expect(await world.valuesAfterStart()).toEqual(['first', 'a', 'b'])
   })
 
   it('is created only after enough small syncs', async () => {
@@ -169,6 +184,51 @@ describe('stale entries', () => {
     world.manager.remove(log, 'stray')
     world.losePower(true)
     expect(world.content(log.state.segments.active.log.path).includes('last')).toBe(true)
+  })
+})
+
+describe('a stray that is restored in place of a journaled log', () => {
+  /** The stray has the records `first` and `second`, in a segment each if it `rolls`. */
+  async function restore({ rolls = false, beforeRestart = (_: JournalWorld) => {} } = {}) {
+    const world = await JournalWorld.open()
+    const { topicId } = world.log()
+    if (rolls) world.log().roll(0)
+    world.store('second')
+    beforeRestart(world)
+    world.manager.remove(world.log(), 'stray')
+    await world.stop()
+    await world.start()
+
+    world.create()
+    world.store('FIRST', 'SECOND')
+    world.clock.advance(500)
+    world.store('foreign')
+    world.manager.delete('t', 0)
+    world.manager.restoreStray('t', 0, topicId)
+    return world
+  }
+
+  it("does not receive that log's records", async () => {
+    const world = await restore()
+    world.losePower()
+    expect(await world.valuesAfterStart()).toEqual(['first', 'second'])
+  })
+
+  it("loses nothing to that log's late release", async () => {
+    const world = await restore()
+    world.disk.fault = (operation, path) => (operation === 'write' && path === JOURNAL ? 'ENOSPC' : null)
+    world.clock.advance(5)
+    world.disk.fault = () => null
+    world.store('a', 'b')
+    world.clock.advance(110)
+    world.losePower()
+    expect(await world.valuesAfterStart()).toEqual(['first', 'second', 'a', 'b'])
+  })
+
+  it('is not truncated at a corrupt batch', async () => {
+    const beforeRestart = (world: JournalWorld) => world.disk.corrupt(SEGMENT, 64, Buffer.alloc(4, 0x55))
+    const world = await restore({ rolls: true, beforeRestart })
+    expect(world.log().logEndOffset).toBe(2)
   })
 })
 

@@ -1,12 +1,15 @@
 /** The replay of a journal that is corrupt, missing, or does not match its segments. */
 import { expect, it } from 'vitest'
 import { crc32c } from '../../../src/protocol/records/crc32c.ts'
+import { OfflineLogReader, readJournaledEnds } from '../../../src/storage/directories/offline-log-reader.ts'
 import {
   BLOCK_BYTES,
   decodeJournal,
   encodeFrame,
   RING_POSITION,
 } from '../../../src/storage/journal/journal-format.ts'
+import { replayJournal } from '../../../src/storage/journal/journal-replay.ts'
+import { Volume } from '../../../src/storage/volumes/volume.ts'
 import { testBatch } from '../support/batches.ts'
 import { JOURNAL, JournalWorld, SEGMENT } from './support.ts'
 
@@ -114,4 +117,26 @@ it('never overwrites other valid batches, as in a segment that an operator has r
   world.disk.open(SEGMENT, 'read-write').writeSync([other.content(SEGMENT)], 0)
   expect(await world.valuesAfterStart()).toEqual(['first', 'X', 'Y', 'Z'])
   expect(world.errors).toEqual([expect.stringContaining(`does not match ${PATH}`)])
+})
+
+it('takes the reserved space of a full disk', async () => {
+  const world = await afterPowerLoss()
+  const reserve = world.disk.open('/data/reserved-space', 'create')
+  reserve.writeSync([Buffer.alloc(BLOCK_BYTES)], 0)
+  world.disk.fault = (operation) => (operation === 'write' && reserve.sizeBytes() > 0 ? 'ENOSPC' : null)
+  const volume = new Volume('/data', world, {
+    reserveBytes: () => -1,
+    stallTimeoutMs: () => 5_000,
+    isInternalTopic: () => false,
+  })
+  replayJournal({ ...world.another().directories[0].environment, volume, markJournal() {} }, true)
+  expect(await world.valuesAfterStart()).toEqual(ALL)
+})
+
+it('counts towards the end offset that sluice recover lists, unless the log is marked as new', async () => {
+  const { disk } = await afterPowerLoss()
+  const endOffset = () => new OfflineLogReader(disk, '/data/t-0').endOffset(readJournaledEnds(disk, '/data'))
+  expect(endOffset()).toBe(ALL.length)
+  disk.open('/data/t-0/.new', 'create').close()
+  expect(endOffset()).toBe(1)
 })

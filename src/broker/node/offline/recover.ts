@@ -31,7 +31,7 @@ import {
   METADATA_LOG_NAME,
 } from '../../../storage/directories/directory-inspection.ts'
 import type { MetaProperties } from '../../../storage/directories/meta-properties.ts'
-import { OfflineLogReader } from '../../../storage/directories/offline-log-reader.ts'
+import { OfflineLogReader, readJournaledEnds } from '../../../storage/directories/offline-log-reader.ts'
 import { MetadataSnapshots } from '../../../storage/log/metadata-snapshots.ts'
 import { BROKERS_DIRECTORY } from '../../config/hosts/host-layout.ts'
 import { commitReplacement, prepareReplacement, settleReplacement } from '../../quorum/log/log-replacement.ts'
@@ -241,6 +241,10 @@ function describePartitions(
       partitions.map((name) => [name, joinPath(path, name)] as const),
     ),
   )
+  const journaledEnds = new Map(
+    [...further, ...directories].flatMap(({ path }) => [...readJournaledEnds(disk, path)]),
+  )
+
   const topics = [...image.topics.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
   return topics.flatMap(({ name: topic, partitions }) =>
     [...partitions].map(([partition, assigned]) => {
@@ -251,7 +255,7 @@ function describePartitions(
         partition,
         replicas: assigned.replicas,
         startOffset: log?.startOffset ?? null,
-        endOffset: log?.endOffset() ?? null,
+        endOffset: log?.endOffset(journaledEnds) ?? null,
         outcome: partitionOutcome(assigned, log === null ? [...lostNodes, nodeId] : lostNodes),
       }
     }),
