@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { handlers as brokerHandlers } from '../../src/broker/handlers/index.ts'
 import { clusterHealth } from '../../src/client/admin/cluster/health.ts'
+import { alterGroupOffsets } from '../../src/client/internal.ts'
 import { topicByName } from '../../src/coordination/metadata/image/image.ts'
 import { DATA } from '../../src/simulation/simulated-node.ts'
 import { json, keysIn, RESTORE, send, startShop, successorOf, valuesOf, warningsOf } from './support/shop.ts'
@@ -284,6 +285,15 @@ describe('sluice topic restore', () => {
     await shop.until(async () =>
       expect(valuesOf(await shop.read('orders'))[0]).toEqual(['second', 'third', 'paid', 'next']),
     )
+  })
+
+  it('restores a group that has committed a negative offset, as the resetOffsets of kafkajs does', async () => {
+    using shop = await startShop()
+    const offsets = [2, -2].map((offset, partition) => ({ topic: 'orders', partition, offset }))
+    await shop.run(alterGroupOffsets(shop.cluster, 'billing', offsets))
+    await json(shop, 'backup create')
+    await shop.run(shop.admin.deleteTopics(['orders']))
+    expect((await json(shop, 'topic restore orders')).groups).toMatchObject([{ isRestored: true, offsets }])
   })
 
   it('refuses an existing topic, and restores it under another name', async () => {

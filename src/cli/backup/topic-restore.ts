@@ -3,6 +3,7 @@
 import type { Command } from 'commander'
 import {
   Admin,
+  alterGroupOffsets,
   awaitTopicRestore,
   beginTopicRestore,
   type Cluster,
@@ -41,7 +42,7 @@ async function commitOffsets(
   cluster: Cluster,
   topic: string,
   saved: readonly SavedOffset[],
-  alter: 'alterGroupOffsets' | 'alterShareGroupOffsets',
+  alter: typeof alterGroupOffsets,
 ): Promise<{ groupId: string; isRestored: boolean; offsets: object[] }[]> {
   const groups = []
   for (const [groupId, ofGroup] of Map.groupBy(saved, (one) => one.groupId)) {
@@ -51,7 +52,7 @@ async function commitOffsets(
       offset: Number(offset),
       ...(metadata !== undefined && { metadata }),
     }))
-    const isRestored = await new Admin(cluster)[alter](groupId, offsets).then(
+    const isRestored = await alter(cluster, groupId, offsets).then(
       () => true,
       (error: unknown) => {
         const listed = offsets.map(({ partition, offset }) => `${partition}:${offset}`).join(', ')
@@ -121,13 +122,14 @@ async function restoreTopic(
   const losses = [...(checked?.acceptedLosses ?? []), ...begun.losses]
   await printLosses(context, flags.output, losses)
   const groupOffsets = flags.groupOffsets ? begun.groupOffsets : []
-  const groups = await commitOffsets(context, cluster, newName, groupOffsets, 'alterGroupOffsets')
+  // `Admin` refuses negative offsets and an empty group id, which other clients do commit.
+  const groups = await commitOffsets(context, cluster, newName, groupOffsets, alterGroupOffsets)
   const shareGroups = await commitOffsets(
     context,
     cluster,
     newName,
     begun.shareOffsets,
-    'alterShareGroupOffsets',
+    (_, groupId, offsets) => new Admin(cluster).alterShareGroupOffsets(groupId, offsets),
   )
 
   let status = `Restoring ${newName}`
