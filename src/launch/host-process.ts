@@ -33,6 +33,7 @@ export async function maybeRunHost(
   services: LocalServices,
 ): Promise<void> {
   const { terminal, world } = context
+  // A supervisor sets this variable for its brokers.
   if (terminal.environment.SLUICE_HOST_BROKERS !== undefined) return
   const disk = createNodeDisk()
   const stored = readLayout(disk, config.logDirectories, readHostFile)

@@ -1,6 +1,6 @@
 /**
- * The cache of incremental fetch sessions (KIP-227), which let requests and responses omit unchanged
- * partitions.
+ * The cache of incremental fetch sessions (KIP-227, Kafka's FetchSessionCache), which let requests and
+ * responses omit unchanged partitions.
  *
  * A full cache evicts the least recently used consumer session. A consumer can evict it only after
  * `MIN_EVICTION_MS`, a follower at once. Follower sessions are never evicted. A fetcher without a session

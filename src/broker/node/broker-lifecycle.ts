@@ -1,5 +1,5 @@
 /**
- * A broker's registration, heartbeats and controlled shutdown (KIP-631).
+ * A broker's registration, heartbeats and controlled shutdown (KIP-631, Kafka's BrokerLifecycleManager).
  *
  * Each process is one incarnation, identified to other nodes by the broker epoch that the controller assigns.
  * The broker registers again if the controller no longer knows that epoch. Only the controller decides

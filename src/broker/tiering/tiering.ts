@@ -1,4 +1,4 @@
-/** A broker's tiered storage (KIP-405): schedules the work of its leaders and the sweeps, serves reads, and reports failures. */
+/** A broker's tiered storage (KIP-405, Kafka's RemoteLogManager): schedules the work of its leaders and the sweeps, serves reads, and reports failures. */
 
 import { backoffMs } from '../../common/backoff.ts'
 import { bestEffort, messageOf } from '../../common/errors.ts'

@@ -1,4 +1,4 @@
-/** The constants of the background check and of the checks that an operator requests. */
+/** The constants of the checks for corrupt segments, in the background and at an operator's request. */
 export const verificationLimits = {
   /** A node that has just started needs its disks to catch up. */
   startDelayMs: 60_000,
@@ -7,7 +7,7 @@ export const verificationLimits = {
   slowDiskPauseMs: 200,
   saveIntervalMs: 10_000,
   idleSaveIntervalMs: 600_000,
-  /** What a segment costs of the rate at least, because opening a file is work too. */
+  /** Each segment counts as at least this many bytes towards the rate limit, because opening a file is work too. */
   segmentCostBytesMin: 64 * 1024,
   /** A check is void if the log is truncated or compacted meanwhile. */
   attemptsMax: 3,

@@ -37,7 +37,7 @@ function conflictOf(image: MetadataImage, request: UpdateBucketRequest): string 
   return topics.some(({ id }) => image.topics.has(id)) ? 'A topic with that id exists' : null
 }
 
-/** Skips the partitions whose generation has ended meanwhile. */
+/** Skips the partitions whose tier state is no longer of the requested generation. A negative one matches any, and enables tiering. */
 function* tierRecords(image: MetadataImage, { tiers }: UpdateBucketRequest): Generator<MetadataRecord> {
   const enabled = new Set<string>()
   for (const { topicId, partition, generation, fields } of tiers) {

@@ -1,5 +1,5 @@
 /**
- * Turns the pieces of a partition's copy into the batches of its restored log, and lists the offsets that are lost.
+ * Turns the pieces of a partition's backup into the batches of its restored log, and lists the offsets that are lost.
  *
  * Empty batches alone cannot stand in for a lost range:
  *

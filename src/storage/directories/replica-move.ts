@@ -1,5 +1,6 @@
 /**
- * Moves a replica to another log directory of this broker (AlterReplicaLogDirs, KIP-113).
+ * Moves a replica to another log directory of this broker (AlterReplicaLogDirs, KIP-113), as Kafka's
+ * ReplicaAlterLogDirsThread does.
  *
  * It copies batches into a future log while the current log keeps serving, and promotes the future log once
  * it has caught up. It follows truncations, and aborts if either log fails. The promotion takes one turn of

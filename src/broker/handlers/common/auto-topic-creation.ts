@@ -1,5 +1,5 @@
 /**
- * Creates topics on first use, including the internal topics.
+ * Creates topics on first use, including the internal topics (Kafka's AutoTopicCreationManager).
  *
  * When the promise resolves, the topic is committed, its logs are open and its leaders are known. Concurrent
  * callers get the same topic.

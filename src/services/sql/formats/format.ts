@@ -46,7 +46,7 @@ export function schemaTypeOf({ name }: Pick<Format, 'name'>): SchemaType | null 
   return name === 'JSON_SR' ? 'JSON' : name === 'AVRO' || name === 'PROTOBUF' ? name : null
 }
 
-/** The types of records that a format can write for a single column. */
+/** Whether a format can write a single column as the field of a record (wrapped), and as itself (unwrapped). */
 export function wrappingsOf(name: FormatName): { readonly wrapped: boolean; readonly unwrapped: boolean } {
   return {
     wrapped: !['KAFKA', 'NONE', 'DELIMITED'].includes(name),
