@@ -370,9 +370,9 @@ it.each([FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE])(
 
     const load = new Load(kafkaOf(cluster))
     await load.advance()
-    expect(files()).not.toContain('journal')
+    expect(files()).not.toContain('sluice-journal')
     expect(await sluice(cluster, 'cluster upgrade')).toMatchObject({ failed: false })
-    await vi.waitUntil(() => files().includes('journal'), WAIT)
+    await vi.waitUntil(() => files().includes('sluice-journal'), WAIT)
     await load.advance()
     await load.stop()
 
@@ -385,7 +385,7 @@ it.each([FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE])(
     await vi.waitFor(() => expect(inbox.all).toHaveLength(load.acknowledged.length), WAIT)
     await consumer.disconnect()
     await cluster.kill(1, 'SIGTERM')
-    expect(files()).not.toContain('journal')
+    expect(files()).not.toContain('sluice-journal')
   },
   TEST_MS,
 )

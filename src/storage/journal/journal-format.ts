@@ -9,7 +9,7 @@ import { crc32c } from '../../protocol/records/crc32c.ts'
 import { DiskError } from '../../runtime/disk.ts'
 import { correctBit, correctBitAfterCrc } from '../checksums/bit-correction.ts'
 
-export const JOURNAL_FILE = 'journal'
+export const JOURNAL_FILE = 'sluice-journal'
 /** A frame fills whole pages, so a write never reads a page first, and never tears an earlier frame. */
 export const BLOCK_BYTES = 4096
 export const RING_POSITION = 2 * BLOCK_BYTES

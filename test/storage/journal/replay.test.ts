@@ -81,7 +81,7 @@ it('reports a missing journal', async () => {
   const world = await afterPowerLoss()
   world.disk.remove(JOURNAL)
   await world.start()
-  expect(world.errors).toEqual([expect.stringContaining('/data/journal is missing')])
+  expect(world.errors).toEqual([expect.stringContaining('/data/sluice-journal is missing')])
 })
 
 it('warns about the records of a partition that was moved away', async () => {
@@ -139,4 +139,10 @@ it('counts towards the end offset that sluice recover lists, unless the log is m
   expect(endOffset()).toBe(ALL.length)
   disk.open('/data/t-0/.new', 'create').close()
   expect(endOffset()).toBe(1)
+})
+
+it("ignores another program's directory named journal", async () => {
+  const world = await afterPowerLoss()
+  world.disk.makeDirectory('/data/journal')
+  expect(await world.valuesAfterStart()).toEqual(ALL)
 })

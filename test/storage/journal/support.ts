@@ -6,7 +6,7 @@ import { decodeJournal } from '../../../src/storage/journal/journal-format.ts'
 import { testBatch } from '../support/batches.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
 
-export const JOURNAL = '/data/journal'
+export const JOURNAL = '/data/sluice-journal'
 export const SEGMENT = '/data/t-0/00000000000000000000.log'
 
 export class JournalWorld extends ManagedWorld {
