@@ -1,8 +1,10 @@
 /**
  * One-line bugs in safety-critical code. `--planted` measures how quickly the simulator catches each.
  */
+
 import { corruptionMutations } from './corruption-mutations.ts'
 import { forwardingMutations } from './forwarding-mutations.ts'
+import { syncMutations } from './sync-mutations.ts'
 
 export interface Mutation {
   readonly name: string
@@ -19,31 +21,7 @@ export interface Mutation {
 }
 
 export const mutations: readonly Mutation[] = [
-  {
-    name: 'a segment is not synced',
-    file: 'src/storage/log/append/log-syncer.ts',
-    from: '    segment.log.sync((error) => {',
-    to: '    this.#state.environment.clock.endOfTurn(() => { const error: DiskError | null = null as DiskError | null',
-  },
-  {
-    name: "new segments' directory entries are not synced",
-    file: 'src/storage/log/append/log-syncer.ts',
-    from: '    if (dirEntries) jobs.push(',
-    to: '    if (dirEntries && parentDir) jobs.push(',
-  },
-  {
-    name: 'the journal is not replayed',
-    file: 'src/storage/journal/journal-replay.ts',
-    from: '    if (fits) writeUsingReserve(environment, file, write)\n',
-    to: '',
-    faults: ['power cut', 'power cut of all'],
-  },
-  {
-    name: 'the journal is not synced',
-    file: 'src/storage/journal/journal-ring.ts',
-    from: '(error === null ? file.sync(done) : done(error))',
-    to: '(error === null && position < RING_POSITION ? file.sync(done) : done(error))',
-  },
+  ...syncMutations,
   {
     name: 'acks=all does not wait for replication',
     file: 'src/broker/partitions/partition.ts',

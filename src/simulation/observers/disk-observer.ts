@@ -85,7 +85,7 @@ export class DiskObserver {
     return new ReplicaTracker(joinPath(DATA, name), {
       isSyncedOnly: !name.startsWith(METADATA_TOPIC),
       isCompacted,
-      findJournaled: () => journal.writesOf(node.disk, name),
+      findJournaled: () => journal.writesOf(node.disk, DATA, name),
       findAltered: () => alterationsInPlace(node, name),
       ...(isCompacted && { onBatch: (batch, bytes) => this.#recordTombstones(name, batch, bytes) }),
     })

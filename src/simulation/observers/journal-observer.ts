@@ -9,7 +9,6 @@ import {
   type JournalContents,
   type JournaledWrite,
 } from '../../storage/journal/journal-format.ts'
-import { DATA } from '../simulated-node.ts'
 import { readingSynced } from '../without-faults.ts'
 
 export interface SegmentWrite extends JournaledWrite {
@@ -21,19 +20,19 @@ export class JournalObserver {
   #writes: JournalContents['writes'] = new Map()
 
   /** What a replay would write to the partition's segments. */
-  writesOf(disk: MemoryDisk, topicPartition: string): SegmentWrite[] {
-    const lastChange = disk.lastChangeIn(DATA)
+  writesOf(disk: MemoryDisk, directory: string, topicPartition: string): SegmentWrite[] {
+    const lastChange = disk.lastChangeIn(directory)
     if (lastChange !== this.#lastChange) {
-      const path = joinPath(DATA, JOURNAL_FILE)
+      const path = joinPath(directory, JOURNAL_FILE)
       const content = disk.isNameSynced(path) ? readingSynced(disk, () => readSmallFile(disk, path)) : null
       this.#writes = content === null ? new Map() : decodeJournal(content).writes
       this.#lastChange = lastChange
     }
 
-    if (disk.status(joinPath(DATA, topicPartition, NEW_LOG_FILE)) !== null) return []
+    if (disk.status(joinPath(directory, topicPartition, NEW_LOG_FILE)) !== null) return []
     return [...this.#writes]
       .filter(([name]) => name.startsWith(`${topicPartition}/`))
-      .flatMap(([name, writes]) => writes.map((write) => ({ ...write, path: joinPath(DATA, name) })))
+      .flatMap(([name, writes]) => writes.map((write) => ({ ...write, path: joinPath(directory, name) })))
   }
 }
 

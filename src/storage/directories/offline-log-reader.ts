@@ -1,8 +1,8 @@
 /** Reads the log of a stopped broker without recovering or changing it. */
 import { lastOffset } from '../../protocol/records/batch.ts'
 import { type Disk, joinPath } from '../../runtime/disk.ts'
-import { batchesIn } from '../../storage/backup/extent-reader.ts'
 import { readSmallFile } from '../atomic-file.ts'
+import { batchesIn } from '../backup/extent-reader.ts'
 import { decodeJournal, JOURNAL_FILE } from '../journal/journal-format.ts'
 import { BufferPool } from '../segment/buffer-pool.ts'
 import { OpenFiles, PooledFile } from '../segment/open-files.ts'

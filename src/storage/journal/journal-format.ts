@@ -14,6 +14,8 @@ export const JOURNAL_FILE = 'sluice-journal'
 export const BLOCK_BYTES = 4096
 export const RING_POSITION = 2 * BLOCK_BYTES
 export const FRAME_HEADER_BYTES = 32
+/** The size of a journal that needs no replay. It is not 0, which is what other programs and damaged file systems leave. */
+export const SPENT_JOURNAL_BYTES = 1
 
 const VERSION = 1
 /** The positions of the header's fields. It starts with the CRC of the other fields. */

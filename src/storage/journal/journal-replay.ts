@@ -2,34 +2,38 @@
  * Writes the batches of a journal back to their segments, before the logs are opened. Recovery then finds every segment
  * as if it had been synced itself. A replay can be interrupted and repeated.
  */
-import { joinPath } from '../../runtime/disk.ts'
-import { parentOf, readSmallFile } from '../atomic-file.ts'
+import { type DiskError, joinPath } from '../../runtime/disk.ts'
+import { parentOf } from '../atomic-file.ts'
 import { NEW_LOG_FILE } from '../directories/stale-checkpoints.ts'
-import { catchDiskError, isTransient } from '../disk-errors.ts'
+import { catchDiskError } from '../disk-errors.ts'
 import { PooledFile } from '../segment/open-files.ts'
 import { scanSegment } from '../segment/segment-scan.ts'
 import type { JournalEnvironment } from './journal-environment.ts'
-import { decodeJournal, JOURNAL_FILE, type JournaledWrite } from './journal-format.ts'
-import { UNFINISHED_JOURNAL_FILE } from './journal-ring.ts'
+import {
+  BLOCK_BYTES,
+  decodeJournal,
+  JOURNAL_FILE,
+  type JournaledWrite,
+  SPENT_JOURNAL_BYTES,
+} from './journal-format.ts'
+import { removeJournal } from './journal-ring.ts'
 
-type ReplayEnvironment = Pick<
-  JournalEnvironment,
-  'disk' | 'logger' | 'files' | 'buffers' | 'volume' | 'directoryPath' | 'markJournal'
->
-
+/** With more, the disk has failed, and the journal waits for its return. */
+const UNREADABLE_BLOCKS_MAX = 4
 const UNREPLAYED_JOURNAL_FILE = `${JOURNAL_FILE}.unreplayed`
 const CONSEQUENCE =
   'If the machine lost power, the last records may be missing on this node. Other replicas supply them, where there are any.'
 
 /** Replays and removes the journal, if there is one. `isExpected` is `MetaProperties.hasJournal`. Throws `DiskError`. */
-export function replayJournal(environment: ReplayEnvironment, isExpected: boolean): void {
+export function replayJournal(environment: JournalEnvironment, isExpected: boolean): void {
   const { disk, logger, directoryPath: directory } = environment
   const path = joinPath(directory, JOURNAL_FILE)
-  const content = disk.status(path) === null ? null : readSmallFile(disk, path)
-  if (content === null && isExpected)
+  const sizeBytes = disk.status(path)?.sizeBytes
+  if (sizeBytes === undefined && isExpected)
     logger.error(`The journal ${path} is missing. ${CONSEQUENCE}`, { directory })
 
-  const problems = content === null || content.length === 0 ? [] : replay(environment, content)
+  const problems =
+    sizeBytes === undefined || sizeBytes === SPENT_JOURNAL_BYTES ? [] : replay(environment, sizeBytes)
   if (problems.length > 0) {
     const kept = joinPath(directory, UNREPLAYED_JOURNAL_FILE)
     for (const problem of problems)
@@ -40,11 +44,32 @@ export function replayJournal(environment: ReplayEnvironment, isExpected: boolea
   removeJournal(environment)
 }
 
+/** Fills `content` but for the blocks with bad sectors, and returns their number. */
+function readBlocks({ disk, directoryPath }: JournalEnvironment, content: Buffer): number {
+  const file = disk.open(joinPath(directoryPath, JOURNAL_FILE), 'read')
+  const read = (start: number, end: number): DiskError | null =>
+    catchDiskError(() => file.readSync(content, start, Math.min(end, content.length) - start, start))
+  try {
+    if (read(0, content.length) === null) return 0
+    let badCount = 0
+    for (let start = 0; start < content.length; start += BLOCK_BYTES) {
+      const failure = read(start, start + BLOCK_BYTES)
+      if (failure !== null && ++badCount > UNREADABLE_BLOCKS_MAX) throw failure
+    }
+    return badCount
+  } finally {
+    file.close()
+  }
+}
+
 /** Returns what could not be replayed. */
-function replay(environment: ReplayEnvironment, content: Buffer): string[] {
+function replay(environment: JournalEnvironment, sizeBytes: number): string[] {
   const { disk, logger, files, directoryPath: directory } = environment
+  const content = Buffer.alloc(sizeBytes)
+  const badBlockCount = readBlocks(environment, content)
   const { writes, isComplete } = decodeJournal(content)
-  const problems = isComplete ? [] : ['is corrupt']
+  const problems = isComplete && badBlockCount === 0 ? [] : ['is corrupt']
+
   for (const [name, ofSegment] of writes) {
     const path = joinPath(directory, name)
     const dir = parentOf(path)
@@ -77,7 +102,7 @@ function replay(environment: ReplayEnvironment, content: Buffer): string[] {
  * whether it has written everything.
  */
 function replaySegment(
-  environment: ReplayEnvironment,
+  environment: JournalEnvironment,
   file: PooledFile,
   writes: readonly JournaledWrite[],
 ): boolean {
@@ -100,7 +125,7 @@ function replaySegment(
 
 /** Unlike an append, a replay may use the disk's reserve: the node must start before it can free space. */
 function writeUsingReserve(
-  { volume, directoryPath }: ReplayEnvironment,
+  { volume, directoryPath }: JournalEnvironment,
   file: PooledFile,
   { position, bytes }: JournaledWrite,
 ): void {
@@ -113,7 +138,7 @@ function writeUsingReserve(
 
 /** Whether the segment's valid batches end inside the write, and equal it up to there. */
 function isTorn(
-  { buffers }: ReplayEnvironment,
+  { buffers }: JournalEnvironment,
   file: PooledFile,
   { position, bytes }: JournaledWrite,
   found: Buffer,
@@ -122,29 +147,4 @@ function isTorn(
   const scan = { startPosition: 0, endPosition: file.use().sizeBytes(), offsetMin, visit: () => true }
   const validBytes = scanSegment(file, buffers, scan).endPosition - position
   return validBytes >= 0 && found.subarray(0, validBytes).equals(bytes.subarray(0, validBytes))
-}
-
-/**
- * Call once every segment with entries is synced. The journal is emptied first, which needs no free space. If the disk is
- * too full for the other steps, the next start repeats them. Throws `DiskError`.
- */
-export function removeJournal({ disk, files, directoryPath, markJournal }: ReplayEnvironment): void {
-  const paths = [JOURNAL_FILE, UNFINISHED_JOURNAL_FILE]
-    .map((name) => joinPath(directoryPath, name))
-    .filter((path) => disk.status(path) !== null)
-  for (const path of paths) {
-    const file = new PooledFile(files, path)
-    try {
-      file.use().truncateSync(0)
-      file.use().syncSync()
-    } finally {
-      file.close()
-    }
-  }
-
-  const failure = catchDiskError(() => {
-    markJournal(false)
-    for (const path of paths) disk.remove(path)
-  })
-  if (failure !== null && !isTransient(failure)) throw failure
 }

@@ -7,7 +7,7 @@
 import { assert } from '../../common/assert.ts'
 import { type DiskError, joinPath } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
-import { catchDiskError } from '../disk-errors.ts'
+import { catchDiskError, isTransient } from '../disk-errors.ts'
 import { PooledFile } from '../segment/open-files.ts'
 import type { JournalEnvironment } from './journal-environment.ts'
 import {
@@ -17,9 +17,10 @@ import {
   JOURNAL_FILE,
   type JournalEntry,
   RING_POSITION,
+  SPENT_JOURNAL_BYTES,
 } from './journal-format.ts'
 
-export const UNFINISHED_JOURNAL_FILE = `${JOURNAL_FILE}.tmp`
+const UNFINISHED_JOURNAL_FILE = `${JOURNAL_FILE}.tmp`
 
 type Done = (error: DiskError | null) => void
 
@@ -62,6 +63,11 @@ export class JournalRing {
   /** For all entries of one frame. */
   get bodyBytesMax(): number {
     return this.#buffer.length - FRAME_HEADER_BYTES
+  }
+
+  /** Writes to an open file succeed after its deletion or truncation, but no replay would find them all. Throws `DiskError`. */
+  get isIntact(): boolean {
+    return this.#environment.disk.status(this.#file.path)?.sizeBytes === RING_POSITION + this.#capacityBytes
   }
 
   get isHalfFull(): boolean {
@@ -160,4 +166,29 @@ export class JournalRing {
   close(): void {
     this.#file.close()
   }
+}
+
+/**
+ * Call once every segment with entries is synced. The journal is truncated first, which needs no free space. If the disk is
+ * too full for the other steps, the next start repeats them. Throws `DiskError`.
+ */
+export function removeJournal({ disk, files, directoryPath, markJournal }: JournalEnvironment): void {
+  const paths = [JOURNAL_FILE, UNFINISHED_JOURNAL_FILE]
+    .map((name) => joinPath(directoryPath, name))
+    .filter((path) => disk.status(path) !== null)
+  for (const path of paths) {
+    const file = new PooledFile(files, path)
+    try {
+      file.use().truncateSync(SPENT_JOURNAL_BYTES)
+      file.use().syncSync()
+    } finally {
+      file.close()
+    }
+  }
+
+  const failure = catchDiskError(() => {
+    markJournal(false)
+    for (const path of paths) disk.remove(path)
+  })
+  if (failure !== null && !isTransient(failure)) throw failure
 }

@@ -17,8 +17,7 @@ import { forEachLimited } from '../for-each-limited.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { JournalEnvironment } from './journal-environment.ts'
 import { entryBytes, isLiveSegmentPath, JOURNAL_FILE, type JournalEntry } from './journal-format.ts'
-import { removeJournal } from './journal-replay.ts'
-import { JournalRing, type RingMark } from './journal-ring.ts'
+import { JournalRing, type RingMark, removeJournal } from './journal-ring.ts'
 
 /** Waits for the next frame, and may grow until then. */
 export interface JournalRequest {
@@ -241,18 +240,17 @@ export class Journal {
     this.#checkpointTimer?.cancel()
     this.#checkpointTimer = null
     // After an error, the next checkpoint looks again.
-    catchDiskError(() => this.#detectDeletion())
+    catchDiskError(() => this.#detectDeletion(ring))
     this.#syncHeldSegments(() => this.#requestStart(start))
   }
 
-  /** Writes to an open file succeed after its deletion, but no replay would find them. Throws `DiskError`. */
-  #detectDeletion(): void {
-    const { disk, logger, directoryPath: directory } = this.#environment
+  #detectDeletion(ring: JournalRing): void {
+    const { logger, directoryPath: directory } = this.#environment
     const path = joinPath(directory, JOURNAL_FILE)
-    if (this.#isFileDeleted || disk.status(path) !== null) return
+    if (this.#isFileDeleted || ring.isIntact) return
     this.#isFileDeleted = true
     logger.error(
-      `The journal ${path} was deleted. Each log syncs its own segments until the node restarts.`,
+      `The journal ${path} was deleted or truncated. Each log syncs its own segments until the node restarts.`,
       { directory },
     )
   }

@@ -33,7 +33,11 @@ describe('appends', () => {
     const world = await JournalWorld.open()
     expect(world.syncsOf(() => world.store('a', LARGE, 'b'))).toEqual([JOURNAL, SEGMENT, JOURNAL])
     world.log().roll(0)
-    expect(world.syncsOf(() => world.store('c', 'd'))).toEqual([SEGMENT.replace('0.log', '4.log'), JOURNAL])
+    expect(world.syncsOf(() => world.store('c', 'd'))).toEqual([
+      SEGMENT.replace('0.log', '4.log'),
+      SEGMENT,
+      JOURNAL,
+    ])
     world.losePower()
     expect(await world.valuesAfterStart()).toEqual(['first', 'a', LARGE, 'b', 'c', 'd'])
     expect(world.errors).toEqual([])

@@ -146,3 +146,29 @@ it("ignores another program's directory named journal", async () => {
   world.disk.makeDirectory('/data/journal')
   expect(await world.valuesAfterStart()).toEqual(ALL)
 })
+
+it('reports a journal that another program has emptied', async () => {
+  const world = await afterPowerLoss()
+  world.disk.open(JOURNAL, 'read-write').truncateSync(0)
+  await world.start()
+  expect(world.errors).toEqual([expect.stringContaining('is corrupt')])
+})
+
+it('reads around a bad sector, and reports it', async () => {
+  const world = await afterPowerLoss()
+  const faults = ['EIO', 'EIO']
+  world.disk.fault = (operation, path) =>
+    operation === 'read' && path === JOURNAL ? (faults.pop() ?? null) : null
+  expect(await world.valuesAfterStart()).toEqual(ALL)
+  expect(world.errors).toEqual([expect.stringContaining('is corrupt')])
+})
+
+it('keeps the journal for later if nothing can be read', async () => {
+  const world = await afterPowerLoss()
+  world.disk.fault = (operation, path) => (operation === 'read' && path === JOURNAL ? 'EIO' : null)
+  await world.start()
+  expect(world.manager.directories[0].isOffline).toBe(true)
+  world.kill()
+  world.disk.fault = () => null
+  expect(await world.valuesAfterStart()).toEqual(ALL)
+})
