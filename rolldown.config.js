@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'rolldown'
+import { isInstalled, licenses } from './tools/bundled-packages.js'
 
 const FALLBACKS = fileURLToPath(new URL('src/runtime/es2024-fallbacks.ts', import.meta.url))
 /** They share chunks, so that a simulated cluster's errors are instances of the classes that the client exports. */
@@ -18,8 +19,8 @@ const comments = { jsdoc: false }
 const shared = {
   platform: 'node',
   logLevel: 'warn',
-  // Dependencies are not bundled: some are native.
-  external: [/^node:/, /^[a-z@][^:]*$/],
+  // Fastify loads light-my-request only in `inject`, which is for tests.
+  external: (specifier, importer) => specifier === 'light-my-request' || isInstalled(specifier, importer),
   transform: {
     target: 'node20.19',
     inject: {
@@ -32,6 +33,8 @@ const shared = {
 
 const esModules = {
   ...shared,
+  // The CommonJS build has a subset of these packages.
+  plugins: [licenses],
   input: {
     main: 'src/main.ts',
     'filter-process': 'src/services/console/records/filter-process.ts',
@@ -43,9 +46,6 @@ const esModules = {
     dir: 'dist',
     format: 'esm',
     comments,
-    sourcemap: true,
-    // Stack traces need only the positions. The sources would triple the size of the maps.
-    sourcemapExcludeSources: true,
     chunkFileNames: '[name]-[hash].js',
     cleanDir: true,
   },

@@ -1,4 +1,4 @@
-/** Follows the README's Install section outside the checkout, on the oldest supported Node.js and on 24. Needs git and the npm registry. */
+/** Follows the README's Install section outside the checkout, on the oldest supported Node.js and on 24. Needs git, MariaDB and the npm registry. */
 import { cpSync, existsSync, readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
@@ -7,6 +7,7 @@ import { temporaryDirectory } from '../../src/runtime/node/files/temporary-direc
 import { freePort } from '../cluster/support/free-port.ts'
 import { launch } from '../support/processes.ts'
 import { Shell as BaseShell, OLDEST_NODE, OLDEST_NODE_PACKAGE } from '../support/shell.ts'
+import { bundledPackageCases } from './bundled-packages.ts'
 import { expectWorkingConsole } from './console/smoke.ts'
 
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 })
@@ -14,7 +15,7 @@ vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 })
 const ROOT = resolve(import.meta.dirname, '../..')
 const README = readFileSync(join(ROOT, 'README.md'), 'utf8')
 /** Includes the optional RocksDB binding and koffi. */
-const SLUICE_BUDGET = { megabytes: 112, packages: 180 }
+const SLUICE_BUDGET = { megabytes: 76, packages: 105 }
 const CLIENT_BUDGET = { megabytes: 8, packages: 12 }
 const LISTENING = /^listening on (\S+)\n/m
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
@@ -277,6 +278,8 @@ describe.each([
     })
 
     it("serves a record and keeps the project's Node.js", () => expectWorkingInstall(shell))
+
+    bundledPackageCases(() => shell, sluice)
 
     it('replicates every codec on three nodes', async () => {
       const ports = [await freePort(), await freePort(), await freePort()]

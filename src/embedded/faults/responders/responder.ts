@@ -1,5 +1,4 @@
 /** Binds an API to the error response that a fault injects for it. */
-import type { ErrorResponse } from '../../../broker/handlers/common/access.ts'
 import { controllerCommands } from '../../../broker/handlers/controller-commands.ts'
 import type { Fields, StructInput, StructValue } from '../../../protocol/schema/field.ts'
 import type { Api } from '../../../protocol/schema/message.ts'
@@ -18,7 +17,13 @@ export interface ErrorResponder {
 
 export function responder<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
-  errorResponse: ErrorResponse<StructValue<Q>, StructInput<R>>,
+  // Importing the handlers' `ErrorResponse` would add the whole broker to the published declarations.
+  errorResponse: (
+    request: StructValue<Q>,
+    code: number,
+    message: string,
+    apiVersion: number,
+  ) => StructInput<R>,
 ): ErrorResponder {
   return {
     api: api as unknown as Api,
