@@ -9,9 +9,18 @@ const pathOf = (relative: string) => fileURLToPath(new URL(relative, import.meta
 const LONG_TESTS = 'test/**/*.long.test.ts'
 /** They start processes, which mostly wait in real time. */
 const PROCESS_TESTS = ['{test,examples}/**/*.process.test.ts', 'test/{cluster,docs,faults}/**/*.test.ts']
-/** These files share a worker, because loading the broker takes longer than most of them run. They must not change global state. */
-const SHARED_WORKER_TESTS =
-  'test/{acls,broker,client,common,consumer-groups,coordination,explain,security,serde,share,simulation,storage}/**/*.test.ts'
+/**
+ * The other unit tests share their workers, because loading and compiling the broker takes longer than most files run.
+ * These change the state of their process for good, or measure its heap or its handles.
+ */
+const ISOLATED_TESTS = [
+  'test/embedded/{cleanup,fake-timers/*}.test.ts',
+  'test/object-store/{s3,thread}.test.ts',
+  'test/protocol/{hostile,fuzz/*}.test.ts',
+  'test/{runtime/node,tracing}/**/*.test.ts',
+]
+/** One more worker than cores, because the tests with sockets mostly wait. Vitest needs a group for each count. */
+const UNIT_WORKERS = { maxWorkers: availableParallelism() + 1, sequence: { groupOrder: 1 } }
 
 /** Vitest starts the largest files first. These are the slowest, and would leave one worker idle at the end. */
 const SLOW_TESTS = /(install|drop-in|\.long)\.test\.ts$/
@@ -53,18 +62,22 @@ export default defineConfig({
       {
         extends: true,
         test: {
+          ...UNIT_WORKERS,
           name: 'unit',
           include: ['{test,examples}/**/*.test.ts'],
-          exclude: ['test/integration/**', LONG_TESTS, ...PROCESS_TESTS, SHARED_WORKER_TESTS],
+          exclude: ['test/integration/**', LONG_TESTS, ...PROCESS_TESTS, ...ISOLATED_TESTS],
+          isolate: false,
+          // Simulations allocate fast, and a worker retains a few MB for each file that it has run.
+          execArgv: ['--min-semi-space-size=64', '--max-old-space-size=4096'],
         },
       },
       {
         extends: true,
         test: {
-          name: 'unit-shared',
-          include: [SHARED_WORKER_TESTS],
+          ...UNIT_WORKERS,
+          name: 'unit-isolated',
+          include: ISOLATED_TESTS,
           exclude: [LONG_TESTS, ...PROCESS_TESTS],
-          isolate: false,
         },
       },
       { extends: true, test: { name: 'processes', include: PROCESS_TESTS, exclude: [LONG_TESTS] } },

@@ -1,10 +1,16 @@
 /** Runs before each test file. */
 import fc from 'fast-check'
-import { afterAll } from 'vitest'
+import { afterAll, vi } from 'vitest'
 import { killLeftovers } from './processes.ts'
-
-// Vitest ends a worker with a signal, which runs no exit handler.
-afterAll(killLeftovers)
 
 // A property test fails for the change that is tested, and not for a case that this run happened to draw.
 fc.configureGlobal({ seed: Number(process.env.PROPERTY_SEED ?? 20_260) })
+
+afterAll(() => {
+  // Vitest ends a worker with a signal, which runs no exit handler.
+  killLeftovers()
+  process.off('exit', killLeftovers)
+
+  // The next file may run in the same worker. It evaluates the modules in test/ again, with their state and hooks, but not those in src/.
+  vi.useRealTimers().clearAllMocks().restoreAllMocks().unstubAllEnvs().resetModules()
+})
