@@ -3,9 +3,10 @@
  * single seed.
  */
 import { describe, expect, it } from 'vitest'
+import { sweepSize } from '../../support/counts.ts'
 import { Simulation, type SimulationCounts } from './simulation.ts'
 
-const SEEDS = 500
+const SEEDS = sweepSize(500, 200)
 const STEPS = 3_000
 const only = process.env.SEED
 
