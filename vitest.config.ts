@@ -19,6 +19,15 @@ const ISOLATED_TESTS = [
   'test/protocol/{hostile,fuzz/*}.test.ts',
   'test/{runtime/node,tracing}/**/*.test.ts',
 ]
+/**
+ * Simulated disks allocate many buffers, and V8 would collect the whole heap after each 64 MB of them. That is slow in a worker
+ * that has run many files. With these flags it waits until the heap and the buffers together have doubled.
+ */
+const SHARED_WORKER_FLAGS = [
+  '--external-memory-accounted-in-global-limit',
+  '--heap-growing-percent=100',
+  '--min-semi-space-size=64',
+]
 /** One more worker than cores, because the tests with sockets mostly wait. Vitest needs a group for each count. */
 const UNIT_WORKERS = { maxWorkers: availableParallelism() + 1, sequence: { groupOrder: 1 } }
 
@@ -67,8 +76,7 @@ export default defineConfig({
           include: ['{test,examples}/**/*.test.ts'],
           exclude: ['test/integration/**', LONG_TESTS, ...PROCESS_TESTS, ...ISOLATED_TESTS],
           isolate: false,
-          // Simulations allocate fast, and a worker retains a few MB for each file that it has run.
-          execArgv: ['--min-semi-space-size=64', '--max-old-space-size=4096'],
+          execArgv: SHARED_WORKER_FLAGS,
         },
       },
       {
