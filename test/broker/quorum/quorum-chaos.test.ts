@@ -1,7 +1,6 @@
 /** The first seeds of `quorum-chaos.long.test.ts`. */
 import { it } from 'vitest'
-import { sweep } from '../../support/counts.ts'
 import { expectSafetyUnderChaos } from './chaos.ts'
 
 it('the quorum loses no acknowledged change and has one controller per epoch', () =>
-  expectSafetyUnderChaos(sweep([1, 2, 3])))
+  expectSafetyUnderChaos([1, 2, 3]))
