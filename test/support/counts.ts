@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 /** `npm run test:full` sets this. The usual counts are those that fit into CI. */
 export const IS_FULL = process.env.FULL_COUNTS === '1'
 
-/** `npm test` sets this. Every other command, and so CI, runs the whole of each sweep. */
+/** `npm test` sets this by default. CI and every other command run the whole of each sweep. */
 const HAS_SHORT_SWEEPS = process.env.SHORT_SWEEPS === '1'
 
 /** The number of seeds in a sweep, of which `npm test` runs only `short`. */
