@@ -3,6 +3,7 @@
  * leader. This covers partitions and the metadata log.
  */
 import type { History, WrittenBatch } from '../../history.ts'
+import { isCorrupted } from '../lookups.ts'
 
 export function logMatching(history: History): string[] {
   const violations: string[] = []
@@ -19,11 +20,12 @@ export function logMatching(history: History): string[] {
   return violations
 }
 
-/** A repair fills altered batches below the log start offset with an empty one, since no replica serves them. */
-function mayBePlaceholder({ corruption, topics }: History, batch: WrittenBatch): boolean {
+/** A repair fills altered or missing batches below the log start offset with an empty one, since no replica serves them. */
+function mayBePlaceholder(history: History, batch: WrittenBatch): boolean {
   const { topic, partition, node, baseOffset, lastOffset, atMs } = batch
-  if (topics.get(topic)?.hasShortRetention !== true) return false
-  return corruption.alterations.some(
+  if (history.topics.get(topic)?.hasShortRetention !== true) return false
+  if (isCorrupted(history, batch, atMs)) return true
+  return history.corruption.alterations.some(
     (one) =>
       one.node === node &&
       one.topicPartition === `${topic}-${partition}` &&
