@@ -202,7 +202,8 @@ it('redirects a transactional producer by its lookup, and stays until the transa
   while ((await lookUp()) <= 3) {}
   expect(await run(listedBrokers(staying))).toEqual([1, 2, 3])
 
-  for (let round = 0; round < 6; round++) {
+  // The producer must settle before `redirectAgainMs`, or the next lookup is another redirect.
+  for (let round = 0; round < 5; round++) {
     await simulation.pass(500)
     await run(begin(staying))
   }
