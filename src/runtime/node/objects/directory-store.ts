@@ -4,7 +4,8 @@
  * The directory must exist. Otherwise a missing mount would put the objects on the disk that they are meant to outlive.
  */
 
-import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
+import { randomUUID } from 'node:crypto'
+import { link, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { withBlame } from '../../../common/failures.ts'
 import type { Clock } from '../../clock.ts'
@@ -23,6 +24,33 @@ async function syncDirectory(path: string): Promise<void> {
   await directory.sync().finally(() => directory.close())
 }
 
+const renameIfAbsent: typeof rename = (from, to) => link(from, to).finally(() => rm(from))
+
+async function writeDurably(
+  path: string,
+  suffix: string,
+  chunks: readonly Uint8Array[],
+  publish: typeof rename,
+): Promise<void> {
+  const created = await mkdir(dirname(path), { recursive: true })
+  const file = await open(path + suffix, 'w', 0o640)
+  try {
+    for (const chunk of chunks) await file.writeFile(chunk)
+    await file.datasync()
+  } catch (error) {
+    await rm(path + suffix, { force: true })
+    throw error
+  } finally {
+    await file.close()
+  }
+
+  await publish(path + suffix, path)
+  const outermost = dirname(created ?? path)
+  for (let parent = dirname(path); parent.length > outermost.length; parent = dirname(parent))
+    await syncDirectory(parent)
+  await syncDirectory(outermost)
+}
+
 export class DirectoryStore implements ObjectStore {
   readonly url: string
   readonly #clock: Clock
@@ -38,26 +66,19 @@ export class DirectoryStore implements ObjectStore {
   }
 
   put(key: string, body: Buffer): Promise<void> {
-    return this.#call(async () => {
-      const path = join(this.#root, key)
-      const created = await mkdir(dirname(path), { recursive: true })
-      const file = await open(path + PARTIAL_SUFFIX, 'w', 0o640)
-      try {
-        await file.writeFile(body)
-        await file.datasync()
-      } catch (error) {
-        await rm(path + PARTIAL_SUFFIX, { force: true })
-        throw error
-      } finally {
-        await file.close()
-      }
+    return this.#call(() => writeDurably(join(this.#root, key), PARTIAL_SUFFIX, [body], rename))
+  }
 
-      await rename(path + PARTIAL_SUFFIX, path)
-      const outermost = dirname(created ?? path)
-      for (let parent = dirname(path); parent.length > outermost.length; parent = dirname(parent))
-        await syncDirectory(parent)
-      await syncDirectory(outermost)
-    })
+  /** Like `put`, for a key that several writers may use at once. With `ifAbsent`, only the first succeeds, and the others get false. */
+  putShared(key: string, chunks: readonly Uint8Array[], ifAbsent: boolean): Promise<boolean> {
+    const suffix = `.${randomUUID()}${PARTIAL_SUFFIX}`
+    return this.#call(() =>
+      writeDurably(join(this.#root, key), suffix, chunks, ifAbsent ? renameIfAbsent : rename),
+    ).then(
+      () => true,
+      (error: NodeJS.ErrnoException) =>
+        error.code === 'EEXIST' && error.syscall === 'link' ? false : Promise.reject(error),
+    )
   }
 
   get(key: string, range?: ByteRange, scratch?: Buffer): Promise<Buffer | null> {
