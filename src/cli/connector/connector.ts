@@ -30,6 +30,7 @@ interface State {
   readonly state: string
   readonly worker_id: string
   readonly trace?: string
+  readonly last_commit_age_ms?: number
   readonly problems?: readonly { readonly kind: string; readonly subject: string; readonly message: string }[]
 }
 
@@ -124,14 +125,17 @@ async function list({ terminal, connect, flags }: Call): Promise<void> {
 
 async function status({ terminal, connect, flags }: Call, name: string): Promise<void> {
   const { connector, tasks }: Status = JSON.parse(await connect('GET', pathOf(name, '/status')))
-  const rows = [connector, ...tasks].map(({ id, state, worker_id: worker, trace = null, problems = [] }) => ({
-    part: id === undefined ? 'connector' : `task ${id}`,
-    state,
-    worker,
-    error: trace?.split('\n')[0] ?? null,
-    trace,
-    problems,
-  }))
+  const rows = [connector, ...tasks].map(
+    ({ id, state, worker_id: worker, trace = null, problems = [], last_commit_age_ms: ageMs }) => ({
+      part: id === undefined ? 'connector' : `task ${id}`,
+      state,
+      worker,
+      error: trace?.split('\n')[0] ?? null,
+      trace,
+      problems,
+      ...(ageMs !== undefined && { lastCommitAgeMs: ageMs }),
+    }),
+  )
   const withAllProblems = rows.flatMap((row): Row[] => [
     row,
     ...row.problems.slice(1).map(({ message }) => ({ part: '', state: '', worker: '', error: message })),
@@ -142,6 +146,9 @@ async function status({ terminal, connect, flags }: Call, name: string): Promise
     'worker',
     'error',
   ])
+  const ages = rows.flatMap((row) => row.lastCommitAgeMs ?? [])
+  if (flags.output === 'table' && ages.length > 0)
+    await terminal.write(`Last commit: ${Math.round(Math.min(...ages) / 1_000)} s ago\n`)
   if (rows.some(({ state }) => state === 'FAILED')) terminal.setExitCode(1)
 }
 

@@ -154,6 +154,13 @@ export interface SinkTaskContext extends TaskContext {
   commit(offsets: readonly PartitionOffset[]): Promise<boolean>
   /** The group's offsets with their metadata. A partition without one is omitted. */
   committed(partitions: readonly TopicPartition[]): Promise<readonly PartitionOffset[]>
+  /**
+   * For a sink that keeps its own offsets. Waits for the dead letters, and returns the offsets after the records delivered so far,
+   * including those of a running `put`, but not past a halt.
+   */
+  processed(): Promise<readonly (PartitionOffset & Pick<SinkRecord, 'topicId'>)[]>
+  /** Shows when the sink last made records visible to readers, in the status, a metric and the console. */
+  setLastCommit(timestampMs: number): void
 }
 
 export interface SinkTask {

@@ -194,6 +194,10 @@ class SinkEffects {
     return Math.min(...halted.map(({ offset }) => offset))
   }
 
+  capped(offsets: Iterable<PartitionOffset>): PartitionOffset[] {
+    return [...offsets].map((one) => ({ ...one, offset: Math.min(one.offset, this.limitOf(one)) }))
+  }
+
   contextOf(
     toleratesErrors: boolean,
     committed: Map<string, PartitionOffset>,
@@ -223,6 +227,8 @@ class SinkEffects {
         for (const partition of partitions) this.paused.delete(partitionName(partition))
       },
       requestCommit() {},
+      setLastCommit() {},
+      processed: async () => this.capped(this.positions.values()),
       async commit(offsets) {
         for (const offset of offsets) committed.set(partitionName(offset), offset)
         return true
@@ -250,8 +256,6 @@ export async function testSink<Config>(
     config,
     Object.assign(context, effects.contextOf(toleratesErrors, committed)),
   )
-  const capped = (offsets: Iterable<PartitionOffset>): PartitionOffset[] =>
-    [...offsets].map((one) => ({ ...one, offset: Math.min(one.offset, effects.limitOf(one)) }))
   const close = async (partitions: readonly TopicPartition[]): Promise<void> => {
     for (const partition of partitions) positions.delete(partitionName(partition))
     await task.close?.(partitions)
@@ -288,9 +292,10 @@ export async function testSink<Config>(
       await task.put(records)
     },
     async commit(isClosing = false) {
-      if (task.preCommit) return capped(await task.preCommit(capped(positions.values()), isClosing))
+      if (task.preCommit)
+        return effects.capped(await task.preCommit(effects.capped(positions.values()), isClosing))
       await task.flush?.()
-      return capped(positions.values())
+      return effects.capped(positions.values())
     },
     close,
     async deleteTopic(name) {

@@ -13,7 +13,7 @@ import {
   type StoredConnector,
   type TargetState,
 } from '../storage/config-state.ts'
-import { statusKeys } from '../storage/status-state.ts'
+import { commitAgeMs, statusKeys } from '../storage/status-state.ts'
 import { requireNoProblems, validateConnector } from './validation.ts'
 
 export class Connectors {
@@ -60,6 +60,7 @@ export class Connectors {
         problems,
         version = null,
       } = this.#worker.statuses.get(key) ?? {}
+      const ageMs = commitAgeMs(this.#worker.statuses.get(key), this.#worker.world.clock.wallMs())
       const shown = showsErrors
         ? problems
         : problems?.map(({ kind }) => ({ kind, subject: HIDDEN, message: HIDDEN }))
@@ -68,6 +69,7 @@ export class Connectors {
         worker_id,
         ...(trace && showsErrors && { trace }),
         ...(shown && { problems: shown }),
+        ...(ageMs !== null && { last_commit_age_ms: ageMs }),
         version,
       }
     }

@@ -102,6 +102,7 @@ const state = {
   worker_id: s.string,
   trace: s.optional(s.string),
   problems: s.optional(s.array(problem)),
+  last_commit_age_ms: s.optional(s.natural),
   version: s.nullable(s.string),
 }
 export const taskStatus = s.named('TaskStatus', s.object({ id: s.natural, ...state }))

@@ -9,7 +9,12 @@ import type { Log } from '../../../runtime/log.ts'
 import { scrub } from '../config/secrets.ts'
 import { PROBLEM_KINDS, type Problem, type ProblemKind, type State } from '../storage/status-state.ts'
 
-export type Report = (state: State, trace: string | null, problems?: readonly Problem[]) => void
+export type Report = (
+  state: State,
+  trace: string | null,
+  problems?: readonly Problem[],
+  lastCommitMs?: number,
+) => void
 
 /** Longer than a failover of the cluster, and short enough to show within half a minute. */
 export const STALL_MS = 20_000
@@ -40,6 +45,7 @@ export class RunHealth {
   readonly #report: Report
   /** By kind and subject. */
   readonly #entries = new Map<string, Entry>()
+  #lastCommitMs: number | undefined
 
   constructor(clock: Clock, log: Log, secrets: readonly string[], report: Report) {
     this.#clock = clock
@@ -62,6 +68,12 @@ export class RunHealth {
 
   onResumed(subject: string): void {
     this.#set('halted', subject, null)
+  }
+
+  onCommitted(timestampMs: number): void {
+    if (timestampMs === this.#lastCommitMs) return
+    this.#lastCommitMs = timestampMs
+    this.#publish()
   }
 
   /** Null withdraws the problem. */
@@ -107,6 +119,7 @@ export class RunHealth {
       entries[0]?.problem.kind === 'halted' ? 'FAILED' : 'RUNNING',
       lines?.join('\n').slice(0, TRACE_LENGTH_MAX) ?? null,
       entries.map(({ problem }) => problem),
+      this.#lastCommitMs,
     )
   }
 }

@@ -98,12 +98,14 @@ export class SinkRunner {
       },
       handleFailure: ({ original }, error) => this.#handleFailure(original, step, error),
       seek: (position) => {
-        this.#consumer.seek(position)
+        if (!this.#isLost(position)) this.#consumer.seek(position)
         this.#partitions.moveTo(position)
       },
-      pause: (partitions) => this.#consumer.pause(partitions),
+      pause: (partitions) => this.#consumer.pause(partitions.filter((one) => !this.#isLost(one))),
       resume: (partitions) =>
-        this.#consumer.resume(partitions.filter((one) => !Number.isFinite(this.#partitions.haltedAt(one)))),
+        this.#consumer.resume(
+          partitions.filter((one) => !this.#isLost(one) && !Number.isFinite(this.#partitions.haltedAt(one))),
+        ),
       requestCommit: () => {
         this.#commitDueMs = 0
       },
@@ -113,7 +115,20 @@ export class SinkRunner {
         return await this.#commitOffsets(offsets)
       },
       committed: (partitions) => this.#consumer.committed(partitions, { signal: this.#env.run.abandon }),
+      processed: async () => {
+        await this.#deadLetters.flush()
+        return this.#partitions.current(this.#partitions.names).map((one) => this.#partitions.identified(one))
+      },
+      setLastCommit: (timestampMs) => this.#env.run.health.onCommitted(timestampMs),
     }
+  }
+
+  /** The consumer can lose a partition during a call to the task, which learns of that only afterwards. */
+  #isLost({ topic, partition }: TopicPartition): boolean {
+    const isAssigned = this.#consumer.assignment.some(
+      (one) => one.topic === topic && one.partition === partition,
+    )
+    return !isAssigned && this.#partitions.isOpen({ topic, partition })
   }
 
   /** Returns the error that must stop the record's partition or task, if the record is not skipped. */

@@ -17,7 +17,7 @@ import {
   type TargetState,
   taskKey,
 } from '../storage/config-state.ts'
-import { PROBLEM_KINDS, type Problem, type Status, statusKeys } from '../storage/status-state.ts'
+import { commitAgeMs, PROBLEM_KINDS, type Problem, type Status, statusKeys } from '../storage/status-state.ts'
 import { runConnector } from './connector-runner.ts'
 import type { TaskMetrics } from './metrics.ts'
 import type { Report } from './run-health.ts'
@@ -103,6 +103,18 @@ export class Worker {
           ]),
         ),
     )
+    context.metrics.observe(
+      'last_commit_age_seconds',
+      'Time since a sink that reports its commits last made records visible.',
+      ['connector', 'task'],
+      () =>
+        [...this.#units.values()].flatMap(({ spec, status }): [Properties, number][] => {
+          const ageMs = commitAgeMs(status, context.world.clock.wallMs())
+          return ageMs === null
+            ? []
+            : [[{ connector: spec.connector, task: String(spec.task) }, ageMs / 1_000]]
+        }),
+    )
   }
 
   get assignment(): Assignment {
@@ -173,7 +185,7 @@ export class Worker {
       status: null,
       problems: [],
     }
-    const report: Report = (state, trace, problems = []) => {
+    const report: Report = (state, trace, problems = [], lastCommitMs = unit.status?.last_commit_ms) => {
       if (state === 'RESTARTING' && task !== null) unit.metrics.count('task_restarts_total')
       if (state === 'FAILED' && problems.length === 0) this.onFailed(trace ?? '')
       unit.problems = problems
@@ -181,6 +193,7 @@ export class Worker {
         state,
         trace,
         ...(problems.length > 0 && { problems: problems.slice(0, STORED_PROBLEMS_MAX) }),
+        ...(lastCommitMs !== undefined && { last_commit_ms: lastCommitMs }),
         worker_id: this.#workerId,
         generation: this.#assignment.generation,
         version,

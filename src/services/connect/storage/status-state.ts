@@ -21,9 +21,16 @@ export interface Status {
   readonly trace: string | null
   /** Only if there are any. Kafka's workers ignore it. */
   readonly problems?: readonly Problem[] | undefined
+  /** Only for a sink that reports its commits. */
+  readonly last_commit_ms?: number
   readonly worker_id: string
   readonly generation: number
   readonly version: string | null
+}
+
+/** Never negative, although another worker's clock may have dated the commit. */
+export function commitAgeMs(status: Status | null | undefined, nowMs: number): number | null {
+  return status?.last_commit_ms === undefined ? null : Math.max(0, nowMs - status.last_commit_ms)
 }
 
 const VERIFICATION_PREFIX = 'status-verification-'

@@ -5,7 +5,12 @@ import { stringOrNull, strings, text } from './fields.ts'
 export const connectorConfig = s.record(text)
 export type ConnectorConfig = s.Infer<typeof connectorConfig>
 
-const unitState = { state: s.string, worker: s.string, trace: stringOrNull }
+const unitState = {
+  state: s.string,
+  worker: s.string,
+  trace: stringOrNull,
+  lastCommitAgeMs: s.optional(s.natural),
+}
 export type UnitState = s.InferFields<typeof unitState>
 
 export const connectorSummary = s.object({

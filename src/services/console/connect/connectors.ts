@@ -21,6 +21,7 @@ import type { CallConnect } from './connect-client.ts'
 interface WireState extends UnitStatus {
   readonly worker_id: string
   readonly trace?: string
+  readonly last_commit_age_ms?: number
 }
 
 interface WireStatus {
@@ -86,10 +87,16 @@ function summaryOf(
   plugin: string,
   traceOf: (trace: string) => string | null,
 ): ConnectorSummary {
-  const stateOf = ({ state, worker_id: worker, trace }: WireState): UnitState => ({
+  const stateOf = ({
+    state,
+    worker_id: worker,
+    trace,
+    last_commit_age_ms: lastCommitAgeMs,
+  }: WireState): UnitState => ({
     state,
     worker,
     trace: trace ? traceOf(trace) : null,
+    ...(lastCommitAgeMs !== undefined && { lastCommitAgeMs }),
   })
   return {
     name,

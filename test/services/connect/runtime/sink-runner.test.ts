@@ -218,6 +218,30 @@ describe('rebalances', () => {
     expect(sink.takeCalls()).toEqual(['open 0,1', 'put 0@0', 'flush', 'commit 0@1'])
   })
 
+  it('ignores calls about a partition that is lost, until the task has learnt of that', async () => {
+    const sink = await startSink()
+    sink.consumer.assignment = [at(1)]
+    sink.context.seek(at(0, 5))
+    sink.context.pause([at(0), at(1)])
+    sink.context.resume([at(0), at(1)])
+    expect(sink.takeCalls()).toEqual(['pause 1', 'resume 1'])
+  })
+
+  it('reports no offset as processed beyond a dead letter that is refused later', async () => {
+    const sink = await startSink({
+      properties: { 'errors.tolerance': 'all', 'errors.deadletterqueue.topic.name': 'dead' },
+    })
+    let processed = null
+    sink.task.put = async (records) => {
+      sink.context.handleFailure(records[1], new DataError('bad'))
+      processed = await sink.context.processed()
+    }
+    await sink.deliver({ ...batch(0, 0, ['a', 'b', 'c']), topicId: 'id' })
+    sink.sends[0].reject(new Error('refused'))
+    await sink.clock.settle()
+    expect(processed).toEqual([{ ...at(0, 1), topicId: 'id' }])
+  })
+
   it('never overlaps two calls to the task', async () => {
     const written = Promise.withResolvers()
     const sink = await startSink({ task: { put: () => written.promise } })

@@ -2,7 +2,7 @@
 
 import type { ConnectorOffset, ConnectorView, UnitState } from '../../../api/connect.ts'
 import { useApi } from '../../lib/api.ts'
-import { UNKNOWN, visible } from '../../lib/format.ts'
+import { duration, UNKNOWN, visible } from '../../lib/format.ts'
 import { pathOf } from '../../lib/location.ts'
 import { Card, Figures, Page, Tabs } from '../../ui/layout.tsx'
 import { Empty, Loaded, Notice } from '../../ui/states.tsx'
@@ -33,6 +33,11 @@ function Trace({ title, unit: { state, trace } }: { readonly title: string; read
       )}
     </Notice>
   )
+}
+
+function lastCommitOf({ tasks }: ConnectorView): Record<string, string> {
+  const ages = tasks.flatMap(({ lastCommitAgeMs }) => lastCommitAgeMs ?? [])
+  return ages.length === 0 ? {} : { 'Last commit': `${duration(Math.min(...ages))} ago` }
 }
 
 function Tasks({ connector }: Props) {
@@ -128,6 +133,7 @@ export function ConnectorPage({ name, tab }: { readonly name: string; readonly t
                 Type: visible(connector.type),
                 Plugin: visible(shortName(connector.plugin).replace(/Connector$/, '')),
                 Worker: visible(connector.worker) || UNKNOWN,
+                ...lastCommitOf(connector),
               }}
             />
             <Tabs
