@@ -12,7 +12,7 @@ const outputOf = ({ stage, subject }) => subject.output ?? { cluster: stage.virt
 /** The subject cannot act for this long, which is enough for the test's own calls. */
 const hold = ({ subject }) => subject.process.freeze(1_000)
 
-function serverFaults(dependency: 'registry' | 'search') {
+function serverFaults(dependency: 'registry' | 'search' | 'catalog') {
   const withGate = (change, undo) => async (run) => {
     const gate = run.stage[dependency]
     change(gate)
@@ -77,6 +77,25 @@ const inputOf = ({ stage }) => ({ cluster: stage.virtual.cluster, topic: 'in' })
 export const FAULTS = [
   ...serverFaults('registry'),
   ...serverFaults('search'),
+  ...serverFaults('catalog'),
+  {
+    dependency: 'catalog',
+    name: 'the table is dropped',
+    inject({ stage, write }) {
+      stage.lake.table = null
+      return write()
+    },
+  },
+  {
+    dependency: 'catalog',
+    name: 'the catalog is an older copy of itself',
+    async inject({ stage: { lake, virtual }, write }) {
+      const { table, head } = lake
+      await write()
+      await virtual.until(() => lake.head !== head)
+      lake.table = table
+    },
+  },
   {
     dependency: 'search',
     name: 'the search server is full',

@@ -1,10 +1,12 @@
-/** What a pipeline depends on, in virtual time: a cluster, a registry and a search server. The two servers can misbehave. */
+/** What a pipeline depends on, in virtual time: a cluster, a registry, a search server and a catalog. The servers can misbehave. */
 import { text } from 'node:stream/consumers'
 import { avroSerializer, RegistryClient } from '../../src/serde/index.ts'
 import { startRegistry } from '../../src/services/registry/registry.ts'
 import { FakeSearch } from '../services/connect/connectors/fake-servers.ts'
+import { FakeLake } from '../services/connect/connectors/iceberg/fake-lake.ts'
 import { readRecords } from '../services/connect/virtual.ts'
 import { startVirtual } from '../services/virtual.ts'
+import { scratch } from '../streams/support.ts'
 
 /** An input with this much padding does not fit into the topic `out`. */
 export const TOO_LARGE = 6_000
@@ -63,6 +65,13 @@ export async function startStage(seed: number, dependencies: readonly string[]) 
     searchServer.http.request({ ...request, url: searchServer.url + path }),
   )
 
+  const lake = dependencies.includes('catalog') ? FakeLake.inDirectory(scratch()) : null
+  const catalog =
+    lake &&
+    (await startGate(virtual, 'catalog', ({ path, ...request }) =>
+      lake.respond({ ...request, url: `http://catalog${path}` }),
+    ))
+
   let version = 0
   /** Each call uses a new schema, so that no cache hides the registry. */
   async function sendInputs(inputs) {
@@ -90,6 +99,8 @@ export async function startStage(seed: number, dependencies: readonly string[]) 
     registry: registry?.gate,
     search,
     searchServer,
+    catalog,
+    lake,
     admin: (method, ...parameters) => virtual.run(client.admin[method](...parameters)),
     sendInputs: (inputs) => virtual.run(sendInputs(inputs)),
     /** The committed records of all partitions. */

@@ -1,5 +1,5 @@
 /**
- * Five pipelines, as an operator sees them.
+ * Six pipelines, as an operator sees them.
  *
  * - `delivered` and `reported` are the ids of the inputs that have arrived, and of those that the error policy has reported.
  * - `trouble` is what the status says if the pipeline is stopped or stalled, and otherwise null.
@@ -86,6 +86,34 @@ const sink = {
       ...connector,
       write: stage.sendInputs,
       delivered: async () => [...(stage.searchServer.indices.get('in')?.documents.keys() ?? [])].map(Number),
+      reported: async () => keysOf(await stage.read('dead')),
+    }
+  },
+}
+
+const iceberg = {
+  dependencies: ['input', 'registry', 'catalog'],
+  async start(stage, options) {
+    const config = {
+      'connector.class': 'IcebergSink',
+      'iceberg.catalog.uri': stage.catalog.url,
+      'iceberg.tables': 'db.t',
+      'iceberg.tables.auto-create-enabled': true,
+      'iceberg.tables.evolve-schema-enabled': true,
+      'iceberg.control.commit.interval-ms': 1_000,
+      topics: 'in',
+    }
+    const { clearCaches: _, ...connector } = await startConnector(
+      stage,
+      options,
+      { 'allowed.directories': stage.lake.location },
+      config,
+    )
+    return {
+      ...connector,
+      isExactlyOnce: true,
+      write: stage.sendInputs,
+      delivered: stage.lake.ids,
       reported: async () => keysOf(await stage.read('dead')),
     }
   },
@@ -226,6 +254,7 @@ const sql = {
 export const SUBJECTS = {
   'a source': source,
   'a sink': sink,
+  'the Iceberg sink': iceberg,
   'the mirror': mirror,
   'a Streams application': streams,
   'a SQL query': sql,

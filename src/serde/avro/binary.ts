@@ -82,7 +82,7 @@ class Symbols extends avsc.types.LogicalType {
   }
 }
 
-function bigIntLong(): avsc.Type {
+export function bigIntLong(): avsc.Type {
   return avsc.types.LongType.__with({
     fromBuffer: (bytes: Buffer) => bytes.readBigInt64LE(),
     toBuffer(value: bigint) {

@@ -59,6 +59,11 @@ export const BUILT_IN_CONNECTORS: readonly BuiltInConnector[] = [
   },
   {
     type: 'sink',
+    names: ['org.apache.iceberg.connect.IcebergSinkConnector'],
+    load: async () => (await import('./iceberg/connector.ts')).icebergSink,
+  },
+  {
+    type: 'sink',
     names: ['io.confluent.connect.http.HttpSinkConnector'],
     load: async () => (await import('./http/connector.ts')).httpSink,
   },

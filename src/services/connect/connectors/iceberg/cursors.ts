@@ -1,0 +1,79 @@
+/** Decides where a task reads each partition. The table decides, and the group's offsets only show the lag. */
+import { existingOnly, partitionName } from '../../../../client/internal.ts'
+import type { PartitionOffset, SinkTaskContext, TopicPartition } from '../../api/index.ts'
+import type { IcebergConfig } from './config.ts'
+import type { Metadata } from './format/metadata.ts'
+import { type Positions, positionsOf } from './positions.ts'
+
+/** The metadata of a group's offset that the sink has copied from the table. */
+export const COPIED_FROM_TABLE = 'iceberg'
+
+export interface Cursor extends TopicPartition {
+  readonly topicId: string
+  /** The table's position, which the next commit requires. */
+  stored: number | undefined
+  /** Where the uncommitted records begin. */
+  start: number
+  /** After the last record that the task has taken. */
+  next: number
+}
+
+type Place = Omit<Cursor, 'start' | 'next'>
+
+/** Says why the task does not continue where the operator may expect it to. */
+function surpriseOf(
+  { topic, topicId, stored }: Place,
+  positions: Positions,
+  group: PartitionOffset | undefined,
+  connector: string,
+): string | null {
+  const writer = positions[topicId]?.connector
+  if (writer === undefined && Object.values(positions).some(({ name }) => name === topic))
+    return 'the table also has the rows of an earlier topic of this name, whose last records may be missing'
+  if (writer !== undefined && writer !== connector)
+    return `the connector ${writer} has written the table so far`
+  if (group?.metadata === COPIED_FROM_TABLE && group.offset > (stored ?? 0))
+    return `the table had reached offset ${group.offset}, but was rolled back or replaced, or its catalog lost a commit`
+  return null
+}
+
+/** Omits the partitions of deleted topics. */
+export async function fetchCursors(
+  partitions: readonly TopicPartition[],
+  metadata: Metadata | undefined,
+  config: IcebergConfig,
+  context: SinkTaskContext,
+): Promise<Cursor[]> {
+  const positions = metadata ? positionsOf(metadata) : {}
+  const { admin } = context.client
+  const { signal } = context
+  const topics = await existingOnly(
+    admin.describeTopics([...new Set(partitions.map(({ topic }) => topic))], { signal }),
+  )
+  const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]))
+  const existing = partitions.filter(({ topic }) => ids.has(topic))
+  const earliest = await admin.listOffsets(existing, 'earliest', { signal })
+  const committed = new Map((await context.committed(existing)).map((one) => [partitionName(one), one]))
+
+  return earliest.map(({ topic, partition, offset }) => {
+    const name = partitionName({ topic, partition })
+    const topicId = ids.get(topic) as string
+    const place = { topic, partition, topicId, stored: positions[topicId]?.offsets[partition] }
+    const group = committed.get(name)
+    const isCopy = group?.metadata === COPIED_FROM_TABLE
+    const adoptsGroup = place.stored === undefined && config['iceberg.start-from'] === 'group'
+    if (adoptsGroup && isCopy)
+      throw new Error(
+        `The table no longer has the rows of ${name} before offset ${group.offset}. Set the connector's offsets, or iceberg.start-from=earliest`,
+      )
+
+    const start = place.stored ?? (adoptsGroup && group ? group.offset : offset)
+    const surprise =
+      group && !isCopy && group.offset !== start
+        ? `the table decides that, and not the group's offset ${group.offset}`
+        : surpriseOf(place, positions, group, context.connectorName)
+    if (surprise !== null)
+      context.setWarning(`position of ${name}`, `${name} continues at offset ${start}: ${surprise}`)
+    return { ...place, start, next: start }
+  })
+}

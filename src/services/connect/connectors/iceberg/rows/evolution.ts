@@ -1,0 +1,204 @@
+/** Derives columns from a record, and extends a table's schema to hold them, as far as Iceberg allows. */
+import { isDeepStrictEqual } from 'node:util'
+import { excerpt } from '../../../../../common/errors.ts'
+import { connectTypeOf, VARIABLE_DECIMAL, ZONED_TIMESTAMP } from '../../../api/debezium.ts'
+import {
+  type Data,
+  DataError,
+  type Decimal,
+  getField,
+  isStruct,
+  logicalTypeOf,
+  type Schema,
+  Timestamp,
+} from '../../../api/index.ts'
+import { portableDecimal } from '../../../api/logical-types.ts'
+import type { NewSchema } from '../catalog/catalog.ts'
+import {
+  childrenOf,
+  currentLayout,
+  decimalOf,
+  type Field,
+  type Metadata,
+  nestedType,
+  type Primitive,
+  type StructType,
+  type Type,
+} from '../format/metadata.ts'
+import { isNumeric, toDouble } from './conversion.ts'
+
+const PRECISION_MAX = 38
+const INFERRED_SCALE = 18
+const FIELDS_MAX = 2_000
+const DEPTH_MAX = 32
+const UNASSIGNED_ID = -1
+
+const TYPES = {
+  int8: 'int',
+  int16: 'int',
+  int32: 'int',
+  int64: 'long',
+  float32: 'float',
+  float64: 'double',
+  boolean: 'boolean',
+  string: 'string',
+  bytes: 'binary',
+  date: 'date',
+  time: 'time',
+  timestamp: 'timestamptz',
+} as const
+
+/** Empty if the type is unknown. */
+export function fieldOf(name: string, type: Type | null, required = false): Field[] {
+  return type === null ? [] : [{ id: UNASSIGNED_ID, name, required, type }]
+}
+
+/** Null if children are missing. Parquet has no struct without fields. */
+function nest(kind: 'struct' | 'list' | 'map', children: readonly Field[]): Type | null {
+  return children.length < (kind === 'map' ? 2 : 1) ? null : nestedType(kind, children)
+}
+
+export function declaredType(schema: Schema, forcesOptional: boolean): Type | null {
+  // A column has one scale, so only text holds every value.
+  if (schema.name === VARIABLE_DECIMAL) return 'string'
+  if (schema.name === ZONED_TIMESTAMP) return 'timestamptz'
+  const logical = logicalTypeOf(connectTypeOf(schema) ?? schema)
+  if (logical?.kind === 'decimal') {
+    const { precision, scale } = portableDecimal(logical, PRECISION_MAX)
+    return scale > PRECISION_MAX ? 'string' : `decimal(${Math.min(precision, PRECISION_MAX)}, ${scale})`
+  }
+  if (logical !== null) return TYPES[logical.kind]
+
+  const child = (name: string, own: Schema): Field[] =>
+    fieldOf(name, declaredType(own, forcesOptional), !own.optional && !forcesOptional)
+  if (schema.type === 'array') return nest('list', child('element', schema.items))
+  if (schema.type === 'map')
+    return nest('map', [...child('key', schema.keys), ...child('value', schema.values)])
+  if (schema.type !== 'struct') return TYPES[schema.type]
+  return nest(
+    'struct',
+    schema.fields.flatMap((field) => child(field.name, field.schema)),
+  )
+}
+
+function numberType(numbers: readonly (number | bigint | Decimal)[]): Primitive {
+  const isLong = (one: unknown): boolean =>
+    typeof one === 'bigint'
+      ? BigInt.asIntN(64, one) === one
+      : Number.isInteger(one) && Math.abs(one as number) < 2 ** 63
+  if (numbers.every(isLong)) return 'long'
+  if (numbers.every((one) => typeof one === 'bigint' || isLong(one))) return `decimal(${PRECISION_MAX}, 0)`
+  return numbers.every((one) => toDouble(one) !== undefined)
+    ? 'double'
+    : `decimal(${PRECISION_MAX}, ${INFERRED_SCALE})`
+}
+
+/**
+ * The type of the `values` that one record without a schema has in one place. `peers` are those of other records. They only choose
+ * among the numeric types, because a price of 10 looks like an integer, and a column cannot change from long to double.
+ */
+export function inferredType(values: readonly Data[], peers: readonly Data[]): Type | null {
+  const first = values.find((value) => value !== null) ?? null
+  if (isNumeric(first)) return numberType([...values, ...peers].filter(isNumeric))
+  if (typeof first === 'string' || typeof first === 'boolean') return typeof first
+  if (Buffer.isBuffer(first)) return 'binary'
+  if (first instanceof Timestamp) return 'timestamptz'
+
+  const child = (name: string, select: (parent: Data) => readonly Data[]): Field[] =>
+    fieldOf(name, inferredType(values.flatMap(select), peers.flatMap(select)))
+  if (Array.isArray(first))
+    return nest(
+      'list',
+      child('element', (parent) => (Array.isArray(parent) ? parent : [])),
+    )
+  const names = [...new Set(values.filter(isStruct).flatMap(Object.keys))]
+  checkFieldCount(names.length)
+  return nest(
+    'struct',
+    names.flatMap((name) =>
+      child(name, (parent) => (isStruct(parent) && name in parent ? [getField(parent, name)] : [])),
+    ),
+  )
+}
+
+function isPromotion(from: Primitive, to: Primitive): boolean {
+  const narrow = decimalOf(from)
+  const wide = decimalOf(to)
+  if (narrow && wide) return wide.scale === narrow.scale && wide.precision > narrow.precision
+  return (from === 'int' && to === 'long') || (from === 'float' && to === 'double')
+}
+
+/** Only a declared type changes an existing column: that of JSON says too little. The conversion refuses what still does not fit. */
+function union(current: Type, wanted: Type, isDeclared: boolean): Type {
+  if (typeof current === 'string')
+    return isDeclared && typeof wanted === 'string' && isPromotion(current, wanted) ? wanted : current
+  if (typeof wanted === 'string' || wanted.type !== current.type) return current
+
+  const unmatched = new Map(childrenOf(wanted).map((field) => [field.name, field]))
+  const kept = childrenOf(current).map((field, index) => {
+    const match = unmatched.get(field.name)
+    unmatched.delete(field.name)
+    // Iceberg allows no change of a map's key.
+    if (current.type === 'map' && index === 0) return field
+    const required = field.required && (!isDeclared || match?.required === true)
+    return { ...field, required, type: match ? union(field.type, match.type, isDeclared) : field.type }
+  })
+  // The existing rows have no value for a new column.
+  const added = [...unmatched.values()].map((field) => ({ ...field, required: false }))
+  return nestedType(current.type, [...kept, ...added])
+}
+
+function checkFieldCount(count: number): void {
+  if (count > FIELDS_MAX) throw new DataError(`The table would have more than ${FIELDS_MAX} fields`)
+}
+
+/** Also refuses what would make the table unreadable. Most engines ignore case, and join nested names with dots. */
+function assignIds(
+  root: Type,
+  lastId: number,
+  identifiers: readonly number[],
+): { fields: readonly Field[]; lastColumnId: number } {
+  const names = new Set<string>()
+  let lastColumnId = lastId
+  const visit = (parent: Type, path: readonly string[]): Field[] =>
+    childrenOf(parent).map((field) => {
+      const own = [...path, field.name]
+      const name = own.join('.').toLowerCase()
+      if (field.name === '' || !field.name.isWellFormed() || names.has(name))
+        throw new DataError(
+          `The name ${excerpt(own.join('.'))} is invalid, or readers would confuse it with another column`,
+        )
+      if (own.length > DEPTH_MAX)
+        throw new DataError(`The record is nested more than ${DEPTH_MAX} levels deep`)
+      checkFieldCount(names.add(name).size)
+
+      const id = field.id === UNASSIGNED_ID ? ++lastColumnId : field.id
+      const type =
+        typeof field.type === 'string' ? field.type : nestedType(field.type.type, visit(field.type, own))
+      const isIdentifying = (one: Field): boolean =>
+        identifiers.includes(one.id) || childrenOf(one.type).some(isIdentifying)
+      return { ...field, id, type, required: field.required || isIdentifying(field) }
+    })
+  const fields = visit(root, [])
+  return { fields, lastColumnId }
+}
+
+export function firstSchema(wanted: StructType): NewSchema {
+  if (wanted.fields.length === 0)
+    throw new DataError('The record has no field from which to create the table')
+  const { fields, lastColumnId } = assignIds(wanted, 0, [])
+  return { schema: { type: 'struct', 'schema-id': 0, fields }, lastColumnId }
+}
+
+/** Null if nothing changes. The table's identifier fields stay required. */
+export function evolvedSchema(metadata: Metadata, wanted: StructType, isDeclared: boolean): NewSchema | null {
+  const { schema } = currentLayout(metadata)
+  const { fields, lastColumnId } = assignIds(
+    union(schema, wanted, isDeclared),
+    metadata['last-column-id'],
+    schema['identifier-field-ids'] ?? [],
+  )
+  if (isDeepStrictEqual(fields, schema.fields)) return null
+  const id = Math.max(...metadata.schemas.map((one) => one['schema-id'])) + 1
+  return { schema: { ...schema, 'schema-id': id, fields }, lastColumnId }
+}
