@@ -23,6 +23,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'topic add-partitions': ['orders 12'],
   'topic delete-records': ['orders 0 1000'],
   'topic restore': ['orders --at 2h --as orders-restored'],
+  'topic table': ['orders --to ./lake', "orders --to s3://lake/tables --partition-by 'day(created)'"],
   'topic produce': ['orders -f lines.txt'],
   'topic consume': ['orders --offset -10'],
   produce: ['orders -f lines.txt --key-separator :', 'orders -f orders.csv --input csv --key-column id'],

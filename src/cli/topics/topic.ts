@@ -34,6 +34,7 @@ import { confirmDeletion, shownRows } from '../service-state.ts'
 import { addDescribe } from './describe.ts'
 import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './reassignments.ts'
 import { fetchSizes, SIZE_COLUMNS } from './sizes.ts'
+import { addTopicTableCommand } from './table.ts'
 
 interface CreateFlags extends ClusterFlags {
   readonly partitions?: number
@@ -328,6 +329,7 @@ export function addTopicCommands(program: Command, context: CliContext): void {
   addAlter(topic, context)
   addGrow(topic, context)
   addTopicRestoreCommand(topic, context)
+  addTopicTableCommand(topic, context)
   // Where rpk has them.
   addProduceCommand(topic, context)
   addConsumeCommand(topic, context)
