@@ -53,6 +53,12 @@ export const bench: Suite = {
       summary: 'The time in which a KIP-848 group of ten members settles',
       duration: UNDER_A_MINUTE,
     },
+    iceberg: {
+      summary:
+        "The Iceberg sink's rows per CPU second, its memory, and the delay until a record can be queried",
+      needs: 'Linux',
+      duration: MINUTES,
+    },
     kafka: {
       summary: 'Sluice beside Apache Kafka, on one and three nodes',
       needs: 'Linux, Java, Maven',

@@ -57,6 +57,17 @@ export const faults: Suite = {
       needs: 'Linux, root',
       duration: MINUTES,
     },
+    iceberg: {
+      summary: 'Three tasks fill an Iceberg table through kills, freezes, outages and a compaction',
+      needs: 'Java, Maven, the connector servers, the Iceberg readers',
+      duration: MINUTES,
+    },
+    'iceberg-commits': {
+      summary: "Checks that an Iceberg table's metadata levels off over 5,000 commits",
+      needs: 'the Iceberg readers',
+      duration: MINUTES,
+      skipsBuild: true,
+    },
     'job-queue': {
       summary: 'Kills workers and brokers while a share group finishes 100,000 jobs',
       duration: MINUTES,

@@ -36,6 +36,12 @@ export const interop: Suite = {
       duration: MINUTES,
       skipsBuild: true,
     },
+    iceberg: {
+      summary: "Spark reads, changes and maintains the Iceberg sink's tables",
+      needs: 'Java, Maven, the connector servers, the Iceberg readers',
+      duration: MINUTES,
+      skipsBuild: true,
+    },
     kafkajs: {
       summary: 'Runs frameworks, tracers and bundlers on kafkajs and on its replacement',
       needs: 'Linux, unshare, ip, the npm registry',

@@ -268,9 +268,9 @@ export async function startSearch() {
   return { ...(await supervise(directory, words, options, probe)), url, call }
 }
 
-/** SeaweedFS checks signatures and part sizes, as S3 does. */
-export async function startS3(directory = newDirectory('s3')) {
-  const words = ['server', `-dir=${directory}`, '-ip=127.0.0.1', '-s3', '-s3.port.iceberg=0']
+/** SeaweedFS checks signatures and part sizes, as S3 does. With `catalogPort`, it also serves Iceberg's REST catalog. */
+export async function startS3(directory = newDirectory('s3'), catalogPort = 0) {
+  const words = ['server', `-dir=${directory}`, '-ip=127.0.0.1', '-s3', `-s3.port.iceberg=${catalogPort}`]
   words.push('-master.telemetry=false', '-master.volumeSizeLimitMB=64', '-volume.max=100')
   const port = await freePort()
   for (const part of ['master', 'volume', 'filer', 's3'])
