@@ -65,6 +65,7 @@ function countsOf(manifests: readonly NewManifest[], parent: Snapshot | undefine
 
 /** It is retried, because the version that names the file may have expired since it was loaded. */
 export class MissingFileError extends RetriableError {}
+export class CorruptFileError extends Error {}
 
 export class Table implements TableVersion {
   readonly metadata: Metadata
@@ -98,15 +99,23 @@ export class Table implements TableVersion {
     try {
       return await decode(bytes)
     } catch (error) {
-      throw new Error(`Cannot read ${url}: ${messageOf(error)}`)
+      throw new CorruptFileError(`Cannot read ${url}: ${messageOf(error)}`)
     }
   }
 
   async readCurrentList(): Promise<ManifestList> {
     const [head] = historyOf(this.metadata)
-    return head
-      ? await this.read(head['manifest-list'], decodeManifestList)
-      : { manifests: [], unknownFields: [] }
+    return head ? await this.readList(head) : { manifests: [], unknownFields: [] }
+  }
+
+  /** Another engine's list has no checksum. Its totals can be inexact, so only an empty list contradicts them. */
+  readList(snapshot: Snapshot): Promise<ManifestList> {
+    return this.read(snapshot['manifest-list'], (bytes) => {
+      const list = decodeManifestList(bytes)
+      if (list.manifests.length === 0 && Number(snapshot.summary?.['total-data-files']) > 0)
+        throw new Error('it is empty, but its snapshot has files')
+      return list
+    })
   }
 
   readManifest(manifest: Manifest): Promise<ReturnType<typeof decodeManifest>> {

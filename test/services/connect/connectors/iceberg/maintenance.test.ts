@@ -317,6 +317,45 @@ describe('expiry', () => {
   })
 })
 
+describe('corruption', () => {
+  const change = (url, edit) => lake.objects.set(url, edit(Buffer.from(lake.objects.get(url))))
+  const withoutBlocks = (bytes) => bytes.subarray(0, bytes.indexOf(bytes.subarray(-16)) + 16)
+  const flipIn = (text) => (bytes) => {
+    bytes[bytes.indexOf(text) + 1] ^= 1
+    return bytes
+  }
+
+  it.each([withoutBlocks, flipIn('-m0.avro'), flipIn('508')])(
+    'of the current list stops commits (%#)',
+    async (edit) => {
+      change(lake.head['manifest-list'], edit)
+      await expect(append(1)).rejects.toThrow('is corrupt')
+    },
+  )
+
+  it("that empties another engine's list stops commits and deletions", async () => {
+    lake.commitAsOther(({ items }) => items.splice(0)).summary['total-data-files'] = '12'
+    await expect(append(1)).rejects.toThrow('is empty')
+    await expect(expire()).rejects.toThrow('is empty')
+  })
+
+  it('of a name in a retained manifest does not get that file deleted', async () => {
+    await merge()
+    const [{ file_path: url }] = lake.files()
+    await append(1)
+    await merge()
+    change(lake.manifests()[0].manifest_path, flipIn(basename(url)))
+    const error = await expire().catch(String)
+    expect([lake.objects.has(url), error]).toEqual([true, expect.stringMatching('is corrupt')])
+  })
+
+  it('of an expired list does not end expiry', async () => {
+    change(lake.table.snapshots[0]['manifest-list'], (bytes) => bytes.subarray(0, -1))
+    await expire()
+    expect([sequences(), lake.orphans()]).toEqual([[12], []])
+  })
+})
+
 it('owns only the files that it has named for this table, in its location', () => {
   const table = { 'table-uuid': 'u', location: `${LOCATION}/` }
   const name = '00000000-0000-4000-8000-972b14ec5901'

@@ -27,6 +27,8 @@ export interface Container<Item> {
 }
 
 const MAGIC = Buffer.from('Obj\x01')
+/** Avro itself notices neither a flipped bit nor a missing block. */
+const CHECKSUM_KEY = 'sluice.sha256'
 const BLOCK_BYTES_MAX = 64 * 2 ** 20
 const SYNC = { name: 'sync', type: { type: 'fixed', name: 'Sync', size: 16 } } as const
 const HEADER = avsc.Type.forSchema({
@@ -59,14 +61,23 @@ function typeOf(schemaText: string): avsc.Type {
   )
 }
 
+function checksumOf(meta: object, blocks: readonly Buffer[]): string {
+  return createHash('sha256').update(JSON.stringify(meta)).update(Buffer.concat(blocks)).digest('hex')
+}
+
 /** Without compression, so that a manifest's length says how much memory it needs. */
 export function encodeContainer({ schema, header, items }: Container<object>): Buffer {
   const meta = { ...header, 'avro.schema': JSON.stringify(schema), 'avro.codec': 'null' }
   const type = typeOf(meta['avro.schema'])
   const data = Buffer.concat(items.map((item) => type.toBuffer(item)))
-  const sync = createHash('sha256').update(data).digest().subarray(0, SYNC.type.size)
+  const checksum = checksumOf(meta, [data])
+  const sync = Buffer.from(checksum, 'hex').subarray(0, SYNC.type.size)
   const blocks = items.length === 0 ? [] : [BLOCK.toBuffer({ count: items.length, data, sync })]
-  return Buffer.concat([MAGIC, HEADER.toBuffer({ meta, sync }), ...blocks])
+  return Buffer.concat([
+    MAGIC,
+    HEADER.toBuffer({ meta: { ...meta, [CHECKSUM_KEY]: checksum }, sync }),
+    ...blocks,
+  ])
 }
 
 function decodeAt(type: avsc.Type, bytes: Buffer, at: number): ReturnType<avsc.Type['decode']> {
@@ -78,21 +89,28 @@ function decodeAt(type: avsc.Type, bytes: Buffer, at: number): ReturnType<avsc.T
 export function decodeContainer<Item>(bytes: Buffer): Container<Item> {
   if (!MAGIC.equals(bytes.subarray(0, MAGIC.length))) throw new Error('it is not an Avro file')
   const start = decodeAt(HEADER, bytes, MAGIC.length)
-  const { 'avro.schema': schemaText, 'avro.codec': codec = 'null', ...header } = start.value.meta
-  const type = typeOf(schemaText)
-
-  const items: Item[] = []
+  const blocks: { count: number; data: Buffer; sync: Buffer }[] = []
   for (let block = start; block.offset < bytes.length; ) {
     block = decodeAt(BLOCK, bytes, block.offset)
-    const data = DECOMPRESSORS.get(codec)?.(block.value.data)
+    blocks.push(block.value)
+  }
+  const { [CHECKSUM_KEY]: checksum, ...meta } = start.value.meta
+  const contents = blocks.map(({ data }) => data)
+  if (checksum !== undefined && checksum !== checksumOf(meta, contents)) throw new Error('it is corrupt')
+
+  const { 'avro.schema': schemaText, 'avro.codec': codec = 'null', ...header } = meta
+  const type = typeOf(schemaText)
+  const items: Item[] = []
+  for (const block of blocks) {
+    const data = DECOMPRESSORS.get(codec)?.(block.data)
     if (!Buffer.isBuffer(data)) throw new Error(`it cannot be decompressed with ${codec}`)
     let at = 0
-    for (let index = 0; index < block.value.count; index++) {
+    for (let index = 0; index < block.count; index++) {
       const { value, offset } = decodeAt(type, data, at)
       items.push(value)
       at = offset
     }
-    if (at !== data.length || !start.value.sync.equals(block.value.sync)) throw new Error('it is corrupt')
+    if (at !== data.length || !start.value.sync.equals(block.sync)) throw new Error('it is corrupt')
   }
   return { schema: JSON.parse(schemaText), header, items }
 }

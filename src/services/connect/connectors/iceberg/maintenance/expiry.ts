@@ -10,7 +10,7 @@ import { canonicalUrl } from '../catalog/storage.ts'
 import { isOwnFile } from '../file-names.ts'
 import { decodeManifestList, type Manifest } from '../format/manifests.ts'
 import { historyOf, type Metadata, type Snapshot } from '../format/metadata.ts'
-import { MissingFileError, type Table } from '../table.ts'
+import { CorruptFileError, MissingFileError, type Table } from '../table.ts'
 
 const EXPIRED_KEY = 'sluice.expired'
 /** Iceberg's default. */
@@ -42,9 +42,11 @@ function expirableSnapshots(metadata: Metadata, nowMs: number): Snapshot[] {
   return snapshots.filter((one) => one['timestamp-ms'] < oldestMs && !kept.has(one) && isOwn(metadata, one))
 }
 
-/** An interrupted round may have deleted the file already. */
-function unlessMissing<Result>(reading: Promise<Result>): Promise<Result | null> {
-  return reading.catch((error: unknown) => (error instanceof MissingFileError ? null : Promise.reject(error)))
+/** An interrupted round may have deleted the expired file already. A corrupt one only leaves orphans, and must not end all expiry. */
+function ifReadable<Result>(reading: Promise<Result>): Promise<Result | null> {
+  return reading.catch((error: unknown) =>
+    error instanceof MissingFileError || error instanceof CorruptFileError ? null : Promise.reject(error),
+  )
 }
 
 /**
@@ -62,7 +64,7 @@ async function readRetained(table: Table, sequence: number): Promise<Map<string,
       isOwn(metadata, snapshot)
     )
       continue
-    const { manifests } = await table.read(snapshot['manifest-list'], decodeManifestList)
+    const { manifests } = await table.readList(snapshot)
     for (const manifest of manifests) retained.set(basename(manifest.manifest_path), manifest)
   }
   return retained
@@ -76,7 +78,7 @@ async function findUnreferenced(table: Table, lists: readonly string[]): Promise
   const expired = new Map<string, { manifest: Manifest; listCount: number }>()
   let sequence = 0
   for (const url of lists)
-    for (const manifest of (await unlessMissing(table.read(url, decodeManifestList)))?.manifests ?? []) {
+    for (const manifest of (await ifReadable(table.read(url, decodeManifestList)))?.manifests ?? []) {
       const name = basename(manifest.manifest_path)
       expired.set(name, { manifest, listCount: (expired.get(name)?.listCount ?? 0) + 1 })
       sequence = Math.max(sequence, Number(manifest.sequence_number))
@@ -86,7 +88,7 @@ async function findUnreferenced(table: Table, lists: readonly string[]): Promise
   const manifests = [...expired].flatMap(([name, { manifest }]) => (retained.has(name) ? [] : manifest))
   const files = new Map<string, string>()
   for (const manifest of manifests)
-    for (const { data_file: file } of (await unlessMissing(table.readManifest(manifest)))?.entries ?? [])
+    for (const { data_file: file } of (await ifReadable(table.readManifest(manifest)))?.entries ?? [])
       files.set(basename(file.file_path), file.file_path)
 
   // A snapshot has each file once. So a manifest that all the lists had shares no file with their other manifests.
