@@ -49,9 +49,18 @@ function decode(text: string): Stored {
 export function positionsOf(metadata: Metadata): Positions {
   const history = historyOf(metadata)
   const summary = history.map((one) => one.summary?.[POSITIONS_KEY]).find((text) => text !== undefined)
-  if (summary !== undefined) return decode(summary).topics
-
   const property = metadata.properties[POSITIONS_KEY]
+  if (summary !== undefined) {
+    const { topics } = decode(summary)
+    // The metadata has no checksum, and a wrong digit would skip or repeat records.
+    const copied = parseJson<Stored>(property ?? 'null')?.sequence
+    if (summary !== property && history.some((one) => one['sequence-number'] === copied))
+      throw new Error(
+        `The table's property ${POSITIONS_KEY} differs from that of its snapshot, so one of them is corrupt`,
+      )
+    return topics
+  }
+
   if (property === undefined) return {}
   // A history that reaches back before the sink's last snapshot, and lacks it, does not descend from it.
   const { sequence, topics } = decode(property)

@@ -320,6 +320,16 @@ describe('the position', () => {
     await expect(sink.commit()).rejects.toThrow('is corrupt, or was written by a later version')
   })
 
+  it('is refused if it differs from its copy, until the table is rolled back', async () => {
+    const sink = await started()
+    await sink.commit(rowsOf(1))
+    const { summary } = lake.head
+    summary['sluice.positions'] = summary['sluice.positions'].replace('"0":2', '"0":3')
+    await expect(sink.commit(rowsOf(2, 3))).rejects.toThrow('one of them is corrupt')
+    lake.setRef('main', lake.table.snapshots[0])
+    await expectSettled(await lake.start(), upTo(4))
+  })
+
   it('starts again if the table is dropped during a commit', async () => {
     const sink = await started()
     lake.once(isCommit, () => void (lake.table = null))
