@@ -7,6 +7,8 @@ import type { PartitionOffset, TopicPartition } from '../api/index.ts'
 interface OpenPartition {
   /** After the records that the task has accepted. */
   current: PartitionOffset | null
+  /** Of the record before `current`. */
+  leaderEpoch?: number | undefined
   committed: number | null
   /** The offset of the record that has failed. */
   haltedAt: number
@@ -58,16 +60,25 @@ export class SinkPartitions {
     return true
   }
 
-  moveTo({ topic, partition, offset }: PartitionOffset, topicId?: string): void {
+  moveTo({ topic, partition, offset, leaderEpoch }: OffsetToCommit, topicId?: string): void {
     const state = this.#get({ topic, partition })
     if (state === undefined) return
     state.current = { topic, partition, offset }
+    state.leaderEpoch = leaderEpoch
     state.topicId = topicId ?? state.topicId
   }
 
   /** The offsets after the accepted records, but not past a halt. */
   current(names: readonly string[]): PartitionOffset[] {
     return names.flatMap((name) => this.#open.get(name)?.current ?? []).map((one) => this.#capped(one))
+  }
+
+  /** The current offsets with their topic ids, and with their leader epochs unless a halt has capped them. */
+  processed(): OffsetToCommit[] {
+    return this.current(this.names).map((one) => {
+      const { current, leaderEpoch } = this.#get(one) as OpenPartition
+      return { ...this.identified(one), ...(one.offset === current?.offset && { leaderEpoch }) }
+    })
   }
 
   /** Of the offsets that the task calls safe, those that are new and that it can know about. */

@@ -117,7 +117,7 @@ export class SinkRunner {
       committed: (partitions) => this.#consumer.committed(partitions, { signal: this.#env.run.abandon }),
       processed: async () => {
         await this.#deadLetters.flush()
-        return this.#partitions.current(this.#partitions.names).map((one) => this.#partitions.identified(one))
+        return this.#partitions.processed()
       },
       setLastCommit: (timestampMs) => this.#env.run.health.onCommitted(timestampMs),
     }
@@ -199,8 +199,8 @@ export class SinkRunner {
           ...owned.map((batch) => this.#beforeHalt(batch, converted.get(batch) ?? [])),
         )
       // Set first, so that a `seek` during `put` prevails. If `put` fails, nothing is committed any more.
-      for (const { topic, partition, nextOffset: offset, topicId } of owned)
-        this.#partitions.moveTo({ topic, partition, offset }, topicId)
+      for (const { topic, partition, nextOffset: offset, leaderEpoch, topicId } of owned)
+        this.#partitions.moveTo({ topic, partition, offset, leaderEpoch }, topicId)
       await errors.retrying(() => task.put(deliverable()))
       metrics.count('records_written_total', deliverable().length)
     })

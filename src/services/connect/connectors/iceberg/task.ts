@@ -28,6 +28,8 @@ import { Table } from './table.ts'
 
 const SCHEMA_ATTEMPTS_MAX = 5
 
+type Ends = Map<Cursor, { readonly offset: number; readonly leaderEpoch?: number | undefined }>
+
 export class IcebergTask implements SinkTask {
   readonly #catalog: Catalog
   readonly #config: IcebergConfig
@@ -186,7 +188,8 @@ export class IcebergTask implements SinkTask {
     })
     if (committed === null) return this.#dropRows()
 
-    for (const [cursor, end] of ends) Object.assign(cursor, { stored: end, start: end, next: end })
+    for (const [cursor, { offset }] of ends)
+      Object.assign(cursor, { stored: offset, start: offset, next: offset })
     this.#batch = new Batch(this.#context.clock)
     this.#adopt(committed)
     this.#context.requestCommit()
@@ -196,8 +199,8 @@ export class IcebergTask implements SinkTask {
    * The offsets of the partitions that have advanced, also over transaction markers and skipped records. Null if the task has rows
    * beyond a record whose dead letter was refused, or if an offset belongs to a later topic.
    */
-  async #fetchEnds(): Promise<Map<Cursor, number> | null> {
-    const ends = new Map<Cursor, number>()
+  async #fetchEnds(): Promise<Ends | null> {
+    const ends: Ends = new Map()
     for (const end of await this.#context.processed()) {
       const cursor = this.#cursors.get(partitionName(end))
       if (cursor === undefined) continue
@@ -205,13 +208,13 @@ export class IcebergTask implements SinkTask {
       if (offset < cursor.next) return null
       if (offset === cursor.start) continue
       if ((end.topicId ?? cursor.topicId) !== cursor.topicId) return null
-      ends.set(cursor, offset)
+      ends.set(cursor, end)
     }
     return ends
   }
 
   /** The positions after a commit on top of `metadata`, or null if that commit would be invalid. */
-  #advance(metadata: Metadata, ends: ReadonlyMap<Cursor, number>): Positions | null {
+  #advance(metadata: Metadata, ends: Ends): Positions | null {
     const connector = this.#context.connectorName
     const positions = { ...positionsOf(metadata) }
     for (const { topic, topicId, partition, stored } of this.#cursors.values()) {
@@ -230,7 +233,8 @@ export class IcebergTask implements SinkTask {
       positions[topicId] = {
         name: topic,
         connector,
-        offsets: { ...positions[topicId]?.offsets, [partition]: end },
+        offsets: { ...positions[topicId]?.offsets, [partition]: end.offset },
+        epochs: { ...positions[topicId]?.epochs, [partition]: end.leaderEpoch },
       }
     return this.#batch.canCommitTo(metadata) ? positions : null
   }
@@ -247,10 +251,16 @@ export class IcebergTask implements SinkTask {
     const partitions = [...this.#assigned].flatMap(([name, partition]) =>
       this.#cursors.has(name) ? [] : partition,
     )
+    const positions = table ? positionsOf(table.metadata) : {}
     for (const cursor of await fetchCursors(partitions, table?.metadata, this.#config, this.#context)) {
-      const { topic, partition, start } = cursor
+      const { topic, topicId, partition, start } = cursor
       this.#cursors.set(partitionName(cursor), cursor)
-      this.#context.seek({ topic, partition, offset: start })
+      this.#context.seek({
+        topic,
+        partition,
+        offset: start,
+        leaderEpoch: positions[topicId]?.epochs?.[partition],
+      })
       this.#context.resume([{ topic, partition }])
     }
   }

@@ -45,7 +45,7 @@ describe.each([
     lake.clock.nowMs += 3_001
     await sink.poll()
     const positions =
-      '{"version":1,"sequence":2,"topics":{"id-1":{"name":"t","connector":"c","offsets":{"0":3}}}}'
+      '{"version":1,"sequence":2,"topics":{"id-1":{"name":"t","connector":"c","offsets":{"0":3},"epochs":{}}}}'
     const [added, before] = lake.files().map((file) => lake.objects.get(file.file_path).length)
     expect(lake.head).toMatchObject({
       'parent-snapshot-id': first['snapshot-id'],
