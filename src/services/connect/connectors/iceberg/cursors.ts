@@ -37,6 +37,13 @@ function surpriseOf(
   return null
 }
 
+/** For a partition that is read from its earliest offset, `start`. The consumer has no position there, so it reports no loss. */
+function gapOf({ topicId, stored }: Place, start: number, positions: Positions): string | null {
+  return stored === undefined && start > 0 && topicId in positions
+    ? 'its earlier records were deleted, and are not in the table'
+    : null
+}
+
 /** Omits the partitions of deleted topics. */
 export async function fetchCursors(
   partitions: readonly TopicPartition[],
@@ -55,6 +62,14 @@ export async function fetchCursors(
   const earliest = await admin.listOffsets(existing, 'earliest', { signal })
   const committed = new Map((await context.committed(existing)).map((one) => [partitionName(one), one]))
 
+  const isTakeover =
+    config['iceberg.start-from'] === 'group' && metadata?.refs.main && Object.keys(positions).length === 0
+  if (isTakeover && committed.size === 0)
+    context.setWarning(
+      'takeover',
+      "The group has no offsets for this task's partitions, so it copies them from the beginning. If the earlier connector had another name, that repeats its rows",
+    )
+
   return earliest.map(({ topic, partition, offset }) => {
     const name = partitionName({ topic, partition })
     const topicId = ids.get(topic) as string
@@ -71,7 +86,8 @@ export async function fetchCursors(
     const surprise =
       group && !isCopy && group.offset !== start
         ? `the table decides that, and not the group's offset ${group.offset}`
-        : surpriseOf(place, positions, group, context.connectorName)
+        : (surpriseOf(place, positions, group, context.connectorName) ??
+          (group ? null : gapOf(place, start, positions)))
     if (surprise !== null)
       context.setWarning(`position of ${name}`, `${name} continues at offset ${start}: ${surprise}`)
     return { ...place, start, next: start }

@@ -362,6 +362,15 @@ describe('the position', () => {
     await expect(sink.commit(rowsOf(3))).rejects.toThrow('topic ids')
   })
 
+  it('is missing for a partition whose first records were deleted unread, which is reported', async () => {
+    lake.topic.startOffset = 1
+    lake.topic.send(rowsOf(9))
+    expect(warningsOf(await started())).toBe('')
+    expect(warningsOf(await lake.start({}, {}, [0, 1]))).toMatch(
+      /^t-1 continues at offset 1: its earlier records were deleted/,
+    )
+  })
+
   it('stops the task if the log goes back', async () => {
     const sink = await started()
     sink.offsets.set(0, 0)
@@ -384,6 +393,14 @@ describe('the position', () => {
     const sink = await lake.start({ 'iceberg.start-from': 'group' })
     await expectSettled(sink, [0])
     expect(warningsOf(sink)).toMatch("not the group's offset 0")
+  })
+
+  it('is reported as missing in a takeover under a name without offsets', async () => {
+    await started()
+    const snapshots = [lake.commitAsOther()]
+    Object.assign(lake.table, { snapshots, properties: {} })
+    lake.topic.group = []
+    expect(warningsOf(await lake.start({ 'iceberg.start-from': 'group' }))).toMatch('repeats its rows')
   })
 
   it('must be chosen for a table that another sink has filled', async () => {
