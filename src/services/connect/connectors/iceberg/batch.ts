@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Clock } from '../../../../runtime/clock.ts'
 import { addedEntry, type DataFile, type NewManifest } from './format/manifests.ts'
-import type { Layout, Metadata } from './format/metadata.ts'
+import { currentLayout, descendantsOf, type Layout, type Metadata } from './format/metadata.ts'
 import { ParquetFile } from './format/parquet.ts'
 import { type Partition, partitionKey, partitionOf } from './format/partitions.ts'
 import type { Row } from './format/values.ts'
@@ -46,10 +46,15 @@ export class Batch {
     this.#memoryBytes += file.memoryBytes - bytesBefore
   }
 
-  /** A catalog that has lost a change of the schema may have given its field ids to other columns. */
-  canCommitTo({ schemas }: Metadata): boolean {
+  /**
+   * A catalog that has lost a change of the schema may have given its field ids to other columns. And a column that was dropped and
+   * added again has a new id, so it would read as null in these rows.
+   */
+  canCommitTo(metadata: Metadata): boolean {
+    const ids = new Set(descendantsOf(currentLayout(metadata).schema).map(({ id }) => id))
     const isKnown = ({ schema }: Layout): boolean =>
-      schemas.some(({ fields }) => isDeepStrictEqual(fields, schema.fields))
+      metadata.schemas.some(({ fields }) => isDeepStrictEqual(fields, schema.fields)) &&
+      descendantsOf(schema).every(({ id }) => ids.has(id))
     return [...this.#files.keys()].every(isKnown) && this.#clock.wallMs() < this.#expiryMs
   }
 

@@ -189,7 +189,10 @@ describe('a schema', () => {
   function evolve(before, after, isDeclared = true, identifiers = []) {
     const { schema } = firstSchema(declaredType(struct(before), false))
     const metadata = {
-      schemas: [{ 'schema-id': 4 }, { ...schema, 'identifier-field-ids': identifiers }],
+      schemas: [
+        { ...schema, 'schema-id': 4 },
+        { ...schema, 'identifier-field-ids': identifiers },
+      ],
       'current-schema-id': 0,
       'partition-specs': [{}],
       'last-column-id': 20,
@@ -258,6 +261,62 @@ describe('a schema', () => {
     ])
       expect(create(value)).toThrow(DataError)
   })
+})
+
+describe('a table that another engine alters', () => {
+  /** Replaces the column `email` while a row is buffered. */
+  async function alter(...columns) {
+    const lake = new FakeLake()
+    const sink = await lake.start({}, { toleratesErrors: true })
+    await sink.commit([{ id: 0, email: 'a' }])
+    lake.topic.send([{ id: 1, email: 'b' }])
+    await sink.poll()
+
+    const fields = [
+      lake.table.schemas[0].fields[0],
+      ...columns.map((one) => ({ required: false, type: 'string', ...one })),
+    ]
+    lake.update(
+      { action: 'add-schema', schema: { type: 'struct', 'schema-id': 1, fields }, 'last-column-id': 3 },
+      { action: 'set-current-schema', 'schema-id': -1 },
+    )
+    await sink.commit()
+    await sink.commit([{ id: 2, email: 'c' }])
+    return { lake, sink }
+  }
+
+  it.each([
+    ['dropped or renamed', []],
+    ['dropped or renamed', [{ id: 2, name: 'address' }]],
+    [
+      'has no fields',
+      [
+        { id: 2, name: 'email' },
+        { id: 3, name: 'marker', type: { type: 'struct', fields: [] } },
+      ],
+    ],
+  ])('halts the partition for a column that %s (%#)', async (message, columns) => {
+    const { lake, sink } = await alter(...columns)
+    expect([sink.halts, sink.skipped, lake.table.schemas.length]).toEqual([
+      [expect.stringMatching(message)],
+      [],
+      2,
+    ])
+  })
+
+  it('gets the buffered values in a column that was dropped and added again', async () => {
+    const { lake } = await alter({ id: 3, name: 'email' })
+    expect(lake.files()[0].value_counts[1]).toEqual({ key: 3, value: 2n })
+  })
+})
+
+it("adds no schema once the table's schemas are too large", () => {
+  const { schema, lastColumnId } = firstSchema(inferredType([{ ...upTo(1_000) }], []))
+  const metadata = { 'current-schema-id': 0, 'partition-specs': [{}], 'last-column-id': lastColumnId }
+  const evolve = (count) => () =>
+    evolvedSchema({ ...metadata, schemas: Array(count).fill(schema) }, inferredType([{ more: 1 }], []), false)
+  expect(evolve(100)).not.toThrow()
+  expect(evolve(101)).toThrow(DataError)
 })
 
 describe('the sink', () => {

@@ -164,6 +164,14 @@ export function childrenOf(type: Type): readonly Field[] {
   ]
 }
 
+/** Every field at any depth, named by its path. */
+export function descendantsOf(type: Type, prefix = ''): Field[] {
+  return childrenOf(type).flatMap((field) => {
+    const name = prefix + field.name
+    return [{ ...field, name }, ...descendantsOf(field.type, `${name}.`)]
+  })
+}
+
 /** The reverse of `childrenOf`. */
 export function nestedType(type: 'struct' | 'list' | 'map', children: readonly Field[]): Type {
   if (type === 'struct') return { type, fields: children }

@@ -191,6 +191,10 @@ function attemptOf(type: Type, schema: Schema | null, scope: Scope): Attempt<Cel
 }
 
 function fieldConverter({ name, required, type }: Field, schema: Schema | null, scope: Scope): Convert {
+  if (leafCountOf(type) === 0)
+    throw new Error(
+      `Parquet cannot store the table's column ${excerpt(name)}, which has no fields. Add one, or drop the column`,
+    )
   const attempt = attemptOf(type, schema, scope)
   return (value) => {
     if (value === null && !required) return null

@@ -13,11 +13,13 @@ import {
   Timestamp,
 } from '../../../api/index.ts'
 import { portableDecimal } from '../../../api/logical-types.ts'
+import { perSchema } from '../../../converters/values.ts'
 import type { NewSchema } from '../catalog/catalog.ts'
 import {
   childrenOf,
   currentLayout,
   decimalOf,
+  descendantsOf,
   type Field,
   type Metadata,
   nestedType,
@@ -30,6 +32,8 @@ import { isNumeric, toDouble } from './conversion.ts'
 const PRECISION_MAX = 38
 const INFERRED_SCALE = 18
 const FIELDS_MAX = 2_000
+/** The metadata keeps every schema, and each commit loads it. JSON with ever new keys would make that quadratic. */
+const HISTORY_FIELDS_MAX = 100_000
 const DEPTH_MAX = 32
 const UNASSIGNED_ID = -1
 
@@ -190,6 +194,27 @@ export function firstSchema(wanted: StructType): NewSchema {
   return { schema: { type: 'struct', 'schema-id': 0, fields }, lastColumnId }
 }
 
+const schemaHistoryOf = perSchema((metadata: Metadata) => {
+  const names = metadata.schemas.flatMap((schema) => descendantsOf(schema).map(({ name }) => name))
+  const formerNames = new Set(names)
+  for (const { name } of descendantsOf(currentLayout(metadata).schema)) formerNames.delete(name)
+  return { fieldCount: names.length, formerNames }
+})
+
+/** The sink never drops or renames a column, so the table's owner did that, perhaps to hide its values. */
+function checkHistory(metadata: Metadata, fields: readonly Field[]): void {
+  const { fieldCount, formerNames } = schemaHistoryOf(metadata)
+  const former = descendantsOf({ type: 'struct', fields }).find(({ name }) => formerNames.has(name))
+  if (former)
+    throw new Error(
+      `The table's column ${excerpt(former.name)} was dropped or renamed, but the records still have it. Do the same with the ReplaceField transform, or add the column again`,
+    )
+  if (fieldCount > HISTORY_FIELDS_MAX)
+    throw new DataError(
+      `The table's schemas have more than ${HISTORY_FIELDS_MAX} fields in all, so the sink adds no other. Use a map column for keys that vary`,
+    )
+}
+
 /** Null if nothing changes. The table's identifier fields stay required. */
 export function evolvedSchema(metadata: Metadata, wanted: StructType, isDeclared: boolean): NewSchema | null {
   const { schema } = currentLayout(metadata)
@@ -199,6 +224,7 @@ export function evolvedSchema(metadata: Metadata, wanted: StructType, isDeclared
     schema['identifier-field-ids'] ?? [],
   )
   if (isDeepStrictEqual(fields, schema.fields)) return null
+  checkHistory(metadata, fields)
   const id = Math.max(...metadata.schemas.map((one) => one['schema-id'])) + 1
   return { schema: { ...schema, 'schema-id': id, fields }, lastColumnId }
 }
