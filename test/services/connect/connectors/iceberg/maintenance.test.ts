@@ -303,6 +303,15 @@ describe('expiry', () => {
     expect([sequences(), lake.orphans()]).toEqual([[1, 3, 12], []])
   })
 
+  it('ignores a jump of the clock, and reports a table that is dated ahead', async () => {
+    lake.table.properties['history.expire.max-snapshot-age-ms'] = '3600000'
+    const expiry = new Expiry(sink.context)
+    lake.clock.wallMs = () => lake.clock.nowMs + 86_400_000
+    await append(1)
+    await expireOnce(expiry)
+    expect([sequences().length, [...sink.warnings.keys()]]).toEqual([13, ['clock']])
+  })
+
   it('deletes nothing that is retained, whatever the record says', async () => {
     lake.table.properties['sluice.expired'] = basename(lake.head['manifest-list'])
     await expire()

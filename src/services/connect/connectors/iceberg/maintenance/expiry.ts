@@ -15,6 +15,7 @@ import { CorruptFileError, MissingFileError, type Table } from '../table.ts'
 const EXPIRED_KEY = 'sluice.expired'
 /** Iceberg's default. */
 const AGE_MS_DEFAULT = 5 * 86_400_000
+const CLOCK_SKEW_MS_MAX = 3_600_000
 const SNAPSHOTS_PER_ROUND = { min: 10, max: 100 }
 
 const isOwn = (metadata: Metadata, snapshot: Snapshot): boolean =>
@@ -101,17 +102,20 @@ async function findUnreferenced(table: Table, lists: readonly string[]): Promise
 
 export class Expiry {
   readonly #context: TaskContext
+  /** The wall clock minus the monotonic clock, when the task started. */
+  readonly #clockOffsetMs: number
   /** The record whose files are deleted. */
   #finished: string | undefined
 
   constructor(context: TaskContext) {
     this.#context = context
+    this.#clockOffsetMs = context.clock.wallMs() - context.clock.monotonicMs()
   }
 
   async run(table: Table): Promise<void> {
     if (!allowsDeletion(table.metadata)) return
     await this.#deleteExpired(table)
-    const nowMs = this.#context.clock.wallMs()
+    const nowMs = this.#checkedTime(table.metadata)
     if (expirableSnapshots(table.metadata, nowMs).length < SNAPSHOTS_PER_ROUND.min) return
 
     // A REST catalog cannot require that no tag was added, so the decision is made on the newest version.
@@ -123,6 +127,16 @@ export class Expiry {
       expired: snapshots.map((one) => one['snapshot-id']),
       properties: { [EXPIRED_KEY]: snapshots.map((one) => basename(one['manifest-list'])).join() },
     })
+  }
+
+  /** A jump of the clock makes no snapshot old. But it dates all later ones in the future, because a table's time never goes back. */
+  #checkedTime(metadata: Metadata): number {
+    const { clock, setWarning } = this.#context
+    const nowMs = Math.min(clock.wallMs(), clock.monotonicMs() + this.#clockOffsetMs)
+    const message =
+      "The table's last change is dated over an hour ahead, which delays the expiry of snapshots. Check the clocks of its writers, and restart the task"
+    setWarning('clock', metadata['last-updated-ms'] > nowMs + CLOCK_SKEW_MS_MAX ? message : null)
+    return nowMs
   }
 
   async #deleteExpired(table: Table): Promise<void> {
