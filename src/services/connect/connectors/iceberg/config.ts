@@ -32,6 +32,13 @@ function checkPartitionTerms(terms: readonly string[]): string | undefined {
   return columns.size < terms.length ? 'names a column twice' : undefined
 }
 
+/** The column of Kafka's fields would store what such a transform is meant to hide. */
+function findKeyOrHeaderTransform(properties: Properties): string | undefined {
+  return splitList(properties.transforms ?? '').find((alias) =>
+    /\$Key\b|DropHeaders/i.test(properties[`transforms.${alias}.type`] ?? ''),
+  )
+}
+
 const APPENDS_ONLY = 'the sink only appends, and stores change events as a history'
 const ONE_TABLE = 'a connector writes one table; create one for each, with a Filter transform'
 
@@ -198,6 +205,10 @@ export const icebergConfig = defineConfig(
 
       if (config['behavior.on.null.values'] === 'write' && config['iceberg.tables.kafka-column'] === '')
         problems['behavior.on.null.values'] = 'write needs iceberg.tables.kafka-column'
+      const bypassed = config['iceberg.tables.kafka-column'] && findKeyOrHeaderTransform(properties)
+      if (bypassed)
+        problems['iceberg.tables.kafka-column'] =
+          `would store keys and headers as they were before the transform ${bypassed}; remove one of the two`
       if (/latest/i.test(properties['consumer.override.auto.offset.reset'] ?? ''))
         problems['consumer.override.auto.offset.reset'] =
           "cannot be latest; set the connector's offsets, and iceberg.start-from=group"
