@@ -73,12 +73,12 @@ export class SinkPartitions {
     return names.flatMap((name) => this.#open.get(name)?.current ?? []).map((one) => this.#capped(one))
   }
 
-  /** The current offsets with their topic ids, and with their leader epochs unless a halt has capped them. */
+  /** After a halt, the epoch is that of a later record. It serves too, because a leader that truncates the log has a higher one. */
   processed(): OffsetToCommit[] {
-    return this.current(this.names).map((one) => {
-      const { current, leaderEpoch } = this.#get(one) as OpenPartition
-      return { ...this.identified(one), ...(one.offset === current?.offset && { leaderEpoch }) }
-    })
+    return this.current(this.names).map((one) => ({
+      ...this.identified(one),
+      leaderEpoch: this.#get(one)?.leaderEpoch,
+    }))
   }
 
   /** Of the offsets that the task calls safe, those that are new and that it can know about. */

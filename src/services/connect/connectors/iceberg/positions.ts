@@ -16,7 +16,7 @@ interface TopicPositions {
   readonly connector: string
   /** By partition, the next offset to read. */
   readonly offsets: Readonly<Record<number, number>>
-  /** By partition, the leader epoch before that offset. It reveals a log that was truncated and has grown again. */
+  /** By partition, the last leader epoch that was read. It reveals a log that was truncated and has grown again. */
   readonly epochs?: Readonly<Record<number, number | undefined>>
 }
 

@@ -1,4 +1,5 @@
 /** `sluice topic table` and the Iceberg sink on a worker, in virtual time. */
+import { readFileSync, writeFileSync } from 'node:fs'
 import { text } from 'node:stream/consumers'
 import { afterAll, expect, it } from 'vitest'
 import { runProgram } from '../../../../../src/cli/program.ts'
@@ -16,7 +17,7 @@ import { FakeLake } from './fake-lake.ts'
 
 const { path, remove } = temporaryDirectory('sluice-iceberg-')
 const virtual = await startVirtual({
-  topics: ['avro', 'protobuf', 'schema', 'plain', 'a.b-c', 'earliest', 'none'],
+  topics: ['avro', 'protobuf', 'schema', 'plain', 'a.b-c', 'earliest', 'none', 'regrown'],
 })
 afterAll(async () => {
   await virtual[Symbol.asyncDispose]()
@@ -158,4 +159,25 @@ it.each([
 ])('creates nothing for a mistake (%#)', async (words, variables, message) => {
   expect(await sluice(`topic table ${words} --set name=wrong`, variables)).toMatch(message)
   expect(await worker.get('/connectors')).not.toContain('wrong')
+})
+
+it('stops if the log was truncated during a pause, and has grown past the table again', async () => {
+  const name = 'regrown-table'
+  const send = () => virtual.run(producer.send('regrown', { value: '{"id":1}' }))
+  await send()
+  await sluice(`topic table regrown --to ${path}`)
+  await virtual.until(async () => (await worker.status(name)).tasks[0]?.last_commit_age_ms >= 0)
+  await worker.call(`PUT /connectors/${name}/pause`)
+  await worker.tasksAre(name, 'PAUSED')
+
+  // As if the table had a second record of the first leader, which the next leader lacks.
+  const file = `${path}/kafka/regrown/metadata/v2.metadata.json`
+  writeFileSync(file, readFileSync(file, 'utf8').replace(/(offsets\W+0\W+)1/g, (_, key) => `${key}2`))
+  await virtual.cluster.kill(1)
+  await virtual.cluster.restart(1)
+  await send()
+  await send()
+  await worker.call(`PUT /connectors/${name}/resume`)
+  await worker.tasksAre(name, 'FAILED')
+  expect((await worker.status(name)).tasks[0].trace).toMatch('has lost records before offset 2')
 })
