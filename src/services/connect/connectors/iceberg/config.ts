@@ -32,10 +32,10 @@ function checkPartitionTerms(terms: readonly string[]): string | undefined {
   return columns.size < terms.length ? 'names a column twice' : undefined
 }
 
-/** The column of Kafka's fields would store what such a transform is meant to hide. */
-function findKeyOrHeaderTransform(properties: Properties): string | undefined {
+/** The alias of the first transform whose config `name` matches. */
+export function findTransform(properties: Properties, name: string, pattern: RegExp): string | undefined {
   return splitList(properties.transforms ?? '').find((alias) =>
-    /\$Key\b|DropHeaders/i.test(properties[`transforms.${alias}.type`] ?? ''),
+    pattern.test(properties[`transforms.${alias}.${name}`] ?? ''),
   )
 }
 
@@ -205,8 +205,8 @@ export const icebergConfig = defineConfig(
 
       if (config['behavior.on.null.values'] === 'write' && config['iceberg.tables.kafka-column'] === '')
         problems['behavior.on.null.values'] = 'write needs iceberg.tables.kafka-column'
-      const bypassed = config['iceberg.tables.kafka-column'] && findKeyOrHeaderTransform(properties)
-      if (bypassed)
+      const bypassed = findTransform(properties, 'type', /\$Key\b|DropHeaders/i)
+      if (bypassed && config['iceberg.tables.kafka-column'] !== '')
         problems['iceberg.tables.kafka-column'] =
           `would store keys and headers as they were before the transform ${bypassed}; remove one of the two`
       if (/latest/i.test(properties['consumer.override.auto.offset.reset'] ?? ''))

@@ -5,7 +5,7 @@ import type { Catalog } from './catalog/catalog.ts'
 import { FileCatalog } from './catalog/file-catalog.ts'
 import { RestCatalog } from './catalog/rest-catalog.ts'
 import { canonicalUrl, Storage } from './catalog/storage.ts'
-import { checkTable, type IcebergConfig, icebergConfig } from './config.ts'
+import { checkTable, findTransform, type IcebergConfig, icebergConfig } from './config.ts'
 import { IcebergTask } from './task.ts'
 
 export async function openCatalog(config: IcebergConfig, context: PluginContext): Promise<Catalog> {
@@ -33,5 +33,13 @@ export const icebergSink = defineSink({
       return { [key]: messageOf(error) }
     }
   },
-  startTask: async (config, context) => new IcebergTask(await openCatalog(config, context), config, context),
+  async startTask(config, context) {
+    const rounding = findTransform(context.properties, 'unix.precision', /micro|nano/i)
+    if (rounding)
+      context.setWarning(
+        'precision',
+        `The transform ${rounding} keeps only milliseconds. For exact times, give the field a timestamp type in its schema`,
+      )
+    return new IcebergTask(await openCatalog(config, context), config, context)
+  },
 })

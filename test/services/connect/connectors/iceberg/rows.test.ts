@@ -338,14 +338,6 @@ describe('the sink', () => {
     )
   })
 
-  it.each(['MaskField$Key', 'DropHeaders'])('does not store what %s hides', async (type) => {
-    const configs = { transforms: 'hide', 'transforms.hide.type': type }
-    expect((await write(configs, [[{ id: 1 }]])).rows).toEqual([{ id: 1n }])
-    await expect(write({ ...configs, 'iceberg.tables.kafka-column': '_kafka' })).rejects.toThrow(
-      'before the transform hide',
-    )
-  })
-
   it('drops no field in silence', async () => {
     const { skipped, warnings, rows } = await write(
       { 'iceberg.tables.evolve-schema-enabled': undefined, 'behavior.on.null.values': 'fail' },

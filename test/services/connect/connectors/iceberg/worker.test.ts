@@ -161,6 +161,30 @@ it.each([
   expect(await worker.get('/connectors')).not.toContain('wrong')
 })
 
+const transform = (...configs) =>
+  ['--set transforms=t', ...configs.map((one) => `--set transforms.t.${one}`)].join(' ')
+
+it.each([transform('type=MaskField$Key', 'fields=a'), transform('type=DropHeaders', 'headers=a')])(
+  'does not store what a transform hides (%#)',
+  async (flags) => {
+    expect(await sluice(`topic table plain --to ${path} ${flags}`)).toMatch('before the transform t')
+  },
+)
+
+it('warns of a transform that rounds times to milliseconds', async () => {
+  const flags = transform(
+    'type=TimestampConverter$Value',
+    'field=id',
+    'target.type=Timestamp',
+    'unix.precision=microseconds',
+  )
+  await sluice(`topic table plain --to ${path} ${flags}`)
+  await virtual.until(async () =>
+    expect((await worker.status('plain-table')).tasks[0].trace).toMatch('only milliseconds'),
+  )
+  await worker.call('DELETE /connectors/plain-table')
+})
+
 it('stops if the log was truncated during a pause, and has grown past the table again', async () => {
   const name = 'regrown-table'
   const send = () => virtual.run(producer.send('regrown', { value: '{"id":1}' }))
@@ -172,7 +196,10 @@ it('stops if the log was truncated during a pause, and has grown past the table 
 
   // As if the table had a second record of the first leader, which the next leader lacks.
   const file = `${path}/kafka/regrown/metadata/v2.metadata.json`
-  writeFileSync(file, readFileSync(file, 'utf8').replace(/(offsets\W+0\W+)1/g, (_, key) => `${key}2`))
+  writeFileSync(
+    file,
+    readFileSync(file, 'utf8').replace(/(offsets\W+0\W+)1/g, (_, key) => `${key}2`),
+  )
   await virtual.cluster.kill(1)
   await virtual.cluster.restart(1)
   await send()
