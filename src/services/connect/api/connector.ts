@@ -140,7 +140,7 @@ export interface SinkTaskContext extends TaskContext {
    */
   handleFailure(record: Pick<SinkRecord, 'original'>, error: Error): 'skipped' | 'halted'
   /** Consumes an assigned partition from `offset`, for a sink that keeps its own offsets. Usually called in `open`. */
-  seek(position: PartitionOffset & { readonly leaderEpoch?: number | undefined }): void
+  seek(position: PartitionOffset): void
   /** Stops the delivery of these partitions to `put`, until `resume`. */
   pause(partitions: readonly TopicPartition[]): void
   /** Undoes `pause`. */
@@ -158,9 +158,7 @@ export interface SinkTaskContext extends TaskContext {
    * For a sink that keeps its own offsets. Waits for the dead letters, and returns the offsets after the records delivered so far,
    * including those of a running `put`, but not past a halt. Pass `leaderEpoch` to a later `seek`, so that it detects a truncated log.
    */
-  processed(): Promise<
-    readonly (PartitionOffset & Pick<SinkRecord, 'topicId'> & { readonly leaderEpoch?: number | undefined })[]
-  >
+  processed(): Promise<readonly (PartitionOffset & Pick<SinkRecord, 'topicId'>)[]>
   /** Shows when the sink last made records visible to readers, in the status, a metric and the console. */
   setLastCommit(timestampMs: number): void
 }

@@ -77,7 +77,7 @@ export class SinkPartitions {
   processed(): OffsetToCommit[] {
     return this.current(this.names).map((one) => ({
       ...this.identified(one),
-      leaderEpoch: this.#get(one)?.leaderEpoch,
+      leaderEpoch: this.#get(one)?.leaderEpoch ?? -1,
     }))
   }
 

@@ -236,10 +236,10 @@ describe('rebalances', () => {
       sink.context.handleFailure(records[1], new DataError('bad'))
       processed = await sink.context.processed()
     }
-    await sink.deliver({ ...batch(0, 0, ['a', 'b', 'c']), topicId: 'id' })
+    await sink.deliver({ ...batch(0, 0, ['a', 'b', 'c']), topicId: 'id', leaderEpoch: 4 })
     sink.sends[0].reject(new Error('refused'))
     await sink.clock.settle()
-    expect(processed).toEqual([{ ...at(0, 1), topicId: 'id' }])
+    expect(processed).toEqual([{ ...at(0, 1), topicId: 'id', leaderEpoch: 4 }])
   })
 
   it('never overlaps two calls to the task', async () => {

@@ -28,7 +28,7 @@ import { Table } from './table.ts'
 
 const SCHEMA_ATTEMPTS_MAX = 5
 
-type Ends = Map<Cursor, { readonly offset: number; readonly leaderEpoch?: number | undefined }>
+type Ends = Map<Cursor, PartitionOffset>
 
 export class IcebergTask implements SinkTask {
   readonly #catalog: Catalog
@@ -259,7 +259,7 @@ export class IcebergTask implements SinkTask {
         topic,
         partition,
         offset: start,
-        leaderEpoch: positions[topicId]?.epochs?.[partition],
+        leaderEpoch: positions[topicId]?.epochs?.[partition] ?? -1,
       })
       this.#context.resume([{ topic, partition }])
     }
