@@ -46,7 +46,9 @@ async function consumeUpTo(
 }
 
 async function filledCluster(options = {}) {
-  const cluster = await replicaCluster({ replicas: [1, 2, 3], ...options })
+  // A replay of the journal would undo the flips.
+  const settings = { 'log.journal.bytes': '0', ...options.settings }
+  const cluster = await replicaCluster({ replicas: [1, 2, 3], ...options, settings })
   for (const value of VALUES) await cluster.write(value, value)
   return cluster
 }

@@ -51,10 +51,12 @@ describe('a truncation below the recovery point', () => {
       world.later = later
     }
     log.requestDurable()
+    while (log.logEndOffset > 1) world.clock.advance(1)
+    // The truncation's own sync of the segment waits for this one.
+    finishSync()
     while (!isTruncated) world.clock.advance(1)
     log.append(testBatch(), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
     world.clock.turn()
-    finishSync()
     expect([log.logEndOffset, log.durableOffset]).toEqual([2, 1])
     log.requestDurable()
     world.settle()
