@@ -107,6 +107,7 @@ export class SimulatedNode {
   #hang: { readonly operations: readonly DiskOperation[]; readonly held: (() => void)[] } | null = null
   #incarnation: Incarnation | null = null
   #incarnations = 0
+  #recoveredIncarnation = 0
   #started: Promise<void> = Promise.resolve()
 
   constructor(options: NodeOptions, machines: SimulatedMachines, random: SeededRandom) {
@@ -121,6 +122,11 @@ export class SimulatedNode {
 
   get isRunning(): boolean {
     return this.#incarnation !== null
+  }
+
+  /** The running broker has loaded its logs, and applied metadata. */
+  get hasRecovered(): boolean {
+    return this.isRunning && this.#recoveredIncarnation === this.#incarnations
   }
 
   /** The result of the latest `start`. */
@@ -185,6 +191,7 @@ export class SimulatedNode {
       ...options,
       followed: (image, delta) => {
         this.image = image
+        this.#recoveredIncarnation = this.#incarnations
         options?.followed?.(image, delta)
       },
     }

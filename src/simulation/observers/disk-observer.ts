@@ -109,7 +109,7 @@ export class DiskObserver {
     const directory = joinPath(DATA, `${topic}-${partition}`)
     const tracker = this.#trackers.get(key) ?? this.#newTracker(node, `${topic}-${partition}`, isCompacted)
     this.#trackers.set(key, tracker)
-    const { batches, fresh, startOffset, firstFileId, isIntact } = tracker.scan(node.disk, node.isRunning)
+    const { batches, fresh, startOffset, firstFileId, isIntact } = tracker.scan(node.disk, node.hasRecovered)
     const count = batches.length
     // Compaction rewrites batches at the same offsets, so log matching does not apply to them.
     for (const batch of isCompacted ? [] : batches.slice(count - fresh)) {

@@ -165,17 +165,17 @@ export class ReplicaTracker {
    * down is reused until the directory changes, so the log is not rescanned before the broker has recovered
    * it.
    */
-  scan(disk: MemoryDisk, isRunning: boolean): ReplicaScan {
+  scan(disk: MemoryDisk, hasRecovered: boolean): ReplicaScan {
     return this.#options.isSyncedOnly
-      ? readingSynced(disk, () => this.#scanIfChanged(disk, isRunning))
-      : this.#scanIfChanged(disk, isRunning)
+      ? readingSynced(disk, () => this.#scanIfChanged(disk, hasRecovered))
+      : this.#scanIfChanged(disk, hasRecovered)
   }
 
-  #scanIfChanged(disk: MemoryDisk, isRunning: boolean): ReplicaScan {
+  #scanIfChanged(disk: MemoryDisk, hasRecovered: boolean): ReplicaScan {
     this.#journaled = this.#options.findJournaled?.() ?? []
     const lastChange = `${disk.lastChangeIn(this.#directory)} ${this.#journaled.length} ${this.#journaled.at(-1)?.position}`
     if (this.#last === null || this.#lastChange !== lastChange) {
-      this.#last = this.#rescan(disk, isRunning)
+      this.#last = this.#rescan(disk, hasRecovered)
       // Syncing the directory's own entry or the topic id does not count as a change in the directory, so
       // keep scanning until then.
       this.#lastChange = this.#exists(disk) ? lastChange : null
@@ -183,7 +183,7 @@ export class ReplicaTracker {
     return this.#last
   }
 
-  #rescan(disk: MemoryDisk, isRunning: boolean): ReplicaScan {
+  #rescan(disk: MemoryDisk, hasRecovered: boolean): ReplicaScan {
     const altered = this.#options.findAltered?.() ?? this.#altered
     // A repair writes in the middle of the log.
     if (this.#altered.some(({ original }, index) => altered[index]?.original !== original)) this.#reset()
@@ -209,8 +209,8 @@ export class ReplicaTracker {
     for (const segment of segments.filter((name) => name >= marked)) {
       // Segments are synced concurrently, so a power loss can keep one and lose the end of its predecessor.
       // The broker never counted that data as durable and truncates it at the next start. A gap under a
-      // running broker is a bug and stays visible.
-      if (!isRunning && segmentBefore !== null && this.#isBehindGap(segment, segmentBefore)) break
+      // recovered broker is a bug and stays visible.
+      if (!hasRecovered && segmentBefore !== null && this.#isBehindGap(segment, segmentBefore)) break
       end = this.#isVisible(disk, joinPath(this.#directory, segment)) ? this.#read(disk, segment) : 'unsynced'
       if (end !== 'complete') break
       segmentBefore = segment
