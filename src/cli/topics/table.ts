@@ -27,6 +27,11 @@ async function fetchConverter(context: CliContext, flags: Flags, topic: string):
   const registry = await registryOf(context, flags)
   try {
     const { schemaType } = await registry.getVersion(`${topic}-value`, 'latest')
+    if (schemaType === 'JSON')
+      warn(
+        context.terminal,
+        "the table leaves out the properties that a record's JSON Schema does not declare",
+      )
     return { 'value.converter': CONVERTERS[schemaType] }
   } catch (error) {
     if (!(error instanceof RegistryError)) throw error

@@ -71,3 +71,11 @@ export function positionsOf(metadata: Metadata): Positions {
     `The table was rolled back to a snapshot whose offsets are unknown. Set it to one of the sink's snapshots, or remove its property ${POSITIONS_KEY} and set iceberg.start-from`,
   )
 }
+
+/** No snapshot confirms that the main branch still has the rows up to the positions in the property. */
+export function hasOnlyCopiedPositions(metadata: Metadata): boolean {
+  return (
+    POSITIONS_KEY in metadata.properties &&
+    historyOf(metadata).every(({ summary }) => summary?.[POSITIONS_KEY] === undefined)
+  )
+}

@@ -108,12 +108,21 @@ export class Table implements TableVersion {
     return head ? await this.readList(head) : { manifests: [], unknownFields: [] }
   }
 
-  /** Another engine's list has no checksum. Its totals can be inexact, so only an empty list contradicts them. */
+  /** Another engine's list has no checksum. Its totals can be inexact, so only an empty list is refused. */
   readList(snapshot: Snapshot): Promise<ManifestList> {
     return this.read(snapshot['manifest-list'], (bytes) => {
       const list = decodeManifestList(bytes)
-      if (list.manifests.length === 0 && Number(snapshot.summary?.['total-data-files']) > 0)
+      const expected = Number(snapshot.summary?.['total-data-files'])
+      if (list.manifests.length === 0 && expected > 0)
         throw new Error('it is empty, but its snapshot has files')
+      const found = list.manifests.reduce(
+        (sum, one) => sum + (one.content === DATA ? liveCountOf(one) : 0),
+        0,
+      )
+      if (found < expected && snapshot.summary?.[POSITIONS_KEY] === undefined)
+        this.#context.log.warn(
+          `${snapshot['manifest-list']} has ${found} data files, but its snapshot counts ${expected}. If the list is corrupt, roll the table back`,
+        )
       return list
     })
   }

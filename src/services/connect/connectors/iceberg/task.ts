@@ -22,7 +22,7 @@ import { checkTable, type IcebergConfig, newTableProperties } from './config.ts'
 import { COPIED_FROM_TABLE, type Cursor, fetchCursors } from './cursors.ts'
 import { currentLayout, historyOf, type Layout, type Metadata } from './format/metadata.ts'
 import { Maintenance } from './maintenance/maintenance.ts'
-import { POSITIONS_KEY, type Positions, positionsOf } from './positions.ts'
+import { hasOnlyCopiedPositions, POSITIONS_KEY, type Positions, positionsOf } from './positions.ts'
 import { RowMapper } from './rows/row-mapper.ts'
 import { Table } from './table.ts'
 
@@ -287,5 +287,10 @@ export class IcebergTask implements SinkTask {
       metadata &&
       historyOf(metadata).find(({ summary }) => summary?.operation === 'append' && POSITIONS_KEY in summary)
     if (last) this.#context.setLastCommit(last['timestamp-ms'])
+    if (metadata && hasOnlyCopiedPositions(metadata))
+      this.#context.setWarning(
+        'history',
+        "Another engine has expired all of the sink's snapshots. If the table was rolled back before that, the sink cannot know, and does not copy those rows again",
+      )
   }
 }

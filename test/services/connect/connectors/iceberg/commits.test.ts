@@ -281,7 +281,9 @@ describe('the position', () => {
     const other = lake.commitAsOther()
     expect((await lake.start()).lastCommitMs).toBe(lastCommitMs)
     lake.table.snapshots = [other]
-    await (await lake.start()).commit(rowsOf(1))
+    const sink = await lake.start()
+    await sink.commit(rowsOf(1))
+    expect(warningsOf(sink)).toMatch('If the table was rolled back before that')
     expect([await lake.ids(), lake.head['parent-snapshot-id'], lake.head.summary['total-records']]).toEqual([
       [0, 1],
       2n ** 62n + 2n,

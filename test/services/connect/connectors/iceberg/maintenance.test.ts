@@ -348,6 +348,14 @@ describe('corruption', () => {
     await expect(expire()).rejects.toThrow('is empty')
   })
 
+  it("that shortens another engine's list is logged", async () => {
+    const logged = []
+    sink.context.log = { ...sink.context.log, warn: (message) => logged.push(message) }
+    lake.commitAsOther(({ items }) => items.splice(1)).summary['total-data-files'] = '12'
+    await append(1)
+    expect(logged).toEqual([expect.stringContaining('but its snapshot counts 12')])
+  })
+
   it('of a name in a retained manifest does not get that file deleted', async () => {
     await merge()
     const [{ file_path: url }] = lake.files()
