@@ -7,7 +7,12 @@ import { kafkaOf, readTopic } from './support/kafkajs-client.ts'
 const PARTITIONS = 12
 
 test('the new broker receives its share, redundancy returns after its loss, and no record is lost', async () => {
-  const settings = { 'balancer.interval.ms': '1000', 'balancer.broker.lost.ms': '3000' }
+  const settings = {
+    'balancer.interval.ms': '1000',
+    'balancer.broker.lost.ms': '3000',
+    // With the default, a broker receives no replicas on a test machine whose disk is 80 % full.
+    'balancer.disk.max.percent': '100',
+  }
   const cluster = await BrokerCluster.start({ settings })
   onTestFinished(() => cluster.close())
   const kafka = kafkaOf(cluster)
