@@ -63,7 +63,7 @@ await sink.start()
 await append(1)
 const { refs } = (await sink.table()).metadata
 await append(2)
-assert.deepEqual([...sink.warnings], [])
+assert.deepEqual([...sink.warnings.keys()], ['history'])
 await sql(`CALL files.system.rollback_to_snapshot('db.shared', ${refs.main['snapshot-id']})`)
 await append(30)
 await check()
