@@ -23,6 +23,7 @@ const SETTINGS = {
   'usage.metering.enable': 'true',
   'balancer.enable': 'false',
   'balancer.interval.ms': '1000',
+  'balancer.disk.max.percent': '100',
 }
 const TOPICS = {
   orders: 6,
