@@ -24,7 +24,7 @@ export interface JournalRequest {
   /** At most `appendBytesMax`. */
   readonly sizeBytes: number
   take(): Omit<JournalEntry, 'path'>
-  /** If the entry is not durable, the disk is full or the directory has failed. */
+  /** `isDurable` is false if the journal or the disk is full, or the directory has failed. */
   done(isDurable: boolean): void
 }
 
@@ -32,7 +32,7 @@ export interface JournalRequest {
 interface Hold {
   readonly segment: Segment
   readonly path: string
-  /** Of the last frame with an entry. Infinity while an entry is queued. */
+  /** The sequence number of the last frame with an entry for the segment. Infinity while an entry is queued. */
   lastSequence: number
 }
 

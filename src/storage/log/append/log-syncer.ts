@@ -142,7 +142,7 @@ export class LogSyncer {
     if (!needsDataSync && !this.#isFileSyncRequested) return
     this.#isSyncing = true
 
-    // A replay needs the file's name to be durable, and skips a log with the marker.
+    // A replay needs the file's name to be durable, and skips a log with the `.new` marker.
     const mayJournal = !(this.#isFileSyncRequested || this.#isDirChanged || this.#state.hasNewMarker)
     if (mayJournal && this.journalTail.trySubmit()) return
     this.#isFileSyncRequested = false

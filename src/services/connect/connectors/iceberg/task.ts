@@ -163,7 +163,7 @@ export class IcebergTask implements SinkTask {
     if (table) await table.commit({ newSchema: needed })
     else {
       await this.#catalog.create(needed, newTableProperties(this.#context.properties))
-      // Whoever has just created the connector is waiting for the first rows.
+      // Commit at once, so that the user can query the new table without waiting for the interval.
       this.#commitDueMs = 0
     }
     await this.#refresh()
