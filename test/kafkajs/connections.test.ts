@@ -123,8 +123,9 @@ describe.concurrent('sockets', () => {
 describe.concurrent('SASL', () => {
   const USERS = { users: { ada: 'secret' } }
   const ada = { username: 'ada', password: 'secret' }
+  // Each library gets a copy, because kafkajs adds its own `authenticationProvider`, which the replacement would then call.
   const logIn = (settings, options = USERS) =>
-    compare((stage) => Promise.all(settings.map((sasl) => attempt(stage, { sasl }))), options)
+    compare((stage) => Promise.all(settings.map((sasl) => attempt(stage, { sasl: { ...sasl } }))), options)
 
   it('takes mechanisms in any case', async () => {
     const settings = ['PLAIN', 'Scram-Sha-256', 'scram-sha-512'].map((mechanism) => ({
