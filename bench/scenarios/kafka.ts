@@ -5,6 +5,7 @@
  * - `--rounds N` (3) follow one unmeasured turn of each scenario.
  * - `--warm-up SECONDS` (60) of load precede them, and twice that on three nodes.
  * - `--baseline FILE` compares with the `bin/sluice.js` of another build instead of Kafka.
+ * - `--baseline-set KEY=VALUE` gives the baseline a config. It can be repeated.
  * - `--chart FILE` writes the ratios as SVG.
  */
 import { writeFileSync } from 'node:fs'
@@ -20,6 +21,7 @@ const { values: options, positionals: words } = parseArgs({
     rounds: { type: 'string', default: '3' },
     'warm-up': { type: 'string', default: '60' },
     baseline: { type: 'string' },
+    'baseline-set': { type: 'string', multiple: true },
     chart: { type: 'string' },
   },
 })
@@ -30,7 +32,10 @@ const selected = scenarios.filter(
   ({ rows }) => words.length === 0 || rows.some(({ name }) => words.some((word) => name.includes(word))),
 )
 if (selected.length === 0) throw new Error(`No row contains ${words.join(' or ')}`)
-const peer = options.baseline === undefined ? KAFKA : { name: 'Baseline', program: options.baseline }
+const peer =
+  options.baseline === undefined
+    ? KAFKA
+    : { name: 'Baseline', program: options.baseline, configs: options['baseline-set'] }
 // Exiting runs the handlers that stop the brokers.
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1))
 

@@ -17,6 +17,9 @@ export interface Product {
   readonly name: string
   /** The entry point of a build of Sluice. Null for Kafka. */
   readonly program: string | null
+  /** As `key=value`. Like `nodeOptions`, only for Sluice. */
+  readonly configs?: readonly string[]
+  readonly nodeOptions?: readonly string[]
 }
 
 /** See `cloud-disk.c`. */
@@ -88,9 +91,10 @@ function propertiesOf(
     .join('')
 }
 
-function commandOf(product: Product, file: string): string[] {
-  if (product.program !== null)
-    return [process.execPath, product.program, 'start', '--config', file, '--set', 'log.level=error']
+function commandOf({ program, configs = [], nodeOptions = [] }: Product, file: string): string[] {
+  const overrides = ['log.level=error', ...configs].flatMap((config) => ['--set', config])
+  if (program !== null)
+    return [process.execPath, ...nodeOptions, program, 'start', '--config', file, ...overrides]
   const java = ['-Dorg.slf4j.simpleLogger.defaultLogLevel=error', '-cp', kafkaClassPath()]
   executeSync(['java', ...java, 'kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', file])
   return ['java', ...JVM, ...java, 'kafka.Kafka', file]

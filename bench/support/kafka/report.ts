@@ -25,9 +25,12 @@ export function tableHead(products: readonly Product[]): string {
   return `| | Unit | ${columns} | Floor | Ratio |\n|---|---|--:|--:|--:|--:|--:|--:|`
 }
 
+export function medianAndRange(values: readonly number[]): string {
+  return `${rounded(median(values))} (${rounded(Math.min(...values))}–${rounded(Math.max(...values))})`
+}
+
 function cells(samples: readonly Sample[]): string {
-  const totals = samples.map(totalOf)
-  const spread = `${rounded(median(totals))} (${rounded(Math.min(...totals))}–${rounded(Math.max(...totals))})`
+  const spread = medianAndRange(samples.map(totalOf))
   const times = samples.filter((sample) => typeof sample !== 'number')
   if (times.length === 0) return `${spread} |`
   const user = median(times.map((time) => time.user))
