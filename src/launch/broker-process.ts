@@ -16,6 +16,7 @@ import { LOG_LEVELS, type Log, type LogLevel } from '../runtime/log.ts'
 import { readHostFile, realHostPath } from '../runtime/node/files/host-files.ts'
 import { createNodeLog } from '../runtime/node/log.ts'
 import { containerLimits } from '../runtime/node/process/cgroup.ts'
+import { spaceOutFullCollections } from '../runtime/node/process/heap.ts'
 import { createNodeWorld } from '../runtime/node/world.ts'
 import { noPeers, type PeerNetwork } from '../runtime/peers.ts'
 import { onSupervisorExit } from '../runtime/processes.ts'
@@ -89,6 +90,7 @@ export async function startBrokerProcess(
   const log = await createNodeLog(logThreshold, terminal.errorIsTerminal, { nodeId: config.nodeId })
   logConfig(log, loaded)
 
+  spaceOutFullCollections()
   const world = createNodeWorld(log, hasPeers(config) ? await connectPeers() : noPeers)
   const { createBroker } = await import('../broker/node/broker.ts')
   const broker = createBroker(config, { ...world, logThreshold })

@@ -1,11 +1,11 @@
 /** Connects the `sluice mirror` commands to the mirror. */
 
 import type { MirrorHost, MirrorOptions } from '../cli/mirror/mirror.ts'
+import { keepRecordsYoung } from '../runtime/node/process/heap.ts'
 import { createNodeClock } from '../runtime/node/timers/clock.ts'
 import { repeat } from '../runtime/scheduling/waiting.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import { nodeServiceWorld } from '../services/common/world.ts'
-import { keepRecordsYoung } from '../services/connect/heap.ts'
 import { startMirror } from '../services/connect/mirror/mirror.ts'
 import { readMirrorConfig } from '../services/connect/mirror/mirror-config.ts'
 import { mirrorStatus } from '../services/connect/mirror/status.ts'
