@@ -251,6 +251,8 @@ export const limits = {
   /** A log with more unsynced bytes than this bypasses the journal, because writing them twice costs more than a sync. */
   journalAppendBytesMax: 32 * KiB,
   journalFrameBytesMax: 1 * MiB,
+  /** A new journal is filled in writes of this size. Linux caches a larger write in a larger folio, which every frame would pay for. */
+  journalFillBytes: 16 * KiB,
   /** The smallest journal, and the largest share of a disk's spare space that one may take. */
   journalBytesMin: 32 * KiB,
   journalSpareShareMax: 1 / 8,

@@ -30,7 +30,7 @@ it('has the same members and order as a Set', () => {
         expect(set.has(member)).toBe(model.has(member))
         expect(set.size).toBe(model.size)
       }
-      expect([...set]).toEqual([...model])
+      expect(set.toArray()).toEqual([...model])
     }),
     { seed: 1, numRuns: 300 },
   )
@@ -44,5 +44,5 @@ it('keeps its order over many additions and deletions', () => {
     expect(set.delete(member)).toBe(true)
     set.add(member)
   }
-  expect(Array.from(set, ({ index }) => index)).toEqual([1, 2, 0])
+  expect(set.toArray().map(({ index }) => index)).toEqual([1, 2, 0])
 })

@@ -43,7 +43,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'a follower reports unsynced records as persisted',
     file: 'src/broker/replication/followed-partition.ts',
-    from: '      persistedOffset: Math.min(log.persistedOffset, fetchOffset),',
+    from: '      persistedOffset: this.persistedOffset,',
     to: '      persistedOffset: fetchOffset,',
   },
   {

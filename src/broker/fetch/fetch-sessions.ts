@@ -56,7 +56,7 @@ export type FetchContext =
   | {
       readonly kind: 'incremental'
       readonly session: FetchSession
-      /** Every partition of the session, in read order. */
+      /** For a consumer, every partition of the session in read order. `FollowerSession` tracks those of a follower. */
       readonly targets: readonly FetchTarget[]
       /** The partitions that this request added or updated, and those it removed. */
       readonly updated: readonly FetchTarget[]
@@ -154,16 +154,8 @@ export class FetchSessions {
       return this.open({ ...request, sessionEpoch: FINAL_EPOCH }, apiVersion, nowMs, replicaId, principal)
     session.epoch = session.epoch === EPOCH_MAX ? 1 : session.epoch + 1
     session.lastUsedMs = nowMs
-    return {
-      kind: 'incremental',
-      session,
-      // Lazy, because follower sessions track their changed partitions and never need the full list.
-      get targets() {
-        return [...session.targets.values()]
-      },
-      updated,
-      forgotten,
-    }
+    const targets = replicaId === CONSUMER ? [...session.targets.values()] : updated
+    return { kind: 'incremental', session, targets, updated, forgotten }
   }
 
   /** Does nothing if the session belongs to another replica. */

@@ -52,7 +52,7 @@ export class FollowerSession implements ReplicaWatcher<Partition> {
   }
 
   get dirtyPartitions(): readonly FetchTarget[] {
-    return [...this.#dirty]
+    return this.#dirty.toArray()
   }
 
   update(updated: readonly FetchTarget[], forgotten: readonly FetchTarget[], byTopicId: boolean): void {

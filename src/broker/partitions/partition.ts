@@ -270,12 +270,21 @@ export class Partition implements LogListener {
 
   /** The caller has already validated the fetch's epoch and offset against this log. */
   onFollowerFetched(fetched: FollowerFetched): void {
-    const { replica, persistedOffset, logStartOffset, ...reported } = fetched
-    const fetch = { ...reported, fetchOffset: persistedOffset, isLogCorrupt: this.#log.corruption !== null }
+    const { replica, brokerEpoch, persistedOffset, logEndOffset, logStartOffset, nowMs, sequence } = fetched
+    const fetch: LeaderEvent = {
+      type: 'follower-fetched',
+      replica,
+      brokerEpoch,
+      fetchOffset: persistedOffset,
+      logEndOffset,
+      nowMs,
+      isLogCorrupt: this.#log.corruption !== null,
+      sequence,
+    }
     const before = this.#leader?.progressOf(replica)
     if (before !== undefined && isOutdated(before, fetch)) return
     this.#followerLogStarts.update(replica, logStartOffset)
-    this.#receive({ type: 'follower-fetched', replica, ...fetch })
+    this.#receive(fetch)
   }
 
   /** Call before serving the fetch that carries the summary. The response could make the follower truncate. */
@@ -352,8 +361,7 @@ export class Partition implements LogListener {
       released?.()
       return appendFailure(errorCode.FENCED_LEADER_EPOCH, 'the records are from a different leader epoch')
     }
-    const options = { origin: 'replica', leaderEpoch, nowMs } as const
-    return this.#log.append(records, released === undefined ? options : { ...options, released })
+    return this.#log.append(records, { origin: 'replica', leaderEpoch, nowMs, released })
   }
 
   followHighWatermark(offset: number): void {

@@ -60,6 +60,7 @@ export class PendingAcks {
 
   #compact(): void {
     assert(this.#head <= this.#waiting.length, 'no more acks are settled than were added')
+    if (this.#head === 0) return
     if (this.#head === this.#waiting.length) {
       this.#waiting.length = 0
       this.#head = 0

@@ -136,8 +136,17 @@ export class FollowedPartition implements FollowerListener {
       fetchOffset,
       lastFetchedEpoch,
       logStartOffset: log.logStartOffset,
-      persistedOffset: Math.min(log.persistedOffset, fetchOffset),
+      persistedOffset: this.persistedOffset,
     }
+  }
+
+  get persistedOffset(): number {
+    return Math.min(this.partition.log.persistedOffset, this.#machine.fetchOffset)
+  }
+
+  /** Whether the log's start or end differs from an earlier position. */
+  hasMovedFrom({ fetchOffset, logStartOffset }: FollowerPosition): boolean {
+    return this.#machine.fetchOffset !== fetchOffset || this.partition.log.logStartOffset !== logStartOffset
   }
 
   get summary(): LogSummary | null {

@@ -9,6 +9,7 @@
 
 import { assert } from '../../common/assert.ts'
 import { backoffMs } from '../../common/backoff.ts'
+import { PartitionMap } from '../../common/collections/partition-map.ts'
 import { RecurringSet } from '../../common/collections/recurring-set.ts'
 import { messageOf } from '../../common/errors.ts'
 import { errorCode } from '../../protocol/errors.ts'
@@ -48,7 +49,7 @@ export class ReplicaFetcher {
   readonly #environment: FetcherEnvironment
   readonly #metrics: ReplicationMetrics
   readonly #clientId: string
-  readonly #partitions = new Map<string, FollowedPartition>()
+  readonly #partitions = new PartitionMap<FollowedPartition>()
   readonly #fetchable: FetchablePartitions
   /** Partitions whose position may differ from the one last sent. */
   readonly #changed = new RecurringSet<FollowedPartition>()
@@ -109,13 +110,13 @@ export class ReplicaFetcher {
 
   /** Adds the partition to the next request, and interrupts a long poll to send it. */
   add(followed: FollowedPartition): void {
-    this.#partitions.set(keyOf(followed.partition.topicId, followed.partition.index), followed)
+    this.#partitions.set(followed.partition.topicId, followed.partition.index, followed)
     if (!followed.isPersisted) this.#unpersisted.add(followed)
     this.onStateChanged(followed)
   }
 
   remove(followed: FollowedPartition): void {
-    this.#partitions.delete(keyOf(followed.partition.topicId, followed.partition.index))
+    this.#partitions.delete(followed.partition.topicId, followed.partition.index)
     this.#fetchable.delete(followed)
     this.#changed.forget(followed)
     this.#outOfRange.delete(followed)
@@ -177,13 +178,12 @@ export class ReplicaFetcher {
   }
 
   onPersisted(followed: FollowedPartition): void {
-    if (!this.#partitions.has(keyOf(followed.partition.topicId, followed.partition.index))) return
+    if (this.#partitions.get(followed.partition.topicId, followed.partition.index) === undefined) return
     this.#changed.add(followed)
     if (followed.isPersisted) this.#unpersisted.delete(followed)
     // End the wait for a sync only if the persisted offset has moved. A write alone does not move it, but a sync of
     // some of the records does.
-    else if (followed.position.persistedOffset === this.#session.sentPositionOf(followed)?.persistedOffset)
-      return
+    else if (followed.persistedOffset === this.#session.sentPositionOf(followed)?.persistedOffset) return
     if (this.#state === 'syncing') this.#scheduleSend()
   }
 
@@ -286,21 +286,23 @@ export class ReplicaFetcher {
     const fetchable = this.#fetchableNow()
     if (fetchable.size === 0) return 0
     const partitionBytesMax = settings.number('replica.fetch.max.bytes')
-    const request = this.#session.request(fetchable, this.#changed, partitionBytesMax)
+    const request = this.#session.request(fetchable, this.#changed.toArray(), partitionBytesMax)
     this.#changed.clear()
 
     const waitsForSync = request.hasUnpersisted || this.#unpersisted.size > 0
     const maxWaitMs = waitsForSync ? 0 : settings.number('replica.fetch.wait.max.ms')
     this.#metrics.requests.add()
     this.#isLongPolling = maxWaitMs > 0
-    const { hasUnpersisted: _, ...session } = request
     const body = {
       replicaState: { replicaId: nodeId, replicaEpoch: brokerEpoch() },
       maxWaitMs,
       minBytes: settings.number('replica.fetch.min.bytes'),
       maxBytes: settings.number('replica.fetch.response.max.bytes'),
       isolationLevel: 0,
-      ...session,
+      sessionId: request.sessionId,
+      sessionEpoch: request.sessionEpoch,
+      topics: request.topics,
+      forgottenTopicsData: request.forgottenTopicsData,
       _unknownTaggedFields: writeFetchSequence(this.#nextSequence()),
     }
 
@@ -350,7 +352,7 @@ export class ReplicaFetcher {
     for (const topic of response.responses)
       for (const part of topic.partitions) {
         fetchedBytes += part.records?.length ?? 0
-        const followed = this.#partitions.get(keyOf(topic.topicId, part.partitionIndex))
+        const followed = this.#partitions.get(topic.topicId, part.partitionIndex)
         if (followed === undefined) continue
         this.#throttle.record(followed.partition, part.records?.length ?? 0, part.highWatermark)
         this.#onPartitionResponse(followed, part, memory)
@@ -381,11 +383,7 @@ export class ReplicaFetcher {
 
     if (!followed.isPersisted) this.#unpersisted.add(followed)
     if (followed.nextRequest !== 'records') this.onStateChanged(followed)
-    else if (
-      followed.position.fetchOffset !== sent.fetchOffset ||
-      followed.position.logStartOffset !== sent.logStartOffset
-    )
-      this.#changed.add(followed)
+    else if (followed.hasMovedFrom(sent)) this.#changed.add(followed)
   }
 
   #onRequestsDone(generation: number, fetchedBytes: number): void {
@@ -452,8 +450,4 @@ export class ReplicaFetcher {
     this.#backOffTimers.get(followed)?.cancel()
     this.#backOffTimers.delete(followed)
   }
-}
-
-function keyOf(topicId: string, index: number): string {
-  return `${topicId}\0${index}`
 }

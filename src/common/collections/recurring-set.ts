@@ -8,7 +8,7 @@ const ABSENT = -1
 /** Gaps tolerated before the array is compacted. */
 const GAPS_MIN = 32
 
-export class RecurringSet<T extends object> implements Iterable<T> {
+export class RecurringSet<T extends object> {
   /** Null marks a deleted member. Only the first `#end` slots are in use. */
   readonly #slots: (T | null)[] = []
   readonly #indexOf = new Map<T, number>()
@@ -59,11 +59,13 @@ export class RecurringSet<T extends object> implements Iterable<T> {
     this.#indexOf.delete(member)
   }
 
-  *[Symbol.iterator](): Generator<T, void, void> {
+  toArray(): T[] {
+    const members: T[] = []
     for (let index = 0; index < this.#end; index++) {
       const member = this.#slots[index] ?? null
-      if (member !== null) yield member
+      if (member !== null) members.push(member)
     }
+    return members
   }
 
   #compact(): void {

@@ -40,14 +40,17 @@ export function defaultsOf(fields: Fields): Record<string, unknown> {
 /** An absent value counts as the default. */
 export function isDefault(field: Field, value: unknown): boolean {
   if (value === undefined) return true
+  if (field.kind === 'struct' && value !== null && field.options.default !== null)
+    return typeof value === 'object' && hasOnlyDefaults(field.fields ?? {}, value as Record<string, unknown>)
+
   const wanted = defaultOf(field)
-  if (value === null || wanted === null) return value === wanted
   if (Buffer.isBuffer(value)) return Buffer.isBuffer(wanted) && value.equals(wanted)
   if (Array.isArray(value)) return Array.isArray(wanted) && value.length === 0 && wanted.length === 0
-  if (field.kind === 'struct' && typeof value === 'object') {
-    const parts = new Map(Object.entries(value))
-    if (parts.get('_unknownTaggedFields') !== undefined) return false
-    return Object.entries(field.fields ?? {}).every(([name, part]) => isDefault(part, parts.get(name)))
-  }
   return value === wanted
+}
+
+/** Allocates nothing, because it runs for every Fetch request of a follower. */
+function hasOnlyDefaults(fields: Fields, struct: Record<string, unknown>): boolean {
+  for (const name in fields) if (!isDefault(fields[name] as Field, struct[name])) return false
+  return struct._unknownTaggedFields === undefined
 }

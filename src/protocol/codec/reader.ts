@@ -11,6 +11,9 @@ import { WireFault } from '../wire-error.ts'
 import { float64Bits, highWord, int64Bits, lowWord, wordBits } from './bits.ts'
 import { type DecodeBudget, defaultBudget } from './budget.ts'
 
+/** V8 keeps a buffer of up to this size in its heap, until a native call makes it allocate memory outside. */
+const HEAP_BUFFER_BYTES_MAX = 64
+
 export class Reader {
   readonly buffer: Buffer
   position: number
@@ -200,7 +203,8 @@ export class Reader {
     this.#chargeCopy(sizeBytes)
     const start = this.take(sizeBytes)
     const copy = Buffer.allocUnsafeSlow(sizeBytes)
-    this.buffer.copy(copy, 0, start, start + sizeBytes)
+    if (sizeBytes > HEAP_BUFFER_BYTES_MAX) this.buffer.copy(copy, 0, start, start + sizeBytes)
+    else for (let i = 0; i < sizeBytes; i++) copy[i] = this.buffer[start + i] as number
     return copy
   }
 

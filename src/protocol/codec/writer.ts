@@ -8,7 +8,7 @@
  */
 import { protocolLimits } from '../limits.ts'
 import type { RecordsInput, RecordsRegion, UnknownTaggedField } from '../schema/field.ts'
-import { isUuid, ZERO_UUID } from '../uuid.ts'
+import { uuidBytes } from '../uuid.ts'
 import { EncodeError } from '../wire-error.ts'
 import { float64Bits, highWord, int64Bits, lowWord, wordBits } from './bits.ts'
 import type { Encodings } from './reusable-array.ts'
@@ -143,13 +143,9 @@ export class Writer {
   }
 
   uuid(value: string, field: string): void {
-    const at = this.#reserve(16)
-    if (value === ZERO_UUID) {
-      this.#buffer.fill(0, at, at + 16)
-      return
-    }
-    if (typeof value !== 'string' || !isUuid(value)) throw wrongValue(field, 'uuid', value)
-    this.#buffer.write(value, at, 16, 'base64url')
+    const bytes = typeof value === 'string' ? uuidBytes(value) : null
+    if (bytes === null) throw wrongValue(field, 'uuid', value)
+    this.raw(bytes)
   }
 
   /** An unsigned varint of up to 32 bits. */

@@ -8,6 +8,7 @@ import { assert } from '../../common/assert.ts'
 import { type DiskError, joinPath } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { catchDiskError, isTransient } from '../disk-errors.ts'
+import { mayWriteSynchronously } from '../log/append/write-latency.ts'
 import { PooledFile } from '../segment/open-files.ts'
 import type { JournalEnvironment } from './journal-environment.ts'
 import {
@@ -95,16 +96,14 @@ export class JournalRing {
       this.#file.onRenamed(path)
       disk.syncDirectory(directoryPath, done)
     }
-    // Each piece is synced, because the syncs of the logs would otherwise wait behind the whole file.
     const fillFrom = (position: number): void => {
-      const zeros = this.#buffer.subarray(0, sizeBytes - position)
+      const zeros = this.#buffer.subarray(0, Math.min(limits.journalFillBytes, sizeBytes - position))
+      const end = position + zeros.length
+      const next = step(() => fillFrom(end))
       if (zeros.length === 0) this.advanceStart(this.#start, step(publish))
-      else
-        this.#writeDurably(
-          zeros,
-          position,
-          step(() => fillFrom(position + zeros.length)),
-        )
+      // The syncs of the logs would wait behind one sync of the whole file.
+      else if (end % limits.journalFrameBytesMax === 0) this.#writeDurably(zeros, position, next)
+      else this.#write(zeros, position, next)
     }
     step(() => {
       this.#file.useOrCreate().truncateSync(0)
@@ -141,23 +140,25 @@ export class JournalRing {
     })
   }
 
-  /** Writes on the event loop under the same conditions as `LogWriter`. */
   #writeDurably(bytes: Buffer, position: number, done: Done): void {
-    const { clock, writeLatency, volume } = this.#environment
+    this.#write(bytes, position, (error) => (error === null ? this.#file.sync(done) : done(error)))
+  }
+
+  #write(bytes: Buffer, position: number, done: Done): void {
+    const { clock, writeLatency } = this.#environment
     const file = this.#file
-    const onWritten: Done = (error) => (error === null ? file.sync(done) : done(error))
     const startedMs = clock.monotonicMs()
-    if (bytes.length <= limits.syncWriteBytesMax && !writeLatency.isSlow(startedMs) && !volume.isSlow) {
+    if (mayWriteSynchronously(this.#environment, bytes.length, startedMs)) {
       const error = catchDiskError(() => file.use().writeSync([bytes], position))
       writeLatency.onSyncWrite(startedMs)
-      onWritten(error)
+      done(error)
       return
     }
 
     const failure = catchDiskError(() =>
       file.pin().write([bytes], position, (error) => {
         file.unpin()
-        onWritten(error)
+        done(error)
       }),
     )
     if (failure !== null) done(failure)

@@ -19,7 +19,7 @@ import { limits } from '../../../runtime/limits.ts'
 import { CoordinatorRegistry } from '../runtime/coordinator-registry.ts'
 import type { PartitionResult, SharePersister } from '../share/persister.ts'
 import { type GroupTypes, groupStateMachine } from './group-state-machine.ts'
-import { type GroupServices, groupsContext, type ServerSideType } from './groups-context.ts'
+import { cachedGroupsContext, type GroupServices, type ServerSideType } from './groups-context.ts'
 import { InternalTopicCreations } from './internal-topic-creations.ts'
 import { TopicPatterns } from './topic-patterns.ts'
 
@@ -38,8 +38,7 @@ export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
   #refusalWarningMs = Number.NEGATIVE_INFINITY
 
   constructor(services: () => Services) {
-    const patterns = new TopicPatterns()
-    const context = (): GroupsContext => groupsContext(services(), patterns)
+    const context = cachedGroupsContext(services, new TopicPatterns())
     super(services, {
       topic: OFFSETS_TOPIC,
       machine: groupStateMachine(

@@ -13,7 +13,7 @@ import type { CoordinatorServices } from '../runtime/coordinator-registry.ts'
 import type { TopicPatterns } from './topic-patterns.ts'
 
 export type GroupServices = CoordinatorServices & {
-  readonly settings: Pick<Settings, 'number' | 'text' | 'list'>
+  readonly settings: Pick<Settings, 'number' | 'text' | 'list' | 'layers'>
 }
 
 const SIZE_CONFIGS = {
@@ -24,6 +24,20 @@ const SIZE_CONFIGS = {
 
 /** The types of groups with server-side assignment. */
 export type ServerSideType = keyof typeof SIZE_CONFIGS
+
+/** Every heartbeat and offset commit needs a context, so this builds one only when the image or the configs have changed. */
+export function cachedGroupsContext(
+  services: () => GroupServices,
+  patterns: TopicPatterns,
+): () => GroupsContext {
+  let cached: { image: MetadataImage; layers: Settings['layers']; context: GroupsContext } | null = null
+  return () => {
+    const { world, settings, quorum } = services()
+    if (cached?.image !== quorum.image || cached.layers !== settings.layers)
+      cached = { image: quorum.image, layers: settings.layers, context: groupsContext(services(), patterns) }
+    return { ...cached.context, nowMs: world.clock.wallMs() }
+  }
+}
 
 export function groupsContext(
   { world, settings, quorum }: GroupServices,
@@ -96,9 +110,7 @@ function consumerGroupsConfig(
   const policy = settings.text('group.consumer.migration.policy')?.toLowerCase()
   return {
     ...membershipConfig('consumer', settings, image),
-    get assignors() {
-      return enabledAssignors(settings.list('group.consumer.assignors'))
-    },
+    assignors: enabledAssignors(settings.list('group.consumer.assignors')),
     allowsUpgrade: policy === 'upgrade' || policy === 'bidirectional',
     allowsDowngrade: policy === 'downgrade' || policy === 'bidirectional',
     regexRefreshMs: settings.number('group.consumer.regex.refresh.interval.ms'),

@@ -16,6 +16,7 @@ import type { Timer } from '../../../runtime/clock.ts'
 import { RecentValues, recentWindowStartMs } from '../../../runtime/history/recent-values.ts'
 import { limits } from '../../../runtime/limits.ts'
 import type { World } from '../../../runtime/world.ts'
+import { UNPOOLED_MEMORY } from '../../../storage/log/append/append-outcome.ts'
 import type { VerificationGuard } from '../../../storage/producers/transaction-verification.ts'
 import type { Partition } from '../../partitions/partition.ts'
 import { appendMarker, type Marker } from '../../partitions/transaction-markers.ts'
@@ -304,7 +305,12 @@ export class Coordinator<T extends CoordinatorTypes> {
     const header = transaction && { ...transaction, isTransactional: true, baseSequence: 0 }
     const batches = buildBatches(encoded, nowMs, this.#partition.log.config.maxMessageBytes, header)
     const guard = transaction && { verificationGuard: transaction.verificationGuard }
-    const outcome = this.#partition.append(batches, { origin: 'coordinator', nowMs, ...guard })
+    const outcome = this.#partition.append(batches, {
+      origin: 'coordinator',
+      nowMs,
+      memory: UNPOOLED_MEMORY,
+      ...guard,
+    })
     if (!outcome.ok) {
       const isFenced =
         outcome.errorCode === errorCode.INVALID_PRODUCER_EPOCH ||

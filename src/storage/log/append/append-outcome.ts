@@ -51,7 +51,7 @@ export interface AppendOptions {
    * Called exactly once, when `records` are written or rolled back. If the log does not keep the buffer
    * (failure, duplicate, recompression), it is called before `append` returns.
    */
-  readonly released?: () => void
+  readonly released?: (() => void) | undefined
   /** The memory that backs `records`. Without it, the log does not cache them for readers. */
   readonly memory?: RecordsMemory | undefined
 }
@@ -61,6 +61,9 @@ export interface RecordsMemory {
   retain(): void
   release(): void
 }
+
+/** For records whose buffer is never reused. */
+export const UNPOOLED_MEMORY: RecordsMemory = { retain() {}, release() {} }
 
 /** A rejected record. `batchIndex` counts from the first record of the append. */
 export interface RecordError {

@@ -14,6 +14,7 @@ import type { BatchInfo } from '../../segment/batch-info.ts'
 import type { Segment } from '../../segment/segment.ts'
 import type { LogEnvironment } from '../log-environment.ts'
 import type { RecordsMemory } from './append-outcome.ts'
+import { mayWriteSynchronously } from './write-latency.ts'
 
 export interface QueuedAppend {
   readonly segment: Segment
@@ -117,12 +118,12 @@ export class LogWriter {
     const buffers = run.map((append) => append.bytes)
     assert(position === segment.writtenBytes, 'a write continues its segment without a gap')
 
-    const { clock, writeLatency, volume } = this.#environment
+    const { clock, writeLatency } = this.#environment
     const startedMs = clock.monotonicMs()
     try {
       if (!segment.hasLog) segment.createFile()
       const file = segment.log.use()
-      if (sizeBytes <= limits.syncWriteBytesMax && !writeLatency.isSlow(startedMs) && !volume.isSlow) {
+      if (mayWriteSynchronously(this.#environment, sizeBytes, startedMs)) {
         file.writeSync(buffers, position)
         writeLatency.onSyncWrite(startedMs)
         this.#succeed(run, sizeBytes)

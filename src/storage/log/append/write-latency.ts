@@ -8,6 +8,17 @@
 import type { Clock } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
 
+export function mayWriteSynchronously(
+  {
+    writeLatency,
+    volume,
+  }: { readonly writeLatency: WriteLatency; readonly volume: { readonly isSlow: boolean } },
+  sizeBytes: number,
+  nowMs: number,
+): boolean {
+  return sizeBytes <= limits.syncWriteBytesMax && !writeLatency.isSlow(nowMs) && !volume.isSlow
+}
+
 export class WriteLatency {
   readonly #clock: Clock
   #slowUntilMs = Number.NEGATIVE_INFINITY

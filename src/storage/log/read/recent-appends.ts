@@ -60,7 +60,8 @@ export class RecentAppends {
       truncationCount: log.truncationCount,
       baseOffset,
       endOffset,
-      ...entry,
+      bytes: entry.bytes,
+      memory: entry.memory,
       retainedBytes,
       wasRead: false,
     })
