@@ -362,6 +362,10 @@ export const limits = {
    * A response of this size implies a backlog, so the follower fetches again without waiting for its sync.
    */
   followerPipelineBytesMin: 256 * KiB,
+  /** A Fetch ends once the leader has pushed this much, which bounds what a slow follower is sent. */
+  pushWindowBytes: 1 * MiB,
+  /** It also ends this long after the first push, because the leader detects a silent follower only between two fetches. */
+  pushMsMax: 100,
   /**
    * Longest delay before a follower learns a new high watermark: when consumers may fetch from followers, and
    * otherwise.

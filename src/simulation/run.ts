@@ -159,6 +159,7 @@ function configsOf(seed: number, nodes: number): Readonly<Record<string, string>
     'log.verification.interval.ms': String(random.pick(VERIFICATION_MS)),
     'replica.fetch.max.bytes': String(random.pick(FOLLOWER_FETCH_BYTES)),
     'log.journal.bytes': String(random.pick(JOURNAL_BYTES)),
+    'replica.push.enable': String(random.below(8) > 0),
     'default.replication.factor': String(replicationFactor),
     'offsets.topic.replication.factor': String(replicationFactor),
     'transaction.state.log.replication.factor': String(replicationFactor),

@@ -1,6 +1,7 @@
 /** Builds the topics of a Fetch response from the partitions that were read. */
 import { errorCode } from '../../protocol/errors.ts'
 import { type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
+import type { UnknownTaggedField } from '../../protocol/schema/field.ts'
 import { codeForVersion } from '../requests/legacy-error-codes.ts'
 import { FIRST_VERSION_WITH_TOPIC_IDS } from './fetch-sessions.ts'
 import { type LogRestart, writePurgeMark, writeRestart } from './follower-tags.ts'
@@ -50,19 +51,19 @@ function partitionResponse(
   return { ...response, divergingEpoch: { epoch, endOffset: BigInt(endOffset) } }
 }
 
-/** Call after the read, so that the purge mark covers every gap in the records. */
 function followerResponse(part: FetchedPartition, apiVersion: number): PartitionResponse {
   const response = partitionResponse(part, apiVersion, null)
+  const fields = followerTags(part)
+  return fields === undefined ? response : { ...response, _unknownTaggedFields: fields }
+}
+
+/** Call after the read, so that the purge mark covers every gap in the records. */
+export function followerTags(part: FetchedPartition): UnknownTaggedField[] | undefined {
   const mark = part.partition?.log.purgeMark
   const restart = loadLogRestart(part)
   const isBelowMark = mark !== undefined && part.target.fetchOffset < mark.offset
-  if (!isBelowMark && restart === null) return response
-
-  const fields = [
-    ...(isBelowMark ? writePurgeMark(mark) : []),
-    ...(restart === null ? [] : [writeRestart(restart)]),
-  ]
-  return { ...response, _unknownTaggedFields: fields }
+  if (!isBelowMark && restart === null) return undefined
+  return [...(isBelowMark ? writePurgeMark(mark) : []), ...(restart === null ? [] : [writeRestart(restart)])]
 }
 
 /**

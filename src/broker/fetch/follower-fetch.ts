@@ -3,22 +3,25 @@
  *
  * The leader responds at once when it has records or an error, or when another request is queued behind this
  * one. It responds after a short delay when only the high watermark or log start offset has moved, and
- * otherwise at the deadline.
+ * otherwise at the deadline. A follower that is caught up gets its records by `FollowerPush` instead.
  *
  * It records the follower's progress before reading, so the response carries the high watermark that this
  * fetch advanced.
  */
 import { assert } from '../../common/assert.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import type { PushAcknowledgement } from '../../protocol/extensions/replica-push.ts'
 import type { FetchRequest, FetchResponseInput } from '../../protocol/messages/fetch.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
+import type { ClientConnection } from '../network/client-connection.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { Call } from '../requests/call.ts'
 import { followerResponseTopics } from './fetch-response.ts'
 import { type FetchSession, type FetchTarget, FIRST_VERSION_WITH_TOPIC_IDS } from './fetch-sessions.ts'
+import { FollowerPush } from './follower-push.ts'
 import type { FollowerFetchServices, FollowerSession, ParkedFollowerFetch } from './follower-session.ts'
-import { readFetchSequence } from './follower-tags.ts'
+import { acceptsPushes, readFetchSequence } from './follower-tags.ts'
 import {
   type FetchedPartition,
   type FetchOutcome,
@@ -35,13 +38,17 @@ export interface FetchingReplica {
 
 const NO_SESSION = 0
 
+/** The follower cannot continue from its position. */
+function isRefused(part: FetchedPartition): boolean {
+  return part.errorCode !== 0 || part.divergingEpoch !== null
+}
+
 function hasChanged(part: FetchedPartition): boolean {
   const { target } = part
   return (
     target.mustRespond ||
     part.sizeBytes > 0 ||
-    part.errorCode !== 0 ||
-    part.divergingEpoch !== null ||
+    isRefused(part) ||
     BigInt(part.highWatermark) !== target.lastHighWatermark ||
     BigInt(part.logStartOffset) !== target.lastLogStartOffset
   )
@@ -52,13 +59,16 @@ export class FollowerFetch implements ParkedFollowerFetch {
   readonly #replica: FetchingReplica
   readonly #session: FetchSession | null
   readonly #follower: FollowerSession
+  /** Null unless the follower accepts pushes. */
+  readonly #push: FollowerPush | null
+  readonly #sessionEpoch: number
   readonly #bounds: FetchParams
   readonly #maxBytes: number
   readonly #minBytes: number
   readonly #sequence: number
-  readonly #deadlineMs: number
   readonly #offsetsDelayMs: number
   readonly #unsubscribers: Array<() => void> = []
+  #deadlineMs: number
   #timer: Timer | null = null
   #timerMs = Number.POSITIVE_INFINITY
   #mustRespond = false
@@ -78,6 +88,10 @@ export class FollowerFetch implements ParkedFollowerFetch {
     this.#replica = replica
     this.#session = session
     this.#follower = follower
+    this.#sessionEpoch = request.sessionEpoch
+    // The follower needs the session id for its acknowledgements, and gets it with the first response.
+    const mayPush = request.sessionEpoch > 0 && acceptsPushes(request._unknownTaggedFields)
+    this.#push = mayPush ? new FollowerPush(call.connection, replica.id) : null
     this.#sequence = readFetchSequence(request._unknownTaggedFields)
     this.#minBytes = request.minBytes
     this.#maxBytes = Math.min(Math.max(0, request.maxBytes), limits.fetchResponseBytesMax)
@@ -115,14 +129,28 @@ export class FollowerFetch implements ParkedFollowerFetch {
     fetchPartitions(broker.partitions, this.#follower.dirtyPartitions, this.#bounds, (outcome) => {
       this.#isReading = false
       connection.releaseMemory(reservedBytes)
-      const enough =
-        outcome.mustRespondNow ||
-        this.#mustRespond ||
-        (outcome.sizeBytes > 0 && outcome.sizeBytes >= Math.min(this.#minBytes, reservedBytes)) ||
-        this.#nowMs() >= this.#deadlineMs
-      if (enough || connection.closed) this.#respond(outcome)
-      else this.#park(outcome)
+      this.#onRead(outcome, Math.max(1, Math.min(this.#minBytes, reservedBytes)))
     })
+  }
+
+  #onRead(outcome: FetchOutcome, minBytes: number): void {
+    const isDue =
+      outcome.mustRespondNow ||
+      this.#mustRespond ||
+      this.#nowMs() >= this.#deadlineMs ||
+      this.#call.connection.closed
+    const push = this.#push
+    if (!isDue && outcome.sizeBytes < minBytes) this.#park(outcome)
+    else if (!isDue && push?.mayContinueAfter(outcome)) this.#pushAndWait(push, outcome)
+    else if (push !== null && push.sentBytes > 0) this.#pushAndRespond(push, outcome)
+    else this.#respond(outcome)
+  }
+
+  acknowledge(request: PushAcknowledgement, connection: ClientConnection): boolean {
+    if (connection !== this.#call.connection || request.sessionEpoch !== this.#sessionEpoch) return false
+    this.#follower.onAcknowledged(request)
+    this.wake()
+    return true
   }
 
   wake(): void {
@@ -179,24 +207,60 @@ export class FollowerFetch implements ParkedFollowerFetch {
     outcome.release()
     const hasChanges = outcome.parts.some(hasChanged)
     this.#follower.onRead(outcome.parts, hasChanged)
+    this.#wait()
+
+    if (hasChanges) this.wakeSoon()
+    const throttledMs = this.#call.broker.partitions.replication.leaderThrottle.delayMs
+    if (throttledMs > 0 && outcome.parts.some((part) => part.isWithheld))
+      this.#schedule(this.#nowMs() + throttledMs, () => this.wake())
+  }
+
+  #wait(): void {
     if (this.#unsubscribers.length === 0) {
-      this.#follower.park(this)
+      const { connection } = this.#call
       const respondNow = (): void => {
         this.#mustRespond = true
         this.wake()
       }
-      this.#unsubscribers.push(
-        this.#call.connection.onClosed(respondNow),
-        this.#call.connection.onRequestWaiting(respondNow),
-      )
+      this.#follower.park(this)
+      connection.setAdmitsInterim(this.#push !== null)
+      this.#unsubscribers.push(connection.onClosed(respondNow), connection.onRequestWaiting(respondNow))
     }
 
     this.#respondAt(this.#deadlineMs)
-    if (hasChanges) this.wakeSoon()
     if (this.#wasWokenWhileReading) this.wake()
-    const throttledMs = this.#call.broker.partitions.replication.leaderThrottle.delayMs
-    if (throttledMs > 0 && outcome.parts.some((part) => part.isWithheld))
-      this.#schedule(this.#nowMs() + throttledMs, () => this.wake())
+  }
+
+  #pushAndWait(push: FollowerPush, outcome: FetchOutcome): void {
+    this.#deadlineMs = Math.min(this.#deadlineMs, this.#nowMs() + limits.pushMsMax)
+    this.#sendPush(push, outcome)
+    this.#wait()
+    if (this.#follower.isDirty) this.wake()
+  }
+
+  #pushAndRespond(push: FollowerPush, outcome: FetchOutcome): void {
+    this.#sendPush(push, outcome)
+    this.#follower.onRewound(push.rewind())
+    this.#respond({ parts: [], sizeBytes: push.sentBytes, release() {} })
+  }
+
+  /** A refused partition stays dirty, and gets its error in the response to the next request. */
+  #sendPush(push: FollowerPush, outcome: FetchOutcome): void {
+    const parts = outcome.parts.filter((part) => hasChanged(part) && !isRefused(part))
+    this.#recordSent(parts)
+    push.send(parts, outcome.release)
+    this.#follower.onRead(outcome.parts, isRefused)
+  }
+
+  #recordSent(parts: readonly FetchedPartition[]): void {
+    for (const part of parts) {
+      const { target } = part
+      target.lastHighWatermark = BigInt(part.highWatermark)
+      target.lastLogStartOffset = BigInt(part.logStartOffset)
+      // A follower that must truncate ignores the offsets in this response, so the next one repeats them.
+      target.mustRespond = isRefused(part)
+    }
+    this.#call.broker.partitions.replication.recordSent(this.#replica.id, parts)
   }
 
   #respondAt(dueMs: number): void {
@@ -217,25 +281,18 @@ export class FollowerFetch implements ParkedFollowerFetch {
     })
   }
 
-  #respond(outcome: FetchOutcome): void {
+  #respond(outcome: Omit<FetchOutcome, 'mustRespondNow'>): void {
     assert(!this.#isDone, 'a fetch gets one response')
     this.#isDone = true
     this.#timer?.cancel()
     this.#follower.park(null)
+    this.#call.connection.setAdmitsInterim(false)
     for (const unsubscribe of this.#unsubscribers) unsubscribe()
+
     const isFull = this.#session === null
     const parts = outcome.parts.filter((part) => isFull || hasChanged(part))
-    for (const part of parts) {
-      const { target } = part
-      target.lastHighWatermark = BigInt(part.highWatermark)
-      target.lastLogStartOffset = BigInt(part.logStartOffset)
-      // A follower that must truncate ignores the offsets in this response, so the next one repeats them.
-      target.mustRespond = part.errorCode !== 0 || part.divergingEpoch !== null
-    }
-
+    this.#recordSent(parts)
     this.#follower.onResponded(outcome)
-    const { replication } = this.#call.broker.partitions
-    replication.recordSent(this.#replica.id, parts)
 
     this.#call.reply(
       {

@@ -5,12 +5,14 @@
  * dirty when a request names it, its log grows or its offsets move.
  */
 import { RecurringSet } from '../../common/collections/recurring-set.ts'
+import type { PushAcknowledgement } from '../../protocol/extensions/replica-push.ts'
 import type { World } from '../../runtime/world.ts'
 import type { Settings } from '../config/settings.ts'
+import type { ClientConnection } from '../network/client-connection.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import type { ReplicaWatcher } from '../partitions/partition-watchers.ts'
-import type { FetchTarget } from './fetch-sessions.ts'
+import type { FetchSession, FetchTarget } from './fetch-sessions.ts'
 import type { FetchedPartition, FetchOutcome } from './partition-fetch.ts'
 import { SilenceWatch } from './silence-watch.ts'
 
@@ -26,7 +28,11 @@ export interface ParkedFollowerFetch {
   wake(): void
   /** The high watermark or log start offset moved, which can wait briefly. */
   wakeSoon(): void
+  /** Returns false if the acknowledgement is for another fetch. */
+  acknowledge(request: PushAcknowledgement, connection: ClientConnection): boolean
 }
+
+export const followerSessions = new WeakMap<FetchSession, FollowerSession>()
 
 export class FollowerSession implements ReplicaWatcher<Partition> {
   readonly #replica: number
@@ -35,7 +41,7 @@ export class FollowerSession implements ReplicaWatcher<Partition> {
   readonly #partitionOf = new Map<FetchTarget, Partition>()
   /** In read order. */
   readonly #dirty = new RecurringSet<FetchTarget>()
-  /** The partitions whose fetch offset the current request updated. */
+  /** The partitions whose position the current request or an acknowledgement updated. */
   readonly #updated = new RecurringSet<FetchTarget>()
   readonly #silence: SilenceWatch
   #parked: ParkedFollowerFetch | null = null
@@ -49,6 +55,14 @@ export class FollowerSession implements ReplicaWatcher<Partition> {
       })
       for (const partition of this.#watched.keys()) partition.setFollowerSilent(replica, isSilent)
     })
+  }
+
+  get parked(): ParkedFollowerFetch | null {
+    return this.#parked
+  }
+
+  get isDirty(): boolean {
+    return this.#dirty.size > 0
   }
 
   get dirtyPartitions(): readonly FetchTarget[] {
@@ -65,7 +79,29 @@ export class FollowerSession implements ReplicaWatcher<Partition> {
     }
   }
 
-  /** Returns true once if the current request updated the partition's fetch offset. */
+  /** The next read validates the new positions, and records them. */
+  onAcknowledged({ partitions }: PushAcknowledgement): void {
+    for (const { topicId, partitionIndex, persistedOffset } of partitions) {
+      const found = this.#registry.byTopicId(topicId, partitionIndex)
+      const target = typeof found === 'number' ? undefined : this.#watched.get(found)
+      if (target === undefined) continue
+      // Above the fetch offset, the follower's log has not been compared with this one.
+      if (persistedOffset <= target.persistedOffset || persistedOffset > target.fetchOffset) continue
+      target.persistedOffset = persistedOffset
+      this.#updated.add(target)
+      this.#dirty.add(target)
+    }
+  }
+
+  /** The partitions' positions are outdated until the next request, and must not be recorded. */
+  onRewound(targets: Iterable<FetchTarget>): void {
+    for (const target of targets) {
+      this.#updated.delete(target)
+      this.#dirty.add(target)
+    }
+  }
+
+  /** Returns true once after each update of the partition's position. */
   takeUpdated(target: FetchTarget): boolean {
     return this.#updated.delete(target)
   }
@@ -123,10 +159,10 @@ export class FollowerSession implements ReplicaWatcher<Partition> {
     if (target !== undefined) this.#dirty.add(target)
   }
 
-  /** A partition that has grown since the read stays dirty. */
+  /** A partition that has grown or was acknowledged since the read stays dirty. */
   #markClean({ target, partition }: FetchedPartition): void {
     const hasGrown = partition?.isLeader === true && partition.log.writtenOffset > Number(target.fetchOffset)
-    if (!hasGrown) this.#dirty.delete(target)
+    if (!hasGrown && !this.#updated.has(target)) this.#dirty.delete(target)
   }
 
   #watch(target: FetchTarget, byTopicId: boolean): void {

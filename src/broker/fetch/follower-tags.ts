@@ -22,6 +22,13 @@ export function readFetchSequence(fields: readonly UnknownTaggedField[] | undefi
   return Number(readTaggedInt64(fields) ?? 0n)
 }
 
+/** In a follower's Fetch: the leader may use ReplicaPush until it responds. */
+export const ACCEPTS_PUSHES: UnknownTaggedField = { tag: 10_002, data: Buffer.alloc(0) }
+
+export function acceptsPushes(fields: readonly UnknownTaggedField[] | undefined): boolean {
+  return fields?.some(({ tag }) => tag === ACCEPTS_PUSHES.tag) === true
+}
+
 /**
  * In a follower's Fetch: the offset up to which its log is synced.
  *

@@ -33,6 +33,8 @@ export interface FetchedPartition {
   readonly abortedTransactions: readonly AbortedTransaction[] | null
   readonly records: readonly (Buffer | FileRegion)[]
   readonly sizeBytes: number
+  /** The offset after the records, or the fetch offset if there are none. -1 after an error. */
+  readonly nextOffset: number
   /** The truncation point, if the fetcher's log has diverged from this one (KIP-595). */
   readonly divergingEpoch: { readonly epoch: number; readonly endOffset: number } | null
   /** A replica closer to the consumer (KIP-392), or -1. */
@@ -111,6 +113,7 @@ export function emptyPart(target: FetchTarget, code: number): FetchedPartition {
     abortedTransactions: null,
     records: [],
     sizeBytes: 0,
+    nextOffset: -1,
     divergingEpoch: null,
     preferredReadReplica: NO_PREFERRED_REPLICA,
     isWithheld: false,
@@ -389,6 +392,7 @@ class FetchRead {
       abortedTransactions: this.#params.readCommitted ? aborted : null,
       records: slice?.region === undefined ? (slice?.buffers ?? []) : [slice.region],
       sizeBytes: slice?.sizeBytes ?? 0,
+      nextOffset: slice?.nextOffset ?? Number(target.fetchOffset),
       divergingEpoch: found.divergingEpoch ?? null,
       preferredReadReplica: found.preferredReadReplica ?? NO_PREFERRED_REPLICA,
       isWithheld: found.isWithheld ?? false,

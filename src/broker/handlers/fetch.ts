@@ -21,7 +21,7 @@ import type { OversizedBatchGate } from '../../storage/log/read/read-outcome.ts'
 import { fetchResponseTopics } from '../fetch/fetch-response.ts'
 import { CONSUMER, type FetchContext, type FetchSession, type FetchTarget } from '../fetch/fetch-sessions.ts'
 import { type FetchingReplica, FollowerFetch } from '../fetch/follower-fetch.ts'
-import { FollowerSession } from '../fetch/follower-session.ts'
+import { FollowerSession, followerSessions } from '../fetch/follower-session.ts'
 import {
   emptyPart,
   type FetchedPartition,
@@ -368,8 +368,6 @@ function replyError(call: Call<FetchResponseInput>, code: number): void {
 }
 
 /** A follower's session lasts as long as its connection. */
-const followerSessions = new WeakMap<FetchSession, FollowerSession>()
-
 function followerSessionOf(
   call: Call<FetchResponseInput>,
   context: OpenContext,

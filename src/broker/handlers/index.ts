@@ -50,6 +50,7 @@ import { offsetForLeaderEpochHandler } from './offset-for-leader-epoch.ts'
 import { produceHandler } from './produce.ts'
 import { addRaftVoterHandler, removeRaftVoterHandler } from './raft-voters.ts'
 import { readReplicaHandler } from './read-replica.ts'
+import { replicaPushHandler } from './replica-push.ts'
 import { aclHandlers } from './security/acls.ts'
 import { quotaHandlers } from './security/client-quotas.ts'
 import { tokenHandlers } from './security/delegation-tokens.ts'
@@ -122,6 +123,7 @@ export const handlers: readonly Handler[] = [
   backupStepHandler,
   drainProducersHandler,
   readReplicaHandler,
+  replicaPushHandler,
   ...saslHandlers,
   ...verificationHandlers,
   ...scramHandlers,

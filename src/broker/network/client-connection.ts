@@ -37,6 +37,8 @@ export interface ConnectionHost {
   isServing(): boolean
   /** True if the request may be in flight together with others of its kind. */
   mayOverlap(frame: Buffer): boolean
+  /** True if the request belongs to the long poll in flight. */
+  isInterim(frame: Buffer): boolean
   /** True if the request must not start yet. The host calls `resumeRequests` when it may. */
   isHeld(frame: Buffer): boolean
   /** True if the request must be processed even after its client disconnects. */
@@ -53,9 +55,9 @@ export interface ClientIdentity {
   readonly sasl: SaslSession | null
 }
 
-function responseBytes(exchange: Exchange): number {
+function totalBytes(parts: readonly ResponsePart[]): number {
   let sizeBytes = 0
-  for (const buffer of exchange.response ?? []) sizeBytes += buffer.length
+  for (const part of parts) sizeBytes += part.length
   return sizeBytes
 }
 
@@ -85,6 +87,7 @@ export class ClientConnection implements ExchangeOwner {
   /** Set while the connection is muted. */
   #unmute: Timer | null = null
   #mutedUntilMs = 0
+  #admitsInterim = false
   #starting = false
   /** Bytes of completed responses that are not flushed yet. */
   #unflushedBytes = 0
@@ -258,15 +261,32 @@ export class ClientConnection implements ExchangeOwner {
   }
 
   completed(exchange: Exchange): void {
-    if (!this.canRespond) {
+    if (!this.canRespond || exchange.isInterim) {
       exchange.sent?.()
       return
     }
-    const sizeBytes = responseBytes(exchange)
+    const sizeBytes = totalBytes(exchange.response ?? [])
     this.#unflushedBytes += sizeBytes
     this.#host.memory.reserve(sizeBytes)
     this.#scheduleFlush()
     this.#startQueued()
+  }
+
+  /** Set by a long poll for as long as it takes interim requests. Otherwise they wait for their turn. */
+  setAdmitsInterim(admits: boolean): void {
+    this.#admitsInterim = admits
+    if (this.#paused) this.updateFlowControl()
+  }
+
+  /** Sends a frame ahead of the response to the long poll in flight. `sent` is as in `Exchange.complete`. */
+  sendInterim(parts: ResponsePart[], sent: () => void): void {
+    if (!this.canRespond) {
+      sent()
+      return
+    }
+    const sizeBytes = totalBytes(parts)
+    this.#host.memory.reserve(sizeBytes)
+    this.#send(parts, sizeBytes, [sent])
   }
 
   /**
@@ -367,7 +387,8 @@ export class ClientConnection implements ExchangeOwner {
     while (this.#queued.length > 0 && this.#mayStart(this.#queued[0] as Exchange)) {
       if (this.#sliceIsOver()) break
       const exchange = this.#queued.shift() as Exchange
-      if (this.canRespond) this.#inFlight.push(exchange)
+      exchange.isInterim = this.#isInterim(exchange)
+      if (this.canRespond && !exchange.isInterim) this.#inFlight.push(exchange)
       this.requestsStarted++
       this.#host.dispatch(this, exchange)
     }
@@ -379,10 +400,14 @@ export class ClientConnection implements ExchangeOwner {
     if (this.#closed) return true
     if (this.#unmute !== null || this.#host.isHeld(next.frame)) return false
     if (this.#inFlight.length >= limits.inFlightRequestsPerConnectionMax || this.#peerIsSlow()) return false
-    if (this.#inFlight.length === 0) return true
+    if (this.#inFlight.length === 0 || this.#isInterim(next)) return true
     const last = this.#inFlight[this.#inFlight.length - 1] as Exchange
     if (last.response !== null && this.#inFlight.every((exchange) => exchange.response !== null)) return true
     return this.#host.mayOverlap(last.frame) && this.#host.mayOverlap(next.frame)
+  }
+
+  #isInterim({ frame }: Exchange): boolean {
+    return this.#admitsInterim && this.#host.isInterim(frame)
   }
 
   /** True if the client is not reading its responses. Starting another request would only add to them. */
@@ -503,7 +528,9 @@ export class ClientConnection implements ExchangeOwner {
    */
   get #waitsForMemory(): boolean {
     const { memory } = this.#host
-    return memory.exhausted && (this.busy || this.socket.unsentBytes > 0 || !this.#host.isServing())
+    // A follower's acknowledgements complete Produce requests, and so free memory.
+    const holdsRequests = this.#admitsInterim ? this.#queued.length > 0 : this.busy
+    return memory.exhausted && (holdsRequests || this.socket.unsentBytes > 0 || !this.#host.isServing())
   }
 
   #onDisconnected(error: Error | null): void {

@@ -18,6 +18,8 @@ export interface ExchangeOwner {
 export class Exchange {
   readonly frame: Buffer
   readonly receivedMs: number
+  /** The request started during a long poll, and gets no response. */
+  isInterim = false
   readonly #owner: ExchangeOwner
   #slab: Slab | null
   #response: readonly ResponsePart[] | null = null

@@ -25,6 +25,7 @@ export interface ConnectionLimits extends AcceptorLimits {
 
 export interface RequestDispatcher {
   isProduce(frame: Buffer): boolean
+  isReplicaPush(frame: Buffer): boolean
   outlivesClient(frame: Buffer): boolean
   dispatch(connection: ClientConnection, exchange: Exchange): void
 }
@@ -98,6 +99,7 @@ export class Listeners {
       isServing: () => this.#held !== 'all',
       // Produce requests may overlap, because their appends stay in order.
       mayOverlap: (frame) => dispatcher.isProduce(frame),
+      isInterim: (frame) => dispatcher.isReplicaPush(frame),
       isHeld: (frame) => this.#isHeld(frame),
       outlivesClient: (frame) => dispatcher.outlivesClient(frame),
       dispatch: (connection, exchange) => this.#dispatch(connection, exchange),

@@ -5,6 +5,12 @@
  * timeout or a malformed response closes the connection: after a network partition, reconnecting is much
  * faster than TCP's retransmission. The peer is always a Sluice broker, so the ApiVersions version is fixed.
  */
+import {
+  PUSH_CORRELATION_ID,
+  type Push,
+  type PushAcknowledgement,
+  replicaPush,
+} from '../../protocol/extensions/replica-push.ts'
 import { decodeResponse, encodeRequest } from '../../protocol/header.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import type { Fields, StructInput, StructValue } from '../../protocol/schema/field.ts'
@@ -23,6 +29,8 @@ export interface PeerConnectionOptions {
   readonly connectTimeoutMs: number
   /** How long the peer may send nothing, on top of the request's own wait. Read for each request. */
   readonly responseTimeoutMs: number
+  /** Like the `onResponse` of a request. If it throws, the connection closes. */
+  readonly onPush?: (push: Push, memory: RecordsMemory) => void
 }
 
 interface InFlightRequest {
@@ -132,6 +140,11 @@ export class PeerConnection {
     return this.#exchange(api, version, body, onResponse, waitMs)
   }
 
+  acknowledge(body: PushAcknowledgement): void {
+    if (this.#failure === null)
+      this.#socket.write(encodeRequest(replicaPush, 0, PUSH_CORRELATION_ID, null, body))
+  }
+
   close(): void {
     this.#fail(new Error('the connection was closed'))
   }
@@ -207,12 +220,26 @@ export class PeerConnection {
 
   #onFrame(frame: Buffer, slab: Slab): void {
     const correlationId = frame.length < 4 ? 0 : frame.readInt32BE(0)
+    if (correlationId === PUSH_CORRELATION_ID) {
+      this.#onPush(frame, slab)
+      return
+    }
     const index = this.#inFlight.findIndex((request) => request.correlationId === correlationId)
     const request = this.#inFlight[index]
     if (request === undefined) return
     this.#inFlight.splice(index, 1)
     request.timeout.cancel()
     request.onResponse(frame, slab)
+  }
+
+  #onPush(frame: Buffer, slab: Slab): void {
+    try {
+      const decoded = decodeResponse(replicaPush, 0, frame)
+      if (!decoded.ok) throw new Error(`malformed push: ${decoded.error.message}`)
+      this.#options.onPush?.(decoded.value.body, slab)
+    } catch (error) {
+      this.#fail(error as Error)
+    }
   }
 
   #fail(error: Error): void {

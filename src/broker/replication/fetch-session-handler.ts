@@ -3,6 +3,7 @@
  * request lists only the partitions whose position changed.
  */
 import { assert } from '../../common/assert.ts'
+import type { PushAcknowledgement } from '../../protocol/extensions/replica-push.ts'
 import type { FetchRequestInput } from '../../protocol/messages/fetch.ts'
 import { writePersistedOffset } from '../fetch/follower-tags.ts'
 import { encodeLogSummary } from '../partitions/log-summary.ts'
@@ -47,7 +48,7 @@ function keyOf({ partition: { topicId, index } }: FollowedPartition): string {
 export class FetchSessionHandler {
   #id = NO_SESSION
   #epoch = FULL_EPOCH
-  /** The partitions in the session, with the position last sent. */
+  /** The partitions in the session, with the position last sent. Pushes and acknowledgements advance it. */
   readonly #sent = new Map<FollowedPartition, FollowerPosition>()
   /** Partitions in the session that may no longer be fetchable. */
   readonly #removed = new Set<FollowedPartition>()
@@ -55,6 +56,38 @@ export class FetchSessionHandler {
   /** Undefined if the partition is not in the session. */
   sentPositionOf(followed: FollowedPartition): FollowerPosition | undefined {
     return this.#sent.get(followed)
+  }
+
+  /**
+   * Undefined if the log has changed in another way than by the leader's pushes. Until the next request, the partition then takes
+   * no push and sends no acknowledgement, because the leader has not compared that log with its own.
+   */
+  agreedPositionOf(followed: FollowedPartition): FollowerPosition | undefined {
+    const sent = this.#sent.get(followed)
+    return sent !== undefined && followed.isAt(sent.leaderEpoch, sent.fetchOffset) ? sent : undefined
+  }
+
+  /** Call after passing a push from position `from` to the partition. The next request must list the partition. */
+  onPushed(followed: FollowedPartition, from: FollowerPosition, nextOffset: number): void {
+    if (followed.isAt(from.leaderEpoch, nextOffset))
+      this.#sent.set(followed, { ...from, fetchOffset: nextOffset })
+  }
+
+  /** For the request in flight. Null if the leader has all of these persisted offsets. */
+  acknowledgement(persisted: readonly FollowedPartition[]): PushAcknowledgement | null {
+    const partitions: PushAcknowledgement['partitions'][number][] = []
+    for (const followed of persisted) {
+      const sent = this.agreedPositionOf(followed)
+      const { partition, persistedOffset } = followed
+      if (sent === undefined || persistedOffset <= sent.persistedOffset) continue
+      this.#sent.set(followed, { ...sent, persistedOffset })
+      partitions.push({
+        topicId: partition.topicId,
+        partitionIndex: partition.index,
+        persistedOffset: BigInt(persistedOffset),
+      })
+    }
+    return partitions.length === 0 ? null : { sessionId: this.#id, sessionEpoch: this.#epoch, partitions }
   }
 
   /** Call when a partition stops being fetchable. The next request forgets it, unless it has returned by then. */

@@ -8,8 +8,8 @@ import type { SuspectedLeaders } from './suspected-leaders.ts'
 export interface FetcherEnvironment {
   readonly nodeId: number
   readonly world: Pick<World, 'clock' | 'network' | 'log'>
-  /** For `replica.fetch.*`, `replica.socket.timeout.ms` and `num.replica.fetchers`. */
-  readonly settings: Pick<Settings, 'number' | 'text'>
+  /** For `replica.*` and `num.replica.fetchers`. */
+  readonly settings: Pick<Settings, 'number' | 'text' | 'boolean'>
   readonly metrics: MetricsRegistry
   /** -1 until the broker is registered. Fetching waits for the registration (KIP-903). */
   readonly brokerEpoch: () => bigint

@@ -144,6 +144,16 @@ export class FollowedPartition implements FollowerListener {
     return Math.min(this.partition.log.persistedOffset, this.#machine.fetchOffset)
   }
 
+  /** Whether a fetch would now request this offset in this leader epoch. */
+  isAt(leaderEpoch: number, fetchOffset: number): boolean {
+    const machine = this.#machine
+    return (
+      this.nextRequest === 'records' &&
+      machine.leaderEpoch === leaderEpoch &&
+      machine.fetchOffset === fetchOffset
+    )
+  }
+
   /** Whether the log's start or end differs from an earlier position. */
   hasMovedFrom({ fetchOffset, logStartOffset }: FollowerPosition): boolean {
     return this.#machine.fetchOffset !== fetchOffset || this.partition.log.logStartOffset !== logStartOffset

@@ -3,8 +3,12 @@
  *
  * The next request does not wait for the sync of the previous response: it reports the fetch offset and the
  * persisted offset separately. After a small response the fetcher does wait briefly, so that a single request
- * carries the persisted offset that acknowledges it. A partition error stops only that partition. A
- * connection error is retried with exponential back-off.
+ * carries the persisted offset that acknowledges it.
+ *
+ * While a request waits, the leader may push records, and the fetcher acknowledges them without a new Fetch. See
+ * `follower-push.ts`.
+ *
+ * A partition error stops only that partition. A connection error is retried with exponential back-off.
  */
 
 import { assert } from '../../common/assert.ts'
@@ -13,20 +17,22 @@ import { PartitionMap } from '../../common/collections/partition-map.ts'
 import { RecurringSet } from '../../common/collections/recurring-set.ts'
 import { messageOf } from '../../common/errors.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import { type Push, replicaPush } from '../../protocol/extensions/replica-push.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { type FetchResponse, fetch } from '../../protocol/messages/fetch.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { RecordsMemory } from '../../storage/log/append/append-outcome.ts'
-import { readPurgeMark, readRestart, writeFetchSequence } from '../fetch/follower-tags.ts'
+import { ACCEPTS_PUSHES, writeFetchSequence } from '../fetch/follower-tags.ts'
 import type { SlabPool } from '../network/slab-pool.ts'
 import { PeerConnection } from '../peers/peer-connection.ts'
 import { FetchSessionHandler } from './fetch-session-handler.ts'
 import { FetchablePartitions } from './fetchable-partitions.ts'
 import type { FetcherEnvironment } from './fetcher-environment.ts'
-import type { FollowedPartition } from './followed-partition.ts'
+import type { FollowedPartition, FollowerPosition } from './followed-partition.ts'
 import type { FollowerThrottle } from './follower-throttle.ts'
 import { fetchLeaderOffsets } from './leader-offsets.ts'
+import { leaderResponseOf, type PartitionResponse } from './leader-response.ts'
 import type { ReplicationMetrics } from './replication-metrics.ts'
 
 /** The address and incarnation of a leader. */
@@ -35,8 +41,6 @@ export interface LeaderEndpoint {
   readonly port: number
   readonly brokerEpoch: bigint
 }
-
-type PartitionResponse = FetchResponse['responses'][number]['partitions'][number]
 
 /** `syncing` waits for a local sync, and `backing-off` waits to reconnect. */
 type State = 'idle' | 'connecting' | 'fetching' | 'syncing' | 'backing-off' | 'stopped'
@@ -56,6 +60,7 @@ export class ReplicaFetcher {
   /** Partitions that need the leader's start and end offsets. */
   readonly #outOfRange = new Set<FollowedPartition>()
   readonly #unpersisted = new RecurringSet<FollowedPartition>()
+  readonly #unacknowledged = new RecurringSet<FollowedPartition>()
   readonly #backOffTimers = new Map<FollowedPartition, Timer>()
   readonly #throttle: FollowerThrottle
   readonly #slabs: SlabPool
@@ -74,6 +79,8 @@ export class ReplicaFetcher {
   /** Failures since the last timely response. Each doubles the response timeout. */
   #timeoutDoublings = 0
   #isLongPolling = false
+  /** Whether the latest request allowed pushes. */
+  #acceptsPushes = false
   #isHandlingResponse = false
   #isSendScheduled = false
 
@@ -121,6 +128,7 @@ export class ReplicaFetcher {
     this.#changed.forget(followed)
     this.#outOfRange.delete(followed)
     this.#unpersisted.forget(followed)
+    this.#unacknowledged.forget(followed)
     this.#cancelBackOff(followed)
   }
 
@@ -158,7 +166,7 @@ export class ReplicaFetcher {
     if (!followed.isPersisted) this.#unpersisted.add(followed)
     this.#cancelBackOff(followed)
     this.#changed.add(followed)
-    // The fetcher sends its next request anyway once it has handled the response.
+    // The fetcher sends its next request anyway once it has handled the response, which follows soon after a push.
     if (this.#isHandlingResponse) return
     if (this.#isLongPolling) this.#interruptLongPoll()
     this.#scheduleSend()
@@ -185,6 +193,21 @@ export class ReplicaFetcher {
     // some of the records does.
     else if (followed.persistedOffset === this.#session.sentPositionOf(followed)?.persistedOffset) return
     if (this.#state === 'syncing') this.#scheduleSend()
+    else if (this.#acceptsPushes) this.#scheduleAcknowledgement(followed)
+  }
+
+  #scheduleAcknowledgement(followed: FollowedPartition): void {
+    if (this.#unacknowledged.size === 0) this.#environment.world.clock.endOfTurn(this.#acknowledge)
+    this.#unacknowledged.add(followed)
+  }
+
+  readonly #acknowledge = (): void => {
+    const persisted = this.#unacknowledged.toArray()
+    this.#unacknowledged.clear()
+    // Otherwise the next request has the persisted offsets.
+    if (!this.#isLongPolling || !this.#acceptsPushes) return
+    const acknowledgement = this.#session.acknowledgement(persisted)
+    if (acknowledgement !== null) this.#connection?.acknowledge(acknowledgement)
   }
 
   stop(): void {
@@ -247,6 +270,7 @@ export class ReplicaFetcher {
     const options = {
       clientId: this.#clientId,
       connectTimeoutMs: Math.min(limits.leaderConnectMs, timeoutMs),
+      onPush: (push: Push, memory: RecordsMemory) => this.#onPush(push, memory),
       // A slow leader gets a growing timeout, because retries would only add to its load.
       get responseTimeoutMs() {
         return responseTimeoutMs()
@@ -289,10 +313,15 @@ export class ReplicaFetcher {
     const request = this.#session.request(fetchable, this.#changed.toArray(), partitionBytesMax)
     this.#changed.clear()
 
-    const waitsForSync = request.hasUnpersisted || this.#unpersisted.size > 0
+    this.#acceptsPushes =
+      request.sessionEpoch > 0 &&
+      connection.versionOf(replicaPush) !== null &&
+      settings.boolean('replica.push.enable')
+    const waitsForSync = !this.#acceptsPushes && (request.hasUnpersisted || this.#unpersisted.size > 0)
     const maxWaitMs = waitsForSync ? 0 : settings.number('replica.fetch.wait.max.ms')
     this.#metrics.requests.add()
     this.#isLongPolling = maxWaitMs > 0
+    const tags = writeFetchSequence(this.#nextSequence())
     const body = {
       replicaState: { replicaId: nodeId, replicaEpoch: brokerEpoch() },
       maxWaitMs,
@@ -303,7 +332,7 @@ export class ReplicaFetcher {
       sessionEpoch: request.sessionEpoch,
       topics: request.topics,
       forgottenTopicsData: request.forgottenTopicsData,
-      _unknownTaggedFields: writeFetchSequence(this.#nextSequence()),
+      _unknownTaggedFields: this.#acceptsPushes ? [...tags, ACCEPTS_PUSHES] : tags,
     }
 
     const { clock } = this.#environment.world
@@ -313,12 +342,7 @@ export class ReplicaFetcher {
       this.#isLongPolling = false
       this.#failures = 0
       if (clock.monotonicMs() < inTimeMs) this.#timeoutDoublings = 0
-      this.#isHandlingResponse = true
-      try {
-        return this.#onFetchResponse(response, memory)
-      } finally {
-        this.#isHandlingResponse = false
-      }
+      return this.#onFetchResponse(response, memory)
     }
     return connection.request(fetch, body, onResponse, maxWaitMs)
   }
@@ -355,42 +379,49 @@ export class ReplicaFetcher {
         const followed = this.#partitions.get(topic.topicId, part.partitionIndex)
         if (followed === undefined) continue
         this.#throttle.record(followed.partition, part.records?.length ?? 0, part.highWatermark)
-        this.#onPartitionResponse(followed, part, memory)
+        const sent = this.#session.sentPositionOf(followed)
+        if (sent !== undefined) this.#onPartitionResponse(followed, sent, part, memory)
       }
     this.#session.onResponse(response.sessionId)
     return fetchedBytes
   }
 
-  #onPartitionResponse(followed: FollowedPartition, part: PartitionResponse, memory: RecordsMemory): void {
-    const sent = this.#session.sentPositionOf(followed)
-    if (sent === undefined) return
-    const { epoch, endOffset } = part.divergingEpoch
-    followed.onFetchResponse(
-      sent,
-      {
-        errorCode: part.errorCode,
-        highWatermark: Number(part.highWatermark),
-        isHighWatermarkCurrent: part.lastStableOffset >= 0n,
-        logStartOffset: Number(part.logStartOffset),
-        divergingEpoch: endOffset < 0n ? null : { epoch, endOffset: Number(endOffset) },
-        hasRecords: part.records !== null && part.records.length > 0,
-        purgeMark: readPurgeMark(part._unknownTaggedFields),
-        restart: readRestart(part._unknownTaggedFields),
-      },
-      part.records ?? NO_RECORDS,
-      memory,
-    )
+  #onPush({ partitions }: Push, memory: RecordsMemory): void {
+    for (const part of partitions) {
+      const followed = this.#partitions.get(part.topicId, part.partitionIndex)
+      if (followed === undefined) continue
+      this.#throttle.record(followed.partition, part.records.length, part.highWatermark)
+      // A push that follows an ignored one would leave a gap, which a compacted log cannot detect.
+      const from = this.#session.agreedPositionOf(followed)
+      if (from?.fetchOffset !== Number(part.fetchOffset)) continue
+      this.#onPartitionResponse(followed, from, part, memory)
+      this.#session.onPushed(followed, from, Number(part.nextOffset))
+    }
+  }
 
-    if (!followed.isPersisted) this.#unpersisted.add(followed)
-    if (followed.nextRequest !== 'records') this.onStateChanged(followed)
-    else if (followed.hasMovedFrom(sent)) this.#changed.add(followed)
+  #onPartitionResponse(
+    followed: FollowedPartition,
+    sent: FollowerPosition,
+    part: PartitionResponse,
+    memory: RecordsMemory,
+  ): void {
+    this.#isHandlingResponse = true
+    try {
+      followed.onFetchResponse(sent, leaderResponseOf(part), part.records ?? NO_RECORDS, memory)
+      if (!followed.isPersisted) this.#unpersisted.add(followed)
+      if (followed.nextRequest !== 'records') this.onStateChanged(followed)
+      else if (followed.hasMovedFrom(sent)) this.#changed.add(followed)
+    } finally {
+      this.#isHandlingResponse = false
+    }
   }
 
   #onRequestsDone(generation: number, fetchedBytes: number): void {
     if (generation !== this.#generation) return
     assert(this.#state === 'fetching', 'only a request in flight completes')
     this.#state = 'idle'
-    if (this.#unpersisted.size === 0 || fetchedBytes >= limits.followerPipelineBytesMin) {
+    const endsPushes = this.#acceptsPushes && fetchedBytes === 0
+    if (this.#unpersisted.size === 0 || endsPushes || fetchedBytes >= limits.followerPipelineBytesMin) {
       this.#scheduleSend()
       return
     }

@@ -16,7 +16,7 @@ export interface Call<Response, Services = unknown> {
   readonly broker: Services
   /** Sends the response. `sent` is called when the socket has taken the bytes or has closed. */
   reply(body: Response, sent?: () => void): void
-  /** Completes a request that gets no response: Produce with acks=0. */
+  /** Completes a request that gets no response, such as Produce with acks=0. */
   completeWithoutResponse(): void
   /** Closes the connection, as Kafka does when no response can carry the error. */
   disconnect(reason: string): void

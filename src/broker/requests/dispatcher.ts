@@ -10,6 +10,7 @@ import type { DecodeBudget } from '../../protocol/codec/budget.ts'
 import { compile } from '../../protocol/codec/compile.ts'
 import { Reader } from '../../protocol/codec/reader.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import { replicaPush } from '../../protocol/extensions/replica-push.ts'
 import { decodeRequestHeader, encodeResponse, type RequestHeader } from '../../protocol/header.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { leaveGroup } from '../../protocol/messages/leave-group.ts'
@@ -215,6 +216,10 @@ export class Dispatcher<Services extends DispatcherServices> {
 
   isProduce(frame: Buffer): boolean {
     return frame.length >= 2 && frame.readInt16BE(0) === produce.key
+  }
+
+  isReplicaPush(frame: Buffer): boolean {
+    return frame.length >= 2 && frame.readInt16BE(0) === replicaPush.key
   }
 
   /** A client may send Produce or LeaveGroup and disconnect at once. It may have retried any other request elsewhere. */

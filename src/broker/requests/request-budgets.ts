@@ -92,6 +92,7 @@ const BUDGETS: Readonly<Record<string, DecodeBudget>> = {
   DescribeUserScramCredentials: changes,
 
   Balance: everyPartition,
+  ReplicaPush: everyPartition,
   Explain: everyPartition,
   Usage: changes,
 }

@@ -6,6 +6,7 @@
 import { drainProducers } from '../../protocol/extensions/drain-producers.ts'
 import { readForwardedClient, type Tagged } from '../../protocol/extensions/forwarding-tags.ts'
 import { readReplica } from '../../protocol/extensions/read-replica.ts'
+import { replicaPush } from '../../protocol/extensions/replica-push.ts'
 import { addPartitionsToTxn } from '../../protocol/messages/add-partitions-to-txn.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { type FetchRequest, type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
@@ -47,6 +48,7 @@ function claimsToBeBroker({ api, apiVersion, request }: RequestContext): boolean
       return readForwardedClient(request as Tagged) !== null
     case drainProducers.key:
     case readReplica.key:
+    case replicaPush.key:
       return true
     case addPartitionsToTxn.key:
       return apiVersion >= FIRST_BROKER_VERSION

@@ -217,6 +217,7 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'log.read.verify.enable': { type: 'BOOLEAN', default: 'true' },
   'produce.forwarding.enable': { type: 'BOOLEAN', default: 'true' },
   'proxied.listeners': { type: 'LIST', default: '' },
+  'replica.push.enable': { type: 'BOOLEAN', default: 'true' },
   'sasl.plain.scram.users.enable': { type: 'BOOLEAN', default: 'false', update: 'read-only' },
   'schema.registry.topic': { type: 'STRING', default: '_schemas', valid: 'non-empty string', internal: true },
   'security.downgrade.enable': { type: 'BOOLEAN', default: 'false', update: 'read-only' },

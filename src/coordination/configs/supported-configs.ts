@@ -161,6 +161,8 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'replica.fetch.wait.max.ms': "Longest time a follower's fetch waits for data.",
   'replica.high.watermark.checkpoint.interval.ms': 'Time between checkpoints of the high watermarks.',
   'replica.lag.time.max.ms': 'Longest time a lagging follower stays in the ISR.',
+  'replica.push.enable':
+    "Lets leaders push new records to this broker's replicas that are in the ISR. With `false`, they fetch each time.",
   'replica.selector.class': "Kafka's `RackAwareReplicaSelector` lets consumers fetch from followers.",
   'replica.silence.timeout.ms':
     'Time without a fetch, at least 500, after which a follower that delays a write leaves the ISR. Unused if `replica.lag.time.max.ms` is set.',

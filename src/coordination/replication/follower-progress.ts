@@ -13,13 +13,18 @@ export interface FollowerProgress {
   /** When the follower last had everything that the leader had. */
   readonly caughtUpMs: number
   readonly lastFetchMs: number
-  readonly leaderEndAtLastFetch: number
+  /** The leader's end offset at an earlier fetch, and the time of that fetch. See `applyFetch`. */
+  readonly goalOffset: number
+  readonly goalMs: number
   /** The sequence number of the fetch that reported this state, or 0. */
   readonly sequence: number
 }
 
 export interface ReportedFetch {
+  /** The follower has persisted everything below it. */
   readonly fetchOffset: number
+  /** It has been sent everything below this offset, which defaults to `fetchOffset`. */
+  readonly logEndOffset?: number
   readonly brokerEpoch: bigint
   readonly nowMs: number
   /** See `FollowerProgress.sequence`. */
@@ -39,7 +44,8 @@ export function unknownFollower(nowMs: number): FollowerProgress {
     brokerEpoch: -1n,
     caughtUpMs: nowMs,
     lastFetchMs: nowMs,
-    leaderEndAtLastFetch: Number.POSITIVE_INFINITY,
+    goalOffset: Number.POSITIVE_INFINITY,
+    goalMs: nowMs,
     sequence: 0,
   }
 }
@@ -50,22 +56,28 @@ export function unknownFollower(nowMs: number): FollowerProgress {
  * The follower is caught up now if it has reached the leader's end offset. It was caught up at its previous
  * fetch if it has reached the end offset of that time. Without the second rule, followers of a busy partition
  * would never count as caught up.
+ *
+ * A follower that has received that offset, but is still syncing it, keeps it as its goal. It may report many times during one
+ * sync, and would never reach a goal that moved with each report.
  */
 export function applyFetch(
   before: FollowerProgress,
-  { fetchOffset, brokerEpoch, nowMs, sequence = 0 }: ReportedFetch,
+  { fetchOffset, logEndOffset = fetchOffset, brokerEpoch, nowMs, sequence = 0 }: ReportedFetch,
   leaderEndOffset: number,
 ): FollowerProgress {
   let { caughtUpMs } = before
   if (fetchOffset >= leaderEndOffset) caughtUpMs = Math.max(caughtUpMs, nowMs)
-  else if (fetchOffset >= before.leaderEndAtLastFetch) caughtUpMs = Math.max(caughtUpMs, before.lastFetchMs)
+  else if (fetchOffset >= before.goalOffset) caughtUpMs = Math.max(caughtUpMs, before.goalMs)
+
+  const keepsGoal = fetchOffset < before.goalOffset && before.goalOffset <= logEndOffset
   return {
     endOffset: fetchOffset,
     reachedOffset: Math.max(fetchOffset, brokerEpoch === before.brokerEpoch ? before.reachedOffset : 0),
     brokerEpoch,
     caughtUpMs,
     lastFetchMs: nowMs,
-    leaderEndAtLastFetch: leaderEndOffset,
+    goalMs: keepsGoal ? before.goalMs : nowMs,
+    goalOffset: keepsGoal ? before.goalOffset : leaderEndOffset,
     sequence,
   }
 }

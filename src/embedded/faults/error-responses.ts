@@ -6,6 +6,7 @@ import { describeHealthError } from '../../broker/handlers/describe-health.ts'
 import { drainProducersError } from '../../broker/handlers/drain-producers.ts'
 import { explainError } from '../../broker/handlers/explain.ts'
 import { readReplicaError } from '../../broker/handlers/read-replica.ts'
+import { replicaPushError } from '../../broker/handlers/replica-push.ts'
 import { usageError } from '../../broker/handlers/usage.ts'
 import { verificationError } from '../../broker/handlers/verification.ts'
 import { describeAclsError } from '../../coordination/acls/describe-acls.ts'
@@ -18,6 +19,7 @@ import { describeHealth } from '../../protocol/extensions/describe-health.ts'
 import { drainProducers } from '../../protocol/extensions/drain-producers.ts'
 import { explain } from '../../protocol/extensions/explain.ts'
 import { readReplica } from '../../protocol/extensions/read-replica.ts'
+import { replicaPush } from '../../protocol/extensions/replica-push.ts'
 import { usage } from '../../protocol/extensions/usage.ts'
 import { digestReplica, discardCorrupt, verifyReplica } from '../../protocol/extensions/verification.ts'
 import { addOffsetsToTxn } from '../../protocol/messages/add-offsets-to-txn.ts'
@@ -159,6 +161,7 @@ export const errorResponders = {
   ManageBucket: responder(manageBucket, backupError),
   BackupStep: responder(backupStep, backupError),
   DrainProducers: responder(drainProducers, drainProducersError),
+  ReplicaPush: responder(replicaPush, replicaPushError),
   ReadReplica: responder(readReplica, readReplicaError),
   Explain: responder(explain, explainError),
   VerifyReplica: responder(verifyReplica, verificationError),

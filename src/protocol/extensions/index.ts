@@ -13,6 +13,7 @@ import { describeHealth } from './describe-health.ts'
 import { drainProducers } from './drain-producers.ts'
 import { explain } from './explain.ts'
 import { readReplica } from './read-replica.ts'
+import { replicaPush } from './replica-push.ts'
 import { reportLoad } from './report-load.ts'
 import { updateTiers } from './tier.ts'
 import { usage } from './usage.ts'
@@ -36,6 +37,7 @@ export const extensionApis = [
   updateBucket,
   manageBucket,
   checkNode,
+  replicaPush,
 ] as unknown as readonly Api[]
 
 export const SLUICE_SOFTWARE_NAME = 'sluice'

@@ -16,6 +16,7 @@ import { fetchHandler } from '../../../src/broker/handlers/fetch.ts'
 import { listOffsetsHandler } from '../../../src/broker/handlers/list-offsets.ts'
 import { offsetForLeaderEpochHandler } from '../../../src/broker/handlers/offset-for-leader-epoch.ts'
 import { produceHandler } from '../../../src/broker/handlers/produce.ts'
+import { replicaPushHandler } from '../../../src/broker/handlers/replica-push.ts'
 import { TopicTraffic } from '../../../src/broker/monitoring/topic-traffic.ts'
 import { Listeners } from '../../../src/broker/network/listeners.ts'
 import type { Partition } from '../../../src/broker/partitions/partition.ts'
@@ -120,6 +121,7 @@ export class ReplicaNode {
       listOffsetsHandler,
       offsetForLeaderEpochHandler,
       produceHandler,
+      replicaPushHandler,
     ]
     const image = (): MetadataImage => this.image
     // The handlers under test use no other services.

@@ -14,6 +14,7 @@ import { describeHealth } from '../../../src/protocol/extensions/describe-health
 import { drainProducers } from '../../../src/protocol/extensions/drain-producers.ts'
 import { explain } from '../../../src/protocol/extensions/explain.ts'
 import { readReplica } from '../../../src/protocol/extensions/read-replica.ts'
+import { replicaPush } from '../../../src/protocol/extensions/replica-push.ts'
 import { usage, usageAction } from '../../../src/protocol/extensions/usage.ts'
 import {
   digestReplica,
@@ -233,6 +234,11 @@ const adminRequests: readonly TypicalRequest[] = [
   typical(usage, () => ({ action: usageAction.describe, toMs: 1 })),
   typical(backup, () => ({ action: backupAction.status })),
   typical(drainProducers, () => ({ brokerId: 1, producers: [], clientIds: [] })),
+  typical(replicaPush, (_, { topicId }) => ({
+    sessionId: 1,
+    sessionEpoch: 1,
+    partitions: [{ topicId, partitionIndex: 0, persistedOffset: 0n }],
+  })),
   typical(readReplica, (_, { topicId }) => ({
     topicId,
     partitionIndex: 0,

@@ -1,0 +1,22 @@
+/** ReplicaPush (1017): a follower acknowledges records while its Fetch stays open. */
+import { errorCode } from '../../protocol/errors.ts'
+import { type PushInput, replicaPush } from '../../protocol/extensions/replica-push.ts'
+import { followerSessions } from '../fetch/follower-session.ts'
+import { needsCluster } from './common/access.ts'
+import { serve } from './common/handler.ts'
+
+export function replicaPushError(_request: unknown, code: number): PushInput {
+  return { errorCode: code, partitions: [] }
+}
+
+export const replicaPushHandler = serve(
+  replicaPush,
+  needsCluster('CLUSTER_ACTION', replicaPushError),
+  (request, call) => {
+    const session = call.broker.fetchSessions.session(request.sessionId)
+    const parked = session && followerSessions.get(session)?.parked
+    if (parked?.acknowledge(request, call.connection)) call.completeWithoutResponse()
+    // The Fetch has ended meanwhile. The next one repeats the persisted offsets.
+    else call.reply(replicaPushError(request, errorCode.INVALID_FETCH_SESSION_EPOCH))
+  },
+)
