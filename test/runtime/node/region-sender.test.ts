@@ -168,3 +168,12 @@ it('holds a region until its read has ended, and closes if that fails', async ()
   read.mock.calls[0][4](new DiskError('EIO', path, 'I/O error'), 0)
   await vi.waitFor(() => expect(events).toEqual(['closed', 'sent']))
 })
+
+it('copies in large pieces if sendfile keeps failing', async () => {
+  const { connection, receive } = await connected()
+  const send = vi.fn(() => 0)
+  connection.writeWithRegions([regionOf(fileWith({ pageCache: { holds: () => true, send } }))], () => {})
+  connection.end()
+  expect((await receive()).equals(CONTENT)).toBe(true)
+  expect(send.mock.calls.length).toBeLessThan(40)
+})

@@ -33,6 +33,8 @@ export class RegionSender {
   /** The next part of the first write, and how much of it is sent. */
   #partIndex = 0
   #partBytesSent = 0
+  /** Doubles while `sendfile` sends nothing, so that a file system without it costs few system calls. */
+  #copyBytes = WAITING_WRITE_BYTES
 
   constructor(socket: Socket, owner: RegionSenderOwner) {
     this.#socket = socket
@@ -87,10 +89,12 @@ export class RegionSender {
 
     const sentBytes = pageCache.send(descriptor, position, length)
     if (sentBytes > 0) {
+      this.#copyBytes = WAITING_WRITE_BYTES
       this.#advance(region, sentBytes)
       return true
     }
-    const buffer = Buffer.allocUnsafe(Math.min(length, WAITING_WRITE_BYTES))
+    const buffer = Buffer.allocUnsafe(Math.min(length, this.#copyBytes))
+    this.#copyBytes = Math.min(2 * this.#copyBytes, limits.readChunkBytes)
     try {
       this.#onRead(region, buffer, region.file.readSync(buffer, 0, buffer.length, position))
     } catch (error) {

@@ -73,7 +73,8 @@ function bindSystemCalls(bind: Binder): SystemCalls {
       if (address === MAP_FAILED) return false
       const status = mincore(address, mappedBytes, residency)
       munmap(address, mappedBytes)
-      return status === 0 && !residency.subarray(0, pages).includes(0)
+      // Only the lowest bit of each byte is defined.
+      return status === 0 && residency.subarray(0, pages).every((page) => (page & 1) === 1)
     },
 
     sendfile(socket, file, position, length) {
