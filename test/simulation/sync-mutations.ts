@@ -15,6 +15,12 @@ export const syncMutations: readonly Mutation[] = [
     to: '    if (dirEntries && parentDir) jobs.push(',
   },
   {
+    name: 'a pushed record counts before its acknowledgement',
+    file: 'src/broker/fetch/follower-session.ts',
+    from: '      target.persistedOffset = persistedOffset\n',
+    to: '      target.persistedOffset = target.fetchOffset\n',
+  },
+  {
     name: 'the journal is not replayed',
     file: 'src/storage/journal/journal-replay.ts',
     from: '    if (fits) writeUsingReserve(environment, file, write)\n',
@@ -24,7 +30,7 @@ export const syncMutations: readonly Mutation[] = [
   {
     name: 'the journal is not synced',
     file: 'src/storage/journal/journal-ring.ts',
-    from: '(error === null ? file.sync(done) : done(error))',
-    to: '(error === null && position < RING_POSITION ? file.sync(done) : done(error))',
+    from: '(error === null ? this.#file.sync(done) : done(error))',
+    to: '(error === null && position < RING_POSITION ? this.#file.sync(done) : done(error))',
   },
 ]

@@ -11,6 +11,7 @@ import { FakeSocket } from './support/fake-socket.ts'
 
 const PRODUCE = 0
 const OTHER = 3
+const INTERIM = 99
 
 function frame(apiKey: number, label: string): Buffer {
   const body = Buffer.concat([Buffer.from([0, apiKey]), Buffer.from(label)])
@@ -40,6 +41,7 @@ function open(memoryBytesMax = 1_000_000) {
     frameSizeBytesMax: () => limits.frameSizeBytesMax,
     isServing: () => true,
     mayOverlap: (bytes) => bytes.readInt16BE(0) === PRODUCE,
+    isInterim: (bytes) => bytes.readInt16BE(0) === INTERIM,
     isHeld: () => false,
     outlivesClient: (bytes) => bytes.readInt16BE(0) === PRODUCE,
     dispatch: (_, exchange) => begun.push({ label: exchange.frame.subarray(2).toString(), exchange }),
@@ -230,5 +232,55 @@ describe('ClientConnection', () => {
     socket.destroy()
     connection.close('again')
     expect(told).toBe(1)
+  })
+})
+
+describe('during a long poll', () => {
+  function polling() {
+    const opened = open()
+    opened.socket.feed(frame(OTHER, 'poll'))
+    opened.connection.setAdmitsInterim(true)
+    return opened
+  }
+
+  it('an interim request starts at once, gets no response, and overtakes no other request', () => {
+    const { socket, answer, turn, labels } = polling()
+    socket.feed(Buffer.concat([frame(INTERIM, 'a'), frame(OTHER, 'next'), frame(INTERIM, 'b')]))
+    answer('a')
+    expect(labels()).toEqual(['poll', 'a'])
+    answer('poll')
+    turn()
+    expect(socket.writes).toEqual(['poll'])
+  })
+
+  it('an interim request that is not admitted waits for its turn', () => {
+    const { socket, connection, answer, turn, labels } = polling()
+    connection.setAdmitsInterim(false)
+    socket.feed(frame(INTERIM, 'a'))
+    expect(labels()).toEqual(['poll'])
+    answer('poll')
+    answer('a')
+    turn()
+    expect(socket.writes).toEqual(['polla'])
+  })
+
+  it('a lack of memory does not stop interim requests', () => {
+    const { socket, connection, memory } = open(1_000)
+    memory.reserve(2_000)
+    socket.feed(frame(OTHER, 'poll'))
+    expect(socket.paused).toBe(true)
+    connection.setAdmitsInterim(true)
+    expect(socket.paused).toBe(false)
+    socket.feed(frame(OTHER, 'next'))
+    expect(socket.paused).toBe(true)
+  })
+
+  it('an interim frame is sent at once, and released if the connection has closed', () => {
+    const { socket, connection } = polling()
+    connection.sendInterim([Buffer.from('early')], () => {})
+    connection.close('test')
+    let releases = 0
+    connection.sendInterim([Buffer.from('late')], () => releases++)
+    expect([socket.writes, releases]).toEqual([['early'], 1])
   })
 })

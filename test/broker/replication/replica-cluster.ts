@@ -46,6 +46,7 @@ import type { TestClock } from '../../storage/support/world.ts'
 import { stepUntilSettled } from '../../support/wait.ts'
 import { metricLines } from '../support/metric-values.ts'
 import { MemoryNetwork } from './memory-network.ts'
+import { batch } from './replication-requests.ts'
 
 export const TOPIC = 't'
 const PORT = 9092
@@ -371,4 +372,25 @@ export async function startReplicas(options?: Parameters<typeof ReplicaCluster.s
   const cluster = await ReplicaCluster.start(options)
   onTestFinished(() => cluster.stop())
   return cluster
+}
+
+/** Appends straight to a leader's log. */
+export function append(made: ReplicaCluster, id: number, count = 1, index = 0): void {
+  const outcome = made
+    .node(id)
+    .partition(index)
+    .append(batch(count), { origin: 'client', nowMs: made.clock.nowMs })
+  if (!outcome.ok) throw new Error(outcome.message)
+}
+
+/** Holds a node's syncs. Each completes when the test calls its collected callback. */
+export function holdSyncs(made: ReplicaCluster, id: number): (() => void)[] {
+  const held: (() => void)[] = []
+  const { storage } = made.node(id)
+  const { later } = storage
+  storage.later = (callback, operation) => {
+    if (operation === 'sync') held.push(callback)
+    else later(callback, operation)
+  }
+  return held
 }

@@ -2,31 +2,10 @@
 
 import { describe, expect, it } from 'vitest'
 import { unchangedPartition } from '../../../src/coordination/metadata/partitions/unchanged-partition.ts'
-import { type ReplicaCluster, startReplicas } from './replica-cluster.ts'
-import { batch, produceTo } from './replication-requests.ts'
+import { append, holdSyncs, type ReplicaCluster, startReplicas } from './replica-cluster.ts'
+import { produceTo } from './replication-requests.ts'
 
 const RACK_AWARE = 'org.apache.kafka.common.replica.RackAwareReplicaSelector'
-
-/** Appends straight to a leader's log. */
-function append(made: ReplicaCluster, id: number, count = 1, index = 0): void {
-  const outcome = made
-    .node(id)
-    .partition(index)
-    .append(batch(count), { origin: 'client', nowMs: made.clock.nowMs })
-  if (!outcome.ok) throw new Error(outcome.message)
-}
-
-/** Holds a node's syncs. Each completes when the test calls its collected callback. */
-function holdSyncs(made: ReplicaCluster, id: number): (() => void)[] {
-  const held: (() => void)[] = []
-  const { storage } = made.node(id)
-  const { later } = storage
-  storage.later = (callback, operation) => {
-    if (operation === 'sync') held.push(callback)
-    else later(callback, operation)
-  }
-  return held
-}
 
 function ends(made: ReplicaCluster, index = 0): number[] {
   return [...made.nodes.values()].map((node) => node.partition(index).log.logEndOffset)
@@ -36,9 +15,12 @@ function highWatermarks(made: ReplicaCluster, index = 0): number[] {
   return [...made.nodes.values()].map((node) => node.partition(index).log.highWatermark)
 }
 
-describe('replication', () => {
+describe.each(['true', 'false'])('replication with replica.push.enable=%s', (push) => {
+  const start: typeof startReplicas = (options = {}) =>
+    startReplicas({ ...options, settings: { 'replica.push.enable': push, ...options.settings } })
+
   it('acknowledges acks=all when every ISR member has persisted it, with byte-identical logs', async () => {
-    const made = await startReplicas()
+    const made = await start()
     const client = await made.connect(1)
     const answers = Array.from({ length: 20 }, (_, i) =>
       produceTo(client, made.topicId, { count: 3, value: `r${i}` }),
@@ -56,7 +38,7 @@ describe('replication', () => {
   })
 
   it('counts only persisted records, but fetches without waiting for the sync', async () => {
-    const made = await startReplicas()
+    const made = await start()
     const { storage } = made.node(2)
     const { later } = storage
     const held = holdSyncs(made, 2)
@@ -76,7 +58,7 @@ describe('replication', () => {
   })
 
   it('reports a partial sync at once while the rest is syncing', async () => {
-    const made = await startReplicas()
+    const made = await start()
     const held = holdSyncs(made, 2)
     append(made, 1, 2)
     await made.until(() => made.node(2).partition().log.logEndOffset === 2)
@@ -90,7 +72,7 @@ describe('replication', () => {
   })
 
   it('releases response memory once the log has written it', async () => {
-    const made = await startReplicas()
+    const made = await start()
     const name = 'sluice_replication_receive_memory_bytes'
     const copySome = async () => {
       const until = made.node(1).partition().log.logEndOffset + 400
@@ -111,7 +93,7 @@ describe('replication', () => {
   })
 
   it('sends about one request per response, which carries the persisted offset', async () => {
-    const made = await startReplicas()
+    const made = await start()
     const client = await made.connect(1)
     const requests = 'kafka_server_fetcherstats_requests_total'
     const before = made.node(2).metric(requests)
@@ -121,7 +103,7 @@ describe('replication', () => {
   })
 
   it('is idle while there is nothing to replicate', async () => {
-    const made = await startReplicas({ assignments: Array.from({ length: 50 }, () => [1, 2, 3]) })
+    const made = await start({ assignments: Array.from({ length: 50 }, () => [1, 2, 3]) })
     await made.run(1_000)
     const before = made.node(2).metric('kafka_server_fetcherstats_requests_total')
     await made.run(5_000)
@@ -132,7 +114,7 @@ describe('replication', () => {
     ['at once where consumers may read from them', RACK_AWARE, 20],
     ['in a while elsewhere', '', 120],
   ])('sends followers a high watermark without new records: %s', async (_where, selector, msMax) => {
-    const made = await startReplicas({ settings: { 'replica.selector.class': selector } })
+    const made = await start({ settings: { 'replica.selector.class': selector } })
     append(made, 1)
     await made.until(() => made.node(1).partition().log.highWatermark === 1)
     const tookMs = await made.until(() => highWatermarks(made).every((offset) => offset === 1))
@@ -140,7 +122,7 @@ describe('replication', () => {
   })
 
   it('adds a new partition while a fetch is in flight', async () => {
-    const made = await startReplicas({
+    const made = await start({
       assignments: [
         [1, 2],
         [1, 3],
@@ -164,7 +146,7 @@ describe('replication', () => {
   })
 
   it('continues with other partitions when one cannot be fetched', async () => {
-    const made = await startReplicas({
+    const made = await start({
       assignments: [
         [1, 2, 3],
         [1, 2, 3],

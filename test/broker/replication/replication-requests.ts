@@ -11,10 +11,10 @@ interface Sequenced {
   readonly baseSequence: number
 }
 
-export function batch(count = 1, value = 'v', producer?: Sequenced): Buffer {
+export function batch(count = 1, value = 'v', producer?: Sequenced, key: string | null = null): Buffer {
   return testBatch({
     ...producer,
-    records: Array.from({ length: count }, (_, i) => ({ key: null, value: `${value}${i}` })),
+    records: Array.from({ length: count }, (_, i) => ({ key, value: `${value}${i}` })),
   })
 }
 
@@ -27,6 +27,7 @@ export async function produceTo(
     count?: number
     index?: number
     timeoutMs?: number
+    key?: string
     value?: string
     producer?: Sequenced
   } = {},
@@ -36,7 +37,7 @@ export async function produceTo(
     transactionalId: null,
     acks,
     timeoutMs,
-    topicData: [{ topicId, partitionData: [{ index, records: batch(count, value, producer) }] }],
+    topicData: [{ topicId, partitionData: [{ index, records: batch(count, value, producer, options.key) }] }],
   })
   const part = answer.responses[0]?.partitionResponses[0]
   if (part === undefined) throw new Error('an answer without the partition')

@@ -1,0 +1,18 @@
+import { expect, it } from 'vitest'
+import { readUuid, uuidBytes } from '../../src/protocol/uuid.ts'
+
+it('tells apart cached ids that differ in any one byte, in a buffer that is reused', () => {
+  const buffer = Buffer.alloc(18)
+  for (let step = 0; step < 600; step++) {
+    buffer[1 + (step % 16)]++
+    const text = buffer.toString('base64url', 1, 17)
+    for (const _ of ['new', 'cached']) {
+      expect(readUuid(buffer, 1)).toBe(text)
+      expect([...uuidBytes(text)]).toEqual([...buffer.subarray(1, 17)])
+    }
+  }
+})
+
+it.for(['', 'A'.repeat(21), `${'A'.repeat(21)}B`])('has no bytes for %j', (text) => {
+  expect(uuidBytes(text)).toBeNull()
+})
