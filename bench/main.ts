@@ -53,6 +53,11 @@ export const bench: Suite = {
       summary: 'The time in which a KIP-848 group of ten members settles',
       duration: UNDER_A_MINUTE,
     },
+    history: {
+      summary: 'The cost of fetching history with verification, with a plain copy and with sendfile',
+      needs: 'Linux',
+      duration: MINUTES,
+    },
     iceberg: {
       summary:
         "The Iceberg sink's rows per CPU second, its memory, and the delay until a record can be queried",
@@ -78,6 +83,11 @@ export const bench: Suite = {
       summary: 'NEXMark on sluice/streams and on Kafka Streams',
       needs: 'Linux, Java, Maven',
       duration: TENS_OF_MINUTES,
+    },
+    pauses: {
+      summary: 'Each pause of three brokers under 10,000 records a second, with its cause',
+      needs: 'Linux',
+      duration: MINUTES,
     },
     registry: {
       summary: "The Schema Registry's start time, memory and lookups",

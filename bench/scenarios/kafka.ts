@@ -4,7 +4,7 @@
  * - Words select the scenarios that have a row whose name contains one of them.
  * - `--rounds N` (3) follow one unmeasured turn of each scenario.
  * - `--warm-up SECONDS` (60) of load precede them, and twice that on three nodes.
- * - `--baseline FILE` compares with the `bin/sluice.js` of another build instead of Kafka.
+ * - `--baseline FILE` compares with the `bin/sluice.js` of another build instead of Kafka, or beside it with `--kafka`.
  * - `--baseline-set KEY=VALUE` gives the baseline a config. It can be repeated.
  * - `--chart FILE` writes the ratios as SVG.
  */
@@ -22,6 +22,7 @@ const { values: options, positionals: words } = parseArgs({
     'warm-up': { type: 'string', default: '60' },
     baseline: { type: 'string' },
     'baseline-set': { type: 'string', multiple: true },
+    kafka: { type: 'boolean' },
     chart: { type: 'string' },
   },
 })
@@ -32,15 +33,19 @@ const selected = scenarios.filter(
   ({ rows }) => words.length === 0 || rows.some(({ name }) => words.some((word) => name.includes(word))),
 )
 if (selected.length === 0) throw new Error(`No row contains ${words.join(' or ')}`)
-const peer =
-  options.baseline === undefined
-    ? KAFKA
-    : { name: 'Baseline', program: options.baseline, configs: options['baseline-set'] }
+const products = [SLUICE]
+if (options.baseline !== undefined)
+  products.push({ name: 'Baseline', program: options.baseline, configs: options['baseline-set'] })
+if (options.baseline === undefined || options.kafka) products.push(KAFKA)
 // Exiting runs the handlers that stop the brokers.
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1))
 
 async function measure(scenario: Scenario, clusters: readonly Cluster[]): Promise<Result[]> {
-  const results: Result[] = scenario.rows.map((row) => ({ ...row, samples: [[], []], floors: [] }))
+  const results: Result[] = scenario.rows.map((row) => ({
+    ...row,
+    samples: clusters.map(() => []),
+    floors: [],
+  }))
   for (const cluster of clusters) await scenario.turn(cluster, true)
   for (let round = 0; round < rounds; round++) {
     for (const cluster of round % 2 === 0 ? clusters : clusters.toReversed()) {
@@ -55,14 +60,12 @@ async function measure(scenario: Scenario, clusters: readonly Cluster[]): Promis
 }
 
 const all: Result[] = []
-console.log(tableHead([SLUICE, peer]))
+console.log(tableHead(products))
 for (const group of Map.groupBy(selected, ({ nodes, disk = 'local' }) => `${nodes} ${disk}`).values()) {
   const [{ nodes, disk }] = group
   const hasTls = nodes === 1
-  const clusters = [
-    await startCluster(SLUICE, nodes, hasTls, disk),
-    await startCluster(peer, nodes, hasTls, disk),
-  ]
+  const clusters: Cluster[] = []
+  for (const product of products) clusters.push(await startCluster(product, nodes, hasTls, disk))
   for (const cluster of clusters) await warmUp(cluster, warmUpSeconds * (nodes === 1 ? 1_000 : 2_000))
   for (const scenario of group)
     for (const result of await measure(scenario, clusters)) {

@@ -5,16 +5,19 @@
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { basename } from 'node:path'
-import { PerformanceObserver } from 'node:perf_hooks'
+import { constants, PerformanceObserver } from 'node:perf_hooks'
 
 const PAUSE_MS = 20
 const TICK_MS = 4
 /** Collections are reported a little after they end. */
 const REPORT_DELAY_MS = 100
 const SPAN_MS_MIN = 1
+/** The position of the steal time in `/proc/stat`, and its unit. */
+const STEAL = { field: 8, unitMs: 10 }
 
 const { openSync, readSync, readlinkSync, existsSync } = fs
 const schedstat = openSync('/proc/thread-self/schedstat', 'r')
+const machineStat = openSync('/proc/stat', 'r')
 const text = Buffer.alloc(128)
 const spans: { name: string; startTime: number; duration: number }[] = []
 
@@ -27,11 +30,17 @@ function fileOf(pathOrDescriptor: unknown): string {
   return basename(existsSync(link) ? readlinkSync(link) : String(pathOrDescriptor))
 }
 
+function readFields(descriptor: number): number[] {
+  return text
+    .toString('latin1', 0, readSync(descriptor, text, 0, text.length, 0))
+    .split(/ +/)
+    .map(Number)
+}
+
 function sample() {
-  const [runningNs, waitingNs] = text
-    .toString('latin1', 0, readSync(schedstat, text, 0, text.length, 0))
-    .split(' ')
-  return { atMs: performance.now(), runningMs: Number(runningNs) / 1e6, waitingMs: Number(waitingNs) / 1e6 }
+  const [runningNs, waitingNs] = readFields(schedstat)
+  const stolenMs = readFields(machineStat)[STEAL.field] * STEAL.unitMs
+  return { atMs: performance.now(), runningMs: runningNs / 1e6, waitingMs: waitingNs / 1e6, stolenMs }
 }
 
 function reportPause(from: ReturnType<typeof sample>, to: ReturnType<typeof sample>): void {
@@ -40,6 +49,7 @@ function reportPause(from: ReturnType<typeof sample>, to: ReturnType<typeof samp
     { name: 'paused', duration: to.atMs - from.atMs },
     { name: 'running', duration: to.runningMs - from.runningMs },
     { name: 'waiting for a core', duration: to.waitingMs - from.waitingMs },
+    { name: 'cores taken by the host', duration: to.stolenMs - from.stolenMs },
     ...during,
   ]
   report(from.atMs, times.map(({ name, duration }) => `${name} ${Math.round(duration)} ms`).join(', '))
@@ -74,7 +84,11 @@ syncBuiltinESMExports()
 new PerformanceObserver((list) => {
   for (const { startTime, duration, detail } of list.getEntries())
     if (duration >= SPAN_MS_MIN)
-      spans.push({ name: detail.kind === 1 ? 'young collection' : 'full collection', startTime, duration })
+      spans.push({
+        name: detail.kind === constants.NODE_PERFORMANCE_GC_MINOR ? 'young collection' : 'full collection',
+        startTime,
+        duration,
+      })
 }).observe({ type: 'gc' })
 
 let last = sample()

@@ -4,16 +4,16 @@ import type { Product } from './cluster.ts'
 import type { Row, Sample } from './scenarios.ts'
 
 export interface Result extends Row {
-  /** Sluice's and its peer's, with one sample per round. */
-  readonly samples: readonly [Sample[], Sample[]]
+  /** Sluice's and then each peer's, with one sample per round. */
+  readonly samples: readonly Sample[][]
   readonly floors: number[]
 }
 
 const totalOf = (sample: Sample): number => (typeof sample === 'number' ? sample : sample.total)
 
-/** Sluice's advantage, from the medians. Below 1 its peer is ahead. */
-function ratioOf({ unit, samples: [own, peers] }: Result): number {
-  const ratio = median(peers.map(totalOf)) / median(own.map(totalOf))
+/** Sluice's advantage over the last peer, from the medians. Below 1 its peer is ahead. */
+function ratioOf({ unit, samples }: Result): number {
+  const ratio = median(samples.at(-1).map(totalOf)) / median(samples[0].map(totalOf))
   return unit === 'MB/s' ? 1 / ratio : ratio
 }
 
@@ -22,7 +22,7 @@ const rounded = (value: number): string =>
 
 export function tableHead(products: readonly Product[]): string {
   const columns = products.map(({ name }) => `${name} | User + system`).join(' | ')
-  return `| | Unit | ${columns} | Floor | Ratio |\n|---|---|--:|--:|--:|--:|--:|--:|`
+  return `| | Unit | ${columns} | Floor | Ratio |\n|---|---|${'--:|--:|'.repeat(products.length + 1)}`
 }
 
 export function medianAndRange(values: readonly number[]): string {

@@ -5,7 +5,7 @@ import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { holdMemory } from '../held-memory.ts'
 import { endToEnd } from '../latency.ts'
 import { percentile } from '../percentile.ts'
-import { type Cluster, type Disk, startCluster } from './cluster.ts'
+import { type Cluster, type Disk, KAFKA, startCluster } from './cluster.ts'
 import { connectKafkajs } from './kafkajs-load.ts'
 import { decode, frameOf } from './link.ts'
 import { consume, LARGE_RECORDS, type ProduceLoad, produceAll, SMALL_RECORDS, verify } from './loads.ts'
@@ -14,7 +14,7 @@ import { createTopic, type Durability, deleteTopic, type Topic, withLink } from 
 export interface Row {
   readonly name: string
   /** Less is better, except for MB/s. */
-  readonly unit: 'CPU s/GB' | 'CPU ms' | 'MB/s' | 'ms' | 'MB'
+  readonly unit: 'CPU s/GB' | 'CPU ms' | 'cores' | 'MB/s' | 'ms' | 'MB'
   /** Set if the row compares with passing this much through a socket into a file. */
   readonly floorGigabytes?: number | undefined
 }
@@ -48,7 +48,9 @@ const HELD_BYTES = 1024 ** 3
 const LATENCY = { recordsPerSecond: 10_000, warmUpMs: 2_000, measureMs: 10_000 }
 /** At 1,000 requests per second, the JIT compilers need this long for the small produce and fetch paths. */
 const LATENCY_WARM_UP_MS = 30_000
-const KAFKAJS = { partitions: 24, firstWarmUpMs: 120_000, warmUpMs: 5_000, measureMs: 20_000 }
+const KAFKAJS = { partitions: 24, warmUpMs: 3_000, measureMs: 15_000 }
+const KAFKAJS_FIRST_WARM_UP_MS = { sluice: 45_000, kafka: 120_000 }
+const SMALL_BATCHES = { partitions: 100, warmUpMs: 12_000, measureMs: 3_000 }
 const METADATA = { topics: 110, partitions: 100, requests: 200 }
 const IDLE_MS = 10_000
 
@@ -127,13 +129,16 @@ function latency(name: string, nodes: 1 | 3, acks: 1 | -1, durability: Durabilit
     rows: [
       { name: `End-to-end p50, ${name}`, unit: 'ms' },
       { name: `End-to-end p99, ${name}`, unit: 'ms' },
+      { name: `Busy cores, ${name}`, unit: 'cores' },
     ],
     turn: (cluster, isWarmUp) =>
       onTopic(cluster, 1, durability, async (topic) => {
         const load = { ...LATENCY, acks, ...(isWarmUp && { warmUpMs: LATENCY_WARM_UP_MS }) }
-        const { p50Ms, p99Ms } = await endToEnd(cluster.nodes[0], topic.name, load)
+        const { result, cpuSeconds, seconds } = await timed(cluster, () =>
+          endToEnd(cluster.nodes[0], topic.name, load),
+        )
         await verify(topic, ((load.warmUpMs + load.measureMs) * load.recordsPerSecond) / 1_000)
-        return [p50Ms, p99Ms]
+        return [result.p50Ms, result.p99Ms, cpuSeconds / seconds]
       }),
   }
 }
@@ -161,16 +166,45 @@ function kafkajsApplication(disk: Disk): Scenario {
     ],
     turn: (cluster, isWarmUp) =>
       onTopic(cluster, KAFKAJS.partitions, 'default', (topic) =>
-        run(cluster, topic, isWarmUp ? KAFKAJS.firstWarmUpMs : KAFKAJS.warmUpMs),
+        run(
+          cluster,
+          topic,
+          isWarmUp
+            ? KAFKAJS_FIRST_WARM_UP_MS[cluster.product === KAFKA ? 'kafka' : 'sluice']
+            : KAFKAJS.warmUpMs,
+        ),
       ),
   }
 }
 
-/** Batches of 1 KB to 100 partitions. */
+/** Batches of 1 KB. A turn has a fixed duration, because the brokers' rates differ many times over. */
 function smallBatches(disk: Disk, durability: Durability): Scenario {
-  const load = { partitions: 100, recordBytes: 100, batchRecords: 9, batches: 100_000, batchesPerRequest: 10 }
-  const rate = `Small batches, ${disk} disk, ${durability === 'sync' ? 'both' : 'neither'} syncing`
-  return { ...throughput({ ...load, durability, rate }), disk }
+  const batches = { recordBytes: 100, batchRecords: 9, batches: 5_000, batchesPerRequest: 10 }
+  const load: ProduceLoad = { acks: -1, connections: 4, inFlight: 5, codec: 'none', ...batches }
+  const run = async (topic: Topic, forMs: number): Promise<Sample[]> => {
+    // A log's first sync also covers its new files.
+    const first = await produceAll(topic, { ...load, batches: 2 * SMALL_BATCHES.partitions })
+    let records = 0
+    const startedMs = performance.now()
+    while (performance.now() - startedMs < forMs) records += await produceAll(topic, load)
+    const rate = (records * load.recordBytes) / 1_000 / (performance.now() - startedMs)
+    await verify(topic, first + records)
+    return [rate]
+  }
+  return {
+    nodes: 1,
+    disk,
+    rows: [
+      {
+        name: `Small batches, ${disk} disk, ${durability === 'sync' ? 'syncing' : 'no syncs'}`,
+        unit: 'MB/s',
+      },
+    ],
+    turn: (cluster, isWarmUp) =>
+      onTopic(cluster, SMALL_BATCHES.partitions, durability, (topic) =>
+        run(topic, isWarmUp ? SMALL_BATCHES.warmUpMs : SMALL_BATCHES.measureMs),
+      ),
+  }
 }
 
 /** Leaves its partitions behind, so it is the last scenario on its cluster. */
