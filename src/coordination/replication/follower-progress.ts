@@ -13,9 +13,9 @@ export interface FollowerProgress {
   /** When the follower last had everything that the leader had. */
   readonly caughtUpMs: number
   readonly lastFetchMs: number
-  /** The leader's end offset at an earlier fetch, and the time of that fetch. See `applyFetch`. */
-  readonly goalOffset: number
-  readonly goalMs: number
+  readonly leaderEndAtLastFetch: number
+  /** An earlier end offset of the leader that the follower was sent and is still syncing, and the time of that offset. */
+  readonly syncing: { readonly offset: number; readonly atMs: number } | null
   /** The sequence number of the fetch that reported this state, or 0. */
   readonly sequence: number
 }
@@ -44,8 +44,8 @@ export function unknownFollower(nowMs: number): FollowerProgress {
     brokerEpoch: -1n,
     caughtUpMs: nowMs,
     lastFetchMs: nowMs,
-    goalOffset: Number.POSITIVE_INFINITY,
-    goalMs: nowMs,
+    leaderEndAtLastFetch: Number.POSITIVE_INFINITY,
+    syncing: null,
     sequence: 0,
   }
 }
@@ -57,27 +57,32 @@ export function unknownFollower(nowMs: number): FollowerProgress {
  * fetch if it has reached the end offset of that time. Without the second rule, followers of a busy partition
  * would never count as caught up.
  *
- * A follower that has received that offset, but is still syncing it, keeps it as its goal. It may report many times during one
- * sync, and would never reach a goal that moved with each report.
+ * A follower may report many times during one sync, and then never meets the second rule either. So one end offset that it was sent
+ * is kept until it has persisted it.
  */
 export function applyFetch(
   before: FollowerProgress,
   { fetchOffset, logEndOffset = fetchOffset, brokerEpoch, nowMs, sequence = 0 }: ReportedFetch,
   leaderEndOffset: number,
 ): FollowerProgress {
-  let { caughtUpMs } = before
-  if (fetchOffset >= leaderEndOffset) caughtUpMs = Math.max(caughtUpMs, nowMs)
-  else if (fetchOffset >= before.goalOffset) caughtUpMs = Math.max(caughtUpMs, before.goalMs)
+  let { caughtUpMs, syncing } = before
+  if (syncing !== null && fetchOffset >= syncing.offset) {
+    caughtUpMs = Math.max(caughtUpMs, syncing.atMs)
+    syncing = null
+  }
 
-  const keepsGoal = fetchOffset < before.goalOffset && before.goalOffset <= logEndOffset
+  if (fetchOffset >= leaderEndOffset) caughtUpMs = Math.max(caughtUpMs, nowMs)
+  else if (fetchOffset >= before.leaderEndAtLastFetch) caughtUpMs = Math.max(caughtUpMs, before.lastFetchMs)
+  else if (logEndOffset >= before.leaderEndAtLastFetch)
+    syncing ??= { offset: before.leaderEndAtLastFetch, atMs: before.lastFetchMs }
   return {
     endOffset: fetchOffset,
     reachedOffset: Math.max(fetchOffset, brokerEpoch === before.brokerEpoch ? before.reachedOffset : 0),
     brokerEpoch,
     caughtUpMs,
     lastFetchMs: nowMs,
-    goalMs: keepsGoal ? before.goalMs : nowMs,
-    goalOffset: keepsGoal ? before.goalOffset : leaderEndOffset,
+    leaderEndAtLastFetch: leaderEndOffset,
+    syncing,
     sequence,
   }
 }

@@ -1,5 +1,7 @@
 /** Limits of the replication state machines. Coordination code may not import the runtime's `limits.ts`. */
 export const replicationLimits = {
+  /** The high watermark waits this long for a follower that trails by at most this long, so that it can join the ISR. */
+  joinWaitMs: 200,
   /** How long a leader with an unverified log waits for followers that have not reported. */
   logVerificationMs: 2_000,
   /** Leader epochs in a follower's log summary. */

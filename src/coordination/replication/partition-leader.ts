@@ -19,6 +19,7 @@ import {
   unknownFollower,
 } from './follower-progress.ts'
 import { isrSurplus } from './insync-replicas.ts'
+import { replicationLimits } from './limits.ts'
 
 /** A partition in the committed metadata. */
 export interface LeaderPartition {
@@ -128,6 +129,8 @@ export class PartitionLeader {
   #hasEnded = false
   #followers = new Map<number, FollowerProgress>()
   #proposed: ReadonlySet<number> | null = null
+  /** A follower outside the ISR that the high watermark waits for. See `#maybeAwaitJoin`. */
+  #joining: { readonly replica: number; readonly untilMs: number } | null = null
   /** The last proposal was rejected. Expansions wait for the next tick or metadata change. */
   #wasRejected = false
   #brokerEpochs: ReadonlyMap<number, bigint> = new Map()
@@ -289,7 +292,7 @@ export class PartitionLeader {
     if (this.#hasEnded) return NO_EFFECTS
     let lowest = this.#endOffset
     for (const [replica, { endOffset }] of this.#followers) {
-      if (!this.#isInMaximalIsr(replica)) continue
+      if (!this.#isInMaximalIsr(replica) && replica !== this.#joining?.replica) continue
       if (endOffset === null) return this.#maybeRemoveSilent()
       lowest = Math.min(lowest, endOffset)
     }
@@ -334,8 +337,11 @@ export class PartitionLeader {
     if (before === undefined || this.#hasEnded) return NO_EFFECTS
     // Ignore a delayed fetch from an earlier incarnation, whose data may be lost (KIP-903).
     if (event.brokerEpoch < before.brokerEpoch || isOutdated(before, event)) return NO_EFFECTS
-    this.#followers.set(event.replica, applyFetch(before, event, this.#endOffset))
+    const after = applyFetch(before, event, this.#endOffset)
+    this.#followers.set(event.replica, after)
     this.#silent.delete(event.replica)
+    if (!this.#endOverdueJoin(event.nowMs) && after.caughtUpMs > before.caughtUpMs)
+      this.#maybeAwaitJoin(event.replica, after)
 
     const canProgress = event.isLogCorrupt !== true
     const isStalled = canProgress && before.endOffset !== null && event.fetchOffset <= before.endOffset
@@ -367,21 +373,45 @@ export class PartitionLeader {
    * follower that is fetching now and those at the log end, whose next fetch may be far off.
    */
   #maybeExpandIsr(fetching: number | null = null): readonly LeaderEffect[] {
-    if (this.#proposed !== null || this.#wasRejected || this.#hasEnded || !this.isUnderReplicated)
-      return NO_EFFECTS
+    if (!this.#mayExpandIsr()) return NO_EFFECTS
     const joining: number[] = []
     for (const [replica, follower] of this.#followers) {
       const hasAll = follower.endOffset !== null && follower.endOffset >= this.#endOffset
       if ((hasAll || replica === fetching) && this.#mayJoinIsr(replica, follower)) joining.push(replica)
     }
-    return joining.length === 0
-      ? NO_EFFECTS
-      : this.#propose([...this.#partition.isr, ...joining], 'caught-up')
+    if (joining.length === 0) return NO_EFFECTS
+    if (joining.some((replica) => replica === this.#joining?.replica)) this.#joining = null
+    return this.#propose([...this.#partition.isr, ...joining], 'caught-up')
   }
 
-  #mayJoinIsr(replica: number, { endOffset, brokerEpoch }: FollowerProgress): boolean {
+  /**
+   * Under steady load, a follower that is a little slower than the ISR never reaches the high watermark. So the high watermark
+   * waits for it, as in Kafka, but only briefly and only for a follower that is close behind.
+   */
+  #maybeAwaitJoin(replica: number, follower: FollowerProgress): void {
+    if (!this.#mayExpandIsr() || !this.#mayJoinIsr(replica, follower, 0)) return
+    if (follower.lastFetchMs - follower.caughtUpMs <= replicationLimits.joinWaitMs)
+      this.#joining ??= { replica, untilMs: follower.lastFetchMs + replicationLimits.joinWaitMs }
+  }
+
+  /** Returns whether a wait has ended. */
+  #endOverdueJoin(nowMs: number): boolean {
+    if (this.#joining === null || nowMs < this.#joining.untilMs) return false
+    this.#joining = null
+    return true
+  }
+
+  #mayExpandIsr(): boolean {
+    return this.#proposed === null && !this.#wasRejected && !this.#hasEnded && this.isUnderReplicated
+  }
+
+  #mayJoinIsr(
+    replica: number,
+    { endOffset, brokerEpoch }: FollowerProgress,
+    requiredOffset = this.#highWatermark,
+  ): boolean {
     if (endOffset === null || this.#partition.isr.includes(replica)) return false
-    if (endOffset < Math.max(this.#highWatermark, this.#epochStartOffset)) return false
+    if (endOffset < Math.max(requiredOffset, this.#epochStartOffset)) return false
     // The controller would remove an impaired replica again, unless the ISR needs it to reach its minimum.
     if (this.#hasMinIsr() && this.#isImpaired(replica)) return false
     // The fetch must come from the broker's current incarnation (KIP-903).
@@ -395,7 +425,8 @@ export class PartitionLeader {
       if (follower.endOffset !== null && follower.endOffset >= this.#endOffset)
         this.#followers.set(replica, markCaughtUp(follower, nowMs))
     const shrunk = [...this.#maybeShrinkIsr(nowMs), ...this.#maybeRemoveSilent()]
-    return shrunk.length > 0 ? shrunk : this.#maybeExpandIsr()
+    const proposal = shrunk.length > 0 ? shrunk : this.#maybeExpandIsr()
+    return this.#endOverdueJoin(nowMs) ? [...proposal, ...this.#maybeAdvanceHighWatermark()] : proposal
   }
 
   #maybeShrinkIsr(nowMs: number): readonly LeaderEffect[] {
