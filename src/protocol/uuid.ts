@@ -6,45 +6,40 @@ export const ZERO_UUID = 'AAAAAAAAAAAAAAAAAAAAAA'
 const UUID_BYTES = 16
 const CACHE_SLOTS = 256
 
-interface CachedUuid {
-  readonly text: string
-  readonly bytes: Uint8Array
-}
-
 /**
  * Every request of a follower repeats a few topic ids. A cached id needs no native conversion, and a Map need not hash its text
- * again. The slot is the id's first byte.
+ * again. A slot holds the text and the bytes of one id.
  */
-const lastRead = new Array<CachedUuid | undefined>(CACHE_SLOTS)
-const written = new Map<string, Uint8Array>()
+const cachedTexts = new Array<string>(CACHE_SLOTS).fill(ZERO_UUID)
+const cachedBytes = Buffer.alloc(CACHE_SLOTS * UUID_BYTES)
 
 /** The caller must have checked that 16 bytes are available at `position`. */
 export function readUuid(buffer: Buffer, position: number): string {
   const slot = buffer[position] as number
-  const cached = lastRead[slot]
-  if (cached !== undefined && hasBytesAt(buffer, position, cached.bytes)) return cached.text
-
-  const bytes = buffer.subarray(position, position + UUID_BYTES)
-  const text = bytes.toString('base64url')
-  lastRead[slot] = { text, bytes: new Uint8Array(bytes) }
-  return text
+  const cachedAt = slot * UUID_BYTES
+  for (let i = 0; i < UUID_BYTES; i++) {
+    if (buffer[position + i] === cachedBytes[cachedAt + i]) continue
+    cachedTexts[slot] = buffer.toString('base64url', position, position + UUID_BYTES)
+    copyUuid(buffer, position, cachedBytes, cachedAt)
+    break
+  }
+  return cachedTexts[slot] as string
 }
 
-function hasBytesAt(buffer: Buffer, position: number, bytes: Uint8Array): boolean {
-  for (let i = 0; i < UUID_BYTES; i++) if (buffer[position + i] !== bytes[i]) return false
+/** Returns false unless `text` is a UUID. */
+export function writeUuid(text: string, buffer: Buffer, position: number): boolean {
+  const slot = (text.charCodeAt(0) * 31 + text.charCodeAt(1)) & (CACHE_SLOTS - 1)
+  if (cachedTexts[slot] !== text) {
+    if (!isUuid(text)) return false
+    cachedTexts[slot] = text
+    cachedBytes.write(text, slot * UUID_BYTES, UUID_BYTES, 'base64url')
+  }
+  copyUuid(cachedBytes, slot * UUID_BYTES, buffer, position)
   return true
 }
 
-/** Null unless `text` is a UUID. The result is shared, and must not be changed. */
-export function uuidBytes(text: string): Uint8Array | null {
-  const cached = written.get(text)
-  if (cached !== undefined) return cached
-  if (!isUuid(text)) return null
-
-  const bytes = new Uint8Array(Buffer.from(text, 'base64url'))
-  if (written.size === CACHE_SLOTS) written.clear()
-  written.set(text, bytes)
-  return bytes
+function copyUuid(source: Buffer, from: number, target: Buffer, to: number): void {
+  for (let i = 0; i < UUID_BYTES; i++) target[to + i] = source[from + i] as number
 }
 
 /** Accepts only the canonical form, in which the unused bits of the last character are zero. */

@@ -251,7 +251,7 @@ export const limits = {
   /** A log with more unsynced bytes than this bypasses the journal, because writing them twice costs more than a sync. */
   journalAppendBytesMax: 32 * KiB,
   journalFrameBytesMax: 1 * MiB,
-  /** A new journal is filled in writes of this size. Linux caches a larger write in a larger folio, which every frame would pay for. */
+  /** A new journal is filled in writes of this size. Linux would cache a larger write as one unit, and scan all of it at each sync. */
   journalFillBytes: 16 * KiB,
   /** The smallest journal, and the largest share of a disk's spare space that one may take. */
   journalBytesMin: 32 * KiB,
@@ -362,7 +362,7 @@ export const limits = {
    * A response of this size implies a backlog, so the follower fetches again without waiting for its sync.
    */
   followerPipelineBytesMin: 256 * KiB,
-  /** A Fetch ends once the leader has pushed this much, which bounds what a slow follower is sent. */
+  /** A Fetch ends with the push that reaches this total. A slow follower is thus sent at most this and one response. */
   pushWindowBytes: 1 * MiB,
   /** It also ends this long after the first push, because the leader detects a silent follower only between two fetches. */
   pushMsMax: 100,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { readUuid, uuidBytes } from '../../src/protocol/uuid.ts'
+import { readUuid, writeUuid } from '../../src/protocol/uuid.ts'
 
 it('tells apart cached ids that differ in any one byte, in a buffer that is reused', () => {
   const buffer = Buffer.alloc(18)
@@ -8,11 +8,12 @@ it('tells apart cached ids that differ in any one byte, in a buffer that is reus
     const text = buffer.toString('base64url', 1, 17)
     for (const _ of ['new', 'cached']) {
       expect(readUuid(buffer, 1)).toBe(text)
-      expect([...uuidBytes(text)]).toEqual([...buffer.subarray(1, 17)])
+      const written = Buffer.alloc(18)
+      expect([writeUuid(text, written, 1), written]).toEqual([true, buffer])
     }
   }
 })
 
-it.for(['', 'A'.repeat(21), `${'A'.repeat(21)}B`])('has no bytes for %j', (text) => {
-  expect(uuidBytes(text)).toBeNull()
+it.for(['', 'A'.repeat(21), `${'A'.repeat(21)}B`])('does not write %j', (text) => {
+  expect(writeUuid(text, Buffer.alloc(16), 0)).toBe(false)
 })

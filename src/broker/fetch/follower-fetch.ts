@@ -14,7 +14,6 @@ import type { PushAcknowledgement } from '../../protocol/extensions/replica-push
 import type { FetchRequest, FetchResponseInput } from '../../protocol/messages/fetch.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
-import type { ClientConnection } from '../network/client-connection.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { Call } from '../requests/call.ts'
 import { followerResponseTopics } from './fetch-response.ts'
@@ -140,17 +139,17 @@ export class FollowerFetch implements ParkedFollowerFetch {
       this.#nowMs() >= this.#deadlineMs ||
       this.#call.connection.closed
     const push = this.#push
-    if (!isDue && outcome.sizeBytes < minBytes) this.#park(outcome)
+    const hasPushed = push !== null && push.sentBytes > 0
+    if (!isDue && outcome.sizeBytes < (hasPushed ? 1 : minBytes)) this.#park(outcome)
     else if (!isDue && push?.mayContinueAfter(outcome)) this.#pushAndWait(push, outcome)
-    else if (push !== null && push.sentBytes > 0) this.#pushAndRespond(push, outcome)
+    else if (hasPushed) this.#pushAndRespond(push, outcome)
     else this.#respond(outcome)
   }
 
-  acknowledge(request: PushAcknowledgement, connection: ClientConnection): boolean {
-    if (connection !== this.#call.connection || request.sessionEpoch !== this.#sessionEpoch) return false
+  acknowledge(request: PushAcknowledgement, connection: Call<never>['connection']): void {
+    if (connection !== this.#call.connection || request.sessionEpoch !== this.#sessionEpoch) return
     this.#follower.onAcknowledged(request)
     this.wake()
-    return true
   }
 
   wake(): void {
@@ -241,6 +240,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
   #pushAndRespond(push: FollowerPush, outcome: FetchOutcome): void {
     this.#sendPush(push, outcome)
     this.#follower.onRewound(push.rewind())
+    // The follower gets time to receive the pushed bytes before it counts as silent.
     this.#respond({ parts: [], sizeBytes: push.sentBytes, release() {} })
   }
 

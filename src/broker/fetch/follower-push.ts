@@ -11,7 +11,7 @@ import { assert } from '../../common/assert.ts'
 import { PUSH_CORRELATION_ID, type PushInput, replicaPush } from '../../protocol/extensions/replica-push.ts'
 import { encodeResponse } from '../../protocol/header.ts'
 import { limits } from '../../runtime/limits.ts'
-import type { ClientConnection } from '../network/client-connection.ts'
+import type { Call } from '../requests/call.ts'
 import { followerTags } from './fetch-response.ts'
 import type { FetchTarget } from './fetch-sessions.ts'
 import type { FetchedPartition, FetchOutcome } from './partition-fetch.ts'
@@ -33,12 +33,12 @@ function pushedPartition(part: FetchedPartition): PushInput['partitions'][number
 }
 
 export class FollowerPush {
-  readonly #connection: ClientConnection
+  readonly #connection: Call<never>['connection']
   readonly #replica: number
   readonly #requested = new Map<FetchTarget, RequestedPosition>()
   #sentBytes = 0
 
-  constructor(connection: ClientConnection, replica: number) {
+  constructor(connection: Call<never>['connection'], replica: number) {
     this.#connection = connection
     this.#replica = replica
   }
@@ -51,10 +51,10 @@ export class FollowerPush {
   mayContinueAfter({ parts, sizeBytes }: FetchOutcome): boolean {
     if (sizeBytes >= limits.followerPipelineBytesMin || this.#sentBytes + sizeBytes >= limits.pushWindowBytes)
       return false
-    return parts.every((part) => this.#isCaughtUp(part))
+    return parts.every((part) => this.#isCaughtUpInIsr(part))
   }
 
-  #isCaughtUp({ partition, nextOffset, sizeBytes }: FetchedPartition): boolean {
+  #isCaughtUpInIsr({ partition, nextOffset, sizeBytes }: FetchedPartition): boolean {
     if (partition === null || nextOffset < partition.log.writtenOffset) return false
     return sizeBytes === 0 || partition.assigned.isr.includes(this.#replica)
   }

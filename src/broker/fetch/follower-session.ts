@@ -8,10 +8,10 @@ import { RecurringSet } from '../../common/collections/recurring-set.ts'
 import type { PushAcknowledgement } from '../../protocol/extensions/replica-push.ts'
 import type { World } from '../../runtime/world.ts'
 import type { Settings } from '../config/settings.ts'
-import type { ClientConnection } from '../network/client-connection.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import type { ReplicaWatcher } from '../partitions/partition-watchers.ts'
+import type { Call } from '../requests/call.ts'
 import type { FetchSession, FetchTarget } from './fetch-sessions.ts'
 import type { FetchedPartition, FetchOutcome } from './partition-fetch.ts'
 import { SilenceWatch } from './silence-watch.ts'
@@ -28,8 +28,8 @@ export interface ParkedFollowerFetch {
   wake(): void
   /** The high watermark or log start offset moved, which can wait briefly. */
   wakeSoon(): void
-  /** Returns false if the acknowledgement is for another fetch. */
-  acknowledge(request: PushAcknowledgement, connection: ClientConnection): boolean
+  /** Ignores an acknowledgement that is for another fetch. */
+  acknowledge(request: PushAcknowledgement, connection: Call<never>['connection']): void
 }
 
 export const followerSessions = new WeakMap<FetchSession, FollowerSession>()
@@ -159,10 +159,12 @@ export class FollowerSession implements ReplicaWatcher<Partition> {
     if (target !== undefined) this.#dirty.add(target)
   }
 
-  /** A partition that has grown or was acknowledged since the read stays dirty. */
-  #markClean({ target, partition }: FetchedPartition): void {
-    const hasGrown = partition?.isLeader === true && partition.log.writtenOffset > Number(target.fetchOffset)
-    if (!hasGrown && !this.#updated.has(target)) this.#dirty.delete(target)
+  /** A partition that has changed or was acknowledged since the read stays dirty. */
+  #markClean({ target, partition, highWatermark }: FetchedPartition): void {
+    const log = partition?.isLeader ? partition.log : null
+    const hasChanged =
+      log !== null && (log.writtenOffset > Number(target.fetchOffset) || log.highWatermark !== highWatermark)
+    if (!hasChanged && !this.#updated.has(target)) this.#dirty.delete(target)
   }
 
   #watch(target: FetchTarget, byTopicId: boolean): void {

@@ -14,9 +14,12 @@ export const replicaPushHandler = serve(
   needsCluster('CLUSTER_ACTION', replicaPushError),
   (request, call) => {
     const session = call.broker.fetchSessions.session(request.sessionId)
-    const parked = session && followerSessions.get(session)?.parked
-    if (parked?.acknowledge(request, call.connection)) call.completeWithoutResponse()
-    // The Fetch has ended meanwhile. The next one repeats the persisted offsets.
-    else call.reply(replicaPushError(request, errorCode.INVALID_FETCH_SESSION_EPOCH))
+    if (session === undefined) {
+      call.reply(replicaPushError(request, errorCode.FETCH_SESSION_ID_NOT_FOUND))
+      return
+    }
+    // If the Fetch has ended meanwhile, the next one repeats the persisted offsets.
+    followerSessions.get(session)?.parked?.acknowledge(request, call.connection)
+    call.completeWithoutResponse()
   },
 )

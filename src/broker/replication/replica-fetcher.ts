@@ -317,8 +317,8 @@ export class ReplicaFetcher {
       request.sessionEpoch > 0 &&
       connection.versionOf(replicaPush) !== null &&
       settings.boolean('replica.push.enable')
-    const waitsForSync = !this.#acceptsPushes && (request.hasUnpersisted || this.#unpersisted.size > 0)
-    const maxWaitMs = waitsForSync ? 0 : settings.number('replica.fetch.wait.max.ms')
+    const pollsForSync = !this.#acceptsPushes && (request.hasUnpersisted || this.#unpersisted.size > 0)
+    const maxWaitMs = pollsForSync ? 0 : settings.number('replica.fetch.wait.max.ms')
     this.#metrics.requests.add()
     this.#isLongPolling = maxWaitMs > 0
     const tags = writeFetchSequence(this.#nextSequence())
@@ -420,8 +420,9 @@ export class ReplicaFetcher {
     if (generation !== this.#generation) return
     assert(this.#state === 'fetching', 'only a request in flight completes')
     this.#state = 'idle'
-    const endsPushes = this.#acceptsPushes && fetchedBytes === 0
-    if (this.#unpersisted.size === 0 || endsPushes || fetchedBytes >= limits.followerPipelineBytesMin) {
+    // An empty response may end pushes, which should resume at once.
+    const resumesPushes = this.#acceptsPushes && fetchedBytes === 0
+    if (this.#unpersisted.size === 0 || resumesPushes || fetchedBytes >= limits.followerPipelineBytesMin) {
       this.#scheduleSend()
       return
     }

@@ -8,7 +8,7 @@
  */
 import { protocolLimits } from '../limits.ts'
 import type { RecordsInput, RecordsRegion, UnknownTaggedField } from '../schema/field.ts'
-import { uuidBytes } from '../uuid.ts'
+import { writeUuid } from '../uuid.ts'
 import { EncodeError } from '../wire-error.ts'
 import { float64Bits, highWord, int64Bits, lowWord, wordBits } from './bits.ts'
 import type { Encodings } from './reusable-array.ts'
@@ -143,9 +143,9 @@ export class Writer {
   }
 
   uuid(value: string, field: string): void {
-    const bytes = typeof value === 'string' ? uuidBytes(value) : null
-    if (bytes === null) throw wrongValue(field, 'uuid', value)
-    this.raw(bytes)
+    const at = this.#reserve(16)
+    if (typeof value !== 'string' || !writeUuid(value, this.#buffer, at))
+      throw wrongValue(field, 'uuid', value)
   }
 
   /** An unsigned varint of up to 32 bits. */

@@ -2,12 +2,12 @@
  * ReplicaPush (1017): replication while a follower's Fetch stays open.
  *
  * The two directions are independent. The leader sends a response whenever it has new records, and the follower sends a request
- * whenever it has persisted some. A request gets a response of its own only if it fails.
+ * whenever it has persisted some. A request gets a response of its own only if it fails while no Fetch is open.
  */
 import { array, type Input, int16, int32, int64, records, struct, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
-/** Of all messages in both directions. A broker numbers its other requests from 1. */
+/** Every push and acknowledgement has this id. A broker numbers its other requests from 1. */
 export const PUSH_CORRELATION_ID = 0
 
 export const replicaPush = api({

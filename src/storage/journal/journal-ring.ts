@@ -101,8 +101,8 @@ export class JournalRing {
       const end = position + zeros.length
       const next = step(() => fillFrom(end))
       if (zeros.length === 0) this.advanceStart(this.#start, step(publish))
-      // The syncs of the logs would wait behind one sync of the whole file.
-      else if (end % limits.journalFrameBytesMax === 0) this.#writeDurably(zeros, position, next)
+      // Frequent syncs free the event loop, and keep the logs' syncs from waiting behind the whole file.
+      else if (end % limits.syncWriteBytesMax === 0) this.#writeDurably(zeros, position, next)
       else this.#write(zeros, position, next)
     }
     step(() => {

@@ -71,6 +71,34 @@ describe('a leader', () => {
     expect(fetches()).toBe(2)
   })
 
+  it('waits for replica.fetch.min.bytes only before the first push', async () => {
+    const { made, leader, pushes } = await start({ 'replica.fetch.min.bytes': '300' })
+    append(made, 1)
+    await made.run(20)
+    expect(pushes).not.toHaveBeenCalled()
+    append(made, 1, 50)
+    await made.run(20)
+    append(made, 1)
+    await made.until(() => leader.highWatermark === 52, 20)
+  })
+
+  it('sends a high watermark that moved while it read another partition', async () => {
+    const { made, follower } = await start({ 'replica.push.enable': 'false' })
+    const held = holdSyncs(made, 1)
+    append(made, 1)
+    await made.until(() => follower.logEndOffset === 1)
+    const other = made.node(1).partition(1).log
+    const read = other.read.bind(other)
+    vi.spyOn(other, 'read').mockImplementationOnce((...values) =>
+      made.clock.schedule(5, () => {
+        for (const synced of held.splice(0)) synced()
+        read(...values)
+      }),
+    )
+    append(made, 1, 1, 1)
+    expect(await made.until(() => follower.highWatermark === 1)).toBeLessThan(200)
+  })
+
   it('does not push to a follower outside the ISR', async () => {
     const { made, produce, pushes, follower } = await start()
     made.controllerResponds = false
@@ -118,6 +146,7 @@ describe('a leader', () => {
       await made.run(4)
     }
     expect(made.proposals).toEqual([])
+    expect(made.node(1).metric('kafka_network_requestmetrics_errors_total{')).toBeNaN()
 
     holdSyncs(made, 2)
     await made.until(() => append(made, 1) ?? made.proposals.length > 0, 1_500)
@@ -151,13 +180,17 @@ describe('an acknowledgement', () => {
     await made.until(() => leader.highWatermark === 1, limits.pushMsMax)
   })
 
-  it('from another connection is refused', async () => {
+  it('from another connection is ignored', async () => {
     const { made, client, leader, acknowledgements } = await start()
     acknowledgements.mockImplementation(() => {})
     append(made, 1)
     await made.until(() => acknowledgements.mock.calls.length === 1)
-    const response = await made.settle(client.request(replicaPush, acknowledgements.mock.calls[0][0]))
-    expect([response.errorCode, leader.highWatermark]).toEqual([errorCode.INVALID_FETCH_SESSION_EPOCH, 0])
+    const [[body]] = acknowledgements.mock.calls
+    const refused = await made.settle(client.request(replicaPush, { ...body, sessionId: body.sessionId ^ 1 }))
+    // It gets no response, and fails when the connection closes.
+    client.request(replicaPush, body).catch(() => {})
+    await made.run(20)
+    expect([refused.errorCode, leader.highWatermark]).toEqual([errorCode.FETCH_SESSION_ID_NOT_FOUND, 0])
   })
 
   it('counts although it arrives during a read', async () => {
@@ -237,3 +270,18 @@ describe('a follower', () => {
     expect(made.network.dialled).toBe(dialled + 1)
   })
 })
+
+it.for(['true', 'false'])(
+  'a follower with slower syncs rejoins the ISR under steady load, with replica.push.enable=%s',
+  async (push) => {
+    const made = await startReplicas({ settings: { 'replica.push.enable': push } })
+    for (const { id, storage } of made.nodes.values())
+      storage.later = (done) => made.clock.schedule(id === 3 ? 20 : 2, done)
+    const appendUntil = (holds) => made.until(() => append(made, 1) ?? holds())
+    made.network.partition('host-1', 'host-3')
+    made.elect(1, 0, [1, 2])
+    await appendUntil(() => made.node(1).partition().log.highWatermark > 50)
+    made.network.join('host-1', 'host-3')
+    expect(await appendUntil(() => made.assigned().isr.length === 3)).toBeLessThan(500)
+  },
+)

@@ -134,8 +134,9 @@ it('a leader resigns over a corrupt batch that no follower has', async () => {
   const send = (value: string) => simulation.settled(producer.send('t', { value }))
   await send('committed')
   for (const node of [2, 3]) simulation.node(node).freeze(simulation.queue.nowMs + 300)
-  // The first ends the waiting fetches, and the others push the second out of memory.
-  for (const value of ['fetched', '<unfetched>', ...Array(40).fill('.'.repeat(900_000))]) await send(value)
+  // The first is too large for a push and ends the waiting fetches. The others evict the second from memory.
+  const large = '.'.repeat(900_000)
+  for (const value of [large, '<unfetched>', ...Array(40).fill(large)]) await send(value)
   flip(cluster, 1, '<unfetched>')
 
   await cluster.until(async () => (await cluster.partition()).leaderId !== 1)

@@ -10,8 +10,8 @@ export function keepRecordsYoung(): void {
 }
 
 /**
- * V8 starts a full collection when its heap's headroom, less the buffers allocated since the last one, is smaller than the
- * young generation. By default, a broker's small heap gets so little headroom that this happens every second under load.
+ * By default, V8 lets a small heap grow very little between full collections, and counts short-lived buffers as growth. A busy
+ * broker would get a full collection every second.
  */
 export function spaceOutFullCollections(): void {
   setFlagsFromString('--heap-growing-percent=100')
