@@ -14,6 +14,10 @@ export class Semaphore {
     this.#slotsMax = slotsMax
   }
 
+  get hasFreeSlot(): boolean {
+    return !this.hasWaiters && this.#fits(1)
+  }
+
   get hasWaiters(): boolean {
     return this.#due.length + this.#waiting.length > 0
   }

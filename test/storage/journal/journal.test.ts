@@ -68,6 +68,17 @@ describe('appends', () => {
     expect(world.syncsOf(() => world.store('a'))).toEqual([path])
   })
 
+  it('to a slow disk use the journal only when all parallel syncs are taken', async () => {
+    const world = await JournalWorld.open(12)
+    world.log().state.environment.volume.isSlow = true
+    const syncs = world.syncsOf(() => {
+      for (let partition = 0; partition < 12; partition++) world.send('a', partition)
+      world.settle()
+    })
+    expect(syncs.filter((path) => path !== JOURNAL)).toHaveLength(8)
+    expect([...world.manager.logs()].map((log) => log.durableOffset)).toEqual(Array(12).fill(2))
+  })
+
   it('to the metadata log are never journaled', async () => {
     const world = await JournalWorld.open()
     const { log } = world.manager.create('__cluster_metadata', 0, 'AAAAAAAAAAAAAAAAAAAAAQ')

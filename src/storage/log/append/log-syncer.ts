@@ -144,9 +144,12 @@ export class LogSyncer {
 
     // A replay needs the file's name to be durable, and skips a log with the `.new` marker.
     const mayJournal = !(this.#isFileSyncRequested || this.#isDirChanged || this.#state.hasNewMarker)
-    if (mayJournal && this.journalTail.trySubmit()) return
+    // The journal runs its operations in turn. On a slow disk, their sum could exceed `replica.lag.time.max.ms`.
+    const { volume, syncs } = this.#state.environment
+    const isOwnSyncFaster = volume.isSlow && syncs.hasFreeSlot
+    if (mayJournal && !isOwnSyncFaster && this.journalTail.trySubmit()) return
     this.#isFileSyncRequested = false
-    this.#state.environment.syncs.acquire(this.#start)
+    syncs.acquire(this.#start)
   }
 
   #onJournaled(endOffset: number | null): void {
