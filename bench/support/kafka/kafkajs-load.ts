@@ -5,6 +5,8 @@ import { until } from '../../../test/support/wait.ts'
 import type { Cluster } from './cluster.ts'
 
 const SENDS_PER_SECOND = 300
+/** A broker that is still compiling would otherwise fall behind until the sends time out. */
+const SENDS_IN_FLIGHT_MAX = 300
 const VALUE_BYTES = 200
 
 export async function connectKafkajs({ nodes }: Cluster, topic: string) {
@@ -28,8 +30,9 @@ export async function connectKafkajs({ nodes }: Cluster, topic: string) {
       latenciesMs = []
       const sends: Promise<unknown>[] = []
       const startMs = performance.now()
-      for (let dueMs = startMs; dueMs < startMs + forMs; dueMs += 1_000 / SENDS_PER_SECOND) {
+      for (let dueMs = startMs; performance.now() < startMs + forMs; dueMs += 1_000 / SENDS_PER_SECOND) {
         while (performance.now() < dueMs) await sleep(dueMs - performance.now())
+        await sends.at(-SENDS_IN_FLIGHT_MAX)
         const value = String(dueMs).padEnd(VALUE_BYTES)
         sends.push(producer.send({ topic, messages: [{ key: String(sends.length), value }] }))
       }
