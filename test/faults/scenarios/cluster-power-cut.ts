@@ -8,7 +8,9 @@
  * rolled back. With `--relaxed` the brokers acknowledge before syncing, as Kafka does. Records are then lost,
  * which shows that the script detects loss.
  */
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { JOURNAL_FILE } from '../../../src/storage/journal/journal-format.ts'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
 import { ClusterLedger, LEDGER_PARTITIONS, LEDGER_TOPIC } from '../support/cluster-ledger.ts'
 import { agreed, compareReplicas, healed } from '../support/healed-cluster.ts'
@@ -17,7 +19,12 @@ import { conclude, isProgram, numberArgument, pause } from '../support/script.ts
 
 const NODE_IDS = [1, 2, 3] as const
 const DISK_MIB = 2_048
-const SETTINGS = { 'log.segment.bytes': '1048576', 'offsets.topic.num.partitions': '4' }
+/** A small journal is created at once, and wraps around within a round. */
+const SETTINGS = {
+  'log.journal.bytes': '1048576',
+  'log.segment.bytes': '1048576',
+  'offsets.topic.num.partitions': '4',
+}
 const RELAXED = { 'log.flush.interval.messages': '1000000000' }
 const LOAD_MS = [300, 1_500] as const
 
@@ -65,10 +72,11 @@ export async function runClusterPowerCuts(
     while (round < options.rounds && violations.length === 0) {
       round++
       await pause(between(...LOAD_MS))
+      const journals = disks.filter((disk) => existsSync(join(disk.mountPoint, 'data', JOURNAL_FILE))).length
       await blackout(cluster, disks)
       await healed(cluster)
       await ledger.compare(violations, () => agreed(running))
-      log(`round ${round}: ${ledger.summary()}; ${violations.length} violations`)
+      log(`round ${round}, ${journals} journals: ${ledger.summary()}; ${violations.length} violations`)
       ledger.resume()
     }
     if (violations.length === 0) {
