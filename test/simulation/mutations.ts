@@ -37,7 +37,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'the high watermark counts the leader only',
     file: 'src/coordination/replication/partition-leader.ts',
-    from: '      if (!this.#isInMaximalIsr(replica)) continue\n',
+    from: '      if (!this.#isInMaximalIsr(replica) && replica !== this.#joining?.replica) continue\n',
     to: '      if (replica >= 0) continue\n',
   },
   {
@@ -125,14 +125,14 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'a replica joins the ISR below the high watermark',
     file: 'src/coordination/replication/partition-leader.ts',
-    from: '    if (endOffset < Math.max(this.#highWatermark, this.#epochStartOffset)) return false\n',
+    from: '    if (endOffset < Math.max(requiredOffset, this.#epochStartOffset)) return false\n',
     to: '    if (endOffset < 0) return false\n',
   },
   {
     name: 'a replica joins the ISR below the epoch start offset',
     file: 'src/coordination/replication/partition-leader.ts',
-    from: '    if (endOffset < Math.max(this.#highWatermark, this.#epochStartOffset)) return false\n',
-    to: '    if (endOffset < this.#highWatermark) return false\n',
+    from: '    if (endOffset < Math.max(requiredOffset, this.#epochStartOffset)) return false\n',
+    to: '    if (endOffset < requiredOffset) return false\n',
   },
   {
     name: 'unclean election is always enabled',
