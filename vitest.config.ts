@@ -15,6 +15,8 @@ const PROCESS_TESTS = ['{test,examples}/**/*.process.test.ts', 'test/{cluster,do
  */
 const ISOLATED_TESTS = [
   'test/embedded/{cleanup,fake-timers/*}.test.ts',
+  // Other tests register codecs in kafkajs, and this one compares with kafkajs as it is installed.
+  'test/kafkajs/producer/compression.test.ts',
   'test/object-store/{s3,thread}.test.ts',
   'test/protocol/{hostile,fuzz/*}.test.ts',
   'test/{runtime/node,tracing}/**/*.test.ts',
