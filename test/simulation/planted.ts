@@ -9,6 +9,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { copyCheckout, plantBug } from '../planted/planting.ts'
+import { executeSync } from '../support/processes.ts'
 import { type Mutation, mutations } from './mutations.ts'
 import { resultsOf } from './sweep.ts'
 
@@ -21,7 +22,7 @@ interface Caught {
 
 /** Copies the code to `copy` and applies the mutation. */
 function plant(mutation: Mutation, copy: string): void {
-  copyCheckout(['src', 'test/simulation', 'test/planted', 'package.json'], copy)
+  copyCheckout(['src', 'test/simulation', 'test/planted', 'test/support', 'package.json'], copy)
   plantBug(mutation, copy)
 }
 
@@ -78,6 +79,8 @@ async function seedsToCatch(
         if (violation !== null) break
       }
     } catch (error) {
+      // Throws if the copy does not even load, which must not count as a catch.
+      executeSync([process.execPath, main, '--seeds', '0', '--every', '1'])
       seed++
       next = seed + 1
       if (invariant !== undefined) continue
