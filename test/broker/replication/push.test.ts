@@ -4,6 +4,7 @@ import { ClientConnection } from '../../../src/broker/network/client-connection.
 import { PeerConnection } from '../../../src/broker/peers/peer-connection.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { replicaPush } from '../../../src/protocol/extensions/replica-push.ts'
+import { decodeResponse } from '../../../src/protocol/header.ts'
 import { limits } from '../../../src/runtime/limits.ts'
 import { append, holdSyncs, startReplicas } from './replica-cluster.ts'
 import { produceTo } from './replication-requests.ts'
@@ -126,12 +127,16 @@ describe('a leader', () => {
   })
 
   it("reports one partition's error after pushes of another", async () => {
-    const { made, produce, fetches } = await start()
+    const { made, produce, fetches, pushes } = await start()
     await produce()
     made.node(2).ignoresMetadata = true
     made.elect(1, 1)
     // One Fetch gets the error, and the next forgets the partition.
     await made.run(20)
+    const pushed = pushes.mock.calls.flatMap(
+      ([frame]) => decodeResponse(replicaPush, 0, Buffer.concat(frame).subarray(4)).value.body.partitions,
+    )
+    expect(pushed.map(({ partitionIndex }) => partitionIndex)).toEqual([0, 0])
     expect((await produce()).errorCode).toBe(0)
     expect(fetches()).toBe(2)
   })
