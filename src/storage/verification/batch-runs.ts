@@ -107,6 +107,17 @@ export class BatchRuns {
     if (!last.isPinned && sizeOf(last) < PAGE_BYTES) this.removeFrom(last.startPosition)
   }
 
+  /**
+   * Call when an invalid batch follows, with the base offset in its header. Removes a single batch after corrupt bytes that overlaps
+   * that offset. In a compacted log, nothing else would show that its own base offset is wrong.
+   */
+  removeOverlapping(offset: number): void {
+    const { last } = this
+    const before = this.#runs.at(-2)
+    if (before === undefined || last.batchCount !== 1 || last.isPinned || isAdjacent(before, last)) return
+    if (before.nextOffset < offset && offset < last.nextOffset) this.#runs.pop()
+  }
+
   /** Removes a last batch that would end at `offset` if it continued the batch before it. */
   removeShiftedFrom(offset: number): void {
     const { last } = this

@@ -210,6 +210,9 @@ class SegmentCheck {
 
   /** Returns the position of the next valid batch, or the end of the file. */
   *#passInvalid(position: number): Reading<number> {
+    const header = position === this.#runs.last.endPosition ? yield* this.#headerAt(position) : null
+    if (header !== null) this.#runs.removeOverlapping(baseOffset(header, 0))
+
     const byLengths = yield* this.#followLengths(position)
     const limit = byLengths ?? this.#bounds.endPosition
     const first = yield* this.#search(position + 1, limit)
