@@ -272,7 +272,7 @@ export class ClientConnection implements ExchangeOwner {
     this.#startQueued()
   }
 
-  /** Set by a long poll for as long as it takes interim requests. Otherwise they wait for their turn. */
+  /** While true, an interim request starts during the long poll in flight, instead of waiting for its response. */
   setAdmitsInterim(admits: boolean): void {
     this.#admitsInterim = admits
     if (this.#paused) this.updateFlowControl()

@@ -204,7 +204,7 @@ export class ReplicaFetcher {
   readonly #acknowledge = (): void => {
     const persisted = this.#unacknowledged.toArray()
     this.#unacknowledged.clear()
-    // Otherwise the next request has the persisted offsets.
+    // Without an open Fetch that takes acknowledgements, the next Fetch reports the persisted offsets.
     if (!this.#isLongPolling || !this.#acceptsPushes) return
     const acknowledgement = this.#session.acknowledgement(persisted)
     if (acknowledgement !== null) this.#connection?.acknowledge(acknowledgement)

@@ -57,8 +57,8 @@ export function unknownFollower(nowMs: number): FollowerProgress {
  * fetch if it has reached the end offset of that time. Without the second rule, followers of a busy partition
  * would never count as caught up.
  *
- * A follower may report many times during one sync, and then never meets the second rule either. So one end offset that it was sent
- * is kept until it has persisted it.
+ * A follower may report many times during one sync, and then never meets the second rule either. So the leader remembers one
+ * end offset that it has sent. Once the follower has persisted that offset, it counts as caught up at that offset's time.
  */
 export function applyFetch(
   before: FollowerProgress,
