@@ -16,6 +16,7 @@ import {
   type RepairPlan,
   totalBytes,
 } from '../../storage/verification/repair-plan.ts'
+import { hasMisplacedNeighbour } from './range-neighbours.ts'
 import type { ReplicaSources } from './replica-sources.ts'
 
 export interface DiscardOptions {
@@ -99,12 +100,22 @@ export class RepairRound {
     const fitsMemory = range.endPosition - range.startPosition <= limits.repairBytesMax
     const corruptBytes = fitsMemory ? await replacement.readCorruptBytes() : NO_BYTES
     const plan = await this.#plan(range, corruptBytes)
+    const hasWrongBounds =
+      this.#log.config.compacts &&
+      !plan.isIdentified &&
+      (await hasMisplacedNeighbour(this.#log, this.#sources, range, plan.batches))
     if (!replacement.hasSpaceFor(totalBytes(plan.batches) - corruptBytes.length)) {
       this.error = `The segment has no space for ${offsetsText(range)}, so this log is copied again once the leader's is intact.`
       return 'needs-full-copy'
     }
     if (!replacement.isCurrent) return 'failed'
-    if (plan.lost.length > 0 || plan.kind === 'conflicting')
+    if (hasWrongBounds) {
+      if (this.#discard === null) return 'needs-full-copy'
+      this.warnings.add(
+        `Another replica disagrees about the batches next to ${offsetsText(range)}. Records there can be lost or repeated.`,
+      )
+    }
+    if (plan.lost.length > 0 || plan.kind === 'conflicting' || hasWrongBounds)
       return await this.#maybeDiscard(replacement, corruptBytes, plan)
 
     const isWritten =

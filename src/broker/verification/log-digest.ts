@@ -1,17 +1,7 @@
 /** Summarizes a bounded run of committed batches, in a way that does not depend on segment boundaries. */
 import type { OffsetRange } from '../../common/reports/corruption.ts'
-import type { BatchDigest } from '../../protocol/extensions/verification.ts'
-import {
-  BATCH_HEADER_BYTES,
-  BatchField,
-  baseOffset,
-  batchSizeBytes,
-  hasDeleteHorizon,
-  lastOffset,
-  leaderEpoch,
-  recordCount,
-  storedCrc,
-} from '../../protocol/records/batch.ts'
+import { BATCH_HEADER_BYTES, batchSizeBytes, lastOffset } from '../../protocol/records/batch.ts'
+import { type BatchDigest, digestBatch } from '../../protocol/records/batch-digest.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type { ReadFailure, ReadOutcome } from '../../storage/log/read/read-outcome.ts'
@@ -46,15 +36,7 @@ export class LogDigest {
       this.digest = Math.imul(this.digest ^ crc32c(buffer, at, at + BATCH_HEADER_BYTES), FNV_PRIME)
       this.sizeBytes += batchSizeBytes(buffer, at)
       this.nextOffset = lastOffset(buffer, at) + 1
-      this.batches.push({
-        fromOffset: baseOffset(buffer, at),
-        toOffset: this.nextOffset,
-        crc: storedCrc(buffer, at) | 0,
-        origin:
-          crc32c(buffer, at + BatchField.PRODUCER_ID, at + BatchField.RECORD_COUNT) ^ leaderEpoch(buffer, at),
-        recordCount: recordCount(buffer, at),
-        hasDeleteHorizon: hasDeleteHorizon(buffer, at),
-      })
+      this.batches.push(digestBatch(buffer, at))
     }
   }
 }

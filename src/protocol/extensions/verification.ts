@@ -53,11 +53,11 @@ export const digestReplica = api({
     isReadable: bool({ default: false }),
     sizeBytes: float64({ default: 0 }),
     digest: int32({ default: 0 }),
+    /** See `BatchDigest`. */
     batches: array(
       struct({
         ...offsets,
         crc: int32(),
-        /** A checksum of the leader epoch and the producer's id, epoch and sequence, which compaction preserves. */
         origin: int32(),
         recordCount: int32(),
         hasDeleteHorizon: bool(),
@@ -87,4 +87,3 @@ export const discardCorrupt = api({
 
 export type VerifyReplicaResponse = Value<typeof verifyReplica.response>
 export type DigestReplicaResponse = Value<typeof digestReplica.response>
-export type BatchDigest = DigestReplicaResponse['batches'][number]

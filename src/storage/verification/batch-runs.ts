@@ -18,6 +18,8 @@ export interface BatchRun {
   batchCount: number
   /** Its offsets continue those before it, or lead to those after it. */
   isPinned: boolean
+  /** How far its offsets must move to leave those in the header of an adjacent corrupt batch, or 0. */
+  requiredShift: number
 }
 
 /** A misdirected write replaces whole sectors or pages. */
@@ -34,6 +36,7 @@ export function boundary(position: number, offset: number, epoch: number): Batch
     lastEpoch: epoch,
     batchCount: 0,
     isPinned: true,
+    requiredShift: 0,
   }
 }
 
@@ -60,6 +63,17 @@ function extend(run: BatchRun, next: BatchRun): void {
 function mayBeMisplaced(before: BatchRun | undefined, run: BatchRun, after: BatchRun | undefined): boolean {
   if (before === undefined || after === undefined || run.batchCount !== 1) return false
   return isOrdered(before, after) && run.nextOffset - run.baseOffset <= after.baseOffset - before.nextOffset
+}
+
+/** Whether the run is a single batch that overlaps a corrupt one, and would fit between its valid neighbours if it did not. */
+function isShifted(before: BatchRun | undefined, run: BatchRun, after: BatchRun | undefined): boolean {
+  if (before === undefined || after === undefined || run.batchCount !== 1) return false
+  // Every shift would fit at the open end of a log.
+  if (run.requiredShift === 0 || !Number.isFinite(after.baseOffset)) return false
+  return (
+    before.nextOffset <= run.baseOffset + run.requiredShift &&
+    run.nextOffset + run.requiredShift <= after.baseOffset
+  )
 }
 
 export class BatchRuns {
@@ -91,6 +105,7 @@ export class BatchRuns {
     const [before, one, other, after] = this.#runs.slice(-4) as [BatchRun, BatchRun, BatchRun, BatchRun]
     const isSettled = isOrdered(before, one) && isOrdered(one, other) && isOrdered(other, after)
     if (!isSettled || !isAdjacent(one, other) || !isAdjacent(other, after)) return
+    if (isShifted(before, one, other)) return
     this.hasGaps ||= one.nextOffset < other.baseOffset
     extend(one, other)
     this.#runs.splice(-2, 1)
@@ -105,17 +120,6 @@ export class BatchRuns {
   removeMisdirected(): void {
     const { last } = this
     if (!last.isPinned && sizeOf(last) < PAGE_BYTES) this.removeFrom(last.startPosition)
-  }
-
-  /**
-   * Call when an invalid batch follows, with the base offset in its header. Removes a single batch after corrupt bytes that overlaps
-   * that offset. In a compacted log, nothing else would show that its own base offset is wrong.
-   */
-  removeOverlapping(offset: number): void {
-    const { last } = this
-    const before = this.#runs.at(-2)
-    if (before === undefined || last.batchCount !== 1 || last.isPinned || isAdjacent(before, last)) return
-    if (before.nextOffset < offset && offset < last.nextOffset) this.#runs.pop()
   }
 
   /** Removes a last batch that would end at `offset` if it continued the batch before it. */
@@ -135,13 +139,16 @@ export class BatchRuns {
   /** Returns the runs that can be trusted, between the two boundaries. */
   finish(end: BatchRun, isCompacted: boolean): BatchRun[] {
     this.last.isPinned ||= this.last.nextOffset === end.baseOffset
+    this.#runs = [...this.#runs, end].filter(
+      (run, index, all) => !isShifted(all[index - 1], run, all[index + 1]),
+    )
     const runs = this.#runs
-    runs.push(end)
     for (let index = 1; index < runs.length; index++)
       if (!isOrdered(runs[index - 1] as BatchRun, runs[index] as BatchRun))
         index = this.#resolveConflict(index)
 
-    // Next to corrupt bytes, a wrong base offset has no neighbour to conflict with.
+    // Next to corrupt bytes, a wrong base offset has no neighbour to conflict with. Where gaps are normal, such a batch stays,
+    // and a repair compares it with the other replicas.
     const isUnchecked = (run: BatchRun, index: number): boolean =>
       run.batchCount === 1 &&
       !run.isPinned &&

@@ -49,6 +49,8 @@ export interface RepairPlan {
    * - `conflicting`: deleted or aborted records could return with them.
    */
   readonly kind: 'original' | 'restored' | 'equivalent' | 'conflicting'
+  /** The corrupt bytes identify each batch. Any other plan takes what the copies have between the range's offsets. */
+  readonly isIdentified?: true
 }
 
 interface ParsedCopy extends IntactCopy {
@@ -60,7 +62,7 @@ export function totalBytes(batches: readonly Buffer[]): number {
 }
 
 /** Leaves out a copy with an invalid batch. */
-function parse(copy: IntactCopy): ParsedCopy[] {
+export function parseCopy(copy: IntactCopy): ParsedCopy[] {
   const batches: Buffer[] = []
   for (let rest = copy.records; rest.length > 0; rest = rest.subarray(batchSizeBytes(rest, 0))) {
     const isWhole =
@@ -193,14 +195,14 @@ function isSameAround(records: Buffer, corruptBytes: Buffer): boolean {
 
 export function planRepair(input: RepairInput): RepairPlan {
   const { corruptBytes, isCompacted, epochOf, fromOffset, toOffset } = input
-  const copies = input.copies.flatMap(parse)
+  const copies = input.copies.flatMap(parseCopy)
   const candidates = inOrder(copies.flatMap(({ batches }) => batches))
   const originals = findOriginals(input, candidates, false)
   const fillsBytes = (batches: readonly Buffer[]): boolean =>
     batches.length > 0 && totalBytes(batches) === corruptBytes.length
   const isComplete = (batches: readonly Buffer[]): boolean =>
     fillsBytes(batches) && (isCompacted || gapsBetween(input, batches).length === 0)
-  if (isComplete(originals)) return { batches: originals, lost: [], kind: 'original' }
+  if (isComplete(originals)) return { batches: originals, lost: [], kind: 'original', isIdentified: true }
 
   // Without compaction, an empty batch stands for records that an operator has given up on that replica.
   const isUsable = (batch: Buffer): boolean =>
@@ -235,7 +237,7 @@ export function planRepair(input: RepairInput): RepairPlan {
   if (twin !== undefined) return { batches: twin.batches, lost: [], kind: 'original' }
 
   const restored = findOriginals(input, candidates, true)
-  if (isComplete(restored)) return { batches: restored, lost: [], kind: 'restored' }
+  if (isComplete(restored)) return { batches: restored, lost: [], kind: 'restored', isIdentified: true }
 
   const hasPurged = [input, ...copies].some(({ purgedOffset }) => purgedOffset > fromOffset)
   const mayBeAborted = (batch: Buffer): boolean =>

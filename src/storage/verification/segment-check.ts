@@ -5,6 +5,7 @@
  * if the invalid batch's checksum matches the bytes up to it. An unframed batch counts only if the offset index knows it or a
  * successor, or if its successors go on for long or to the end.
  */
+import type { OffsetRange } from '../../common/reports/corruption.ts'
 import {
   BATCH_HEADER_BYTES,
   BatchField,
@@ -27,6 +28,7 @@ import { isBatchAt } from '../log/read/batch-selection.ts'
 import type { OffsetPosition } from '../segment/offset-index.ts'
 import type { Segment } from '../segment/segment.ts'
 import { type BatchRun, BatchRuns, boundary } from './batch-runs.ts'
+import { guessOriginal, hasBlankSector } from './changed-byte.ts'
 import type { CorruptRange, SegmentFindings } from './corrupt-range.ts'
 import type { FileWindow, Reading } from './file-window.ts'
 
@@ -145,6 +147,7 @@ class SegmentCheck {
       lastEpoch: leaderEpoch(bytes, at),
       batchCount: 1,
       isPinned: false,
+      requiredShift: 0,
     }
   }
 
@@ -166,7 +169,7 @@ class SegmentCheck {
         ? [lastOffsetDelta(invalid, 0) + 1, recordCount(invalid, 0)]
         : []
       batch.isPinned = skippedOffsets > 0 && counts.includes(skippedOffsets)
-      batch.isPinned ||= yield* this.#continuesInvalid(last.endPosition, batch)
+      yield* this.#compareWithInvalid(invalid, batch)
       last.isPinned ||= baseOffset(invalid, 0) === last.nextOffset
     }
     this.#batchBytesMax = Math.max(this.#batchBytesMax, batch.endPosition - batch.startPosition)
@@ -179,23 +182,48 @@ class SegmentCheck {
     this.#runs.last.isPinned = true
   }
 
-  /** Whether the lengths of the invalid batches at `from` lead to `batch`, and the last of them ends at its offset. */
-  *#continuesInvalid(from: number, batch: BatchRun): Reading<boolean> {
+  /** Compares `batch` with the last of the invalid batches before it. `first` is the header of the first. */
+  *#compareWithInvalid(first: Buffer, batch: BatchRun): Reading<void> {
+    const { last } = this.#runs
+    const position = yield* this.#lastFramedPosition(last.endPosition, batch.startPosition)
+    if (position === null) return
+
+    const header = (yield* this.#headerAt(position)) as Buffer
+    const offsetCount = batch.baseOffset - baseOffset(header, 0)
+    // A misdirected write has consistent headers too, but they do not continue this log.
+    batch.isPinned ||=
+      baseOffset(first, 0) === last.nextOffset &&
+      [lastOffsetDelta(header, 0) + 1, recordCount(header, 0)].includes(offsetCount)
+
+    const claimed = yield* this.#claimedOffsets(position)
+    if (claimed !== null) batch.requiredShift = Math.max(0, claimed.toOffset - batch.baseOffset)
+  }
+
+  /** The position of the batch that ends at `to`, if the lengths lead there. */
+  *#lastFramedPosition(from: number, to: number): Reading<number | null> {
     let position = from
     for (let attempt = 0; attempt < FRAMING_ATTEMPTS_MAX; attempt++) {
       const header = yield* this.#headerAt(position)
-      if (header === null || batchSizeBytes(header, 0) < BATCH_HEADER_BYTES) return false
+      if (header === null || batchSizeBytes(header, 0) < BATCH_HEADER_BYTES) return null
+      if (position + batchSizeBytes(header, 0) === to) return position
       position += batchSizeBytes(header, 0)
-      if (position !== batch.startPosition) continue
-      const offsetCount = batch.baseOffset - baseOffset(header, 0)
-      // A misdirected write has consistent headers too, but they do not continue this log.
-      const first = (yield* this.#headerAt(from)) as Buffer
-      return (
-        baseOffset(first, 0) === this.#runs.last.nextOffset &&
-        [lastOffsetDelta(header, 0) + 1, recordCount(header, 0)].includes(offsetCount)
-      )
     }
-    return false
+    return null
+  }
+
+  /** The offsets in the header of a batch whose checksum fails. Null if the header is no evidence against a valid batch. */
+  *#claimedOffsets(position: number): Reading<OffsetRange | null> {
+    const header = yield* this.#headerAt(position)
+    if (header === null || !this.#isPlausible(header, 0) || hasBlankSector(header, position)) return null
+    const sizeBytes = batchSizeBytes(header, 0)
+    if (sizeBytes > Math.min(limits.plausibleBatchBytesMax, this.#bounds.endPosition - position)) return null
+
+    const at = yield* this.#window.load(position, sizeBytes)
+    const bytes = this.#window.bytes.subarray(at, at + sizeBytes)
+    // With a valid checksum, the fault is in the header. Otherwise it may be in the last offset delta.
+    if (batchSizeBytes(bytes, 0) !== sizeBytes || isCrcValid(bytes, 0)) return null
+    const batch = guessOriginal(bytes, position) ?? header
+    return { fromOffset: baseOffset(batch, 0), toOffset: lastOffset(batch, 0) + 1 }
   }
 
   /** An index that cannot be read confirms nothing. */
@@ -210,8 +238,9 @@ class SegmentCheck {
 
   /** Returns the position of the next valid batch, or the end of the file. */
   *#passInvalid(position: number): Reading<number> {
-    const header = position === this.#runs.last.endPosition ? yield* this.#headerAt(position) : null
-    if (header !== null) this.#runs.removeOverlapping(baseOffset(header, 0))
+    const { last } = this.#runs
+    const claimed = position === last.endPosition ? yield* this.#claimedOffsets(position) : null
+    if (claimed !== null) last.requiredShift ||= Math.min(0, claimed.fromOffset - last.nextOffset)
 
     const byLengths = yield* this.#followLengths(position)
     const limit = byLengths ?? this.#bounds.endPosition

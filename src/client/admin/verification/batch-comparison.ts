@@ -4,7 +4,7 @@
  * Each replica compacts on its own. That removes batches and records, but never changes a batch's offsets or origin.
  */
 import { type OffsetRange, overlaps } from '../../../common/reports/corruption.ts'
-import type { BatchDigest } from '../../../protocol/extensions/verification.ts'
+import { type BatchDigest, mayBeSameBatch } from '../../../protocol/records/batch-digest.ts'
 
 /** Committed offsets at which two replicas disagree, although their checksums are valid. */
 export interface ReplicaDifference {
@@ -22,10 +22,6 @@ export interface ReplicaDifference {
 /** Beyond this, the last difference grows to cover the others. */
 const DIFFERENCES_MAX = 100
 const UNMATCHED_MAX = 65_536
-
-function isUncompacted({ fromOffset, toOffset, recordCount, hasDeleteHorizon }: BatchDigest): boolean {
-  return recordCount === toOffset - fromOffset && !hasDeleteHorizon
-}
 
 export class BatchComparison {
   readonly differences: ReplicaDifference[] = []
@@ -63,10 +59,9 @@ export class BatchComparison {
   #compareOverlapping(a: BatchDigest, b: BatchDigest): void {
     // Each replica writes its own empty batch for discarded offsets.
     if (a.recordCount === 0 && b.recordCount === 0) return
-    const mustBeEqual = !this.#isCompacted || (isUncompacted(a) && isUncompacted(b))
     if (a.fromOffset !== b.fromOffset || a.toOffset !== b.toOffset)
       this.#report(a.crc === b.crc ? 'moved' : 'bounds', a, b)
-    else if (a.origin !== b.origin || (mustBeEqual && a.crc !== b.crc)) this.#report('content', a, b)
+    else if (!mayBeSameBatch(a, b) || (!this.#isCompacted && a.crc !== b.crc)) this.#report('content', a, b)
   }
 
   /** `previous` is the other replica's last batch before this one, which may reach into it. */
