@@ -343,9 +343,11 @@ export class PartitionLeader {
     if (!this.#endOverdueJoin(event.nowMs) && after.caughtUpMs > before.caughtUpMs)
       this.#maybeAwaitJoin(event.replica, after)
 
-    const canProgress = event.isLogCorrupt !== true
-    const isStalled = canProgress && before.endOffset !== null && event.fetchOffset <= before.endOffset
-    const lost = this.#maybeRemoveForLoss(event.replica, event.logEndOffset ?? event.fetchOffset, isStalled)
+    const { fetchOffset, logEndOffset = fetchOffset } = event
+    // A follower that fetches again during a sync repeats its persisted offset.
+    const isWaiting = event.isLogCorrupt === true || fetchOffset < logEndOffset
+    const isStalled = !isWaiting && before.endOffset !== null && fetchOffset <= before.endOffset
+    const lost = this.#maybeRemoveForLoss(event.replica, logEndOffset, isStalled)
     return [...lost, ...this.#maybeExpandIsr(event.replica), ...this.#maybeAdvanceHighWatermark()]
   }
 

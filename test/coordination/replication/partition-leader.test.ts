@@ -209,6 +209,12 @@ describe('ISR shrink', () => {
     expect(proposals(4)).toMatchObject([{ isr: [{ brokerId: 1 }], lost: [2] }])
   })
 
+  it('keeps an eligible replica that fetches again while it syncs', () => {
+    const machine = leader({ isr: [1], eligibleLeaderReplicas: [2] }, 10)
+    const effects = [3, 5, 7].flatMap((logEndOffset) => machine.receive({ ...fetches(2, 3), logEndOffset }))
+    expect(effects).toEqual([])
+  })
+
   it('reports a replica that lost records of earlier epochs while the committed offset is unknown', () => {
     const machine = leader({ isr: [1] }, 10)
     const proposals = (fetchOffset: number) =>
