@@ -40,8 +40,10 @@ export interface JournaledWrite {
 export interface JournalContents {
   /** What a replay must write, by relative path and oldest first. */
   readonly writes: ReadonlyMap<string, readonly JournaledWrite[]>
-  /** False if a synced frame is missing. A torn last frame was never synced, and does not count. */
+  /** False if a frame before the last one is missing. */
   readonly isComplete: boolean
+  /** The last frame is invalid. Either its write was interrupted, or it has been damaged since its sync. */
+  readonly hasTornEnd: boolean
 }
 
 interface Frame {
@@ -113,7 +115,7 @@ export function decodeJournal(content: Buffer): JournalContents {
       else writes.set(path, [write])
     }
   }
-  return { writes, isComplete }
+  return { writes, isComplete, hasTornEnd: needed.some(({ sequence }) => sequence >= nextSequence) }
 }
 
 /**

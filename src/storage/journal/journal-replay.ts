@@ -67,8 +67,13 @@ function replay(environment: JournalEnvironment, sizeBytes: number): string[] {
   const { disk, logger, files, directoryPath: directory } = environment
   const content = Buffer.alloc(sizeBytes)
   const badBlockCount = readBlocks(environment, content)
-  const { writes, isComplete } = decodeJournal(content)
+  const { writes, isComplete, hasTornEnd } = decodeJournal(content)
   const problems = isComplete && badBlockCount === 0 ? [] : ['is corrupt']
+  if (hasTornEnd)
+    logger.warn(
+      `Skipped the last write of the journal in ${directory}, which is torn or corrupt. A torn write was never acknowledged.`,
+      { directory },
+    )
 
   for (const [name, ofSegment] of writes) {
     const path = joinPath(directory, name)

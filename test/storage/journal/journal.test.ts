@@ -276,6 +276,31 @@ describe('a failing disk', () => {
     expect(await world.valuesAfterStart()).toEqual(['first', 'a', 'b'])
   })
 
+  it('keeps the frames of a segment until a lack of file descriptors lets it be synced', async () => {
+    const world = await JournalWorld.open()
+    world.store('a')
+    world.log().state.segments.active.log.close()
+    world.disk.fault = (operation, path) => (operation === 'open' && path === SEGMENT ? 'EMFILE' : null)
+    world.clock.advance(11_000)
+    expect(world.journaledPaths).toHaveLength(1)
+
+    expect(world.syncsOf(() => world.clock.advance(1_000))).toEqual([SEGMENT, JOURNAL, JOURNAL])
+    expect(world.journaledPaths).toEqual([])
+  })
+
+  it('ends the requests that wait for the next frame when the directory fails', async () => {
+    const world = await JournalWorld.open(2)
+    world.disk.fault = (operation, path) => (operation === 'sync' && path === JOURNAL ? 'EIO' : null)
+    world.send('a')
+    world.clock.turn()
+
+    const { environment, segments } = world.log(1).state
+    const results = []
+    environment.journal.tryAppend(segments.active, { sizeBytes: 1, done: (result) => results.push(result) })
+    world.settle()
+    expect(results).toEqual([false])
+  })
+
   it('reports a failed sync to every caller that waits for the file', async () => {
     const world = await JournalWorld.open()
     const faults = ['EIO']

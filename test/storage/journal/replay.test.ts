@@ -77,6 +77,13 @@ it.each([
   expect(world.disk.status(`${JOURNAL}.unreplayed`) !== null).toBe(isReported)
 })
 
+it('warns if the body of the last frame is destroyed, which it cannot tell from a torn write', async () => {
+  const world = await afterPowerLoss()
+  world.disk.corrupt(JOURNAL, RING_POSITION + 2 * BLOCK_BYTES + 80, GARBAGE)
+  expect(await world.valuesAfterStart()).toEqual(['first', 'a', 'b'])
+  expect([world.warnings, world.errors]).toEqual([[expect.stringContaining('torn or corrupt')], []])
+})
+
 it('reports a missing journal', async () => {
   const world = await afterPowerLoss()
   world.disk.remove(JOURNAL)
