@@ -22,6 +22,11 @@ export interface RequestHeader {
   readonly clientId: string | null
 }
 
+/** -1 if the frame is too short to have one. */
+export function peekApiKey(frame: Buffer): number {
+  return frame.length < 2 ? -1 : frame.readInt16BE(0)
+}
+
 export function requestHeaderVersion(api: Api, version: number): 1 | 2 {
   return isFlexible(api, version) ? 2 : 1
 }

@@ -9,6 +9,7 @@
 
 import { assert } from '../../common/assert.ts'
 import { SlotSet } from '../../common/collections/slot-set.ts'
+import { totalBytes } from '../../common/collections/total-bytes.ts'
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Log } from '../../runtime/log.ts'
@@ -53,12 +54,6 @@ export interface ClientIdentity {
   /** From the client's certificate, or anonymous. On a SASL listener, the login replaces it. */
   readonly principal: string
   readonly sasl: SaslSession | null
-}
-
-function totalBytes(parts: readonly ResponsePart[]): number {
-  let sizeBytes = 0
-  for (const part of parts) sizeBytes += part.length
-  return sizeBytes
 }
 
 export class ClientConnection implements ExchangeOwner {

@@ -1,5 +1,6 @@
 /** One attempt at every corrupt range of a replica. */
 
+import { totalBytes } from '../../common/collections/total-bytes.ts'
 import { type OffsetRange, offsetsText } from '../../common/reports/corruption.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Log as EventLog } from '../../runtime/log.ts'
@@ -10,12 +11,7 @@ import type { CorruptRange } from '../../storage/verification/corrupt-range.ts'
 import type { IntactCopy } from '../../storage/verification/intact-copy.ts'
 import { emptyBatches, fillRange } from '../../storage/verification/placeholders.ts'
 import { type Piece, RangeReplacement } from '../../storage/verification/range-replacement.ts'
-import {
-  gapsBetween,
-  planRepair,
-  type RepairPlan,
-  totalBytes,
-} from '../../storage/verification/repair-plan.ts'
+import { gapsBetween, planRepair, type RepairPlan } from '../../storage/verification/repair-plan.ts'
 import { hasMisplacedNeighbour } from './range-neighbours.ts'
 import type { ReplicaSources } from './replica-sources.ts'
 

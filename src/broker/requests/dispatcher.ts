@@ -11,7 +11,7 @@ import { compile } from '../../protocol/codec/compile.ts'
 import { Reader } from '../../protocol/codec/reader.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { replicaPush } from '../../protocol/extensions/replica-push.ts'
-import { decodeRequestHeader, encodeResponse, type RequestHeader } from '../../protocol/header.ts'
+import { decodeRequestHeader, encodeResponse, peekApiKey, type RequestHeader } from '../../protocol/header.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { leaveGroup } from '../../protocol/messages/leave-group.ts'
 import { produce } from '../../protocol/messages/produce.ts'
@@ -215,16 +215,16 @@ export class Dispatcher<Services extends DispatcherServices> {
   }
 
   isProduce(frame: Buffer): boolean {
-    return frame.length >= 2 && frame.readInt16BE(0) === produce.key
+    return peekApiKey(frame) === produce.key
   }
 
   isReplicaPush(frame: Buffer): boolean {
-    return frame.length >= 2 && frame.readInt16BE(0) === replicaPush.key
+    return peekApiKey(frame) === replicaPush.key
   }
 
   /** A client may send Produce or LeaveGroup and disconnect at once. It may have retried any other request elsewhere. */
   outlivesClient(frame: Buffer): boolean {
-    return this.isProduce(frame) || (frame.length >= 2 && frame.readInt16BE(0) === leaveGroup.key)
+    return this.isProduce(frame) || peekApiKey(frame) === leaveGroup.key
   }
 
   dispatch(connection: ClientConnection, exchange: Exchange): void {

@@ -1,4 +1,6 @@
 /** Keeps the requests of an unauthenticated client from their handlers, and closes after a failed login. */
+
+import { peekApiKey } from '../../protocol/header.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { Exchange } from '../network/exchange.ts'
@@ -19,7 +21,7 @@ export function checkSaslGate(
   const { frame, receivedMs } = exchange
   const { isAuthenticating } = session
   if (session.expectsBareToken) serveBareToken(session, connection, exchange)
-  else if (session.admits(frame.length < 2 ? -1 : frame.readInt16BE(0), receivedMs)) return 'passed'
+  else if (session.admits(peekApiKey(frame), receivedMs)) return 'passed'
   else if (isAuthenticating) return 'refused'
   else connection.close('not authenticated')
   exchange.releaseFrame()

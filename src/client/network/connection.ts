@@ -5,6 +5,7 @@
  * the connection, because later responses would be queued behind the missing one.
  */
 
+import { totalBytes } from '../../common/collections/total-bytes.ts'
 import { compile } from '../../protocol/codec/compile.ts'
 import { decodeResponse, encodeRequest } from '../../protocol/header.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
@@ -277,7 +278,7 @@ export class BrokerConnection {
           version,
           correlationId,
           durationMs: this.#clock.monotonicMs() - startMs,
-          requestBytes: frame.reduce((sum, { length }) => sum + length, 0),
+          requestBytes: totalBytes(frame),
           responseBytes,
           throttleMs,
           error,

@@ -12,6 +12,7 @@ import type { Timer } from '../../runtime/clock.ts'
 import { type DiskError, joinPath } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { parentOf } from '../atomic-file.ts'
+import { METADATA_LOG_NAME } from '../directories/directory-inspection.ts'
 import { catchDiskError, isTransient } from '../disk-errors.ts'
 import { forEachLimited } from '../for-each-limited.ts'
 import type { Segment } from '../segment/segment.ts'
@@ -35,9 +36,6 @@ interface Hold {
   /** The sequence number of the last frame with an entry for the segment. Infinity while an entry is queued. */
   lastSequence: number
 }
-
-/** The metadata log is read by tools that do not replay the journal. */
-const METADATA_LOG_PREFIX = '__cluster_metadata-0/'
 
 export class Journal {
   readonly #environment: JournalEnvironment
@@ -111,7 +109,8 @@ export class Journal {
   /** Null if the segment cannot have entries. */
   #pathOf({ log }: Segment): string | null {
     const path = log.path.slice(this.#environment.directoryPath.length + 1)
-    return isLiveSegmentPath(path) && !path.startsWith(METADATA_LOG_PREFIX) ? path : null
+    // The metadata log is read by tools that do not replay the journal.
+    return isLiveSegmentPath(path) && !path.startsWith(`${METADATA_LOG_NAME}/`) ? path : null
   }
 
   /** Everything before the request's position must be durable. Returns false if the caller must sync the segment itself. */

@@ -4,6 +4,8 @@
  * The manifests then stay valid, so one write repairs every point and state that refers to the object. The batches must have the
  * size of the originals, which also shows that they are the same.
  */
+
+import { totalBytes } from '../../common/collections/total-bytes.ts'
 import { encodeToBuffer } from '../../protocol/codec/compile.ts'
 import { lastOffset, maxTimestamp } from '../../protocol/records/batch.ts'
 import {
@@ -29,7 +31,7 @@ export function sealRange(
   range: ByteRange,
   batches: readonly Buffer[],
 ): SealedBlock[] | null {
-  const recordBytes = batches.reduce((sum, { length }) => sum + length, 0)
+  const recordBytes = totalBytes(batches)
   const count = (range.sizeBytes - recordBytes) / envelopeBytes(cipher)
   if (!Number.isInteger(count) || count < 1 || count > batches.length) return null
 

@@ -6,6 +6,7 @@
  */
 
 import { assert } from '../../common/assert.ts'
+import { totalBytes } from '../../common/collections/total-bytes.ts'
 import type { OffsetRange } from '../../common/reports/corruption.ts'
 import { baseOffset, isCrcValid, lastOffset, maxTimestamp } from '../../protocol/records/batch.ts'
 import { DiskError } from '../../runtime/disk.ts'
@@ -23,7 +24,6 @@ import { PooledFile } from '../segment/open-files.ts'
 import type { Segment } from '../segment/segment.ts'
 import { CorruptBatchError, scanSegmentAsync, TimeSlicer } from '../segment/segment-scan-async.ts'
 import type { CorruptRange } from './corrupt-range.ts'
-import { totalBytes } from './repair-plan.ts'
 import { salvageRead } from './salvage-read.ts'
 
 /** The batches for a part of a range. */

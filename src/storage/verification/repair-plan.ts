@@ -7,6 +7,7 @@
  * - The copy may have records of an aborted transaction that this log no longer lists.
  */
 
+import { totalBytes } from '../../common/collections/total-bytes.ts'
 import type { OffsetRange } from '../../common/reports/corruption.ts'
 import {
   BATCH_HEADER_BYTES,
@@ -55,10 +56,6 @@ export interface RepairPlan {
 
 interface ParsedCopy extends IntactCopy {
   readonly batches: readonly Buffer[]
-}
-
-export function totalBytes(batches: readonly Buffer[]): number {
-  return batches.reduce((sum, { length }) => sum + length, 0)
 }
 
 /** Leaves out a copy with an invalid batch. */

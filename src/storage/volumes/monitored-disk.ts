@@ -2,14 +2,12 @@
  * A `Disk` that reports to the volume of each path: how long its asynchronous operations take, and when it runs out of
  * space. An operation is repeated for as long as the volume frees space for it, which is safe because positions are explicit.
  */
+
+import { totalBytes } from '../../common/collections/total-bytes.ts'
 import { type Disk, DiskError, type DiskFile } from '../../runtime/disk.ts'
 import type { Volume } from './volume.ts'
 
 type Done = (error: DiskError | null) => void
-
-function totalBytes(buffers: readonly Buffer[]): number {
-  return buffers.reduce((sum, { length }) => sum + length, 0)
-}
 
 function withSpace<T>(volume: Volume | undefined, path: string, work: () => T): T {
   for (;;) {

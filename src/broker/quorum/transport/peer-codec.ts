@@ -5,6 +5,7 @@
  * frame, or one with corrupt or non-contiguous batches, decodes to null.
  */
 import protobuf from 'protobufjs/light.js'
+import { totalBytes } from '../../../common/collections/total-bytes.ts'
 import { decodeHistory, encodeHistory, type HistoryClaim } from '../../../coordination/cluster-history.ts'
 import type { LogEnd, RaftMessage, ReplicaKey } from '../../../coordination/raft/message.ts'
 import type { PeerAddress } from '../../../runtime/peers.ts'
@@ -65,17 +66,13 @@ function withBodies(
   return [head, ...bodies.flatMap((body) => [fieldHead(type, name, body.length), body])]
 }
 
-function sizeOf(parts: readonly Uint8Array[]): number {
-  return parts.reduce((sum, part) => sum + part.length, 0)
-}
-
 /** Wraps an encoded message in a QuorumMessage. */
 function frame(name: string, parts: readonly Uint8Array[], claim: HistoryClaim | undefined): Buffer {
   const type = typeOf('QuorumMessage')
   const fields = claim && {
     claim: { ...claim, history: claim.history === null ? '' : encodeHistory(claim.history) },
   }
-  return Buffer.concat([fieldHead(type, name, sizeOf(parts)), ...parts, encodedAs(type, fields ?? {})])
+  return Buffer.concat([fieldHead(type, name, totalBytes(parts)), ...parts, encodedAs(type, fields ?? {})])
 }
 
 /** The first frame in each direction of a stream. */

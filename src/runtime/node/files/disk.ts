@@ -7,6 +7,7 @@
 
 import fs from 'node:fs'
 import { dirname } from 'node:path'
+import { totalBytes } from '../../../common/collections/total-bytes.ts'
 import { messageOf } from '../../../common/errors.ts'
 import {
   type DirectoryEntry,
@@ -83,12 +84,6 @@ function remaining(buffers: readonly Buffer[], writtenBytes: number): Buffer[] {
     }
   }
   return rest
-}
-
-function totalBytes(buffers: readonly Buffer[]): number {
-  let total = 0
-  for (const buffer of buffers) total += buffer.length
-  return total
 }
 
 const OPEN_FLAGS: Record<OpenMode, number> = {
