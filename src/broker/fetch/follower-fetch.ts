@@ -18,7 +18,7 @@ import type { Partition } from '../partitions/partition.ts'
 import type { Call } from '../requests/call.ts'
 import { followerResponseTopics } from './fetch-response.ts'
 import { type FetchSession, type FetchTarget, FIRST_VERSION_WITH_TOPIC_IDS } from './fetch-sessions.ts'
-import { FollowerPush } from './follower-push.ts'
+import { FollowerPush, type PushConnection } from './follower-push.ts'
 import type { FollowerFetchServices, FollowerSession, ParkedFollowerFetch } from './follower-session.ts'
 import { acceptsPushes, readFetchSequence } from './follower-tags.ts'
 import {
@@ -146,7 +146,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
     else this.#respond(outcome)
   }
 
-  acknowledge(request: PushAcknowledgement, connection: Call<never>['connection']): void {
+  acknowledge(request: PushAcknowledgement, connection: PushConnection): void {
     if (connection !== this.#call.connection || request.sessionEpoch !== this.#sessionEpoch) return
     this.#follower.onAcknowledged(request)
     this.wake()

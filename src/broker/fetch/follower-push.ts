@@ -10,11 +10,16 @@
 import { assert } from '../../common/assert.ts'
 import { PUSH_CORRELATION_ID, type PushInput, replicaPush } from '../../protocol/extensions/replica-push.ts'
 import { encodeResponse } from '../../protocol/header.ts'
+import type { FileRegion } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
-import type { Call } from '../requests/call.ts'
 import { followerTags } from './fetch-response.ts'
 import type { FetchTarget } from './fetch-sessions.ts'
 import type { FetchedPartition, FetchOutcome } from './partition-fetch.ts'
+
+/** The connection of a follower's Fetch. */
+export interface PushConnection {
+  sendInterim(parts: (Buffer | FileRegion)[], sent: () => void): void
+}
 
 type RequestedPosition = Pick<FetchTarget, 'fetchOffset' | 'lastFetchedEpoch' | 'persistedOffset'>
 
@@ -33,12 +38,12 @@ function pushedPartition(part: FetchedPartition): PushInput['partitions'][number
 }
 
 export class FollowerPush {
-  readonly #connection: Call<never>['connection']
+  readonly #connection: PushConnection
   readonly #replica: number
   readonly #requested = new Map<FetchTarget, RequestedPosition>()
   #sentBytes = 0
 
-  constructor(connection: Call<never>['connection'], replica: number) {
+  constructor(connection: PushConnection, replica: number) {
     this.#connection = connection
     this.#replica = replica
   }

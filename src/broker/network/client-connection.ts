@@ -22,7 +22,9 @@ import { Exchange, type ExchangeOwner, type ResponsePart } from './exchange.ts'
 import { FrameReceiver } from './frame-receiver.ts'
 import type { LargeRequest, LargeRequestAdmission } from './large-request-admission.ts'
 import type { MemoryBudget } from './memory-budget.ts'
+import { SendProgress } from './send-progress.ts'
 import type { Slab, SlabPool } from './slab-pool.ts'
+import { TimeSlice } from './time-slice.ts'
 
 /** What a connection needs from `Listeners`. */
 export interface ConnectionHost {
@@ -71,6 +73,8 @@ export class ClientConnection implements ExchangeOwner {
   readonly #transportPrincipal: string
   readonly #host: ConnectionHost
   readonly #receiver: FrameReceiver
+  readonly #slice: TimeSlice
+  readonly #progress: SendProgress
   /** Requests in flight, in order. */
   readonly #inFlight: Exchange[] = []
   /** Requests that have not started. */
@@ -86,18 +90,11 @@ export class ClientConnection implements ExchangeOwner {
   #starting = false
   /** Bytes of completed responses that are not flushed yet. */
   #unflushedBytes = 0
-  #startedInSlice = 0
-  #sliceStartMs = 0
-  #nextSliceScheduled = false
   #flushScheduled = false
   #paused = false
   #closed = false
   #closeWhenDrained = false
   #output: 'open' | 'ending' | 'ended' = 'open'
-  #lastProgressMs: number
-  /** Total bytes written to the socket, and how many of them had been sent at `#lastProgressMs`. */
-  #writtenBytes = 0
-  #sentBytesAtProgress = 0
 
   constructor(
     id: number,
@@ -113,7 +110,8 @@ export class ClientConnection implements ExchangeOwner {
     this.#transportPrincipal = principal
     this.#host = host
     this.lastActiveMs = host.clock.monotonicMs()
-    this.#lastProgressMs = this.lastActiveMs
+    this.#slice = new TimeSlice(host.clock, () => this.#startQueued())
+    this.#progress = new SendProgress(socket, this.lastActiveMs)
     this.#receiver = new FrameReceiver(
       host.slabs,
       { frame: (bytes, slab) => this.#onFrame(bytes, slab), malformed: (reason) => this.close(reason) },
@@ -235,16 +233,7 @@ export class ClientConnection implements ExchangeOwner {
 
   /** Milliseconds since the client last read any pending bytes, or 0 if none are pending. */
   stalledMs(nowMs: number): number {
-    const { unsentBytes } = this.socket
-    if (unsentBytes === 0) return 0
-    // A large response is a single write, which can take minutes even if the client reads steadily.
-    if (this.#writtenBytes - unsentBytes > this.#sentBytesAtProgress) this.#recordProgress(nowMs)
-    return nowMs - this.#lastProgressMs
-  }
-
-  #recordProgress(nowMs: number): void {
-    this.#lastProgressMs = nowMs
-    this.#sentBytesAtProgress = this.#writtenBytes - this.socket.unsentBytes
+    return this.#progress.stalledMs(nowMs)
   }
 
   /**
@@ -361,7 +350,7 @@ export class ClientConnection implements ExchangeOwner {
   }
 
   #onDrained(): void {
-    this.#lastProgressMs = this.#host.clock.monotonicMs()
+    this.#progress.onSent(this.#host.clock.monotonicMs())
     this.#startQueued()
     this.updateFlowControl()
   }
@@ -380,7 +369,7 @@ export class ClientConnection implements ExchangeOwner {
     if (this.#starting) return
     this.#starting = true
     while (this.#queued.length > 0 && this.#mayStart(this.#queued[0] as Exchange)) {
-      if (this.#sliceIsOver()) break
+      if (!this.#slice.tryStart()) break
       const exchange = this.#queued.shift() as Exchange
       exchange.isInterim = this.#isInterim(exchange)
       if (this.canRespond && !exchange.isInterim) this.#inFlight.push(exchange)
@@ -409,30 +398,6 @@ export class ClientConnection implements ExchangeOwner {
   #peerIsSlow(): boolean {
     const waitingBytes = this.#unflushedBytes + this.socket.unsentBytes
     return waitingBytes > 0 && waitingBytes > this.#host.memory.share(limits.unsentBytesPerConnectionPause)
-  }
-
-  /** True if this connection has used up its time slice. It continues on the next event loop turn. */
-  #sliceIsOver(): boolean {
-    const { clock } = this.#host
-    if (this.#startedInSlice === 0) {
-      this.#sliceStartMs = clock.monotonicMs()
-      clock.endOfTurn(this.#endSlice)
-    }
-    this.#startedInSlice++
-    if (this.#startedInSlice <= limits.requestsPerSliceMin) return false
-    if (clock.monotonicMs() - this.#sliceStartMs < limits.requestSliceMs) return false
-    if (!this.#nextSliceScheduled) {
-      this.#nextSliceScheduled = true
-      clock.schedule(0, () => {
-        this.#nextSliceScheduled = false
-        this.#startQueued()
-      })
-    }
-    return true
-  }
-
-  readonly #endSlice = (): void => {
-    this.#startedInSlice = 0
   }
 
   #scheduleFlush(): void {
@@ -474,10 +439,9 @@ export class ClientConnection implements ExchangeOwner {
   #send(parts: ResponsePart[], sizeBytes: number, sentCallbacks: Array<() => void>): void {
     const { memory, metrics, clock } = this.#host
     metrics.bytesOut.add(sizeBytes)
-    if (this.socket.unsentBytes === 0) this.#recordProgress(clock.monotonicMs())
-    this.#writtenBytes += sizeBytes
+    this.#progress.onWrite(sizeBytes, clock.monotonicMs())
     const onSent = (): void => {
-      this.#recordProgress(clock.monotonicMs())
+      this.#progress.onSent(clock.monotonicMs())
       memory.release(sizeBytes)
       for (const callback of sentCallbacks) callback()
       this.#startQueued()
