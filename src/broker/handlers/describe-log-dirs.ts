@@ -14,11 +14,11 @@ import {
   describeLogDirs,
 } from '../../protocol/messages/describe-log-dirs.ts'
 import { writeTaggedInt64 } from '../../protocol/tagged-int64.ts'
-import { METADATA_TOPIC } from '../../storage/directories/directory-inspection.ts'
 import type {
   DirectoryDescription,
   ReplicaDescription,
 } from '../../storage/directories/log-directory-description.ts'
+import { METADATA_TOPIC } from '../../storage/directories/partition-dir-names.ts'
 import { needsCluster } from './common/access.ts'
 import { type AccessTo, serve } from './common/handler.ts'
 

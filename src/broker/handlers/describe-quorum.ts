@@ -9,7 +9,7 @@ import {
   type DescribeQuorumResponseInput,
   describeQuorum,
 } from '../../protocol/messages/describe-quorum.ts'
-import { METADATA_TOPIC } from '../../storage/directories/directory-inspection.ts'
+import { METADATA_TOPIC } from '../../storage/directories/partition-dir-names.ts'
 import { parseVoters, type VoterEntry } from '../config/quorum-config.ts'
 import { COMMAND_TIMEOUT_MS, type ControllerCommand } from '../controller/commands/command.ts'
 import type { QuorumReplica, QuorumStatus } from '../quorum/metadata-quorum.ts'

@@ -5,9 +5,9 @@ import { corruptionImpairment } from '../../coordination/health/corrupt-replicas
 import type { Impairment, ImpairmentCause } from '../../coordination/health/impairments.ts'
 import { healthLimits } from '../../coordination/health/limits.ts'
 import type { Log } from '../../runtime/log.ts'
-import { METADATA_TOPIC } from '../../storage/directories/directory-inspection.ts'
 import type { LogDirectory } from '../../storage/directories/log-directory.ts'
 import type { LogManager } from '../../storage/directories/log-manager.ts'
+import { METADATA_TOPIC } from '../../storage/directories/partition-dir-names.ts'
 import type { Volumes } from '../../storage/volumes/volumes.ts'
 
 export interface SelfCheckSources {

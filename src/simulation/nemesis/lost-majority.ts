@@ -6,7 +6,7 @@
  */
 
 import { recover } from '../../broker/node/offline/recover.ts'
-import { METADATA_LOG_NAME } from '../../storage/directories/directory-inspection.ts'
+import { METADATA_LOG_NAME } from '../../storage/directories/partition-dir-names.ts'
 import { alterationsInPlace } from '../altered-batches.ts'
 import { DATA, type SimulatedNode } from '../simulated-node.ts'
 import type { Simulation } from '../simulation.ts'

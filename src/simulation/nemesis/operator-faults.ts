@@ -2,7 +2,8 @@
 
 import { joinPath } from '../../runtime/disk.ts'
 import type { MemoryDisk } from '../../runtime/memory/memory-disk.ts'
-import { inspectDirectory, METADATA_LOG_NAME } from '../../storage/directories/directory-inspection.ts'
+import { inspectDirectory } from '../../storage/directories/directory-inspection.ts'
+import { METADATA_LOG_NAME } from '../../storage/directories/partition-dir-names.ts'
 import type { ObservedVote } from '../history.ts'
 import { QuorumDisks } from '../observers/quorum-disks.ts'
 import { DATA, type SimulatedNode } from '../simulated-node.ts'

@@ -4,11 +4,8 @@ import { readSmallFile } from '../atomic-file.ts'
 import { LEADER_EPOCH_FILE, PARTITION_METADATA_FILE } from '../log/metadata-files.ts'
 import { parseSegmentFileName } from '../segment/segment-names.ts'
 import { decodeMetaProperties, META_PROPERTIES_FILE, type MetaProperties } from './meta-properties.ts'
-import { parsePartitionDirName } from './partition-dir-names.ts'
+import { METADATA_LOG_NAME, parsePartitionDirName } from './partition-dir-names.ts'
 import { NEW_LOG_FILE } from './stale-checkpoints.ts'
-
-export const METADATA_TOPIC = '__cluster_metadata'
-export const METADATA_LOG_NAME = `${METADATA_TOPIC}-0`
 
 export interface DirectoryContents {
   readonly path: string

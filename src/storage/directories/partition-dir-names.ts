@@ -3,6 +3,9 @@
  * (`-delete`), a future log (`-future`) or a log of no known topic (`-stray`).
  */
 
+export const METADATA_TOPIC = '__cluster_metadata'
+export const METADATA_LOG_NAME = `${METADATA_TOPIC}-0`
+
 export type PartitionDirKind = 'live' | 'delete' | 'future' | 'stray'
 
 export interface PartitionDirName {

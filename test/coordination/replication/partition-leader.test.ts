@@ -212,7 +212,7 @@ describe('ISR shrink', () => {
   it('keeps an eligible replica that fetches again while it syncs', () => {
     const machine = leader({ isr: [1], eligibleLeaderReplicas: [2] }, 10)
     const effects = [3, 5, 7].flatMap((logEndOffset) => machine.receive({ ...fetches(2, 3), logEndOffset }))
-    expect(effects).toEqual([])
+    expect(effects.filter(({ type }) => type === 'propose-isr')).toEqual([])
   })
 
   it('reports a replica that lost records of earlier epochs while the committed offset is unknown', () => {

@@ -28,10 +28,10 @@ import { DirectoryCheckpoints } from '../../../storage/directories/directory-che
 import {
   type DirectoryContents,
   inspectDirectory,
-  METADATA_LOG_NAME,
 } from '../../../storage/directories/directory-inspection.ts'
 import type { MetaProperties } from '../../../storage/directories/meta-properties.ts'
 import { OfflineLogReader, readJournaledEnds } from '../../../storage/directories/offline-log-reader.ts'
+import { METADATA_LOG_NAME } from '../../../storage/directories/partition-dir-names.ts'
 import { MetadataSnapshots } from '../../../storage/log/metadata-snapshots.ts'
 import { BROKERS_DIRECTORY } from '../../config/hosts/host-layout.ts'
 import { commitReplacement, prepareReplacement, settleReplacement } from '../../quorum/log/log-replacement.ts'

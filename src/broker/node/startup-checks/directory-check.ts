@@ -11,9 +11,9 @@ import { logStartCheckpointProblem } from '../../../storage/directories/director
 import {
   type DirectoryContents,
   inspectDirectory,
-  METADATA_LOG_NAME,
 } from '../../../storage/directories/directory-inspection.ts'
 import type { MetaProperties } from '../../../storage/directories/meta-properties.ts'
+import { METADATA_LOG_NAME } from '../../../storage/directories/partition-dir-names.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 
 /** A directory has this file until `sluice restore` has written all of it. */

@@ -10,8 +10,11 @@
 import { type Disk, joinPath } from '../../../runtime/disk.ts'
 import type { World } from '../../../runtime/world.ts'
 import { readSmallFile, replaceFileSync } from '../../../storage/atomic-file.ts'
-import { METADATA_LOG_NAME, METADATA_TOPIC } from '../../../storage/directories/directory-inspection.ts'
-import { suffixedDirName } from '../../../storage/directories/partition-dir-names.ts'
+import {
+  METADATA_LOG_NAME,
+  METADATA_TOPIC,
+  suffixedDirName,
+} from '../../../storage/directories/partition-dir-names.ts'
 import { markAsNew } from '../../../storage/directories/stale-checkpoints.ts'
 import { decodeQuorumState, QUORUM_STATE_FILE } from './quorum-state-file.ts'
 
