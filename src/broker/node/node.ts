@@ -320,6 +320,14 @@ export class Node {
     return this.#stopped
   }
 
+  /**
+   * Before registration, the broker leads only in the epochs of its previous incarnation. Followers may have records from
+   * those epochs that this broker lost. A coordinator's writes at the same offsets would be indistinguishable from them.
+   */
+  get #mayCoordinate(): boolean {
+    return (this.#lifecycle?.epoch ?? -1n) >= 0n
+  }
+
   async #applyMetadata(
     parts: BrokerParts,
     security: NodeSecurity,
@@ -336,23 +344,19 @@ export class Node {
       parts.services.usage.onConfigsChanged()
     }
 
-    const { partitions } = parts.services
+    const { partitions, groups } = parts.services
     // At startup the logs are already open, and no other node depends on this one yet.
     const slices = partitions.image === null ? [delta] : deltaSlices(delta, limits.newPartitionsAtOnce)
     for (const slice of slices) {
       partitions.applyDelta(image, slice)
-      // Yield to other work.
+      // Delete the old offsets before the first yield. After it, a new topic of the same name can have commits.
+      const deletedTopics = slice.topicsDeleted.map(({ name }) => name)
+      if (deletedTopics.length > 0 && this.#mayCoordinate) groups.follow(image, deletedTopics)
       if (slice.partitionsChanged.length < delta.partitionsChanged.length) await pause(this.#world.clock, 0)
     }
 
-    // Before registration, the broker leads only in the epochs of its previous incarnation. Followers may
-    // have records from those epochs that this broker lost. A coordinator's writes at the same offsets would
-    // be indistinguishable from them.
-    if ((this.#lifecycle?.epoch ?? -1n) >= 0n) {
-      parts.services.groups.follow(
-        image,
-        delta.topicsDeleted.map((topic) => topic.name),
-      )
+    if (this.#mayCoordinate) {
+      groups.follow(image)
       parts.services.transactions.follow(image)
       parts.services.shares.follow(image, delta.topicsDeleted.length > 0)
       parts.services.shareLeaders.follow(image)

@@ -4,6 +4,7 @@ import { requestElections } from '../../../src/client/admin/cluster/cluster.ts'
 import { describePartitions } from '../../../src/client/admin/topics.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { promiseTurn } from '../../../src/runtime/node/timers/promise-turn.ts'
+import type { SimulationHooks } from '../../../src/simulation/simulated-node.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 import { createTopic, reassign } from '../../client/admin-calls.ts'
 import { untilIn } from '../../support/wait.ts'
@@ -16,16 +17,24 @@ export interface ReplicaClusterOptions {
   readonly replicas: readonly number[]
   readonly configs?: Configs
   readonly settings?: Configs
+  readonly hooks?: SimulationHooks
 }
 
 const POLL_MS = 100
 const WAIT_MS_MAX = 60_000
 
-export async function replicaCluster({ nodes = 3, replicas, configs = {}, settings }: ReplicaClusterOptions) {
+export async function replicaCluster({
+  nodes = 3,
+  replicas,
+  configs = {},
+  settings,
+  hooks,
+}: ReplicaClusterOptions) {
   const simulation = new Simulation({
     seed: 1,
     nodes,
     settings: { 'balancer.enable': 'false', 'auto.leader.rebalance.enable': 'false', ...settings },
+    hooks,
     keepsLines: true,
     hostTurn: promiseTurn,
   })
