@@ -7,7 +7,6 @@ import { parentOf } from '../atomic-file.ts'
 import { NEW_LOG_FILE } from '../directories/stale-checkpoints.ts'
 import { catchDiskError } from '../disk-errors.ts'
 import { PooledFile } from '../segment/open-files.ts'
-import { scanSegment } from '../segment/segment-scan.ts'
 import type { JournalEnvironment } from './journal-environment.ts'
 import {
   BLOCK_BYTES,
@@ -17,6 +16,7 @@ import {
   SPENT_JOURNAL_BYTES,
 } from './journal-format.ts'
 import { removeJournal } from './journal-ring.ts'
+import { isSameOrLost, overlapsOtherBatches } from './replay-conflict.ts'
 
 /** With more, the disk has failed, and the journal waits for its return. */
 const UNREADABLE_BLOCKS_MAX = 4
@@ -103,8 +103,7 @@ function replay(environment: JournalEnvironment, sizeBytes: number): string[] {
 
 /**
  * Writes even what the file already shows, because after a failed sync that may be only in the page cache. Never leaves a gap
- * or overwrites other valid batches, in case the journal has lost a release or an operator has replaced the file. Returns
- * whether it has written everything.
+ * or overwrites other valid batches. Returns whether it has written everything.
  */
 function replaySegment(
   environment: JournalEnvironment,
@@ -112,17 +111,18 @@ function replaySegment(
   writes: readonly JournaledWrite[],
 ): boolean {
   let isComplete = true
+  let writtenEnd = 0
   for (const write of writes) {
     const { position, bytes } = write
-    const found = Buffer.alloc(bytes.length)
-    file.use().readSync(found, 0, found.length, position)
-    // A lost page reads as zeros on most file systems, which spares the scan.
-    const isSameOrLost = found.equals(bytes) || found.every((byte, at) => byte === 0 || byte === bytes[at])
+    const scanStart = writtenEnd <= position ? writtenEnd : 0
     const fits: boolean =
       position <= file.use().sizeBytes() &&
-      (isSameOrLost || (isComplete && isTorn(environment, file, write, found)))
-    if (fits) writeUsingReserve(environment, file, write)
+      (isSameOrLost(file, write) ||
+        (isComplete && !overlapsOtherBatches(file, environment.buffers, write, scanStart)))
     isComplete &&= fits
+    if (!fits) continue
+    writeUsingReserve(environment, file, write)
+    writtenEnd = position + bytes.length
   }
   file.use().syncSync()
   return isComplete
@@ -139,17 +139,4 @@ function writeUsingReserve(
     if (failure === null) return
     if (!volume.onFailed(failure, joinPath(directoryPath, JOURNAL_FILE), bytes.length)) throw failure
   }
-}
-
-/** Whether the segment's valid batches end inside the write, and equal it up to there. */
-function isTorn(
-  { buffers }: JournalEnvironment,
-  file: PooledFile,
-  { position, bytes }: JournaledWrite,
-  found: Buffer,
-): boolean {
-  const offsetMin = Number.parseInt(file.path.slice(parentOf(file.path).length + 1), 10)
-  const scan = { startPosition: 0, endPosition: file.use().sizeBytes(), offsetMin, visit: () => true }
-  const validBytes = scanSegment(file, buffers, scan).endPosition - position
-  return validBytes >= 0 && found.subarray(0, validBytes).equals(bytes.subarray(0, validBytes))
 }

@@ -117,6 +117,31 @@ it('overwrites garbage where the records were lost', async () => {
   expect(world.errors).toEqual([])
 })
 
+it('restores a garbled tail whichever earlier byte of the segment is wrong', async () => {
+  const intact = await JournalWorld.open()
+  const syncedBytes = intact.content(SEGMENT).length
+  intact.store('a', 'b', 'c')
+  const whole = intact.content(SEGMENT)
+
+  for (let at = 0; at < whole.length - BATCH.length; at++) {
+    const world = await afterPowerLoss()
+    const damaged = Buffer.from(whole).fill(0x55, whole.length - BATCH.length)
+    damaged[at] ^= 1
+    world.disk.open(SEGMENT, 'read-write').writeSync([damaged], 0)
+    replayJournal({ ...world.another().directories[0].environment, markJournal() {} }, true)
+    expect(world.content(SEGMENT).subarray(syncedBytes), `byte ${at}`).toEqual(whole.subarray(syncedBytes))
+  }
+})
+
+it.each([8, 70])('finds other valid batches behind %i corrupt bytes, at other positions', async (count) => {
+  const world = await afterPowerLoss()
+  const other = testBatch({ baseOffset: 1, records: [{ value: 'X'.repeat(300) }] })
+  const replaced = Buffer.concat([Buffer.alloc(count, 2), other])
+  world.disk.open(SEGMENT, 'read-write').writeSync([replaced], 0)
+  replayJournal({ ...world.another().directories[0].environment, markJournal() {} }, true)
+  expect(world.content(SEGMENT)).toEqual(replaced)
+})
+
 it('never overwrites other valid batches, as in a segment that an operator has replaced', async () => {
   const other = await JournalWorld.open()
   other.store('X', 'Y', 'Z')
