@@ -206,6 +206,7 @@ export class LogRepairs {
     await round.run().finally(() => this.#slots.release())
     this.#repairedRanges.add(round.repairedRanges)
     this.#repairedBytes.add(round.repairedBytes)
+    const hadRanges = replica.states.size > 0
     const isFinal = sources.unreachable.size === 0
     replica.states = new Map(
       [...round.obstacles].map(([offset, obstacle]) => [
@@ -214,10 +215,10 @@ export class LogRepairs {
       ]),
     )
 
-    // Without a range, the fault may have been a read that failed once.
+    // A range can vanish without a repair: a read has failed only once, or a check has found the bytes restored.
+    const hasVanished = (isNewlyUnusable || hadRanges) && round.obstacles.size === 0
     replica.needsRecovery =
-      log.corruption !== null &&
-      (replica.needsRecovery || round.hasWritten || (isNewlyUnusable && round.obstacles.size === 0))
+      log.corruption !== null && (replica.needsRecovery || round.hasWritten || hasVanished)
     if (this.#isClosed) return null
     if (replica.needsRecovery) this.#recoverAgain(replica, log)
     else if (discard === null) await this.#maybeCopyAgain(replica, log, round, sources)

@@ -134,10 +134,11 @@ export class RangeReplacement {
     assert(totalBytes(originals) === endPosition - startPosition, 'only corrupt bytes are overwritten')
     if (!this.isCurrent || this.#log.state.environment.volume.isSlow) return false
 
-    // Synchronously, because a truncation must not give these positions to other batches while the write is in flight.
-    segment.log.useOrCreate().writeSync([Buffer.concat(originals)], startPosition)
-    // The file may have been missing.
+    // The file may have been missing. If this sync failed after the write, a check would accept the unsynced batches.
+    const file = segment.log.useOrCreate()
     this.#log.state.environment.disk.syncDirectorySync(this.#log.state.dir)
+    // Synchronously, because a truncation must not give these positions to other batches while the write is in flight.
+    file.writeSync([Buffer.concat(originals)], startPosition)
     await sync(segment.log)
     if (!this.isCurrent) return false
 

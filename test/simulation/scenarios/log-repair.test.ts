@@ -8,6 +8,7 @@ import { ClientError } from '../../../src/client/client-error.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
+import { verifyReplica } from '../../../src/protocol/extensions/verification.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
 import { createTopic } from '../../client/admin-calls.ts'
@@ -94,6 +95,23 @@ it('waits for the only good copy outside the ISR, and takes writes meanwhile', a
   expect(cluster.log()).toContain('The log of t-0 is corrupt at offset 10')
   expect(cluster.log()).not.toContain('Repaired')
   await simulation.start()
+  expect(await consumeUpTo(cluster, 'later')).toEqual([...VALUES, 'later'])
+})
+
+it('takes writes again once a check finds that an unusable log has no corrupt range left', async () => {
+  const cluster = await filledCluster({ replicas: [1] })
+  const { simulation, client } = cluster
+  await stopAll(cluster, 'a crash before the checkpoint')
+  flip(cluster, 1, '<value 10>')
+  await simulation.start()
+  await simulation.pass(1_000)
+  expect(cluster.log()).toContain('The log of t-0 is corrupt at offset 10')
+
+  flip(cluster, 1, '<walue 10>')
+  await simulation.settled(
+    client.retrying(() => client.request(1, verifyReplica, { topic: 't', partition: 0, offset: 0 })),
+  )
+  await cluster.write('later', 'later')
   expect(await consumeUpTo(cluster, 'later')).toEqual([...VALUES, 'later'])
 })
 

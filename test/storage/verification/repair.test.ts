@@ -127,6 +127,14 @@ describe('a repair', () => {
     expect([first.repairedRanges, first.repairedBytes, replicas[0].bytes]).toEqual([2, 3 * SIZE, WHOLE])
   })
 
+  it('leaves no unsynced batch that a check would take for repaired', async () => {
+    const replica = corruptAt([10])
+    replica.world.disk.fault = (operation) => (operation === 'syncDirectory' ? 'EMFILE' : null)
+    await replica.repair([new Replica(BATCHES)])
+    await replica.check()
+    expect(corruptOffsets(replica.log)).toEqual([[10, 11]])
+  })
+
   it('changes nothing without a copy', async () => {
     const replica = corruptAt([10])
     const before = replica.bytes
