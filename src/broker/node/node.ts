@@ -349,7 +349,7 @@ export class Node {
     const slices = partitions.image === null ? [delta] : deltaSlices(delta, limits.newPartitionsAtOnce)
     for (const slice of slices) {
       partitions.applyDelta(image, slice)
-      // Delete the old offsets before the first yield. After it, a new topic of the same name can have commits.
+      // Delete the old offsets before the first yield, in which a new topic of the same name can get commits.
       const deletedTopics = slice.topicsDeleted.map(({ name }) => name)
       if (deletedTopics.length > 0 && this.#mayCoordinate) groups.follow(image, deletedTopics)
       if (slice.partitionsChanged.length < delta.partitionsChanged.length) await pause(this.#world.clock, 0)

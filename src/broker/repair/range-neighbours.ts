@@ -1,91 +1,120 @@
 /**
  * Compares the two batches around a corrupt range of a compacted log with the other replicas.
  *
- * The range takes its offsets from them, and no checksum covers a base offset. If one of them has moved towards the range, a
- * repair would drop the records at the offsets that it has passed. If it has moved away, a repair would store it twice.
+ * The range takes its offsets from them, and no checksum covers a base offset. Take batches at 4, 8, 12 and 20, of which 8 is corrupt:
+ * - If 12 now reads as 6, the range ends at 6, and a repair drops 8.
+ * - If it reads as 14, the range includes 12, and a repair stores that batch twice.
  */
 import type { OffsetRange } from '../../common/reports/corruption.ts'
-import { type BatchDigest, digestBatch, mayBeSameBatch } from '../../protocol/records/batch-digest.ts'
+import { baseOffset, lastOffset, recordCount } from '../../protocol/records/batch.ts'
 import type { Log } from '../../storage/log/log.ts'
-import { readIntactCopy } from '../../storage/verification/intact-copy.ts'
-import { parseCopy } from '../../storage/verification/repair-plan.ts'
+import { TimeSlicer } from '../../storage/segment/segment-scan-async.ts'
+import { isSameBatch } from '../../storage/verification/batch-identity.ts'
+import { type IntactCopy, readIntactCopy } from '../../storage/verification/intact-copy.ts'
+import type { RangeReplacement } from '../../storage/verification/range-replacement.ts'
+import { offsetsOf, parseCopy } from '../../storage/verification/repair-plan.ts'
 import type { ReplicaSources } from './replica-sources.ts'
 
-interface Neighbour {
-  readonly batch: BatchDigest
-  /** The batch's offsets, and the gap on its far side. */
-  readonly slot: OffsetRange
+/** `unknown`: a read or a request failed during the comparison. */
+export type NeighbourVerdict = 'in-place' | 'misplaced' | 'unknown'
+
+function batchesOf(copies: readonly IntactCopy[]): Buffer[] {
+  return copies.flatMap(parseCopy).flatMap(({ batches }) => batches)
 }
 
-/** `planned` are the batches that would replace the range. */
-export async function hasMisplacedNeighbour(
-  log: Log,
-  sources: ReplicaSources,
-  range: OffsetRange,
-  planned: readonly Buffer[],
-): Promise<boolean> {
-  const neighbours = [await predecessorOf(log, range), await successorOf(log, range)]
-  for (const neighbour of neighbours)
-    if (neighbour !== null && (await isMisplaced(log, sources, neighbour, planned))) return true
-  return false
+function hasRecords(batch: Buffer): boolean {
+  return recordCount(batch, 0) > 0
 }
 
-async function isMisplaced(
-  log: Log,
-  sources: ReplicaSources,
-  { batch, slot }: Neighbour,
-  planned: readonly Buffer[],
-): Promise<boolean> {
-  // Producers can send equal batches, so this counts only if no replica confirms the neighbour.
-  let isContradicted = planned.some((other) => digestBatch(other, 0).crc === batch.crc)
-  for (const brokerId of sources.brokerIds) {
-    const atOffsets = await fetchBatches(log, sources, brokerId, batch)
-    if (atOffsets.some((other) => mayBeSameBatch(batch, other))) return false
-    // A replica that has compacted the neighbour away is ahead of this log, so it has no records in this log's gap either.
-    const inSlot = await fetchBatches(log, sources, brokerId, slot)
-    isContradicted ||= inSlot.some(({ recordCount }) => recordCount > 0)
+export class RangeNeighbours {
+  readonly #log: Log
+  readonly #sources: ReplicaSources
+  readonly #replacement: RangeReplacement
+  #hasReadFailed = false
+
+  constructor(log: Log, sources: ReplicaSources, replacement: RangeReplacement) {
+    this.#log = log
+    this.#sources = sources
+    this.#replacement = replacement
   }
-  return isContradicted
-}
 
-/** Leaves out the copies of a log that has diverged. */
-async function fetchBatches(
-  log: Log,
-  sources: ReplicaSources,
-  brokerId: number,
-  { fromOffset, toOffset }: OffsetRange,
-): Promise<BatchDigest[]> {
-  const { copies } = await sources.fetchCopies(brokerId, { fromOffset, toOffset })
-  return copies
-    .filter((copy) => copy.leaderEpoch === log.leaderEpochOf(copy.toOffset - 1))
-    .flatMap(parseCopy)
-    .flatMap(({ batches }) => batches.map((batch) => digestBatch(batch, 0)))
-}
+  /** `planned` are the batches that would replace the range. */
+  async compare(planned: readonly Buffer[]): Promise<NeighbourVerdict> {
+    const { fromOffset, toOffset, startPosition } = this.#replacement.range
+    const unreachableCount = this.#sources.unreachable.size
+    // At the start or end of a segment, the bound does not come from a batch.
+    const neighbours = [
+      startPosition === 0 ? null : await this.#readBatch(fromOffset - 1),
+      this.#replacement.isAtSegmentEnd ? null : await this.#readBatch(toOffset),
+    ]
 
-/** The first valid batch that ends above `fromOffset`. */
-async function readBatch(log: Log, fromOffset: number): Promise<BatchDigest | null> {
-  if (log.isClosing) return null
-  const copy = await readIntactCopy(log, { fromOffset, toOffset: log.writtenOffset }, 1)
-  return copy === null || copy.records.length === 0 ? null : digestBatch(copy.records, 0)
-}
-
-async function successorOf(log: Log, range: OffsetRange): Promise<Neighbour | null> {
-  const batch = await readBatch(log, range.toOffset)
-  if (batch?.fromOffset !== range.toOffset) return null
-  const toOffset = (await readBatch(log, batch.toOffset))?.fromOffset ?? log.writtenOffset
-  return { batch, slot: { fromOffset: batch.fromOffset, toOffset } }
-}
-
-async function predecessorOf(log: Log, range: OffsetRange): Promise<Neighbour | null> {
-  const batch = await readBatch(log, range.fromOffset - 1)
-  if (batch?.toOffset !== range.fromOffset) return null
-
-  // A log cannot be read backwards, so bisect for the lowest offset from which a read returns this batch.
-  let low = log.segmentAt(batch.fromOffset).baseOffset
-  for (let high = batch.fromOffset; low < high; ) {
-    const middle = Math.floor((low + high) / 2)
-    if ((await readBatch(log, middle))?.fromOffset === batch.fromOffset) high = middle
-    else low = middle + 1
+    for (const batch of neighbours)
+      if (batch !== null && (await this.#isMisplaced(batch, planned))) return 'misplaced'
+    return this.#hasReadFailed || this.#sources.unreachable.size > unreachableCount ? 'unknown' : 'in-place'
   }
-  return { batch, slot: { fromOffset: low, toOffset: batch.toOffset } }
+
+  /** Whether no replica confirms the batch, and one contradicts it. */
+  async #isMisplaced(batch: Buffer, planned: readonly Buffer[]): Promise<boolean> {
+    const offsets = offsetsOf(batch)
+    const isConfirmation = (other: Buffer): boolean =>
+      baseOffset(other, 0) === offsets.fromOffset && isSameBatch(batch, other)
+    let isContradicted = false
+    for (const brokerId of this.#sources.brokerIds) {
+      const copies = await this.#fetchCopies(brokerId, offsets)
+      if (batchesOf(copies).some(isConfirmation)) return false
+      isContradicted ||= batchesOf(copies).some(hasRecords)
+
+      // A replica that has compacted these records away is ahead of this log, so it has none in the gap next to them either.
+      const mayHaveCompacted = hasRecords(batch) && copies[0]?.fromOffset === offsets.fromOffset
+      if (mayHaveCompacted && !isContradicted)
+        isContradicted = batchesOf(await this.#fetchCopies(brokerId, await this.#withOuterGap(batch))).some(
+          hasRecords,
+        )
+    }
+    return isContradicted || (hasRecords(batch) && (await this.#isAmong(batch, planned)))
+  }
+
+  async #isAmong(batch: Buffer, others: readonly Buffer[]): Promise<boolean> {
+    const slicer = new TimeSlicer(this.#log.state.environment.clock)
+    for (const other of others) {
+      if (hasRecords(other) && isSameBatch(batch, other)) return true
+      await slicer.maybeYield()
+    }
+    return false
+  }
+
+  /** The batch's offsets, extended away from the range up to this log's next valid batch. */
+  async #withOuterGap(batch: Buffer): Promise<OffsetRange> {
+    const { fromOffset, toOffset } = offsetsOf(batch)
+    if (fromOffset >= this.#replacement.range.toOffset) {
+      const next = await this.#readBatch(toOffset)
+      return { fromOffset, toOffset: next === null ? toOffset : baseOffset(next, 0) }
+    }
+
+    // A log cannot be read backwards, so bisect for the end of the previous batch.
+    let low = this.#log.segmentAt(fromOffset).baseOffset
+    for (let high = fromOffset; low < high; ) {
+      const middle = Math.floor((low + high) / 2)
+      const found = await this.#readBatch(middle)
+      if (found !== null && lastOffset(found, 0) >= fromOffset) high = middle
+      else low = middle + 1
+    }
+    return { fromOffset: low, toOffset }
+  }
+
+  /** Leaves out the copies of a log that has diverged. */
+  async #fetchCopies(brokerId: number, wanted: OffsetRange): Promise<IntactCopy[]> {
+    const { copies } = await this.#sources.fetchCopies(brokerId, wanted)
+    return copies.filter((copy) => copy.leaderEpoch === this.#log.leaderEpochOf(copy.toOffset - 1))
+  }
+
+  /** The first valid batch that ends above `fromOffset`. */
+  async #readBatch(fromOffset: number): Promise<Buffer | null> {
+    const log = this.#log
+    const copy = log.isClosing
+      ? null
+      : await readIntactCopy(log, { fromOffset, toOffset: log.writtenOffset }, 1)
+    this.#hasReadFailed ||= copy === null
+    return copy === null || copy.records.length === 0 ? null : copy.records
+  }
 }

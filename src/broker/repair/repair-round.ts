@@ -12,7 +12,7 @@ import type { IntactCopy } from '../../storage/verification/intact-copy.ts'
 import { emptyBatches, fillRange } from '../../storage/verification/placeholders.ts'
 import { type Piece, RangeReplacement } from '../../storage/verification/range-replacement.ts'
 import { gapsBetween, planRepair, type RepairPlan } from '../../storage/verification/repair-plan.ts'
-import { hasMisplacedNeighbour } from './range-neighbours.ts'
+import { type NeighbourVerdict, RangeNeighbours } from './range-neighbours.ts'
 import type { ReplicaSources } from './replica-sources.ts'
 
 export interface DiscardOptions {
@@ -96,22 +96,15 @@ export class RepairRound {
     const fitsMemory = range.endPosition - range.startPosition <= limits.repairBytesMax
     const corruptBytes = fitsMemory ? await replacement.readCorruptBytes() : NO_BYTES
     const plan = await this.#plan(range, corruptBytes)
-    const hasWrongBounds =
-      this.#log.config.compacts &&
-      !plan.isIdentified &&
-      (await hasMisplacedNeighbour(this.#log, this.#sources, range, plan.batches))
+    const neighbours = await this.#compareNeighbours(replacement, plan)
     if (!replacement.hasSpaceFor(totalBytes(plan.batches) - corruptBytes.length)) {
       this.error = `The segment has no space for ${offsetsText(range)}, so this log is copied again once the leader's is intact.`
       return 'needs-full-copy'
     }
     if (!replacement.isCurrent) return 'failed'
-    if (hasWrongBounds) {
-      if (this.#discard === null) return 'needs-full-copy'
-      this.warnings.add(
-        `Another replica disagrees about the batches next to ${offsetsText(range)}. Records there can be lost or repeated.`,
-      )
-    }
-    if (plan.lost.length > 0 || plan.kind === 'conflicting' || hasWrongBounds)
+    if (neighbours !== 'in-place' && this.#discard === null)
+      return neighbours === 'misplaced' ? 'needs-full-copy' : 'failed'
+    if (plan.lost.length > 0 || plan.kind === 'conflicting' || neighbours !== 'in-place')
       return await this.#maybeDiscard(replacement, corruptBytes, plan)
 
     const isWritten =
@@ -131,6 +124,16 @@ export class RepairRound {
     this.repairedRanges++
     this.repairedBytes += totalBytes(plan.batches)
     return null
+  }
+
+  async #compareNeighbours(replacement: RangeReplacement, plan: RepairPlan): Promise<NeighbourVerdict> {
+    if (!this.#log.config.compacts || plan.isIdentified) return 'in-place'
+    const verdict = await new RangeNeighbours(this.#log, this.#sources, replacement).compare(plan.batches)
+    if (verdict !== 'in-place')
+      this.warnings.add(
+        `No replica has confirmed the batches next to ${offsetsText(replacement.range)}. Records there can be lost or repeated.`,
+      )
+    return verdict
   }
 
   /** Goes through the other replicas until the originals are complete. Of a large range it plans the first piece. */

@@ -420,7 +420,7 @@ export class ReplicaFetcher {
     if (generation !== this.#generation) return
     assert(this.#state === 'fetching', 'only a request in flight completes')
     this.#state = 'idle'
-    // An empty response may end pushes, which should resume at once.
+    // The leader ends its pushes with an empty response, and resumes them only after the next Fetch.
     const resumesPushes = this.#acceptsPushes && fetchedBytes === 0
     if (this.#unpersisted.size === 0 || resumesPushes || fetchedBytes >= limits.followerPipelineBytesMin) {
       this.#scheduleSend()

@@ -1,6 +1,6 @@
 /** Limits of the replication state machines. Coordination code may not import the runtime's `limits.ts`. */
 export const replicationLimits = {
-  /** The high watermark waits this long for a follower that trails by at most this long, so that it can join the ISR. */
+  /** The most that a follower may trail for the high watermark to wait for it. The first fetch or tick after as much time ends the wait. */
   joinWaitMs: 200,
   /** How long a leader with an unverified log waits for followers that have not reported. */
   logVerificationMs: 2_000,

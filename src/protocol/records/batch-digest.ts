@@ -35,8 +35,8 @@ function isUncompacted(batch: BatchDigest): boolean {
   return batch.recordCount === batch.toOffset - batch.fromOffset && !batch.hasDeleteHorizon
 }
 
-/** Whether compaction explains every difference between the two. */
-export function mayBeSameBatch(a: BatchDigest, b: BatchDigest): boolean {
-  if (a.fromOffset !== b.fromOffset || a.toOffset !== b.toOffset || a.origin !== b.origin) return false
+/** Whether compaction explains every difference between the two, apart from their base offsets. */
+export function mayHaveSameContent(a: BatchDigest, b: BatchDigest): boolean {
+  if (a.toOffset - a.fromOffset !== b.toOffset - b.fromOffset || a.origin !== b.origin) return false
   return a.crc === b.crc || !isUncompacted(a) || !isUncompacted(b)
 }

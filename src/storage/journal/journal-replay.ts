@@ -71,7 +71,7 @@ function replay(environment: JournalEnvironment, sizeBytes: number): string[] {
   const problems = isComplete && badBlockCount === 0 ? [] : ['is corrupt']
   if (hasTornEnd)
     logger.warn(
-      `Skipped the last write of the journal in ${directory}, which is torn or corrupt. A torn write was never acknowledged.`,
+      `Skipped the last write of the journal in ${directory}, which is torn or corrupt. A torn write was never acknowledged. The records of a corrupt one may be missing on this node.`,
       { directory },
     )
 

@@ -18,7 +18,7 @@ export interface BatchRun {
   batchCount: number
   /** Its offsets continue those before it, or lead to those after it. */
   isPinned: boolean
-  /** How far its offsets must move to leave those in the header of an adjacent corrupt batch, or 0. */
+  /** What must be added to its offsets so that they overlap no adjacent corrupt batch. Negative if that batch follows it. */
   requiredShift: number
 }
 
@@ -65,7 +65,7 @@ function mayBeMisplaced(before: BatchRun | undefined, run: BatchRun, after: Batc
   return isOrdered(before, after) && run.nextOffset - run.baseOffset <= after.baseOffset - before.nextOffset
 }
 
-/** Whether the run is a single batch that overlaps a corrupt one, and would fit between its valid neighbours if it did not. */
+/** Whether the run is a single batch that overlaps a corrupt one, and fits between its valid neighbours after `requiredShift`. */
 function isShifted(before: BatchRun | undefined, run: BatchRun, after: BatchRun | undefined): boolean {
   if (before === undefined || after === undefined || run.batchCount !== 1) return false
   // Every shift would fit at the open end of a log.

@@ -50,7 +50,7 @@ export interface RepairPlan {
    * - `conflicting`: deleted or aborted records could return with them.
    */
   readonly kind: 'original' | 'restored' | 'equivalent' | 'conflicting'
-  /** The corrupt bytes identify each batch. Any other plan takes what the copies have between the range's offsets. */
+  /** The corrupt bytes identify each batch. Any other plan is right only if the range's offsets are. */
   readonly isIdentified?: true
 }
 
@@ -70,7 +70,7 @@ export function parseCopy(copy: IntactCopy): ParsedCopy[] {
   return [{ ...copy, batches }]
 }
 
-function offsetsOf(batch: Buffer): OffsetRange {
+export function offsetsOf(batch: Buffer): OffsetRange {
   return { fromOffset: baseOffset(batch, 0), toOffset: lastOffset(batch, 0) + 1 }
 }
 

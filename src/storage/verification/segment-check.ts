@@ -220,10 +220,14 @@ class SegmentCheck {
 
     const at = yield* this.#window.load(position, sizeBytes)
     const bytes = this.#window.bytes.subarray(at, at + sizeBytes)
-    // With a valid checksum, the fault is in the header. Otherwise it may be in the last offset delta.
+    // With a valid checksum, the fault is in the header.
     if (batchSizeBytes(bytes, 0) !== sizeBytes || isCrcValid(bytes, 0)) return null
-    const batch = guessOriginal(bytes, position) ?? header
-    return { fromOffset: baseOffset(batch, 0), toOffset: lastOffset(batch, 0) + 1 }
+
+    // The last offset delta may be what is corrupt, so the checksum or the record count must confirm it.
+    const isUncompacted = recordCount(header, 0) === lastOffsetDelta(header, 0) + 1
+    const confirmed = isUncompacted ? header : guessOriginal(bytes, position)
+    const fromOffset = baseOffset(header, 0)
+    return { fromOffset, toOffset: (confirmed === null ? fromOffset : lastOffset(confirmed, 0)) + 1 }
   }
 
   /** An index that cannot be read confirms nothing. */

@@ -1,5 +1,7 @@
 /** In a compacted log, a wrong base offset next to a corrupt batch conflicts with no valid batch. */
 import { describe, expect, it } from 'vitest'
+import { RepairRound } from '../../../src/broker/repair/repair-round.ts'
+import { silentLog } from '../../../src/runtime/log.ts'
 import { corruptOffsets } from '../support/world.ts'
 import { batchAt, Replica } from './support.ts'
 
@@ -59,6 +61,7 @@ describe('a check', () => {
 
   it.each([
     ['a flipped last offset delta', { [LAST_OFFSET_DELTA]: 5 }],
+    ['a wrong last offset delta among other changes', { [LAST_OFFSET_DELTA]: 5, 70: 0x55 }],
     ['offsets that leave the next batch no space', { 7: 19, 70: 0x55 }],
     ['offsets that leave the previous batch no space', { 7: 7, 70: 0x55 }],
   ])('keeps the neighbours of a corrupt batch with %s', async (_, changes) => {
@@ -89,6 +92,85 @@ describe.each(Object.entries(PEERS))('a repair of destroyed batches from a log t
     await replica.repair([new Replica(batches, CONFIG)])
     expect([corruptOffsets(replica.log), copiesIn(replica, BATCHES[index])]).toEqual([[], 1])
   })
+})
+
+describe('the neighbour of a destroyed batch', () => {
+  const DENSE = PEERS['less compacted']
+  const halfAt = (offset: number) => batchAt(offset, 1, { lastOffsetDelta: 1 }, 12)
+  const obstaclesOf = async (replica: Replica, ...peers: Replica[]) => [
+    ...(await replica.repair(peers)).obstacles.values(),
+  ]
+
+  it.each([
+    [12, 'equal', OFFSETS.map(halfAt), ['needs-full-copy']],
+    [18, 'fuller', BATCHES, ['needs-full-copy']],
+    [16, 'fuller', BATCHES, []],
+  ])(
+    'is recognized by its records if it is partly compacted: at %i, %s peer',
+    async (offset, _, copied, obstacles) => {
+      const replica = new Replica(OFFSETS.map(halfAt), CONFIG)
+      replica.corrupt(SHIFTED * BATCH_BYTES + 7, Buffer.of(offset))
+      expect(await obstaclesOf(destroy(replica, [3]), new Replica(copied, CONFIG))).toEqual(obstacles)
+    },
+  )
+
+  it.each([
+    [[8], []],
+    [[6, 7, 8], ['no-copy']],
+  ])('is not contradicted by a peer that is corrupt there: %j', async (corrupt, obstacles) => {
+    const peer = destroy(new Replica(DENSE, CONFIG), corrupt)
+    await peer.check()
+    expect(await obstaclesOf(destroy(shiftedTo(16), [3]), peer)).toEqual(obstacles)
+  })
+
+  it('may be an empty batch that a fuller peer has dropped', async () => {
+    const replica = new Replica(BATCHES.with(SHIFTED, batchAt(16, 0, { lastOffsetDelta: 1 })), CONFIG)
+    expect(await obstaclesOf(destroy(replica, [3]), new Replica(DENSE.toSpliced(8, 1), CONFIG))).toEqual([])
+  })
+
+  it.each([
+    [12, ['needs-full-copy']],
+    [16, []],
+  ])('is recognized by its timestamp if it is empty: at %i', async (offset, obstacles) => {
+    const empty = batchAt(offset, 0, { lastOffsetDelta: 1, maxTimestamp: 1_016 })
+    const replica = new Replica(BATCHES.with(SHIFTED, batchAt(16, 0, { lastOffsetDelta: 1 })), CONFIG)
+    replica.corrupt(SHIFTED * BATCH_BYTES, empty)
+    expect(await obstaclesOf(destroy(replica, [3]), shiftedTo(16))).toEqual(obstacles)
+  })
+
+  it('is compared if it has taken the last offsets of its segment', async () => {
+    const replica = new Replica([0, 4, 8, 10].map(pairAt), { ...CONFIG, segmentBytes: 3 * BATCH_BYTES })
+    replica.corrupt(BATCH_BYTES + 7, Buffer.of(8))
+    expect(await obstaclesOf(destroy(replica, [2]), new Replica(DENSE, CONFIG))).toEqual(['needs-full-copy'])
+  })
+
+  it('is in place if one of two peers confirms it', async () => {
+    expect(await obstaclesOf(destroy(shiftedTo(16), [3]), shiftedTo(18), shiftedTo(16))).toEqual([])
+  })
+
+  it.each(['the peer', 'a local read'])(
+    'postpones the repair if %s fails before it is compared',
+    async (what) => {
+      const replica = destroy(shiftedTo(12), [3])
+      const peer = new Replica(BATCHES, CONFIG)
+      await replica.check()
+      const unreachable = new Set()
+      const fetchCopies = async (id, wanted) => {
+        if (wanted.fromOffset !== 10) unreachable.add(id)
+        return { copies: unreachable.has(id) ? [] : await peer.copiesOf(wanted), toOffset: wanted.toOffset }
+      }
+      if (what === 'a local read') replica.log.read = (_offset, _options, done) => done({ ok: false })
+
+      const round = new RepairRound(
+        replica.log,
+        { brokerIds: [0], unreachable, fetchCopies },
+        silentLog,
+        null,
+      )
+      await replica.settled(round.run())
+      expect([...round.obstacles]).toEqual([[10, 'failed']])
+    },
+  )
 })
 
 it('warns of a misplaced neighbour before a discard, and changes nothing', async () => {

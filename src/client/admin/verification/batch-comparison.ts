@@ -4,7 +4,7 @@
  * Each replica compacts on its own. That removes batches and records, but never changes a batch's offsets or origin.
  */
 import { type OffsetRange, overlaps } from '../../../common/reports/corruption.ts'
-import { type BatchDigest, mayBeSameBatch } from '../../../protocol/records/batch-digest.ts'
+import { type BatchDigest, mayHaveSameContent } from '../../../protocol/records/batch-digest.ts'
 
 /** Committed offsets at which two replicas disagree, although their checksums are valid. */
 export interface ReplicaDifference {
@@ -61,7 +61,8 @@ export class BatchComparison {
     if (a.recordCount === 0 && b.recordCount === 0) return
     if (a.fromOffset !== b.fromOffset || a.toOffset !== b.toOffset)
       this.#report(a.crc === b.crc ? 'moved' : 'bounds', a, b)
-    else if (!mayBeSameBatch(a, b) || (!this.#isCompacted && a.crc !== b.crc)) this.#report('content', a, b)
+    else if (!mayHaveSameContent(a, b) || (!this.#isCompacted && a.crc !== b.crc))
+      this.#report('content', a, b)
   }
 
   /** `previous` is the other replica's last batch before this one, which may reach into it. */
