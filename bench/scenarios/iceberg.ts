@@ -13,6 +13,7 @@ import { until } from '../../test/support/wait.ts'
 
 const RECORD_BYTES = 200
 const rows = Number(process.argv[2] ?? 2_000_000)
+if (!(Number.isInteger(rows) && rows > 0)) throw new Error('ROWS must be a positive integer')
 
 await using cleanup = new AsyncDisposableStack()
 const { path } = cleanup.adopt(temporaryDirectory('sluice-iceberg-'), (directory) => directory.remove())
