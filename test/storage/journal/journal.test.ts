@@ -56,6 +56,16 @@ describe('appends', () => {
     expect(await world.valuesAfterStart()).toEqual(['first', 'a', value, 'c'])
   })
 
+  it('to a segment that is rolled while a frame is synced survive a power loss', async () => {
+    const world = await JournalWorld.open()
+    world.send('a')
+    world.clock.turn()
+    world.log().roll(0)
+    world.store(LARGE)
+    world.losePower()
+    expect(await world.valuesAfterStart()).toEqual(['first', 'a', LARGE])
+  })
+
   it.each([
     [1, JOURNAL],
     [2, SEGMENT],
@@ -164,6 +174,14 @@ describe('stale entries', () => {
     world.settle()
     world.losePower()
     expect(await world.valuesAfterStart()).toEqual(['first', 'kept'])
+  })
+
+  it('are not added to a segment that waits for its release', async () => {
+    const world = await JournalWorld.open()
+    world.store('a')
+    const { environment, segments } = world.log().state
+    environment.journal.release([segments.active], () => {})
+    expect(environment.journal.tryAppend(segments.active, { sizeBytes: 1 })).toBe(false)
   })
 
   it('do not reach a new log of the same name, even if their release cannot be written', async () => {
@@ -286,6 +304,20 @@ describe('a failing disk', () => {
 
     expect(world.syncsOf(() => world.clock.advance(1_000))).toEqual([SEGMENT, JOURNAL, JOURNAL])
     expect(world.journaledPaths).toEqual([])
+  })
+
+  it('gets no write or sync once the journal is abandoned', async () => {
+    const world = await JournalWorld.open()
+    const { journal } = world.log().state.environment
+    const request = { sizeBytes: 0, take: () => ({ position: 0, buffers: [] }), done() {} }
+    journal.tryAppend(world.log().state.segments.active, request)
+    journal.abandon()
+    const syncs = world.syncsOf(() => {
+      world.settle()
+      journal.close(() => {})
+      world.settle()
+    })
+    expect(syncs).toEqual([])
   })
 
   it('ends the requests that wait for the next frame when the directory fails', async () => {
