@@ -9,12 +9,14 @@ import {
 import type { Log } from '../../runtime/log.ts'
 import { lastRecordEpoch, type PartitionLog } from '../../storage/log/partition-log.ts'
 
+type Outcome = Verdict['kind'] | 'wait-after-loss'
+
 export class UnverifiedLog {
   readonly #nodeId: number
   readonly #lostRecords: boolean
   readonly #events: Log
   #verification: LogVerification | null = null
-  #lastVerdict: Verdict['kind'] | null = null
+  #lastOutcome: Outcome | null = null
 
   constructor(nodeId: number, lostRecords: boolean, events: Log) {
     this.#nodeId = nodeId
@@ -48,17 +50,20 @@ export class UnverifiedLog {
       'an unverified leader transfers to other replicas',
     )
 
-    if (verdict.kind !== this.#lastVerdict) this.#report(log, verdict, facts.partition.replicas.length)
-    this.#lastVerdict = verdict.kind
+    const isWaitingAfterLoss =
+      verdict.kind === 'wait' && (this.#lostRecords || verdict.hasProvenLoss === true)
+    const outcome = isWaitingAfterLoss ? 'wait-after-loss' : verdict.kind
+    if (outcome !== this.#lastOutcome) this.#report(log, outcome, facts.partition.replicas.length)
+    this.#lastOutcome = outcome
     return verdict
   }
 
-  #report({ topic, partition, logEndOffset }: PartitionLog, verdict: Verdict, replicaCount: number): void {
+  #report({ topic, partition, logEndOffset }: PartitionLog, outcome: Outcome, replicaCount: number): void {
     const name = `Partition ${topic}-${partition}`
     const fields = { topic, partition, logEndOffset }
-    if (verdict.kind === 'transfer')
+    if (outcome === 'transfer')
       this.#events.warn(`${name}: another replica may hold more records; transferring leadership`, fields)
-    else if (this.#lostRecords && verdict.kind === 'wait')
+    else if (outcome === 'wait-after-loss')
       this.#events.warn(
         `${name} is missing data on this broker and waits for another replica. To accept the loss, set unclean.leader.election.enable=true on the topic.`,
         fields,

@@ -42,7 +42,8 @@ export interface VerificationFacts {
 export type Verdict =
   /** `isVerified` is false if some followers have not reported in time. */
   | { readonly kind: 'lead'; readonly isVerified: boolean }
-  | { readonly kind: 'wait' }
+  /** `hasProvenLoss`: a follower knows of committed records that this log lacks. */
+  | { readonly kind: 'wait'; readonly hasProvenLoss?: true }
   | { readonly kind: 'transfer'; readonly isr: readonly number[] }
 
 const WAIT: Verdict = { kind: 'wait' }
@@ -66,6 +67,7 @@ export class LogVerification {
   readonly #nodeId: number
   readonly #lostRecords: boolean
   readonly #reports = new Map<number, { readonly summary: LogSummary; readonly brokerEpoch: bigint }>()
+  readonly #startedMs: number
   #deadlineMs: number
   /** The followers that were electable at the last call of `decide`. */
   #electable: readonly number[] = []
@@ -75,6 +77,7 @@ export class LogVerification {
     this.end = end
     this.#nodeId = nodeId
     this.#lostRecords = lostRecords
+    this.#startedMs = nowMs
     this.#deadlineMs = nowMs + replicationLimits.logVerificationMs
   }
 
@@ -97,20 +100,31 @@ export class LogVerification {
         ([id, { summary }]) => others.includes(id) && isFuller(summary, this.end, electable.includes(id)),
       )
       .sort(([, a], [, b]) => b.summary.endOffset - a.summary.endOffset)
+    const ready = fuller
+      .filter(
+        ([id, { summary, brokerEpoch }]) =>
+          brokerEpochs.get(id) === brokerEpoch && summary.persistedOffset >= this.end.endOffset,
+      )
+      .map(([id]) => id)
 
-    // An electable replica has every committed record. A replica that merely has a fuller log may not.
-    const successor = needsElectable
-      ? electable.find((id) => brokerEpochs.has(id))
-      : fuller.find(
-          ([id, { summary, brokerEpoch }]) =>
-            brokerEpochs.get(id) === brokerEpoch && summary.persistedOffset >= this.end.endOffset,
-        )?.[0]
-    if (successor !== undefined) {
-      const inSync = partition.isr.filter((id) => id !== this.#nodeId && brokerEpochs.has(id))
-      return { kind: 'transfer', isr: inSync.length > 0 ? inSync : [successor] }
-    }
-
+    // An electable replica has every committed record.
+    const successors = needsElectable ? electable.filter((id) => brokerEpochs.has(id)) : ready
+    const inSync = partition.isr.filter((id) => id !== this.#nodeId && brokerEpochs.has(id))
+    const transferTo = (id: number): Verdict => ({ kind: 'transfer', isr: inSync.length > 0 ? inSync : [id] })
+    const successor = successors.find((id) => inSync.length > 0 || electable.includes(id))
+    if (successor !== undefined) return transferTo(successor)
     if (needsElectable) return WAIT
+
+    // A replica that merely has a fuller log may lack some, so it comes after every electable one that could have more.
+    const awaited = electable.filter((id) => !this.#reports.has(id) || fuller.some(([other]) => other === id))
+    if (awaited.length > 0 && nowMs < this.#startedMs + replicationLimits.logVerificationMs) return WAIT
+    const hasProvenLoss = fuller.some(([, { summary }]) => summary.highWatermark > this.end.endOffset)
+    if (awaited.length > 0 && hasProvenLoss && !acceptsLoss) {
+      const active = awaited.find((id) => brokerEpochs.has(id))
+      return active === undefined ? { kind: 'wait', hasProvenLoss } : transferTo(active)
+    }
+    if (ready[0] !== undefined) return transferTo(ready[0])
+
     if (fuller.length === 0 && others.every((id) => this.#reports.has(id)))
       return { kind: 'lead', isVerified: true }
     const needsReport = this.#lostRecords && !acceptsLoss && (this.#reports.size === 0 || fuller.length > 0)

@@ -71,9 +71,29 @@ describe('an elected replica with an unverified log', () => {
   })
 
   it('transfers leadership to a fuller follower once that one is active and has synced', () => {
-    expect(verify(false, { 2: summary(12) })).toEqual({ kind: 'transfer', isr: [2] })
-    expect(verify(false, { 2: summary(12) }, { active: [1] })).toEqual({ kind: 'wait' })
-    expect(verify(false, { 2: { ...summary(12), persistedOffset: 9 } })).toEqual({ kind: 'wait' })
+    const reports = { 2: summary(12), 3: summary(10) }
+    expect(verify(false, reports)).toEqual({ kind: 'transfer', isr: [2] })
+    expect(verify(false, reports, { active: [1] })).toEqual({ kind: 'wait' })
+    expect(verify(false, { ...reports, 2: { ...summary(12), persistedOffset: 9 } })).toEqual({ kind: 'wait' })
+  })
+
+  it('prefers a fuller follower that is eligible, and gives it time to report and become active', () => {
+    const reports = { 2: summary(14), 3: summary(12) }
+    expect(verify(false, reports, { active: [1, 2, 3] })).toEqual({ kind: 'transfer', isr: [3] })
+    expect(verify(false, reports)).toEqual({ kind: 'wait' })
+    expect(verify(false, { 2: summary(12) })).toEqual({ kind: 'wait' })
+    expect(verify(false, { 2: summary(12) }, { nowMs: 2_000 })).toEqual({ kind: 'transfer', isr: [2] })
+  })
+
+  it("waits for an eligible replica without a limit if a follower's high watermark proves a loss", () => {
+    const later = { nowMs: 60_000 }
+    const proof = { 2: summary(12, { 1: 0 }, 11) }
+    const transfer = { kind: 'transfer', isr: [2] }
+    expect(verify(false, proof, later)).toEqual({ kind: 'wait', hasProvenLoss: true })
+    expect(verify(false, proof, { ...later, active: [1, 2, 3] })).toEqual({ kind: 'transfer', isr: [3] })
+    expect(verify(false, proof, { ...later, allowsUnclean: true })).toEqual(transfer)
+    expect(verify(false, { ...proof, 3: summary(4) }, later)).toEqual(transfer)
+    expect(verify(false, { 2: summary(12, { 1: 0 }, 10) }, later)).toEqual(transfer)
   })
 
   it('after a proven loss, yields only to an eligible replica, however long that takes', () => {
