@@ -111,18 +111,16 @@ function replaySegment(
   writes: readonly JournaledWrite[],
 ): boolean {
   let isComplete = true
-  let writtenEnd = 0
+  let replayedEnd = 0
   for (const write of writes) {
-    const { position, bytes } = write
-    const scanStart = writtenEnd <= position ? writtenEnd : 0
+    // After one conflict the file is probably another one, so its invalid bytes stay too.
     const fits: boolean =
-      position <= file.use().sizeBytes() &&
-      (isSameOrLost(file, write) ||
-        (isComplete && !overlapsOtherBatches(file, environment.buffers, write, scanStart)))
+      write.position <= file.use().sizeBytes() &&
+      (isSameOrLost(file, write) || (isComplete && !overlapsOtherBatches(file, write, replayedEnd)))
     isComplete &&= fits
     if (!fits) continue
     writeUsingReserve(environment, file, write)
-    writtenEnd = position + bytes.length
+    replayedEnd = write.position + write.bytes.length
   }
   file.use().syncSync()
   return isComplete

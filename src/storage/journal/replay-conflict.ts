@@ -1,69 +1,81 @@
 /**
  * Decides whether a replay would overwrite valid batches that are not its own. That can happen if the journal has lost a
- * release, or an operator has replaced the segment. Corruption elsewhere in the segment is no conflict.
+ * release, or an operator has replaced the segment.
+ *
+ * It tries every position near the write instead of following the batches' lengths, so that corrupt bytes neither count
+ * as a conflict nor hide one.
  */
-import { BATCH_HEADER_BYTES, BatchField, baseOffset } from '../../protocol/records/batch.ts'
+import {
+  BATCH_HEADER_BYTES,
+  BatchField,
+  baseOffset,
+  batchSizeBytes,
+  isCrcValid,
+  lastOffsetDelta,
+  recordCount,
+} from '../../protocol/records/batch.ts'
 import { limits } from '../../runtime/limits.ts'
 import { parentOf } from '../atomic-file.ts'
 import { isBatchAt } from '../log/read/batch-selection.ts'
-import type { BatchInfo } from '../segment/batch-info.ts'
-import type { BufferPool } from '../segment/buffer-pool.ts'
 import { RELATIVE_OFFSET_MAX } from '../segment/offset-index.ts'
 import type { PooledFile } from '../segment/open-files.ts'
-import { scanSegment } from '../segment/segment-scan.ts'
 import type { JournaledWrite } from './journal-format.ts'
 
-/** Whether the file has the write, or parts of it between zeros. That is how lost pages read on most file systems. */
+/** The usual case, which needs no search. Throws `DiskError`. */
 export function isSameOrLost(file: PooledFile, { position, bytes }: JournaledWrite): boolean {
-  const found = Buffer.alloc(bytes.length)
-  file.use().readSync(found, 0, found.length, position)
-  return found.equals(bytes) || found.every((byte, at) => byte === 0 || byte === bytes[at])
+  return isEqualOrZero(read(file, position, bytes.length), bytes)
 }
 
-/** A batch starts at `fromPosition`, which is not above the write. Throws `DiskError`. */
-export function overlapsOtherBatches(
-  file: PooledFile,
-  buffers: BufferPool,
-  write: JournaledWrite,
-  fromPosition: number,
-): boolean {
+/** `replayedEnd` is the end of the last write that was replayed into this file, or 0. Throws `DiskError`. */
+export function overlapsOtherBatches(file: PooledFile, write: JournaledWrite, replayedEnd: number): boolean {
   const { position, bytes } = write
-  let isOther = false
-  const visit = (batch: BatchInfo, chunk: Buffer, at: number): boolean => {
-    if (batch.position >= position + bytes.length) return false
-    isOther =
-      batch.position + batch.sizeBytes > position &&
-      !isInWrite(chunk.subarray(at, at + batch.sizeBytes), batch.position, write)
-    return !isOther
-  }
+  const from = Math.max(Math.min(replayedEnd, position), position - limits.plausibleBatchBytesMax)
+  const searchedBytes = position + bytes.length - from
+  const searched = read(file, from, searchedBytes + BATCH_HEADER_BYTES)
+  const fileBytes = file.use().sizeBytes()
   const offsetMin = Number.parseInt(file.path.slice(parentOf(file.path).length + 1), 10)
-  const scan = { endPosition: file.use().sizeBytes(), offsetMin, visit }
-  for (let startPosition = fromPosition; ; ) {
-    const { endPosition } = scanSegment(file, buffers, { ...scan, startPosition })
-    if (isOther || endPosition >= position) return isOther
-    startPosition = findHeader(file, Math.max(endPosition, startPosition + 1), position, offsetMin)
+  for (let at = 0; at < searchedBytes; at++) {
+    if (!isPlausibleHeader(searched, at, offsetMin)) continue
+    const start = from + at
+    const end = start + batchSizeBytes(searched, at)
+    if (end <= position || end > fileBytes) continue
+    const batch = read(file, start, end - start)
+    if (isCrcValid(batch, 0) && !isPartOf(write, batch, start)) return true
   }
+  return false
 }
 
-/** Ignores the base offset and the leader epoch, because a flipped bit there leaves a batch valid. */
-function isInWrite(batch: Buffer, batchPosition: number, { position, bytes }: JournaledWrite): boolean {
-  const start = batchPosition - position
+function read(file: PooledFile, position: number, length: number): Buffer {
+  const bytes = Buffer.alloc(length)
+  file.use().readSync(bytes, 0, length, position)
+  return bytes
+}
+
+/** A lost page reads as zeros on most file systems. */
+function isEqualOrZero(found: Buffer, written: Buffer): boolean {
+  return found.equals(written) || found.every((byte, at) => byte === 0 || byte === written[at])
+}
+
+function isPlausibleHeader(bytes: Buffer, at: number, offsetMin: number): boolean {
+  if (!isBatchAt(bytes, at)) return false
+  const relativeOffset = baseOffset(bytes, at) - offsetMin
+  const count = recordCount(bytes, at)
   return (
-    start >= 0 &&
-    batch.subarray(BatchField.CRC).equals(bytes.subarray(start + BatchField.CRC, start + batch.length))
+    relativeOffset >= 0 &&
+    relativeOffset <= RELATIVE_OFFSET_MAX &&
+    count >= 0 &&
+    count <= lastOffsetDelta(bytes, at) + 1
   )
 }
 
-/** The position of the first plausible batch header in [from, limit), or `limit`. */
-function findHeader(file: PooledFile, from: number, limit: number, offsetMin: number): number {
-  const stepBytes = Math.min(limits.readChunkBytes, limit - from)
-  const chunk = Buffer.alloc(stepBytes + BATCH_HEADER_BYTES)
-  for (let position = from; position < limit; position += stepBytes) {
-    file.use().readSync(chunk, 0, chunk.length, position)
-    for (let at = 0; at < Math.min(stepBytes, limit - position); at++) {
-      const relativeOffset = isBatchAt(chunk, at) ? baseOffset(chunk, at) - offsetMin : -1
-      if (relativeOffset >= 0 && relativeOffset <= RELATIVE_OFFSET_MAX) return position + at
-    }
-  }
-  return limit
+/** A flipped bit in the base offset or the leader epoch leaves a batch valid. */
+function isPartOf({ position, bytes }: JournaledWrite, batch: Buffer, batchPosition: number): boolean {
+  if (batchPosition < position) return false
+  const written = bytes.subarray(batchPosition - position).subarray(0, batch.length)
+  if (!batch.subarray(BatchField.MAGIC_BYTE).equals(written.subarray(BatchField.MAGIC_BYTE))) return false
+
+  const uncheckedBits = (of: Buffer): bigint => BigInt(`0x${of.toString('hex', 0, BatchField.MAGIC_BYTE)}`)
+  const flipped = uncheckedBits(batch) ^ uncheckedBits(written)
+  const isOneBit = (flipped & (flipped - 1n)) === 0n
+  return isOneBit || isEqualOrZero(batch, written)
 }

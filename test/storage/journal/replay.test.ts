@@ -133,13 +133,25 @@ it('restores a garbled tail whichever earlier byte of the segment is wrong', asy
   }
 })
 
-it.each([8, 70])('finds other valid batches behind %i corrupt bytes, at other positions', async (count) => {
+it.each([8, 70, 73, 100])(
+  'finds other valid batches behind %i corrupt bytes, at other positions',
+  async (count) => {
+    const world = await afterPowerLoss()
+    const other = testBatch({ baseOffset: 1, records: [{ value: 'X'.repeat(300) }] })
+    const replaced = Buffer.concat([Buffer.alloc(count, 2), other])
+    world.disk.open(SEGMENT, 'read-write').writeSync([replaced], 0)
+    replayJournal({ ...world.another().directories[0].environment, markJournal() {} }, true)
+    expect(world.content(SEGMENT)).toEqual(replaced)
+  },
+)
+
+it("keeps the same records under a later epoch, as after a producer's retry", async () => {
   const world = await afterPowerLoss()
-  const other = testBatch({ baseOffset: 1, records: [{ value: 'X'.repeat(300) }] })
-  const replaced = Buffer.concat([Buffer.alloc(count, 2), other])
-  world.disk.open(SEGMENT, 'read-write').writeSync([replaced], 0)
+  const retried = testBatch({ baseOffset: 1, leaderEpoch: 7, records: [{ value: 'a' }] })
+  const { length } = world.content(SEGMENT)
+  world.disk.open(SEGMENT, 'read-write').writeSync([retried], length)
   replayJournal({ ...world.another().directories[0].environment, markJournal() {} }, true)
-  expect(world.content(SEGMENT)).toEqual(replaced)
+  expect(world.content(SEGMENT).subarray(length, length + retried.length)).toEqual(retried)
 })
 
 it('never overwrites other valid batches, as in a segment that an operator has replaced', async () => {
