@@ -206,7 +206,7 @@ export class LogRepairs {
     await round.run().finally(() => this.#slots.release())
     this.#repairedRanges.add(round.repairedRanges)
     this.#repairedBytes.add(round.repairedBytes)
-    const hadRanges = replica.states.size > 0
+    const hadObstacles = replica.states.size > 0
     const isFinal = sources.unreachable.size === 0
     replica.states = new Map(
       [...round.obstacles].map(([offset, obstacle]) => [
@@ -215,8 +215,8 @@ export class LogRepairs {
       ]),
     )
 
-    // A range can vanish without a repair: a read has failed only once, or a check has found the bytes restored.
-    const hasVanished = (isNewlyUnusable || hadRanges) && round.obstacles.size === 0
+    // A range can vanish without a repair: a read error was transient, or a check has found the bytes restored.
+    const hasVanished = (isNewlyUnusable || hadObstacles) && round.obstacles.size === 0
     replica.needsRecovery =
       log.corruption !== null && (replica.needsRecovery || round.hasWritten || hasVanished)
     if (this.#isClosed) return null

@@ -9,7 +9,8 @@
  * 3. Broker 1 is elected, and the followers truncate to its empty log.
  *
  * So a log counts as unverified from startup until it has been compared with another replica. If such a replica is elected,
- * it first waits for the followers' log summaries, and transfers leadership to a follower that has more.
+ * it first waits for the followers' log summaries, and transfers leadership if a follower has more. Its successor is an ISR member,
+ * or else an eligible leader replica, and only then another follower.
  */
 import { replicationLimits } from './limits.ts'
 import { type LeaderPartition, mayBeElected } from './partition-leader.ts'
@@ -67,8 +68,9 @@ export class LogVerification {
   readonly #nodeId: number
   readonly #lostRecords: boolean
   readonly #reports = new Map<number, { readonly summary: LogSummary; readonly brokerEpoch: bigint }>()
-  readonly #startedMs: number
   #deadlineMs: number
+  /** Until then, no other follower is chosen over an electable one. */
+  #electableDeadlineMs: number
   /** The followers that were electable at the last call of `decide`. */
   #electable: readonly number[] = []
 
@@ -77,16 +79,18 @@ export class LogVerification {
     this.end = end
     this.#nodeId = nodeId
     this.#lostRecords = lostRecords
-    this.#startedMs = nowMs
     this.#deadlineMs = nowMs + replicationLimits.logVerificationMs
+    this.#electableDeadlineMs = this.#deadlineMs
   }
 
   onSummary(replica: number, brokerEpoch: bigint, summary: LogSummary, nowMs: number): void {
     this.#reports.set(replica, { summary, brokerEpoch })
     // Extend the wait for a follower with a fuller log: it may still be fenced, or syncing. It sends its summary again
     // with each retry.
-    if (isFuller(summary, this.end, this.#electable.includes(replica)))
-      this.#deadlineMs = nowMs + replicationLimits.logVerificationMs
+    const isElectable = this.#electable.includes(replica)
+    if (!isFuller(summary, this.end, isElectable)) return
+    this.#deadlineMs = nowMs + replicationLimits.logVerificationMs
+    if (isElectable) this.#electableDeadlineMs = this.#deadlineMs
   }
 
   decide({ partition, brokerEpochs, allowsUnclean, nowMs }: VerificationFacts): Verdict {
@@ -115,13 +119,11 @@ export class LogVerification {
     if (successor !== undefined) return transferTo(successor)
     if (needsElectable) return WAIT
 
-    // A replica that merely has a fuller log may lack some, so it comes after every electable one that could have more.
-    const awaited = electable.filter((id) => !this.#reports.has(id) || fuller.some(([other]) => other === id))
-    if (awaited.length > 0 && nowMs < this.#startedMs + replicationLimits.logVerificationMs) return WAIT
-    const hasProvenLoss = fuller.some(([, { summary }]) => summary.highWatermark > this.end.endOffset)
-    if (awaited.length > 0 && hasProvenLoss && !acceptsLoss) {
-      const active = awaited.find((id) => brokerEpochs.has(id))
-      return active === undefined ? { kind: 'wait', hasProvenLoss } : transferTo(active)
+    // Any other follower may lack committed records, so wait for an electable one that is fuller or has not reported.
+    if (electable.some((id) => !this.#reports.has(id) || fuller.some(([other]) => other === id))) {
+      if (nowMs < this.#electableDeadlineMs) return WAIT
+      const hasProvenLoss = fuller.some(([, { summary }]) => summary.highWatermark > this.end.endOffset)
+      if (hasProvenLoss && !acceptsLoss) return { kind: 'wait', hasProvenLoss }
     }
     if (ready[0] !== undefined) return transferTo(ready[0])
 

@@ -134,7 +134,7 @@ export class RangeReplacement {
     assert(totalBytes(originals) === endPosition - startPosition, 'only corrupt bytes are overwritten')
     if (!this.isCurrent || this.#log.state.environment.volume.isSlow) return false
 
-    // The file may have been missing. If this sync failed after the write, a check would accept the unsynced batches.
+    // The file may have been missing. Sync its directory before the write: after a failure, a check would accept unsynced batches.
     const file = segment.log.useOrCreate()
     this.#log.state.environment.disk.syncDirectorySync(this.#log.state.dir)
     // Synchronously, because a truncation must not give these positions to other batches while the write is in flight.

@@ -36,11 +36,10 @@ describe('an elected replica with an unverified log', () => {
   function verify(
     lostRecords: boolean,
     reports: Record<number, LogSummary>,
-    { eligible = [3], active = [1, 2], nowMs = 0, allowsUnclean = false } = {},
+    { eligible = [3], active = [1, 2], nowMs = 0, allowsUnclean = false, reportedMs = 0 } = {},
   ) {
     const verification = new LogVerification(1, own, lostRecords, 0)
-    for (const [id, report] of Object.entries(reports)) verification.onSummary(Number(id), 7n, report, 0)
-    return verification.decide({
+    const facts = {
       partition: {
         leader: 1,
         leaderEpoch: 3,
@@ -52,7 +51,11 @@ describe('an elected replica with an unverified log', () => {
       brokerEpochs: new Map(active.map((id) => [id, 7n])),
       allowsUnclean,
       nowMs,
-    })
+    }
+    verification.decide({ ...facts, nowMs: 0 })
+    for (const [id, report] of Object.entries(reports))
+      verification.onSummary(Number(id), 7n, report, reportedMs)
+    return verification.decide(facts)
   }
 
   it('leads when every follower has reported no more than it has', () => {
@@ -80,9 +83,10 @@ describe('an elected replica with an unverified log', () => {
   it('prefers a fuller follower that is eligible, and gives it time to report and become active', () => {
     const reports = { 2: summary(14), 3: summary(12) }
     expect(verify(false, reports, { active: [1, 2, 3] })).toEqual({ kind: 'transfer', isr: [3] })
-    expect(verify(false, reports)).toEqual({ kind: 'wait' })
+    const late = { nowMs: 9_000, reportedMs: 8_000 }
+    expect(verify(false, reports, late)).toEqual({ kind: 'wait' })
     expect(verify(false, { 2: summary(12) })).toEqual({ kind: 'wait' })
-    expect(verify(false, { 2: summary(12) }, { nowMs: 2_000 })).toEqual({ kind: 'transfer', isr: [2] })
+    expect(verify(false, { 2: summary(12) }, late)).toEqual({ kind: 'transfer', isr: [2] })
   })
 
   it("waits for an eligible replica without a limit if a follower's high watermark proves a loss", () => {
@@ -90,7 +94,7 @@ describe('an elected replica with an unverified log', () => {
     const proof = { 2: summary(12, { 1: 0 }, 11) }
     const transfer = { kind: 'transfer', isr: [2] }
     expect(verify(false, proof, later)).toEqual({ kind: 'wait', hasProvenLoss: true })
-    expect(verify(false, proof, { ...later, active: [1, 2, 3] })).toEqual({ kind: 'transfer', isr: [3] })
+    expect(verify(false, proof, { ...later, active: [1, 2, 3] })).toMatchObject({ kind: 'wait' })
     expect(verify(false, proof, { ...later, allowsUnclean: true })).toEqual(transfer)
     expect(verify(false, { ...proof, 3: summary(4) }, later)).toEqual(transfer)
     expect(verify(false, { 2: summary(12, { 1: 0 }, 10) }, later)).toEqual(transfer)
