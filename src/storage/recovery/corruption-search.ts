@@ -79,8 +79,8 @@ export class CorruptionSearch {
   #withoutTornWrite(segment: Segment, range: CorruptRange): CorruptRange | null {
     const { fromOffset, toOffset, reason } = range
     const isLastSegment = segment === this.#state.segments.active
-    const isDurable =
-      classifyFault(this.#shutdown, { offset: fromOffset, reason, isLastSegment }).kind === 'corruption'
+    const fault = { offset: fromOffset, reason, segmentOffset: segment.baseOffset, isLastSegment }
+    const isDurable = classifyFault(this.#shutdown, fault).kind === 'corruption'
     if (isDurable && Number.isFinite(toOffset)) return range
 
     const { startPosition, endPosition } = range

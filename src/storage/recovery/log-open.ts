@@ -26,21 +26,19 @@ import {
 import { verifyTransactionIndexes } from '../producers/aborted-transactions.ts'
 import { snapshotOffsets } from '../producers/producer-replay.ts'
 import { ProducerState } from '../producers/producer-state.ts'
-import { nextOffsetOf } from '../segment/batch-info.ts'
 import {
   createPlaceholderSegment,
   markedOffsetIn,
   markFirstSegment,
   unmarkFirstSegment,
 } from '../segment/first-segment-mark.ts'
-import { PooledFile } from '../segment/open-files.ts'
 import { Segment, type SegmentFiles } from '../segment/segment.ts'
 import { SegmentList } from '../segment/segment-list.ts'
 import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
-import { scanSegment } from '../segment/segment-scan.ts'
 import { CORRUPT_SEGMENTS_FILE } from '../verification/log-integrity.ts'
-import { completeSwaps, type FileInfo, planLeftoverFiles, type SwapEnd } from './leftover-files.ts'
+import { completeSwaps, type FileInfo, planLeftoverFiles } from './leftover-files.ts'
 import { type RecoveryInput, recoverLog } from './log-recovery.ts'
+import { findSwapEnd } from './swap-end.ts'
 import { rewriteTail } from './tail-rewrite.ts'
 
 export interface LogIdentity {
@@ -116,7 +114,8 @@ export function openLog(
   config: LogConfig,
   checkpointed: LogCheckpoints,
 ): Log | null {
-  const files = resolveLeftoverFiles(environment, identity)
+  const found = listFiles(environment, identity.folder)
+  const files = resolveLeftoverFiles(environment, identity.folder, found)
   const has = (name: string): boolean => files.some((file) => file.name === name)
   const topicId = has(PARTITION_METADATA_FILE) ? readTopicId(environment.disk, identity.folder) : null
   if (matchesTopicId(topicId, DELETED_TOPIC_ID)) {
@@ -149,7 +148,8 @@ export function openLog(
   if (epochs !== null) state.epochs.load(epochs)
   state.logStartOffset = Math.max(checkpoints.logStartOffset ?? 0, state.segments.first.baseOffset)
 
-  const recovered = recoverLog(state, checkpoints, epochs !== null, snapshotOffsets(state, files))
+  const shutdown = { ...checkpoints, swappedSegments: completeSwaps(found) }
+  const recovered = recoverLog(state, shutdown, epochs !== null, snapshotOffsets(state, files))
   const { corruption } = recovered
   state.epochs.truncateFromStart(state.logStartOffset)
   if (has(PURGED_OFFSET_FILE)) loadPurgeMark(state)
@@ -248,10 +248,8 @@ function listFiles(environment: LogEnvironment, dir: string): FileInfo[] {
 }
 
 /** Finishes interrupted deletions and swaps, and lists the remaining files. */
-function resolveLeftoverFiles(environment: LogEnvironment, identity: LogIdentity): FileInfo[] {
-  const dir = identity.folder
-  const files = listFiles(environment, dir)
-  const swapEnds = completeSwaps(files).map((offset) => swapEnd(environment, dir, files, offset))
+function resolveLeftoverFiles(environment: LogEnvironment, dir: string, files: FileInfo[]): FileInfo[] {
+  const swapEnds = completeSwaps(files).map((offset) => findSwapEnd(environment, dir, files, offset))
   const { steps } = planLeftoverFiles(files, swapEnds)
   if (steps.length === 0) return files
   for (const step of steps) {
@@ -260,32 +258,6 @@ function resolveLeftoverFiles(environment: LogEnvironment, identity: LogIdentity
   }
   environment.disk.syncDirectorySync(dir)
   return listFiles(environment, dir)
-}
-
-function swapEnd(
-  environment: LogEnvironment,
-  dir: string,
-  files: readonly FileInfo[],
-  baseOffset: number,
-): SwapEnd {
-  const name = `${segmentFileName(baseOffset, 'log')}.swap`
-  const file = new PooledFile(environment.files, joinPath(dir, name))
-  let lastGapOffset: number | null = null
-  let expected = baseOffset
-  const { nextOffset } = scanSegment(file, environment.buffers, {
-    startPosition: 0,
-    endPosition: files.find((candidate) => candidate.name === name)?.sizeBytes ?? 0,
-    offsetMin: baseOffset,
-    visit: (info) => {
-      lastGapOffset = info.baseOffset > expected ? expected : null
-      expected = nextOffsetOf(info)
-      return true
-    },
-  })
-  file.close()
-  // A corrupt base offset in the last batch must not cost the segments that it seems to cover.
-  const isAtSegment = files.some((other) => other.name === segmentFileName(nextOffset, 'log'))
-  return { baseOffset, nextOffset: isAtSegment ? nextOffset : (lastGapOffset ?? nextOffset) }
 }
 
 /** Adds a stand-in for a first segment that is missing. */

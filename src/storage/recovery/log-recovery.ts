@@ -224,7 +224,12 @@ function recoverTail(
       if (!isLastSegment) segment.seal()
       continue
     }
-    const fault = { offset: scanned.nextOffset, reason: scanned.fault, isLastSegment }
+    const fault = {
+      offset: scanned.nextOffset,
+      reason: scanned.fault,
+      segmentOffset: segment.baseOffset,
+      isLastSegment,
+    }
     if (classifyFault(shutdown, fault).kind === 'corruption') return corruptionFoundBy(scanned, segment)
     // A misdirected write can bring batches that pass the recovery point, so that what it destroyed looks torn.
     if (scanned.hasDurableGap && search.search(segment)) return 'again'

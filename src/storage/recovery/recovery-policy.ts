@@ -10,6 +10,8 @@ export interface ShutdownState {
   readonly wasClean: boolean
   /** Null if the checkpoint file or the entry is missing, which must not be treated as 0. */
   readonly recoveryPoint: number | null
+  /** The base offsets of the segments whose swap this startup has completed. They were synced before the swap began. */
+  readonly swappedSegments?: readonly number[]
 }
 
 /** The offset from which batches are validated and derived data is rebuilt. Null after a clean shutdown. */
@@ -22,6 +24,7 @@ export interface BatchFault {
   /** The offset of the first missing record. */
   readonly offset: number
   readonly reason: string
+  readonly segmentOffset: number
   readonly isLastSegment: boolean
 }
 
@@ -33,6 +36,9 @@ export type FaultClass =
 
 export function classifyFault(shutdown: ShutdownState, fault: BatchFault): FaultClass {
   if (shutdown.wasClean) return { kind: 'corruption' }
+  // The last segment may have taken appends since its swap.
+  if (!fault.isLastSegment && shutdown.swappedSegments?.includes(fault.segmentOffset))
+    return { kind: 'corruption' }
   // Without a recovery point, only the last segment can have an unsynced tail, because rolling syncs the
   // others.
   if (shutdown.recoveryPoint === null) return { kind: fault.isLastSegment ? 'torn-tail' : 'corruption' }
