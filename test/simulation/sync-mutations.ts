@@ -23,7 +23,7 @@ export const syncMutations: readonly Mutation[] = [
   {
     name: 'the journal is not replayed',
     file: 'src/storage/journal/journal-replay.ts',
-    from: '    if (fits) writeUsingReserve(environment, file, write)\n',
+    from: '    writeUsingReserve(environment, file, write)\n',
     to: '',
     faults: ['power cut', 'power cut of all'],
   },
