@@ -5,9 +5,13 @@ import { execute } from './processes.ts'
 
 const PLATFORM = `${process.platform}-${process.arch}`
 
+/** An argument of `npm install`, which puts that version of Node.js in node_modules/NAME/bin. */
+export function nodePackage(name: string, version: string): string {
+  return `${name}@npm:node-${PLATFORM === 'darwin-arm64' ? 'bin-' : ''}${PLATFORM}@${version}`
+}
+
 export const OLDEST_NODE = '20.19.0'
-/** An argument of `npm install`, which puts that Node.js in node_modules/oldest-node/bin. */
-export const OLDEST_NODE_PACKAGE = `oldest-node@npm:node-${PLATFORM === 'darwin-arm64' ? 'bin-' : ''}${PLATFORM}@${OLDEST_NODE}`
+export const OLDEST_NODE_PACKAGE = nodePackage('oldest-node', OLDEST_NODE)
 
 /** A user's shell: its own directory and Node.js, and nothing from the npm script that runs this test. */
 export class Shell {
