@@ -18,7 +18,7 @@ import type { Partition } from '../partitions/partition.ts'
 import type { Call } from '../requests/call.ts'
 import { followerResponseTopics } from './fetch-response.ts'
 import { type FetchSession, type FetchTarget, FIRST_VERSION_WITH_TOPIC_IDS } from './fetch-sessions.ts'
-import { FollowerPush, type PushConnection } from './follower-push.ts'
+import { FollowerPush } from './follower-push.ts'
 import type { FollowerFetchServices, FollowerSession, ParkedFollowerFetch } from './follower-session.ts'
 import { acceptsPushes, readFetchSequence } from './follower-tags.ts'
 import {
@@ -90,7 +90,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
     this.#sessionEpoch = request.sessionEpoch
     // The follower needs the session id for its acknowledgements, and gets it with the first response.
     const mayPush = request.sessionEpoch > 0 && acceptsPushes(request._unknownTaggedFields)
-    this.#push = mayPush ? new FollowerPush(call.connection, replica.id) : null
+    this.#push = mayPush ? new FollowerPush(call, replica.id) : null
     this.#sequence = readFetchSequence(request._unknownTaggedFields)
     this.#minBytes = request.minBytes
     this.#maxBytes = Math.min(Math.max(0, request.maxBytes), limits.fetchResponseBytesMax)
@@ -146,7 +146,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
     else this.#respond(outcome)
   }
 
-  acknowledge(request: PushAcknowledgement, connection: PushConnection): void {
+  acknowledge(request: PushAcknowledgement, { connection }: Pick<Call<unknown>, 'connection'>): void {
     if (connection !== this.#call.connection || request.sessionEpoch !== this.#sessionEpoch) return
     this.#follower.onAcknowledged(request)
     this.wake()

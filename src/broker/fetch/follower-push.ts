@@ -10,17 +10,13 @@
 import { assert } from '../../common/assert.ts'
 import { PUSH_CORRELATION_ID, type PushInput, replicaPush } from '../../protocol/extensions/replica-push.ts'
 import { encodeResponse } from '../../protocol/header.ts'
-import type { FileRegion } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
+import type { Call } from '../requests/call.ts'
 import { followerTags } from './fetch-response.ts'
 import type { FetchTarget } from './fetch-sessions.ts'
 import type { FetchedPartition, FetchOutcome } from './partition-fetch.ts'
 
-/** The connection of a follower's Fetch. */
-export interface PushConnection {
-  sendInterim(parts: (Buffer | FileRegion)[], sent: () => void): void
-}
-
+type OpenFetch = Pick<Call<unknown>, 'sendInterim'>
 type RequestedPosition = Pick<FetchTarget, 'fetchOffset' | 'lastFetchedEpoch' | 'persistedOffset'>
 
 function pushedPartition(part: FetchedPartition): PushInput['partitions'][number] {
@@ -38,13 +34,13 @@ function pushedPartition(part: FetchedPartition): PushInput['partitions'][number
 }
 
 export class FollowerPush {
-  readonly #connection: PushConnection
+  readonly #fetch: OpenFetch
   readonly #replica: number
   readonly #requested = new Map<FetchTarget, RequestedPosition>()
   #sentBytes = 0
 
-  constructor(connection: PushConnection, replica: number) {
-    this.#connection = connection
+  constructor(fetch: OpenFetch, replica: number) {
+    this.#fetch = fetch
     this.#replica = replica
   }
 
@@ -69,7 +65,7 @@ export class FollowerPush {
     const push = { errorCode: 0, partitions: parts.map(pushedPartition) }
     for (const part of parts) if (part.sizeBytes > 0) this.#advance(part)
     if (parts.length === 0) release()
-    else this.#connection.sendInterim(encodeResponse(replicaPush, 0, PUSH_CORRELATION_ID, push), release)
+    else this.#fetch.sendInterim(() => encodeResponse(replicaPush, 0, PUSH_CORRELATION_ID, push), release)
   }
 
   #advance({ target, partition, nextOffset, sizeBytes }: FetchedPartition): void {

@@ -11,8 +11,8 @@ import type { Settings } from '../config/settings.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import type { ReplicaWatcher } from '../partitions/partition-watchers.ts'
+import type { Call } from '../requests/call.ts'
 import type { FetchSession, FetchTarget } from './fetch-sessions.ts'
-import type { PushConnection } from './follower-push.ts'
 import type { FetchedPartition, FetchOutcome } from './partition-fetch.ts'
 import { SilenceWatch } from './silence-watch.ts'
 
@@ -29,7 +29,7 @@ export interface ParkedFollowerFetch {
   /** The high watermark or log start offset moved, which can wait briefly. */
   wakeSoon(): void
   /** Ignores an acknowledgement that is for another fetch. */
-  acknowledge(request: PushAcknowledgement, connection: PushConnection): void
+  acknowledge(request: PushAcknowledgement, call: Pick<Call<unknown>, 'connection'>): void
 }
 
 export const followerSessions = new WeakMap<FetchSession, FollowerSession>()

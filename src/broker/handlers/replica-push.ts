@@ -19,7 +19,7 @@ export const replicaPushHandler = serve(
       return
     }
     // If the Fetch has ended meanwhile, the next one repeats the persisted offsets.
-    followerSessions.get(session)?.parked?.acknowledge(request, call.connection)
+    followerSessions.get(session)?.parked?.acknowledge(request, call)
     call.completeWithoutResponse()
   },
 )

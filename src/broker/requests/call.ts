@@ -7,6 +7,7 @@
 import type { Api, VersionRange } from '../../protocol/schema/message.ts'
 import type { RecordsMemory } from '../../storage/log/append/append-outcome.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
+import type { ResponsePart } from '../network/exchange.ts'
 
 /** A request in flight. */
 export interface Call<Response, Services = unknown> {
@@ -16,6 +17,8 @@ export interface Call<Response, Services = unknown> {
   readonly broker: Services
   /** Sends the response. `sent` is called when the socket has taken the bytes or has closed. */
   reply(body: Response, sent?: () => void): void
+  /** Sends the frame that `encode` returns ahead of the response. `sent` is as in `reply`. */
+  sendInterim(encode: () => ResponsePart[], sent: () => void): void
   /** Completes a request that gets no response, such as Produce with acks=0. */
   completeWithoutResponse(): void
   /** Closes the connection, as Kafka does when no response can carry the error. */

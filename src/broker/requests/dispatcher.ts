@@ -140,6 +140,17 @@ class DispatchedCall<Services extends DispatcherServices> implements Call<unknow
     this.#complete(response, sent)
   }
 
+  sendInterim(encode: () => ResponsePart[], sent: () => void): void {
+    let frame: ResponsePart[]
+    try {
+      frame = encode()
+    } catch (error) {
+      this.#fail(error, sent)
+      return
+    }
+    this.connection.sendInterim(frame, sent)
+  }
+
   /** A delayed response runs outside `dispatch`, where an exception would crash the broker. */
   #fail(error: unknown, sent?: () => void): void {
     logInternalError(this.broker, this.api, error)

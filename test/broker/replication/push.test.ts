@@ -1,5 +1,6 @@
 /** Pushes and their acknowledgements, with real handlers, connections and logs on an in-memory network and clock. */
 import { afterEach, describe, expect, it, vi } from 'vitest'
+import { FollowerPush } from '../../../src/broker/fetch/follower-push.ts'
 import { ClientConnection } from '../../../src/broker/network/client-connection.ts'
 import { PeerConnection } from '../../../src/broker/peers/peer-connection.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
@@ -10,6 +11,7 @@ import { append, holdSyncs, startReplicas } from './replica-cluster.ts'
 import { produceTo } from './replication-requests.ts'
 
 const { acknowledge, versionOf } = PeerConnection.prototype
+const { send } = FollowerPush.prototype
 const LARGE = 'x'.repeat(100_000)
 
 afterEach(() => void vi.restoreAllMocks())
@@ -98,6 +100,19 @@ describe('a leader', () => {
     )
     append(made, 1, 1, 1)
     expect(await made.until(() => follower.highWatermark === 1)).toBeLessThan(200)
+  })
+
+  it('closes only the connection if a push cannot be encoded', async () => {
+    const { made, produce, pushes } = await start()
+    const close = vi.spyOn(ClientConnection.prototype, 'close')
+    vi.spyOn(FollowerPush.prototype, 'send').mockImplementationOnce(function (parts, release) {
+      const withInvalidId = parts.map((part) => ({ ...part, target: { ...part.target, topicId: null } }))
+      send.call(this, withInvalidId, release)
+    })
+    expect((await produce()).errorCode).toBe(0)
+    expect(close).toHaveBeenCalledWith('internal error')
+    expect(pushes).not.toHaveBeenCalled()
+    expect(made.node(2).bytes()).toEqual(made.node(1).bytes())
   })
 
   it('does not push to a follower outside the ISR', async () => {

@@ -11,6 +11,7 @@ export function withOverrides<Response, Services>(
     connection: call.connection,
     broker: call.broker,
     reply: overrides.reply ?? ((body, sent) => call.reply(body, sent)),
+    sendInterim: (encode, sent) => call.sendInterim(encode, sent),
     completeWithoutResponse: () => call.completeWithoutResponse(),
     disconnect: (reason) => call.disconnect(reason),
     keepFrame: overrides.keepFrame ?? (() => call.keepFrame()),
