@@ -59,6 +59,29 @@ function restoreAfterGap(bytes: Buffer, epochOf: EpochLookup): Buffer | null {
   return batch?.equals(bytes.subarray(0, batch.length)) ? null : batch
 }
 
+/** Whether the batch has only zeros in the sector of its byte `at`. */
+function isInBlankSector(batch: Buffer, filePosition: number, at: number): boolean {
+  const sectorStart = at - ((filePosition + at) % SECTOR_BYTES)
+  return batch.subarray(Math.max(0, sectorStart), sectorStart + SECTOR_BYTES).every((byte) => byte === 0)
+}
+
+/**
+ * Like `restoreHeader`, but null if a lost sector explains the change. A header begins mostly with zeros, so a sector that ends in
+ * it may cost only one byte. If that byte had one bit, a flip is as good an explanation, and the batch is kept.
+ */
+function restoreUntornHeader(
+  bytes: Buffer,
+  filePosition: number,
+  offset: number,
+  epochOf: EpochLookup,
+): Buffer | null {
+  const batch = restoreHeader(bytes, offset, epochOf) ?? restoreAfterGap(bytes, epochOf)
+  const at = batch?.findIndex((byte, index) => byte !== bytes[index]) ?? -1
+  if (batch === null || at < 0 || !isInBlankSector(bytes, filePosition, at)) return batch
+  const lostBits = batch.readUInt8(at)
+  return (lostBits & (lostBits - 1)) === 0 ? batch : null
+}
+
 /**
  * The first batch of `bytes` as it probably was, if one changed byte explains its checksum and no lost sector explains that byte.
  * Other damage can pass this test by chance, so records are never taken from the result.
@@ -72,9 +95,7 @@ export function guessOriginal(bytes: Buffer, filePosition: number): Buffer | nul
   if (change === null && !isInChecksum) return null
 
   const at = change === null ? BatchField.CRC : BatchField.ATTRIBUTES + change.index
-  const sectorStart = at - ((filePosition + at) % SECTOR_BYTES)
-  if (batch.subarray(Math.max(0, sectorStart), sectorStart + SECTOR_BYTES).every((byte) => byte === 0))
-    return null
+  if (isInBlankSector(batch, filePosition, at)) return null
   batch.writeUInt8(batch.readUInt8(at) ^ (change?.mask ?? 0), at)
   return batch
 }
@@ -117,8 +138,7 @@ export function endOfChangedBatches(
   while (at < bytes.length) {
     const rest = bytes.subarray(at)
     const batch =
-      restoreHeader(rest, offset, epochOf) ??
-      restoreAfterGap(rest, epochOf) ??
+      restoreUntornHeader(rest, start.position + at, offset, epochOf) ??
       guessOriginal(rest, start.position + at) ??
       writtenWhole(rest, start.position + at, offset)
     if (batch === null || baseOffset(batch, 0) < offset) break

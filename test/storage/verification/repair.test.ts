@@ -513,6 +513,19 @@ describe('after a crash', () => {
     expect([replica.log.corruption, replica.bytes.equals(Buffer.concat(batches))]).toEqual([null, true])
   })
 
+  it.each([
+    ['torn', 3, [], 3],
+    ['corrupt, since one flipped bit explains it too', 4, [[4, 5]], 5],
+  ])('a header whose first bytes are in a blank sector is %s', (_, offset, ranges, endOffset) => {
+    const lostBytes = 11
+    const first = Array.from({ length: 512 }, (_, valueBytes) => batchAt(0, offset, {}, valueBytes)).find(
+      ({ length }) => (length + lostBytes) % 512 < offset,
+    )
+    const replica = new Replica([first, batchAt(offset)])
+    replica.restart('crashed', () => replica.corrupt(first.length, Buffer.alloc(lostBytes)))
+    expect([corruptOffsets(replica.log), replica.log.logEndOffset]).toEqual([ranges, endOffset])
+  })
+
   it('a single batch after a zeroed page stays if it begins at the recovery point', async () => {
     const replica = new Replica(BATCHES.slice(0, 5))
     replica.world.die()
