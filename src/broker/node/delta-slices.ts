@@ -23,22 +23,25 @@ const EMPTY_DELTA: MetadataDelta = {
 
 /**
  * Each slice has at most `newPartitionsMax` new partitions. Config changes go in the last slice, so that no
- * partition is checked against configs newer than its ISR. Everything else goes in the first.
+ * partition is checked against configs newer than its ISR. Everything else goes in the first, so a coordinator that this delta
+ * elects there learns of the topics that it deletes.
  */
 export function* deltaSlices(delta: MetadataDelta, newPartitionsMax: number): Generator<MetadataDelta> {
   const { configsChanged } = delta
   let rest: MetadataDelta = { ...delta, configsChanged: [] }
-  let slice: PartitionChange[] = []
-  let newPartitions = 0
+  const first: PartitionChange[] = []
+  const postponed: PartitionChange[] = []
+  let newCount = 0
   for (const change of delta.partitionsChanged) {
-    if (change.before === undefined && newPartitions === newPartitionsMax) {
-      yield { ...rest, partitionsChanged: slice }
-      rest = EMPTY_DELTA
-      slice = []
-      newPartitions = 0
-    }
-    slice.push(change)
-    if (change.before === undefined) newPartitions++
+    if (change.before !== undefined || ++newCount <= newPartitionsMax) first.push(change)
+    else postponed.push(change)
+  }
+
+  let slice = first
+  for (let start = 0; start < postponed.length; start += newPartitionsMax) {
+    yield { ...rest, partitionsChanged: slice }
+    rest = EMPTY_DELTA
+    slice = postponed.slice(start, start + newPartitionsMax)
   }
   yield { ...rest, configsChanged, partitionsChanged: slice }
 }

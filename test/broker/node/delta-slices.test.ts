@@ -34,6 +34,20 @@ describe('delta slices', () => {
     expect(slices.map((slice) => slice.configsChanged.length)).toEqual([0, 0, 1])
   })
 
+  it('put a change to an existing partition first, wherever it is listed', () => {
+    const delta = deltaOf(7)
+    const [{ after }] = delta.partitionsChanged
+    const election = { ...delta.partitionsChanged[0], partition: 99, before: after }
+    const slices = [
+      ...deltaSlices({ ...delta, partitionsChanged: [...delta.partitionsChanged, election] }, 3),
+    ]
+    expect(slices.map((slice) => slice.partitionsChanged.map(({ partition }) => partition))).toEqual([
+      [0, 1, 2, 99],
+      [3, 4, 5],
+      [6],
+    ])
+  })
+
   it('keep changes to existing partitions together', () => {
     const image = withTopic(cluster(null), 't', { partitions: 9 })
     const removal = [...image.topics.keys()].map((topicId) => ({
