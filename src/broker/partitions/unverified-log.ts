@@ -51,7 +51,7 @@ export class UnverifiedLog {
     )
 
     const isWaitingAfterLoss =
-      verdict.kind === 'wait' && (this.#lostRecords || verdict.hasProvenLoss === true)
+      verdict.kind === 'wait' && (this.#lostRecords || verdict.isForElectable === true)
     const outcome = isWaitingAfterLoss ? 'wait-after-loss' : verdict.kind
     if (outcome !== this.#lastOutcome) this.#report(log, outcome, facts.partition.replicas.length)
     this.#lastOutcome = outcome

@@ -9,8 +9,8 @@
  * 3. Broker 1 is elected, and the followers truncate to its empty log.
  *
  * So a log counts as unverified from startup until it has been compared with another replica. If such a replica is elected,
- * it first waits for the followers' log summaries, and transfers leadership if a follower has more. Its successor is an ISR member,
- * or else an eligible leader replica, and only then another follower.
+ * it first waits for the followers' log summaries, and transfers leadership if a follower has more. Its successor is an ISR member
+ * that may have more too, or else an eligible leader replica, and only then another follower.
  */
 import { replicationLimits } from './limits.ts'
 import { type LeaderPartition, mayBeElected } from './partition-leader.ts'
@@ -43,8 +43,8 @@ export interface VerificationFacts {
 export type Verdict =
   /** `isVerified` is false if some followers have not reported in time. */
   | { readonly kind: 'lead'; readonly isVerified: boolean }
-  /** `hasProvenLoss`: a follower knows of committed records that this log lacks. */
-  | { readonly kind: 'wait'; readonly hasProvenLoss?: true }
+  /** `isForElectable`: this log lacks records that may be committed, so the wait for an electable replica has no limit. */
+  | { readonly kind: 'wait'; readonly isForElectable?: true }
   | { readonly kind: 'transfer'; readonly isr: readonly number[] }
 
 const WAIT: Verdict = { kind: 'wait' }
@@ -60,6 +60,11 @@ export function isFuller(follower: LogSummary, own: LogEnd, isElectable = false)
   // is not electable.
   if (follower.epochs.length === 0 && isElectable) return true
   return (follower.epochs.at(-1)?.epoch ?? -1) >= own.lastEpoch
+}
+
+/** Whether the follower can have no committed record that `own` lacks. */
+function isNoFuller({ endOffset, epochs }: LogSummary, own: LogEnd): boolean {
+  return endOffset <= own.endOffset && (epochs.at(-1)?.epoch ?? -1) <= own.lastEpoch
 }
 
 /** The verification of one replica in one leader epoch. */
@@ -114,16 +119,22 @@ export class LogVerification {
     // An electable replica has every committed record.
     const successors = needsElectable ? electable.filter((id) => brokerEpochs.has(id)) : ready
     const inSync = partition.isr.filter((id) => id !== this.#nodeId && brokerEpochs.has(id))
-    const transferTo = (id: number): Verdict => ({ kind: 'transfer', isr: inSync.length > 0 ? inSync : [id] })
-    const successor = successors.find((id) => inSync.length > 0 || electable.includes(id))
+    // An ISR member that has only copied this log would make the fuller follower truncate.
+    const prefersIsr = inSync.some((id) => needsElectable || !this.#isKnownNoFuller(id, brokerEpochs))
+    const transferTo = (id: number): Verdict => ({ kind: 'transfer', isr: prefersIsr ? inSync : [id] })
+    const successor = successors.find((id) => prefersIsr || electable.includes(id))
     if (successor !== undefined) return transferTo(successor)
     if (needsElectable) return WAIT
 
     // Any other follower may lack committed records, so wait for an electable one that is fuller or has not reported.
-    if (electable.some((id) => !this.#reports.has(id) || fuller.some(([other]) => other === id))) {
+    const awaited = electable.filter((id) => !this.#reports.has(id) || fuller.some(([other]) => other === id))
+    if (awaited.length > 0) {
       if (nowMs < this.#electableDeadlineMs) return WAIT
+      // A follower that was killed has an outdated high watermark, so its records may be committed even without that proof.
+      // But a replica that runs and does not report may have an unusable log, which needs a leader.
+      const mayHaveLoss = fuller.length > 0 && awaited.some((id) => !brokerEpochs.has(id))
       const hasProvenLoss = fuller.some(([, { summary }]) => summary.highWatermark > this.end.endOffset)
-      if (hasProvenLoss && !acceptsLoss) return { kind: 'wait', hasProvenLoss }
+      if ((mayHaveLoss || hasProvenLoss) && !acceptsLoss) return { kind: 'wait', isForElectable: true }
     }
     if (ready[0] !== undefined) return transferTo(ready[0])
 
@@ -131,5 +142,14 @@ export class LogVerification {
       return { kind: 'lead', isVerified: true }
     const needsReport = this.#lostRecords && !acceptsLoss && (this.#reports.size === 0 || fuller.length > 0)
     return needsReport || nowMs < this.#deadlineMs ? WAIT : { kind: 'lead', isVerified: false }
+  }
+
+  #isKnownNoFuller(replica: number, brokerEpochs: VerificationFacts['brokerEpochs']): boolean {
+    const report = this.#reports.get(replica)
+    return (
+      report !== undefined &&
+      report.brokerEpoch === brokerEpochs.get(replica) &&
+      isNoFuller(report.summary, this.end)
+    )
   }
 }

@@ -36,7 +36,7 @@ describe('an elected replica with an unverified log', () => {
   function verify(
     lostRecords: boolean,
     reports: Record<number, LogSummary>,
-    { eligible = [3], active = [1, 2], nowMs = 0, allowsUnclean = false, reportedMs = 0 } = {},
+    { isr = [1], eligible = [3], active = [1, 2], nowMs = 0, allowsUnclean = false, reportedMs = 0 } = {},
   ) {
     const verification = new LogVerification(1, own, lostRecords, 0)
     const facts = {
@@ -45,7 +45,7 @@ describe('an elected replica with an unverified log', () => {
         leaderEpoch: 3,
         partitionEpoch: 3,
         replicas: [1, 2, 3],
-        isr: [1],
+        isr,
         eligibleLeaderReplicas: eligible,
       },
       brokerEpochs: new Map(active.map((id) => [id, 7n])),
@@ -86,15 +86,35 @@ describe('an elected replica with an unverified log', () => {
     const late = { nowMs: 9_000, reportedMs: 8_000 }
     expect(verify(false, reports, late)).toEqual({ kind: 'wait' })
     expect(verify(false, { 2: summary(12) })).toEqual({ kind: 'wait' })
-    expect(verify(false, { 2: summary(12) }, late)).toEqual({ kind: 'transfer', isr: [2] })
+    expect(verify(false, { 2: summary(12) }, { ...late, active: [1, 2, 3] })).toEqual({
+      kind: 'transfer',
+      isr: [2],
+    })
   })
 
-  it("waits for an eligible replica without a limit if a follower's high watermark proves a loss", () => {
+  it('waits for an eligible replica that is down without a limit if another follower is fuller', () => {
     const later = { nowMs: 60_000 }
+    const fuller = { 2: summary(12) }
+    expect(verify(false, fuller, later)).toEqual({ kind: 'wait', isForElectable: true })
+    expect(verify(false, fuller, { ...later, allowsUnclean: true })).toEqual({ kind: 'transfer', isr: [2] })
+    expect(verify(false, { ...fuller, 3: summary(4) }, later)).toEqual({ kind: 'transfer', isr: [2] })
+  })
+
+  it.each([
+    ['has not reported', {}, [3]],
+    ['has a later epoch', { 3: summary(10, { 1: 0, 2: 8 }) }, [3]],
+    ['is longer', { 3: summary(11, { 0: 0 }) }, [3]],
+    ['has the same log', { 3: summary(10) }, [2]],
+  ])('passes over an ISR member only if it cannot have more: one that %s', (_, report, isr) => {
+    const options = { isr: [1, 3], eligible: [], active: [1, 2, 3] }
+    expect(verify(false, { 2: summary(12), ...report }, options)).toEqual({ kind: 'transfer', isr })
+  })
+
+  it("waits even for a running eligible replica without a limit if a follower's high watermark proves a loss", () => {
+    const later = { nowMs: 60_000, active: [1, 2, 3] }
     const proof = { 2: summary(12, { 1: 0 }, 11) }
     const transfer = { kind: 'transfer', isr: [2] }
-    expect(verify(false, proof, later)).toEqual({ kind: 'wait', hasProvenLoss: true })
-    expect(verify(false, proof, { ...later, active: [1, 2, 3] })).toMatchObject({ kind: 'wait' })
+    expect(verify(false, proof, later)).toEqual({ kind: 'wait', isForElectable: true })
     expect(verify(false, proof, { ...later, allowsUnclean: true })).toEqual(transfer)
     expect(verify(false, { ...proof, 3: summary(4) }, later)).toEqual(transfer)
     expect(verify(false, { 2: summary(12, { 1: 0 }, 10) }, later)).toEqual(transfer)

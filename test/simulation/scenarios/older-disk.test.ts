@@ -18,34 +18,51 @@ it('a voter that returns with an older disk gets the metadata again from the sam
   expect(node.segmentBytes('t', 0).includes('value')).toBe(true)
 })
 
-it('a leader with an older disk waits for the eligible replica, and does not yield to one that lags', async () => {
+/** Node 1 returns with only the first record, while node 2 is down with all three. Node 3 has `laggingCount` of them. */
+async function leaderWithOlderDisk(how: 'stopped' | 'killed', laggingCount: 1 | 2) {
   const cluster = await replicaCluster({ nodes: 5, replicas: [1, 2, 3] })
-  const { simulation, partition, until, write } = cluster
+  const { simulation, write } = cluster
   const [leader, eligible, lagging] = simulation.nodes
-  const stop = (node) => simulation.settled(node.stop())
+  const end = (node) => (how === 'killed' ? node.kill() : simulation.settled(node.stop()))
   await write('key', 'first')
-  await stop(leader)
+  await simulation.settled(leader.stop())
   const older = leader.copyDisk()
   await simulation.settled(leader.start())
   await cluster.makeLeader(1)
+  if (laggingCount === 1) await end(lagging)
   await write('key', 'second')
-  await simulation.pass(1_000)
-  await stop(lagging)
+  // Only a node that is stopped stores a current high watermark.
+  if (how === 'stopped') await simulation.pass(1_000)
+  if (laggingCount === 2) await end(lagging)
   await write('key', 'third')
-  await stop(eligible)
+  await end(eligible)
 
   leader.kill()
   leader.disk = older
   await simulation.settled(Promise.all([leader.start(), lagging.start()]))
   await simulation.pass(10_000)
-  expect((await partition()).isrNodes).not.toContain(3)
-  expect(cluster.log()).toContain('t-0 is missing data on this broker and waits')
+  return cluster
+}
 
-  await simulation.settled(eligible.start())
+async function expectThirdAfterReturn({ simulation, until, partition }) {
+  await simulation.settled(simulation.node(2).start())
   await until(async () => (await partition()).isrNodes.length === 3)
-  expect([leader, eligible, lagging].map((node) => node.segmentBytes('t', 0).includes('third'))).toEqual([
-    true,
-    true,
-    true,
-  ])
+  const hasThird = [1, 2, 3].map((id) => simulation.node(id).segmentBytes('t', 0).includes('third'))
+  expect(hasThird).toEqual([true, true, true])
+}
+
+it.each(['stopped', 'killed'] as const)(
+  'a leader with an older disk waits for the eligible replica, and does not yield to one that lags and was %s',
+  async (how) => {
+    const cluster = await leaderWithOlderDisk(how, 2)
+    expect((await cluster.partition()).isrNodes).not.toContain(3)
+    expect(cluster.log()).toContain('t-0 is missing data on this broker and waits')
+    await expectThirdAfterReturn(cluster)
+  },
+)
+
+it('a leader with an older disk yields to the fuller replica, and not to an ISR member that has copied it', async () => {
+  const cluster = await leaderWithOlderDisk('killed', 1)
+  expect((await cluster.partition()).isrNodes).toContain(3)
+  await expectThirdAfterReturn(cluster)
 })
