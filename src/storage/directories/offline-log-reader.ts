@@ -1,9 +1,7 @@
 /** Reads the log of a stopped broker without recovering or changing it. */
-import { lastOffset } from '../../protocol/records/batch.ts'
 import { type Disk, joinPath } from '../../runtime/disk.ts'
 import { readSmallFile } from '../atomic-file.ts'
-import { batchesIn } from '../backup/extent-reader.ts'
-import { decodeJournal, JOURNAL_FILE } from '../journal/journal-format.ts'
+import { decodeJournal, endOffsetOf, JOURNAL_FILE } from '../journal/journal-format.ts'
 import { BufferPool } from '../segment/buffer-pool.ts'
 import { OpenFiles, PooledFile } from '../segment/open-files.ts'
 import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
@@ -17,9 +15,7 @@ export function readJournaledEnds(disk: Disk, directoryPath: string): Map<string
   const journal = content && decodeJournal(content)
   if (!journal?.isComplete) return ends
 
-  for (const [name, writes] of journal.writes)
-    for (const { bytes } of writes.slice(-1))
-      for (const batch of batchesIn(bytes)) ends.set(joinPath(directoryPath, name), lastOffset(batch, 0) + 1)
+  for (const [name, writes] of journal.writes) ends.set(joinPath(directoryPath, name), endOffsetOf(writes))
   return ends
 }
 

@@ -4,7 +4,7 @@
  * The file consists of frames, each of which starts at a block. The first two are empty, and name the sequence number of
  * the oldest frame that a replay needs. The others form a ring, and hold the entries of one sync each.
  */
-import { BATCH_HEADER_BYTES, batchSizeBytes, isCrcValid } from '../../protocol/records/batch.ts'
+import { BATCH_HEADER_BYTES, batchSizeBytes, isCrcValid, lastOffset } from '../../protocol/records/batch.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import { DiskError } from '../../runtime/disk.ts'
 import { correctBit, correctBitAfterCrc } from '../checksums/bit-correction.ts'
@@ -42,14 +42,14 @@ export interface JournalContents {
   readonly writes: ReadonlyMap<string, readonly JournaledWrite[]>
   /** False if a frame before the last one is missing. */
   readonly isComplete: boolean
-  /** The last frame is invalid. Either its write was interrupted, or it has been damaged since its sync. */
-  readonly hasTornEnd: boolean
+  /** The last frame, if it is invalid. Either its write was interrupted, or it has been damaged since its sync. */
+  readonly tornFrame: Buffer | null
 }
 
 interface Frame {
   readonly position: number
   readonly sequence: number
-  /** From the frame's start to the end of the file. */
+  /** The header and the body. */
   readonly bytes: Buffer
 }
 
@@ -115,7 +115,16 @@ export function decodeJournal(content: Buffer): JournalContents {
       else writes.set(path, [write])
     }
   }
-  return { writes, isComplete, hasTornEnd: needed.some(({ sequence }) => sequence >= nextSequence) }
+  const torn = needed.findLast(({ sequence }) => sequence >= nextSequence)
+  return { writes, isComplete, tornFrame: torn?.bytes ?? null }
+}
+
+/** The offset after the last batch of a segment's writes. */
+export function endOffsetOf(writes: readonly JournaledWrite[]): number {
+  let endOffset = 0
+  for (const { bytes } of writes.slice(-1))
+    for (let at = 0; at < bytes.length; at += batchSizeBytes(bytes, at)) endOffset = lastOffset(bytes, at) + 1
+  return endOffset
 }
 
 /**
@@ -141,7 +150,7 @@ function findFrames(content: Buffer): Frame[] {
     frames.push({
       position,
       sequence: Number(header.readBigUInt64BE(AT.sequence)),
-      bytes: content.subarray(position),
+      bytes: content.subarray(position, position + FRAME_HEADER_BYTES + header.readUInt32BE(AT.bodyBytes)),
     })
   }
   return frames
@@ -149,7 +158,7 @@ function findFrames(content: Buffer): Frame[] {
 
 /** Null if the frame's body is torn or corrupt. */
 function decodeEntries({ bytes }: Frame): [path: string, JournaledWrite][] | null {
-  let rest = bytes.subarray(FRAME_HEADER_BYTES, FRAME_HEADER_BYTES + bytes.readUInt32BE(AT.bodyBytes))
+  let rest = bytes.subarray(FRAME_HEADER_BYTES)
   if (!correctBit(rest, bytes.readUInt32BE(AT.bodyCrc))) return null
 
   // In a large torn frame, some flipped bit may give the right CRC by chance. So the entries are checked too.

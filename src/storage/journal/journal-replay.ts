@@ -3,14 +3,16 @@
  * as if it had been synced itself. A replay can be interrupted and repeated.
  */
 import { type DiskError, joinPath } from '../../runtime/disk.ts'
-import { parentOf } from '../atomic-file.ts'
+import { parentOf, replaceFileSync } from '../atomic-file.ts'
 import { NEW_LOG_FILE } from '../directories/stale-checkpoints.ts'
-import { catchDiskError } from '../disk-errors.ts'
+import { catchDiskError, isTransient } from '../disk-errors.ts'
 import { PooledFile } from '../segment/open-files.ts'
+import { unusedName } from '../unused-name.ts'
 import type { JournalEnvironment } from './journal-environment.ts'
 import {
   BLOCK_BYTES,
   decodeJournal,
+  endOffsetOf,
   JOURNAL_FILE,
   type JournaledWrite,
   SPENT_JOURNAL_BYTES,
@@ -20,28 +22,62 @@ import { isSameOrLost, overlapsOtherBatches } from './replay-conflict.ts'
 
 /** With more, the disk has failed, and the journal waits for its return. */
 const UNREADABLE_BLOCKS_MAX = 4
-const UNREPLAYED_JOURNAL_FILE = `${JOURNAL_FILE}.unreplayed`
 const CONSEQUENCE =
   'If the machine lost power, the last records may be missing on this node. Other replicas supply them, where there are any.'
 
+/** By partition directory name, the offset after the last replayed batch. */
+export type JournaledOffsets = ReadonlyMap<string, number>
+
+interface Replay {
+  readonly endOffsets: JournaledOffsets
+  /** What could not be replayed. */
+  readonly problems: readonly string[]
+}
+
 /** Replays and removes the journal, if there is one. `isExpected` is `MetaProperties.hasJournal`. Throws `DiskError`. */
-export function replayJournal(environment: JournalEnvironment, isExpected: boolean): void {
+export function replayJournal(environment: JournalEnvironment, isExpected: boolean): JournaledOffsets {
   const { disk, logger, directoryPath: directory } = environment
   const path = joinPath(directory, JOURNAL_FILE)
   const sizeBytes = disk.status(path)?.sizeBytes
   if (sizeBytes === undefined && isExpected)
     logger.error(`The journal ${path} is missing. ${CONSEQUENCE}`, { directory })
 
-  const problems =
-    sizeBytes === undefined || sizeBytes === SPENT_JOURNAL_BYTES ? [] : replay(environment, sizeBytes)
+  const { endOffsets, problems }: Replay =
+    sizeBytes === undefined || sizeBytes === SPENT_JOURNAL_BYTES
+      ? { endOffsets: new Map(), problems: [] }
+      : replay(environment, sizeBytes)
   if (problems.length > 0) {
-    const kept = joinPath(directory, UNREPLAYED_JOURNAL_FILE)
+    const kept = pathToKeep(environment, 'unreplayed')
     for (const problem of problems)
       logger.error(`The journal ${path} ${problem}, and is kept as ${kept}. ${CONSEQUENCE}`, { directory })
     disk.rename(path, kept)
     disk.syncDirectorySync(directory)
   }
   removeJournal(environment)
+  return endOffsets
+}
+
+function pathToKeep({ disk, directoryPath }: JournalEnvironment, suffix: string): string {
+  return unusedName(
+    joinPath(directoryPath, `${JOURNAL_FILE}.${suffix}`),
+    (path) => disk.status(path) !== null,
+  )
+}
+
+/**
+ * None of its entries is replayed, because a torn frame may have valid ones of an earlier lap. But if it was synced, it may be the
+ * last copy of its intact batches. A full disk must not keep the node from starting.
+ */
+function keepTornFrame(environment: JournalEnvironment, frame: Buffer): void {
+  const { disk, logger, directoryPath: directory } = environment
+  const path = pathToKeep(environment, 'torn')
+  const failure = catchDiskError(() => replaceFileSync(disk, path, frame))
+  if (failure !== null && !isTransient(failure)) throw failure
+  const copy = failure === null ? `It is kept as ${path}.` : `It cannot be kept: ${failure.code}.`
+  logger.warn(
+    `Skipped the last write of the journal in ${directory}, which is torn or corrupt. A torn write was never acknowledged. The records of a corrupt one may be missing on this node. ${copy}`,
+    { directory },
+  )
 }
 
 /** Fills `content` but for the blocks with bad sectors, and returns their number. */
@@ -62,19 +98,15 @@ function readBlocks({ disk, directoryPath }: JournalEnvironment, content: Buffer
   }
 }
 
-/** Returns what could not be replayed. */
-function replay(environment: JournalEnvironment, sizeBytes: number): string[] {
+function replay(environment: JournalEnvironment, sizeBytes: number): Replay {
   const { disk, logger, files, directoryPath: directory } = environment
   const content = Buffer.alloc(sizeBytes)
   const badBlockCount = readBlocks(environment, content)
-  const { writes, isComplete, hasTornEnd } = decodeJournal(content)
+  const { writes, isComplete, tornFrame } = decodeJournal(content)
   const problems = isComplete && badBlockCount === 0 ? [] : ['is corrupt']
-  if (hasTornEnd)
-    logger.warn(
-      `Skipped the last write of the journal in ${directory}, which is torn or corrupt. A torn write was never acknowledged. The records of a corrupt one may be missing on this node.`,
-      { directory },
-    )
+  if (tornFrame !== null) keepTornFrame(environment, tornFrame)
 
+  const endOffsets = new Map<string, number>()
   for (const [name, ofSegment] of writes) {
     const path = joinPath(directory, name)
     const dir = parentOf(path)
@@ -91,14 +123,17 @@ function replay(environment: JournalEnvironment, sizeBytes: number): string[] {
 
     const file = new PooledFile(files, path)
     try {
-      if (!replaySegment(environment, file, ofSegment)) problems.push(`does not match ${name}`)
+      const log = parentOf(name)
+      if (replaySegment(environment, file, ofSegment))
+        endOffsets.set(log, Math.max(endOffsets.get(log) ?? 0, endOffsetOf(ofSegment)))
+      else problems.push(`does not match ${name}`)
     } finally {
       file.close()
     }
   }
 
   logger.info(`Replayed the journal of ${directory}`, { directory, segments: writes.size })
-  return problems
+  return { endOffsets, problems }
 }
 
 /**

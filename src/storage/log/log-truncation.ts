@@ -57,6 +57,8 @@ export interface TruncatorOwner {
   clearReadCursors(): void
   /** The truncation removed the corrupt data. */
   clearCorruption(): void
+  /** Corrupt ranges may have gone with the records. */
+  onTruncated(): void
 }
 
 interface TruncationJob {
@@ -141,6 +143,7 @@ export class LogTruncator {
 
   #end(done: () => void): void {
     this.#isPending = false
+    if (!this.#log.isOffline) this.#owner.onTruncated()
     done()
   }
 

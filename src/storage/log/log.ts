@@ -116,6 +116,7 @@ export class Log implements PartitionLog {
       clearCorruption: () => {
         this.#corruption = null
       },
+      onTruncated: () => this.integrity.saveHint(),
     })
     this.#appender = new LogAppender(state, this.#writer, this.#verifications, this.recoveryTracker)
     this.#reader = new LogReader(state, {

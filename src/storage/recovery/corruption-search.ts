@@ -8,7 +8,7 @@ import { endOfChangedBatches, hasBlankSector } from '../verification/changed-byt
 import type { CorruptRange } from '../verification/corrupt-range.ts'
 import { FileWindow } from '../verification/file-window.ts'
 import { checkSegment } from '../verification/segment-check.ts'
-import { classifyFault, type ShutdownState } from './recovery-policy.ts'
+import { classifyFault, type ShutdownState, syncedOffsetOf } from './recovery-policy.ts'
 
 export class CorruptionSearch {
   readonly #state: LogState
@@ -91,10 +91,11 @@ export class CorruptionSearch {
 
     const end = endOfChangedBatches(bytes, { position: startPosition, offset: fromOffset }, this.savedEpochOf)
     const isWhole = end.position === range.endPosition
-    if (isDurable && end.offset < this.#recoveryPoint) return { ...range, toOffset: this.#recoveryPoint }
+    const syncedOffset = syncedOffsetOf(this.#shutdown)
+    if (isDurable && end.offset < syncedOffset) return { ...range, toOffset: syncedOffset }
     if (isWhole) return end.offset <= toOffset ? { ...range, toOffset: end.offset } : null
     if (end.position > range.startPosition && !this.#shutdown.wasClean)
       return { ...range, toOffset: end.offset, endPosition: end.position }
-    return isDurable ? { ...range, toOffset: Math.max(fromOffset + 1, this.#recoveryPoint) } : null
+    return isDurable ? { ...range, toOffset: Math.max(fromOffset + 1, syncedOffset) } : null
   }
 }

@@ -3,9 +3,10 @@
  * I/O.
  *
  * As in Kafka, `.deleted` and `.cleaned` files are removed, and `.swap` files complete their swap. A live
- * segment is removed only if a complete replacement covers it.
+ * segment is removed only if a complete and valid replacement covers it.
  */
 import { parseSegmentFileName, type SegmentFileRole, segmentFileName } from '../segment/segment-names.ts'
+import { unusedName } from '../unused-name.ts'
 
 export interface FileInfo {
   readonly name: string
@@ -17,6 +18,8 @@ export interface FileInfo {
 export interface SwapEnd {
   readonly baseOffset: number
   readonly nextOffset: number
+  /** The segments that it replaces may have the last valid copy of a batch, so their log files are only renamed. */
+  readonly isCorrupt?: boolean
 }
 
 export type FileStep =
@@ -25,6 +28,8 @@ export type FileStep =
 
 export interface LeftoverPlan {
   readonly steps: readonly FileStep[]
+  /** The new names of the old segments that a corrupt one replaces. */
+  readonly keptAside: readonly string[]
 }
 
 interface NamedFile {
@@ -62,10 +67,17 @@ export function planLeftoverFiles(files: readonly FileInfo[], swapEnds: readonly
   const remove = (name: string): void => {
     steps.push({ kind: 'remove', name })
   }
-  const isReplaced = (offset: number): boolean =>
-    swapEnds.some(
+  const keptAside: string[] = []
+  const keepAside = (name: string): void => {
+    const to = unusedName(`${name}.replaced`, (taken) => files.some((file) => file.name === taken))
+    steps.push({ kind: 'rename', from: name, to })
+    keptAside.push(to)
+  }
+  const replacementOf = (offset: number): SwapEnd | undefined =>
+    swapEnds.find(
       (swap) => offset >= swap.baseOffset && offset < Math.max(swap.nextOffset, swap.baseOffset + 1),
     )
+  const isReplaced = (offset: number): boolean => replacementOf(offset) !== undefined
 
   const live = filesOfStage(files, 'live')
   const oldLogs = new Set(live.filter((file) => file.role === 'log').map((file) => file.offset))
@@ -76,7 +88,10 @@ export function planLeftoverFiles(files: readonly FileInfo[], swapEnds: readonly
     (oldLogs.has(file.offset) || !swapEnds.some((swap) => swap.baseOffset === file.offset))
   const old = live.filter((file) => file.role !== 'snapshot' && isOld(file))
   for (const file of old) if (file.role !== 'log') remove(file.name)
-  for (const file of old) if (file.role === 'log') remove(file.name)
+  for (const { name, offset } of old.filter((file) => file.role === 'log')) {
+    if (replacementOf(offset)?.isCorrupt) keepAside(name)
+    else remove(name)
+  }
 
   // Rename the log file last: only `.log.swap` makes the next startup complete the swap.
   const swaps = filesOfStage(files, 'swap').sort(
@@ -102,5 +117,5 @@ export function planLeftoverFiles(files: readonly FileInfo[], swapEnds: readonly
 
   // Match on the suffix alone, because a `.swap` file can be deleted too.
   for (const { name } of files) if (name.endsWith('.deleted') || name.endsWith('.tmp')) remove(name)
-  return { steps }
+  return { steps, keptAside }
 }

@@ -35,8 +35,8 @@ import {
 import { Segment, type SegmentFiles } from '../segment/segment.ts'
 import { SegmentList } from '../segment/segment-list.ts'
 import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
-import { CORRUPT_SEGMENTS_FILE } from '../verification/log-integrity.ts'
-import { completeSwaps, type FileInfo, planLeftoverFiles } from './leftover-files.ts'
+import { CORRUPT_SEGMENTS_FILE, NO_HINT, readCorruptionHint } from '../verification/corruption-hint.ts'
+import { completeSwaps, type FileInfo, planLeftoverFiles, type SwapEnd } from './leftover-files.ts'
 import { type RecoveryInput, recoverLog } from './log-recovery.ts'
 import { findSwapEnd } from './swap-end.ts'
 import { rewriteTail } from './tail-rewrite.ts'
@@ -115,7 +115,8 @@ export function openLog(
   checkpointed: LogCheckpoints,
 ): Log | null {
   const found = listFiles(environment, identity.folder)
-  const files = resolveLeftoverFiles(environment, identity.folder, found)
+  const swaps = completeSwaps(found).map((offset) => findSwapEnd(environment, identity.folder, found, offset))
+  const files = resolveLeftoverFiles(environment, identity.folder, found, swaps)
   const has = (name: string): boolean => files.some((file) => file.name === name)
   const topicId = has(PARTITION_METADATA_FILE) ? readTopicId(environment.disk, identity.folder) : null
   if (matchesTopicId(topicId, DELETED_TOPIC_ID)) {
@@ -148,7 +149,9 @@ export function openLog(
   if (epochs !== null) state.epochs.load(epochs)
   state.logStartOffset = Math.max(checkpoints.logStartOffset ?? 0, state.segments.first.baseOffset)
 
-  const shutdown = { ...checkpoints, swappedSegments: completeSwaps(found) }
+  const hint = has(CORRUPT_SEGMENTS_FILE) ? readCorruptionHint(environment.disk, identity.folder) : NO_HINT
+  const swappedSegments = swaps.map(({ baseOffset }) => baseOffset)
+  const shutdown = { ...checkpoints, swappedSegments, reportedRanges: hint.ranges }
   const recovered = recoverLog(state, shutdown, epochs !== null, snapshotOffsets(state, files))
   const { corruption } = recovered
   state.epochs.truncateFromStart(state.logStartOffset)
@@ -178,7 +181,8 @@ export function openLog(
     corruption,
     topicId,
   })
-  log.integrity.onOpened(has(CORRUPT_SEGMENTS_FILE))
+  const corruptSwaps = swaps.filter(({ isCorrupt }) => isCorrupt).map(({ baseOffset }) => baseOffset)
+  log.integrity.onOpened({ ...hint, baseOffsets: [...hint.baseOffsets, ...corruptSwaps] })
   return log
 }
 
@@ -248,10 +252,19 @@ function listFiles(environment: LogEnvironment, dir: string): FileInfo[] {
 }
 
 /** Finishes interrupted deletions and swaps, and lists the remaining files. */
-function resolveLeftoverFiles(environment: LogEnvironment, dir: string, files: FileInfo[]): FileInfo[] {
-  const swapEnds = completeSwaps(files).map((offset) => findSwapEnd(environment, dir, files, offset))
-  const { steps } = planLeftoverFiles(files, swapEnds)
+function resolveLeftoverFiles(
+  environment: LogEnvironment,
+  dir: string,
+  files: FileInfo[],
+  swaps: readonly SwapEnd[],
+): FileInfo[] {
+  const { steps, keptAside } = planLeftoverFiles(files, swaps)
   if (steps.length === 0) return files
+  if (keptAside.length > 0)
+    environment.logger.error(
+      `The new segment of an interrupted compaction or repair in ${dir} is corrupt. The old records are kept as ${keptAside.join(', ')}. Remove them once the log is repaired.`,
+      { folder: dir },
+    )
   for (const step of steps) {
     if (step.kind === 'remove') environment.disk.remove(joinPath(dir, step.name))
     else environment.disk.rename(joinPath(dir, step.from), joinPath(dir, step.to))

@@ -6,6 +6,7 @@
  * hide its end, the start of an epoch, or a producer's batch.
  */
 
+import type { OffsetRange } from '../../common/reports/corruption.ts'
 import type { EpochStart } from '../checkpoint-format.ts'
 import type { EpochLookup } from '../log/leader-epoch-cache.ts'
 import type { LogState } from '../log/log-state.ts'
@@ -207,10 +208,15 @@ function recoverTail(
     // The last batch of the previous segment may have a corrupt base offset.
     if (segment.baseOffset < nextOffset && search.search(segments.at(index - 1) as Segment)) return 'again'
     // A gap between segments is valid only below the recovery point or the cleaner checkpoint (Kafka's
-    // cleaner leaves such gaps), or if the previous segment's index could not have held the missing offsets.
+    // cleaner leaves such gaps), or if the previous segment was just swapped in or its index could not have held
+    // the missing offsets.
     const gapsUpTo = Math.max(checkedFrom, shutdown.cleanedOffset)
-    const exceedsIndexRange = segments.at(index - 1)?.fitsOffset(segment.baseOffset - 1) === false
-    const follows = segment.baseOffset === nextOffset || segment.baseOffset <= gapsUpTo || exceedsIndexRange
+    const previous = segments.at(index - 1)
+    const mayEndEarly =
+      previous !== undefined &&
+      (shutdown.swappedSegments?.includes(previous.baseOffset) ||
+        !previous.fitsOffset(segment.baseOffset - 1))
+    const follows = segment.baseOffset === nextOffset || segment.baseOffset <= gapsUpTo || mayEndEarly
     const scanned: RecoveredSegment =
       follows && segment.baseOffset >= nextOffset
         ? recoverSegment(state, segment, checkedFrom, shutdown.cleanedOffset, search.savedEpochOf)
@@ -233,6 +239,10 @@ function recoverTail(
     if (classifyFault(shutdown, fault).kind === 'corruption') return corruptionFoundBy(scanned, segment)
     // A misdirected write can bring batches that pass the recovery point, so that what it destroyed looks torn.
     if (scanned.hasDurableGap && search.search(segment)) return 'again'
+    // The same goes for a reported range that begins with valid batches, which overlap the next segment.
+    const isReported = ({ fromOffset }: OffsetRange): boolean =>
+      segment.baseOffset <= fromOffset && fromOffset < fault.offset
+    if (shutdown.reportedRanges?.some(isReported) && search.search(segment)) return 'again'
     if (follows && search.searchTail(segment, { position: scanned.endPosition, offset: nextOffset }))
       return 'again'
     truncateTornTail(state, index, scanned)

@@ -1,15 +1,25 @@
 /** Finds how far the new segment of an interrupted swap reaches, and so which old segments it replaces. */
+import { baseOffset as baseOffsetOf } from '../../protocol/records/batch.ts'
 import { joinPath } from '../../runtime/disk.ts'
 import { NO_EPOCHS } from '../log/leader-epoch-cache.ts'
 import type { LogEnvironment } from '../log/log-environment.ts'
 import { type BatchInfo, nextOffsetOf } from '../segment/batch-info.ts'
 import { Segment } from '../segment/segment.ts'
-import { segmentFileName } from '../segment/segment-names.ts'
+import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
 import { scanBatches } from '../segment/segment-scan.ts'
+import { isSameBatch } from '../verification/batch-identity.ts'
 import type { CorruptRange } from '../verification/corrupt-range.ts'
 import { FileWindow } from '../verification/file-window.ts'
 import { checkSegment } from '../verification/segment-check.ts'
 import type { FileInfo, SwapEnd } from './leftover-files.ts'
+
+interface SegmentEnd {
+  readonly nextOffset: number
+  /** Leaves out a last batch after a gap, whose base offset may be corrupt, and what follows corrupt bytes, which may be another log's. */
+  readonly certainOffset: number
+  readonly lastBatch: Buffer | null
+  readonly isCorrupt: boolean
+}
 
 /** Throws `DiskError`. */
 export function findSwapEnd(
@@ -18,7 +28,43 @@ export function findSwapEnd(
   files: readonly FileInfo[],
   baseOffset: number,
 ): SwapEnd {
-  const name = `${segmentFileName(baseOffset, 'log')}.swap`
+  const swap = scanToEnd(environment, dir, files, baseOffset, '.swap')
+  const liveOffsets = files.flatMap(({ name }) => {
+    const parsed = parseSegmentFileName(name)
+    return parsed?.role === 'log' && parsed.stage === 'live' ? [parsed.offset] : []
+  })
+
+  // A wrong offset must not cost the segments that it seems to cover. So an uncertain end must be that of an old segment.
+  const lastCovered = liveOffsets
+    .filter((offset) => offset > baseOffset && offset >= swap.certainOffset && offset < swap.nextOffset)
+    .sort((a, b) => a - b)
+    .at(-1)
+  const isAtSegment = liveOffsets.includes(swap.nextOffset)
+  const isContradicted =
+    isAtSegment &&
+    lastCovered !== undefined &&
+    endsDifferently(swap, scanToEnd(environment, dir, files, lastCovered))
+  return {
+    baseOffset,
+    nextOffset: isAtSegment && !isContradicted ? swap.nextOffset : swap.certainOffset,
+    isCorrupt: swap.isCorrupt || isContradicted,
+  }
+}
+
+/** Compaction keeps the last batch of the segments that it replaces, even if that has no records left. */
+function endsDifferently({ lastBatch: cleaned }: SegmentEnd, old: SegmentEnd): boolean {
+  if (cleaned === null || old.lastBatch === null || old.isCorrupt) return false
+  return baseOffsetOf(cleaned, 0) !== baseOffsetOf(old.lastBatch, 0) || !isSameBatch(cleaned, old.lastBatch)
+}
+
+function scanToEnd(
+  environment: LogEnvironment,
+  dir: string,
+  files: readonly FileInfo[],
+  baseOffset: number,
+  suffix = '',
+): SegmentEnd {
+  const name = segmentFileName(baseOffset, 'log') + suffix
   const segment = new Segment(environment.files, dir, {
     baseOffset,
     sizeBytes: files.find((candidate) => candidate.name === name)?.sizeBytes ?? 0,
@@ -31,9 +77,9 @@ export function findSwapEnd(
   })
   segment.log.onRenamed(joinPath(dir, name))
 
-  // Leaves out a last batch after a gap, whose base offset may be corrupt, and what follows corrupt bytes, which may be another log's.
   let certainOffset = baseOffset
   let nextOffset = baseOffset
+  let last: BatchInfo | undefined
   try {
     // A scan that stopped at a corrupt batch would keep old segments that overlap the batches after it.
     const skipped = corruptRangesOf(environment, segment)
@@ -41,16 +87,21 @@ export function findSwapEnd(
       if (info.position < (skipped[0]?.startPosition ?? segment.writtenBytes))
         certainOffset = info.baseOffset > nextOffset ? nextOffset : nextOffsetOf(info)
       nextOffset = nextOffsetOf(info)
+      last = info
       return true
     }
-    scanBatches(segment, environment.buffers, 0, visit, skipped)
+    const { fault } = scanBatches(segment, environment.buffers, 0, visit, skipped)
+    const lastBatch = last === undefined ? null : readBatch(segment, last)
+    return { nextOffset, certainOffset, lastBatch, isCorrupt: skipped.length > 0 || fault !== null }
   } finally {
     segment.closeFiles()
   }
+}
 
-  // A wrong offset must not cost the segments that it seems to cover.
-  const isAtSegment = files.some((other) => other.name === segmentFileName(nextOffset, 'log'))
-  return { baseOffset, nextOffset: isAtSegment ? nextOffset : certainOffset }
+function readBatch({ log }: Segment, { position, sizeBytes }: BatchInfo): Buffer {
+  const batch = Buffer.alloc(sizeBytes)
+  log.use().readSync(batch, 0, sizeBytes, position)
+  return batch
 }
 
 function corruptRangesOf(environment: LogEnvironment, segment: Segment): readonly CorruptRange[] {

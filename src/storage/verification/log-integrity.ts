@@ -6,18 +6,15 @@
 
 import { offsetsText } from '../../common/reports/corruption.ts'
 import type { DiskError } from '../../runtime/disk.ts'
-import { readSmallFile } from '../atomic-file.ts'
 import { catchDiskError, isTransient } from '../disk-errors.ts'
 import { type LogState, pathIn } from '../log/log-state.ts'
 import { writeInPlace } from '../log/metadata-files.ts'
 import type { Segment } from '../segment/segment.ts'
 import { segmentFileName } from '../segment/segment-names.ts'
 import type { CorruptRange, SegmentFindings } from './corrupt-range.ts'
+import { CORRUPT_SEGMENTS_FILE, type CorruptionHint, encodeCorruptionHint } from './corruption-hint.ts'
 import { FileWindow, type ReadGate, type Reading } from './file-window.ts'
 import { checkSegment } from './segment-check.ts'
-
-/** The base offsets of the segments to check again after a restart, one on each line. It is only a hint. */
-export const CORRUPT_SEGMENTS_FILE = 'corrupt-segments'
 
 export interface CheckedLog {
   readonly state: LogState
@@ -100,12 +97,9 @@ export class LogIntegrity {
   }
 
   /** Reports the ranges that recovery found, and checks the segments that were corrupt before the restart. */
-  onOpened(hasHint: boolean): void {
-    const { state } = this.#log
-    const hint = hasHint ? readSmallFile(state.environment.disk, pathIn(state, CORRUPT_SEGMENTS_FILE)) : null
-    this.#hint = hint?.toString() ?? ''
-    const baseOffsets = this.#hint.split('\n')
-    const suspects = state.segments.all.filter(({ baseOffset }) => baseOffsets.includes(String(baseOffset)))
+  onOpened({ text, baseOffsets }: CorruptionHint): void {
+    this.#hint = text
+    const suspects = this.#log.state.segments.all.filter(({ baseOffset }) => baseOffsets.includes(baseOffset))
     for (const segment of suspects) {
       // The last process may have ended between a repair's write and its sync, and the check would see only the cache.
       segment.log.sync((error) => {
@@ -210,14 +204,11 @@ export class LogIntegrity {
     environment.corruptionFound(topic, partition)
   }
 
-  /** Call after ranges were repaired. If the file cannot be written, a restart forgets the others until they are read. */
+  /** Call after ranges were repaired or truncated. If the file cannot be written, a restart forgets the others until they are read. */
   saveHint(): void {
     const { state } = this.#log
     const { disk } = state.environment
-    const hint = state.segments.all
-      .filter((segment) => segment.findings.ranges.length > 0)
-      .map(({ baseOffset }) => `${baseOffset}\n`)
-      .join('')
+    const hint = encodeCorruptionHint(state.segments.all)
     if (hint === this.#hint) return
     catchDiskError(() => {
       if (hint === '') disk.remove(pathIn(state, CORRUPT_SEGMENTS_FILE))

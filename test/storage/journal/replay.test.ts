@@ -11,6 +11,7 @@ import {
 import { replayJournal } from '../../../src/storage/journal/journal-replay.ts'
 import { Volume } from '../../../src/storage/volumes/volume.ts'
 import { testBatch } from '../support/batches.ts'
+import { corruptOffsets } from '../support/world.ts'
 import { JOURNAL, JournalWorld, SEGMENT } from './support.ts'
 
 const ALL = ['first', 'a', 'b', 'c']
@@ -82,6 +83,57 @@ it('warns if the body of the last frame is destroyed, which it cannot tell from 
   world.disk.corrupt(JOURNAL, RING_POSITION + 2 * BLOCK_BYTES + 80, GARBAGE)
   expect(await world.valuesAfterStart()).toEqual(['first', 'a', 'b'])
   expect([world.warnings, world.errors]).toEqual([[expect.stringContaining('torn or corrupt')], []])
+})
+
+it('keeps a copy of that frame, unless the disk is full', async () => {
+  for (const isFull of [false, true]) {
+    const world = await afterPowerLoss()
+    world.disk.corrupt(JOURNAL, RING_POSITION + 2 * BLOCK_BYTES + 80, GARBAGE)
+    const journal = world.content(JOURNAL).subarray(RING_POSITION + 2 * BLOCK_BYTES)
+    const frameBytes = frame(0, [entry(0)]).readUInt32BE(24) + 32
+    world.disk.fault = (operation, path) =>
+      isFull && operation === 'write' && path.includes('.torn') ? 'ENOSPC' : null
+    expect(await world.valuesAfterStart()).toEqual(['first', 'a', 'b'])
+    expect(world.content(`${JOURNAL}.torn`)).toEqual(isFull ? null : journal.subarray(0, frameBytes))
+    expect(world.warnings).toEqual([expect.stringContaining(isFull ? 'ENOSPC' : `${JOURNAL}.torn`)])
+  }
+})
+
+it('does not overwrite a journal that it has kept before', async () => {
+  const world = await afterPowerLoss()
+  world.disk.open(`${JOURNAL}.unreplayed`, 'create').writeSync([GARBAGE], 0)
+  world.disk.corrupt(JOURNAL, RING_POSITION + BLOCK_BYTES, GARBAGE)
+  await world.start()
+  expect(world.content(`${JOURNAL}.unreplayed`)).toEqual(GARBAGE)
+  expect(world.content(`${JOURNAL}.unreplayed.1`)).toHaveLength(world.journalBytes)
+  expect(world.errors[0]).toContain(`kept as ${JOURNAL}.unreplayed.1.`)
+})
+
+it('takes a blank sector before replayed records for corruption, at later starts too', async () => {
+  const world = await JournalWorld.open()
+  world.store('x'.repeat(40_000), 'a', 'b', 'c')
+  world.losePower()
+  world.disk.corrupt(SEGMENT, 1024, Buffer.alloc(512))
+  for (let start = 0; start < 2; start++) {
+    await world.start()
+    expect([corruptOffsets(world.log()), world.log().logEndOffset]).toEqual([[[1, 2]], 5])
+    await world.stop()
+  }
+})
+
+it('truncates a torn write that follows the replayed records', async () => {
+  const world = await JournalWorld.open()
+  world.store('a', 'b', 'c')
+  const { length } = world.content(SEGMENT)
+  world.losePower()
+  const torn = testBatch({ baseOffset: 4, leaderEpoch: 0, records: [{ value: 'x'.repeat(2_000) }] }).fill(
+    0,
+    512 - length,
+    1024 - length,
+  )
+  world.disk.open(SEGMENT, 'read-write').writeSync([torn], length)
+  expect(await world.valuesAfterStart()).toEqual(ALL)
+  expect([world.warnings, world.errors]).toEqual([[expect.stringContaining('torn log tail')], []])
 })
 
 it('reports a missing journal', async () => {

@@ -526,6 +526,18 @@ describe('after a crash', () => {
     expect([corruptOffsets(replica.log), replica.log.logEndOffset]).toEqual([ranges, endOffset])
   })
 
+  it('a torn write is not taken for a corrupt range that was truncated', () => {
+    const replica = corruptAt([5], {}, BATCHES.slice(0, 7))
+    replica.read(5)
+    replica.world.settle()
+    expect(replica.world.files()).toContain('corrupt-segments')
+    replica.log.truncateTo(4, () => {})
+    replica.world.settle()
+    for (const batch of BATCHES.slice(4, 7)) replica.append(batch)
+    replica.restart('crashed', () => replica.corrupt(5 * SIZE, Buffer.alloc(2 * SIZE)))
+    expect([replica.log.corruption, replica.log.logEndOffset]).toEqual([null, 5])
+  })
+
   it('a single batch after a zeroed page stays if it begins at the recovery point', async () => {
     const replica = new Replica(BATCHES.slice(0, 5))
     replica.world.die()
