@@ -513,31 +513,6 @@ describe('after a crash', () => {
     expect([replica.log.corruption, replica.bytes.equals(Buffer.concat(batches))]).toEqual([null, true])
   })
 
-  it.each([
-    ['torn', 3, [], 3],
-    ['corrupt, since one flipped bit explains it too', 4, [[4, 5]], 5],
-  ])('a header whose first bytes are in a blank sector is %s', (_, offset, ranges, endOffset) => {
-    const lostBytes = 11
-    const first = Array.from({ length: 512 }, (_, valueBytes) => batchAt(0, offset, {}, valueBytes)).find(
-      ({ length }) => (length + lostBytes) % 512 < offset,
-    )
-    const replica = new Replica([first, batchAt(offset)])
-    replica.restart('crashed', () => replica.corrupt(first.length, Buffer.alloc(lostBytes)))
-    expect([corruptOffsets(replica.log), replica.log.logEndOffset]).toEqual([ranges, endOffset])
-  })
-
-  it('a torn write is not taken for a corrupt range that was truncated', () => {
-    const replica = corruptAt([5], {}, BATCHES.slice(0, 7))
-    replica.read(5)
-    replica.world.settle()
-    expect(replica.world.files()).toContain('corrupt-segments')
-    replica.log.truncateTo(4, () => {})
-    replica.world.settle()
-    for (const batch of BATCHES.slice(4, 7)) replica.append(batch)
-    replica.restart('crashed', () => replica.corrupt(5 * SIZE, Buffer.alloc(2 * SIZE)))
-    expect([replica.log.corruption, replica.log.logEndOffset]).toEqual([null, 5])
-  })
-
   it('a single batch after a zeroed page stays if it begins at the recovery point', async () => {
     const replica = new Replica(BATCHES.slice(0, 5))
     replica.world.die()

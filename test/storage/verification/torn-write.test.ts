@@ -1,0 +1,33 @@
+/** Torn writes that resemble corruption. */
+import { expect, it } from 'vitest'
+import { corruptOffsets } from '../support/world.ts'
+import { batchAt, Replica } from './support.ts'
+
+const BATCHES = Array.from({ length: 7 }, (_, offset) => batchAt(offset, 1, {}, 58))
+const SIZE = BATCHES[0].length
+
+it.each([
+  ['torn', 3, [], 3],
+  ['corrupt, since one flipped bit explains it too', 4, [[4, 5]], 5],
+])('a header whose first bytes are in a blank sector is %s', (_, offset, ranges, endOffset) => {
+  const lostBytes = 11
+  const first = Array.from({ length: 512 }, (_, valueBytes) => batchAt(0, offset, {}, valueBytes)).find(
+    ({ length }) => (length + lostBytes) % 512 < offset,
+  )
+  const replica = new Replica([first, batchAt(offset)])
+  replica.restart('crashed', () => replica.corrupt(first.length, Buffer.alloc(lostBytes)))
+  expect([corruptOffsets(replica.log), replica.log.logEndOffset]).toEqual([ranges, endOffset])
+})
+
+it('a torn write is not taken for a corrupt range that was truncated', () => {
+  const replica = new Replica(BATCHES)
+  replica.flip(6 * SIZE - 2)
+  replica.read(5)
+  replica.world.settle()
+  expect(replica.world.files()).toContain('corrupt-segments')
+  replica.log.truncateTo(4, () => {})
+  replica.world.settle()
+  for (const batch of BATCHES.slice(4)) replica.append(batch)
+  replica.restart('crashed', () => replica.corrupt(5 * SIZE, Buffer.alloc(2 * SIZE)))
+  expect([replica.log.corruption, replica.log.logEndOffset]).toEqual([null, 5])
+})
