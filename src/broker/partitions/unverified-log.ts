@@ -17,6 +17,9 @@ export class UnverifiedLog {
   readonly #events: Log
   #verification: LogVerification | null = null
   #lastOutcome: Outcome | null = null
+  /** This leader has committed records of its own, so no other log can replace it. */
+  #hasCommitted = false
+  #warnedOf: readonly number[] = []
 
   constructor(nodeId: number, lostRecords: boolean, events: Log) {
     this.#nodeId = nodeId
@@ -35,14 +38,18 @@ export class UnverifiedLog {
 
   /** Called only while this broker is the elected leader. */
   decide(log: PartitionLog, facts: VerificationFacts): Verdict {
+    if (this.#hasCommitted && this.#verification === null) return { kind: 'lead', isVerified: true }
     this.#verification ??= new LogVerification(
       this.#nodeId,
       { endOffset: log.logEndOffset, lastEpoch: lastRecordEpoch(log) },
       this.#lostRecords,
       facts.nowMs,
     )
-    // Once this leader has committed records of its own, no other log can replace it.
-    if (log.highWatermark > this.#verification.end.endOffset) return { kind: 'lead', isVerified: true }
+    this.#hasCommitted ||= log.highWatermark > this.#verification.end.endOffset
+    if (this.#hasCommitted) {
+      this.#warnOfLateFollowers(log, this.#verification, facts)
+      return { kind: 'lead', isVerified: this.#verification.hasAllReports(facts.partition) }
+    }
 
     const verdict = this.#verification.decide(facts)
     assert(
@@ -56,6 +63,22 @@ export class UnverifiedLog {
     if (outcome !== this.#lastOutcome) this.#report(log, outcome, facts.partition.replicas.length)
     this.#lastOutcome = outcome
     return verdict
+  }
+
+  /** A follower that was killed may not know that its last records were committed, and truncates them like any others. */
+  #warnOfLateFollowers(
+    { topic, partition }: PartitionLog,
+    verification: LogVerification,
+    facts: VerificationFacts,
+  ): void {
+    const { endOffset } = verification.end
+    const followers = verification.fullerFollowers(facts.partition)
+    for (const follower of followers.filter((id) => !this.#warnedOf.includes(id)))
+      this.#events.warn(
+        `Partition ${topic}-${partition} has continued without the records that broker ${follower} has from offset ${endOffset} on. If this broker's disk was replaced with an older copy, they may have been acknowledged, and are lost.`,
+        { topic, partition, follower, endOffset },
+      )
+    this.#warnedOf = followers
   }
 
   #report({ topic, partition, logEndOffset }: PartitionLog, outcome: Outcome, replicaCount: number): void {

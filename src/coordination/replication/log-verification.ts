@@ -49,6 +49,10 @@ export type Verdict =
 
 const WAIT: Verdict = { kind: 'wait' }
 
+function lastEpochOf({ epochs }: LogSummary): number {
+  return epochs.at(-1)?.epoch ?? -1
+}
+
 /** Whether the follower has more than `own`, and every committed record of `own`. */
 export function isFuller(follower: LogSummary, own: LogEnd, isElectable = false): boolean {
   if (follower.endOffset <= own.endOffset) return false
@@ -59,12 +63,12 @@ export function isFuller(follower: LogSummary, own: LogEnd, isElectable = false)
   // After an unclean election, a stale replica can have a higher high watermark too. But its epochs are older, and it
   // is not electable.
   if (follower.epochs.length === 0 && isElectable) return true
-  return (follower.epochs.at(-1)?.epoch ?? -1) >= own.lastEpoch
+  return lastEpochOf(follower) >= own.lastEpoch
 }
 
 /** Whether the follower can have no committed record that `own` lacks. */
-function isNoFuller({ endOffset, epochs }: LogSummary, own: LogEnd): boolean {
-  return endOffset <= own.endOffset && (epochs.at(-1)?.epoch ?? -1) <= own.lastEpoch
+function isNoFuller(follower: LogSummary, own: LogEnd): boolean {
+  return follower.endOffset <= own.endOffset && lastEpochOf(follower) <= own.lastEpoch
 }
 
 /** The verification of one replica in one leader epoch. */
@@ -96,6 +100,17 @@ export class LogVerification {
     if (!isFuller(summary, this.end, isElectable)) return
     this.#deadlineMs = nowMs + replicationLimits.logVerificationMs
     if (isElectable) this.#electableDeadlineMs = this.#deadlineMs
+  }
+
+  hasAllReports({ replicas }: LeaderPartition): boolean {
+    return replicas.every((id) => id === this.#nodeId || this.#reports.has(id))
+  }
+
+  /** The followers that are fuller by records of earlier leader epochs. */
+  fullerFollowers({ leaderEpoch }: LeaderPartition): number[] {
+    return [...this.#reports]
+      .filter(([, { summary }]) => isFuller(summary, this.end) && lastEpochOf(summary) < leaderEpoch)
+      .map(([id]) => id)
   }
 
   decide({ partition, brokerEpochs, allowsUnclean, nowMs }: VerificationFacts): Verdict {
@@ -138,8 +153,7 @@ export class LogVerification {
     }
     if (ready[0] !== undefined) return transferTo(ready[0])
 
-    if (fuller.length === 0 && others.every((id) => this.#reports.has(id)))
-      return { kind: 'lead', isVerified: true }
+    if (fuller.length === 0 && this.hasAllReports(partition)) return { kind: 'lead', isVerified: true }
     const needsReport = this.#lostRecords && !acceptsLoss && (this.#reports.size === 0 || fuller.length > 0)
     return needsReport || nowMs < this.#deadlineMs ? WAIT : { kind: 'lead', isVerified: false }
   }

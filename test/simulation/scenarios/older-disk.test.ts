@@ -66,3 +66,23 @@ it('a leader with an older disk yields to the fuller replica, and not to an ISR 
   expect((await cluster.partition()).isrNodes).toContain(3)
   await expectThirdAfterReturn(cluster)
 })
+
+it('a leader with an older disk warns once if the fuller replica returns after new commits', async () => {
+  const { simulation, write, untilInSync, log } = await leaderWithOlderDisk('killed', 1)
+  await write('key', 'fourth')
+  await simulation.settled(simulation.node(2).start())
+  await untilInSync(2)
+  expect(log().match(/t-0 has continued without the records .* on/g)).toEqual([
+    't-0 has continued without the records that broker 2 has from offset 1 on',
+  ])
+})
+
+it("an unverified leader does not warn of its own records in a follower's log", async () => {
+  const { simulation, write, untilInSync, log } = await leaderWithOlderDisk('killed', 1)
+  await write('key', 'fourth')
+  simulation.node(3).kill()
+  await simulation.settled(simulation.node(3).start())
+  await untilInSync(3)
+  await write('key', 'fifth')
+  expect(log()).not.toContain('has continued without')
+})
