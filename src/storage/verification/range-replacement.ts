@@ -152,14 +152,13 @@ export class RangeReplacement {
     return true
   }
 
-  /** An index that was built while the batch was corrupt lacks its timestamp. */
+  /** An index that was built while the batch was corrupt lacks its timestamp, or has it at a later batch. */
   #isInTimeIndex(batch: Buffer): boolean {
-    const { maxTimestampMs, timeIndex } = this.#segment
+    const { maxTimestampMs, offsetOfMaxTimestamp, timeIndex } = this.#segment
     const timestampMs = maxTimestamp(batch, 0)
-    return (
-      timestampMs <= maxTimestampMs &&
-      (timeIndex.lastBefore(timestampMs)?.offset ?? -1) < baseOffset(batch, 0)
-    )
+    if (timestampMs > maxTimestampMs) return false
+    if (timestampMs === maxTimestampMs && offsetOfMaxTimestamp > lastOffset(batch, 0)) return false
+    return (timeIndex.lastBefore(timestampMs + 1)?.offset ?? -1) <= lastOffset(batch, 0)
   }
 
   async rewrite(first: Piece, next: NextPiece): Promise<boolean> {

@@ -183,6 +183,18 @@ describe('a repair', () => {
     expect(replica.log.state.segments.first.maxTimestampMs).toBe(9_000)
   })
 
+  it.each([9_000, 1_007])('moves the indexed timestamp %i back to its first batch', async (baseTimestamp) => {
+    const batches = BATCHES.map((batch, offset) =>
+      offset === 5 || offset === 6 ? batchAt(offset, 1, { baseTimestamp }, 58) : batch,
+    )
+    const config = { segmentBytes: 10 * SIZE, indexIntervalBytes: 1 }
+    const replica = new Replica(batches, config)
+    replica.restart('crashed', () => replica.flip(6 * SIZE - 2))
+    const round = replica.round([new Replica(batches)])
+    await replica.settled(round.run())
+    expect(replica.log.state.segments.first.timeIndex.lastBefore(baseTimestamp + 1)?.offset).toBe(5)
+  })
+
   it.each([1, 4])('does not adopt %i batches that a write for another log has left', async (count) => {
     const replica = new Replica(BATCHES)
     replica.corrupt(8 * SIZE, Buffer.concat(BATCHES.slice(20, 20 + count)))
