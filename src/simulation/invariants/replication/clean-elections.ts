@@ -8,12 +8,16 @@ import type { MetadataImage, PartitionImage } from '../../../coordination/metada
 import type { History } from '../../history.ts'
 
 export function cleanElections({ metadataStates }: History): string[] {
+  const restarted = new Set<number>()
   return metadataStates.flatMap(({ image, endOffset }, index) => {
     const before = metadataStates[index - 1]?.image
+    for (const { id, epoch } of image.brokers.values())
+      if ((before?.brokers.get(id)?.epoch ?? epoch) !== epoch) restarted.add(id)
+
     return partitionsOf(image).flatMap(([place, partition, topicId, number]) => {
       const was = before?.topics.get(topicId)?.partitions.get(number)
       if (was === partition && before?.brokers === image.brokers) return []
-      const wrong = unclean(image, partition, was)
+      const wrong = unclean(image, partition, was, restarted)
       return wrong === null ? [] : [`${place} at metadata offset ${endOffset - 1}: ${wrong}`]
     })
   })
@@ -27,7 +31,12 @@ function* partitions(image: MetadataImage): Generator<readonly [string, Partitio
 
 const partitionsOf = (image: MetadataImage) => [...partitions(image)]
 
-function unclean(image: MetadataImage, now: PartitionImage, was: PartitionImage | undefined): string | null {
+function unclean(
+  image: MetadataImage,
+  now: PartitionImage,
+  was: PartitionImage | undefined,
+  restarted: ReadonlySet<number>,
+): string | null {
   const { leader, isr } = now
   if (leader < 0) return null
   const fenced = isr.filter((node) => image.brokers.get(node)?.fenced !== false)
@@ -38,8 +47,12 @@ function unclean(image: MetadataImage, now: PartitionImage, was: PartitionImage 
   // One record may both add a replica to the ISR and complete the reassignment that waited for it.
   const isReassigning = was.addingReplicas.length + was.removingReplicas.length > 0
   // A restarted leader may transfer leadership to any replica with a fuller log. Other invariants check that log.
+  // It passes over other ISR members only by proposing that replica alone, and not as part of a shutdown.
+  const former = image.brokers.get(was.leader)
+  const passesOverIsr =
+    restarted.has(was.leader) && isr.length === 1 && former?.inControlledShutdown === false
   const isTransfer =
-    image.brokers.get(was.leader)?.fenced === false && was.isr.length === 1 && !isr.includes(was.leader)
+    former?.fenced === false && (was.isr.length === 1 || passesOverIsr) && !isr.includes(was.leader)
   const mayLead = [
     ...was.isr,
     ...was.eligibleLeaderReplicas,
