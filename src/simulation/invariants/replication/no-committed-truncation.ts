@@ -6,6 +6,7 @@
  * committed records, since a deposed leader must truncate its divergent ones.
  */
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
+import { LEADER_EPOCH_FILE } from '../../../storage/log/metadata-files.ts'
 import {
   endOf,
   type History,
@@ -65,10 +66,16 @@ export function noCommittedTruncation(history: History): string[] {
   return violations
 }
 
-/** A compacted log with an altered batch is set aside if the other replicas' batches do not fit into it. */
+/**
+ * A compacted log with an altered batch is set aside if the other replicas' batches do not fit into it. So is a log that has lost its
+ * epoch checkpoint too, if an epoch began in the destroyed batches: nothing then shows that the others' are the same.
+ */
 function mayNeedFullCopy({ corruption }: History, replica: ReplicaObservation, atMs: number): boolean {
+  const hasLostEpochs = corruption.alteredFiles.some(
+    ({ node, path }) => node === replica.node && path.endsWith(`/${keyOf(replica)}/${LEADER_EPOCH_FILE}`),
+  )
   return (
-    replica.purgedOffset !== undefined &&
+    (replica.purgedOffset !== undefined || hasLostEpochs) &&
     corruption.alterations.some(
       (one) => one.node === replica.node && one.topicPartition === keyOf(replica) && one.atMs <= atMs,
     )
