@@ -50,7 +50,7 @@ const LATENCY = { recordsPerSecond: 10_000, warmUpMs: 2_000, measureMs: 10_000 }
 const LATENCY_WARM_UP_MS = 30_000
 const KAFKAJS = { partitions: 24, warmUpMs: 3_000, measureMs: 15_000 }
 const KAFKAJS_FIRST_WARM_UP_MS = { sluice: 45_000, kafka: 120_000 }
-const SMALL_BATCHES = { partitions: 100, warmUpMs: 12_000, measureMs: 3_000 }
+const SMALL_BATCHES = { partitions: 100, warmUpMs: { sluice: 12_000, kafka: 60_000 }, measureMs: 3_000 }
 const METADATA = { topics: 110, partitions: 100, requests: 200 }
 const IDLE_MS = 10_000
 
@@ -202,7 +202,12 @@ function smallBatches(disk: Disk, durability: Durability): Scenario {
     ],
     turn: (cluster, isWarmUp) =>
       onTopic(cluster, SMALL_BATCHES.partitions, durability, (topic) =>
-        run(topic, isWarmUp ? SMALL_BATCHES.warmUpMs : SMALL_BATCHES.measureMs),
+        run(
+          topic,
+          isWarmUp
+            ? SMALL_BATCHES.warmUpMs[cluster.product === KAFKA ? 'kafka' : 'sluice']
+            : SMALL_BATCHES.measureMs,
+        ),
       ),
   }
 }
