@@ -23,8 +23,8 @@ const EMPTY_DELTA: MetadataDelta = {
 
 /**
  * Each slice has at most `newPartitionsMax` new partitions. Config changes go in the last slice, so that no
- * partition is checked against configs newer than its ISR. Everything else goes in the first, so a coordinator that this delta
- * elects there learns of the topics that it deletes.
+ * partition is checked against configs newer than its ISR. Everything else goes in the first. So a group coordinator
+ * that the delta elects has started when the delta's deleted topics are announced.
  */
 export function* deltaSlices(delta: MetadataDelta, newPartitionsMax: number): Generator<MetadataDelta> {
   const { configsChanged } = delta

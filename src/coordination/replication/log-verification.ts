@@ -145,8 +145,8 @@ export class LogVerification {
     const awaited = electable.filter((id) => !this.#reports.has(id) || fuller.some(([other]) => other === id))
     if (awaited.length > 0) {
       if (nowMs < this.#electableDeadlineMs) return WAIT
-      // A follower that was killed has an outdated high watermark, so its records may be committed even without that proof.
-      // But a replica that runs and does not report may have an unusable log, which needs a leader.
+      // A killed follower has an outdated high watermark, so its extra records may be committed. That suffices to wait for a replica
+      // that is down. Waiting for a running one takes proof: it may not report because its log is unusable and needs a leader.
       const mayHaveLoss = fuller.length > 0 && awaited.some((id) => !brokerEpochs.has(id))
       const hasProvenLoss = fuller.some(([, { summary }]) => summary.highWatermark > this.end.endOffset)
       if ((mayHaveLoss || hasProvenLoss) && !acceptsLoss) return { kind: 'wait', isForElectable: true }

@@ -65,8 +65,8 @@ function pathToKeep({ disk, directoryPath }: JournalEnvironment, suffix: string)
 }
 
 /**
- * None of its entries is replayed, because a torn frame may have valid ones of an earlier lap. But if it was synced, it may be the
- * last copy of its intact batches. A full disk must not keep the node from starting.
+ * A torn frame is not replayed, because its sectors may still hold entries from an earlier lap of the ring. But a frame that was
+ * damaged after its sync looks the same, and may be the last copy of its intact batches. A full disk must not keep the node from starting.
  */
 function keepTornFrame(environment: JournalEnvironment, frame: Buffer): void {
   const { disk, logger, directoryPath: directory } = environment

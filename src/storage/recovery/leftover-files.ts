@@ -38,7 +38,7 @@ interface NamedFile {
   readonly role: SegmentFileRole
 }
 
-function filesOfStage(files: readonly FileInfo[], stage: string): NamedFile[] {
+export function filesOfStage(files: readonly FileInfo[], stage: string): NamedFile[] {
   const found: NamedFile[] = []
   for (const file of files) {
     const parsed = parseSegmentFileName(file.name)

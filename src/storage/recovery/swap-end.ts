@@ -5,13 +5,13 @@ import { NO_EPOCHS } from '../log/leader-epoch-cache.ts'
 import type { LogEnvironment } from '../log/log-environment.ts'
 import { type BatchInfo, nextOffsetOf } from '../segment/batch-info.ts'
 import { Segment } from '../segment/segment.ts'
-import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
+import { segmentFileName } from '../segment/segment-names.ts'
 import { scanBatches } from '../segment/segment-scan.ts'
 import { isSameBatch } from '../verification/batch-identity.ts'
 import type { CorruptRange } from '../verification/corrupt-range.ts'
 import { FileWindow } from '../verification/file-window.ts'
 import { checkSegment } from '../verification/segment-check.ts'
-import type { FileInfo, SwapEnd } from './leftover-files.ts'
+import { type FileInfo, filesOfStage, type SwapEnd } from './leftover-files.ts'
 
 interface SegmentEnd {
   readonly nextOffset: number
@@ -29,10 +29,9 @@ export function findSwapEnd(
   baseOffset: number,
 ): SwapEnd {
   const swap = scanToEnd(environment, dir, files, baseOffset, '.swap')
-  const liveOffsets = files.flatMap(({ name }) => {
-    const parsed = parseSegmentFileName(name)
-    return parsed?.role === 'log' && parsed.stage === 'live' ? [parsed.offset] : []
-  })
+  const liveOffsets = filesOfStage(files, 'live')
+    .filter(({ role }) => role === 'log')
+    .map(({ offset }) => offset)
 
   // A wrong offset must not cost the segments that it seems to cover. So an uncertain end must be that of an old segment.
   const lastCovered = liveOffsets

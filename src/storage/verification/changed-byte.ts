@@ -15,6 +15,7 @@ import {
   storedCrc,
 } from '../../protocol/records/batch.ts'
 import { crc32c, findChangedByte } from '../../protocol/records/crc32c.ts'
+import { differInOneBit } from '../checksums/bit-correction.ts'
 import type { EpochLookup } from '../log/leader-epoch-cache.ts'
 
 const SECTOR_BYTES = 512
@@ -66,8 +67,8 @@ function isInBlankSector(batch: Buffer, filePosition: number, at: number): boole
 }
 
 /**
- * Like `restoreHeader`, but null if a lost sector explains the change. A header begins mostly with zeros, so a sector that ends in
- * it may cost only one byte. If that byte had one bit, a flip is as good an explanation, and the batch is kept.
+ * Like `restoreHeader`, but null if a lost sector explains the change. A header begins mostly with zeros, so losing the sector with its
+ * first bytes may change only one of them. If only one bit differs, a flip is as likely, and the batch is kept.
  */
 function restoreUntornHeader(
   bytes: Buffer,
@@ -78,8 +79,7 @@ function restoreUntornHeader(
   const batch = restoreHeader(bytes, offset, epochOf) ?? restoreAfterGap(bytes, epochOf)
   const at = batch?.findIndex((byte, index) => byte !== bytes[index]) ?? -1
   if (batch === null || at < 0 || !isInBlankSector(bytes, filePosition, at)) return batch
-  const lostBits = batch.readUInt8(at)
-  return (lostBits & (lostBits - 1)) === 0 ? batch : null
+  return differInOneBit(batch.readUInt8(at), bytes.readUInt8(at)) ? batch : null
 }
 
 /**
