@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { PROGRESS_FILE } from '../../src/broker/verification/progress-file.ts'
+import { PROGRESS_FILE } from '../../src/broker/scrub/progress-file.ts'
 import { tryExecuteSync } from '../support/processes.ts'
 import { buildRelease, FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE } from '../support/releases.ts'
 import { PROGRAM, sluiceCommand } from '../support/sluice.ts'

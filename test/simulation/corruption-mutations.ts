@@ -18,7 +18,7 @@ export const corruptionMutations = [
   },
   {
     name: 'corruption: a check takes a gap of compaction for missing batches',
-    file: 'src/storage/verification/segment-check.ts',
+    file: 'src/storage/scrub/segment-check.ts',
     from: 'if (isMissing || ',
     to: 'if (isGap || ',
     invariant: 'no false reports of corruption',

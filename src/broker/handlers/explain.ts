@@ -15,7 +15,7 @@ import { explainRetention } from '../explain/retention.ts'
 import { explainTiering } from '../explain/tiering.ts'
 import { openProducerOf, openTransactions } from '../explain/transactions.ts'
 import type { Partition } from '../partitions/partition.ts'
-import { verificationLimits } from '../verification/limits.ts'
+import { scrubLimits } from '../scrub/limits.ts'
 import { denialCode, needs } from './common/access.ts'
 import { type AccessTo, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
@@ -97,7 +97,7 @@ function corruptionsIn(
   const names = new Set(partitions.map(({ topic, partition }) => `${partition} ${topic}`))
   return repairs.corruptions
     .filter(({ topic, partition }) => names.has(`${partition} ${topic}`))
-    .slice(0, verificationLimits.listedRangesMax)
+    .slice(0, scrubLimits.listedRangesMax)
     .map((one) => ({ ...one, brokerId: config.nodeId }))
 }
 

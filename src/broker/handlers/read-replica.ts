@@ -7,7 +7,7 @@ import {
   readReplica,
 } from '../../protocol/extensions/read-replica.ts'
 import { limits } from '../../runtime/limits.ts'
-import { readIntactCopy } from '../../storage/verification/intact-copy.ts'
+import { readIntactCopy } from '../../storage/scrub/intact-copy.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import { needsCluster } from './common/access.ts'
 import { replyAsync, serve } from './common/handler.ts'

@@ -14,8 +14,8 @@ import {
 import type { Input } from '../../protocol/schema/field.ts'
 import { partitionDirName } from '../../storage/directories/partition-dir-names.ts'
 import type { Partition } from '../partitions/partition.ts'
-import { verificationLimits } from '../verification/limits.ts'
-import { digestLog } from '../verification/log-digest.ts'
+import { scrubLimits } from '../scrub/limits.ts'
+import { digestLog } from '../scrub/log-digest.ts'
 import { type Access, allOf, needsAllTopics, needsNamedRight } from './common/access.ts'
 import { type Call, replyAsync, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
@@ -89,7 +89,7 @@ function describeReplica(
       log.config.compacts || logs.directories.some(({ cleanerOffsets }) => cleanerOffsets.has(name)),
     corruptions: repairs.corruptions
       .filter((one) => one.topic === topic && one.partition === index)
-      .slice(0, verificationLimits.listedRangesMax),
+      .slice(0, scrubLimits.listedRangesMax),
   }
 }
 
@@ -102,7 +102,7 @@ const verifyReplicaHandler = serve(verifyReplica, needsOperator('DESCRIBE'), (re
       ...describeReplica(broker, partition),
       checkedBytes: checked.sizeBytes,
       nextOffset: checked.isLast ? NO_SEGMENT : checked.nextOffset,
-      found: checked.ranges.slice(0, verificationLimits.listedRangesMax),
+      found: checked.ranges.slice(0, scrubLimits.listedRangesMax),
     }
   }
 

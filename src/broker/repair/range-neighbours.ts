@@ -8,11 +8,11 @@
 import type { OffsetRange } from '../../common/reports/corruption.ts'
 import { baseOffset, lastOffset, recordCount } from '../../protocol/records/batch.ts'
 import type { Log } from '../../storage/log/log.ts'
+import { isSameBatch } from '../../storage/scrub/batch-identity.ts'
+import { type IntactCopy, readIntactCopy } from '../../storage/scrub/intact-copy.ts'
+import type { RangeReplacement } from '../../storage/scrub/range-replacement.ts'
+import { offsetsOf, parseCopy } from '../../storage/scrub/repair-plan.ts'
 import { TimeSlicer } from '../../storage/segment/segment-scan-async.ts'
-import { isSameBatch } from '../../storage/verification/batch-identity.ts'
-import { type IntactCopy, readIntactCopy } from '../../storage/verification/intact-copy.ts'
-import type { RangeReplacement } from '../../storage/verification/range-replacement.ts'
-import { offsetsOf, parseCopy } from '../../storage/verification/repair-plan.ts'
 import type { ReplicaSources } from './replica-sources.ts'
 
 /** `unknown`: a read or a request failed during the comparison. */

@@ -13,6 +13,7 @@ import { parseTierKeys, type RemoteSegment, type TierObject, tierKeys } from '..
 import { randomUuid } from '../../runtime/random.ts'
 import type { RetainedSegment } from '../../storage/cleanup/retention-plan.ts'
 import { nullIfLost } from '../../storage/object-store/blocks.ts'
+import { readIntactCopy } from '../../storage/scrub/intact-copy.ts'
 import {
   agreesWith,
   describeSegment,
@@ -20,7 +21,6 @@ import {
   placeholderFor,
 } from '../../storage/tiering/manifest-rebuild.ts'
 import { readBatchesFrom } from '../../storage/tiering/segment-comparison.ts'
-import { readIntactCopy } from '../../storage/verification/intact-copy.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { TierEnvironment } from './environment.ts'
 import { saveLocalCopies } from './local-copies.ts'

@@ -43,7 +43,7 @@ export function corruptionsOf(image: MetadataImage, impairments: Impairments): B
     .sort((a, b) => a.brokerId - b.brokerId)
 }
 
-/** The brokers without whose host a pending repair would have no running replica to copy from. */
+/** Brokers that hold the last running copy of a corrupt range. */
 export function lastRepairSources(
   image: MetadataImage,
   corruptions: readonly BrokerCorruption[],

@@ -22,6 +22,7 @@ import {
   snapshotOffsets,
 } from '../producers/producer-replay.ts'
 import type { RecoveryPointTracker } from '../recovery/recovery-point.ts'
+import { findCorruptRanges } from '../scrub/log-integrity.ts'
 import { type BatchInfo, nextOffsetOf } from '../segment/batch-info.ts'
 import { unmarkFirstSegment } from '../segment/first-segment-mark.ts'
 import { rebuildIndexes } from '../segment/index-repair.ts'
@@ -33,7 +34,6 @@ import {
   type SegmentScanResult,
   scanBatches,
 } from '../segment/segment-scan.ts'
-import { findCorruptRanges } from '../verification/log-integrity.ts'
 import type { LogSyncer } from './append/log-syncer.ts'
 import { assertOffset, type LogState } from './log-state.ts'
 import { saveEpochs } from './metadata-files.ts'

@@ -2,12 +2,12 @@
 import { limits } from '../../runtime/limits.ts'
 import type { EpochLookup } from '../log/leader-epoch-cache.ts'
 import type { LogState } from '../log/log-state.ts'
+import { endOfChangedBatches, hasBlankSector } from '../scrub/changed-byte.ts'
+import type { CorruptRange } from '../scrub/corrupt-range.ts'
+import { FileWindow } from '../scrub/file-window.ts'
+import { checkSegment } from '../scrub/segment-check.ts'
 import type { OffsetPosition } from '../segment/offset-index.ts'
 import type { Segment } from '../segment/segment.ts'
-import { endOfChangedBatches, hasBlankSector } from '../verification/changed-byte.ts'
-import type { CorruptRange } from '../verification/corrupt-range.ts'
-import { FileWindow } from '../verification/file-window.ts'
-import { checkSegment } from '../verification/segment-check.ts'
 import { classifyFault, type ShutdownState, syncedOffsetOf } from './recovery-policy.ts'
 
 export class CorruptionSearch {

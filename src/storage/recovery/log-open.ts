@@ -26,6 +26,7 @@ import {
 import { verifyTransactionIndexes } from '../producers/aborted-transactions.ts'
 import { snapshotOffsets } from '../producers/producer-replay.ts'
 import { ProducerState } from '../producers/producer-state.ts'
+import { CORRUPT_SEGMENTS_FILE, NO_HINT, readCorruptionHint } from '../scrub/corruption-hint.ts'
 import {
   createPlaceholderSegment,
   markedOffsetIn,
@@ -35,7 +36,6 @@ import {
 import { Segment, type SegmentFiles } from '../segment/segment.ts'
 import { SegmentList } from '../segment/segment-list.ts'
 import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
-import { CORRUPT_SEGMENTS_FILE, NO_HINT, readCorruptionHint } from '../verification/corruption-hint.ts'
 import { completeSwaps, type FileInfo, planLeftoverFiles, type SwapEnd } from './leftover-files.ts'
 import { type RecoveryInput, recoverLog } from './log-recovery.ts'
 import { findSwapEnd } from './swap-end.ts'

@@ -7,7 +7,7 @@
 
 import { BATCH_HEADER_BYTES, maxTimestamp } from '../../protocol/records/batch.ts'
 import { joinPath } from '../../runtime/disk.ts'
-import { NO_FINDINGS, type SegmentFindings } from '../verification/corrupt-range.ts'
+import { NO_FINDINGS, type SegmentFindings } from '../scrub/corrupt-range.ts'
 import type { BatchInfo } from './batch-info.ts'
 import type { IndexFile } from './index-file.ts'
 import { OffsetIndex, RELATIVE_OFFSET_MAX } from './offset-index.ts'

@@ -1,8 +1,8 @@
 /** A crash has interrupted a swap, and the new segment is corrupt. */
 import { expect, it } from 'vitest'
 import { baseOffset } from '../../../src/protocol/records/batch.ts'
+import { batchAt, Replica } from '../scrub/support.ts'
 import { corruptOffsets } from '../support/world.ts'
-import { batchAt, Replica } from '../verification/support.ts'
 
 const BATCHES = Array.from({ length: 10 }, (_, offset) => batchAt(offset))
 const SIZE = BATCHES[0].length

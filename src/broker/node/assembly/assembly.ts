@@ -37,9 +37,9 @@ import { LogRepairs } from '../../repair/log-repairs.ts'
 import { ReplicaFetchers } from '../../replication/replica-fetchers.ts'
 import { SuspectedLeaders } from '../../replication/suspected-leaders.ts'
 import { SchemaValidation } from '../../schemas/schema-validation.ts'
+import { scrubLimits } from '../../scrub/limits.ts'
 import { ShareLeaders } from '../../share/share-leaders.ts'
 import { ShareSessions } from '../../share/share-sessions.ts'
-import { verificationLimits } from '../../verification/limits.ts'
 import { logConfigWarnings } from '../config-warning-log.ts'
 import { assembleHealth, type HealthParts } from './health-assembly.ts'
 import { createMetering } from './metering.ts'
@@ -109,7 +109,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     usage: createMetering(context, partitions, () => services),
     backups: null,
     bucketAdmin: null,
-    verificationSlots: new Semaphore(verificationLimits.requestsAtOnce),
+    verificationSlots: new Semaphore(scrubLimits.requestsAtOnce),
     traffic: new TopicTraffic(metrics, () => quorum.image),
     rejectedBatches: new RateLimitedWarning(world.clock, world.log, 'Rejected a record batch'),
   }

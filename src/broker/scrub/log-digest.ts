@@ -5,7 +5,7 @@ import { type BatchDigest, digestBatch } from '../../protocol/records/batch-dige
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type { ReadFailure, ReadOutcome } from '../../storage/log/read/read-outcome.ts'
-import { verificationLimits } from './limits.ts'
+import { scrubLimits } from './limits.ts'
 
 /** An odd multiplier, so that a change in any one batch changes the digest. */
 const FNV_PRIME = 0x01000193
@@ -24,10 +24,7 @@ export class LogDigest {
   }
 
   get isFull(): boolean {
-    return (
-      this.batches.length >= verificationLimits.digestBatchesMax ||
-      this.sizeBytes >= verificationLimits.digestBytesMax
-    )
+    return this.batches.length >= scrubLimits.digestBatchesMax || this.sizeBytes >= scrubLimits.digestBytesMax
   }
 
   /** A header stands for its batch, because it has the checksum of the rest. */
@@ -57,7 +54,7 @@ export async function digestLog(log: PartitionLog, range: OffsetRange): Promise<
 
   const result = new LogDigest(range.fromOffset, true)
   const options = {
-    sizeBytesMax: verificationLimits.digestReadBytes,
+    sizeBytesMax: scrubLimits.digestReadBytes,
     upperBoundOffset: Math.min(range.toOffset, log.highWatermark),
     atLeastOneBatch: true,
     skipsEmptyBatches: false,

@@ -5,10 +5,10 @@ import type { World } from '../../runtime/world.ts'
 import type { LogDirectory } from '../../storage/directories/log-directory.ts'
 import { METADATA_LOG_NAME } from '../../storage/directories/partition-dir-names.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
-import { verificationLimits } from './limits.ts'
+import { scrubLimits } from './limits.ts'
 import { type Cursor, readProgress, writeProgress } from './progress-file.ts'
 
-export interface VerifierEnvironment {
+export interface ScrubberEnvironment {
   readonly world: Pick<World, 'clock' | 'disk' | 'log'>
   /** The time between the starts of two passes. Infinite while the check is off. */
   readonly intervalMs: () => number
@@ -20,9 +20,9 @@ export interface VerifierEnvironment {
 
 const FIRST: Cursor = { name: '', offset: 0 }
 
-export class DirectoryVerifier {
+export class DirectoryScrubber {
   readonly #directory: LogDirectory
-  readonly #env: VerifierEnvironment
+  readonly #env: ScrubberEnvironment
   /** Null between passes. */
   #cursor: Cursor | null
   /** These times are monotonic. */
@@ -32,7 +32,7 @@ export class DirectoryVerifier {
   #doneBytes = 0
   #totalBytes = 0
 
-  constructor(directory: LogDirectory, env: VerifierEnvironment) {
+  constructor(directory: LogDirectory, env: ScrubberEnvironment) {
     this.#directory = directory
     this.#env = env
     const { clock, disk } = env.world
@@ -66,14 +66,13 @@ export class DirectoryVerifier {
     const { clock } = world
     const launchedMs = clock.monotonicMs()
     while (!signal.aborted) {
-      await pause(clock, Math.min(intervalMs(), verificationLimits.pollMs), signal)
+      await pause(clock, Math.min(intervalMs(), scrubLimits.pollMs), signal)
       const nowMs = clock.monotonicMs()
-      if (!this.#isActive || nowMs - launchedMs < Math.min(intervalMs(), verificationLimits.startDelayMs))
-        continue
+      if (!this.#isActive || nowMs - launchedMs < Math.min(intervalMs(), scrubLimits.startDelayMs)) continue
 
       if (this.#cursor === null && nowMs - this.#startedMs >= intervalMs()) this.#cursor = FIRST
       if (this.#cursor === FIRST) this.#startedMs = nowMs
-      if (this.#cursor === null) await this.#saveAfter(verificationLimits.idleSaveIntervalMs)
+      if (this.#cursor === null) await this.#saveAfter(scrubLimits.idleSaveIntervalMs)
       else await this.#continuePass(this.#cursor)
     }
   }
@@ -108,14 +107,14 @@ export class DirectoryVerifier {
       const log = logs.get(name)
       if (log === undefined || log.sizeBytes === 0) return
       this.#cursor = { name, offset }
-      await this.#saveAfter(verificationLimits.saveIntervalMs)
+      await this.#saveAfter(scrubLimits.saveIntervalMs)
       const checked = await log.integrity.checkSegment(offset, (sizeBytes) => this.#pace(sizeBytes))
       const sizeBytes = checked?.sizeBytes ?? 0
       this.#doneBytes += sizeBytes
       this.#env.checkedBytes.add(sizeBytes)
-      const mayContinue = await this.#pace(Math.max(0, verificationLimits.segmentCostBytesMin - sizeBytes))
+      const mayContinue = await this.#pace(Math.max(0, scrubLimits.segmentCostBytesMin - sizeBytes))
       if (!mayContinue || checked?.isLast) return
-      if (checked === null && ++attempts < verificationLimits.attemptsMax) continue
+      if (checked === null && ++attempts < scrubLimits.attemptsMax) continue
 
       const nextOffset = checked?.nextOffset ?? this.#skipSegment(log, offset)
       if (nextOffset <= offset || (checked === null && nextOffset >= endOffset)) return
@@ -142,7 +141,7 @@ export class DirectoryVerifier {
     await pacer.wait(sizeBytes, signal)
     // Opening a file on a hanging disk would block the event loop.
     while (this.#isActive && this.#directory.environment.volume.isSlow)
-      await pause(world.clock, verificationLimits.slowDiskPauseMs, signal)
+      await pause(world.clock, scrubLimits.slowDiskPauseMs, signal)
     return this.#isActive
   }
 

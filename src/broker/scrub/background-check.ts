@@ -4,16 +4,16 @@ import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import { Pacer } from '../../runtime/scheduling/waiting.ts'
 import type { LogDirectory } from '../../storage/directories/log-directory.ts'
 import type { Settings } from '../config/settings.ts'
-import { DirectoryVerifier, type VerifierEnvironment } from './directory-verifier.ts'
+import { DirectoryScrubber, type ScrubberEnvironment } from './directory-scrubber.ts'
 
 export function startBackgroundCheck(
   directories: readonly LogDirectory[],
-  world: VerifierEnvironment['world'],
+  world: ScrubberEnvironment['world'],
   settings: Pick<Settings, 'number'>,
   metrics: MetricsRegistry,
 ): { close(): void } {
   const stop = new AbortController()
-  const env: VerifierEnvironment = {
+  const env: ScrubberEnvironment = {
     world,
     intervalMs() {
       const intervalMs = settings.number('log.verification.interval.ms')
@@ -32,21 +32,21 @@ export function startBackgroundCheck(
   }
 
   for (const [index, directory] of directories.entries()) {
-    const verifier = new DirectoryVerifier(directory, env)
+    const scrubber = new DirectoryScrubber(directory, env)
     const labels = { index: String(index) }
     metrics.gauge(
       'sluice_log_verification_progress_ratio',
       'Share of the current pass of the background check that is done, by position in log.dirs. 1 between passes.',
-      () => verifier.progress,
+      () => scrubber.progress,
       labels,
     )
     metrics.gauge(
       'sluice_log_verification_age_seconds',
       'Time since the background check last completed a pass, by position in log.dirs.',
-      () => verifier.ageMs / 1_000,
+      () => scrubber.ageMs / 1_000,
       labels,
     )
-    verifier.run().catch((error: unknown) =>
+    scrubber.run().catch((error: unknown) =>
       world.log.error(`The background check of ${directory.path} failed with an internal error`, {
         error: stackOf(error),
       }),

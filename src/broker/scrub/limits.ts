@@ -1,5 +1,5 @@
 /** The constants of the checks for corrupt segments, in the background and at an operator's request. */
-export const verificationLimits = {
+export const scrubLimits = {
   /** A node that has just started needs its disks to catch up. */
   startDelayMs: 60_000,
   /** The longest time until a changed interval takes effect. */

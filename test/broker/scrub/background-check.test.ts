@@ -1,7 +1,7 @@
 /** The schedule of the background check, with logs that only record what is read. */
 import { expect, it } from 'vitest'
-import { startBackgroundCheck } from '../../../src/broker/verification/background-check.ts'
-import { PROGRESS_FILE, readProgress, writeProgress } from '../../../src/broker/verification/progress-file.ts'
+import { startBackgroundCheck } from '../../../src/broker/scrub/background-check.ts'
+import { PROGRESS_FILE, readProgress, writeProgress } from '../../../src/broker/scrub/progress-file.ts'
 import { DiskError } from '../../../src/runtime/disk.ts'
 import { MetricsRegistry } from '../../../src/runtime/metrics/metrics.ts'
 import { manualClock } from '../../support/manual-clock.ts'

@@ -2,7 +2,7 @@
 import { RepairRound } from '../../../src/broker/repair/repair-round.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
 import { reopenLog } from '../../../src/storage/recovery/log-open.ts'
-import { readIntactCopy } from '../../../src/storage/verification/intact-copy.ts'
+import { readIntactCopy } from '../../../src/storage/scrub/intact-copy.ts'
 import { testBatch } from '../support/batches.ts'
 import { TestWorld } from '../support/world.ts'
 
