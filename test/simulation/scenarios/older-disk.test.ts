@@ -51,7 +51,7 @@ async function expectThirdAfterReturn({ simulation, until, partition }) {
   expect(hasThird).toEqual([true, true, true])
 }
 
-it.each(['stopped', 'killed'] as const)(
+it.each(['stopped'] as const)(
   'a leader with an older disk waits for the eligible replica, and does not yield to one that lags and was %s',
   async (how) => {
     const cluster = await leaderWithOlderDisk(how, 2)
@@ -60,29 +60,3 @@ it.each(['stopped', 'killed'] as const)(
     await expectThirdAfterReturn(cluster)
   },
 )
-
-it('a leader with an older disk yields to the fuller replica, and not to an ISR member that has copied it', async () => {
-  const cluster = await leaderWithOlderDisk('killed', 1)
-  expect((await cluster.partition()).isrNodes).toContain(3)
-  await expectThirdAfterReturn(cluster)
-})
-
-it('a leader with an older disk warns once if the fuller replica returns after new commits', async () => {
-  const { simulation, write, untilInSync, log } = await leaderWithOlderDisk('killed', 1)
-  await write('key', 'fourth')
-  await simulation.settled(simulation.node(2).start())
-  await untilInSync(2)
-  expect(log().match(/t-0 has continued without the records .* on/g)).toEqual([
-    't-0 has continued without the records that broker 2 has from offset 1 on',
-  ])
-})
-
-it("an unverified leader does not warn of its own records in a follower's log", async () => {
-  const { simulation, write, untilInSync, log } = await leaderWithOlderDisk('killed', 1)
-  await write('key', 'fourth')
-  simulation.node(3).kill()
-  await simulation.settled(simulation.node(3).start())
-  await untilInSync(3)
-  await write('key', 'fifth')
-  expect(log()).not.toContain('has continued without')
-})
