@@ -1,5 +1,5 @@
 /**
- * Kafka's text format for offset checkpoints and leader epoch checkpoints.
+ * Kafka's text format for offset checkpoints and leader epoch checkpoints, which Sluice's synced epochs also use.
  *
  * A file has a version line, a count line and one line per entry. Kafka writes no checksum, so parsing is strict: a
  * partial line, a wrong count or an unexpected byte invalidates the whole file. A torn checkpoint counts as
@@ -28,6 +28,14 @@ export interface PartitionOffset {
 export interface EpochStart {
   readonly epoch: number
   readonly startOffset: number
+}
+
+export interface SyncedEpochEntry {
+  readonly topicId: string
+  readonly partition: number
+  readonly epoch: number
+  readonly offset: number
+  readonly previousEpoch: number
 }
 
 /** Returns null if the file is malformed. */
@@ -67,6 +75,28 @@ export function decodePartitionOffsets(content: Buffer): PartitionOffset[] | nul
     const offset = parseNonNegative(offsetText)
     if (topic === undefined || partition === null || offset === null || rest.length > 0) return null
     if (topic !== CHECKSUM_TOPIC) entries.push({ topic, partition, offset })
+  }
+  return entries
+}
+
+export function encodeSyncedEpochs(entries: readonly SyncedEpochEntry[]): Buffer {
+  const lines = entries.map(({ topicId, partition, epoch, offset, previousEpoch }) =>
+    [topicId, partition, epoch, offset, previousEpoch].join(' '),
+  )
+  return withChecksum(encode(lines, lines.length + 1), OFFSETS_TRAILER)
+}
+
+/** Returns null if the file is malformed, or has more than one flipped bit. */
+export function decodeSyncedEpochs(content: Buffer): SyncedEpochEntry[] | null {
+  const verified = verifiedContent(content, OFFSETS_TRAILER)
+  const lines = verified === null ? null : entryLines(verified)
+  if (lines?.pop()?.startsWith(OFFSETS_TRAILER.before) !== true) return null
+  const entries: SyncedEpochEntry[] = []
+  for (const line of lines) {
+    const [, topicId, ...numbers] = /^(\S+) (\d+) (-1|\d+) (\d+) (-1|\d+)$/.exec(line) ?? []
+    if (topicId === undefined) return null
+    const [partition = 0, epoch = 0, offset = 0, previousEpoch = 0] = numbers.map(Number)
+    entries.push({ topicId, partition, epoch, offset, previousEpoch })
   }
   return entries
 }

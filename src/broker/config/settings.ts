@@ -129,6 +129,7 @@ export class Settings {
       insyncReplicasMin: numberValue(resolve('min.insync.replicas')),
       allowsUnclean: booleanValue(resolve('unclean.leader.election.enable')),
       lagMsMax: this.number('replica.lag.time.max.ms'),
+      restartWaitMs: this.number('restarted.leader.wait.ms'),
     }
   }
 

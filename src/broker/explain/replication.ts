@@ -1,11 +1,13 @@
-/** As the leader of a partition: why replicas are outside the ISR or impaired, and what that means for clients. */
+/** Why a partition's replicas are outside the ISR, impaired or waiting, and what that means for clients. */
 
 import { offsetsText } from '../../common/reports/corruption.ts'
+import { type PartitionWait, waitText } from '../../common/reports/leader-wait.ts'
 import { type Impairments, replicaImpairment } from '../../coordination/health/impairments.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { durationText } from '../../protocol/durations.ts'
 import type { ReplicationCause } from '../../protocol/extensions/explain.ts'
 import { limits } from '../../runtime/limits.ts'
+import type { KeptRecords } from '../../storage/directories/stray-logs.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { ReplicationThrottle } from '../partitions/replication-throttle.ts'
 
@@ -76,6 +78,29 @@ function explainMember(
   return [{ cause: impairment.cause, message }]
 }
 
+/** What only the broker of a replica knows, whether or not it leads. */
+export function explainReplicas(
+  nodeId: number,
+  waits: readonly PartitionWait[],
+  kept: readonly KeptRecords[],
+): (Finding & { readonly topic: string; readonly partition: number })[] {
+  return [
+    ...waits.map(({ topic, partition, ...wait }) => ({
+      topic,
+      partition,
+      cause: 'leader-waiting' as const,
+      message: `Reads and writes fail: broker ${nodeId} is elected, but ${waitText(wait)}`,
+    })),
+    ...kept.map(({ topic, partition, path }) => ({
+      topic,
+      partition,
+      cause: 'records-kept-aside' as const,
+      message: `Broker ${nodeId} keeps committed records that the leader has lost, in ${path}`,
+    })),
+  ]
+}
+
+/** For the partition's leader. */
 export function explainReplication(partition: Partition, facts: ReplicationFacts): Finding[] {
   const { replicas, isr } = partition.assigned
   const findings = [

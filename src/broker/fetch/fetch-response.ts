@@ -4,7 +4,7 @@ import { type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts
 import type { UnknownTaggedField } from '../../protocol/schema/field.ts'
 import { codeForVersion } from '../requests/legacy-error-codes.ts'
 import { FIRST_VERSION_WITH_TOPIC_IDS } from './fetch-sessions.ts'
-import { type LogRestart, writePurgeMark, writeRestart } from './follower-tags.ts'
+import { EPOCH_REACHED, type LogRestart, writePurgeMark, writeRestart } from './follower-tags.ts'
 import type { FetchedPartition } from './partition-fetch.ts'
 
 type TopicResponse = FetchResponseInput['responses'][number]
@@ -62,8 +62,25 @@ export function followerTags(part: FetchedPartition): UnknownTaggedField[] | und
   const mark = part.partition?.log.purgeMark
   const restart = loadLogRestart(part)
   const isBelowMark = mark !== undefined && part.target.fetchOffset < mark.offset
-  if (!isBelowMark && restart === null) return undefined
-  return [...(isBelowMark ? writePurgeMark(mark) : []), ...(restart === null ? [] : [writeRestart(restart)])]
+  const mustSync = mustSyncEpoch(part)
+  if (!isBelowMark && restart === null && !mustSync) return undefined
+  return [
+    ...(isBelowMark ? writePurgeMark(mark) : []),
+    ...(restart === null ? [] : [writeRestart(restart)]),
+    ...(mustSync ? [EPOCH_REACHED] : []),
+  ]
+}
+
+/** Whether the follower has every record before this leader's epoch, but does not count until it has stored that. */
+export function mustSyncEpoch({
+  partition,
+  target,
+  errorCode: code,
+  divergingEpoch,
+}: FetchedPartition): boolean {
+  if (!target.awaitsEpochSync || code !== 0 || divergingEpoch !== null || !partition?.leader) return false
+  const hasReached = target.fetchOffset > 0n && target.fetchOffset >= partition.leader.epochStartOffset
+  return hasReached && target.lastFetchedEpoch < partition.leaderEpoch
 }
 
 /**

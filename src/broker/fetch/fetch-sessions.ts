@@ -9,6 +9,7 @@
 import { errorCode } from '../../protocol/errors.ts'
 import type { FetchRequest } from '../../protocol/messages/fetch.ts'
 import type { Random } from '../../runtime/random.ts'
+import { hasLogReport } from '../partitions/log-report.ts'
 import { readPersistedOffset } from './follower-tags.ts'
 
 /**
@@ -25,6 +26,8 @@ export interface FetchTarget {
   /** Followers only: the synced offset and the log start offset (-1 if not reported). */
   persistedOffset: bigint
   logStartOffset: bigint
+  /** The follower has not synced the leader's epoch. */
+  awaitsEpochSync: boolean
   lastHighWatermark: bigint
   lastLogStartOffset: bigint
   /** The next response must include the partition, for example after an error or a diverging epoch. */
@@ -89,6 +92,7 @@ function targetsOf(request: FetchRequest): FetchTarget[] {
         partitionMaxBytes: partition.partitionMaxBytes,
         persistedOffset: readPersistedOffset(partition._unknownTaggedFields, partition.fetchOffset),
         logStartOffset: partition.logStartOffset,
+        awaitsEpochSync: hasLogReport(partition._unknownTaggedFields),
         lastHighWatermark: -1n,
         lastLogStartOffset: -1n,
         mustRespond: true,
@@ -193,6 +197,9 @@ export class FetchSessions {
         cached.persistedOffset = target.persistedOffset
         cached.logStartOffset = target.logStartOffset
         cached.currentLeaderEpoch = target.currentLeaderEpoch
+        cached.awaitsEpochSync = target.awaitsEpochSync
+        // A follower without a record of the epoch learns from the response whether it has reached its start.
+        cached.mustRespond ||= target.awaitsEpochSync && target.lastFetchedEpoch < target.currentLeaderEpoch
         cached.fetchOffset = target.fetchOffset
         cached.lastFetchedEpoch = target.lastFetchedEpoch
         cached.partitionMaxBytes = target.partitionMaxBytes

@@ -16,7 +16,7 @@ import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { Call } from '../requests/call.ts'
-import { followerResponseTopics } from './fetch-response.ts'
+import { followerResponseTopics, mustSyncEpoch } from './fetch-response.ts'
 import { type FetchSession, type FetchTarget, FIRST_VERSION_WITH_TOPIC_IDS } from './fetch-sessions.ts'
 import { FollowerPush } from './follower-push.ts'
 import type { FollowerFetchServices, FollowerSession, ParkedFollowerFetch } from './follower-session.ts'
@@ -40,6 +40,11 @@ const NO_SESSION = 0
 /** The follower cannot continue from its position. */
 function isRefused(part: FetchedPartition): boolean {
   return part.errorCode !== 0 || part.divergingEpoch !== null
+}
+
+/** The high watermark of a new leader waits for this response. */
+function awaitsEpochStart(part: FetchedPartition): boolean {
+  return part.target.mustRespond && mustSyncEpoch(part)
 }
 
 function hasChanged(part: FetchedPartition): boolean {
@@ -135,6 +140,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
   #onRead(outcome: FetchOutcome, minBytes: number): void {
     const isDue =
       outcome.mustRespondNow ||
+      outcome.parts.some(awaitsEpochStart) ||
       this.#mustRespond ||
       this.#nowMs() >= this.#deadlineMs ||
       this.#call.connection.closed
@@ -192,6 +198,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
         replica: id,
         brokerEpoch,
         persistedOffset: Number(target.persistedOffset),
+        awaitsEpochSync: target.awaitsEpochSync,
         logEndOffset,
         logStartOffset: Number(target.logStartOffset),
         nowMs: this.#nowMs(),

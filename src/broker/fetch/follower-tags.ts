@@ -75,6 +75,13 @@ export function readPurgeMark(fields: readonly UnknownTaggedField[] | undefined)
   return { offset: Number(data.readBigInt64BE(0)), count: Number(data.readBigInt64BE(8)) }
 }
 
+/** In a Fetch response's partition: the follower's log has reached the start of the leader's epoch, and should store that. */
+export const EPOCH_REACHED: UnknownTaggedField = { tag: 10_003, data: Buffer.alloc(0) }
+
+export function hasReachedEpoch(fields: readonly UnknownTaggedField[] | undefined): boolean {
+  return fields?.some(({ tag }) => tag === EPOCH_REACHED.tag) === true
+}
+
 const RESTART_TAG = 10_002
 /** The offset as int64. A producer snapshot follows. */
 const RESTART_OFFSET_BYTES = 8

@@ -38,6 +38,11 @@ function responseOf(reportingNodeId: number, report: HealthReport): Response {
       topic,
       partitionCount: length,
     })),
+    impairedPartitions: report.nodes.flatMap(({ nodeId: brokerId, impairments }) =>
+      impairments.flatMap(({ cause, partitions = [] }) =>
+        partitions.map((id) => ({ brokerId, cause, ...id })),
+      ),
+    ),
     offlineCount: countOf('offline'),
     underMinIsrCount: countOf('under-min-isr'),
     unwritableCount: countOf('unwritable'),
@@ -56,6 +61,7 @@ function listing(response: Response, isVisible: (topic: string) => boolean): Res
         node.interruptedTopics?.filter(isVisible).slice(0, limits.healthTopicsPerNodeMax) ?? null,
     })),
     corruptions: (response.corruptions ?? []).filter(({ topic }) => isVisible(topic)),
+    impairedPartitions: (response.impairedPartitions ?? []).filter(({ topic }) => isVisible(topic)),
     unwritableTopics: response.unwritableTopics?.filter(({ topic }) => isVisible(topic)) ?? null,
   }
 }

@@ -10,7 +10,7 @@ import {
   explain,
 } from '../../protocol/extensions/explain.ts'
 import { recentWindowStartMs } from '../../runtime/history/recent-values.ts'
-import { explainReplication } from '../explain/replication.ts'
+import { explainReplicas, explainReplication } from '../explain/replication.ts'
 import { explainRetention } from '../explain/retention.ts'
 import { explainTiering } from '../explain/tiering.ts'
 import { openProducerOf, openTransactions } from '../explain/transactions.ts'
@@ -90,13 +90,19 @@ function leaderOf(broker: BrokerServices, id: TopicPartition, nowMs: number): Ex
   ]
 }
 
+function within<Found extends TopicPartition>(
+  partitions: readonly TopicPartition[],
+  all: readonly Found[],
+): Found[] {
+  const names = new Set(partitions.map(({ topic, partition }) => `${partition} ${topic}`))
+  return all.filter(({ topic, partition }) => names.has(`${partition} ${topic}`))
+}
+
 function corruptionsIn(
   { repairs, config }: BrokerServices,
   partitions: readonly TopicPartition[],
 ): ExplainResponse['corruptions'] {
-  const names = new Set(partitions.map(({ topic, partition }) => `${partition} ${topic}`))
-  return repairs.corruptions
-    .filter(({ topic, partition }) => names.has(`${partition} ${topic}`))
+  return within(partitions, repairs.corruptions)
     .slice(0, scrubLimits.listedRangesMax)
     .map((one) => ({ ...one, brokerId: config.nodeId }))
 }
@@ -143,6 +149,10 @@ export const explainHandler = serve(explain, access, (request, call, permissions
       .filter(({ events }) => events.length > 0),
     leaders: partitions.flatMap((id) => leaderOf(broker, id, nowMs)),
     corruptions: corruptionsIn(broker, partitions),
+    replicaFindings: within(
+      partitions,
+      explainReplicas(broker.config.nodeId, broker.partitions.leaderWaits, broker.logs.strays.keptRecords()),
+    ),
     ...openTransactions(
       { transactions: broker.transactions, image: broker.quorum.image, nowMs },
       topics,

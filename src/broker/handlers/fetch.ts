@@ -417,7 +417,7 @@ function fetchAsReplica(
     replyError(call, context.errorCode)
     return
   }
-  broker.partitions.onFollowerFetch(request, replica.id, replica.brokerEpoch)
+  broker.partitions.onFollowerFetch(request, replica.id)
 
   const follower = followerSessionOf(call, context, replica)
   const byTopicId = call.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS

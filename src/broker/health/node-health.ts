@@ -67,10 +67,12 @@ export class NodeHealth {
     const stale = STALE_METADATA[guard.state]
     const own = stale === undefined ? selfCheck.problems : [...selfCheck.problems, stale]
     const recorded = impairmentsOf(quorum.image).get(nodeId) ?? []
-    // This node knows of a repair before the controller does.
+    // This node knows before the controller does when the trouble of a single log has ended.
+    const isOfLogs = ({ corruptions, partitions }: Impairment): boolean =>
+      (corruptions ?? partitions) !== undefined
     return [
       ...own,
-      ...recorded.filter(({ cause }) => cause !== 'log-corrupt' && !own.some((one) => one.cause === cause)),
+      ...recorded.filter((known) => !isOfLogs(known) && !own.some((one) => one.cause === known.cause)),
     ]
   }
 

@@ -1,9 +1,14 @@
 /** Finds what is wrong with this node, for its log, its metrics and its report to the controller. */
 import type { Corruption } from '../../common/reports/corruption.ts'
+import type { PartitionWait } from '../../common/reports/leader-wait.ts'
 import type { BrokerReport } from '../../coordination/health/broker-report.ts'
 import { corruptionImpairment } from '../../coordination/health/corrupt-replicas.ts'
 import type { Impairment, ImpairmentCause } from '../../coordination/health/impairments.ts'
 import { healthLimits } from '../../coordination/health/limits.ts'
+import {
+  keptRecordsImpairment,
+  leaderWaitImpairment,
+} from '../../coordination/health/partition-impairments.ts'
 import type { Log } from '../../runtime/log.ts'
 import type { LogDirectory } from '../../storage/directories/log-directory.ts'
 import type { LogManager } from '../../storage/directories/log-manager.ts'
@@ -11,12 +16,13 @@ import { METADATA_TOPIC } from '../../storage/directories/partition-dir-names.ts
 import type { Volumes } from '../../storage/volumes/volumes.ts'
 
 export interface SelfCheckSources {
-  readonly logs: Pick<LogManager, 'directories' | 'allDirectories' | 'log'>
+  readonly logs: Pick<LogManager, 'directories' | 'allDirectories' | 'log' | 'strays'>
   readonly volumes: Volumes
   /** The leaders that this broker has been failing to fetch from for at least `forMs`. */
   readonly failingLeaders: (forMs: number) => readonly number[]
   readonly clockProblem: () => string | null
   readonly corruptions: () => readonly Corruption[]
+  readonly leaderWaits: () => readonly PartitionWait[]
   readonly log: Log
 }
 
@@ -68,7 +74,7 @@ export class SelfCheck {
 
   /** Returns whether the problems have changed. */
   refresh(): boolean {
-    const { volumes, corruptions, log } = this.#sources
+    const { logs, volumes, corruptions, leaderWaits, log } = this.#sources
     const before = this.#problems
     this.#problems = [
       ...this.#diskProblem('disk-failed', ({ isOffline }) => isOffline),
@@ -76,6 +82,8 @@ export class SelfCheck {
       ...this.#diskProblem('disk-full', ({ path }) => volumes.of(path)?.isFull === true),
       ...this.#clockProblem(),
       ...corruptionImpairment(corruptions()),
+      ...leaderWaitImpairment(leaderWaits()),
+      ...keptRecordsImpairment(logs.strays.keptRecords()),
     ]
 
     const begun = this.#problems.filter((one) => !before.some(({ message }) => message === one.message))

@@ -1,5 +1,6 @@
 /** Opens, creates and removes partition logs as the metadata assigns them to this broker. */
 
+import { assert } from '../../common/assert.ts'
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import { DiskError } from '../../runtime/disk.ts'
 import type { Log as EventLog } from '../../runtime/log.ts'
@@ -19,6 +20,15 @@ export class PartitionLogStore implements LogStore {
   readonly #cordonedPaths: () => readonly string[]
   /** Logs that were created in place of one that should have existed. */
   readonly #recreated = new WeakSet<PartitionLog>()
+
+  readonly syncedEpochs: LogStore['syncedEpochs'] = {
+    get: (log) => this.#directoryOf(log).syncedEpochs.get(log),
+    set: (log, synced, done) => {
+      const { topicId, partition } = log
+      assert(topicId !== null, 'the log of a partition has its topic id')
+      this.#directoryOf(log).syncedEpochs.set({ ...synced, topicId, partition }, done)
+    },
+  }
 
   constructor(manager: LogManager, events: EventLog, cordonedPaths: () => readonly string[]) {
     this.#manager = manager
@@ -62,9 +72,13 @@ export class PartitionLogStore implements LogStore {
     this.#manager.delete(topic, index)
   }
 
-  moveToStray(topic: string, index: number): void {
-    const log = this.#manager.log(topic, index)
-    if (log !== null) this.#manager.remove(log, 'stray')
+  moveToStray(topic: string, index: number, hasCommitted: boolean): void {
+    const manager = this.#manager
+    const log = manager.log(topic, index)
+    if (log === null) return
+    const remove = (): void => manager.remove(log, 'stray')
+    if (hasCommitted) manager.strays.keepCommitted(log, remove)
+    else remove()
   }
 
   /** Deletes what is left of topics that were deleted while this broker was down. */
@@ -106,6 +120,12 @@ export class PartitionLogStore implements LogStore {
       if (!isTransient(error)) this.#manager.directoryOf(log)?.fail(error)
       return false
     }
+  }
+
+  #directoryOf({ directoryPath }: PartitionLog): LogDirectory {
+    const directory = this.#manager.allDirectories.find(({ path }) => path === directoryPath)
+    assert(directory !== undefined, 'a log is in one of the log directories')
+    return directory
   }
 
   /**

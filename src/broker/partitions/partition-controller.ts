@@ -21,6 +21,8 @@ export interface IsrProposal {
    * replicas.
    */
   readonly lost: readonly number[]
+  /** The leader removes itself in favour of a replica that is ahead, and stays electable. */
+  readonly isHandOver?: boolean
   /** Absent when a replica removes itself. */
   readonly reason?: IsrChangeReason
   /**

@@ -5,9 +5,10 @@ import type { LeaderPartition, LeaderSettings } from '../../coordination/replica
 import type { TierState } from '../../coordination/tiering/tier-state.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { Log } from '../../runtime/log.ts'
+import type { Candidacy } from './candidacy.ts'
+import type { SyncedEpochStore } from './epoch-sync.ts'
 import type { PartitionController } from './partition-controller.ts'
 import type { RemoteRecords } from './tiered-log.ts'
-import type { UnverifiedLog } from './unverified-log.ts'
 
 export interface PartitionOptions<Self> {
   readonly nodeId: number
@@ -19,9 +20,10 @@ export interface PartitionOptions<Self> {
   readonly controller: PartitionController
   readonly nowMs: number
   /** Set for a log that existed before this process. */
-  readonly unverified?: UnverifiedLog | null
+  readonly candidacy?: Candidacy | null
+  readonly syncedEpochs?: SyncedEpochStore
   /** Keeps the log as a stray directory and replaces this partition with an empty one. */
-  readonly moveToStray?: (partition: Self) => void
+  readonly moveToStray?: (partition: Self, hasCommitted: boolean) => void
   /** The impairments in the current metadata. */
   readonly impairments?: () => Impairments
   /** The hosts in the current metadata. */
@@ -43,6 +45,8 @@ export interface FollowerFetched {
   readonly brokerEpoch: bigint
   /** The follower has persisted everything below this offset. */
   readonly persistedOffset: number
+  /** The follower had not synced this leader's epoch when it sent the fetch. */
+  readonly awaitsEpochSync?: boolean
   readonly logEndOffset: number
   /** -1 if not reported. */
   readonly logStartOffset: number

@@ -7,9 +7,10 @@
  */
 
 import { type Hosts, NO_HOSTS } from '../../common/hosts.ts'
+import type { PartitionWait } from '../../common/reports/leader-wait.ts'
 import { backupStateOf, NO_BACKUP } from '../../coordination/backup/backup-state.ts'
 import { impairmentsOf, NO_IMPAIRMENTS } from '../../coordination/health/impairments.ts'
-import { TIERING_FEATURE } from '../../coordination/metadata/features.ts'
+import { SYNCED_EPOCHS_FEATURE, TIERING_FEATURE } from '../../coordination/metadata/features.ts'
 import { hostsOf } from '../../coordination/metadata/hosts.ts'
 import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
 import {
@@ -29,17 +30,20 @@ import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import { AppendOrder } from './append-order.ts'
+import { Candidacy } from './candidacy.ts'
+import type { SyncedEpochStore } from './epoch-sync.ts'
 import { LeaderReplication } from './leader-replication.ts'
-import { decodeLogSummary } from './log-summary.ts'
+import { readLogSummary } from './legacy-log-summary.ts'
+import { readLogReport } from './log-report.ts'
 import { Partition } from './partition.ts'
 import { noController, type PartitionController } from './partition-controller.ts'
 import { noFollowing, type ReplicaFollowing } from './replica-following.ts'
 import { ReplicationGauges } from './replication-gauges.ts'
 import type { RemoteRecords } from './tiered-log.ts'
-import { UnverifiedLog } from './unverified-log.ts'
 
 /** Opens and deletes logs. Backed by the log manager. */
 export interface LogStore {
+  readonly syncedEpochs: Omit<SyncedEpochStore, 'isEnabled'>
   /**
    * Opens or creates the log. Returns null if no directory can hold it. A log that `existed` earlier is not
    * recreated while a directory is offline, because it may be in that directory.
@@ -54,8 +58,8 @@ export interface LogStore {
   /** Whether the log is missing records that this broker once had. */
   lostRecords(log: PartitionLog): boolean
   delete(topic: string, index: number): void
-  /** Renames the log to `-stray`, so that `open` creates an empty one. */
-  moveToStray(topic: string, index: number): void
+  /** Renames the log to `-stray`, so that `open` creates an empty one. `hasCommitted`: the leader lacks some of its committed records. */
+  moveToStray(topic: string, index: number, hasCommitted: boolean): void
   /** Whether any log directory is offline. */
   readonly hasOfflineDirectory: boolean
 }
@@ -113,9 +117,12 @@ export class PartitionRegistry {
   #hosts: Hosts = NO_HOSTS
   /** Partitions with more than one replica. Only these need ticks. */
   readonly #replicated = new Set<Partition>()
+  /** Those that waited for another replica at the last tick. */
+  #waiting: Partition[] = []
   #tick: Timer | null = null
   #stopped = false
   readonly #gauges: ReplicationGauges
+  readonly #syncedEpochs: SyncedEpochStore
   readonly #remoteRecords = (): RemoteRecords | null => this.remote
 
   constructor(
@@ -135,6 +142,10 @@ export class PartitionRegistry {
     this.#settings = settings
     this.#clock = clock
     this.#gauges = new ReplicationGauges(metrics, this)
+    this.#syncedEpochs = {
+      ...store.syncedEpochs,
+      isEnabled: () => this.#image?.features.has(SYNCED_EPOCHS_FEATURE) === true,
+    }
   }
 
   /**
@@ -200,6 +211,13 @@ export class PartitionRegistry {
     return this.#brokerEpochs
   }
 
+  /** The partitions for which this broker is elected, but waits for another replica. */
+  get leaderWaits(): PartitionWait[] {
+    return this.#waiting.flatMap(({ topic, index, leaderWait, isElected }) =>
+      leaderWait === null || !isElected ? [] : [{ topic, partition: index, ...leaderWait }],
+    )
+  }
+
   get unplacedCount(): number {
     return this.#unplaced.size
   }
@@ -214,14 +232,14 @@ export class PartitionRegistry {
     for (const topic of this.#byName.values()) yield* topic.partitions.values()
   }
 
-  /** Passes the log summaries in a follower's Fetch request to their partitions. */
-  onFollowerFetch({ topics }: FetchRequest, replica: number, brokerEpoch: bigint): void {
+  /** Passes the log reports in a follower's Fetch request to their partitions. */
+  onFollowerFetch({ topics }: FetchRequest, replica: number): void {
     for (const { topicId, partitions } of topics)
       for (const { partition: index, currentLeaderEpoch, _unknownTaggedFields: fields } of partitions) {
-        const summary = decodeLogSummary(fields)
-        if (summary === null) continue
+        const report = readLogReport(fields) ?? readLogSummary(fields)
+        if (report === null) continue
         const partition = this.#byId.get(topicId)?.partitions.get(index)
-        partition?.onLogSummary(replica, brokerEpoch, currentLeaderEpoch, summary, this.#clock.monotonicMs())
+        partition?.onLogReport(replica, currentLeaderEpoch, report, this.#clock.monotonicMs())
       }
   }
 
@@ -288,7 +306,11 @@ export class PartitionRegistry {
     this.#tick = this.#clock.schedule(limits.isrTickMs, () => {
       this.#tick = null
       const nowMs = this.#clock.monotonicMs()
-      for (const partition of this.#replicated) partition.tick(nowMs)
+      this.#waiting = []
+      for (const partition of this.#replicated) {
+        partition.tick(nowMs)
+        if (partition.leaderWait !== null) this.#waiting.push(partition)
+      }
       // Clients do not send requests to followers, so a lookup would never trigger the retry.
       this.#retryUnplaced()
       this.#scheduleTick()
@@ -394,10 +416,9 @@ export class PartitionRegistry {
       brokerEpochs: this.#brokerEpochs,
       controller: this.#cluster.controller,
       nowMs: this.#clock.monotonicMs(),
-      unverified: existed
-        ? new UnverifiedLog(this.#nodeId, this.#store.lostRecords(log), this.#events)
-        : null,
-      moveToStray: (replaced) => this.#moveToStray(replaced),
+      candidacy: existed ? new Candidacy(this.#nodeId, this.#store.lostRecords(log), this.#events) : null,
+      syncedEpochs: this.#syncedEpochs,
+      moveToStray: (replaced, hasCommitted) => this.#moveToStray(replaced, hasCommitted),
       hosts: () => this.#hosts,
       impairments: () => this.#impairments,
       isRestoring: () => this.#restores.some((restore) => restore.topicId === topicId),
@@ -425,11 +446,11 @@ export class PartitionRegistry {
     if (!partition.isElected) following.follow(partition, partition.assigned.leader, partition.leaderEpoch)
   }
 
-  #moveToStray(partition: Partition): void {
+  #moveToStray(partition: Partition, hasCommitted: boolean): void {
     const { topic, topicId, index } = partition
     const assigned = this.#image?.topics.get(topicId)?.partitions.get(index)
     this.#close(partition)
-    this.#store.moveToStray(topic, index)
+    this.#store.moveToStray(topic, index, hasCommitted)
     if (assigned !== undefined) this.#applyAssignment(topic, topicId, index, assigned, true)
   }
 

@@ -24,8 +24,8 @@ export interface ReplicaWatcher<P> {
 /** The replica fetcher's view of a followed partition. A partition has at most one. */
 export interface FollowerListener {
   onPersisted(): void
-  /** A truncation finished. An earlier fetcher may have started it. */
-  onTruncated(): void
+  /** A truncation has finished, or the synced epoch is stored. An earlier fetcher may have started either. */
+  onPositionChanged(): void
   /** A write failed, and the log rolled the append back. */
   onAppendRolledBack(): void
   /** The log directory failed permanently. */

@@ -6,6 +6,7 @@
  */
 
 import { assert } from '../../common/assert.ts'
+import type { LeaderWait } from '../../common/reports/leader-wait.ts'
 import {
   fullReplicaRefusal,
   type Impairments,
@@ -14,7 +15,8 @@ import {
 } from '../../coordination/health/impairments.ts'
 import { RECOVERING } from '../../coordination/metadata/partitions/partition-change.ts'
 import { isOutdated } from '../../coordination/replication/follower-progress.ts'
-import type { LogSummary } from '../../coordination/replication/log-verification.ts'
+import type { LogReport } from '../../coordination/replication/leader-candidacy.ts'
+import { unsyncedOffset } from '../../coordination/replication/log-position.ts'
 import {
   type LeaderEffect,
   type LeaderEvent,
@@ -32,13 +34,14 @@ import {
 } from '../../storage/log/append/append-outcome.ts'
 import type { LogListener } from '../../storage/log/log-listener.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
+import type { Candidacy } from './candidacy.ts'
 import { ControllerRequests } from './controller-requests.ts'
+import { EpochSync, noSyncedEpochs } from './epoch-sync.ts'
 import { FollowerLogStarts } from './follower-log-starts.ts'
 import type { FollowerFetched, PartitionOptions } from './partition-inputs.ts'
 import { type FollowerListener, PartitionWatchers } from './partition-watchers.ts'
 import { type PendingAck, PendingAcks } from './pending-acks.ts'
 import { TieredLog } from './tiered-log.ts'
-import type { UnverifiedLog } from './unverified-log.ts'
 
 export class Partition implements LogListener {
   readonly topic: string
@@ -47,6 +50,7 @@ export class Partition implements LogListener {
   readonly watchers = new PartitionWatchers<Partition>(this)
   /** What clients read. It starts before `log` if the partition is tiered. */
   readonly records: TieredLog
+  readonly epochSync: EpochSync
   readonly #tier: PartitionOptions<Partition>['tier']
   /** The last leader epoch in which the log was restarted at the end of tiered storage. */
   #restartedEpoch = -1
@@ -60,12 +64,8 @@ export class Partition implements LogListener {
   readonly #requests: ControllerRequests
   #leader: PartitionLeader | null = null
   #isTruncating = false
-  /**
-   * Log verification does not let this replica lead, for example because a follower has more records. The replica
-   * rejects requests, even while a pending ISR proposal keeps it from stepping down.
-   */
-  #isBlockedByVerification = false
-  #unverified: UnverifiedLog | null
+  /** Set from a restart until this replica has led or caught up. */
+  #candidacy: Candidacy | null
   readonly #moveToStray: PartitionOptions<Partition>['moveToStray']
   readonly #impairments: () => Impairments
   readonly #isRestoring: (() => boolean) | undefined
@@ -87,7 +87,8 @@ export class Partition implements LogListener {
     this.#assigned = options.assigned
     this.#settings = options.settings
     this.#brokerEpochs = options.brokerEpochs
-    this.#unverified = options.unverified ?? null
+    this.#candidacy = options.candidacy ?? null
+    this.epochSync = new EpochSync(options.syncedEpochs ?? noSyncedEpochs, log, () => this.#onEpochSynced())
     this.#moveToStray = options.moveToStray
     this.#impairments = options.impairments ?? (() => NO_IMPAIRMENTS)
     this.#hosts = options.hosts
@@ -138,6 +139,11 @@ export class Partition implements LogListener {
     return this.#leader
   }
 
+  /** Set while this broker is elected, but waits for another replica. */
+  get leaderWait(): LeaderWait | null {
+    return this.#candidacy?.wait ?? null
+  }
+
   /** The error that rejects an acks=all request before the append, or 0. */
   get acksAllError(): number {
     return this.#leader === null ? errorCode.NOT_LEADER_OR_FOLLOWER : this.#leader.appendError
@@ -164,9 +170,8 @@ export class Partition implements LogListener {
     if (currentLeaderEpoch >= 0 && currentLeaderEpoch < this.leaderEpoch) return errorCode.FENCED_LEADER_EPOCH
     if (currentLeaderEpoch > this.leaderEpoch) return errorCode.UNKNOWN_LEADER_EPOCH
     // An elected replica serves nothing until it may lead. Clients treat it as the leader, and would trust a diverging
-    // epoch computed from its unverified log.
-    const isWaiting =
-      this.#assigned.leader === this.#nodeId && (this.#leader === null || this.#isBlockedByVerification)
+    // epoch computed from a log that may lack records.
+    const isWaiting = this.#assigned.leader === this.#nodeId && this.#leader === null
     return isWaiting ? errorCode.NOT_LEADER_OR_FOLLOWER : 0
   }
 
@@ -234,7 +239,7 @@ export class Partition implements LogListener {
     this.#requests.onNewPartitionEpoch()
     this.#receive({ type: 'partition-committed', partition: assigned, settings, nowMs })
     this.#followerLogStarts.retainOnly(assigned.replicas)
-    if (isNewEpoch) this.#unverified?.onNewEpoch()
+    if (isNewEpoch) this.#candidacy?.onNewEpoch()
 
     if (assigned.leader === this.#nodeId) this.#maybeBecomeLeader(nowMs)
     else if (isNewEpoch) this.#persistAll()
@@ -262,7 +267,7 @@ export class Partition implements LogListener {
   }
 
   tick(nowMs: number): void {
-    if (this.#unverified !== null || this.#leader === null) this.#maybeBecomeLeader(nowMs)
+    if (this.#leader === null) this.#maybeBecomeLeader(nowMs)
     if (this.#leader === null) return
     this.#resignIfLogUnusable(nowMs)
     this.#receive({ type: 'tick', nowMs })
@@ -270,12 +275,12 @@ export class Partition implements LogListener {
 
   /** The caller has already validated the fetch's epoch and offset against this log. */
   onFollowerFetched(fetched: FollowerFetched): void {
-    const { replica, brokerEpoch, persistedOffset, logEndOffset, logStartOffset, nowMs, sequence } = fetched
+    const { replica, brokerEpoch, logEndOffset, logStartOffset, nowMs, sequence } = fetched
     const fetch: LeaderEvent = {
       type: 'follower-fetched',
       replica,
       brokerEpoch,
-      fetchOffset: persistedOffset,
+      fetchOffset: this.#countedOffset(fetched, fetched.awaitsEpochSync !== true),
       logEndOffset,
       nowMs,
       isLogCorrupt: this.#log.corruption !== null,
@@ -287,36 +292,30 @@ export class Partition implements LogListener {
     this.#receive(fetch)
   }
 
-  /** Call before serving the fetch that carries the summary. The response could make the follower truncate. */
-  onLogSummary(
-    replica: number,
-    brokerEpoch: bigint,
-    leaderEpoch: number,
-    summary: LogSummary,
-    nowMs: number,
-  ): void {
-    if (this.#unverified === null || leaderEpoch !== this.leaderEpoch) return
-    this.#unverified.onSummary(replica, brokerEpoch, summary, nowMs)
+  /** Call before serving the fetch that carries the report. The response could make the follower truncate. */
+  onLogReport(replica: number, leaderEpoch: number, report: LogReport, nowMs: number): void {
+    if (this.#candidacy === null || leaderEpoch !== this.leaderEpoch) return
+    this.#candidacy.onReport(replica, report)
     this.#maybeBecomeLeader(nowMs)
   }
 
   /** As a follower: the log has everything that the leader has committed. */
-  markVerified(): void {
-    this.#unverified = null
+  onCaughtUp(): void {
+    this.#candidacy = null
   }
 
   /**
    * As a follower: keeps the log as a `-stray` directory and starts an empty one. Call for a log that is corrupt, or
-   * has committed records that the leader lacks. Returns false and keeps nothing if the log is valid and the topic
+   * has committed records that the leader lacks, which health then reports. Returns false and keeps nothing if the log is valid and the topic
    * allows unclean elections.
    */
-  moveToStray(): boolean {
+  moveToStray(hasCommitted: boolean): boolean {
     if (
       (this.#settings.allowsUnclean === true && this.#log.corruption === null) ||
       this.#moveToStray === undefined
     )
       return false
-    this.#moveToStray(this)
+    this.#moveToStray(this, hasCommitted)
     return true
   }
 
@@ -327,7 +326,7 @@ export class Partition implements LogListener {
   moveOutdatedToStray(): boolean {
     const isPartialCopy = this.#log.logEndOffset < this.#log.purgeMark.offset
     if (this.#assigned.isr.length > 1 || isPartialCopy || this.#moveToStray === undefined) return false
-    this.#moveToStray(this)
+    this.#moveToStray(this, false)
     return true
   }
 
@@ -379,8 +378,12 @@ export class Partition implements LogListener {
     return this.#isTruncating
   }
 
-  /** As a follower: runs `truncate` on the log. This broker cannot become leader until it calls back. */
+  /**
+   * As a follower: runs `truncate`, which removes the records from `offset` on. This broker cannot become leader until it
+   * calls back.
+   */
   truncate(
+    offset: number,
     truncate: (log: PartitionLog, done: () => void) => void,
     nowMs: () => number,
     done: () => void,
@@ -389,12 +392,16 @@ export class Partition implements LogListener {
     this.#isTruncating = true
     // Drop an uncommitted DeleteRecords request: after the truncation, its offsets may hold other records.
     this.records.requestedStartOffset = 0
-    truncate(this.#log, () => {
-      this.#isTruncating = false
-      this.#maybeBecomeLeader(nowMs())
-      this.#follower?.onTruncated()
-      done()
-    })
+    const proceed = (): void =>
+      truncate(this.#log, () => {
+        this.#isTruncating = false
+        this.#maybeBecomeLeader(nowMs())
+        this.#follower?.onPositionChanged()
+        done()
+      })
+    // Any other replica may drop committed records, and syncs an epoch again before it joins the ISR.
+    if (this.isElectable) this.epochSync.prepareTruncation(offset, proceed)
+    else proceed()
   }
 
   /** Switches to the copy of the log after a log directory move. */
@@ -402,6 +409,7 @@ export class Partition implements LogListener {
     // The copy still has the config from when the move began.
     log.updateConfig(this.#log.config)
     this.#log = log
+    this.epochSync.onLogReplaced(log)
     log.setListener(this)
     this.#assignLeaderEpoch()
     this.#onLogAdvanced()
@@ -441,6 +449,8 @@ export class Partition implements LogListener {
     const failed = [...this.#writtenAcks.takeFrom(fromOffset), ...this.#committedAcks.takeFrom(fromOffset)]
     for (const ack of failed) ack.settle(code)
     this.#follower?.onAppendRolledBack()
+    // The rolled-back records may have been the only ones of this epoch.
+    if (this.#leader !== null) this.#countOwnLog(this.#leader)
   }
 
   onLogStartOffsetMoved(): void {
@@ -453,14 +463,16 @@ export class Partition implements LogListener {
     this.watchers.notifyChanged()
   }
 
-  /** Starts leading if this broker is elected and its log is ready. Stops again if verification finds a fuller log. */
+  /** Starts leading if this broker is elected and its log is ready. */
   #maybeBecomeLeader(nowMs: number): void {
-    if (this.#assigned.leader !== this.#nodeId || this.#isTruncating || this.#isRemoved) return
+    if (!this.isElected || this.#leader !== null || this.#isTruncating) return
     if (this.#awaitsRepair()) {
       this.#resignIfLogUnusable(nowMs)
       return
     }
-    if (!this.#verify(nowMs) || this.#leader !== null || !this.#alignWithTieredStorage()) return
+    // A pending AlterPartition may still give the partition to another replica.
+    if (this.#requests.hasPendingProposal || !this.#winsCandidacy(nowMs)) return
+    if (!this.#alignWithTieredStorage()) return
 
     assert(!this.#isTruncating, 'a leader epoch starts at a log end offset that stays')
     const log = this.#log
@@ -507,6 +519,7 @@ export class Partition implements LogListener {
 
     this.#restartedEpoch = this.leaderEpoch
     this.truncate(
+      offset,
       (log, done) => log.truncateFullyAndStartAt(offset, done),
       () => clock.monotonicMs(),
       () => {},
@@ -514,44 +527,31 @@ export class Partition implements LogListener {
     return false
   }
 
-  /** Returns whether this replica may lead. */
-  #verify(nowMs: number): boolean {
+  /** Returns whether this replica may lead. A restarted one may have to wait, or hand over to another. */
+  #winsCandidacy(nowMs: number): boolean {
     const log = this.#log
-    this.#isBlockedByVerification = false
     // A leader with a corrupt or offline log resigns in any case.
-    if (this.#unverified === null || log.corruption !== null || log.isOffline)
-      return !this.#requests.hasPendingProposal
+    if (this.#candidacy === null || log.corruption !== null || log.isOffline) return true
 
-    const verdict = this.#unverified.decide(log, {
+    const verdict = this.#candidacy.decide(log, {
       partition: this.#assigned,
+      settings: this.#settings,
+      position: this.epochSync.position,
       brokerEpochs: this.#brokerEpochs,
-      allowsUnclean: this.#settings.allowsUnclean === true,
       nowMs,
     })
-    this.#isBlockedByVerification = verdict.kind !== 'lead'
-
-    // A pending AlterPartition may still change the ISR, so the leader waits for its result before it yields or serves.
-    if (this.#requests.hasPendingProposal) return false
-    if (verdict.kind === 'lead') {
-      if (verdict.isVerified) this.#unverified = null
-      return true
-    }
-
-    if (this.#leader !== null)
-      this.#execute({ type: 'fail-acks', errorCode: errorCode.NOT_LEADER_OR_FOLLOWER })
-    if (verdict.kind === 'transfer') {
-      const isr = verdict.isr.map((brokerId) => ({
-        brokerId,
-        brokerEpoch: this.#brokerEpochs.get(brokerId) ?? -1n,
-      }))
+    if (verdict.kind === 'lead') this.#candidacy = null
+    if (verdict.kind === 'hand-over') {
+      const { successor } = verdict
       this.#requests.proposeIsr({
         leaderEpoch: this.leaderEpoch,
         partitionEpoch: this.#assigned.partitionEpoch,
-        isr,
+        isr: [{ brokerId: successor, brokerEpoch: this.#brokerEpochs.get(successor) ?? -1n }],
         lost: [],
+        isHandOver: true,
       })
     }
-    return false
+    return verdict.kind === 'lead'
   }
 
   /**
@@ -576,10 +576,29 @@ export class Partition implements LogListener {
   }
 
   #onLogAdvanced(): void {
-    if (this.#leader !== null) this.#receive({ type: 'persisted', endOffset: this.#log.persistedOffset })
-    else this.#follower?.onPersisted()
+    if (this.#leader === null) this.#follower?.onPersisted()
+    else this.#countOwnLog(this.#leader)
     // Complete acks=1 only after the high watermark has moved, because a response lets the client's next request begin.
     this.#writtenAcks.completeUpTo(this.#leaderAckOffset)
+  }
+
+  #countOwnLog({ epochStartOffset }: PartitionLeader): void {
+    const log = this.#log
+    const isSynced = log.persistedOffset > epochStartOffset || this.epochSync.hasSynced(this.leaderEpoch)
+    // A record of this epoch makes the entry unnecessary.
+    if (!isSynced && log.logEndOffset === epochStartOffset) this.epochSync.sync(this.leaderEpoch)
+    this.#receive({ type: 'persisted', endOffset: this.#countedOffset(log, isSynced) })
+  }
+
+  /** What a replica's log counts towards the high watermark. */
+  #countedOffset(log: Pick<PartitionLog, 'persistedOffset' | 'logStartOffset'>, isSynced: boolean): number {
+    if (isSynced || this.#leader === null) return log.persistedOffset
+    return unsyncedOffset(log.persistedOffset, log.logStartOffset, this.#leader.epochStartOffset)
+  }
+
+  #onEpochSynced(): void {
+    if (this.#leader === null) this.#follower?.onPositionChanged()
+    else this.#onLogAdvanced()
   }
 
   #receive(event: LeaderEvent): void {

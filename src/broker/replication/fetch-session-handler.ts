@@ -6,7 +6,6 @@ import { assert } from '../../common/assert.ts'
 import type { PushAcknowledgement } from '../../protocol/extensions/replica-push.ts'
 import type { FetchRequestInput } from '../../protocol/messages/fetch.ts'
 import { writePersistedOffset } from '../fetch/follower-tags.ts'
-import { encodeLogSummary } from '../partitions/log-summary.ts'
 import type { FollowedPartition, FollowerPosition } from './followed-partition.ts'
 
 type Topics = FetchRequestInput['topics']
@@ -159,7 +158,7 @@ function fetchedPartition(
   position: FollowerPosition,
   partitionBytesMax: number,
 ): Topics[number]['partitions'][number] {
-  const { summary } = followed
+  const { reportField } = followed
   const persisted = writePersistedOffset(position.persistedOffset, position.fetchOffset)
   return {
     partition: followed.partition.index,
@@ -168,6 +167,6 @@ function fetchedPartition(
     lastFetchedEpoch: position.lastFetchedEpoch,
     logStartOffset: BigInt(position.logStartOffset),
     partitionMaxBytes: partitionBytesMax,
-    _unknownTaggedFields: summary === null ? persisted : [...(persisted ?? []), encodeLogSummary(summary)],
+    _unknownTaggedFields: reportField === null ? persisted : [...(persisted ?? []), reportField],
   }
 }

@@ -13,14 +13,15 @@ import type {
   FollowerRequest,
   LeaderResponse,
 } from '../../coordination/replication/follower-events.ts'
-import type { LogSummary } from '../../coordination/replication/log-verification.ts'
 import { PartitionFollower } from '../../coordination/replication/partition-follower.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { BATCH_HEADER_BYTES, baseOffset, lastOffsetDelta } from '../../protocol/records/batch.ts'
+import type { UnknownTaggedField } from '../../protocol/schema/field.ts'
 import type { World } from '../../runtime/world.ts'
 import { appendFailure, type RecordsMemory } from '../../storage/log/append/append-outcome.ts'
 import type { LogRestart } from '../fetch/follower-tags.ts'
-import { summarizeLog } from '../partitions/log-summary.ts'
+import { writeLogSummary } from '../partitions/legacy-log-summary.ts'
+import { writeLogReport } from '../partitions/log-report.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { FollowerListener } from '../partitions/partition-watchers.ts'
 import type { ReplicationMetrics } from './replication-metrics.ts'
@@ -159,8 +160,13 @@ export class FollowedPartition implements FollowerListener {
     return this.#machine.fetchOffset !== fetchOffset || this.partition.log.logStartOffset !== logStartOffset
   }
 
-  get summary(): LogSummary | null {
-    return this.#machine.reportsSummary ? summarizeLog(this.partition.log) : null
+  /** The log's position, for a leader that may have to compare it with its own. An unusable log has none. */
+  get reportField(): UnknownTaggedField | null {
+    const { epochSync, log } = this.partition
+    const { phase, isPrefixConfirmed, leaderEpoch } = this.#machine
+    if (phase !== 'fetching') return null
+    if (!epochSync.isEnabled) return isPrefixConfirmed ? null : writeLogSummary(log)
+    return epochSync.hasSynced(leaderEpoch) ? null : writeLogReport(epochSync.report)
   }
 
   get isPersisted(): boolean {
@@ -198,7 +204,10 @@ export class FollowedPartition implements FollowerListener {
       response.divergingEpoch === null &&
       leaderEpoch === this.#machine.leaderEpoch
     if (isAccepted && response.isHighWatermarkCurrent && this.#machine.fetchOffset >= response.highWatermark)
-      this.partition.markVerified()
+      this.partition.onCaughtUp()
+    // Appended records would be of the leader's epoch, and make the entry unnecessary.
+    if (response.hasReachedEpoch && this.#machine.isPrefixConfirmed && this.isAt(leaderEpoch, fetchOffset))
+      this.partition.epochSync.sync(leaderEpoch)
     if (this.#machine.phase !== 'truncating') this.#releaseRecords()
   }
 
@@ -229,7 +238,7 @@ export class FollowedPartition implements FollowerListener {
     if (!this.#isClosed) this.#owner.onPersisted(this)
   }
 
-  onTruncated(): void {
+  onPositionChanged(): void {
     if (!this.#isClosed) this.#owner.onStateChanged(this)
   }
 
@@ -257,7 +266,8 @@ export class FollowedPartition implements FollowerListener {
         this.#append()
         return
       case 'truncate-to':
-        if (!this.#setCorruptLogAside()) this.#truncate((log, done) => log.truncateTo(effect.offset, done))
+        if (!this.#setCorruptLogAside())
+          this.#truncate(effect.offset, (log, done) => log.truncateTo(effect.offset, done))
         return
       case 'restart-at':
         this.#restartAt(effect.offset)
@@ -294,7 +304,7 @@ export class FollowedPartition implements FollowerListener {
     const fields = { ...this.#logFields, offset, highWatermark }
     const lacks = `The leader of ${topic}-${index} lacks committed records from offset ${offset}`
     this.#metrics.truncationsBelowHighWatermark.add()
-    if (this.partition.moveToStray())
+    if (this.partition.moveToStray(true))
       this.#world.log.error(
         `${lacks}. This replica keeps its log as a -stray directory and copies the leader's.`,
         fields,
@@ -307,7 +317,7 @@ export class FollowedPartition implements FollowerListener {
     if (
       isElectable ||
       log.corruption?.replaceableEpoch !== this.#machine.leaderEpoch ||
-      !this.partition.moveToStray()
+      !this.partition.moveToStray(false)
     )
       return false
     this.#world.log.warn(
@@ -372,11 +382,12 @@ export class FollowedPartition implements FollowerListener {
   #restartAt(offset: number): void {
     const restart = this.#records?.restart
     const producers = restart?.offset === offset ? restart.producers : []
-    this.#truncate((log, done) => log.truncateFullyAndStartAt(offset, done, producers))
+    this.#truncate(offset, (log, done) => log.truncateFullyAndStartAt(offset, done, producers))
   }
 
-  #truncate(truncate: (log: Partition['log'], done: () => void) => void): void {
+  #truncate(offset: number, truncate: (log: Partition['log'], done: () => void) => void): void {
     this.partition.truncate(
+      offset,
       truncate,
       () => this.#nowMs(),
       () => this.#receive({ type: 'truncated' }),

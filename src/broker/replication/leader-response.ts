@@ -1,7 +1,7 @@
 /** Converts one partition of a Fetch response or of a push for the follower's state machine. */
 import type { LeaderResponse } from '../../coordination/replication/follower-events.ts'
 import type { FetchResponse } from '../../protocol/messages/fetch.ts'
-import { type LogRestart, readPurgeMark, readRestart } from '../fetch/follower-tags.ts'
+import { hasReachedEpoch, type LogRestart, readPurgeMark, readRestart } from '../fetch/follower-tags.ts'
 
 type FetchedPart = FetchResponse['responses'][number]['partitions'][number]
 
@@ -24,6 +24,7 @@ export function leaderResponseOf(
     logStartOffset: Number(part.logStartOffset),
     divergingEpoch: hasDiverged ? { epoch: diverging.epoch, endOffset: Number(diverging.endOffset) } : null,
     hasRecords: part.records !== null && part.records.length > 0,
+    hasReachedEpoch: hasReachedEpoch(part._unknownTaggedFields),
     purgeMark: readPurgeMark(part._unknownTaggedFields),
     restart: readRestart(part._unknownTaggedFields),
   }

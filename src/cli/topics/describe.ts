@@ -47,14 +47,33 @@ async function changedConfigs(cluster: Cluster, topic: string): Promise<ConfigEn
   }
 }
 
-/** Returns null if the partition has no leader to query. */
-function offsetOf(
+interface Offsets {
+  readonly startOffset: number | null
+  readonly endOffset: number | null
+}
+
+const NO_OFFSETS: Offsets = { startOffset: null, endOffset: null }
+
+/** A partition without a leader that serves has no offsets, but the rest of its description helps to find out why. */
+async function fetchOffsets(
+  { terminal }: CliContext,
   cluster: Cluster,
   topic: string,
   { partitionIndex, leaderId }: PartitionDescription,
-  timestamp: bigint,
-): Promise<number> | null {
-  return leaderId < 0 ? null : lookUpOffset(cluster, topic, partitionIndex, timestamp)
+): Promise<Offsets> {
+  if (leaderId < 0) return NO_OFFSETS
+  try {
+    const startOffset = await lookUpOffset(cluster, topic, partitionIndex, EARLIEST)
+    return { startOffset, endOffset: await lookUpOffset(cluster, topic, partitionIndex, LATEST) }
+  } catch (error) {
+    if (!(error instanceof ClientError) || !error.retriable) throw error
+    const advice = `\`sluice explain partition ${topic} ${partitionIndex}\` shows why`
+    warn(
+      terminal,
+      `broker ${leaderId} returned no offsets for ${topic}-${partitionIndex} (${error.code}); ${advice}`,
+    )
+    return NO_OFFSETS
+  }
 }
 
 async function describe(context: CliContext, cluster: Cluster, topic: string): Promise<Description> {
@@ -79,8 +98,7 @@ async function describe(context: CliContext, cluster: Cluster, topic: string): P
       isrIds: partition.isrNodes,
       elrIds: partition.eligibleLeaderReplicas ?? [],
       lastKnownElrIds: partition.lastKnownElr ?? [],
-      startOffset: await offsetOf(cluster, topic, partition, EARLIEST),
-      endOffset: await offsetOf(cluster, topic, partition, LATEST),
+      ...(await fetchOffsets(context, cluster, topic, partition)),
       ...sizesOf?.(topic, [partition]),
     })),
   )

@@ -167,6 +167,8 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'replica.silence.timeout.ms':
     'Time without a fetch, at least 500, after which a follower that delays a write leaves the ISR. Unused if `replica.lag.time.max.ms` is set.',
   'replica.socket.timeout.ms': "Timeout of a follower's requests.",
+  'restarted.leader.wait.ms':
+    'How long a replica that is elected after a restart waits for another one to compare logs with, or `-1` for no limit. One that has lost records always waits.',
   'sasl.server.max.receive.size': 'Largest request before a SASL login.',
   'security.downgrade.enable':
     'Lets a node start [with less security](../secure/security.md#removing-security) than it last ran with.',

@@ -29,8 +29,15 @@ export const impairmentCauses = [
   'disk-slow',
   'clock-skewed',
   'log-corrupt',
+  'leader-waiting',
+  'records-kept-aside',
 ] as const
 export type ImpairmentCause = (typeof impairmentCauses)[number]
+
+export interface ImpairedPartition {
+  readonly topic: string
+  readonly partition: number
+}
 
 export interface Impairment {
   readonly cause: ImpairmentCause
@@ -42,6 +49,8 @@ export interface Impairment {
   readonly peers?: readonly number[]
   /** For `log-corrupt`: the first of its ranges. */
   readonly corruptions?: readonly Corruption[]
+  /** For `leader-waiting` and `records-kept-aside`: the first of its partitions. */
+  readonly partitions?: readonly ImpairedPartition[]
 }
 
 export const METADATA_STALLED: Impairment = {
@@ -83,8 +92,8 @@ function readImpairments(image: MetadataImage): Impairments {
     const current = impairmentCauses.flatMap((cause): Impairment[] => {
       const stored: StoredImpairment | null = JSON.parse(values.get(cause) ?? 'null')
       if (stored?.brokerEpoch !== brokerEpoch) return []
-      const { message, directoryIds, peers, corruptions } = stored
-      return [{ cause, message, directoryIds, ...(peers && { peers }), ...(corruptions && { corruptions }) }]
+      const { brokerEpoch: _, ...details } = stored
+      return [{ cause, ...details }]
     })
     if (current.length > 0) found.set(brokerId, current)
   }
@@ -108,18 +117,20 @@ export function hasImpairment(impairments: Impairments, brokerId: number, cause:
 
 /**
  * The other causes move nothing. `disk-slow` is a stall that the other brokers share, a skewed clock delays only expiry, and
- * a corrupt log serves its other records.
+ * the rest concern single logs.
  */
-export type ReplicaImpairment = Impairment & {
-  readonly cause: Exclude<ImpairmentCause, 'disk-slow' | 'clock-skewed' | 'log-corrupt'>
-}
+const replicaCauses = [
+  'disk-failed',
+  'disk-stalled',
+  'disk-full',
+  'metadata-stalled',
+  'broker-unreachable',
+] as const
+
+export type ReplicaImpairment = Impairment & { readonly cause: (typeof replicaCauses)[number] }
 
 function stopsReplicas(impairment: Impairment): impairment is ReplicaImpairment {
-  return (
-    impairment.cause !== 'disk-slow' &&
-    impairment.cause !== 'clock-skewed' &&
-    impairment.cause !== 'log-corrupt'
-  )
+  return replicaCauses.some((cause) => cause === impairment.cause)
 }
 
 /** Whether no replica on the broker can work, in any of its log directories. */

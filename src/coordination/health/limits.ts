@@ -8,6 +8,8 @@ export const healthLimits = {
   settleMs: 500,
   /** With the longest topic names, this many corrupt ranges still fit a config value. */
   reportedCorruptionsMax: 50,
+  /** The same for the partitions that an impairment lists. */
+  reportedPartitionsMax: 100,
   /** A stall counts only if it is this many times as long as the recent disk delays of the other brokers. */
   outlierFactor: 4,
   /** How long the metadata log of a broker whose disk is known to be stalled may stand still. */

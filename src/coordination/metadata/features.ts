@@ -31,7 +31,11 @@ export const TRANSACTION_FEATURE = 'transaction.version'
 /** 1 lets brokers acknowledge small appends from the journal of their log directory. */
 export const JOURNAL_FEATURE = 'sluice.journal'
 
-/** Kafka refuses a metadata log with a feature that it does not know. So the journal's level is stored as a config of this type. */
+/** 1 ranks the logs of restarted replicas by their synced epochs. */
+export const SYNCED_EPOCHS_FEATURE = 'sluice.synced.epochs'
+
+/** Kafka refuses a metadata log with a feature that it does not know. So these levels are stored as configs of a private type. */
+export const PRIVATE_FEATURES: readonly string[] = [JOURNAL_FEATURE, SYNCED_EPOCHS_FEATURE]
 export const PRIVATE_FEATURE_RESOURCE_TYPE = 120
 
 /** The quorum stores this level in control records. It is not in the image. */
@@ -45,6 +49,7 @@ export const supportedFeatures: readonly FeatureRange[] = [
   { name: 'metadata.version', min: 7, max: METADATA_VERSION },
   { name: SHARE_FEATURE, min: 0, max: 1 },
   { name: JOURNAL_FEATURE, min: 0, max: 1 },
+  { name: SYNCED_EPOCHS_FEATURE, min: 0, max: 1 },
   { name: STREAMS_FEATURE, min: 0, max: 1 },
   { name: TRANSACTION_FEATURE, min: 0, max: 2 },
 ]

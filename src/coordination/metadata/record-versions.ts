@@ -8,9 +8,9 @@
 import { encodeMetadataRecord } from '../../protocol/stored/metadata.ts'
 import {
   ELIGIBLE_LEADERS_FEATURE,
-  JOURNAL_FEATURE,
   METADATA_VERSION,
   PRIVATE_FEATURE_RESOURCE_TYPE,
+  PRIVATE_FEATURES,
 } from './features.ts'
 import type { MetadataImage } from './image/image.ts'
 import type { MetadataRecord, RegisterBrokerRecord } from './record.ts'
@@ -68,7 +68,7 @@ export function asStored(record: MetadataRecord, features: FinalizedLevels): Met
   switch (record.type) {
     case 'FeatureLevelRecord': {
       const { name, featureLevel } = record.value
-      if (name !== JOURNAL_FEATURE) return record
+      if (!PRIVATE_FEATURES.includes(name)) return record
       const value = {
         resourceType: PRIVATE_FEATURE_RESOURCE_TYPE,
         resourceName: '',

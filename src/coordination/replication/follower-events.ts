@@ -33,6 +33,8 @@ export interface LeaderResponse {
   /** Null unless the follower's log has diverged from the leader's. */
   readonly divergingEpoch: { readonly epoch: number; readonly endOffset: number } | null
   readonly hasRecords: boolean
+  /** The fetch offset is at or past the start of the leader's epoch, which the follower has yet to sync. */
+  readonly hasReachedEpoch?: boolean
   /** Set if the leader has purged tombstones or markers at or above the fetch offset. Older leaders never set it. */
   readonly purgeMark?: LeaderPurgeMark | null
   /** Where the log of a tiered partition starts if it must be emptied. */

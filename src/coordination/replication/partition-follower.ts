@@ -101,9 +101,9 @@ export class PartitionFollower {
     return this.#phase.name
   }
 
-  /** Whether the next fetch carries a log summary. A valid log sends one until the leader has accepted a fetch. */
-  get reportsSummary(): boolean {
-    return this.#phase.name === 'fetching' && !this.#isPrefixConfirmed
+  /** Whether the current leader has confirmed that this log is a prefix of its own. */
+  get isPrefixConfirmed(): boolean {
+    return this.#isPrefixConfirmed
   }
 
   get nextRequest(): FollowerRequest {

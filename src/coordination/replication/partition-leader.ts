@@ -51,6 +51,8 @@ export interface LeaderSettings {
   readonly lagMsMax: number
   /** `unclean.leader.election.enable` */
   readonly allowsUnclean?: boolean
+  /** `restarted.leader.wait.ms`, or -1 for no limit. */
+  readonly restartWaitMs: number
 }
 
 export type LeaderEvent =
@@ -297,7 +299,8 @@ export class PartitionLeader {
       lowest = Math.min(lowest, endOffset)
     }
 
-    if (lowest <= this.#highWatermark) return this.#maybeRemoveSilent()
+    // A leader commits the records of earlier epochs all at once, when every member has synced this epoch (`log-position.ts`).
+    if (lowest <= this.#highWatermark || lowest < this.#epochStartOffset) return this.#maybeRemoveSilent()
     if (!this.#hasMinIsr()) {
       // Consumers must not see records that the eligible leader replicas may lack (KIP-966). Producers get an
       // error.

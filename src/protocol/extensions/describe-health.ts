@@ -66,6 +66,14 @@ export const describeHealth = api({
     }),
     /** The first ranges of each broker with the impairment `log-corrupt`. */
     corruptions: array(struct({ brokerId: int32(), ...corruptionFields }), { tag: 0, default: [] }),
+    /** The first partitions of each impairment that concerns single partitions. */
+    impairedPartitions: array(
+      struct({ brokerId: int32(), cause: string(), topic: string(), partition: int32() }),
+      {
+        tag: 1,
+        default: [],
+      },
+    ),
   },
 })
 

@@ -72,6 +72,14 @@ export const explain = api({
     ),
     /** Of this broker's replicas of the requested partitions. */
     corruptions: array(struct({ brokerId: int32(), ...corruptionFields }), { tag: 0, default: [] }),
+    /** What else this broker has found about those replicas, whether or not it leads them. */
+    replicaFindings: array(
+      struct({ topic: string(), partition: int32(), cause: string(), message: string() }),
+      {
+        tag: 1,
+        default: [],
+      },
+    ),
   },
 })
 
@@ -109,6 +117,8 @@ export type ReplicationCause =
   | 'replication-corrupt'
   | 'reassignment'
   | 'leader-elected'
+  | 'leader-waiting'
+  | 'records-kept-aside'
   | 'under-min-isr'
 
 export type RetentionCause =

@@ -40,12 +40,14 @@ import {
 } from './meta-properties.ts'
 import { partitionDirName } from './partition-dir-names.ts'
 import { NEW_LOG_FILE, StaleCheckpoints } from './stale-checkpoints.ts'
+import { SyncedEpochs } from './synced-epochs.ts'
 
 export type DirectoryWorld = Pick<World, 'clock' | 'disk' | 'log' | 'random'> & { readonly volumes?: Volumes }
 
 export class LogDirectory {
   readonly path: string
   readonly environment: LogEnvironment
+  readonly syncedEpochs: SyncedEpochs
   readonly #world: DirectoryWorld
   readonly #journalEnvironment: JournalEnvironment
   readonly #checkpoints: DirectoryCheckpoints
@@ -82,6 +84,7 @@ export class LogDirectory {
     this.#world = world
     this.#onFailure = onFailure
     this.#checkpoints = new DirectoryCheckpoints(world.disk, path)
+    this.syncedEpochs = new SyncedEpochs(world, this)
     this.#journalEnvironment = {
       clock: world.clock,
       disk: world.disk,
@@ -139,6 +142,10 @@ export class LogDirectory {
   }
   get isOffline(): boolean {
     return this.#failure !== null
+  }
+  /** Without the lock, another process may own the files. */
+  get isWritable(): boolean {
+    return !this.isOffline && this.#lock !== null
   }
   /** The last shutdown was clean, so the logs need no recovery. */
   get wasClean(): boolean {
@@ -227,6 +234,7 @@ export class LogDirectory {
     this.#wasClean = marker !== null
     this.#brokerEpochAtStop = marker === null ? -1 : decodeCleanShutdown(marker)
     this.#offsets = this.#checkpoints.read()
+    this.syncedEpochs.load()
     this.#hasCurrentMarks = !this.#checkpoints.lacksChecksum()
     // Truncation lowers the recovery point first, so the cleaner offset may predate a truncation.
     for (const [name, offset] of this.#offsets.cleaner ?? [])
@@ -355,8 +363,8 @@ export class LogDirectory {
    * checkpoint.
    */
   #writeWithRetry(kind: CheckpointKind, done: () => void): void {
-    // Without the lock, another process may own the file. The log is closed, so it will not truncate.
-    if (this.isOffline || this.#lock === null) {
+    // The log is closed, so it will not truncate.
+    if (!this.isWritable) {
       done()
       return
     }

@@ -83,13 +83,13 @@ const UNCHECKPOINTED: LogCheckpoints = {
 }
 
 export class LogManager {
+  readonly strays: StrayLogs
   readonly #world: StorageWorld
   readonly #options: LogManagerOptions
   readonly #directories: LogDirectory[]
   readonly #logs = new Map<string, Log>()
   readonly #directoryOf = new WeakMap<Log, LogDirectory>()
   readonly #deleter: PartitionDeleter
-  readonly #strays: StrayLogs
   readonly #shortened = new WeakSet<PartitionLog>()
   #isRunning = false
   #checkpointTimer: Timer | null = null
@@ -104,7 +104,7 @@ export class LogManager {
     this.#world = world
     this.#options = options
     this.#deleter = new PartitionDeleter(world, this)
-    this.#strays = new StrayLogs(world.disk)
+    this.strays = new StrayLogs(world.disk)
     const shared = {
       files: new OpenFiles(world.disk, options.openFilesMax),
       buffers: new BufferPool(),
@@ -157,7 +157,7 @@ export class LogManager {
   async load(): Promise<LoadedLogs> {
     const duplicates: string[] = []
     await loadLogDirectories(this.#world, this.#directories, (directory, name, parsed) => {
-      if (parsed.kind === 'stray') this.#strays.add(directory, name, parsed.partition)
+      if (parsed.kind === 'stray') this.strays.add(directory, name, parsed)
       else this.#openPartitionDir(directory, name, parsed, duplicates)
     })
     return this.#finishLoading(duplicates)
@@ -216,7 +216,7 @@ export class LogManager {
   restoreStray(topic: string, partition: number, topicId: string): void {
     const current = this.log(topic, partition)
     if (current !== null && current.logEndOffset > 0) return
-    const stray = this.#strays.take(topicId, partition)
+    const stray = this.strays.take(topicId, partition)
     if (stray === null) return
     if (current !== null) this.remove(current, 'stray')
     const { directory, path } = stray

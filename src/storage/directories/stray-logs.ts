@@ -1,8 +1,23 @@
-/** The `-stray` directories found at startup. One of them may be the only copy of an assigned replica. */
+/**
+ * The `-stray` directories that matter: those found at startup, one of which may be the only copy of an assigned replica, and those
+ * with committed records that the partition has lost.
+ */
 import { type Disk, joinPath } from '../../runtime/disk.ts'
+import { catchDiskError, isTransient } from '../disk-errors.ts'
+import type { Log } from '../log/log.ts'
 import { readTopicId } from '../log/metadata-files.ts'
 import { hasRecords } from './directory-inspection.ts'
 import type { LogDirectory } from './log-directory.ts'
+import type { PartitionDirName } from './partition-dir-names.ts'
+
+/** An empty file that marks a stray log with committed records that its leader lacked. */
+const COMMITTED_RECORDS_FILE = 'committed-records'
+
+export interface KeptRecords {
+  readonly topic: string
+  readonly partition: number
+  readonly path: string
+}
 
 export interface StrayLog {
   readonly directory: LogDirectory
@@ -12,21 +27,48 @@ export interface StrayLog {
 export class StrayLogs {
   readonly #disk: Disk
   readonly #logs = new Map<string, StrayLog & { readonly sizeBytes: number }>()
+  #kept: KeptRecords[] = []
 
   constructor(disk: Disk) {
     this.#disk = disk
   }
 
   /** Keeps the largest of several strays of one partition. Throws `DiskError`. */
-  add(directory: LogDirectory, name: string, partition: number): void {
+  add(directory: LogDirectory, name: string, { topic, partition }: PartitionDirName): void {
     const disk = this.#disk
     const path = joinPath(directory.path, name)
     if (!hasRecords(disk, path)) return
+    if (this.#isMarked(path)) this.#kept.push({ topic, partition, path })
     const key = `${readTopicId(disk, path)}-${partition}`
     let sizeBytes = 0
     for (const file of disk.list(path)) sizeBytes += disk.status(joinPath(path, file.name))?.sizeBytes ?? 0
     if (sizeBytes > (this.#logs.get(key)?.sizeBytes ?? -1))
       this.#logs.set(key, { directory, path, sizeBytes })
+  }
+
+  /** Marks the log, and has `moveAside` rename it. The mark comes first, so that a crash cannot hide the records. */
+  keepCommitted({ topic, partition, state }: Log, moveAside: () => void): void {
+    const failure = catchDiskError(() => {
+      this.#disk.open(joinPath(state.dir, COMMITTED_RECORDS_FILE), 'create').close()
+      this.#disk.syncDirectorySync(state.dir)
+    })
+    // The caller logs the loss in any case.
+    if (failure !== null && !isTransient(failure)) state.environment.directoryFailed(failure)
+    moveAside()
+    this.#kept.push({ topic, partition, path: state.dir })
+  }
+
+  /** The marked strays that the operator has neither removed nor moved. */
+  keptRecords(): readonly KeptRecords[] {
+    // A directory that cannot be read may still be there, so an error changes nothing.
+    catchDiskError(() => {
+      this.#kept = this.#kept.filter(({ path }) => this.#isMarked(path))
+    })
+    return this.#kept
+  }
+
+  #isMarked(path: string): boolean {
+    return this.#disk.status(joinPath(path, COMMITTED_RECORDS_FILE)) !== null
   }
 
   /** Returns each stray at most once. */

@@ -125,7 +125,7 @@ it('a replica that lost its directory waits as long as the other replica is down
     Promise.all(simulation.nodes.filter((node) => node !== other).map((node) => node.start())),
   )
   await expect(endOffset()).rejects.toThrow()
-  expect(log()).toContain('is missing data on this broker and waits for another replica')
+  expect(log()).toContain(`t-0 waits without a time limit for node ${other.id}, because it has lost records`)
   await simulation.start()
   expect(await endOffset()).toBe(RECORDS)
 })

@@ -1,6 +1,7 @@
 /** Replicas whose log could not be created because the disk was full. */
 
 import { expect, it } from 'vitest'
+import { noSyncedEpochs } from '../../../src/broker/partitions/epoch-sync.ts'
 import { type LogStore, PartitionRegistry } from '../../../src/broker/partitions/partition-registry.ts'
 import { emptyImage, topicByName } from '../../../src/coordination/metadata/image/image.ts'
 import { deltaBetween } from '../../../src/coordination/metadata/image/image-delta.ts'
@@ -112,6 +113,7 @@ it('is created despite a failed directory if it is newly assigned', () => {
     delete() {},
     moveToStray() {},
     lostRecords: () => false,
+    syncedEpochs: noSyncedEpochs,
     hasOfflineDirectory: true,
   }
   const settings = { number: () => 0, logConfig: () => defaultLogConfig, leaderSettings: () => SETTINGS }

@@ -19,6 +19,7 @@ import { produceHandler } from '../../../src/broker/handlers/produce.ts'
 import { replicaPushHandler } from '../../../src/broker/handlers/replica-push.ts'
 import { TopicTraffic } from '../../../src/broker/monitoring/topic-traffic.ts'
 import { Listeners } from '../../../src/broker/network/listeners.ts'
+import { PartitionLogStore } from '../../../src/broker/node/partition-log-store.ts'
 import type { Partition } from '../../../src/broker/partitions/partition.ts'
 import type { IsrProposal, PartitionController } from '../../../src/broker/partitions/partition-controller.ts'
 import { PartitionRegistry } from '../../../src/broker/partitions/partition-registry.ts'
@@ -111,6 +112,7 @@ export class ReplicaNode {
       delete: (topic: string, index: number) => storage.manager.delete(topic, index),
       moveToStray: (topic: string, index: number) => storage.manager.delete(topic, index),
       lostRecords: () => false,
+      syncedEpochs: new PartitionLogStore(storage.manager, silentLog, () => []).syncedEpochs,
       hasOfflineDirectory: false,
     }
     const replication = { controller, following: this.fetchers }

@@ -7,7 +7,7 @@ import type {
 } from '../../../src/coordination/replication/partition-leader.ts'
 import type { ManagedWorld } from '../../storage/support/managed-world.ts'
 
-export const SETTINGS: LeaderSettings = { insyncReplicasMin: 1, lagMsMax: 30_000 }
+export const SETTINGS: LeaderSettings = { insyncReplicasMin: 1, lagMsMax: 30_000, restartWaitMs: 5_000 }
 
 /** Ignores all requests. */
 const noopController: PartitionController = { proposeIsr() {}, resign() {} }

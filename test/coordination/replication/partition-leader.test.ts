@@ -43,6 +43,12 @@ function highWatermarks(effects: readonly LeaderEffect[]): number[] {
   return effects.flatMap((effect) => (effect.type === 'advance-high-watermark' ? [effect.offset] : []))
 }
 
+it('commits the records of earlier epochs only when every member has reached the start of this one', () => {
+  const machine = leader({ isr: [1, 2] }, 10)
+  expect(highWatermarks(machine.receive(fetches(2, 9)))).toEqual([])
+  expect(highWatermarks(machine.receive(fetches(2, 10)))).toEqual([10])
+})
+
 describe('one replica', () => {
   const alone = { replicas: [1], isr: [1] }
 
@@ -235,7 +241,8 @@ describe('ISR shrink', () => {
   })
 
   it('ignores a delayed fetch from an earlier incarnation', () => {
-    const machine = leader({ isr: [1, 2] }, 10)
+    const machine = leader({ isr: [1, 2] })
+    machine.receive(persisted(10))
     machine.receive(fetches(2, 3, 0, 20n))
     expect(machine.receive(fetches(2, 10, 0, 12n))).toEqual([])
     expect(machine.highWatermark).toBe(3)
@@ -399,7 +406,8 @@ describe('metadata updates', () => {
   })
 
   it('drop removed replicas and assume nothing about new ones', () => {
-    const machine = leader({ isr: [1, 2] }, 10)
+    const machine = leader({ isr: [1, 2] })
+    machine.receive(persisted(10))
     const moved = partition({ replicas: [1, 4], isr: [1, 4], partitionEpoch: 8 })
     machine.receive({ type: 'partition-committed', partition: moved, nowMs: 0 })
     expect(machine.receive(fetches(2, 10))).toEqual([])

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
 import { quorumOf } from '../../../src/client/internal.ts'
+import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
 import { createTopic } from '../../client/admin-calls.ts'
 import { replicaCluster } from './replica-cluster.ts'
 
@@ -18,29 +19,32 @@ it('a voter that returns with an older disk gets the metadata again from the sam
   expect(node.segmentBytes('t', 0).includes('value')).toBe(true)
 })
 
-/** Node 1 returns with only the first record, while node 2 is down with all three. Node 3 has `laggingCount` of them. */
-async function leaderWithOlderDisk(how: 'stopped' | 'killed', laggingCount: 1 | 2) {
-  const cluster = await replicaCluster({ nodes: 5, replicas: [1, 2, 3] })
+/**
+ * Node 1 returns with only the first of three records, while node 2 is down with all. Node 3 has `laggingCount` of them, and knows
+ * that they are committed.
+ */
+async function leaderWithOlderDisk(laggingCount: 1 | 2, settings = {}) {
+  const cluster = await replicaCluster({ nodes: 5, replicas: [1, 2, 3], settings })
   const { simulation, write } = cluster
   const [leader, eligible, lagging] = simulation.nodes
-  const end = (node) => (how === 'killed' ? node.kill() : simulation.settled(node.stop()))
+  const stop = async (node) => {
+    await simulation.pass(1_000)
+    await simulation.settled(node.stop())
+  }
   await write('key', 'first')
-  await simulation.settled(leader.stop())
+  await stop(leader)
   const older = leader.copyDisk()
   await simulation.settled(leader.start())
   await cluster.makeLeader(1)
-  if (laggingCount === 1) await end(lagging)
+  if (laggingCount === 1) await stop(lagging)
   await write('key', 'second')
-  // Only a node that is stopped stores a current high watermark.
-  if (how === 'stopped') await simulation.pass(1_000)
-  if (laggingCount === 2) await end(lagging)
+  if (laggingCount === 2) await stop(lagging)
   await write('key', 'third')
-  await end(eligible)
+  await stop(eligible)
 
   leader.kill()
   leader.disk = older
   await simulation.settled(Promise.all([leader.start(), lagging.start()]))
-  await simulation.pass(10_000)
   return cluster
 }
 
@@ -51,12 +55,107 @@ async function expectThirdAfterReturn({ simulation, until, partition }) {
   expect(hasThird).toEqual([true, true, true])
 }
 
-it.each(['stopped'] as const)(
-  'a leader with an older disk waits for the eligible replica, and does not yield to one that lags and was %s',
-  async (how) => {
-    const cluster = await leaderWithOlderDisk(how, 2)
-    expect((await cluster.partition()).isrNodes).not.toContain(3)
-    expect(cluster.log()).toContain('t-0 is missing data on this broker and waits')
-    await expectThirdAfterReturn(cluster)
-  },
-)
+const healthOf = async ({ sluice }, node: number) =>
+  JSON.parse((await sluice(`cluster health -o json --bootstrap node-${node}:9092`)).output)
+const findingsOf = async ({ sluice }) =>
+  JSON.parse((await sluice('explain partition t 0 -o json')).output).findings
+
+it('loses nothing if the eligible replica returns within the wait', async () => {
+  const cluster = await leaderWithOlderDisk(1)
+  await cluster.simulation.pass(3_000)
+  await expectThirdAfterReturn(cluster)
+})
+
+it.each([
+  ["a follower's high watermark proves the loss", 2, {}],
+  ['the config sets no limit', 1, { 'restarted.leader.wait.ms': '-1' }],
+] as const)('waits for the eligible replica without a limit if %s', async (_, laggingCount, settings) => {
+  const cluster = await leaderWithOlderDisk(laggingCount, settings)
+  await cluster.simulation.pass(30_000)
+  expect((await cluster.partition()).isrNodes).toEqual([1])
+  await expectThirdAfterReturn(cluster)
+})
+
+it('names the awaited node and the ways out in health, explain and the log, and still describes the topic', async () => {
+  const cluster = await leaderWithOlderDisk(2)
+  await cluster.simulation.pass(3_000)
+  const wait = 'waits without a time limit for node 2, because it has lost records'
+  const waysOut = /Start the awaited node, or replace it.*unclean\.leader\.election\.enable=true/
+
+  const health = await healthOf(cluster, 4)
+  expect(health).toMatchObject({ offlineCount: 1, partitions: [{ topic: 't', state: 'offline' }] })
+  const problem = health.problems.find((one) => one.startsWith('Node 1 is impaired'))
+  expect(problem).toContain(`1 partition serves no reads or writes while this node ${wait}`)
+  expect(problem).toMatch(waysOut)
+  expect(problem).toMatch(/Affected: t-0\.$/)
+
+  expect(await findingsOf(cluster)).toMatchObject([
+    {
+      cause: 'leader-waiting',
+      message: expect.stringContaining(wait),
+      remedy: expect.stringMatching(waysOut),
+    },
+  ])
+  expect(cluster.log().split(`warn Partition t-0 ${wait}`)).toHaveLength(2)
+
+  const described = await cluster.sluice('topic describe t -o json')
+  expect(described).toMatchObject({ exitCode: 0, errors: expect.stringContaining('explain partition t 0') })
+  expect(described.output).toMatch(/"elr": ?"2"[\s\S]*"endOffset": ?null/)
+
+  await expectThirdAfterReturn(cluster)
+  await cluster.simulation.pass(2_000)
+  expect((await healthOf(cluster, 4)).problems).toEqual([])
+})
+
+it('continues with the fullest replica once the awaited node is replaced with an empty one', async () => {
+  const { simulation, write, until, partition } = await leaderWithOlderDisk(2)
+  await simulation.pass(10_000)
+  simulation.node(2).wipe()
+  await simulation.settled(simulation.node(2).start())
+  await until(async () => (await partition()).isrNodes.length === 3)
+  await write('key', 'fourth')
+  expect(simulation.node(1).segmentBytes('t', 0).toString()).toMatch(/first.*second.*fourth/s)
+})
+
+it('continues with the fullest replica once the topic accepts a loss, also without a limit on the wait', async () => {
+  const { simulation, write, sluice } = await leaderWithOlderDisk(2, { 'restarted.leader.wait.ms': '-1' })
+  await simulation.pass(10_000)
+  expect(await sluice('topic alter t --set unclean.leader.election.enable=true')).toMatchObject({
+    exitCode: 0,
+  })
+  await write('key', 'fourth')
+  expect(simulation.node(1).segmentBytes('t', 0).toString()).toMatch(/first.*second.*fourth/s)
+})
+
+it('keeps the records of a replica that returns too late, and reports them until the operator has removed them', async () => {
+  const cluster = await leaderWithOlderDisk(1)
+  const { simulation, write, untilInSync, log } = cluster
+  await write('key', 'fourth')
+  expect(log()).toContain('t-0 continues at offset 1 without comparing its log with node 2')
+  const node = simulation.node(2)
+  await simulation.settled(node.start())
+  await untilInSync(2)
+
+  const stray = `/data/${node.disk.list('/data').find(({ name }) => name.endsWith('-stray'))?.name}`
+  expect(contentOf(node.disk, `${stray}/${'0'.repeat(20)}.log`)?.toString()).toMatch(/second.*third/s)
+  const expectReport = async () => {
+    await simulation.pass(2_000)
+    expect((await healthOf(cluster, 4)).problems).toEqual([
+      expect.stringMatching(
+        /^Node 2 is impaired: it keeps committed records.* 1 stray directory.*Affected: t-0\.$/,
+      ),
+    ])
+    expect((await findingsOf(cluster))[0]).toMatchObject({
+      cause: 'records-kept-aside',
+      message: expect.stringContaining(stray),
+    })
+  }
+  await expectReport()
+  await simulation.settled(node.stop())
+  await simulation.settled(node.start())
+  await expectReport()
+
+  node.disk.removeDirectory(stray)
+  await simulation.pass(2_000)
+  expect((await healthOf(cluster, 4)).problems).toEqual([])
+})

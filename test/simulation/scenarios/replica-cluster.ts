@@ -6,6 +6,7 @@ import { Producer } from '../../../src/client/producer/producer.ts'
 import { promiseTurn } from '../../../src/runtime/node/timers/promise-turn.ts'
 import type { SimulationHooks } from '../../../src/simulation/simulated-node.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
+import { sluiceIn } from '../../cli/simulated-terminal.ts'
 import { createTopic, reassign } from '../../client/admin-calls.ts'
 import { untilIn } from '../../support/wait.ts'
 
@@ -65,6 +66,17 @@ export async function replicaCluster({
     until,
     untilInSync,
     assign,
+    /** Runs a command of the CLI. */
+    sluice: (words: string) =>
+      sluiceIn(
+        {
+          nodes: simulation.nodes.map(({ id }) => id),
+          client: () => client,
+          nowMs: client.world.clock.wallMs(),
+          settled: (work) => simulation.settled(work),
+        },
+        words,
+      ),
     log: () => simulation.transcript.lines.join('\n'),
     write: (key: string, value: string | null) => simulation.settled(producer.send('t', { key, value })),
     async makeLeader(node: number) {

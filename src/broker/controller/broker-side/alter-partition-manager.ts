@@ -16,7 +16,7 @@ import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
 import type { IsrProposal, PartitionController } from '../../partitions/partition-controller.ts'
 import { alterPartitionCommand } from '../commands/alter-partition-command.ts'
-import { writeLostReplicas } from '../commands/broker-tags.ts'
+import { HAND_OVER, writeLostReplicas } from '../commands/broker-tags.ts'
 import type { Controller } from '../controller.ts'
 import { RetryBackoff } from './retry-backoff.ts'
 
@@ -160,14 +160,14 @@ export class AlterPartitionManager implements PartitionController {
       brokerEpoch: this.#dependencies.brokerEpoch(),
       topics: [...Map.groupBy(batch, ({ topicId }) => topicId)].map(([topicId, ofTopic]) => ({
         topicId,
-        partitions: ofTopic.map(({ partition, leaderEpoch, partitionEpoch, isr, lost }) => ({
+        partitions: ofTopic.map(({ partition, leaderEpoch, partitionEpoch, isr, lost, isHandOver }) => ({
           partitionIndex: partition,
           leaderEpoch,
           newIsr: [],
           newIsrWithEpochs: isr,
           leaderRecoveryState: 0,
           partitionEpoch,
-          _unknownTaggedFields: writeLostReplicas(lost),
+          _unknownTaggedFields: isHandOver ? [HAND_OVER] : writeLostReplicas(lost),
         })),
       })),
     }

@@ -3,7 +3,7 @@
  */
 import { decideAlterPartition } from '../../../coordination/metadata/decide/alter-partition.ts'
 import { alterPartition } from '../../../protocol/messages/alter-partition.ts'
-import { readLostReplicas } from './broker-tags.ts'
+import { isHandOver, readLostReplicas } from './broker-tags.ts'
 import { decisionCommand } from './command.ts'
 
 export const alterPartitionCommand = decisionCommand(alterPartition, {
@@ -11,6 +11,7 @@ export const alterPartitionCommand = decisionCommand(alterPartition, {
     decideAlterPartition(image, request, {
       ...node,
       lostBy: ({ _unknownTaggedFields: fields }) => readLostReplicas(fields),
+      isHandOver: ({ _unknownTaggedFields: fields }) => isHandOver(fields),
     }),
   errorResponse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, topics: [] }),
   timeoutMs: () => 5_000,

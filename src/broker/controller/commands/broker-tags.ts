@@ -29,6 +29,7 @@ const brokerReport = message({
         message: string(),
         directoryIds: array(uuid(), { nullable: true }),
         corruptions: array(struct(corruptionFields), { tag: 0, default: [] }),
+        partitions: array(struct({ topic: string(), partition: int32() }), { tag: 1, default: [] }),
       }),
     ),
     diskStalledMs: int32(),
@@ -57,7 +58,7 @@ export function readBrokerReport(fields: readonly UnknownTaggedField[] | undefin
   const decoded = data === undefined ? null : compile(brokerReport, 0).decode(data)
   if (decoded?.ok !== true) return null
   const problems = decoded.value.problems.flatMap(
-    ({ cause: name, message: text, directoryIds, corruptions }) =>
+    ({ cause: name, message: text, directoryIds, corruptions, partitions }) =>
       impairmentCauses
         .filter((cause) => cause === name)
         .map((cause) => ({
@@ -65,6 +66,7 @@ export function readBrokerReport(fields: readonly UnknownTaggedField[] | undefin
           message: text,
           directoryIds,
           ...(corruptions.length > 0 && { corruptions }),
+          ...(partitions.length > 0 && { partitions }),
         })),
   )
   return { ...decoded.value, problems }
@@ -91,6 +93,13 @@ export function readLostReplicas(fields: readonly UnknownTaggedField[] | undefin
   const ids: number[] = []
   for (let at = 0; at + ID_BYTES <= data.length; at += ID_BYTES) ids.push(data.readInt32BE(at))
   return ids
+}
+
+/** In AlterPartition: the leader hands over to a replica that is ahead, and stays eligible. Earlier releases ignore it. */
+export const HAND_OVER: UnknownTaggedField = { tag: 10_002, data: Buffer.alloc(0) }
+
+export function isHandOver(fields: readonly UnknownTaggedField[] | undefined): boolean {
+  return fields?.some(({ tag }) => tag === HAND_OVER.tag) === true
 }
 
 const RELAXED_FLUSH_TAG = 10_001

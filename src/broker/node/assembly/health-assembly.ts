@@ -44,6 +44,7 @@ export function assembleHealth(
     failingLeaders: (forMs) => fetchers.failingLeaders(forMs),
     clockProblem: () => clusterClock.problem,
     corruptions,
+    leaderWaits: () => partitions.leaderWaits,
     log: world.log,
   })
   const producers = new FencedProducers(legacyProducers, anyErrorResponse)

@@ -8,6 +8,7 @@ import { BackupWatch } from '../../backup/backup-watch.ts'
 import type { BrokerServices } from '../../handlers/common/services.ts'
 import { collectLag } from '../../monitoring/consumer-lag.ts'
 import { collectCorruptRanges, registerCorruptionMetrics } from '../../monitoring/corruption-metrics.ts'
+import { collectLeaderWaits } from '../../monitoring/leader-wait-metrics.ts'
 import { MetadataChangeLog } from '../../monitoring/metadata-change-log.ts'
 import { registerObjectStoreMetrics } from '../../monitoring/object-store-metrics.ts'
 import {
@@ -27,6 +28,7 @@ async function collect(scrape: Scrape, services: BrokerServices, quorum: Cluster
   const { image, isActive } = quorum
   collectDirectories(scrape, world.disk, config.logDirectories)
   if (isActive) collectBrokers(scrape, image)
+  collectLeaderWaits(scrape, partitions.leaderWaits)
   // Until the node has applied its metadata, a dynamic config that hides the names would not be in effect.
   if (partitions.image === null || !settings.boolean('observability.names.enable')) return
   collectCorruptRanges(scrape, nodeId, services.repairs.corruptions)

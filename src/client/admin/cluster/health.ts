@@ -8,7 +8,7 @@ import { brokerError, ClientError } from '../../client-error.ts'
 import type { Cluster } from '../../cluster.ts'
 
 /** Each broker's impairment has the full count. */
-const CORRUPTIONS_LISTED_MAX = 10
+const LISTED_MAX = 10
 
 /** Asks the first broker that responds. Rejects if there is no answer within `timeoutMs`. */
 export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promise<DescribeHealthResponse> {
@@ -38,12 +38,13 @@ export interface HealthFacts
   > {
   readonly unwritableCount?: number
   readonly corruptions?: DescribeHealthResponse['corruptions']
+  readonly impairedPartitions?: DescribeHealthResponse['impairedPartitions']
   readonly nodes: readonly {
     readonly nodeId: number
     readonly hostId?: string | null
     readonly isUp: boolean
     readonly isRejoining?: boolean
-    readonly impairments?: readonly { readonly message: string }[]
+    readonly impairments?: readonly { readonly cause?: string; readonly message: string }[]
   }[]
 }
 
@@ -57,7 +58,20 @@ function downProblems(nodes: HealthFacts['nodes']): string[] {
   })
 }
 
-/** One sentence per problem. Empty if the cluster is healthy. */
+/** A sentence that names the partitions of an impairment, if it has any. */
+function affected(
+  { impairedPartitions = [] }: HealthFacts,
+  nodeId: number,
+  cause: string | undefined,
+): string {
+  const names = impairedPartitions
+    .filter((one) => one.brokerId === nodeId && one.cause === cause)
+    .map(({ topic, partition }) => `${topic}-${partition}`)
+  if (names.length === 0) return ''
+  return ` Affected: ${names.slice(0, LISTED_MAX).join(', ')}${names.length > LISTED_MAX ? ' and more' : ''}.`
+}
+
+/** One entry per problem. Empty if the cluster is healthy. */
 export function healthProblems(health: HealthFacts): string[] {
   const partitions = (count: number, text: string): string[] =>
     count === 0 ? [] : [`${count} ${count === 1 ? 'partition is' : 'partitions are'} ${text}.`]
@@ -68,10 +82,12 @@ export function healthProblems(health: HealthFacts): string[] {
       .filter(({ isRejoining }) => isRejoining)
       .map(({ nodeId }) => `Node ${nodeId} has a new disk, and cannot vote yet.`),
     ...health.nodes.flatMap(({ nodeId, impairments = [] }) =>
-      impairments.map(({ message }) => `Node ${nodeId} is impaired: ${message}.`),
+      impairments.map(
+        ({ cause, message }) => `Node ${nodeId} is impaired: ${message}.${affected(health, nodeId, cause)}`,
+      ),
     ),
     ...(health.corruptions ?? [])
-      .slice(0, CORRUPTIONS_LISTED_MAX)
+      .slice(0, LISTED_MAX)
       .map((one) => `${corruptionText(one.brokerId, one)}. ${corruptionRemedy(one)}`),
     ...partitions(health.offlineCount, 'offline'),
     ...partitions(health.underMinIsrCount, 'below min ISR, so writes with acks=all fail'),

@@ -1,4 +1,5 @@
 /** The results of `sluice explain`, and the remedy for each cause. */
+import { KEPT_RECORDS_REMEDY, LEADER_WAIT_REMEDY } from '../../../common/reports/leader-wait.ts'
 import type {
   GroupCause,
   ReplicationCause,
@@ -97,6 +98,8 @@ const REMEDIES: Readonly<Record<Cause, string | null>> = {
   'replication-corrupt': 'The replica catches up once the corrupt range is repaired or discarded.',
   reassignment: null,
   'leader-elected': null,
+  'leader-waiting': LEADER_WAIT_REMEDY,
+  'records-kept-aside': KEPT_RECORDS_REMEDY,
   'under-min-isr':
     'Bring the missing replicas back. Lowering min.insync.replicas also works, but risks losing records.',
 

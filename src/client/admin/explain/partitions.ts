@@ -23,11 +23,17 @@ export function corruptionFinding(corruption: BrokerCorruption): Finding {
   return { ...finding, remedy: corruptionRemedy(corruption) }
 }
 
+function replicaFindings({ responses }: BrokerFacts, id: TopicPartition): Finding[] {
+  return responses
+    .flatMap((response) => response.replicaFindings)
+    .filter(({ topic, partition }) => topic === id.topic && partition === id.partition)
+    .map(({ cause, message }) => findingOf(id, cause, message))
+}
+
 export function offlineFindings(facts: BrokerFacts, id: TopicPartition): Finding[] {
-  return [
-    ...corruptionsOf(facts, id).map(corruptionFinding),
-    findingOf(id, 'partition-offline', 'No broker that responded leads the partition'),
-  ]
+  const findings = [...corruptionsOf(facts, id).map(corruptionFinding), ...replicaFindings(facts, id)]
+  if (findings.some(({ cause }) => cause === 'leader-waiting')) return findings
+  return [...findings, findingOf(id, 'partition-offline', 'No broker that responded leads the partition')]
 }
 
 function describeTransaction(facts: BrokerFacts, leader: LeaderFacts): readonly [Cause, string] {
@@ -110,7 +116,7 @@ export async function explainTopic(
     const reported = leader.findings
       .filter(({ cause }) => isRelevant(cause))
       .map(({ cause, message }) => findingOf(id, cause, message))
-    return [...corrupt, ...transactionFindings(facts, leader), ...reported]
+    return [...corrupt, ...replicaFindings(facts, id), ...transactionFindings(facts, leader), ...reported]
   })
   const history = facts.responses
     .flatMap(({ partitionEvents }) => partitionEvents)

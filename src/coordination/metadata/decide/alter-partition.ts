@@ -31,6 +31,8 @@ type PartitionResponse = TopicResponse['partitions'][number]
 export interface AlterPartitionContext extends NodeFacts {
   /** Returns the followers that the leader found to lack committed records. They must not be elected. */
   readonly lostBy?: (requested: PartitionRequest) => readonly number[]
+  /** Whether the leader leaves the ISR only because another replica is ahead. It then stays electable. */
+  readonly isHandOver?: (requested: PartitionRequest) => boolean
 }
 
 export function decideAlterPartition(
@@ -79,7 +81,9 @@ function alterPartition(
   if (code !== 0) return errorResponse(requested, code)
 
   const rules = topicElection(image, context, topic.name)
-  const lost = context.lostBy?.(requested) ?? []
+  // Otherwise a replica removes itself only if its log is corrupt or missing.
+  const resigned = context.isHandOver?.(requested) === true ? [] : [requesterId]
+  const lost = [...resigned, ...(context.lostBy?.(requested) ?? [])]
   const record = changePartition(
     topicId,
     requested.partitionIndex,
@@ -88,8 +92,7 @@ function alterPartition(
     {
       ...rules,
       election: automaticElection(rules),
-      // A replica removes itself only if its log is corrupt or missing.
-      lossOf: (id) => (id === requesterId || lost.includes(id) ? 'everything' : 'none'),
+      lossOf: (id) => (lost.includes(id) ? 'everything' : 'none'),
     },
   )
   const changed =

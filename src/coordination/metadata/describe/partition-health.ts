@@ -49,8 +49,19 @@ function isUnwritable(topic: string, partition: PartitionImage, impairments: Imp
   })
 }
 
-function stateOf({ leader }: PartitionImage, spare: number, hasObstacle: boolean): PartitionState {
-  if (leader === NO_LEADER) return 'offline'
+/** An elected replica that waits for another one serves nothing. */
+function isOffline(
+  topic: string,
+  index: number,
+  { leader }: PartitionImage,
+  impairments: Impairments,
+): boolean {
+  const waiting = impairments.get(leader)?.find(({ cause }) => cause === 'leader-waiting')?.partitions ?? []
+  return leader === NO_LEADER || waiting.some((one) => one.topic === topic && one.partition === index)
+}
+
+function stateOf(offline: boolean, spare: number, hasObstacle: boolean): PartitionState {
+  if (offline) return 'offline'
   if (spare < 0) return 'under-min-isr'
   return hasObstacle ? 'unwritable' : 'under-replicated'
 }
@@ -83,15 +94,16 @@ export function partitionHealth(
     const minIsr = numberValue(topicConfig(image, node, name, MIN_ISR_CONFIG))
     const interrupting = new Set<number>()
     for (const [index, partition] of partitions) {
-      const { replicas, isr, leader } = partition
+      const { replicas, isr } = partition
       const spare = isrSurplus(partition, isr, minIsr, hosts)
       const needed = neededReplicas(partition, minIsr, hosts)
       if (spare >= 0) for (const id of needed) interrupting.add(id)
 
       const missing = missingReplicas(partition)
       const hasObstacle = isUnwritable(name, partition, impairments)
-      if (leader !== NO_LEADER && missing.length === 0 && !hasObstacle) continue
-      const state = stateOf(partition, spare, hasObstacle)
+      const offline = isOffline(name, index, partition, impairments)
+      if (!offline && missing.length === 0 && !hasObstacle) continue
+      const state = stateOf(offline, spare, hasObstacle)
       unhealthy.push({ topic: name, partition: index, state, replicas, isr })
       count(outOfSyncCounts, missing)
       if (missing.length > 0) count(dependentCounts, needed)

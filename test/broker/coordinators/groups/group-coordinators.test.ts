@@ -43,6 +43,7 @@ it.each([
   const cuts: (() => void)[] = []
   const nowMs = (): number => clock.nowMs
   partition.truncate(
+    0,
     (_log, done) => cuts.push(done),
     nowMs,
     () => {},

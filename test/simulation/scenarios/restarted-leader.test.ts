@@ -1,0 +1,187 @@
+/** Which replica leads after all have crashed. Nodes 4 to 7 only keep the quorum, so that the replicas can fail in any order. */
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { EpochSync } from '../../../src/broker/partitions/epoch-sync.ts'
+import { LATEST, lookUpOffset } from '../../../src/client/consumer/list-offsets.ts'
+import { Producer } from '../../../src/client/producer/producer.ts'
+import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
+import { replicaCluster } from './replica-cluster.ts'
+
+const LOG = '/data/t-0'
+const SEGMENT = `${LOG}/${'0'.repeat(20)}.log`
+
+async function start(nodes = 7) {
+  const cluster = await replicaCluster({ nodes, replicas: [1, 2, 3] })
+  const { simulation, client, until, partition } = cluster
+  const each = (ids: number[]) => ids.map((id) => simulation.node(id))
+  let writers = 0
+  return {
+    ...cluster,
+    startNodes: (...ids: number[]) => simulation.settled(Promise.all(each(ids).map((node) => node.start()))),
+    /** Kills the nodes, and waits until the controller has noticed. */
+    async crash(...ids: number[]) {
+      for (const node of each(ids)) node.kill()
+      await until(async () => !(await partition()).isrNodes.some((id) => ids.includes(id)))
+    },
+    /** Leaves records in the leader's log that no follower gets, and kills the leader. */
+    async crashWhileWriting(leader: number, ...values: string[]) {
+      const node = simulation.node(leader)
+      for (const { host } of each([1, 2, 3])) simulation.links.cut(node.host, host)
+      const writer = simulation.clientProcess(`writer-${writers++}`)
+      const producer = new Producer(writer.cluster, { acks: 1, idempotent: false })
+      for (const value of values) void producer.send('t', { value }).catch(() => {})
+      await until(() => values.every((value) => node.segmentBytes('t', 0).includes(value)))
+      await simulation.pass(100)
+      writer.kill()
+      node.kill()
+    },
+    valuesOn: (id: number) =>
+      simulation.node(id).segmentBytes('t', 0).toString('latin1').match(/<\w+>/g) ?? [],
+    endOffset: () => simulation.settled(client.retrying(() => lookUpOffset(client, 't', 0, LATEST))),
+    untilAllInSync: () => until(async () => (await partition()).isrNodes.length === 3),
+  }
+}
+
+describe.each([true, false])('with synced epochs: %s', (isEnabled) => {
+  beforeEach(() => {
+    const spy = vi.spyOn(EpochSync.prototype, 'isEnabled', 'get').mockReturnValue(isEnabled)
+    onTestFinished(() => spy.mockRestore())
+  })
+
+  it.each([1, 2, 3])(
+    'two nodes of three serve after a crash during a write, without node %i',
+    async (down) => {
+      const { simulation, write, crashWhileWriting, startNodes, valuesOn } = await start(3)
+      await write('key', '<acked>')
+      await crashWhileWriting(1, '<unacked>')
+      for (const node of simulation.nodes) node.kill()
+      simulation.links.heal()
+
+      const survivors = [1, 2, 3].filter((id) => id !== down)
+      const startMs = simulation.queue.nowMs
+      await startNodes(...survivors)
+      await write('key', '<later>')
+      expect(simulation.queue.nowMs - startMs).toBeLessThan(10_000)
+      for (const id of survivors) expect(valuesOn(id)).toEqual(expect.arrayContaining(['<acked>', '<later>']))
+    },
+  )
+
+  it('a longer follower that is not electable does not prolong the wait for one that stays down', async () => {
+    const { simulation, write, crash, crashWhileWriting, startNodes, partition, valuesOn } = await start()
+    await write('key', '<acked>')
+    await crashWhileWriting(1, '<unacked>')
+    await crash(1)
+    await crash(2, 3)
+    simulation.links.heal()
+    expect((await partition()).eligibleLeaderReplicas?.toSorted()).toEqual([2, 3])
+
+    await startNodes(1, 2)
+    await write('key', '<later>')
+    expect(valuesOn(1)).toEqual(['<acked>', '<later>'])
+  })
+
+  it('a leader that hands over stays electable, in case its successor does not last', async () => {
+    const { simulation, write, crash, crashWhileWriting, startNodes, until, log, valuesOn } = await start()
+    await write('key', '<acked>')
+    await crash(3)
+    await crash(2)
+    await crashWhileWriting(1, '<unacked>')
+    await crash(1)
+    simulation.links.heal()
+
+    await startNodes(2)
+    void simulation.node(1).start()
+    await until(
+      () => log().includes('Changed the leader of t-0 from 2 to 1'),
+      () => simulation.pass(0.05),
+    )
+    simulation.node(1).kill()
+    await startNodes(3)
+    await write('key', '<later>')
+    expect(valuesOn(3)).toEqual(['<acked>', '<later>'])
+  })
+
+  it("an older disk's longer log does not replace the records of a later epoch", async () => {
+    const cluster = await start()
+    const { simulation, write, crash, crashWhileWriting, startNodes, untilAllInSync, valuesOn } = cluster
+    await write('key', '<first>')
+    await crashWhileWriting(1, '<stale1>', '<stale2>', '<stale3>')
+    const older = simulation.node(1).copyDisk()
+    await crash(1)
+    simulation.links.heal()
+    await write('key', '<second>')
+    await startNodes(1)
+    await cluster.makeLeader(1)
+
+    await crash(2, 3)
+    await crash(1)
+    simulation.node(1).disk = older
+    await startNodes(1)
+    await startNodes(2, 3)
+    await untilAllInSync()
+    expect([1, 2, 3].map(valuesOn)).toEqual(Array(3).fill(['<first>', '<second>']))
+  })
+
+  it('a log ranks without the corrupt batches at its end', async () => {
+    const { simulation, write, crash, crashWhileWriting, startNodes, untilAllInSync, valuesOn } =
+      await start()
+    await write('key', '<first>')
+    await write('key', '<second>')
+    await crash(3)
+    await crash(2)
+    await crashWhileWriting(1, '<unacked>')
+    simulation.links.heal()
+    const node = simulation.node(1)
+    await startNodes(1)
+    await simulation.settled(node.stop())
+    const file = node.disk.open(SEGMENT, 'read-write')
+    file.truncateSync(node.segmentBytes('t', 0).indexOf('<second>'))
+    file.close()
+
+    await startNodes(2)
+    await startNodes(1, 3)
+    await untilAllInSync()
+    await write('key', '<later>')
+    expect([1, 2, 3].map(valuesOn)).toEqual(Array(3).fill(['<first>', '<second>', '<later>']))
+  })
+})
+
+it.each(['disk', 'log'])(
+  'an older %s with a record of a later epoch does not replace one that a leader committed without writing',
+  async (restored) => {
+    const cluster = await start()
+    const { simulation, write, crash, crashWhileWriting, startNodes, untilAllInSync, valuesOn } = cluster
+    const node = simulation.node(2)
+    await write('key', '<first>')
+    await crash(3)
+    await crash(2)
+    await crashWhileWriting(1, '<committed>')
+    await crash(1)
+    await startNodes(2)
+    await simulation.pass(6_000)
+    await crashWhileWriting(2, '<stale>')
+    await crash(2)
+    simulation.links.heal()
+    const older = node.copyDisk()
+
+    await startNodes(1, 3)
+    await cluster.untilInSync(3)
+    await startNodes(2)
+    await untilAllInSync()
+    expect(await cluster.endOffset()).toBe(2)
+
+    await crash(1, 3)
+    await simulation.settled(node.stop())
+    const file = '/data/synced-epoch-checkpoint'
+    if (restored === 'log') {
+      const copy = older.open(file, 'create')
+      copy.truncateSync(0)
+      copy.writeSync([contentOf(node.disk, file)], 0)
+      copy.close()
+    }
+    node.disk = older
+    await startNodes(2)
+    await startNodes(1, 3)
+    await untilAllInSync()
+    expect([1, 2, 3].map(valuesOn)).toEqual(Array(3).fill(['<first>', '<committed>']))
+  },
+)
