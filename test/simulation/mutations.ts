@@ -214,9 +214,9 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'an unclean shutdown is treated as clean',
-    file: 'src/storage/recovery/recovery-policy.ts',
-    from: '  if (shutdown.wasClean) return null\n',
-    to: '  if (shutdown.wasClean || firstOffset >= 0) return null\n',
+    file: 'src/storage/recovery/log-recovery.ts',
+    from: 'const checkedFrom = wasClean ? null',
+    to: 'const checkedFrom = wasClean || synced.offset >= 0 ? null',
   },
   {
     name: 'producer state survives truncation',

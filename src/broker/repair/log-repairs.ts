@@ -6,6 +6,7 @@
  * 2. This log is marked as unusable, so its replica resigns and leaves the ISR.
  * 3. The follower keeps the log as a stray directory, and copies the leader's.
  */
+import { assert } from '../../common/assert.ts'
 import { backoffMs } from '../../common/backoff.ts'
 import type { OffsetRange } from '../../common/reports/corruption.ts'
 import type { Timer } from '../../runtime/clock.ts'
@@ -239,6 +240,7 @@ export class LogRepairs {
 
   #recoverAgain(replica: CorruptReplica, log: Log): void {
     const { logs, partitions } = this.#services()
+    assert(log.corruption !== null, 'only an unusable log is recovered again')
     const recovered = logs.recoverAgain(log)
     if (recovered === null) return
     replica.needsRecovery = false
@@ -272,6 +274,7 @@ export class LogRepairs {
     if ((range === undefined && !isStuck) || log.corruption?.replaceableEpoch === leaderEpoch) return
     const brokerId = isElected ? inSync[replica.retries % inSync.length] : inSync.find((id) => id === leader)
     if (brokerId === undefined) return
+    assert(isr.includes(brokerId), 'a log is given up only for that of an ISR member')
 
     const source = `${brokerId}/${leaderEpoch}`
     const offset = await sources.verifyFrom(

@@ -1,5 +1,6 @@
 /** One attempt at every corrupt range of a replica. */
 
+import { assert } from '../../common/assert.ts'
 import { totalBytes } from '../../common/collections/total-bytes.ts'
 import { type OffsetRange, offsetsText } from '../../common/reports/corruption.ts'
 import { limits } from '../../runtime/limits.ts'
@@ -67,6 +68,7 @@ export class RepairRound {
       const obstacle = await this.#repair(replacement).catch((thrown: unknown) =>
         this.#onDiskError(replacement, thrown),
       )
+      assert(this.#discard !== null || this.lost.length === 0, 'only an operator gives up offsets')
       if (obstacle !== null) this.obstacles.set(fromOffset, obstacle)
       if (obstacle === 'failed') this.error ??= 'The log was busy or has changed. Try again.'
     }
@@ -107,11 +109,13 @@ export class RepairRound {
     if (plan.lost.length > 0 || plan.kind === 'conflicting' || neighbours !== 'in-place')
       return await this.#maybeDiscard(replacement, corruptBytes, plan)
 
+    assert(plan.kind === 'equivalent' || plan.toOffset === range.toOffset, 'originals replace a whole range')
     const isWritten =
       plan.kind !== 'equivalent'
         ? await replacement.overwrite(plan.batches)
         : await this.#rewrite(replacement, this.#completed(replacement, corruptBytes, plan))
     if (!isWritten) return 'failed'
+    assert(!replacement.isCurrent, 'a repaired range is no longer listed as corrupt')
     const { topic, partition } = this.#log
     const { fromOffset, toOffset } = range
     this.#events.warn(`Repaired ${offsetsText(range)} of ${topic}-${partition}`, {
@@ -164,6 +168,7 @@ export class RepairRound {
     for (const brokerId of this.#sources.brokerIds) {
       const fetched = await this.#sources.fetchCopies(brokerId, { fromOffset: range.fromOffset, toOffset })
       copies.push(...fetched.copies)
+      assert(fetched.toOffset <= toOffset, 'a piece stays within its range')
       toOffset = fetched.toOffset
       const plan = planNow()
       const isComplete =

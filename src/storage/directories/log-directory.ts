@@ -15,7 +15,7 @@ import { catchDiskError, isTransient, toDiskError } from '../disk-errors.ts'
 import { forEachLimited } from '../for-each-limited.ts'
 import { Journal } from '../journal/journal.ts'
 import type { JournalEnvironment } from '../journal/journal-environment.ts'
-import { type JournaledOffsets, replayJournal } from '../journal/journal-replay.ts'
+import { replayJournal } from '../journal/journal-replay.ts'
 import { WriteLatency } from '../log/append/write-latency.ts'
 import type { Log } from '../log/log.ts'
 import type { LogEnvironment } from '../log/log-environment.ts'
@@ -61,7 +61,6 @@ export class LogDirectory {
   #syncHadFailed = false
   #hasCurrentMarks = false
   #offsets: CheckpointedOffsets | null = null
-  #journaledOffsets: JournaledOffsets | null = null
   #failure: DiskError | null = null
   #isDirty = false
   #isCheckpointing = false
@@ -226,7 +225,7 @@ export class LogDirectory {
 
   /** Replays the journal, reads the checkpoints and durably removes the clean-shutdown marker. Throws `DiskError`. */
   beginLoading(): void {
-    this.#journaledOffsets = replayJournal(this.#journalEnvironment, this.#properties?.hasJournal === true)
+    replayJournal(this.#journalEnvironment, this.#properties?.hasJournal === true)
 
     const { disk } = this.#world
     const markerPath = joinPath(this.path, CLEAN_SHUTDOWN_FILE)
@@ -255,7 +254,6 @@ export class LogDirectory {
     return {
       wasClean: this.#wasClean,
       recoveryPoint: recoveryPoints === null ? null : (recoveryPoints.get(name) ?? 0),
-      journaledOffset: this.#journaledOffsets?.get(name),
       cleanedOffset: offsets?.cleaner?.get(name) ?? -1,
       logStartOffset: offsets?.logStart?.get(name) ?? null,
       highWatermark: offsets?.highWatermark?.get(name) ?? null,
@@ -280,7 +278,6 @@ export class LogDirectory {
       for (const name of entries?.keys() ?? []) if (!this.logs.has(name)) this.staleEntries.onLogRemoved(name)
     for (const name of this.cleanerOffsets.keys()) if (!this.logs.has(name)) this.cleanerOffsets.delete(name)
     this.#offsets = null
-    this.#journaledOffsets = null
     if (this.#syncHadFailed && !this.isOffline) this.#world.disk.remove(this.#syncFailedPath)
   }
 

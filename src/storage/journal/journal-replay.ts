@@ -6,6 +6,7 @@ import { type DiskError, joinPath } from '../../runtime/disk.ts'
 import { parentOf, replaceFileSync } from '../atomic-file.ts'
 import { NEW_LOG_FILE } from '../directories/stale-checkpoints.ts'
 import { catchDiskError, isTransient } from '../disk-errors.ts'
+import { raiseSyncedOffset, syncedBelow } from '../recovery/synced-offset.ts'
 import { PooledFile } from '../segment/open-files.ts'
 import { unusedName } from '../unused-name.ts'
 import type { JournalEnvironment } from './journal-environment.ts'
@@ -25,27 +26,16 @@ const UNREADABLE_BLOCKS_MAX = 4
 const CONSEQUENCE =
   'If the machine lost power, the last records may be missing on this node. Other replicas supply them, where there are any.'
 
-/** By partition directory name, the offset after the last replayed batch. */
-export type JournaledOffsets = ReadonlyMap<string, number>
-
-interface Replay {
-  readonly endOffsets: JournaledOffsets
-  /** What could not be replayed. */
-  readonly problems: readonly string[]
-}
-
 /** Replays and removes the journal, if there is one. `isExpected` is `MetaProperties.hasJournal`. Throws `DiskError`. */
-export function replayJournal(environment: JournalEnvironment, isExpected: boolean): JournaledOffsets {
+export function replayJournal(environment: JournalEnvironment, isExpected: boolean): void {
   const { disk, logger, directoryPath: directory } = environment
   const path = joinPath(directory, JOURNAL_FILE)
   const sizeBytes = disk.status(path)?.sizeBytes
   if (sizeBytes === undefined && isExpected)
     logger.error(`The journal ${path} is missing. ${CONSEQUENCE}`, { directory })
 
-  const { endOffsets, problems }: Replay =
-    sizeBytes === undefined || sizeBytes === SPENT_JOURNAL_BYTES
-      ? { endOffsets: new Map(), problems: [] }
-      : replay(environment, sizeBytes)
+  const problems =
+    sizeBytes === undefined || sizeBytes === SPENT_JOURNAL_BYTES ? [] : replay(environment, sizeBytes)
   if (problems.length > 0) {
     const kept = pathToKeep(environment, 'unreplayed')
     for (const problem of problems)
@@ -54,7 +44,6 @@ export function replayJournal(environment: JournalEnvironment, isExpected: boole
     disk.syncDirectorySync(directory)
   }
   removeJournal(environment)
-  return endOffsets
 }
 
 function pathToKeep({ disk, directoryPath }: JournalEnvironment, suffix: string): string {
@@ -98,7 +87,8 @@ function readBlocks({ disk, directoryPath }: JournalEnvironment, content: Buffer
   }
 }
 
-function replay(environment: JournalEnvironment, sizeBytes: number): Replay {
+/** Returns what could not be replayed. */
+function replay(environment: JournalEnvironment, sizeBytes: number): string[] {
   const { disk, logger, files, directoryPath: directory } = environment
   const content = Buffer.alloc(sizeBytes)
   const badBlockCount = readBlocks(environment, content)
@@ -106,7 +96,6 @@ function replay(environment: JournalEnvironment, sizeBytes: number): Replay {
   const problems = isComplete && badBlockCount === 0 ? [] : ['is corrupt']
   if (tornFrame !== null) keepTornFrame(environment, tornFrame)
 
-  const endOffsets = new Map<string, number>()
   for (const [name, ofSegment] of writes) {
     const path = joinPath(directory, name)
     const dir = parentOf(path)
@@ -123,9 +112,9 @@ function replay(environment: JournalEnvironment, sizeBytes: number): Replay {
 
     const file = new PooledFile(files, path)
     try {
-      const log = parentOf(name)
+      // Everything before an entry was synced when it was written.
       if (replaySegment(environment, file, ofSegment))
-        endOffsets.set(log, Math.max(endOffsets.get(log) ?? 0, endOffsetOf(ofSegment)))
+        raiseSyncedOffset(environment, dir, syncedBelow(endOffsetOf(ofSegment)))
       else problems.push(`does not match ${name}`)
     } finally {
       file.close()
@@ -133,7 +122,7 @@ function replay(environment: JournalEnvironment, sizeBytes: number): Replay {
   }
 
   logger.info(`Replayed the journal of ${directory}`, { directory, segments: writes.size })
-  return { endOffsets, problems }
+  return problems
 }
 
 /**

@@ -2,7 +2,7 @@
  * Truncates an open log in an order that is safe against a crash at any point:
  *
  * 1. Wait for the writes and syncs in flight.
- * 2. Plan where the log will end. Release its journal entries, and lower the recovery point on disk to that offset.
+ * 2. Plan where the log will end. Release its journal entries, and lower the recovery point and the synced offset to it.
  * 3. Truncate the segments, indexes, leader epochs and producer state.
  * 4. Sync the truncation. A power loss could otherwise restore a removed segment beside newer appends.
  *
@@ -22,6 +22,7 @@ import {
   snapshotOffsets,
 } from '../producers/producer-replay.ts'
 import type { RecoveryPointTracker } from '../recovery/recovery-point.ts'
+import { lowerSyncedOffset } from '../recovery/synced-offset.ts'
 import { findCorruptRanges } from '../scrub/log-integrity.ts'
 import { type BatchInfo, nextOffsetOf } from '../segment/batch-info.ts'
 import { unmarkFirstSegment } from '../segment/first-segment-mark.ts'
@@ -159,7 +160,10 @@ export class LogTruncator {
       assert(syncer.journalTail.heldSegments.length === 0, 'no replay undoes a truncation')
       state.truncationCount++
       this.#owner.clearReadCursors()
-      const failure = recoveryTracker.runTruncation(truncate)
+      const failure = recoveryTracker.runTruncation(() => {
+        lowerSyncedOffset(state.environment.disk, state.dir, recoveryPoint)
+        truncate()
+      })
       // The steps are idempotent, so a retry repeats all of them.
       if (failure !== null) return this.#retryOrFail(failure, () => this.#execute(job, done), done)
       if (state.logStartOffset !== startBefore) this.#owner.logStartMoved()

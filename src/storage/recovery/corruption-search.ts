@@ -1,4 +1,5 @@
 /** Finds the corrupt ranges behind a fault that recovery has met, so that its scans can continue after them. */
+import { assert } from '../../common/assert.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { EpochLookup } from '../log/leader-epoch-cache.ts'
 import type { LogState } from '../log/log-state.ts'
@@ -8,7 +9,16 @@ import { FileWindow } from '../scrub/file-window.ts'
 import { checkSegment } from '../scrub/segment-check.ts'
 import type { OffsetPosition } from '../segment/offset-index.ts'
 import type { Segment } from '../segment/segment.ts'
-import { classifyFault, type ShutdownState, syncedOffsetOf } from './recovery-policy.ts'
+import { type SyncedOffset, wasSynced } from './synced-offset.ts'
+
+/** What startup knows about a log before it reads the batches. */
+export interface ShutdownState {
+  /** The log directory has a clean shutdown marker. */
+  readonly wasClean: boolean
+  /** Null if the checkpoint file is missing, which must not be treated as 0. */
+  readonly recoveryPoint: number | null
+  readonly synced: SyncedOffset
+}
 
 export class CorruptionSearch {
   readonly #state: LogState
@@ -69,6 +79,7 @@ export class CorruptionSearch {
     const ranges: CorruptRange[] = []
     for (const range of findings.ranges) {
       const corrupt = this.#withoutTornWrite(segment, range)
+      assert(corrupt === null || Number.isFinite(corrupt.toOffset), 'a corrupt range has a known end')
       if (corrupt !== null) ranges.push(corrupt)
       if (corrupt?.endPosition !== range.endPosition) break
     }
@@ -77,10 +88,9 @@ export class CorruptionSearch {
 
   /** Null if all of the range is a torn write. */
   #withoutTornWrite(segment: Segment, range: CorruptRange): CorruptRange | null {
-    const { fromOffset, toOffset, reason } = range
-    const isLastSegment = segment === this.#state.segments.active
-    const fault = { offset: fromOffset, reason, segmentOffset: segment.baseOffset, isLastSegment }
-    const isDurable = classifyFault(this.#shutdown, fault).kind === 'corruption'
+    const { fromOffset, toOffset } = range
+    const { synced } = this.#shutdown
+    const isDurable = wasSynced(synced, fromOffset, this.#state.segments.nextBaseOffset(segment))
     if (isDurable && Number.isFinite(toOffset)) return range
 
     const { startPosition, endPosition } = range
@@ -91,11 +101,10 @@ export class CorruptionSearch {
 
     const end = endOfChangedBatches(bytes, { position: startPosition, offset: fromOffset }, this.savedEpochOf)
     const isWhole = end.position === range.endPosition
-    const syncedOffset = syncedOffsetOf(this.#shutdown)
-    if (isDurable && end.offset < syncedOffset) return { ...range, toOffset: syncedOffset }
+    if (isDurable && end.offset < synced.offset) return { ...range, toOffset: synced.offset }
     if (isWhole) return end.offset <= toOffset ? { ...range, toOffset: end.offset } : null
     if (end.position > range.startPosition && !this.#shutdown.wasClean)
       return { ...range, toOffset: end.offset, endPosition: end.position }
-    return isDurable ? { ...range, toOffset: Math.max(fromOffset + 1, syncedOffset) } : null
+    return isDurable ? { ...range, toOffset: Math.max(fromOffset + 1, synced.offset) } : null
   }
 }

@@ -7,6 +7,7 @@
  */
 import { parseSegmentFileName, type SegmentFileRole, segmentFileName } from '../segment/segment-names.ts'
 import { unusedName } from '../unused-name.ts'
+import { isSyncedOffsetFile } from './synced-offset.ts'
 
 export interface FileInfo {
   readonly name: string
@@ -59,6 +60,14 @@ export function completeSwaps(files: readonly FileInfo[]): number[] {
     .filter((file) => file.role === 'log' && file.offset < firstCleaned)
     .map((file) => file.offset)
     .sort((a, b) => a - b)
+}
+
+/** The base offset of the segment that follows a completed swap. If none does, the swap's own: it may have taken appends. */
+export function offsetAfterSwap(files: readonly FileInfo[], { baseOffset, nextOffset }: SwapEnd): number {
+  const later = filesOfStage(files, 'live')
+    .filter(({ role, offset }) => role === 'log' && offset > baseOffset && offset >= nextOffset)
+    .map(({ offset }) => offset)
+  return later.length === 0 ? baseOffset : later.reduce((a, b) => Math.min(a, b))
 }
 
 /** `swapEnds` describes the segments returned by `completeSwaps`. The steps must run in order. */
@@ -116,6 +125,7 @@ export function planLeftoverFiles(files: readonly FileInfo[], swapEnds: readonly
   }
 
   // Match on the suffix alone, because a `.swap` file can be deleted too.
-  for (const { name } of files) if (name.endsWith('.deleted') || name.endsWith('.tmp')) remove(name)
+  for (const { name } of files)
+    if ((name.endsWith('.deleted') && !isSyncedOffsetFile(name)) || name.endsWith('.tmp')) remove(name)
   return { steps, keptAside }
 }

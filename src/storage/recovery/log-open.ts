@@ -3,6 +3,7 @@
  * and runs recovery.
  */
 
+import { assert } from '../../common/assert.ts'
 import { joinPath } from '../../runtime/disk.ts'
 import { AtomicFile } from '../atomic-file.ts'
 import { loadPurgeMark, NEVER_PURGED, PURGED_OFFSET_FILE } from '../cleanup/purge-mark.ts'
@@ -36,9 +37,25 @@ import {
 import { Segment, type SegmentFiles } from '../segment/segment.ts'
 import { SegmentList } from '../segment/segment-list.ts'
 import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
-import { completeSwaps, type FileInfo, planLeftoverFiles, type SwapEnd } from './leftover-files.ts'
+import {
+  completeSwaps,
+  type FileInfo,
+  offsetAfterSwap,
+  planLeftoverFiles,
+  type SwapEnd,
+} from './leftover-files.ts'
 import { type RecoveryInput, recoverLog } from './log-recovery.ts'
 import { findSwapEnd } from './swap-end.ts'
+import {
+  higherOf,
+  isSyncedOffsetFile,
+  lowerSyncedOffset,
+  raiseSyncedOffset,
+  type SyncedOffset,
+  sealedBelow,
+  syncedBelow,
+  syncedOffsetIn,
+} from './synced-offset.ts'
 import { rewriteTail } from './tail-rewrite.ts'
 
 export interface LogIdentity {
@@ -49,7 +66,7 @@ export interface LogIdentity {
 }
 
 /** The log's entries in the checkpoint files. */
-export interface LogCheckpoints extends RecoveryInput {
+export interface LogCheckpoints extends Omit<RecoveryInput, 'synced'> {
   /** Null means the base offset of the first segment. */
   readonly logStartOffset: number | null
   /** Null means the log start offset. The value is only a hint, because the checkpoint may lag. */
@@ -149,9 +166,10 @@ export function openLog(
   if (epochs !== null) state.epochs.load(epochs)
   state.logStartOffset = Math.max(checkpoints.logStartOffset ?? 0, state.segments.first.baseOffset)
 
-  const hint = has(CORRUPT_SEGMENTS_FILE) ? readCorruptionHint(environment.disk, identity.folder) : NO_HINT
-  const swappedSegments = swaps.map(({ baseOffset }) => baseOffset)
-  const shutdown = { ...checkpoints, swappedSegments, reportedRanges: hint.ranges }
+  // After a clean shutdown, the recovery point is at the log end.
+  if (checkpoints.wasClean && files.some(({ name }) => isSyncedOffsetFile(name)))
+    lowerSyncedOffset(environment.disk, identity.folder, 0)
+  const shutdown = { ...checkpoints, synced: syncedOffsetOf(checkpoints, files, state.segments.active) }
   const recovered = recoverLog(state, shutdown, epochs !== null, snapshotOffsets(state, files))
   const { corruption } = recovered
   state.epochs.truncateFromStart(state.logStartOffset)
@@ -169,6 +187,7 @@ export function openLog(
   const highWatermark = checkpoints.highWatermark ?? state.logStartOffset
   state.highWatermark = Math.min(Math.max(highWatermark, state.logStartOffset), recovered.endOffset)
   state.producers.onHighWatermark(state.highWatermark)
+  assert(state.logStartOffset <= state.highWatermark, 'the high watermark is within the log')
 
   const log = new Log({
     state,
@@ -181,9 +200,21 @@ export function openLog(
     corruption,
     topicId,
   })
+  const hint = has(CORRUPT_SEGMENTS_FILE) ? readCorruptionHint(environment.disk, identity.folder) : NO_HINT
   const corruptSwaps = swaps.filter(({ isCorrupt }) => isCorrupt).map(({ baseOffset }) => baseOffset)
   log.integrity.onOpened({ ...hint, baseOffsets: [...hint.baseOffsets, ...corruptSwaps] })
   return log
+}
+
+function syncedOffsetOf(
+  { wasClean, recoveryPoint }: LogCheckpoints,
+  files: readonly FileInfo[],
+  last: Segment,
+): SyncedOffset {
+  if (wasClean) return { offset: recoveryPoint ?? 0, sealedOffset: Number.POSITIVE_INFINITY }
+  // Without a recovery point, only the last segment can have an unsynced tail, because rolling syncs the others.
+  const checkpointed = recoveryPoint === null ? sealedBelow(last.baseOffset) : syncedBelow(recoveryPoint)
+  return higherOf(checkpointed, syncedOffsetIn(files))
 }
 
 /** Recovers an open log as after a crash, and retires it in favour of the result. Returns null if it is busy or the disk fails. */
@@ -260,6 +291,8 @@ function resolveLeftoverFiles(
 ): FileInfo[] {
   const { steps, keptAside } = planLeftoverFiles(files, swaps)
   if (steps.length === 0) return files
+  // A swap begins only when its segment and all earlier ones are synced. The renames remove the evidence of that.
+  for (const swap of swaps) raiseSyncedOffset(environment, dir, sealedBelow(offsetAfterSwap(files, swap)))
   if (keptAside.length > 0)
     environment.logger.error(
       `The new segment of an interrupted compaction or repair in ${dir} is corrupt. The old records are kept as ${keptAside.join(', ')}. Remove them once the log is repaired.`,

@@ -6,7 +6,7 @@
  * hide its end, the start of an epoch, or a producer's batch.
  */
 
-import type { OffsetRange } from '../../common/reports/corruption.ts'
+import { assert } from '../../common/assert.ts'
 import type { EpochStart } from '../checkpoint-format.ts'
 import type { EpochLookup } from '../log/leader-epoch-cache.ts'
 import type { LogState } from '../log/log-state.ts'
@@ -24,8 +24,8 @@ import {
   type SegmentScanResult,
   scanBatches,
 } from '../segment/segment-scan.ts'
-import { CorruptionSearch } from './corruption-search.ts'
-import { classifyFault, recoveryStartOffset, type ShutdownState } from './recovery-policy.ts'
+import { CorruptionSearch, type ShutdownState } from './corruption-search.ts'
+import { wasSynced } from './synced-offset.ts'
 
 export interface RecoveryInput extends ShutdownState {
   /** The cleaner checkpoint, which Kafka may have written, or -1 if there is none. */
@@ -55,7 +55,8 @@ export function recoverLog(
   epochsKnown: boolean,
   snapshots: readonly number[],
 ): RecoveredLog {
-  const checkedFrom = recoveryStartOffset(shutdown, state.segments.first.baseOffset)
+  const { wasClean, recoveryPoint, synced } = shutdown
+  const checkedFrom = wasClean ? null : Math.max(state.segments.first.baseOffset, recoveryPoint ?? 0)
   const search = new CorruptionSearch(state, shutdown)
   const tail =
     checkedFrom === null
@@ -76,6 +77,14 @@ export function recoverLog(
   const firstEpoch = runStep(state, search, () => repairFirstEpoch(state))
 
   const corruption = [tail, end.corruption, epochs, producers, firstEpoch].reduce(earliestCorruption, null)
+  assert(
+    wasClean || corruption !== null || end.offset >= synced.offset,
+    'a log that ends below its synced offset is unusable',
+  )
+  assert(
+    state.epochs.entries.every(({ startOffset }) => startOffset <= end.offset),
+    'no epoch starts above the log end offset',
+  )
   return { endOffset: end.offset, corruption }
 }
 
@@ -107,7 +116,7 @@ function firstSkipped(state: LogState, offset: number): ScanFault | null {
 /** Corrupt or missing batches at the end count as part of the log, so that their offsets are never assigned again. */
 function recoverEnd(
   state: LogState,
-  { wasClean, recoveryPoint }: ShutdownState,
+  { wasClean, recoveryPoint, synced }: RecoveryInput,
   search: CorruptionSearch,
 ): LogEnd {
   const { active } = state.segments
@@ -123,13 +132,13 @@ function recoverEnd(
     end = findEnd(state)
   if (end.corruption !== null) return end
 
-  if (!wasClean && recoveryPoint !== null && end.offset < recoveryPoint) {
+  if (!wasClean && end.offset < synced.offset) {
     const missing = {
       fromOffset: end.offset,
-      toOffset: recoveryPoint,
+      toOffset: synced.offset,
       startPosition: active.writtenBytes,
       endPosition: active.writtenBytes,
-      reason: `the log ends at ${end.offset}, but was durable up to ${recoveryPoint}`,
+      reason: `the log ends at ${end.offset}, but was durable up to ${synced.offset}`,
       mayHaveProducers: true,
     }
     active.findings = { ...active.findings, ranges: [...active.findings.ranges, missing] }
@@ -200,26 +209,22 @@ function recoverTail(
   search: CorruptionSearch,
 ): ScanFault | 'again' | null {
   const { segments } = state
+  const { synced, cleanedOffset } = shutdown
   // Include a segment that ends at the recovery point, because it may have been sealed after the checkpoint.
   let index = Math.max(0, segments.indexOf(checkedFrom - 1))
   let nextOffset = segments.at(index)?.baseOffset ?? 0
   for (let segment = segments.at(index); segment !== undefined; segment = segments.at(++index)) {
-    const isLastSegment = index === segments.count - 1
+    const nextBaseOffset = segments.nextBaseOffset(segment)
     // The last batch of the previous segment may have a corrupt base offset.
     if (segment.baseOffset < nextOffset && search.search(segments.at(index - 1) as Segment)) return 'again'
-    // A gap between segments is valid only below the recovery point or the cleaner checkpoint (Kafka's
-    // cleaner leaves such gaps), or if the previous segment was just swapped in or its index could not have held
-    // the missing offsets.
-    const gapsUpTo = Math.max(checkedFrom, shutdown.cleanedOffset)
-    const previous = segments.at(index - 1)
-    const mayEndEarly =
-      previous !== undefined &&
-      (shutdown.swappedSegments?.includes(previous.baseOffset) ||
-        !previous.fitsOffset(segment.baseOffset - 1))
+    // A gap between segments is no torn write below the synced offset or the cleaner checkpoint (Kafka's cleaner
+    // leaves such gaps), or if the previous segment's index could not have held the missing offsets.
+    const gapsUpTo = Math.max(checkedFrom, synced.offset, cleanedOffset)
+    const mayEndEarly = segments.at(index - 1)?.fitsOffset(segment.baseOffset - 1) === false
     const follows = segment.baseOffset === nextOffset || segment.baseOffset <= gapsUpTo || mayEndEarly
     const scanned: RecoveredSegment =
       follows && segment.baseOffset >= nextOffset
-        ? recoverSegment(state, segment, checkedFrom, shutdown.cleanedOffset, search.savedEpochOf)
+        ? recoverSegment(state, segment, checkedFrom, shutdown, search.savedEpochOf)
         : {
             endPosition: 0,
             nextOffset,
@@ -227,32 +232,24 @@ function recoverTail(
           }
     nextOffset = Math.max(scanned.nextOffset, segment.baseOffset)
     if (scanned.fault === null) {
-      if (!isLastSegment) segment.seal()
+      if (nextBaseOffset !== null) segment.seal()
       continue
     }
-    const fault = {
-      offset: scanned.nextOffset,
-      reason: scanned.fault,
-      segmentOffset: segment.baseOffset,
-      isLastSegment,
-    }
-    if (classifyFault(shutdown, fault).kind === 'corruption') return corruptionFoundBy(scanned, segment)
-    // A misdirected write can bring batches that pass the recovery point, so that what it destroyed looks torn.
+
+    if (wasSynced(synced, scanned.nextOffset, nextBaseOffset)) return corruptionFoundBy(scanned, segment)
+    // A misdirected write can bring batches that pass the synced offset, so that what it destroyed looks torn.
     if (scanned.hasDurableGap && search.search(segment)) return 'again'
-    // The same goes for a reported range that begins with valid batches, which overlap the next segment.
-    const isReported = ({ fromOffset }: OffsetRange): boolean =>
-      segment.baseOffset <= fromOffset && fromOffset < fault.offset
-    if (shutdown.reportedRanges?.some(isReported) && search.search(segment)) return 'again'
     if (follows && search.searchTail(segment, { position: scanned.endPosition, offset: nextOffset }))
       return 'again'
     truncateTornTail(state, index, scanned)
+    assert(segments.active.baseOffset <= scanned.nextOffset, 'no segment follows a torn tail')
     return null
   }
   return null
 }
 
 interface RecoveredSegment extends SegmentScanResult {
-  /** Offsets are missing below the recovery point. */
+  /** Offsets are missing below the synced offset. */
   readonly hasDurableGap?: boolean
 }
 
@@ -261,7 +258,7 @@ function recoverSegment(
   state: LogState,
   segment: Segment,
   checkedFrom: number,
-  cleanedOffset: number,
+  { synced, cleanedOffset }: RecoveryInput,
   savedEpochOf: EpochLookup,
 ): RecoveredSegment {
   const startPosition = trustedPosition(state, segment, checkedFrom)
@@ -281,7 +278,7 @@ function recoverSegment(
   const scanned = scanBatches(segment, state.environment.buffers, startPosition, (info) => {
     expected =
       segment.findings.ranges.find(({ endPosition }) => endPosition === info.position)?.toOffset ?? expected
-    hasDurableGap ||= expected < Math.min(checkedFrom, info.baseOffset)
+    hasDurableGap ||= expected < Math.min(synced.offset, info.baseOffset)
     // The recovery point was once the log end offset, so some batch must end there.
     if (expected < checkedFrom && checkedFrom <= info.baseOffset) missingFrom = expected
     if (gapMeansLoss && missingFrom >= 0) return false
@@ -342,13 +339,13 @@ function trustedPosition(state: LogState, segment: Segment, checkedFrom: number)
 function truncateTornTail(state: LogState, index: number, scanned: SegmentScanResult): void {
   const { segments, environment } = state
   const segment = segments.at(index)
-  if (segment === undefined) return
+  assert(segment !== undefined && scanned.fault !== null, 'only a segment with a fault is truncated')
   environment.logger.warn('Truncated a torn log tail after an unclean shutdown', {
     topic: state.topic,
     partition: state.partition,
     offset: scanned.nextOffset,
     bytes: segment.writtenBytes - scanned.endPosition,
-    reason: scanned.fault ?? '',
+    reason: scanned.fault,
   })
   let later = segments.all.slice(index + 1)
   if (scanned.endPosition === 0 && index > 0) later = segments.all.slice(index)

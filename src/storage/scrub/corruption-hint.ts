@@ -1,9 +1,9 @@
 /**
  * The file that names a log's corrupt ranges for the next start. It is not synced, and may be outdated.
  *
- * Each line has a segment's base offset, followed by the offsets of its ranges, as in `200 226-228 240-241`.
+ * Each line has a segment's base offset, followed by the offsets of its ranges, as in `200 226-228 240-241`. Only release 0.3.0
+ * reads the ranges.
  */
-import type { OffsetRange } from '../../common/reports/corruption.ts'
 import { type Disk, joinPath } from '../../runtime/disk.ts'
 import { readSmallFile } from '../atomic-file.ts'
 import type { Segment } from '../segment/segment.ts'
@@ -13,10 +13,9 @@ export const CORRUPT_SEGMENTS_FILE = 'corrupt-segments'
 export interface CorruptionHint {
   readonly text: string
   readonly baseOffsets: readonly number[]
-  readonly ranges: readonly OffsetRange[]
 }
 
-export const NO_HINT: CorruptionHint = { text: '', baseOffsets: [], ranges: [] }
+export const NO_HINT: CorruptionHint = { text: '', baseOffsets: [] }
 
 /** Empty if no segment is corrupt. */
 export function encodeCorruptionHint(segments: readonly Segment[]): string {
@@ -31,12 +30,5 @@ export function encodeCorruptionHint(segments: readonly Segment[]): string {
 /** Ignores what is malformed. Throws `DiskError`. */
 export function readCorruptionHint(disk: Disk, dir: string): CorruptionHint {
   const text = readSmallFile(disk, joinPath(dir, CORRUPT_SEGMENTS_FILE))?.toString() ?? ''
-  return {
-    text,
-    baseOffsets: Array.from(text.matchAll(/^\d+/gm), Number),
-    ranges: Array.from(text.matchAll(/ (\d+)-(\d+)/g), ([, from, to]) => ({
-      fromOffset: Number(from),
-      toOffset: Number(to),
-    })),
-  }
+  return { text, baseOffsets: Array.from(text.matchAll(/^\d+/gm), Number) }
 }

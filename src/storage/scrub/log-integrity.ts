@@ -9,6 +9,7 @@ import type { DiskError } from '../../runtime/disk.ts'
 import { catchDiskError, isTransient } from '../disk-errors.ts'
 import { type LogState, pathIn } from '../log/log-state.ts'
 import { writeInPlace } from '../log/metadata-files.ts'
+import { raiseSyncedOffset, syncedBelow } from '../recovery/synced-offset.ts'
 import type { Segment } from '../segment/segment.ts'
 import { segmentFileName } from '../segment/segment-names.ts'
 import type { CorruptRange, SegmentFindings } from './corrupt-range.ts'
@@ -20,6 +21,8 @@ export interface CheckedLog {
   readonly state: LogState
   readonly isOffline: boolean
   readonly isClosing: boolean
+  readonly isTruncating: boolean
+  readonly durableOffset: number
 }
 
 export interface CheckedSegment {
@@ -198,10 +201,22 @@ export class LogIntegrity {
     const [first] = added
     if (first !== undefined || this.#hint !== '') this.saveHint()
     if (first === undefined) return
+    this.#saveSyncedOffset()
     const { fromOffset, toOffset, reason } = first
     const fields = { topic, partition, fromOffset, toOffset, reason, ranges: added.length }
     environment.logger.error(`The log of ${topic}-${partition} is corrupt at ${offsetsText(first)}`, fields)
     environment.corruptionFound(topic, partition)
+  }
+
+  /** The recovery point lags, or stands still, and recovery must not take a range above it for a torn tail. */
+  #saveSyncedOffset(): void {
+    const { state, durableOffset, isTruncating } = this.#log
+    // A truncation that has failed halfway may have removed batches below the durable offset.
+    if (isTruncating) return
+    const failure = catchDiskError(() =>
+      raiseSyncedOffset(state.environment, state.dir, syncedBelow(durableOffset)),
+    )
+    if (failure !== null) this.#diskFailed(failure)
   }
 
   /** Call after ranges were repaired or truncated. If the file cannot be written, a restart forgets the others until they are read. */

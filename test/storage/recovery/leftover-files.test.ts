@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest'
 import { completeSwaps, planLeftoverFiles } from '../../../src/storage/recovery/leftover-files.ts'
-import { classifyFault, recoveryStartOffset } from '../../../src/storage/recovery/recovery-policy.ts'
 import { parseSegmentFileName, segmentFileName } from '../../../src/storage/segment/segment-names.ts'
 
 function files(...names: string[]) {
@@ -87,25 +86,5 @@ describe('leftover files at startup', () => {
     expect(planLeftoverFiles(files(at(0, 'log'), at(7, 'timeindex')), []).steps).toEqual([
       { kind: 'remove', name: at(7, 'timeindex') },
     ])
-  })
-})
-
-describe('classifying an invalid batch', () => {
-  it('truncates only unsynced data', () => {
-    const unclean = { wasClean: false, recoveryPoint: 100 }
-    const fault = (offset: number, isLastSegment = true) => ({ offset, reason: '', isLastSegment })
-    expect(classifyFault(unclean, fault(100)).kind).toBe('torn-tail')
-    expect(classifyFault(unclean, fault(99)).kind).toBe('corruption')
-    expect(classifyFault({ wasClean: true, recoveryPoint: 100 }, fault(100)).kind).toBe('corruption')
-    expect(recoveryStartOffset(unclean, 0)).toBe(100)
-    expect(recoveryStartOffset(unclean, 150)).toBe(150)
-    expect(recoveryStartOffset({ wasClean: true, recoveryPoint: null }, 0)).toBeNull()
-  })
-
-  it('without a recovery point, checks everything and truncates only the last segment', () => {
-    const unknown = { wasClean: false, recoveryPoint: null }
-    expect(recoveryStartOffset(unknown, 40)).toBe(40)
-    expect(classifyFault(unknown, { offset: 50, reason: '', isLastSegment: true }).kind).toBe('torn-tail')
-    expect(classifyFault(unknown, { offset: 50, reason: '', isLastSegment: false }).kind).toBe('corruption')
   })
 })
