@@ -49,12 +49,14 @@ export function abortAndFence(
 ): void {
   // Some Kafka versions let a transaction begin at the highest epoch.
   const canBump = ongoing.producerEpoch < PRODUCER_EPOCH_MAX
+  // The record has no field for `lastProducerEpoch`. A load infers from this version that the producer may recover.
+  const isRecoverable = canBump && mayRecover && draft.context.featureLevel >= EPOCH_BUMP_VERSION
   prepare(draft, {
     ...ongoing,
     status: 'PrepareAbort',
     producerEpoch: ongoing.producerEpoch + (canBump ? 1 : 0),
     lastProducerEpoch: mayRecover ? ongoing.producerEpoch : NO_PRODUCER_EPOCH,
-    transactionVersion: canBump && draft.context.featureLevel >= EPOCH_BUMP_VERSION ? EPOCH_BUMP_VERSION : 0,
+    transactionVersion: isRecoverable ? EPOCH_BUMP_VERSION : 0,
   })
 }
 

@@ -114,6 +114,22 @@ describe('InitProducerId', () => {
     expect(event('markers-written').replies).toMatchObject(granted(1n, 2))
   })
 
+  it.each(['before', 'after'])(
+    'keeps a producer fenced by a new coordinator that loads %s the markers',
+    (when) => {
+      add(0)
+      init()
+      if (when === 'before') reload()
+      event('markers-written')
+      // The successor's request was lost with the coordinator, and so was the record of its epoch.
+      if (when === 'after') log.pop()
+      reload()
+      expectRejected(init(0), PRODUCER_FENCED)
+      expectRejected(end(0, false, BUMP), PRODUCER_FENCED)
+      expect(init().replies).toMatchObject(granted(1n, 2))
+    },
+  )
+
   it('does not let a fenced producer abort the transaction of its successor', () => {
     init()
     add(1)
