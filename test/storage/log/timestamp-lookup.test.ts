@@ -53,6 +53,32 @@ describe('timestamp lookups', () => {
     expect(world.environment.buffers.inUseCount).toBe(0)
   })
 
+  it.each([100, 400, 1e6])(
+    'find the max timestamp among the records that are not deleted, in segments of %i bytes',
+    (segmentBytes) => {
+      const world = new TestWorld()
+      const log = world.create({ segmentBytes, indexIntervalBytes: 1 })
+      const timestamps = [90, 10, 80, 20, 30, 80, 70, 5, 40, 60, 60, 7, 3, 50, 2, 1]
+      for (let at = 0; at < timestamps.length; at += 2) {
+        const records = timestamps.slice(at, at + 2).map((timestampDelta) => ({ value: 'v', timestampDelta }))
+        world.append(log, testBatch({ baseTimestamp: 0, records }))
+      }
+      world.settle()
+      log.setHighWatermark(timestamps.length)
+
+      for (let start = 0; start < timestamps.length; start++) {
+        log.deleteRecordsBefore(start)
+        const timestampMs = Math.max(...timestamps.slice(start))
+        expect(findMax(world, log)).toMatchObject({
+          timestampMs,
+          offset: timestamps.indexOf(timestampMs, start),
+        })
+      }
+      log.deleteRecordsBefore(timestamps.length)
+      expect(findMax(world, log)).toBeNull()
+    },
+  )
+
   it('handle the largest int64 timestamp, also after a crash', () => {
     const world = new TestWorld()
     const config = { segmentBytes: 400, indexIntervalBytes: 1 }

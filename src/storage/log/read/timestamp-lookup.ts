@@ -28,10 +28,11 @@ function search(
   minTimestampMs: number,
   isWanted: (record: ScannedRecord) => boolean,
   done: LookupCallback,
+  upperBoundOffset = Number.POSITIVE_INFINITY,
 ): void {
   const options = {
     sizeBytesMax: limits.readChunkBytes,
-    upperBoundOffset: Number.POSITIVE_INFINITY,
+    upperBoundOffset,
     atLeastOneBatch: true,
     skipsEmptyBatches: false,
   }
@@ -43,7 +44,7 @@ function search(
     firstIn(log, candidateBatches(outcome.buffers, minTimestampMs), isWanted, (found, error) => {
       outcome.release()
       if (found !== null || error !== null || outcome.sizeBytes === 0) done(found, error)
-      else search(log, outcome.nextOffset, minTimestampMs, isWanted, done)
+      else search(log, outcome.nextOffset, minTimestampMs, isWanted, done, upperBoundOffset)
     })
   })
 }
@@ -128,7 +129,12 @@ function tryLookup<T>(find: () => T | null): { readonly start: T | null } | { re
 }
 
 /** Finds the first record, in offset order, with a timestamp at or after `timestampMs`. */
-export function findTimestamp(log: SearchedLog, timestampMs: number, done: LookupCallback): void {
+export function findTimestamp(
+  log: SearchedLog,
+  timestampMs: number,
+  done: LookupCallback,
+  upperBoundOffset = Number.POSITIVE_INFINITY,
+): void {
   const { state, logStartOffset } = log
   const lookup = tryLookup(() => {
     const segment = state.segments.all.find(
@@ -146,26 +152,45 @@ export function findTimestamp(log: SearchedLog, timestampMs: number, done: Looku
     record.timestampMs >= timestampMs && record.offset >= logStartOffset
   if ('failure' in lookup) done(null, lookup.failure)
   else if (lookup.start === null) done(null, null)
-  else search(log, lookup.start, timestampMs, isWanted, done)
+  else search(log, lookup.start, timestampMs, isWanted, done, upperBoundOffset)
 }
 
-/** Finds the first record with the log's max timestamp. */
+/** Finds the first record with the max timestamp among those that are not deleted. */
 export function findMaxTimestamp(log: SearchedLog, done: LookupCallback): void {
-  const lookup = tryLookup(() => {
-    let largest: TimestampOffset | null = null
-    for (const segment of log.state.segments.all) {
-      if (segment.writtenBytes === 0) continue
-      const timestampMs = verifiedMaxTimestampMs(log.state, segment)
-      if (timestampMs > (largest?.timestampMs ?? -1))
-        largest = { timestampMs, offset: segment.offsetOfMaxTimestamp }
-    }
-    return largest
-  })
-
-  if ('failure' in lookup) done(null, lookup.failure)
-  else if (lookup.start === null || lookup.start.offset < log.logStartOffset) done(null, null)
-  else {
-    // The indexed offset is not verified to be the first with this timestamp.
-    findTimestamp(log, lookup.start.timestampMs, done)
+  const { state, logStartOffset } = log
+  const segments = state.segments.from(logStartOffset).filter(({ writtenBytes }) => writtenBytes > 0)
+  const partial = segments.find(({ baseOffset }) => baseOffset < logStartOffset)
+  const lookup = tryLookup(() => segments.map((segment) => verifiedMaxTimestampMs(state, segment)))
+  if ('failure' in lookup) {
+    done(null, lookup.failure)
+    return
   }
+
+  const wholeMaxMs = (lookup.start ?? []).slice(partial ? 1 : 0).reduce((a, b) => Math.max(a, b), -1)
+  // The indexed offset is not verified to be the first with this timestamp.
+  const findInWhole = (): void => (wholeMaxMs < 0 ? done(null, null) : findTimestamp(log, wholeMaxMs, done))
+  if (partial === undefined || partial.maxTimestampMs <= wholeMaxMs) findInWhole()
+  else
+    findMaxInPartial(log, partial, wholeMaxMs, (found, error) =>
+      found === null && error === null ? findInWhole() : done(found, error),
+    )
+}
+
+/** The same in the segment that has the log start offset, for timestamps above `floorMs`. Its index may name a deleted record. */
+function findMaxInPartial(log: SearchedLog, segment: Segment, floorMs: number, done: LookupCallback): void {
+  const { state, logStartOffset } = log
+  const endOffset = state.segments.nextBaseOffset(segment) ?? state.writtenOffset
+  let largestMs = floorMs
+  const visit = ({ offset, timestampMs }: ScannedRecord): boolean => {
+    if (offset >= logStartOffset) largestMs = Math.max(largestMs, timestampMs)
+    return false
+  }
+  const onScanned: LookupCallback = (_, error) =>
+    error === null && largestMs > floorMs ? findTimestamp(log, largestMs, done) : done(null, error)
+  const scanUnlessFound: LookupCallback = (found, error) =>
+    found === null && error === null
+      ? search(log, logStartOffset, floorMs + 1, visit, onScanned, endOffset)
+      : done(found, error)
+
+  findTimestamp(log, segment.maxTimestampMs, scanUnlessFound, endOffset)
 }
