@@ -3,7 +3,7 @@
  *
  * An offset above the high watermark is OFFSET_OUT_OF_RANGE. A compact-only topic gets POLICY_VIOLATION,
  * because only the cleaner removes its records. The response carries the new low watermark and waits until
- * every live replica has deleted the records (KIP-107), or until the request times out.
+ * every live replica has durably deleted the records (KIP-107), or until the request times out.
  */
 
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'

@@ -338,7 +338,7 @@ export class Partition implements LogListener {
   /** The lowest log start offset among the `alive` replicas, for DeleteRecords. */
   lowWatermark(alive: ReadonlyMap<number, bigint>): number {
     const others = this.#assigned.replicas.filter((replica) => replica !== this.#nodeId && alive.has(replica))
-    return this.#followerLogStarts.lowest(others, this.records.logStartOffset)
+    return this.#followerLogStarts.lowest(others, this.records.durableLogStartOffset)
   }
 
   /** The log start offset that the follower last reported, or 0. */

@@ -61,6 +61,11 @@ export class TieredLog {
     return isEmpty ? Math.max(state.startOffset, logStartOffset) : state.startOffset
   }
 
+  /** The controller stores the start offset of a tiered partition before it applies. */
+  get durableLogStartOffset(): number {
+    return this.state === null ? this.#replica.log.durableLogStartOffset : this.logStartOffset
+  }
+
   /** Whether some records are only in tiered storage. */
   get hasRemoteRecords(): boolean {
     return this.logStartOffset < this.#replica.log.logStartOffset

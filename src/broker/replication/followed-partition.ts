@@ -136,7 +136,7 @@ export class FollowedPartition implements FollowerListener {
       leaderEpoch,
       fetchOffset,
       lastFetchedEpoch,
-      logStartOffset: log.logStartOffset,
+      logStartOffset: log.durableLogStartOffset,
       persistedOffset: this.persistedOffset,
     }
   }
@@ -157,7 +157,9 @@ export class FollowedPartition implements FollowerListener {
 
   /** Whether the log's start or end differs from an earlier position. */
   hasMovedFrom({ fetchOffset, logStartOffset }: FollowerPosition): boolean {
-    return this.#machine.fetchOffset !== fetchOffset || this.partition.log.logStartOffset !== logStartOffset
+    return (
+      this.#machine.fetchOffset !== fetchOffset || this.partition.log.durableLogStartOffset !== logStartOffset
+    )
   }
 
   /** The log's position, for a leader that may have to compare it with its own. An unusable log has none. */

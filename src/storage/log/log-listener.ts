@@ -2,7 +2,7 @@
 export interface LogListener {
   /** Everything below `endOffset` is written, but not necessarily synced. */
   onWritten(endOffset: number): void
-  /** Everything below `endOffset` survives a power loss. */
+  /** Everything below `endOffset` survives a power loss. Also reports that `durableLogStartOffset` has moved. */
   onDurable(endOffset: number): void
   /**
    * All appends from `fromOffset` on were rolled back, because the disk is full or the directory failed.

@@ -27,6 +27,7 @@ import { LogSyncer } from './append/log-syncer.ts'
 import { LogWriter, type QueuedAppend } from './append/log-writer.ts'
 import type { LogConfig } from './log-config.ts'
 import { type LogListener, noopListener } from './log-listener.ts'
+import { LogStartSaver } from './log-start-saver.ts'
 import { advanceLogStart, type LogState, onDirRenamed, type PurgeMark } from './log-state.ts'
 import { LogTruncator } from './log-truncation.ts'
 import { writeTopicId } from './metadata-files.ts'
@@ -74,6 +75,7 @@ export class Log implements PartitionLog {
   readonly integrity: LogIntegrity
   readonly #recentEndOffsets = new RecentValues<number>()
   readonly #truncator: LogTruncator
+  readonly #startSaver: LogStartSaver
   readonly #verifications = new TransactionVerifications()
   #durableWaiters: Array<{ offset: number; done: (durable: boolean) => void }> = []
 
@@ -108,6 +110,7 @@ export class Log implements PartitionLog {
 
     this.integrity = new LogIntegrity(this, owner.diskFailed)
     this.cleanup = new LogCleanup(this, owner)
+    this.#startSaver = new LogStartSaver(this, () => this.#listener.onDurable(this.durableOffset))
     this.#truncator = new LogTruncator(this, {
       ...owner,
       onCorruption: (offset, reason) => this.markUnusable(offset, reason),
@@ -116,7 +119,10 @@ export class Log implements PartitionLog {
       clearCorruption: () => {
         this.#corruption = null
       },
-      onTruncated: () => this.integrity.saveHint(),
+      onTruncated: () => {
+        this.#startSaver.onTruncated()
+        this.integrity.saveHint()
+      },
     })
     this.#appender = new LogAppender(state, this.#writer, this.#verifications, this.recoveryTracker)
     this.#reader = new LogReader(state, {
@@ -146,6 +152,9 @@ export class Log implements PartitionLog {
   }
   get logStartOffset(): number {
     return this.state.logStartOffset
+  }
+  get durableLogStartOffset(): number {
+    return this.#startSaver.durableOffset
   }
   get logEndOffset(): number {
     return this.state.logEndOffset
@@ -519,9 +528,9 @@ export class Log implements PartitionLog {
 
   deleteRecordsBefore(offset: number): boolean {
     if (offset > this.state.highWatermark) return false
-    if (advanceLogStart(this.state, offset)) {
-      this.#listener.onLogStartOffsetMoved(this.state.logStartOffset)
-    }
+    const hasMoved = advanceLogStart(this.state, offset)
+    this.#startSaver.save()
+    if (hasMoved) this.#listener.onLogStartOffsetMoved(this.state.logStartOffset)
     return true
   }
 

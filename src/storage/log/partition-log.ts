@@ -61,6 +61,8 @@ export interface PartitionLog {
   readonly payloads: PayloadStreams
 
   readonly logStartOffset: number
+  /** Lags behind `logStartOffset` until a crash can no longer undo `deleteRecordsBefore`. */
+  readonly durableLogStartOffset: number
   /** The next offset to assign. It is ahead of `writtenOffset` while appends are queued. */
   readonly logEndOffset: number
   /** The offset after the last written record. Reads stop here. */

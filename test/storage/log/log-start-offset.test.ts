@@ -120,7 +120,8 @@ it('recovers the epoch of records that reappear because only the epochs were che
   world.clock.advance(10)
   await world.checkpoint()
   log.setHighWatermark(3)
-  log.deleteRecordsBefore(2)
+  // As retention does. DeleteRecords would checkpoint the offset at once.
+  log.setLogStart(2)
   saveEpochs(log.state, () => {})
   world.clock.advance(10)
   world.kill()
