@@ -40,7 +40,8 @@ export class DiskError extends Error {
   }
 }
 
-export type OpenMode = 'read' | 'read-write' | 'create' | 'create-exclusive'
+/** With `read-direct`, asynchronous reads bypass the page cache if the file system allows that. */
+export type OpenMode = 'read' | 'read-direct' | 'read-write' | 'create' | 'create-exclusive'
 
 /** The cached pages of an open file. */
 export interface PageCache {
@@ -126,6 +127,7 @@ export interface Disk {
   removeDirectory(path: string): void
   /**
    * Makes creations, renames and removals in the directory durable. Syncing a file does not cover its name.
+   * Only a failure to open the directory has a transient code, because a failed sync must not be retried.
    */
   syncDirectory(path: string, done: (error: DiskError | null) => void): void
   syncDirectorySync(path: string): void

@@ -49,6 +49,8 @@ export const limits = {
   descriptorsForRemovedFilesShare: 0.05,
   /** Open segment files, if the descriptor limit allows that many. */
   openSegmentFilesMax: 4_096,
+  /** Of those files, the share that journals may keep open. Further logs sync their own segments. */
+  keptOpenFilesShareMax: 0.75,
   /** Interval between checks for idle and stalled connections. */
   connectionSweepMs: 5_000,
   /** A new connection is closed if it sends no complete request within this time. */

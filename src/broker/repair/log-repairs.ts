@@ -234,8 +234,8 @@ export class LogRepairs {
   /** Recovery did not know the topic's config, and a truncation does not look for ranges. */
   async #locate(log: Log, offset: number): Promise<void> {
     if (log.segmentAt(offset - 1).baseOffset < log.segmentAt(offset).baseOffset)
-      await log.integrity.checkSegment(offset - 1)
-    await log.integrity.checkSegment(offset)
+      await log.integrity.checkSegment(offset - 1, undefined, 'cache')
+    await log.integrity.checkSegment(offset, undefined, 'cache')
   }
 
   #recoverAgain(replica: CorruptReplica, log: Log): void {

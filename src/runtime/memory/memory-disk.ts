@@ -158,13 +158,13 @@ export class MemoryDisk implements Disk {
     if (node !== undefined && mode === 'create-exclusive')
       throw new DiskError('EEXIST', path, `exists: ${path}`)
     if (node === undefined) {
-      if (mode === 'read' || mode === 'read-write')
+      if (mode !== 'create' && mode !== 'create-exclusive')
         throw new DiskError('ENOENT', path, `no such file: ${path}`)
       node = new MemoryFile(this.#nodes++, this.#options.tracksDurability)
       this.#modifiedMs.set(node.id, this.#options.wallMs())
       directory.change([[name, node]])
     }
-    return this.#handle(path, node, mode === 'read')
+    return this.#handle(path, node, mode === 'read' || mode === 'read-direct')
   }
 
   #handle(path: string, file: MemoryFile, readOnly: boolean): DiskFile {

@@ -121,7 +121,7 @@ export class Journal {
     let hold = this.#holds.get(segment)
     if (hold === undefined) {
       const path = this.#pathOf(segment)
-      if (path === null) return false
+      if (path === null || !this.#environment.files.tryKeepOpen(segment.log)) return false
       hold = { segment, path, lastSequence: 0 }
       this.#holds.set(segment, hold)
     }
@@ -157,8 +157,13 @@ export class Journal {
   #onReleased(segment: Segment): void {
     const waiters = this.#releases.get(segment) ?? []
     this.#releases.delete(segment)
-    this.#holds.delete(segment)
+    this.#dropHold(segment)
     for (const done of waiters) done()
+  }
+
+  #dropHold(segment: Segment): void {
+    this.#holds.delete(segment)
+    this.#environment.files.allowEviction(segment.log)
   }
 
   #enqueue(hold: Hold, request: JournalRequest): void {
@@ -267,7 +272,7 @@ export class Journal {
       if (error !== null) return this.#retry(() => this.#requestStart(start))
 
       for (const { segment, lastSequence } of this.#holds.values())
-        if (lastSequence < start.sequence && !this.#releases.has(segment)) this.#holds.delete(segment)
+        if (lastSequence < start.sequence && !this.#releases.has(segment)) this.#dropHold(segment)
       this.#isCheckpointing = false
       this.#planCheckpoint(ring)
     })

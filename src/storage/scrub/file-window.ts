@@ -3,7 +3,7 @@ import type { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { LogEnvironment } from '../log/log-environment.ts'
 import type { PooledFile } from '../segment/open-files.ts'
-import { salvageRead } from './salvage-read.ts'
+import { type ReadSource, salvageRead } from './salvage-read.ts'
 
 /** Yields whenever its window must be filled. */
 export type Reading<T> = Generator<void, T, void>
@@ -61,6 +61,7 @@ export class FileWindow {
   /** The result is null after an error, or if the gate stopped the reading. */
   run<T>(
     reading: Reading<T>,
+    source: ReadSource,
     gate: ReadGate,
     done: (result: T | null, error: DiskError | null) => void,
   ): void {
@@ -71,17 +72,22 @@ export class FileWindow {
     const advance = (): void => {
       const step = reading.next()
       if (step.done) finish(step.value, null)
-      else gate(this.#length, (mayRead) => (mayRead ? this.#fill(onFilled) : finish(null, null)))
+      else gate(this.#length, (mayRead) => (mayRead ? this.#fill(source, onFilled) : finish(null, null)))
     }
     const onFilled = (error: DiskError | null): void => (error === null ? advance() : finish(null, error))
     advance()
   }
 
-  #fill(done: (error: DiskError | null) => void): void {
+  #fill(source: ReadSource, done: (error: DiskError | null) => void): void {
     const { disk, clock } = this.#environment
     // The read of a missing file calls back at once, and a long series of those would overflow the stack.
-    salvageRead(disk, this.#file, this.bytes.subarray(0, this.#length), this.#position, (error) =>
-      clock.endOfTurn(() => done(error)),
+    salvageRead(
+      disk,
+      this.#file,
+      this.bytes.subarray(0, this.#length),
+      this.#position,
+      (error) => clock.endOfTurn(() => done(error)),
+      source,
     )
   }
 }

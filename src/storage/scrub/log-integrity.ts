@@ -15,6 +15,7 @@ import { segmentFileName } from '../segment/segment-names.ts'
 import type { CorruptRange, SegmentFindings } from './corrupt-range.ts'
 import { CORRUPT_SEGMENTS_FILE, type CorruptionHint, encodeCorruptionHint } from './corruption-hint.ts'
 import { FileWindow, type ReadGate, type Reading } from './file-window.ts'
+import type { ReadSource } from './salvage-read.ts'
 import { checkSegment } from './segment-check.ts'
 
 export interface CheckedLog {
@@ -121,6 +122,7 @@ export class LogIntegrity {
     this.#waiters.set(segment, waiters)
     this.#check(
       segment,
+      'cache',
       (_, proceed) => proceed(true),
       () => {
         this.#waiters?.delete(segment)
@@ -136,6 +138,7 @@ export class LogIntegrity {
   checkSegment(
     offset: number,
     pace?: (sizeBytes: number) => Promise<boolean>,
+    source: ReadSource = 'disk',
   ): Promise<CheckedSegment | null> {
     const { segments, writtenOffset } = this.#log.state
     const segment = segments.at(segments.indexOf(offset)) ?? segments.first
@@ -147,13 +150,13 @@ export class LogIntegrity {
     }
     const gate: ReadGate = (sizeBytes, proceed) => (pace ? void pace(sizeBytes).then(proceed) : proceed(true))
     return new Promise((resolve) =>
-      this.#check(segment, gate, (isComplete) =>
+      this.#check(segment, source, gate, (isComplete) =>
         resolve(isComplete ? { ...checked, ranges: segment.findings.ranges } : null),
       ),
     )
   }
 
-  #check(segment: Segment, gate: ReadGate, done: (isComplete: boolean) => void): void {
+  #check(segment: Segment, source: ReadSource, gate: ReadGate, done: (isComplete: boolean) => void): void {
     const log = this.#log
     const { truncationCount } = log.state
     const { ranges } = segment.findings
@@ -168,6 +171,7 @@ export class LogIntegrity {
     const { window, check } = beginCheck(log.state, segment)
     window.run(
       check,
+      source,
       (sizeBytes, proceed) => gate(sizeBytes, (mayRead) => proceed(mayRead && isCurrent())),
       (findings, error) => {
         if (error !== null && !isTransient(error) && isCurrent()) this.#diskFailed(error)

@@ -8,7 +8,23 @@ type Done = (error: DiskError | null) => void
 
 const PAGE_BYTES = 4_096
 
-function read(file: PooledFile, target: Buffer, position: number, done: Done): void {
+/** The scrub must see what is on the disk. The check after a failed read must see what that read saw. */
+export type ReadSource = 'disk' | 'cache'
+
+function readFromDisk(disk: Disk, file: PooledFile, target: Buffer, position: number, done: Done): void {
+  const failure = catchDiskError(() => {
+    const direct = disk.open(file.path, 'read-direct')
+    direct.read(target, 0, target.length, position, (error, bytesRead) => {
+      target.fill(0, error === null ? bytesRead : 0)
+      const closeError = catchDiskError(() => direct.close())
+      done(error ?? closeError)
+    })
+  })
+  // The pool may still have the file open, or can free a descriptor for it.
+  if (failure !== null) readFromCache(file, target, position, done)
+}
+
+function readFromCache(file: PooledFile, target: Buffer, position: number, done: Done): void {
   const failure = catchDiskError(() =>
     file.pin().read(target, 0, target.length, position, (error, bytesRead) => {
       file.unpin()
@@ -33,16 +49,19 @@ export function salvageRead(
   target: Buffer,
   position: number,
   done: Done,
+  source: ReadSource = 'cache',
 ): void {
+  const read = (part: Buffer, at: number, onRead: Done): void =>
+    source === 'disk' ? readFromDisk(disk, file, part, at, onRead) : readFromCache(file, part, at, onRead)
   const readPagesFrom = (at: number): void => {
     const end = Math.min(target.length, at + PAGE_BYTES - ((position + at) % PAGE_BYTES))
-    read(file, target.subarray(at, end), position + at, (error) => {
+    read(target.subarray(at, end), position + at, (error) => {
       if (error !== null && !isLocalLoss(disk, file, error)) done(error)
       else if (end === target.length || error?.code === 'ENOENT') done(null)
       else readPagesFrom(end)
     })
   }
-  read(file, target, position, (error) => {
+  read(target, position, (error) => {
     if (error === null) return done(null)
     target.fill(0)
     readPagesFrom(0)

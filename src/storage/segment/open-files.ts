@@ -3,10 +3,11 @@
  * descriptors.
  *
  * Files are opened on first use and evicted by the second-chance algorithm. A file with asynchronous I/O in
- * flight is never closed.
+ * flight is never closed, and one that is kept open is never evicted.
  */
 import { assert } from '../../common/assert.ts'
 import { type Disk, DiskError, type DiskFile, type OpenMode } from '../../runtime/disk.ts'
+import { limits } from '../../runtime/limits.ts'
 import { asSyncFailure, toDiskError } from '../disk-errors.ts'
 
 type SyncDone = (error: DiskError | null) => void
@@ -15,6 +16,7 @@ export class OpenFiles {
   readonly disk: Disk
   readonly #filesMax: number
   readonly #open = new Set<PooledFile>()
+  readonly #keptOpen = new Set<PooledFile>()
 
   constructor(disk: Disk, filesMax: number) {
     this.disk = disk
@@ -43,6 +45,19 @@ export class OpenFiles {
     return handle
   }
 
+  /**
+   * Exempts a file with unsynced writes from eviction: Linux can forget a failed write once no descriptor holds the inode.
+   * Returns false if too many files are exempt already.
+   */
+  tryKeepOpen(file: PooledFile): boolean {
+    if (this.#keptOpen.size < this.#filesMax * limits.keptOpenFilesShareMax) this.#keptOpen.add(file)
+    return this.#keptOpen.has(file)
+  }
+
+  allowEviction(file: PooledFile): void {
+    this.#keptOpen.delete(file)
+  }
+
   forget(file: PooledFile): void {
     this.#open.delete(file)
   }
@@ -52,7 +67,7 @@ export class OpenFiles {
     for (let stepsLeft = this.#open.size * 2; stepsLeft > 0 && left > 0; stepsLeft--) {
       const [file] = this.#open
       if (file === undefined) return
-      if (file.hasSecondChance()) {
+      if (file.hasSecondChance() || this.#keptOpen.has(file)) {
         this.#open.delete(file)
         this.#open.add(file)
       } else {

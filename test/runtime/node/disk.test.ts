@@ -1,7 +1,7 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import fs, { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { type Disk, DiskError } from '../../../src/runtime/disk.ts'
 import { createNodeDisk } from '../../../src/runtime/node/files/disk.ts'
 import { launch } from '../../support/processes.ts'
@@ -14,7 +14,69 @@ describe('the Node.js disk', () => {
     folder = mkdtempSync(join(tmpdir(), 'sluice-disk-'))
     disk = createNodeDisk()
   })
-  afterEach(() => rmSync(folder, { recursive: true, force: true }))
+  afterEach(() => {
+    vi.restoreAllMocks()
+    rmSync(folder, { recursive: true, force: true })
+  })
+
+  const systemError = (code: string) => Object.assign(new Error(code), { code })
+
+  it.each([
+    [{ bsize: 1_048_576, frsize: 4_096 }, 4_096],
+    [{ bsize: 512 }, 512],
+  ])('counts space in fragments where Node.js reports their size: %o', (sizes, unitBytes) => {
+    vi.spyOn(fs, 'statfsSync').mockReturnValue({ ...sizes, blocks: 10, bavail: 3, files: 0 })
+    expect(disk.space(folder)).toEqual({ totalBytes: 10 * unitBytes, usableBytes: 3 * unitBytes })
+  })
+
+  it.each(['ENOSPC', 'EDQUOT'])('makes %s fatal if it comes from the sync of a directory', async (code) => {
+    const syncCode = () =>
+      new Promise((resolve) => disk.syncDirectory(folder, (error) => resolve(error?.code)))
+    vi.spyOn(fs, 'fsync').mockImplementation((_, done) => done(systemError(code)))
+    vi.spyOn(fs, 'fsyncSync').mockImplementation(() => {
+      throw systemError(code)
+    })
+    expect(await syncCode()).toBe('EIO')
+    expect(() => disk.syncDirectorySync(folder)).toThrow(expect.objectContaining({ code: 'EIO' }))
+
+    vi.spyOn(fs, 'open').mockImplementation((_path, _flags, done) => done(systemError('EMFILE')))
+    expect(await syncCode()).toBe('EMFILE')
+  })
+
+  it.each(['nothing', 'the open', 'the read'])(
+    'reads any range directly, if the file system refuses %s',
+    async (refused) => {
+      const content = Buffer.from(Array.from({ length: 200_001 }, (_, index) => index).join(''))
+      writeFileSync(`${folder}/a`, content)
+      const file = disk.open(`${folder}/a`, 'read-direct')
+      const opens = vi.spyOn(fs, 'openSync')
+      if (refused === 'the open')
+        opens.mockImplementation(() => {
+          throw systemError('EINVAL')
+        })
+      if (refused === 'the read')
+        vi.spyOn(fs, 'read').mockImplementationOnce((...args) => args.at(-1)(systemError('EINVAL')))
+
+      for (const [position, length] of [
+        [1, 700_000],
+        [4_096, 4_096],
+        [content.length - 5, 10],
+        [content.length + 1, 10],
+      ]) {
+        const target = Buffer.alloc(length + 3)
+        const [error, bytesRead] = await new Promise((resolve) =>
+          file.read(target, 3, length, position, (...result) => resolve(result)),
+        )
+        expect([
+          error,
+          target.subarray(3, 3 + bytesRead).equals(content.subarray(position, position + length)),
+        ]).toEqual([null, true])
+      }
+      if (process.platform === 'linux')
+        expect(opens).toHaveBeenCalledWith(`${folder}/a`, fs.constants.O_DIRECT)
+      file.close()
+    },
+  )
 
   it('writes more buffers than one system call takes, in order', async () => {
     const file = disk.open(`${folder}/a`, 'create-exclusive')

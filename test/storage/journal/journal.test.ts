@@ -266,6 +266,33 @@ describe('a stray that is restored in place of a journaled log', () => {
 })
 
 describe('a failing disk', () => {
+  it('cannot lose a write error by the eviction of a segment that the journal holds', async () => {
+    const world = await JournalWorld.open(120)
+    world.store('a')
+    const opened: string[] = []
+    const open = world.disk.open.bind(world.disk)
+    world.disk.open = (path, mode) => {
+      opened.push(path)
+      return open(path, mode)
+    }
+    const useOtherLogs = () => {
+      for (const value of 'abc') {
+        for (let partition = 1; partition < 120; partition++) world.send(value, partition)
+        world.settle()
+      }
+    }
+
+    useOtherLogs()
+    expect(world.log().state.environment.files.openCount).toBeLessThanOrEqual(120)
+    expect([world.log(119).durableOffset, world.journaledPaths.length <= 75]).toEqual([4, true])
+    world.clock.advance(11_000)
+    expect(opened).not.toContain(SEGMENT)
+
+    useOtherLogs()
+    world.store('b')
+    expect(opened).toContain(SEGMENT)
+  })
+
   it('fails the directory and acknowledges nothing if the journal cannot be synced', async () => {
     const world = await JournalWorld.open()
     world.disk.fault = (operation, path) => (operation === 'sync' && path === JOURNAL ? 'ENOSPC' : null)

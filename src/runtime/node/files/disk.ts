@@ -22,6 +22,7 @@ import {
 import { type Log, silentLog } from '../../log.ts'
 import { systemErrorCode } from '../../system-error.ts'
 import { systemCalls } from '../sendfile/system-calls.ts'
+import { readDirect } from './direct-read.ts'
 import { lockDirectory } from './directory-lock.ts'
 import { FileRemoval } from './file-removal.ts'
 
@@ -88,6 +89,7 @@ function remaining(buffers: readonly Buffer[], writtenBytes: number): Buffer[] {
 
 const OPEN_FLAGS: Record<OpenMode, number> = {
   read: fs.constants.O_RDONLY,
+  'read-direct': fs.constants.O_RDONLY,
   'read-write': fs.constants.O_RDWR,
   create: fs.constants.O_RDWR | fs.constants.O_CREAT,
   'create-exclusive': fs.constants.O_RDWR | fs.constants.O_CREAT | fs.constants.O_EXCL,
@@ -219,6 +221,55 @@ class NodeDiskFile implements DiskFile {
   }
 }
 
+/** Reads through the page cache where the file system refuses `O_DIRECT`. */
+class DirectDiskFile extends NodeDiskFile {
+  #directDescriptor = -1
+
+  override read(
+    target: Buffer,
+    targetStart: number,
+    length: number,
+    position: number,
+    done: (error: DiskError | null, bytesRead: number) => void,
+  ): void {
+    const readCached = (): void => super.read(target, targetStart, length, position, done)
+    if (!this.#openDirect()) readCached()
+    else
+      readDirect(
+        this.#directDescriptor,
+        target.subarray(targetStart, targetStart + length),
+        position,
+        (error, bytesRead) => {
+          if (systemErrorCode(error) === 'EINVAL') readCached()
+          else done(error === null ? null : diskError(error, this.path), bytesRead)
+        },
+      )
+  }
+
+  #openDirect(): boolean {
+    const { O_RDONLY, O_DIRECT } = fs.constants
+    try {
+      if (this.#directDescriptor < 0 && O_DIRECT !== undefined)
+        this.#directDescriptor = fs.openSync(this.path, O_RDONLY | O_DIRECT)
+    } catch {
+      // The ordinary descriptor is open, so the file can be read anyway.
+    }
+    return this.#directDescriptor >= 0
+  }
+
+  override close(): void {
+    const descriptor = this.#directDescriptor
+    this.#directDescriptor = -1
+    super.close()
+    if (descriptor >= 0) attempt(this.path, () => fs.closeSync(descriptor))
+  }
+}
+
+function openFile(path: string, mode: OpenMode): DiskFile {
+  const descriptor = fs.openSync(path, OPEN_FLAGS[mode], 0o644)
+  return mode === 'read-direct' ? new DirectDiskFile(path, descriptor) : new NodeDiskFile(path, descriptor)
+}
+
 function kindOf(entry: { isFile(): boolean; isDirectory(): boolean }): 'file' | 'directory' | 'other' {
   if (entry.isFile()) return 'file'
   return entry.isDirectory() ? 'directory' : 'other'
@@ -237,12 +288,20 @@ function listDirectory(path: string): DirectoryEntry[] {
   })
 }
 
+/** `fsync` can itself fail for lack of space. A caller would retry that, although the kernel may have dropped the changes. */
+function directorySyncError(thrown: unknown, path: string): DiskError {
+  const error = diskError(thrown, path)
+  return error.code === 'ENOSPC' || error.code === 'EDQUOT'
+    ? new DiskError('EIO', path, error.message)
+    : error
+}
+
 function syncDirectory(path: string, done: (error: DiskError | null) => void): void {
   fs.open(path, 'r', (openError, descriptor) => {
     if (openError !== null) return done(diskError(openError, path))
     fs.fsync(descriptor, (syncError) => {
       fs.closeSync(descriptor)
-      done(syncError === null ? null : diskError(syncError, path))
+      done(syncError === null ? null : directorySyncError(syncError, path))
     })
   })
 }
@@ -251,6 +310,8 @@ function syncDirectorySync(path: string): void {
   const descriptor = fs.openSync(path, 'r')
   try {
     fs.fsyncSync(descriptor)
+  } catch (error) {
+    throw directorySyncError(error, path)
   } finally {
     fs.closeSync(descriptor)
   }
@@ -276,8 +337,7 @@ export function createNodeDisk(log: Log = silentLog): Disk {
     throw new Error('Storing data on Windows is not supported. Run the broker in WSL 2 or in Docker.')
   const removal = new FileRemoval()
   return {
-    open: (path, mode) =>
-      attempt(path, () => new NodeDiskFile(path, fs.openSync(path, OPEN_FLAGS[mode], 0o644))),
+    open: (path, mode) => attempt(path, () => openFile(path, mode)),
     list: (path) => attempt(path, () => listDirectory(path)),
     status: (path) => attempt(path, () => statusOf(path)),
     makeDirectory: (path) => attempt(path, () => makeDirectory(path)),
@@ -290,10 +350,12 @@ export function createNodeDisk(log: Log = silentLog): Disk {
     space(path) {
       return attempt(path, () => {
         const space = fs.statfsSync(path)
+        // `bsize` is only the preferred transfer size, but older versions of Node.js report nothing else.
+        const blockBytes = space.frsize || space.bsize
         const lacksInodes = space.files > 0 && space.ffree < FREE_INODES_MIN
         return {
-          totalBytes: space.blocks * space.bsize,
-          usableBytes: lacksInodes ? 0 : space.bavail * space.bsize,
+          totalBytes: space.blocks * blockBytes,
+          usableBytes: lacksInodes ? 0 : space.bavail * blockBytes,
           ...(space.files > 0 ? { lacksInodes } : {}),
         }
       })

@@ -224,7 +224,7 @@ export class LogSyncer {
     this.maybeSync()
   }
 
-  /** No file descriptor was available. The sync never ran, so a retry is safe. */
+  /** A file or directory could not be opened. Its sync never ran, so a retry is safe. */
   #retryLater({ segments, dirEntries, parentDir, topicId }: SyncWork): void {
     for (const segment of segments) if (!segment.isRetired) this.#markUnsynced(segment)
     this.#isDirChanged ||= dirEntries
