@@ -113,7 +113,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
     'config',
   ],
   health: ['forwarding', 'controller', 'requests', 'network', 'partitions', 'quorum', 'config'],
-  scrub: ['config'],
+  scrub: ['controller', 'partitions', 'config'],
   checklist: ['peers', 'security', 'config'],
   explain: ['coordinators', 'partitions'],
   monitoring: ['coordinators', 'controller', 'peers', 'partitions', 'config'],

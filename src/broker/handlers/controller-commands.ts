@@ -9,6 +9,7 @@ import {
   brokerRegistrationCommand,
 } from '../controller/commands/broker-lifecycle-commands.ts'
 import { type ControllerCommand, untyped } from '../controller/commands/command.ts'
+import { completeReassignmentCommand } from '../controller/commands/complete-reassignment-command.ts'
 import {
   updateBackupCommand,
   updateBucketCommand,
@@ -40,6 +41,7 @@ export const controllerCommands: readonly ControllerCommand[] = [
   untyped(incrementalAlterConfigsCommand),
   untyped(electLeadersCommand),
   untyped(alterPartitionReassignmentsCommand),
+  untyped(completeReassignmentCommand),
   untyped(unregisterBrokerCommand),
   untyped(updateFeaturesCommand),
   untyped(describeQuorumCommand),

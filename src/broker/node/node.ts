@@ -42,6 +42,7 @@ import { findDeletedTopics } from '../quorum/log/deleted-topics.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { RaftMetrics } from '../quorum/raft-metrics.ts'
 import { startBackgroundCheck } from '../scrub/background-check.ts'
+import { ReassignmentScrubber } from '../scrub/reassignment-scrubber.ts'
 import { AuditLog } from '../security/audit-log.ts'
 import { Authorizer } from '../security/authorizer.ts'
 import { assembleParts, type BrokerParts } from './assembly/assembly.ts'
@@ -444,6 +445,7 @@ export class Node {
     this.#resources.add(
       startBackgroundCheck(storage.manager.directories, this.#world, this.#settings, this.#metrics),
     )
+    this.#resources.add(new ReassignmentScrubber(services))
     listeners.admit()
   }
 

@@ -13,6 +13,9 @@ export const scrubLimits = {
   attemptsMax: 3,
   /** VerifyReplica and DigestReplica requests that read at the same time. */
   requestsAtOnce: 2,
+  /** Replicas that are scrubbed at the same time for reassignments, at the disk's full speed. */
+  reassignmentsAtOnce: 2,
+  reassignmentPollMs: 500,
   listedRangesMax: 1_000,
   digestBatchesMax: 4_096,
   digestBytesMax: 16 * 1024 * 1024,

@@ -33,6 +33,8 @@ export interface ReassignmentFlags {
 const POLL_INTERVAL_MS = 500
 /** Generous, because giving up during a reassignment would leave its throttle in place. */
 const RETRY_TIMEOUT_MS = 60_000
+const SCRUB_NOTICE =
+  'Replicas are removed once a remaining one has read its whole log and found it intact. "sluice cluster health" shows corruption that delays this, and "sluice partition cancel" keeps them.\n'
 const RATE_CONFIGS = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate']
 export const REPLICA_CONFIGS = [
   'leader.replication.throttled.replicas',
@@ -109,6 +111,13 @@ export async function runReassignmentPlan(
     throw error
   }
 
+  if (
+    plan.some(
+      ({ replicas, target }) =>
+        target.length < replicas.length && target.every((id) => replicas.includes(id)),
+    )
+  )
+    context.terminal.writeError(SCRUB_NOTICE)
   if (flags.wait === false) return
   await awaitCompletion(cluster, context, plan)
   if (flags.throttle !== undefined) await setThrottle(cluster, plan, null)

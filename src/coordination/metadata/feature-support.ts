@@ -11,12 +11,18 @@ export interface FeatureLevel {
 export const IMPAIRMENTS_LEVEL = 2
 /** The level from which a broker takes part in backups. */
 export const BACKUP_LEVEL = 3
+/** The level from which a broker scrubs its replica when a reassignment waits for that. */
+export const REASSIGNMENT_SCRUB_LEVEL = 4
 
 /**
  * Brokers after Sluice 0.1.0 add this range to their registration. It is never finalized. Kafka and Sluice
  * 0.1.0 store it and ignore it.
  */
-export const SLUICE_BROKER_MARKER: FeatureRange = { name: 'sluice.broker', min: 0, max: BACKUP_LEVEL }
+export const SLUICE_BROKER_MARKER: FeatureRange = {
+  name: 'sluice.broker',
+  min: 0,
+  max: REASSIGNMENT_SCRUB_LEVEL,
+}
 
 /** A node supports only level 0 of a feature that it does not list. */
 export function rangeOf(ranges: readonly FeatureRange[], name: string): FeatureRange {

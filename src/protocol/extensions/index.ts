@@ -9,6 +9,7 @@ import { backup, backupStep, updateBackup } from './backup.ts'
 import { balance } from './balance.ts'
 import { manageBucket, updateBucket } from './bucket.ts'
 import { checkNode } from './check-node.ts'
+import { completeReassignment } from './complete-reassignment.ts'
 import { describeHealth } from './describe-health.ts'
 import { drainProducers } from './drain-producers.ts'
 import { explain } from './explain.ts'
@@ -38,6 +39,7 @@ export const extensionApis = [
   manageBucket,
   checkNode,
   replicaPush,
+  completeReassignment,
 ] as unknown as readonly Api[]
 
 export const SLUICE_SOFTWARE_NAME = 'sluice'

@@ -8,6 +8,12 @@ import type { Hosts } from '../../../common/hosts.ts'
 import { booleanValue, numberValue } from '../../configs/typed-value.ts'
 import { impairmentsOf } from '../../health/impairments.ts'
 import { type NodeFacts, topicConfig } from '../config-layers.ts'
+import {
+  REASSIGNMENT_SCRUB_LEVEL,
+  rangeOf,
+  registeredRanges,
+  SLUICE_BROKER_MARKER,
+} from '../feature-support.ts'
 import { hostsOf } from '../hosts.ts'
 import type { MetadataImage } from '../image/image.ts'
 import { keepsEligibleLeaders } from './eligible-leaders.ts'
@@ -16,7 +22,13 @@ import type { ChangeFacts, Election } from './partition-change.ts'
 
 export type TopicElection = Pick<
   ChangeFacts,
-  'isActive' | 'impairments' | 'insyncReplicasMin' | 'keepsEligible' | 'directoryOf'
+  | 'isActive'
+  | 'impairments'
+  | 'insyncReplicasMin'
+  | 'keepsEligible'
+  | 'directoryOf'
+  | 'scrubs'
+  | 'reportsCorruption'
 > & {
   readonly isStopping: (broker: number) => boolean
   readonly hosts: Hosts
@@ -26,9 +38,19 @@ export type TopicElection = Pick<
 
 /** Resolves the topic's configs as `node` sees them. */
 export function topicElection(image: MetadataImage, node: NodeFacts, topic: string): TopicElection {
+  const impairments = impairmentsOf(image)
   return {
     isActive: (broker) => isActive(image.brokers.get(broker)),
-    impairments: impairmentsOf(image),
+    impairments,
+    scrubs: (id) => {
+      const broker = image.brokers.get(id)
+      if (broker === undefined) return false
+      return rangeOf(registeredRanges(broker), SLUICE_BROKER_MARKER.name).max >= REASSIGNMENT_SCRUB_LEVEL
+    },
+    reportsCorruption: (broker, partitionId) =>
+      (impairments.get(broker) ?? []).some(({ corruptions = [] }) =>
+        corruptions.some((one) => one.topic === topic && one.partition === partitionId),
+      ),
     isStopping: (broker) => isStopping(image.brokers.get(broker)),
     insyncReplicasMin: numberValue(topicConfig(image, node, topic, 'min.insync.replicas')),
     hosts: hostsOf(image),

@@ -20,7 +20,7 @@ import { insyncReplicasNeeded } from '../../replication/insync-replicas.ts'
 import type { PartitionImage } from '../image/image.ts'
 import type { MetadataRecord, PartitionChangeRecord } from '../record.ts'
 import type { Loss } from './data-loss.ts'
-import { targetReplicas } from './reassignment.ts'
+import { addedReplicas, hasTargetInSync, targetReplicas } from './reassignment.ts'
 import { LEADER_UNCHANGED, RECOVERY_UNCHANGED } from './unchanged-partition.ts'
 
 export const NO_LEADER = -1
@@ -54,6 +54,12 @@ export interface ChangeFacts {
   readonly chooseLeader?: (candidates: readonly number[]) => number | undefined
   /** Bump the leader epoch even if the leader does not change. */
   readonly bumpsLeaderEpoch?: boolean
+  /** Whether a broker scrubs its replica when a reassignment waits for that. Earlier releases do not. */
+  readonly scrubs?: (broker: number) => boolean
+  /** Whether a broker reports a corrupt range in this partition of the topic. */
+  readonly reportsCorruption?: (broker: number, partitionId: number) => boolean
+  /** The replica that has just found its whole log intact. */
+  readonly scrubbedReplica?: number
   /** The log directory for a new replica on a broker. */
   readonly directoryOf: (broker: number) => string
 }
@@ -97,33 +103,38 @@ export function changePartition(
     leader: partition.leader,
     leaderRecoveryState: target.leaderRecoveryState ?? partition.leaderRecoveryState,
   }
-  const reassigned = maybeCompleteReassignment(requested, facts.insyncReplicasMin)
+  const reassigned = maybeCompleteReassignment(requested, partitionId, facts)
   const candidates = updateElr(partition, reassigned, facts)
   const withLeader = electLeader(candidates, preferringHealthy(partition, candidates, facts))
   // The election may have added the ISR member that a reassignment was waiting for. No later event would
   // complete it.
-  const draft = clearStaleElr(maybeCompleteReassignment(withLeader, facts.insyncReplicasMin), facts)
+  const draft = clearStaleElr(maybeCompleteReassignment(withLeader, partitionId, facts), facts)
   const value = recordOf(topicId, partitionId, partition, draft, facts)
   return value === null ? null : { type: 'PartitionChangeRecord', value }
 }
 
 /**
- * Completes the reassignment if all adding replicas are in the ISR, and the ISR is large enough without the
- * removing replicas. The removing replicas delete their logs, which may be the last good copies.
- *
- * A reassignment that lowers the replication factor waits for all target replicas (KAFKA-19975).
+ * The removing replicas delete their logs, which may be the last good copies. So one that remains must be known to be intact:
+ * it has just been scrubbed, or it has just copied the log, which validates every batch.
  */
-function maybeCompleteReassignment(draft: Draft, insyncReplicasMin: number): Draft {
+function keepsIntactReplica(draft: Draft, partitionId: number, facts: ChangeFacts): boolean {
+  const remaining = draft.isr.filter((id) => !draft.removingReplicas.includes(id))
+  if (draft.removingReplicas.length === 0 || !remaining.some((id) => facts.scrubs?.(id))) return true
+  return (
+    remaining.some((id) => id === facts.scrubbedReplica) ||
+    addedReplicas(draft).some((id) => !facts.reportsCorruption?.(id, partitionId))
+  )
+}
+
+/** Completes the reassignment if the target is in sync and intact, and the ISR is large enough without the removing replicas. */
+function maybeCompleteReassignment(draft: Draft, partitionId: number, facts: ChangeFacts): Draft {
   const { addingReplicas, removingReplicas } = draft
   if (addingReplicas.length === 0 && removingReplicas.length === 0) return draft
-  // A replica that a superseded reassignment added is in both lists.
-  const added = addingReplicas.filter((id) => !removingReplicas.includes(id))
-  const removed = removingReplicas.filter((id) => !addingReplicas.includes(id))
   const isr = draft.isr.filter((id) => !removingReplicas.includes(id))
   const replicas = targetReplicas(draft)
-  const awaited = added.length < removed.length ? replicas : added
-  const isEnough = isr.length > 0 && isr.length >= insyncReplicasNeeded({ replicas }, insyncReplicasMin)
-  if (!isEnough || !awaited.every((id) => isr.includes(id))) return draft
+  const isEnough = isr.length > 0 && isr.length >= insyncReplicasNeeded({ replicas }, facts.insyncReplicasMin)
+  if (!isEnough || !hasTargetInSync(draft) || !keepsIntactReplica(draft, partitionId, facts)) return draft
+
   const remains = (id: number): boolean => replicas.includes(id)
   return {
     ...draft,

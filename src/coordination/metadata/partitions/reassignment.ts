@@ -27,6 +27,21 @@ export function targetReplicas({
   return replicas.filter((id) => !removingReplicas.includes(id))
 }
 
+/** The replicas that the reassignment adds for good. One that a superseded reassignment added is in both lists. */
+export function addedReplicas({ addingReplicas, removingReplicas }: Reassignment): readonly number[] {
+  return addingReplicas.filter((id) => !removingReplicas.includes(id))
+}
+
+/** Whether the added replicas are in the ISR. A lower replication factor needs all target replicas there (KAFKA-19975). */
+export function hasTargetInSync(reassignment: Reassignment): boolean {
+  const { isr, addingReplicas, removingReplicas } = reassignment
+  const added = addedReplicas(reassignment)
+  const removed = removingReplicas.filter((id) => !addingReplicas.includes(id))
+  return (added.length < removed.length ? targetReplicas(reassignment) : added).every((id) =>
+    isr.includes(id),
+  )
+}
+
 /**
  * Plans a reassignment to `target`. The replica list is `target` followed by the removing replicas.
  *
