@@ -12,8 +12,7 @@
 import type { ClusterSize } from '../cluster-size.ts'
 import type { ObservedBatch } from '../history.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
-import { policyOf } from '../workload/topics.ts'
-import { PartitionCopies, parseTopicPartition } from './partition-copies.ts'
+import { PartitionCopies } from './partition-copies.ts'
 
 export class FaultAtlas {
   readonly #corruptionsMax: number
@@ -36,11 +35,7 @@ export class FaultAtlas {
 
   /** Returns whether these batches of the node's replica may be altered. */
   tryAlter(nodeId: number, copies: PartitionCopies, batches: readonly ObservedBatch[]): boolean {
-    if (!batches.every((batch) => copies.isCommitted(batch) && copies.hasSourceBesides(nodeId, batch)))
-      return false
-    // A reassignment to fewer replicas copies nothing, so it may drop the only intact one.
-    const mayShrink = policyOf(parseTopicPartition(copies.name).topic) === 'reassigned'
-    return !mayShrink || this.tryCorrupt(nodeId, copies.name)
+    return batches.every((batch) => copies.isCommitted(batch) && copies.hasSourceBesides(nodeId, batch))
   }
 
   /** Returns whether the node's replica may lose records, and records it if so. */
