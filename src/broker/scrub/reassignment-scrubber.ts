@@ -5,6 +5,7 @@
  */
 import { stackOf } from '../../common/errors.ts'
 import { offsetsText } from '../../common/reports/corruption.ts'
+import type { PartitionImage } from '../../coordination/metadata/image/image.ts'
 import { hasTargetInSync } from '../../coordination/metadata/partitions/reassignment.ts'
 import { pause } from '../../runtime/scheduling/waiting.ts'
 import type { World } from '../../runtime/world.ts'
@@ -18,7 +19,7 @@ import { scrubLimits } from './limits.ts'
 export interface ReassignmentScrubberServices {
   readonly world: Pick<World, 'clock' | 'log'>
   readonly config: { readonly nodeId: number }
-  readonly partitions: Pick<PartitionRegistry, 'all'>
+  readonly partitions: Pick<PartitionRegistry, 'all' | 'image'>
   readonly controller: Pick<Controller, 'call'>
 }
 
@@ -49,11 +50,16 @@ export class ReassignmentScrubber {
     }
   }
 
-  #isAwaited({ assigned }: Partition): boolean {
+  #assignmentOf({ topicId, index }: Partition): PartitionImage | undefined {
+    return this.#services.partitions.image?.topics.get(topicId)?.partitions.get(index)
+  }
+
+  #isAwaited(partition: Partition): boolean {
     const { nodeId } = this.#services.config
-    const { removingReplicas, isr } = assigned
-    if (removingReplicas.length === 0 || removingReplicas.includes(nodeId)) return false
-    return isr.includes(nodeId) && hasTargetInSync(assigned)
+    const assigned = this.#assignmentOf(partition)
+    if (assigned === undefined || assigned.removingReplicas.length === 0) return false
+    const remainsInSync = assigned.isr.includes(nodeId) && !assigned.removingReplicas.includes(nodeId)
+    return remainsInSync && hasTargetInSync(assigned)
   }
 
   #start(partition: Partition): void {
@@ -87,13 +93,13 @@ export class ReassignmentScrubber {
     while (isCurrent()) {
       const [range] = log.integrity.corruptRanges
       if (range === undefined && log.corruption === null) {
-        const { partitionEpoch } = partition.assigned
+        const partitionEpoch = this.#assignmentOf(partition)?.partitionEpoch ?? -1
         const request = { brokerId: config.nodeId, topicId, partition: index, partitionEpoch }
         await controller.call(completeReassignmentCommand, 0, request)
       } else if (range !== undefined && !hasWarned) {
         hasWarned = true
         world.log.warn(
-          `The reassignment of ${topic}-${index} keeps brokers ${partition.assigned.removingReplicas.join(', ')} until a remaining replica is intact: this one is corrupt at ${offsetsText(range)}. If the repair cannot complete, use "sluice partition discard-corrupt ${topic} ${index}" or "sluice partition cancel ${topic}".`,
+          `The reassignment of ${topic}-${index} keeps brokers ${this.#assignmentOf(partition)?.removingReplicas.join(', ')} until a remaining replica is intact: this one is corrupt at ${offsetsText(range)}. If the repair cannot complete, use "sluice partition discard-corrupt ${topic} ${index}" or "sluice partition cancel ${topic}".`,
           fields,
         )
       }

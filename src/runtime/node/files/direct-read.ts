@@ -1,6 +1,11 @@
 /** Reads from a descriptor that was opened with `O_DIRECT`, which needs an aligned position, length and address. */
 import fs from 'node:fs'
 
+/** TypeScript has this type only in its libraries for browsers. */
+declare const WebAssembly: {
+  Memory: new (pages: { initial: number; maximum: number }) => { readonly buffer: ArrayBuffer }
+}
+
 type Done = (error: unknown, bytesRead: number) => void
 
 /** A multiple of every common logical block size. */
