@@ -71,22 +71,25 @@ it('is one file, which only rises until a truncation lowers it', () => {
 })
 
 describe('after a replay of the journal', () => {
-  it.each(['kill', 'power loss'])('gives the same answer after a %s at any point of the replay, or after it', async (how) => {
-    for (let call = 0, hasDied = true; hasDied; call++) {
-      const world = await afterPowerLoss()
-      blankSector(world)
-      const [directory] = world.another().directories
-      hasDied = await dieAtCall(world.disk, call, () => {
-        directory.open()
-        directory.beginLoading()
-      })
-      directory.release()
-      if (how === 'kill') world.kill()
-      else world.losePower()
-      await world.start()
-      expect(stateOf(world), `call ${call}`).toEqual([[[1, 2]], 5])
-    }
-  })
+  it.each(['kill', 'power loss'])(
+    'gives the same answer after a %s at any point of the replay, or after it',
+    async (how) => {
+      for (let call = 0, hasDied = true; hasDied; call++) {
+        const world = await afterPowerLoss()
+        blankSector(world)
+        const [directory] = world.another().directories
+        hasDied = await dieAtCall(world.disk, call, () => {
+          directory.open()
+          directory.beginLoading()
+        })
+        directory.release()
+        if (how === 'kill') world.kill()
+        else world.losePower()
+        await world.start()
+        expect(stateOf(world), `call ${call}`).toEqual([[[1, 2]], 5])
+      }
+    },
+  )
 
   it('reports records that are missing below it', async () => {
     const world = await afterPowerLoss()
@@ -171,14 +174,17 @@ describe('after an interrupted swap', () => {
   it.each([
     ['inside', [BATCHES[0], Buffer.alloc(SIZE)]],
     ['at the end', [BATCHES[0], BATCHES[1], Buffer.alloc(SIZE)]],
-  ])('keeps the later segments after a crash at any point of recovery, with blank bytes %s', async (_, swap) => {
-    for (let call = 0, hasDied = true; hasDied; call++) {
-      const world = interruptSwap(0, swap)
-      hasDied = await dieAtCall(world.disk, call, () => world.open({ recoveryPoint: 0 }, CONFIG))
-      world.die()
-      expect(world.open({ recoveryPoint: 0 }, CONFIG).logEndOffset, `call ${call}`).toBe(10)
-    }
-  })
+  ])(
+    'keeps the later segments after a crash at any point of recovery, with blank bytes %s',
+    async (_, swap) => {
+      for (let call = 0, hasDied = true; hasDied; call++) {
+        const world = interruptSwap(0, swap)
+        hasDied = await dieAtCall(world.disk, call, () => world.open({ recoveryPoint: 0 }, CONFIG))
+        world.die()
+        expect(world.open({ recoveryPoint: 0 }, CONFIG).logEndOffset, `call ${call}`).toBe(10)
+      }
+    },
+  )
 
   it('accepts a gap at the end of the new segment, also at the next start', () => {
     const world = interruptSwap(0, [BATCHES[0]])
@@ -214,7 +220,10 @@ it('covers a range that a check finds above the recovery point, without the file
 it('is the start of the last segment without a recovery point', () => {
   const size = batchAt(0).length
   const endAfterBlank = (position: number) => {
-    const replica = new Replica([0, 1, 2, 3].map((offset) => batchAt(offset)), { segmentBytes: 2 * size })
+    const replica = new Replica(
+      [0, 1, 2, 3].map((offset) => batchAt(offset)),
+      { segmentBytes: 2 * size },
+    )
     replica.world.die()
     replica.corrupt(position, Buffer.alloc(size))
     return replica.world.open({ recoveryPoint: null }).logEndOffset

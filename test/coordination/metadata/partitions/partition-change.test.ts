@@ -59,6 +59,32 @@ function changes(before: PartitionImage, target: PartitionTarget, with_: ChangeF
   )
 }
 
+describe('a reassignment removes replicas', () => {
+  const shrinking = { replicas: [1, 2, 3], removingReplicas: [3] }
+  const moving = { replicas: [1, 4, 3], isr: [1, 3, 4], addingReplicas: [4], removingReplicas: [3] }
+
+  it.each([
+    ['not before a scrub', shrinking, {}, false],
+    ['after the scrub of a remaining replica', shrinking, { scrubbedReplica: 2 }, true],
+    ['not after the scrub of a removed one', shrinking, { scrubbedReplica: 3 }, false],
+    [
+      'at once if the remaining brokers run an earlier release',
+      shrinking,
+      { scrubs: (id) => id === 3 },
+      true,
+    ],
+    ['at once after a new copy', moving, { reportsCorruption: (id) => id === 1 }, true],
+    ['not if that copy is corrupt', moving, { reportsCorruption: (id) => id === 4 }, false],
+  ])('%s', (_, before, known, completes) => {
+    const changed = changes(
+      partition(before),
+      {},
+      facts([1, 2, 3, 4], 'online', { scrubs: () => true, ...known }),
+    )
+    expect(changed?.removingReplicas).toEqual(completes ? [] : undefined)
+  })
+})
+
 describe('elections', () => {
   it('keep a valid leader', () => {
     expect(changes(partition({ leader: 2 }), {}, facts([1, 2, 3]))).toBeNull()
