@@ -268,3 +268,15 @@ it('keeps the journal for later if nothing can be read', async () => {
   world.disk.fault = () => null
   expect(await world.valuesAfterStart()).toEqual(ALL)
 })
+
+it.each(['was deleted', 'has the marker of a new log'])('skips a segment that %s', async (state) => {
+  const world = await afterPowerLoss()
+  const before = world.content(SEGMENT)
+  if (state === 'was deleted') world.disk.remove(SEGMENT)
+  else world.disk.open('/data/t-0/.new', 'create').close()
+  replayJournal({ ...world.another().directories[0].environment, markJournal() {} }, true)
+  // A power loss must not undo what the decision rested on.
+  world.losePower()
+  expect(world.content(SEGMENT)).toEqual(state === 'was deleted' ? null : before)
+  expect([world.warnings, world.errors]).toEqual([[], []])
+})

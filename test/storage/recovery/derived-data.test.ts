@@ -142,3 +142,41 @@ it.each([
 ])('reads the clean shutdown marker %j', (content, brokerEpoch) => {
   expect(decodeCleanShutdown(Buffer.from(content))).toBe(brokerEpoch)
 })
+
+describe('a gap in the offsets', () => {
+  function corruptionOf(offsets: readonly number[], checkpoints, config = {}) {
+    const { world } = new Replica(offsets.map((offset) => batchAt(offset)))
+    world.die()
+    return world.open(checkpoints, config).corruption?.offset ?? null
+  }
+
+  it.each([
+    [[0, 1, 4, 5], 2, null],
+    [[0, 1, 4, 5], 3, 2],
+    [[0, 1, 4, 5], 4, 2],
+    [[0, 1, 4, 5], 5, null],
+    [[2, 3], 2, 0],
+  ])('of %j with recovery point %i is a loss from %s on', (offsets, recoveryPoint, expected) => {
+    expect(corruptionOf(offsets, { recoveryPoint, cleanedOffset: 0 })).toBe(expected)
+  })
+
+  it('is no loss if the segment may have been compacted', () => {
+    expect(corruptionOf([0, 1, 4, 5], { recoveryPoint: 4 }, { compacts: true })).toBeNull()
+    expect(corruptionOf([0, 1, 4, 5], { recoveryPoint: 4, cleanedOffset: 1 })).toBeNull()
+  })
+})
+
+it.each([true, false])(
+  'finds a wrong base offset in the last batch, which only the recovery point contradicts: clean %s',
+  (wasClean) => {
+    const replica = new Replica([0, 1, 2].map((offset) => batchAt(offset)))
+    replica.restart(wasClean ? 'clean' : 'checkpointed', () => replica.flip(2 * batchAt(0).length + 7, 2))
+    expect([replica.log.logEndOffset, replica.log.integrity.corruptRanges.length]).toEqual([3, 1])
+  },
+)
+
+it('reads only the end of the last segment after a clean shutdown', () => {
+  const replica = new Replica(BATCHES, { indexIntervalBytes: 1 })
+  replica.restart('clean', () => replica.flip(SIZE - 2))
+  expect([replica.log.logEndOffset, replica.log.integrity.corruptRanges]).toEqual([END, []])
+})

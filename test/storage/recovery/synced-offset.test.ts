@@ -137,14 +137,14 @@ describe('after a replay of the journal', () => {
 
   it('does not keep a node with a full disk from starting', async () => {
     const world = await afterPowerLoss()
-    world.disk.fault = (_, path) => (path.includes('synced-') ? 'ENOSPC' : null)
+    world.disk.fault = (_, path) => (path.startsWith(`${DIR}/synced-`) ? 'ENOSPC' : null)
     expect(await world.valuesAfterStart()).toEqual(['first', LARGE, 'a', 'b', 'c'])
     expect(world.warnings).toEqual([expect.stringContaining('synced up to offset 5: ENOSPC')])
   })
 
   it('fails the directory, and keeps the journal, after any other error', async () => {
     const world = await afterPowerLoss()
-    world.disk.fault = (_, path) => (path.includes('synced-') ? 'EIO' : null)
+    world.disk.fault = (_, path) => (path.startsWith(`${DIR}/synced-`) ? 'EIO' : null)
     await world.start()
     expect([world.manager.directories[0].isOffline, world.journaledPaths.length]).toEqual([true, 1])
   })
