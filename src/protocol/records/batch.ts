@@ -32,9 +32,11 @@ export const BatchField = {
   MAGIC_BYTE,
   CRC,
   ATTRIBUTES,
+  LAST_OFFSET_DELTA,
   BASE_TIMESTAMP,
   MAX_TIMESTAMP,
   PRODUCER_ID,
+  BASE_SEQUENCE,
   RECORD_COUNT,
 } as const
 

@@ -165,13 +165,15 @@ export function writeRecord(target: Buffer, position: number, record: BatchedRec
   return at
 }
 
-/** The length, attributes and timestamp delta of a record whose remaining fields take `tailBytes`. */
-export function encodeRecordHead(timestampDelta: bigint, tailBytes: number): Buffer {
-  const body = 1 + varlongBytes(timestampDelta) + tailBytes
+/** The length, attributes, timestamp delta and optional offset delta of a record whose remaining fields take `tailBytes`. */
+export function encodeRecordHead(timestampDelta: bigint, tailBytes: number, offsetDelta?: number): Buffer {
+  const offsetBytes = offsetDelta === undefined ? 0 : varintBytes(offsetDelta)
+  const body = 1 + varlongBytes(timestampDelta) + offsetBytes + tailBytes
   const head = Buffer.allocUnsafe(varintBytes(body) + body - tailBytes)
   const at = writeVarint(head, 0, body)
   head[at] = 0
-  writeVarlong(head, at + 1, timestampDelta)
+  const end = writeVarlong(head, at + 1, timestampDelta)
+  if (offsetDelta !== undefined) writeVarint(head, end, offsetDelta)
   return head
 }
 

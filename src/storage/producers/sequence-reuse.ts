@@ -1,14 +1,18 @@
 /**
- * Distinguishes a retry from a new batch that reuses the same sequence numbers.
+ * Decides which records of a batch with recent sequence numbers the log has already.
  *
  * kafkajs rolls its sequence numbers back after any error, even if the broker stored the batch. If it then skips the
- * retry, its next batch has the same base sequence but different records. A real retry has new timestamps, so the
- * broker must compare keys, values and headers.
+ * retry, its next batch has the same base sequence but different records. sarama regroups records when it retries, so a
+ * batch can begin with stored records and continue with new ones. Both give a retry new timestamps.
+ *
+ * So the rule is: a record is stored already if a recent batch has its sequence number, and the two batches agree in all
+ * keys, values and headers where they overlap. The log appends the records from the first one that is not.
  */
 import { baseOffset, baseTimestamp, recordCount } from '../../protocol/records/batch.ts'
+import type { InspectedBatches } from '../log/append/append-outcome.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
+import { type BatchInfo, readBatchInfo } from '../segment/batch-info.ts'
 import { wholeBatch } from '../segment/batch-records.ts'
-import { RecordsDigest } from '../segment/records-digest.ts'
 import {
   duplicateOf,
   hasSameSequences,
@@ -19,35 +23,56 @@ import {
   sequenceAfter,
   sequenceBefore,
 } from './producer-entry.ts'
+import { batchOf, haveSameContents } from './record-contents.ts'
+
+/** The first records of a batch, which the log has already. */
+export interface StoredPrefix {
+  /** The offset of the first record. Records of other producers may lie between it and the next ones. */
+  readonly baseOffset: number
+  /** The highest offset among the records. */
+  readonly lastOffset: number
+  readonly timestampMs: number
+  /** The timestamps match too. If they differ, the application may have sent the same records twice on purpose. */
+  readonly isIdentical: boolean
+}
 
 export type SequenceReuse =
   | { readonly kind: 'new' }
-  /**
-   * `isIdentical` means that the timestamps match too. If they differ, the application may have sent the same records
-   * twice on purpose.
-   */
-  | { readonly kind: 'retry'; readonly original: RecentBatch; readonly isIdentical: boolean }
+  /** `rest` is null if the log has all of the records. */
+  | { readonly kind: 'retry'; readonly stored: StoredPrefix; readonly rest: InspectedBatches | null }
   /** A delayed request, which may belong to an earlier transaction than the open one. */
   | { readonly kind: 'delayed' }
 
 type Log = Pick<PartitionLog, 'read' | 'payloads' | 'abortedRanges'>
+
+interface ReceivedBatch {
+  readonly batch: ProducerBatch
+  readonly bytes: Buffer
+  readonly mayBeKafkajs: boolean
+}
+
+/** The index that the record with this sequence number has in `recent`. Above `offsetDelta` if there is none. */
+function indexIn({ lastSequence, offsetDelta }: RecentBatch, sequence: number): number {
+  return sequenceBefore(sequence, sequenceBefore(lastSequence, offsetDelta))
+}
 
 /**
  * The newest recent batch that contains the base sequence of `batch`, or that ends right before it. This need not be
  * the producer's last batch, because a delayed request may have set the last sequence back.
  */
 function predecessor({ batches }: ProducerEntry, batch: ProducerBatch): RecentBatch | undefined {
-  return batches.findLast(({ lastSequence, offsetDelta }) => {
-    const firstSequence = sequenceBefore(lastSequence, offsetDelta)
-    return sequenceBefore(batch.baseSequence, firstSequence) <= offsetDelta + 1
-  })
+  return batches.findLast((recent) => indexIn(recent, batch.baseSequence) <= recent.offsetDelta + 1)
 }
 
-/** False for a batch that Kafka's rules decide: the next in sequence, one after a gap, or one of another epoch. */
+function isNext(entry: ProducerEntry, batch: ProducerBatch): boolean {
+  return batch.baseSequence === sequenceAfter(lastSequenceOf(entry), 1)
+}
+
+/** False for a batch that Kafka's rules decide: the next unused sequence, one after a gap, or one of another epoch. */
 export function reusesSequence(entry: ProducerEntry, batch: ProducerBatch): boolean {
   if (batch.producerEpoch !== entry.producerEpoch) return false
-  const isNext = batch.baseSequence === sequenceAfter(lastSequenceOf(entry), 1)
-  return isNext ? duplicateOf(entry, batch) !== null : predecessor(entry, batch) !== undefined
+  if (!isNext(entry, batch)) return predecessor(entry, batch) !== undefined
+  return entry.batches.some((recent) => indexIn(recent, batch.baseSequence) <= recent.offsetDelta)
 }
 
 /**
@@ -57,28 +82,88 @@ export function reusesSequence(entry: ProducerEntry, batch: ProducerBatch): bool
 export async function classifyReusedSequence(
   log: Log,
   entry: ProducerEntry,
-  batch: ProducerBatch,
-  bytes: Buffer,
+  { records: bytes, batches }: InspectedBatches,
   mayBeKafkajs: boolean,
 ): Promise<SequenceReuse> {
-  const timestampMs = baseTimestamp(bytes, 0)
-  for (const original of entry.batches.toReversed()) {
-    if (!hasSameSequences(original, batch)) continue
-    const stored = await readBatch(log, original)
-    // If the stored batch cannot be read, only an equal timestamp counts as a retry. A duplicate does less harm than a
-    // lost record.
-    const ageMs =
-      stored === null ? batch.maxTimestampMs - original.timestampMs : timestampMs - baseTimestamp(stored, 0)
-    const isSame = stored === null ? ageMs === 0 : await haveSameRecords(log, stored, bytes)
-    if (!isSame) continue
-    if (batch.isTransactional && mayBeKafkajs && isForLaterTransaction(log, entry, original, ageMs)) continue
-    return { kind: 'retry', original, isIdentical: ageMs === 0 }
+  const batch = batches[0] as BatchInfo
+  let stored: StoredPrefix | null = null
+  let storedCount = 0
+  while (storedCount < batch.recordCount) {
+    const overlap = await findOverlap(log, entry, { batch, bytes, mayBeKafkajs }, storedCount)
+    if (overlap === null) break
+    storedCount += overlap.lastOffset - overlap.baseOffset + 1
+    stored = join(stored ?? overlap, overlap)
   }
+  if (stored === null) return { kind: (await isDelayed(log, entry, batch, bytes)) ? 'delayed' : 'new' }
+  if (storedCount === batch.recordCount) return { kind: 'retry', stored, rest: null }
 
-  const previous = batch.isTransactional ? predecessor(entry, batch) : undefined
-  const stored =
-    previous === undefined || isAborted(log, entry, previous) ? null : await readBatch(log, previous)
-  return { kind: stored !== null && timestampMs < baseTimestamp(stored, 0) ? 'delayed' : 'new' }
+  const records = await batchOf(log.payloads, { batch: bytes, first: storedCount })
+  if (records === null) return { kind: 'new' }
+  const rest = { ok: true, records, batches: [readBatchInfo(records, 0)], sizeBytes: records.length } as const
+  return { kind: 'retry', stored, rest }
+}
+
+function join(prefix: StoredPrefix, next: StoredPrefix): StoredPrefix {
+  return {
+    ...prefix,
+    lastOffset: Math.max(prefix.lastOffset, next.lastOffset),
+    isIdentical: prefix.isIdentical && next.isIdentical,
+  }
+}
+
+/** Finds the received records from the index `first` on in a recent batch, as far as that one reaches. */
+async function findOverlap(
+  log: Log,
+  entry: ProducerEntry,
+  { batch, bytes, mayBeKafkajs }: ReceivedBatch,
+  first: number,
+): Promise<StoredPrefix | null> {
+  for (const original of entry.batches.toReversed()) {
+    const index = indexIn(original, sequenceAfter(batch.baseSequence, first))
+    if (index > original.offsetDelta) continue
+    const count = Math.min(original.offsetDelta - index, batch.lastOffsetDelta - first) + 1
+    const isWhole = hasSameSequences(original, batch)
+
+    // If the stored batch cannot be read, only equal sequence numbers and timestamps count as a retry. A duplicate does
+    // less harm than a lost record.
+    const stored = await readBatch(log, original)
+    const ageMs =
+      stored === null
+        ? batch.maxTimestampMs - original.timestampMs
+        : baseTimestamp(bytes, 0) - baseTimestamp(stored, 0)
+    const isSame =
+      stored === null
+        ? isWhole && ageMs === 0
+        : await haveSameContents(
+            log.payloads,
+            { batch: stored, first: index },
+            { batch: bytes, first },
+            count,
+          )
+    if (!isSame) continue
+
+    const isRetryInKafka = isWhole && !mayBeKafkajs
+    if (batch.isTransactional && !isRetryInKafka && isForLaterTransaction(log, entry, original, ageMs))
+      continue
+    const baseOffset = original.lastOffset - original.offsetDelta + index
+    const { timestampMs } = original
+    return { baseOffset, lastOffset: baseOffset + count - 1, timestampMs, isIdentical: ageMs === 0 }
+  }
+  return null
+}
+
+/** Whether a transactional batch that Kafka would not append is older than the stored batch before it. */
+async function isDelayed(
+  log: Log,
+  entry: ProducerEntry,
+  batch: ProducerBatch,
+  bytes: Buffer,
+): Promise<boolean> {
+  if (!batch.isTransactional || (isNext(entry, batch) && duplicateOf(entry, batch) === null)) return false
+  const previous = predecessor(entry, batch)
+  if (previous === undefined || isAborted(log, entry, previous)) return false
+  const stored = await readBatch(log, previous)
+  return stored !== null && baseTimestamp(bytes, 0) < baseTimestamp(stored, 0)
 }
 
 /**
@@ -125,14 +210,4 @@ function readBatch(log: Log, { lastOffset, offsetDelta }: RecentBatch): Promise<
       if (outcome.ok) outcome.release()
     }),
   )
-}
-
-async function haveSameRecords({ payloads }: Log, one: Buffer, other: Buffer): Promise<boolean> {
-  const digestOf = async (batch: Buffer): Promise<bigint | null> => {
-    const digest = new RecordsDigest(batch)
-    const failure = await payloads.forEachChunk(batch, (chunk) => digest.push(chunk))
-    return failure === null ? digest.value : null
-  }
-  const digest = await digestOf(one)
-  return digest !== null && digest === (await digestOf(other))
 }

@@ -1,5 +1,8 @@
 /** In Produce v7 and below, the records decide whether a batch with known sequence numbers is a retry. */
 import { describe, expect, it } from 'vitest'
+import { Consumer } from '../../../src/client/internal.ts'
+import { fetch } from '../../../src/protocol/messages/fetch.ts'
+import { readBatchInfo } from '../../../src/storage/segment/batch-info.ts'
 import { forwardingCluster, TOPIC } from './support.ts'
 
 const OUT_OF_ORDER = 'OUT_OF_ORDER_SEQUENCE_NUMBER'
@@ -33,6 +36,85 @@ it.each([
   expect(await send(1, ['i'])).toBe(8)
   expect(await read()).toEqual([...'abcdefghi'])
 })
+
+describe.each([
+  ['at the leader', {}, 1, 'none'],
+  ['through another broker', { nodes: 3 }, 2, 'gzip'],
+  [
+    'in a topic that recompresses',
+    { configs: { 'compression.type': 'lz4', 'message.timestamp.type': 'LogAppendTime' } },
+    1,
+    'snappy',
+  ],
+])('a retry that regroups its records, %s', (_name, options, node, compression) => {
+  /** Each batch is a base sequence, one letter per record, and the offset in its response. */
+  it.each([
+    ['is longer', ['0 ab 0', '0 abc 0', '0 abc 0', '3 d 3'], 'abcd'],
+    ['is shorter', ['0 abc 0', '0 ab 0', '2 cd 2', '4 e 4'], 'abcde'],
+    ['lies inside a batch', ['0 abcd 0', '1 bc 1', '3 d 3', '4 e 4'], 'abcde'],
+    ['spans several batches', ['0 ab 0', '2 c 2', '3 de 3', '1 bcdef 1'], 'abcdef'],
+    ['continues with other records', ['0 ab 0', '2 cd 2', '0 abxy 0'], 'abcdxy'],
+    ['follows a batch that set the sequence back', ['0 abc 0', '0 x 3', '1 bcd 1'], 'abcxd'],
+    ['is new if it differs within the overlap', ['0 ab 0', '0 acd 2'], 'abacd'],
+  ])('%s', async (_case, batches, expected) => {
+    const { send, read } = await start(options, node)
+    for (const [sequence, letters, offset] of batches.map((batch) => batch.split(' ')))
+      expect(await send(Number(sequence), [...letters], { compression })).toBe(Number(offset))
+    expect(await read()).toEqual([...expected])
+  })
+})
+
+it('recognizes regrouped records where the sequence wraps', async () => {
+  const { send, read } = await start()
+  await send(2 ** 31 - 2, [...'abc'])
+  expect([await send(2 ** 31 - 1, [...'bcd']), await send(2, 'e')]).toEqual([1, 4])
+  expect(await read()).toEqual([...'abcde'])
+})
+
+it.each(['none', 'gzip', 'snappy', 'lz4', 'zstd'])(
+  'keeps the keys, headers and timestamps of the new records in a large batch with codec %s',
+  async (compression) => {
+    const { send, run, client } = await start()
+    const records = Array.from({ length: 300 }, (_, index) => ({
+      key: index % 3 === 0 ? null : Buffer.from(`key ${index}`),
+      value: Buffer.from(`${index}`.padEnd(index % 100 === 50 ? 200_000 : index)),
+      headers: [{ key: 'index', value: Buffer.from(`${index}`) }],
+      timestampMs: Date.UTC(2020) - 1_000 * index,
+    }))
+    await send(0, records.slice(0, 130), { compression })
+    await send(0, 'of another producer', { producerId: 7_001n, timestampMs: 1 })
+    expect(await send(20, records.slice(20), { compression })).toBe(20)
+
+    const response = await run(
+      client.request(
+        1,
+        fetch,
+        {
+          maxWaitMs: 0,
+          minBytes: 0,
+          topics: [
+            { topic: TOPIC, partitions: [{ partition: 0, fetchOffset: 131n, partitionMaxBytes: 2 ** 20 }] },
+          ],
+        },
+        { versionMax: 12 },
+      ),
+    )
+    const rest = response.responses[0].partitions[0].records
+    expect(readBatchInfo(rest, 0)).toMatchObject({
+      baseOffset: 131,
+      baseSequence: 130,
+      recordCount: 170,
+      maxTimestampMs: records[130].timestampMs,
+    })
+    const consumer = new Consumer(client, {})
+    consumer.assign([{ topic: TOPIC, partition: 0, offset: 131 }])
+    const [fetched] = await run(consumer.poll({ timeoutMs: 1_000 }))
+    expect(
+      fetched.records.map(({ key, value, headers, timestampMs }) => ({ key, value, headers, timestampMs })),
+    ).toEqual(records.slice(130))
+    await run(consumer.close())
+  },
+)
 
 it('compares keys, headers, nulls and the last byte of a large record, and no timestamps', async () => {
   const { send } = await start()
@@ -118,6 +200,12 @@ describe('in transactions', () => {
     const { send, commit } = await afterFirst(false)
     expect([await send('a', 100), await send('a', 300)]).toEqual([2, 2])
     expect(await commit()).toEqual(['a'])
+  })
+
+  it('stores the whole of a longer batch whose first records were aborted', async () => {
+    const { send, commit } = await afterFirst(false)
+    expect([await send(['a', 'b'], 100), await send(['a', 'b', 'c'], 100)]).toEqual([2, 2])
+    expect(await commit()).toEqual(['a', 'b', 'c'])
   })
 
   it('stores all aborted batches again that shared a sequence number', async () => {

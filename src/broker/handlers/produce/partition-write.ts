@@ -299,7 +299,7 @@ export class PartitionWrite implements ForwardedWrite {
       this.#producerIfSequenceReused(partition, headers) === null
     const validation = isImmediate ? broker.schemas.tryValidate(partition.topic, inline) : null
     if (validation !== null) {
-      this.#appendValidated(partition, validation, null, false)
+      this.#appendValidated(partition, validation, null, null)
       return
     }
 
@@ -341,11 +341,12 @@ export class PartitionWrite implements ForwardedWrite {
 
     // The leadership or the ISR may have changed meanwhile.
     if (!this.#checkWritable(partition) || !this.#checkVerified(partition, verification)) return
-    if (verdict?.kind === 'retry') this.#acknowledgeRetry(partition, verdict)
+    const guard = verification?.guard ?? null
+    if (verdict?.kind === 'retry') this.#completeRetry(partition, verdict, guard)
     else if (verdict?.kind === 'delayed') {
       const reason = 'The batch is older than a stored batch with its sequence number and other records'
       this.#reject(partition, appendFailure(errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, reason))
-    } else this.#appendValidated(partition, validated, verification?.guard ?? null, verdict !== null)
+    } else this.#appendValidated(partition, validated, guard, verdict)
   }
 
   async #compareWithStoredBatches(
@@ -356,26 +357,23 @@ export class PartitionWrite implements ForwardedWrite {
     const endOffset = (entry.batches.at(-1)?.lastOffset ?? -1) + 1
     if (partition.log.writtenOffset < endOffset)
       await new Promise((settle) => partition.whenWritten({ endOffset, settle }))
-    return await classifyReusedSequence(
-      partition.log,
-      entry,
-      validated.batches[0] as BatchInfo,
-      validated.records,
-      this.mayBeKafkajs,
-    )
+    return await classifyReusedSequence(partition.log, entry, validated, this.mayBeKafkajs)
   }
 
-  #acknowledgeRetry(
+  /** Appends the records that the log lacks, if any, and acknowledges them together with the stored ones. */
+  #completeRetry(
     partition: Partition,
-    { original, isIdentical }: SequenceReuse & { kind: 'retry' },
+    retry: SequenceReuse & { kind: 'retry' },
+    guard: VerificationGuard | null,
   ): void {
-    const { lastOffset, offsetDelta, timestampMs } = original
-    const baseOffset = lastOffset - offsetDelta
+    const { baseOffset, lastOffset, timestampMs, isIdentical } = retry.stored
     const { inexactRetries } = this.origin.call.broker.legacyProducers
     if (!isIdentical)
       inexactRetries.warn({ topic: this.topicName, partition: this.index, offset: baseOffset })
+
     const logAppendTimeMs = partition.log.config.timestampType === 'LogAppendTime' ? timestampMs : -1
-    this.#awaitAck(partition, { baseOffset, lastOffset, logAppendTimeMs }, false)
+    if (retry.rest === null) this.#awaitAck(partition, { baseOffset, lastOffset, logAppendTimeMs }, false)
+    else this.#appendValidated(partition, retry.rest, guard, retry)
   }
 
   #checkVerified(partition: Partition, verification: PendingVerification | null): boolean {
@@ -395,7 +393,7 @@ export class PartitionWrite implements ForwardedWrite {
     partition: Partition,
     validated: Validation,
     verificationGuard: VerificationGuard | null,
-    isReuse: boolean,
+    reuse: SequenceReuse | null,
   ): void {
     if (!validated.ok) {
       this.#reject(partition, validated)
@@ -409,7 +407,7 @@ export class PartitionWrite implements ForwardedWrite {
     const outcome = partition.append(this.#records, {
       validated,
       verificationGuard,
-      reusesSequence: isReuse,
+      reusesSequence: reuse !== null,
       arrivedMs: this.arrivedMs,
       origin: 'client',
       nowMs: broker.world.clock.wallMs(),
@@ -421,12 +419,13 @@ export class PartitionWrite implements ForwardedWrite {
       return
     }
 
-    if (isReuse) broker.legacyProducers.reusedSequences.add()
+    if (reuse?.kind === 'new') broker.legacyProducers.reusedSequences.add()
     if (!outcome.duplicate) {
       broker.traffic.onAppended(partition.topic, outcome.recordCount, outcome.sizeBytes)
       broker.usage.onProduced(partition.topic, origin.principal, outcome.sizeBytes)
     }
-    this.#awaitAck(partition, outcome, !outcome.duplicate)
+    const stored = reuse?.kind === 'retry' ? { ...outcome, baseOffset: reuse.stored.baseOffset } : outcome
+    this.#awaitAck(partition, stored, !outcome.duplicate)
   }
 
   #reject(partition: Partition, failure: AppendFailure): void {
