@@ -438,6 +438,10 @@ export const limits = {
   /** The writes in one forwarded request. A larger one is sent alone. */
   forwardedRequestBytesMax: MiB,
   forwardedWritesPerRequestMax: 1_000,
+  /** How much of its log a leader searches for an earlier attempt of one write, before it leaves the retry to the client. */
+  forwardSearchBytesMax: 16 * MiB,
+  /** How many forwarded requests a leader remembers whose writes were retried, to refuse them if they still arrive. */
+  supersededRequestsMax: 10_000,
   /**
    * One Ctrl-C may arrive from the terminal, npm and a parent process. Signals within this time count as one.
    */

@@ -202,7 +202,8 @@ export class ForwardQueue {
       const response = responses?.get(write)
       write.errorCode = response?.errorCode ?? errorCode.NOT_LEADER_OR_FOLLOWER
       write.position = response?.position ?? write.position
-      // Sending it again could repeat the records. Clients other than kafkajs can decide that themselves.
+      write.attempts = response?.attempts ?? write.attempts
+      // Clients other than kafkajs retry correctly, so they need not wait for the outcome of a request without a response.
       const isInDoubt = responses !== null && response === undefined && !write.mayBeKafkajs
       if (!isInDoubt && this.#router.mayRetry(write)) hasFailed = true
       else write.settle(response)

@@ -3,9 +3,12 @@
 import { errorCode } from '../../protocol/errors.ts'
 import { drainProducers } from '../../protocol/extensions/drain-producers.ts'
 import {
+  type AppendAttempt,
   type AppendPosition,
   type ForwardedClient,
+  readAppendAttempts,
   readAppendPosition,
+  writeAppendAttempts,
   writeAppendPosition,
   writeForwardContext,
   writeForwardedClient,
@@ -42,12 +45,16 @@ export interface ForwardedWrite {
   readonly isSettled: boolean
   readonly sizeBytes: number
   readonly mayBeKafkajs: boolean
+  /** Its sequence numbers keep a retry from being stored twice. */
+  readonly isIdempotent: boolean
   /** The monotonic time at which the client's request arrived. */
   readonly arrivedMs: number
   /** Of the last attempt. */
   errorCode: number
   /** A leader whose log has this position acknowledges the records there, and does not append them again. */
   position: AppendPosition | null
+  /** The attempts that may have appended the records, if the write is not idempotent. A leader searches for them first. */
+  attempts: readonly AppendAttempt[]
   /** When the first attempt failed, and when the sequence was first out of order. */
   failedSinceMs: number | null
   outOfOrderSinceMs: number | null
@@ -66,6 +73,8 @@ export interface LeaderHint {
 
 export interface LeaderResponse extends WriteResult {
   readonly position: AppendPosition | null
+  /** Replaces the write's attempts, now that the outcome of the last one is known. */
+  readonly attempts: readonly AppendAttempt[]
   readonly currentLeader: LeaderHint
 }
 
@@ -101,15 +110,20 @@ export function canShareRequest(one: WriteOrigin, other: WriteOrigin): boolean {
   )
 }
 
-/** Sends the writes that are not settled in one request. A partition may repeat: the leader appends in request order. */
+/**
+ * Sends the writes that are not settled in one request. A partition may repeat: the leader appends in request order.
+ * The request joins the attempts of each write only here, so a connection that could not be opened leaves no doubt.
+ */
 export async function sendWrites(
   connection: BrokerConnection,
   all: readonly ForwardedWrite[],
   nowMs: number,
+  attemptFor: (write: ForwardedWrite) => AppendAttempt,
 ): Promise<ReadonlyMap<ForwardedWrite, LeaderResponse>> {
   const writes = all.filter(({ isSettled }) => !isSettled)
   const origin = writes[0]?.origin
   if (origin === undefined) return new Map()
+  for (const write of writes) if (!write.isIdempotent) write.attempts = [...write.attempts, attemptFor(write)]
 
   const timeoutMs = Math.max(0, Math.floor(origin.deadlineMs - nowMs))
   const request = {
@@ -123,7 +137,10 @@ export async function sendWrites(
         {
           index: write.index,
           records: write.copyRecords(),
-          _unknownTaggedFields: writeAppendPosition(write.position),
+          _unknownTaggedFields: [
+            ...writeAppendPosition(write.position),
+            ...writeAppendAttempts(write.attempts),
+          ],
         },
       ],
       _unknownTaggedFields: writeForwardContext({
@@ -161,6 +178,7 @@ function match(
       logAppendTimeMs: Number(partition.logAppendTimeMs),
       logStartOffset: Number(partition.logStartOffset),
       position: readAppendPosition(partition),
+      attempts: readAppendAttempts(partition) ?? write.attempts.slice(0, -1),
       currentLeader: partition.currentLeader,
     })
   }

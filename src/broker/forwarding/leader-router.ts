@@ -1,8 +1,11 @@
 /** Finds the leader for a forwarded write, sends it there, and decides for how long a failure is waited out. */
 import type { PartitionImage } from '../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import type { AppendAttempt } from '../../protocol/extensions/forwarding-tags.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Counter, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
+import type { World } from '../../runtime/world.ts'
+import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import { BrokerChannel, type BrokerConnection, type ChannelServices } from '../peers/broker-channel.ts'
 import {
   authorizesClient,
@@ -13,6 +16,11 @@ import {
 } from './forwarded-write.ts'
 
 export type Route = number | 'local' | 'no-leader' | 'deleted'
+
+export interface RouterServices extends ChannelServices {
+  readonly world: Pick<World, 'clock' | 'log' | 'random'>
+  readonly partitions: Pick<PartitionRegistry, 'byTopicId'>
+}
 
 type Responses = ReadonlyMap<ForwardedWrite, LeaderResponse>
 
@@ -36,21 +44,27 @@ export class LeaderRouter {
   /** Set while this broker's metadata does not advance. It then leads nothing, whatever its image says. */
   isMetadataStale = false
   waitMsMax: number = limits.forwardWaitMsMax
-  readonly #services: () => ChannelServices
+  readonly #services: () => RouterServices
   readonly #forwarded: Counter
   /** Both are keyed by the partition's state, so that any change of the partition ends an entry. */
   readonly #hints = new WeakMap<PartitionImage, LeaderHint>()
   readonly #outages = new WeakMap<PartitionImage, { readonly sinceMs: number; readonly lastMs: number }>()
 
-  constructor(services: () => ChannelServices, metrics: MetricsRegistry) {
+  constructor(services: () => RouterServices, metrics: MetricsRegistry) {
     this.#services = services
     this.channel = new BrokerChannel(
       services,
       'forwarding',
       async (connection, requests) => {
         if (!this.mayForwardTo(connection)) return []
-        const nowMs = services().world.clock.monotonicMs()
-        return await Promise.all(requests.map((writes) => sendWrites(connection, writes, nowMs)))
+        const { clock, random } = services().world
+        const send = (writes: readonly ForwardedWrite[]): Promise<Responses> => {
+          const requestId = random.below(2 ** 21) * 2 ** 32 + random.below(2 ** 32)
+          return sendWrites(connection, writes, clock.monotonicMs(), (write) =>
+            this.#attemptFor(write, requestId),
+          )
+        }
+        return await Promise.all(requests.map(send))
       },
       undefined,
       limits.forwardConnectionsPerBrokerMax,
@@ -132,6 +146,15 @@ export class LeaderRouter {
   onRecovered(write: ForwardedWrite): void {
     const partition = this.#partitionOf(write)
     if (partition !== undefined) this.#outages.delete(partition)
+  }
+
+  /** What this broker's replica knows to be committed cannot contain a write that is only being sent. */
+  #attemptFor(write: ForwardedWrite, requestId: number): AppendAttempt {
+    const partition = this.#partitionOf(write)
+    const leaderEpoch = partition === undefined ? -1 : (this.#hints.get(partition) ?? partition).leaderEpoch
+    const replica = this.#services().partitions.byTopicId(write.topicId, write.index)
+    const offset = typeof replica === 'number' ? 0 : replica.log.highWatermark
+    return { leaderEpoch, offset, isExact: false, requestId }
   }
 
   #partitionOf({ topicId, index }: ForwardedWrite): PartitionImage | undefined {

@@ -7,6 +7,7 @@
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { errorName } from '../../protocol/errors.ts'
 import type { DrainRequest, DrainResponse } from '../../protocol/extensions/drain-producers.ts'
+import type { AppendAttempt } from '../../protocol/extensions/forwarding-tags.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Counter, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
@@ -15,10 +16,9 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Settings } from '../config/settings.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
-import type { ChannelServices } from '../peers/broker-channel.ts'
 import { ForwardQueue } from './forward-queue.ts'
 import type { ForwardedWrite } from './forwarded-write.ts'
-import { LeaderRouter } from './leader-router.ts'
+import { LeaderRouter, type RouterServices } from './leader-router.ts'
 import { LeavingBrokers } from './leaving-brokers.ts'
 import { LegacyProducer, mayBeKafkajs } from './legacy-producer.ts'
 import { isPlaintextProxied } from './proxy-detection.ts'
@@ -27,10 +27,10 @@ export const LAST_LEGACY_PRODUCE_VERSION = 7
 /** Of AddPartitionsToTxn, AddOffsetsToTxn, TxnOffsetCommit and EndTxn. */
 export const LAST_LEGACY_TRANSACTION_VERSION = 1
 
-export interface ForwardingServices extends ChannelServices {
+export interface ForwardingServices extends RouterServices {
   readonly config: BrokerConfig
   readonly settings: Pick<Settings, 'boolean' | 'list'>
-  readonly partitions: Pick<PartitionRegistry, 'appendOrder'>
+  readonly partitions: Pick<PartitionRegistry, 'appendOrder' | 'byTopicId'>
 }
 
 export class LegacyProducers {
@@ -41,6 +41,8 @@ export class LegacyProducers {
   readonly reusedSequences: Counter
   readonly #services: () => ForwardingServices
   readonly #producers = new Map<ClientConnection, LegacyProducer>()
+  /** The ids of forwarded requests whose writes have come again in a later request, oldest first. */
+  readonly #supersededRequests = new Set<number>()
   readonly #failures: Counter
   readonly #failureWarning: RateLimitedWarning
   #isLeaving = false
@@ -123,6 +125,19 @@ export class LegacyProducers {
       clientId,
       peer: connection.socket.remoteAddress,
     })
+  }
+
+  /** Call when a forwarded write arrives. The requests of its earlier attempts may still be on their way. */
+  supersede(earlier: readonly AppendAttempt[]): void {
+    for (const { isExact, requestId } of earlier) if (!isExact) this.#supersededRequests.add(requestId)
+    for (const oldest of this.#supersededRequests) {
+      if (this.#supersededRequests.size <= limits.supersededRequestsMax) break
+      this.#supersededRequests.delete(oldest)
+    }
+  }
+
+  isSuperseded({ requestId }: AppendAttempt): boolean {
+    return this.#supersededRequests.has(requestId)
   }
 
   /** A leaving broker holds nothing, or its own connections would never fall idle. */

@@ -1,6 +1,15 @@
 /** The tagged fields of a request that a broker forwards for a client. Brokers of earlier releases ignore them. */
 import { compile, encodeToBuffer } from '../codec/compile.ts'
-import { bool, float64, int32, type UnknownTaggedField, uuid, type Value } from '../schema/field.ts'
+import {
+  array,
+  bool,
+  float64,
+  int32,
+  struct,
+  type UnknownTaggedField,
+  uuid,
+  type Value,
+} from '../schema/field.ts'
 import { message } from '../schema/message.ts'
 
 type Tags = readonly UnknownTaggedField[]
@@ -15,6 +24,7 @@ export interface ForwardedClient {
 }
 
 const TAG = 10_001
+const ATTEMPTS_TAG = 10_002
 
 const forwardContext = message({
   name: 'ForwardContext',
@@ -33,8 +43,30 @@ const appendPosition = message({
 /** Where a leader wrote records that it could not acknowledge. */
 export type AppendPosition = Value<typeof appendPosition>
 
-function tagData({ _unknownTaggedFields: fields }: Tagged): Buffer | undefined {
-  return fields?.find(({ tag }) => tag === TAG)?.data
+const appendAttempts = message({
+  name: 'AppendAttempts',
+  versions: [0, 0],
+  flexibleSince: 0,
+  fields: {
+    attempts: array(
+      struct({
+        // No leader appends the write in another epoch.
+        leaderEpoch: int32(),
+        // The offset that the leader assigned if `isExact`, and otherwise a lower bound.
+        offset: float64(),
+        isExact: bool(),
+        // Identifies the forwarded request. 0 if `isExact`.
+        requestId: float64(),
+      }),
+    ),
+  },
+})
+
+/** An attempt that may have appended a write without a producer id. */
+export type AppendAttempt = Value<typeof appendAttempts>['attempts'][number]
+
+function tagData({ _unknownTaggedFields: fields }: Tagged, wanted = TAG): Buffer | undefined {
+  return fields?.find(({ tag }) => tag === wanted)?.data
 }
 
 /** In the request. */
@@ -69,4 +101,17 @@ export function readAppendPosition(struct: Tagged): AppendPosition | null {
   const data = tagData(struct)
   const decoded = data === undefined ? null : compile(appendPosition, 0).decode(data)
   return decoded?.ok === true ? decoded.value : null
+}
+
+/** In a partition of a Produce request, where the last one is the request's own, or of its response. */
+export function writeAppendAttempts(attempts: readonly AppendAttempt[]): Tags {
+  return attempts.length === 0
+    ? []
+    : [{ tag: ATTEMPTS_TAG, data: encodeToBuffer(appendAttempts, 0, { attempts }) }]
+}
+
+export function readAppendAttempts(partition: Tagged): readonly AppendAttempt[] | null {
+  const data = tagData(partition, ATTEMPTS_TAG)
+  const decoded = data === undefined ? null : compile(appendAttempts, 0).decode(data)
+  return decoded?.ok === true ? decoded.value.attempts : null
 }

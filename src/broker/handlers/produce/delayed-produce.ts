@@ -2,6 +2,7 @@
 import { assert } from '../../../common/assert.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import {
+  readAppendAttempts,
   readAppendPosition,
   readForwardContext,
   readForwardedClient,
@@ -187,6 +188,10 @@ export class DelayedProduce implements WriteRequest, PendingProduce {
       write.mayBeKafkajs = context?.mayBeKafkajs === true
       write.arrivedMs = this.call.broker.world.clock.monotonicMs() - (context?.waitedMs ?? 0)
       write.position = readAppendPosition(data)
+      const attempts = readAppendAttempts(data) ?? []
+      write.attempts = attempts.slice(0, -1)
+      write.forwardedAttempt = attempts.at(-1) ?? null
+      this.call.broker.legacyProducers.supersede(write.attempts)
     }
 
     if (code === 0) write.append()

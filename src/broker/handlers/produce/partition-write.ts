@@ -4,7 +4,7 @@
  * The leader validates and appends the records synchronously, unless they:
  * - are expensive to decompress, or must be recompressed,
  * - have an unknown schema id,
- * - reuse a sequence number,
+ * - reuse a sequence number, or may have been appended by an earlier attempt,
  * - are a transaction's first in this partition, which the transaction coordinator must verify, or
  * - follow a pending asynchronous append of the same connection or partition.
  *
@@ -13,9 +13,9 @@
 import { assert } from '../../../common/assert.ts'
 import { isInternalTopic } from '../../../coordination/metadata/topic-name.ts'
 import { errorCode, errorName } from '../../../protocol/errors.ts'
-import type { AppendPosition } from '../../../protocol/extensions/forwarding-tags.ts'
+import type { AppendAttempt, AppendPosition } from '../../../protocol/extensions/forwarding-tags.ts'
 import type { ProduceRequest } from '../../../protocol/messages/produce.ts'
-import { withoutLeaderFields } from '../../../protocol/records/batch.ts'
+import { BATCH_HEADER_BYTES, hasProducerId, withoutLeaderFields } from '../../../protocol/records/batch.ts'
 import type {
   AppendFailure,
   InspectedBatches,
@@ -30,6 +30,7 @@ import {
 } from '../../../storage/log/append/append-validation.ts'
 import { validateHeaders } from '../../../storage/log/append/header-validation.ts'
 import type { RecordCheck } from '../../../storage/log/append/record-validator.ts'
+import { attemptRange, type EarlierAppend, findEarlierAppend } from '../../../storage/log/earlier-appends.ts'
 import type { ProducerEntry } from '../../../storage/producers/producer-entry.ts'
 import {
   classifyReusedSequence,
@@ -38,6 +39,7 @@ import {
 } from '../../../storage/producers/sequence-reuse.ts'
 import type { VerificationGuard } from '../../../storage/producers/transaction-verification.ts'
 import type { BatchInfo } from '../../../storage/segment/batch-info.ts'
+import { wholeBatch } from '../../../storage/segment/batch-records.ts'
 import type { PendingVerification } from '../../coordinators/transactions/partition-verifier.ts'
 import type { ForwardedWrite, WriteOrigin, WriteResult } from '../../forwarding/forwarded-write.ts'
 import { isRetriable } from '../../forwarding/leader-router.ts'
@@ -52,6 +54,9 @@ export const ACKS_NONE = 0
 export const ACKS_ALL = -1
 const FIRST_VERSION_WITH_TOPIC_IDS = 13
 const NO_RECORD_ERRORS: readonly RecordError[] = []
+const NO_ATTEMPTS: readonly AppendAttempt[] = []
+/** Between brokers: an earlier attempt may have stored the write, so only its client may send it again. */
+const MAY_BE_STORED = errorCode.DUPLICATE_SEQUENCE_NUMBER
 
 /** What a write needs from its request. */
 export interface WriteRequest extends WriteOrigin {
@@ -84,6 +89,7 @@ export class PartitionWrite implements ForwardedWrite {
   readonly topic: TopicData
   readonly index: number
   readonly order: number
+  readonly isIdempotent: boolean
   /**
    * Empty at first if the request names the topic by id. `append` replaces it with the `Partition`'s string, which is
    * faster to look up.
@@ -105,6 +111,9 @@ export class PartitionWrite implements ForwardedWrite {
   logStartOffset = -1
   recordErrors = NO_RECORD_ERRORS
   position: AppendPosition | null = null
+  attempts = NO_ATTEMPTS
+  /** The attempt that this write is for the forwarding broker. */
+  forwardedAttempt: AppendAttempt | null = null
   failedSinceMs: number | null = null
   outOfOrderSinceMs: number | null = null
   #records: Buffer
@@ -120,6 +129,7 @@ export class PartitionWrite implements ForwardedWrite {
     this.topicName = topic.name
     this.index = index
     this.order = origin.producer === null ? 0 : origin.producer.writeCount++
+    this.isIdempotent = records.length >= BATCH_HEADER_BYTES && hasProducerId(records, 0)
     this.mayBeKafkajs = origin.mayReuseSequences && mayBeKafkajs(origin.call.connection)
     this.arrivedMs = origin.producer?.producedMs ?? Number.POSITIVE_INFINITY
     this.#records = records
@@ -196,10 +206,14 @@ export class PartitionWrite implements ForwardedWrite {
       this.logStartOffset = result.logStartOffset
     }
     // A client takes NOT_ENOUGH_REPLICAS for proof that nothing was written.
-    if (this.errorCode === errorCode.NOT_ENOUGH_REPLICAS && this.position !== null)
+    if (
+      this.errorCode === errorCode.NOT_ENOUGH_REPLICAS &&
+      (this.position !== null || this.attempts.length > 0)
+    )
       this.errorCode = errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
 
     const { producer, call } = this.origin
+    if (producer !== null && this.errorCode === MAY_BE_STORED) this.errorCode = errorCode.REQUEST_TIMED_OUT
     if (producer !== null && isRetriable(this.errorCode))
       call.broker.legacyProducers.onGivenUp(producer, this)
     this.#finish()
@@ -238,9 +252,10 @@ export class PartitionWrite implements ForwardedWrite {
   /** Fails the attempt if the partition cannot accept the write. Also returns false for a settled write. */
   #checkWritable(partition: Partition): boolean {
     if (this.isSettled) return false
-    const code = this.#mustDeferAppend(partition)
-      ? errorCode.NOT_LEADER_OR_FOLLOWER
-      : partition.leaderError(-1) || (this.origin.acks === ACKS_ALL ? partition.acksAllError : 0)
+    const code =
+      this.#mustDeferAppend(partition) || this.#isStaleAttempt(partition)
+        ? errorCode.NOT_LEADER_OR_FOLLOWER
+        : partition.leaderError(-1) || (this.origin.acks === ACKS_ALL ? partition.acksAllError : 0)
     if (code !== 0) this.#failAttempt(partition, code)
     return code === 0
   }
@@ -253,6 +268,15 @@ export class PartitionWrite implements ForwardedWrite {
     const { producer, partitionsAwaitingRetry, call } = this.origin
     if (producer === null) return partitionsAwaitingRetry?.has(partition) === true
     return producer.queue.precedes(this) || call.broker.legacyProducers.router.isMetadataStale
+  }
+
+  /** A retry searches only the leader epoch of each earlier attempt, and cannot find an append that comes after it. */
+  #isStaleAttempt({ leaderEpoch }: Partition): boolean {
+    const attempt = this.forwardedAttempt
+    if (attempt === null) return false
+    return (
+      attempt.leaderEpoch !== leaderEpoch || this.origin.call.broker.legacyProducers.isSuperseded(attempt)
+    )
   }
 
   /**
@@ -295,6 +319,7 @@ export class PartitionWrite implements ForwardedWrite {
       validateInline(headers, config, nowMs, origin.budget, check)
     const isImmediate =
       verification === null &&
+      this.attempts.length === 0 &&
       appendOrder.isIdle(connection, partition) &&
       this.#producerIfSequenceReused(partition, headers) === null
     const validation = isImmediate ? broker.schemas.tryValidate(partition.topic, inline) : null
@@ -310,9 +335,42 @@ export class PartitionWrite implements ForwardedWrite {
       const validated =
         (verification === null ? null : broker.schemas.tryValidate(partition.topic, inline)) ??
         (await broker.schemas.validate(partition.topic, streaming))
-      await this.#appendInTurn(partition, validated, verification)
+      if (validated.ok && this.attempts.length > 0) await this.#appendUnlessStored(partition, validated)
+      else await this.#appendInTurn(partition, validated, verification)
     }
     origin.defer(appendOrder.enqueue(connection, partition, append, verification?.done))
+  }
+
+  /** Appends a retried write without a producer id only if the log is proven to lack it. */
+  async #appendUnlessStored(partition: Partition, validated: InspectedBatches): Promise<void> {
+    const { log, leaderEpoch } = partition
+    const { attempts } = this
+    await this.#awaitWritten(partition, Math.max(...attempts.map((one) => attemptRange(log, one).to)))
+    const earlier = await findEarlierAppend(log, attempts, wholeBatch(validated.records, 0))
+
+    if (!this.#checkWritable(partition)) return
+    // The log may have been truncated during the search.
+    if (partition.leaderEpoch !== leaderEpoch) this.#failAttempt(partition, errorCode.NOT_LEADER_OR_FOLLOWER)
+    else if (earlier.kind === 'absent') this.#appendValidated(partition, validated, null, null)
+    else this.#settleWithEarlier(partition, earlier, validated.batches.length === 1)
+  }
+
+  /**
+   * Without proof that the batch is this write, an acknowledgement could lose it. The error waits until the batch has
+   * committed, because kafkajs may leave out the retry.
+   */
+  #settleWithEarlier(partition: Partition, earlier: EarlierAppend, isWholeWrite: boolean): void {
+    if (earlier.kind === 'found')
+      this.#awaitAck(partition, earlier, false, earlier.isCertain && isWholeWrite ? 0 : MAY_BE_STORED)
+    else {
+      this.errorCode = MAY_BE_STORED
+      this.settle()
+    }
+  }
+
+  async #awaitWritten(partition: Partition, endOffset: number): Promise<void> {
+    if (partition.log.writtenOffset < endOffset)
+      await new Promise((settle) => partition.whenWritten({ endOffset, settle }))
   }
 
   /** The producer's state if the records must be compared with its recent batches. kafkajs sends one batch per partition. */
@@ -354,9 +412,7 @@ export class PartitionWrite implements ForwardedWrite {
     entry: ProducerEntry,
     validated: InspectedBatches,
   ): Promise<SequenceReuse> {
-    const endOffset = (entry.batches.at(-1)?.lastOffset ?? -1) + 1
-    if (partition.log.writtenOffset < endOffset)
-      await new Promise((settle) => partition.whenWritten({ endOffset, settle }))
+    await this.#awaitWritten(partition, (entry.batches.at(-1)?.lastOffset ?? -1) + 1)
     return await classifyReusedSequence(partition.log, entry, validated, this.mayBeKafkajs)
   }
 
@@ -449,8 +505,8 @@ export class PartitionWrite implements ForwardedWrite {
     this.#failAttempt(partition, code, failure.message)
   }
 
-  /** `isNew` is false if an earlier append stored the records. */
-  #awaitAck(partition: Partition, stored: StoredRange, isNew: boolean): void {
+  /** `isNew` is false if an earlier append stored the records. `result` is the code with which the ack settles the write. */
+  #awaitAck(partition: Partition, stored: StoredRange, isNew: boolean, result = 0): void {
     const { baseOffset, lastOffset, logAppendTimeMs } = stored
     const { acks } = this.origin
     this.errorCode = 0
@@ -471,11 +527,14 @@ export class PartitionWrite implements ForwardedWrite {
         this.#ack = null
         if (code === 0) {
           if (this.#isRetry) this.origin.call.broker.legacyProducers.router.onRecovered(this)
-          this.#finish()
+          this.errorCode = result
+          this.settle()
           return
         }
-        // Remember the position only if the records have reached the file. Otherwise the log may roll them back, and
-        // assign their offsets to other records in the same leader epoch.
+        if (isNew && !this.isIdempotent)
+          this.attempts = [...this.attempts, { leaderEpoch, offset: baseOffset, isExact: true, requestId: 0 }]
+        // A position spares the retry a search, but only if the records have reached the file. Otherwise the log may roll
+        // them back, and assign their offsets to other records in the same leader epoch.
         if (isNew && partition.log.writtenOffset > lastOffset)
           this.position = { leaderEpoch, baseOffset, lastOffset, logAppendTimeMs }
         this.#failAttempt(partition, code)

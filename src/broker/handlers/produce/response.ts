@@ -1,6 +1,6 @@
 /** Builds the response to a Produce request from the results of its writes. */
 import { errorCode } from '../../../protocol/errors.ts'
-import { writeAppendPosition } from '../../../protocol/extensions/forwarding-tags.ts'
+import { writeAppendAttempts, writeAppendPosition } from '../../../protocol/extensions/forwarding-tags.ts'
 import { type ProduceResponseInput, produce } from '../../../protocol/messages/produce.ts'
 import { codeForVersion } from '../../requests/legacy-error-codes.ts'
 import { CurrentLeaders } from '../common/current-leaders.ts'
@@ -31,7 +31,10 @@ export function produceResponse(
       responses.push({ name: topic.name, topicId: topic.topicId, partitionResponses: [] })
     }
     let response = partitionResponse(write, apiVersion, leaders)
-    if (isForwarded) response = { ...response, _unknownTaggedFields: writeAppendPosition(write.position) }
+    if (isForwarded) {
+      const tags = [...writeAppendPosition(write.position), ...writeAppendAttempts(write.attempts)]
+      response = { ...response, _unknownTaggedFields: tags }
+    }
     responses.at(-1)?.partitionResponses.push(response)
   }
   return { responses, throttleTimeMs: 0, nodeEndpoints: leaders?.endpoints }

@@ -1,0 +1,126 @@
+/** A broker that retries a write without a producer id neither stores it twice nor drops it. */
+import { describe, expect, it } from 'vitest'
+import {
+  writeAppendAttempts,
+  writeForwardedClient,
+} from '../../../src/protocol/extensions/forwarding-tags.ts'
+import { buildBatch } from '../../../src/protocol/records/builder.ts'
+import { limits } from '../../../src/runtime/limits.ts'
+import { forwardingCluster, TOPIC } from './support.ts'
+
+const MAY_BE_STORED = 'REQUEST_TIMED_OUT'
+
+/** Node 4 has no replica, so its links carry only what it forwards to node 1. */
+async function start(configs = {}) {
+  const cluster = await forwardingCluster({ extraBrokers: 1, configs })
+  const connection = cluster.connect(4)
+  await cluster.run(connection.send('first'))
+  return { ...cluster, connection }
+}
+
+describe.each([
+  ['as sent', {}],
+  ['recompressed', { 'compression.type': 'gzip', 'message.timestamp.type': 'LogAppendTime' }],
+])('without a response from a leader that stores records %s', (_name, configs) => {
+  it('leaves the retry of a stored write to the client when the leader is killed', async () => {
+    const { connection, simulation, run, read } = await start(configs)
+    simulation.links.cut('node-1', 'node-4')
+    const sends = [connection.send('a'), connection.send('b', { partition: 1 })]
+    await simulation.pass(100)
+    sends.push(connection.send('c'))
+    simulation.node(1).kill()
+    const results = await run(Promise.all(sends))
+    expect(await read()).toEqual(['first', 'a', 'c'])
+    expect(results).toEqual([MAY_BE_STORED, 0, 2])
+  })
+
+  it('does the same when only the connection breaks', async () => {
+    const { connection, simulation, run, read } = await start(configs)
+    simulation.network.breakSome('node-1', 1)
+    const result = await run(connection.send('a'))
+    expect(await read()).toEqual(['first', 'a'])
+    expect(result).toBe(MAY_BE_STORED)
+  })
+
+  it('stores a write that did not arrive, although equal records precede it', async () => {
+    const { connection, simulation, run, read } = await start(configs)
+    await run(connection.send('a', { timestampMs: 1 }))
+    await run(connection.send('b', { timestampMs: 2 }))
+    simulation.node(1).losePower()
+    expect(await run(connection.send('a', { timestampMs: 2 }))).toBe(3)
+    expect(await read()).toEqual(['first', 'a', 'b', 'a'])
+  })
+})
+
+it('does not acknowledge a write because of an equal batch, which another send may have stored', async () => {
+  const { connection, connect, simulation, run } = await start()
+  await run(connect(1).send('tick', { timestampMs: 1 }))
+  simulation.node(1).losePower()
+  expect(await run(connection.send('tick', { timestampMs: 1 }))).toBe(MAY_BE_STORED)
+})
+
+it.each([1, 4])('does not append again what a slow disk had not written, through broker %i', async (via) => {
+  const { connect, simulation, run, read, admin, partitions, until } = await start()
+  const { leaderEpoch } = partitions(TOPIC)[0]
+  const value = 'a'.padEnd(300_000)
+  simulation.node(1).hangDisk(['write'])
+  const sent = connect(via).send(value)
+  await simulation.pass(50)
+  const shrinking = admin.alterReassignments([{ topic: TOPIC, partition: 0, replicas: [1, 2] }])
+  await until('a new leader epoch', 2_000, () => partitions(TOPIC)[0].leaderEpoch > leaderEpoch)
+  await simulation.pass(200)
+  simulation.node(1).resumeDisk()
+  await run(shrinking)
+  const result = await run(sent)
+  expect(await read()).toEqual(['first', 'a'])
+  expect(result).toBe(1)
+})
+
+describe('a leader', () => {
+  const inDoubt = (requestId, leaderEpoch = 0) => ({ leaderEpoch, offset: 0, isExact: false, requestId })
+  const appendedAt = (offset, leaderEpoch = 0) => ({ leaderEpoch, offset, isExact: true, requestId: 0 })
+
+  async function startLeader() {
+    const cluster = await forwardingCluster()
+    /** Plays the forwarding broker. The last attempt is this one. */
+    function forward(value: string, attempts, node = 1) {
+      const records = buildBatch([{ key: null, timestampMs: 1, value: Buffer.from(value) }], {
+        compression: 'none',
+      })
+      const partitionData = [{ index: 0, records, _unknownTaggedFields: writeAppendAttempts(attempts) }]
+      const request = {
+        topicData: [{ name: TOPIC, partitionData }],
+        _unknownTaggedFields: writeForwardedClient({ principal: 'User:ANONYMOUS', address: 'app' }),
+      }
+      return cluster.run(cluster.connect(node).send([value], { version: 11, request }))
+    }
+    return { ...cluster, forward }
+  }
+
+  it('refuses a request that its retry has overtaken, or that was meant for another leader epoch', async () => {
+    const { forward, read } = await startLeader()
+    expect(await forward('a', [inDoubt(1), inDoubt(2)])).toBe(0)
+    expect(await forward('a', [inDoubt(1)])).toBe('NOT_LEADER_OR_FOLLOWER')
+    expect(await forward('b', [inDoubt(3, 1)])).toBe('NOT_LEADER_OR_FOLLOWER')
+    expect(await read()).toEqual(['a'])
+  })
+
+  it('finds an append before the latest one, and appends where other records have taken the offset', async () => {
+    const { forward, read, move, partitions } = await startLeader()
+    await forward('a', [inDoubt(1)])
+    await move([2, 3, 1])
+    const { leaderEpoch } = partitions(TOPIC)[0]
+    expect(await forward('a', [appendedAt(0), appendedAt(5), inDoubt(2, leaderEpoch)], 2)).toBe(0)
+    expect(await forward('b', [appendedAt(0), inDoubt(3, leaderEpoch)], 2)).toBe(1)
+    expect(await read()).toEqual(['a', 'b'])
+  })
+
+  it('appends nothing if the search exceeds its budget', async () => {
+    const { forward, connect, run, simulation } = await startLeader()
+    for (const node of simulation.nodes) node.disk.capacityBytes = 8 * limits.forwardSearchBytesMax
+    const connection = connect(1)
+    for (let bytes = 0; bytes < 1.2 * limits.forwardSearchBytesMax; bytes += 1e6)
+      await run(connection.send('x'.repeat(1e6)))
+    expect(await forward('a', [inDoubt(1), inDoubt(2)])).toBe('DUPLICATE_SEQUENCE_NUMBER')
+  })
+})
