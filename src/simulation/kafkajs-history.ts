@@ -11,15 +11,20 @@ export interface KafkajsSend {
   readonly error: string | null
 }
 
-/** A batch for which a broker returned no error. */
-export interface AcknowledgedBatch {
+/** A batch in a request that was written to a connection. */
+export interface SentBatch {
   readonly partition: number
-  readonly baseOffset: number
   readonly labels: readonly string[]
+}
+
+/** A batch for which a broker returned no error. */
+export interface AcknowledgedBatch extends SentBatch {
+  readonly baseOffset: number
 }
 
 export class KafkajsHistory {
   readonly sends: KafkajsSend[] = []
+  readonly sentBatches: SentBatch[] = []
   readonly batches: AcknowledgedBatch[] = []
   /** The labels in each partition at the end, by offset. */
   logs: readonly (readonly string[])[] = []

@@ -21,4 +21,11 @@ export const forwardingMutations = [
     to: 'false\n',
     invariant: 'kafkajs producers survive faults',
   },
+  {
+    name: 'a forwarded write without a response is appended again without a search',
+    file: 'src/storage/log/earlier-appends.ts',
+    from: '  for (const attempt of attempts) {\n',
+    to: '  for (const attempt of attempts.filter(({ isExact }) => isExact)) {\n',
+    invariant: 'no record is stored more often than its client sent it',
+  },
 ]

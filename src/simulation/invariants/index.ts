@@ -15,6 +15,7 @@ import {
 } from './groups.ts'
 import { legacyAcksAreTrue, legacyProducersSurvive, plannedMovesAreInvisible } from './kafkajs-sends.ts'
 import { liveness } from './liveness.ts'
+import { noAddedRecords } from './no-added-records.ts'
 import {
   commitInOwnEpoch,
   committedMetadataDurable,
@@ -78,6 +79,7 @@ export const invariants: Invariants = {
   'offsets are contiguous': offsetsContiguous,
   'producer order is preserved': producerOrder,
   'no duplicates': noDuplicate,
+  'no record is stored more often than its client sent it': noAddedRecords,
   'no aborted reads': noAbortedReads,
   'retrying producers succeed': retryingProducersSucceed,
   'planned moves are invisible to kafkajs': plannedMovesAreInvisible,

@@ -8,11 +8,12 @@ import { findCoordinator } from '../../../src/protocol/messages/find-coordinator
 import { initProducerId } from '../../../src/protocol/messages/init-producer-id.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
+import { History } from '../../../src/simulation/history.ts'
 import {
   legacyAcksAreTrue,
   plannedMovesAreInvisible,
 } from '../../../src/simulation/invariants/kafkajs-sends.ts'
-import { KafkajsHistory } from '../../../src/simulation/kafkajs-history.ts'
+import { noAddedRecords } from '../../../src/simulation/invariants/no-added-records.ts'
 import { KafkajsApplication } from '../../../src/simulation/workload/kafkajs/application.ts'
 import { KafkajsConnection } from '../../../src/simulation/workload/kafkajs/connection.ts'
 import { sickCluster } from '../../simulation/support/sick-cluster.ts'
@@ -141,7 +142,8 @@ export async function forwardingCluster({ settings = {}, configs = {}, ...option
 
     /** Starts an application with the retry rules of kafkajs. `stop` resolves with what went wrong for it. */
     async application({ pauseMsMax = 0, ...kind }) {
-      const kafkajs = new KafkajsHistory()
+      const history = new History()
+      const { kafkajs } = history
       const defaults = { name: 'shop', topic: TOPIC, idempotent: true, hasKeys: false, concurrency: 1 }
       const application = new KafkajsApplication(simulation, kafkajs, { ...defaults, ...kind })
       await run(application.producer.connect())
@@ -154,7 +156,9 @@ export async function forwardingCluster({ settings = {}, configs = {}, ...option
           isOver = true
           await run(running)
           kafkajs.logs = [await read(0), await read(1), await read(2)]
-          return [...plannedMovesAreInvisible({ kafkajs }), ...legacyAcksAreTrue({ kafkajs })]
+          return [plannedMovesAreInvisible, legacyAcksAreTrue, noAddedRecords].flatMap((check) =>
+            check(history),
+          )
         },
       }
     },

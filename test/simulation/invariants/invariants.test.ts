@@ -39,6 +39,13 @@ const breaks: readonly (readonly [string, (history: History) => void])[] = [
     ({ kafkajs }) =>
       kafkajs.sends.push({ ...kafkajsSend, phase: 'recovered', error: 'OUT_OF_ORDER_SEQUENCE_NUMBER' }),
   ],
+  [
+    'no record is stored more often than its client sent it',
+    ({ kafkajs }) => {
+      kafkajs.sentBatches.push({ partition: 0, labels: ['k:0'] }, { partition: 1, labels: ['k:0'] })
+      kafkajs.logs = [['k:0', 'k:0']]
+    },
+  ],
   ['no phantom records', (history) => history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1', 'w:2', '?x']))],
   [
     'replicas give the same read_committed state',

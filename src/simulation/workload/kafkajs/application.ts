@@ -40,6 +40,7 @@ export class KafkajsApplication {
       topic,
       idempotent,
       bootstrap: simulation.nodes.map(({ host }) => ({ host, port: CLIENT_PORT })),
+      onSent: (batch) => history.sentBatches.push(batch),
       onAcknowledged: (batch) => history.batches.push(batch),
     })
   }

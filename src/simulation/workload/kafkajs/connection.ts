@@ -65,6 +65,7 @@ export class KafkajsConnection {
     api: Api<Q, R>,
     version: number,
     body: StructInput<Q>,
+    onWritten?: () => void,
   ): Promise<StructValue<R>> {
     await this.connect()
     if (this.#socket === null) throw new KafkajsError('retriable', 'Not connected')
@@ -77,6 +78,7 @@ export class KafkajsConnection {
       this.#socket?.destroy()
     })
     this.#socket.write(encodeRequest(api, version, correlationId, this.#clientId, body))
+    onWritten?.()
 
     try {
       const decoded = decodeResponse(api, version, await response.promise)

@@ -14,7 +14,7 @@ import { produce } from '../../../protocol/messages/produce.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { pause } from '../../../runtime/scheduling/waiting.ts'
 import type { World } from '../../../runtime/world.ts'
-import type { AcknowledgedBatch } from '../../kafkajs-history.ts'
+import type { AcknowledgedBatch, SentBatch } from '../../kafkajs-history.ts'
 import { KafkajsConnection, KafkajsError, REQUEST_TIMEOUT_MS } from './connection.ts'
 
 export interface KafkajsOptions {
@@ -22,6 +22,7 @@ export interface KafkajsOptions {
   readonly topic: string
   readonly bootstrap: readonly { readonly host: string; readonly port: number }[]
   readonly idempotent: boolean
+  readonly onSent?: (batch: SentBatch) => void
   readonly onAcknowledged?: (batch: AcknowledgedBatch) => void
 }
 
@@ -138,7 +139,7 @@ export class KafkajsProducer {
   }
 
   async #produce(brokerId: number, broker: KafkajsConnection, batches: Batches): Promise<void> {
-    const { topic, onAcknowledged } = this.#options
+    const { topic, onSent, onAcknowledged } = this.#options
     const timestampMs = this.#world.clock.wallMs()
     const partitionData = batches.map(([index, labels]) => {
       const records = labels.map((label) => ({ key: null, timestampMs, value: Buffer.from(`${label} `) }))
@@ -148,7 +149,9 @@ export class KafkajsProducer {
 
     try {
       const request = { acks: -1, timeoutMs: REQUEST_TIMEOUT_MS, topicData: [{ name: topic, partitionData }] }
-      const { responses } = await broker.request(produce, VERSIONS.produce, request)
+      const { responses } = await broker.request(produce, VERSIONS.produce, request, () => {
+        for (const [partition, labels] of batches) onSent?.({ partition, labels })
+      })
       const results = responses[0]?.partitionResponses ?? []
       for (const [at, { index, errorCode, baseOffset }] of results.entries())
         if (errorCode === 0)
