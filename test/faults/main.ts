@@ -88,6 +88,11 @@ export const faults: Suite = {
       summary: 'Restarts nodes and moves leaders under kafkajs producers',
       duration: TENS_OF_MINUTES,
     },
+    'majority-restart': {
+      summary: 'Crashes all three nodes under load, and requires that any two serve again',
+      needs: 'Linux, root and a C compiler for power cuts; Python, Go or Maven for other clients or Kafka',
+      duration: TENS_OF_MINUTES,
+    },
     'multi-directory': {
       summary: "Fails one of a broker's two log directories",
       needs: 'Linux, root and a C compiler, or --rename',

@@ -10,6 +10,8 @@ const NODE_IDS = [1, 2, 3] as const
 const NODES = NODE_IDS.length
 const HEAL_MS_MAX = 90_000
 
+type Addresses = Pick<BrokerCluster, 'hostOf' | 'portOf'>
+
 interface TopicSeen {
   readonly name: string | null
   readonly topicId: string
@@ -18,7 +20,7 @@ interface TopicSeen {
 }
 
 /** One node's metadata for all topics, or null if it does not respond. */
-async function topicsOn(cluster: BrokerCluster, node: number): Promise<readonly TopicSeen[] | null> {
+async function topicsOn(cluster: Addresses, node: number): Promise<readonly TopicSeen[] | null> {
   let connection: RawConnection | null = null
   try {
     connection = await RawConnection.open(cluster.portOf(node), cluster.hostOf(node))
@@ -42,7 +44,7 @@ async function topicsOn(cluster: BrokerCluster, node: number): Promise<readonly 
 }
 
 /** Waits until every node reports a full ISR for every partition. */
-export async function healed(cluster: BrokerCluster): Promise<void> {
+export async function healed(cluster: Addresses): Promise<void> {
   await until('every replica in sync', HEAL_MS_MAX, async () => {
     const views = await Promise.all(NODE_IDS.map((node) => topicsOn(cluster, node)))
     const isWhole = views.every(

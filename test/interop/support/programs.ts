@@ -28,9 +28,17 @@ export function librdkafka(script = 'librdkafka.py'): string[] {
   return ['env', `PYTHONPATH=${directory}`, 'python3', join(HERE, script)]
 }
 
-export function franzGo(program = '.'): string[] {
-  const directory = join(CACHE, 'franz-go')
-  cpSync(join(HERE, 'franz-go'), directory, { recursive: true })
+function go(module: string, program: string): string[] {
+  const directory = join(CACHE, module)
+  cpSync(join(HERE, module), directory, { recursive: true })
   run(directory, 'go', 'build', '-mod=mod', '-o', 'client', program)
   return [join(directory, 'client')]
+}
+
+export function franzGo(program = '.'): string[] {
+  return go('franz-go', program)
+}
+
+export function sarama(): string[] {
+  return go('sarama', '.')
 }
