@@ -27,5 +27,6 @@ export const forwardingMutations = [
     from: '  for (const attempt of attempts) {\n',
     to: '  for (const attempt of attempts.filter(({ isExact }) => isExact)) {\n',
     invariant: 'no record is stored more often than its client sent it',
+    faults: ['broken connections', 'one-way cut'],
   },
 ]
