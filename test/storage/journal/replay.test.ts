@@ -280,3 +280,27 @@ it.each(['was deleted', 'has the marker of a new log'])('skips a segment that %s
   expect(world.content(SEGMENT)).toEqual(state === 'was deleted' ? null : before)
   expect([world.warnings, world.errors]).toEqual([[], []])
 })
+
+it('keeps the other entries of a frame that has a release', () => {
+  const other = 't-1/00000000000000000000.log'
+  const release = { path: other, position: 0, buffers: [] }
+  const { writes } = decodeJournal(
+    Buffer.concat([frame(0), frame(0), frame(0, [entry(1), entry(2, other), release])]),
+  )
+  expect([...writes.keys()]).toEqual([PATH])
+})
+
+it.each([
+  [4, false],
+  [5, true],
+])('with %i unreadable blocks, takes the directory offline: %s', async (count, isOffline) => {
+  const world = await afterPowerLoss()
+  // The first read is that of the whole file.
+  let reads = 0
+  world.disk.fault = (operation, path) => {
+    if (operation !== 'read' || path !== JOURNAL) return null
+    return reads++ === 0 || (reads > 20 && reads <= 20 + count) ? 'EIO' : null
+  }
+  await world.start()
+  expect(world.manager.directories[0].isOffline).toBe(isOffline)
+})

@@ -180,3 +180,25 @@ it('reads only the end of the last segment after a clean shutdown', () => {
   replica.restart('clean', () => replica.flip(SIZE - 2))
   expect([replica.log.logEndOffset, replica.log.integrity.corruptRanges]).toEqual([END, []])
 })
+
+describe('checkpointed epochs', () => {
+  const epochsAfter = (text: string, checkpoints) =>
+    recovered(checkpoints, ({ world }) => {
+      const file = world.disk.open(`${DIR}/leader-epoch-checkpoint`, 'create')
+      file.truncateSync(0)
+      file.writeSync([Buffer.from(text)], 0)
+    }).log.state.epochs.entries.map(({ epoch, startOffset }) => `${epoch}@${startOffset}`)
+  const ALL = ['1@0', '2@6', '3@12', '4@18']
+
+  it.each([
+    ['that lag', '0\n2\n1 0\n2 6\n', ALL],
+    ['from before a truncation', '0\n3\n1 0\n2 6\n9 12\n', ALL],
+    ['with an idle one at the log end', `0\n5\n1 0\n2 6\n3 12\n4 18\n7 ${END}\n`, [...ALL, `7@${END}`]],
+    ['with one beyond the log end', `0\n5\n1 0\n2 6\n3 12\n4 18\n7 ${END + 1}\n`, ALL],
+    ['that start inside the first epoch', '0\n4\n1 3\n2 6\n3 12\n4 18\n', ALL],
+    ['that start at a later epoch', '0\n3\n2 6\n3 12\n4 18\n', ALL],
+  ])('%s', (_, text, expected) => {
+    for (const checkpoints of [{ recoveryPoint: 0 }, { recoveryPoint: 10 }])
+      expect(epochsAfter(text, checkpoints), JSON.stringify(checkpoints)).toEqual(expected)
+  })
+})

@@ -122,3 +122,20 @@ it('stands still after a truncation that has failed halfway', () => {
   expect([advance(replica), run(replica, (done) => tracker.finish(done))]).toEqual([1, 1])
   expect([pointOf(replica), tracker.isComplete]).toEqual([0, false])
 })
+
+it('syncs a rolled segment whatever the flush policy, and otherwise leaves a write alone', () => {
+  const replica = new Replica([], CONFIG)
+  const { world, log } = replica
+  let changeCount = 0
+  world.environment.checkpointsChanged = () => changeCount++
+  const write = (batch: Buffer) => {
+    world.append(log, Buffer.from(batch), { origin: 'replica', leaderEpoch: 1 })
+    world.settle()
+    return [log.durableOffset > 0, changeCount > 0]
+  }
+  expect(BATCHES.slice(0, 3).map(write)).toEqual([
+    [false, false],
+    [false, false],
+    [true, true],
+  ])
+})

@@ -3,8 +3,11 @@ import { describe, expect, it } from 'vitest'
 import { decideAlterPartition } from '../../../../src/coordination/metadata/decide/alter-partition.ts'
 import { decideAlterPartitionReassignments } from '../../../../src/coordination/metadata/decide/alter-partition-reassignments.ts'
 import { decideBrokerHeartbeat } from '../../../../src/coordination/metadata/decide/broker-heartbeat.ts'
+import { decideCompleteReassignment } from '../../../../src/coordination/metadata/decide/complete-reassignment.ts'
 import { decideElectLeaders } from '../../../../src/coordination/metadata/decide/elect-leaders.ts'
 import { decideFenceBroker } from '../../../../src/coordination/metadata/decide/fence-broker.ts'
+import { REASSIGNMENT_SCRUB_LEVEL } from '../../../../src/coordination/metadata/feature-support.ts'
+import { withMarker } from '../../health/support.ts'
 import { listPartitionReassignments } from '../../../../src/coordination/metadata/describe/list-partition-reassignments.ts'
 import { type MetadataImage, topicByName } from '../../../../src/coordination/metadata/image/image.ts'
 import { applied, cluster, heartbeat, node, withTopic } from '../support.ts'
@@ -210,6 +213,32 @@ function reassign(
 function verdict(decision: ReturnType<typeof reassign>) {
   return decision.reply.responses[0]?.partitions[0]?.errorCode
 }
+
+describe('a reassignment to fewer replicas', () => {
+  function shrunk(level: number): MetadataImage {
+    const image = withMarker(trio, 1, level)
+    const topics = [{ name: 't', partitions: [{ partitionIndex: 0, replicas: [1] }] }]
+    const request = { timeoutMs: 0, allowReplicationFactorChange: true, topics }
+    return applied(image, decideAlterPartitionReassignments(image, request, node).records)
+  }
+
+  it('does not wait for a broker of an earlier release', () => {
+    expect(only(shrunk(REASSIGNMENT_SCRUB_LEVEL - 1)).replicas).toEqual([1])
+  })
+
+  it.each([
+    ['completes with the report of the remaining replica', 1, 0, [1]],
+    ['ignores a delayed report', 1, -1, [1, 2, 3]],
+    ['ignores the report of a removed replica', 2, 0, [1, 2, 3]],
+  ])('%s', (_, brokerId, epochDelta, replicas) => {
+    const image = shrunk(REASSIGNMENT_SCRUB_LEVEL)
+    const partitionEpoch = only(image).partitionEpoch + epochDelta
+    const request = { brokerId, topicId: topicByName(image, 't').id, partition: 0, partitionEpoch }
+    expect(only(applied(image, decideCompleteReassignment(image, request, node).records)).replicas).toEqual(
+      replicas,
+    )
+  })
+})
 
 describe('AlterPartitionReassignments', () => {
   it('rejects both entries for a duplicate partition', () => {
