@@ -44,11 +44,17 @@ groups:
         annotations:
           summary: "A log directory of {{ $labels.instance }} has failed or is full."
       - alert: SluiceNodeImpaired
-        expr: sluice_node_impaired{cause!~"clock-skewed|log-corrupt"} == 1
+        expr: sluice_node_impaired{cause!~"clock-skewed|log-corrupt|records-kept-aside"} == 1
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} is running but cannot do its work: {{ $labels.cause }}. See `sluice cluster health`."
+      - alert: SluiceRecordsKeptAside
+        expr: sluice_node_impaired{cause="records-kept-aside"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} keeps committed records that their partitions have lost. See `sluice cluster health`."
       - alert: SluiceLogCorrupt
         # The second half is for nodes with observability.names.enable=false.
         expr: |

@@ -19,6 +19,7 @@ tests:
       - { series: 'sluice_log_corrupt_ranges{job="s",instance="a",state="no-copy"}', values: 1x60 }
       - { series: 'sluice_log_corrupt_range_info{job="s",instance="a",broker="1",topic="t",partition="0",first_offset="5",last_offset="9"}', values: 1x60 }
       - { series: 'sluice_log_corrupt_ranges{job="s",instance="nameless",state="waiting"}', values: 1x60 }
+      - { series: 'sluice_node_impaired{job="s",instance="a",cause="records-kept-aside"}', values: 1x60 }
       - { series: 'sluice_clock_skew_seconds{job="s",instance="a"}', values: -900x60 }
       - { series: 'sluice_log_directory_usable_bytes{job="s",instance="a"}', values: 10x60 }
       - { series: 'sluice_log_directory_total_bytes{job="s",instance="a"}', values: 100x60 }
@@ -44,6 +45,7 @@ tests:
           - { labels: '{alertname="SluiceUncleanElection"}', value: 1 }
           - { labels: '{alertname="SluiceOfflineReplicas"}', value: 1 }
           - { labels: '{alertname="SluiceNodeImpaired"}', value: 1 }
+          - { labels: '{alertname="SluiceRecordsKeptAside"}', value: 1 }
           - { labels: '{alertname="SluiceLogCorrupt"}', value: 2 }
           - { labels: '{alertname="SluiceClockSkewed"}', value: 1 }
           - { labels: '{alertname="SluiceDiskFilling"}', value: 1 }
