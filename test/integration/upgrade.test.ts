@@ -8,7 +8,13 @@ import { BrokerCluster, type ClusterOptions } from '../cluster/support/broker-cl
 import { startBroker } from '../cluster/support/broker-process.ts'
 import { kafkaOf, startConsumer } from '../cluster/support/kafkajs-client.ts'
 import { tryExecute } from '../support/processes.ts'
-import { buildRelease, FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE } from '../support/releases.ts'
+import {
+  buildRelease,
+  FIRST_RELEASE,
+  FOURTH_RELEASE,
+  SECOND_RELEASE,
+  THIRD_RELEASE,
+} from '../support/releases.ts'
 import { sluiceCommand } from '../support/sluice.ts'
 
 const TOPIC = 'orders'
@@ -19,7 +25,7 @@ const TEST_MS = 180_000
 const releasesDirectory = mkdtempSync(join(tmpdir(), 'sluice-releases-'))
 
 beforeAll(() => {
-  for (const release of [FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE])
+  for (const release of [FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE])
     buildRelease(release, releasesDirectory)
 }, TEST_MS)
 
@@ -179,7 +185,7 @@ async function loadedRelease(release: string, options: ClusterOptions = {}) {
       offsets: { 0: '5', 1: '6', 2: '7' },
     })
   }
-  return { cluster, kafka, restart, expectEverything }
+  return { cluster, kafka, load, restart, expectEverything }
 }
 
 it(
@@ -206,7 +212,7 @@ it(
   TEST_MS,
 )
 
-it.each([SECOND_RELEASE, THIRD_RELEASE])(
+it.each([SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE])(
   'upgrades three nodes of %s under load, and rolls them back after an impairment',
   async (release) => {
     let isFull = false
@@ -269,6 +275,34 @@ it(
     expect(await transactionVersion(cluster)).toBe(2)
     start.abort()
     await expect(rolledBack).rejects.toThrow('exited')
+  },
+  TEST_MS,
+)
+
+it(
+  `serves with two nodes after a crash of all, and stores synced epochs only once no node can run ${FOURTH_RELEASE}`,
+  async () => {
+    const { cluster, load, restart, expectEverything } = await loadedRelease(FOURTH_RELEASE)
+    const storesEpochs = () =>
+      [1, 2, 3].some((node) => readdirSync(cluster.dataDirectory(node)).includes('synced-epoch-checkpoint'))
+    for (const node of [1, 2, 3]) await restart(node, 'checkout')
+    await Promise.all([1, 2, 3].map((node) => cluster.kill(node)))
+    await Promise.all([1, 2].map((node) => cluster.startNode(node)))
+    await load.advance()
+    await cluster.startNode(3)
+    expect(storesEpochs()).toBe(false)
+
+    await vi.waitFor(
+      async () => expect(await sluice(cluster, 'cluster upgrade')).toMatchObject({ failed: false }),
+      WAIT,
+    )
+    await vi.waitFor(
+      async () => expect((await sluice(cluster, 'cluster health')).text).toMatch(/^Healthy/),
+      WAIT,
+    )
+    await restart(1, 'checkout')
+    expect(storesEpochs()).toBe(true)
+    await expectEverything([])
   },
   TEST_MS,
 )

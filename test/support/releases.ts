@@ -8,6 +8,8 @@ export const FIRST_RELEASE = 'e1ed427'
 export const SECOND_RELEASE = '0710a407'
 /** 0.2.0, which added backups and tiered storage. */
 export const THIRD_RELEASE = 'd4dd6d76'
+/** 0.3.0, which added the journal. */
+export const FOURTH_RELEASE = '2801d8fb'
 
 export const RELEASES_WITH_SERVICES = [SECOND_RELEASE, THIRD_RELEASE]
 
