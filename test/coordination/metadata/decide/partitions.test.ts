@@ -6,10 +6,10 @@ import { decideBrokerHeartbeat } from '../../../../src/coordination/metadata/dec
 import { decideCompleteReassignment } from '../../../../src/coordination/metadata/decide/complete-reassignment.ts'
 import { decideElectLeaders } from '../../../../src/coordination/metadata/decide/elect-leaders.ts'
 import { decideFenceBroker } from '../../../../src/coordination/metadata/decide/fence-broker.ts'
-import { REASSIGNMENT_SCRUB_LEVEL } from '../../../../src/coordination/metadata/feature-support.ts'
-import { withMarker } from '../../health/support.ts'
 import { listPartitionReassignments } from '../../../../src/coordination/metadata/describe/list-partition-reassignments.ts'
+import { REASSIGNMENT_SCRUB_LEVEL } from '../../../../src/coordination/metadata/feature-support.ts'
 import { type MetadataImage, topicByName } from '../../../../src/coordination/metadata/image/image.ts'
+import { withMarker } from '../../health/support.ts'
 import { applied, cluster, heartbeat, node, withTopic } from '../support.ts'
 
 function only(image: MetadataImage, index = 0) {
