@@ -119,11 +119,14 @@ it.each([0, RECORDS])(
 it('a replica that lost its directory waits as long as the other replica is down', async () => {
   const { simulation, replicas, killAll, endOffset, log } = await clusterWithRecords(3, 2)
   const [victim, other] = replicas
+  // Only a checkpoint shows that the log had records.
+  await simulation.pass(6_000)
   killAll()
   victim.disk.removeDirectory(LOG)
   await simulation.settled(
     Promise.all(simulation.nodes.filter((node) => node !== other).map((node) => node.start())),
   )
+  await simulation.pass(30_000)
   await expect(endOffset()).rejects.toThrow()
   expect(log()).toContain(`t-0 waits without a time limit for node ${other.id}, because it has lost records`)
   await simulation.start()
