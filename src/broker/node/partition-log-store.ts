@@ -6,12 +6,13 @@ import { DiskError } from '../../runtime/disk.ts'
 import type { Log as EventLog } from '../../runtime/log.ts'
 import type { LogDirectory } from '../../storage/directories/log-directory.ts'
 import type { CreateOutcome, LogManager } from '../../storage/directories/log-manager.ts'
-import { METADATA_TOPIC } from '../../storage/directories/partition-dir-names.ts'
+import { METADATA_TOPIC, partitionDirName } from '../../storage/directories/partition-dir-names.ts'
 import { isTransient } from '../../storage/disk-errors.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
 import { matchesTopicId } from '../../storage/log/metadata-files.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
+import type { LogLoss } from '../partitions/candidacy.ts'
 import type { LogStore, PartitionRegistry } from '../partitions/partition-registry.ts'
 
 export class PartitionLogStore implements LogStore {
@@ -19,7 +20,7 @@ export class PartitionLogStore implements LogStore {
   readonly #events: EventLog
   readonly #cordonedPaths: () => readonly string[]
   /** Logs that were created in place of one that should have existed. */
-  readonly #recreated = new WeakSet<PartitionLog>()
+  readonly #recreated = new WeakMap<PartitionLog, LogLoss>()
 
   readonly syncedEpochs: LogStore['syncedEpochs'] = {
     get: (log) => this.#directoryOf(log).syncedEpochs.get(log),
@@ -64,8 +65,8 @@ export class PartitionLogStore implements LogStore {
     return log
   }
 
-  lostRecords(log: PartitionLog): boolean {
-    return this.#recreated.has(log) || this.#manager.wasShortened(log)
+  lossOf(log: PartitionLog): LogLoss {
+    return this.#manager.wasShortened(log) ? 'proven' : (this.#recreated.get(log) ?? 'none')
   }
 
   delete(topic: string, index: number): void {
@@ -76,6 +77,7 @@ export class PartitionLogStore implements LogStore {
     const manager = this.#manager
     const log = manager.log(topic, index)
     if (log === null) return
+    manager.directoryOf(log)?.missingLogs.add(partitionDirName(topic, index))
     const remove = (): void => manager.remove(log, 'stray')
     if (hasCommitted) manager.strays.keepCommitted(log, remove)
     else remove()
@@ -161,7 +163,10 @@ export class PartitionLogStore implements LogStore {
       })
       return null
     }
-    if (existed) this.#recreated.add(created.log)
+    const name = partitionDirName(topic, partition)
+    const hadRecords =
+      this.#manager.directories.filter(({ missingLogs }) => missingLogs.delete(name)).length > 0
+    if (existed) this.#recreated.set(created.log, hadRecords ? 'proven' : 'possible')
     return created.log
   }
 

@@ -13,6 +13,12 @@ import type { Log } from '../../runtime/log.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import { validEndOffset } from './epoch-sync.ts'
 
+/**
+ * Whether the broker's own files show that a log has lost records. A missing directory alone makes that only `possible`: a crash
+ * may have come before the log of a new topic reached the disk.
+ */
+export type LogLoss = 'none' | 'possible' | 'proven'
+
 export interface Election {
   readonly partition: LeaderPartition
   readonly settings: LeaderSettings
@@ -26,7 +32,7 @@ const STEP_MS_MAX = 2 * limits.isrTickMs
 
 export class Candidacy {
   readonly #nodeId: number
-  readonly #lostRecords: boolean
+  readonly #loss: LogLoss
   readonly #events: Log
   readonly #reports = new Map<number, LogPosition>()
   /** The furthest that any follower has reported, in any leader epoch. */
@@ -35,10 +41,9 @@ export class Candidacy {
   #waitedMs = 0
   #wait: LeaderWait | null = null
 
-  /** `lostRecords`: the broker's own files show that the log was longer once. */
-  constructor(nodeId: number, lostRecords: boolean, events: Log) {
+  constructor(nodeId: number, loss: LogLoss, events: Log) {
     this.#nodeId = nodeId
-    this.#lostRecords = lostRecords
+    this.#loss = loss
     this.#events = events
   }
 
@@ -65,7 +70,7 @@ export class Candidacy {
     this.#decidedMs = nowMs
 
     const hasLoss =
-      this.#lostRecords || validEndOffset(log) < log.logEndOffset || isAhead(this.#committed, position)
+      this.#loss === 'proven' || validEndOffset(log) < log.logEndOffset || isAhead(this.#committed, position)
     const acceptsLoss = settings.allowsUnclean === true || partition.leaderRecoveryState === RECOVERING
     const fallbackMs = acceptsLoss ? limits.uncleanLeaderWaitMs : Number.POSITIVE_INFINITY
     const waitMs = settings.restartWaitMs < 0 ? fallbackMs : settings.restartWaitMs
@@ -109,7 +114,7 @@ export class Candidacy {
         `${name}: handing leadership to broker ${verdict.successor}, which may have more records`,
         fields,
       )
-    else if (this.#lostRecords && replicas.length === 1)
+    else if (this.#loss !== 'none' && replicas.length === 1)
       this.#events.error(
         `${name} lost data on its only replica and continues at offset ${logEndOffset}`,
         fields,

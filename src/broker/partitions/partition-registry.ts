@@ -30,7 +30,7 @@ import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import { AppendOrder } from './append-order.ts'
-import { Candidacy } from './candidacy.ts'
+import { Candidacy, type LogLoss } from './candidacy.ts'
 import type { SyncedEpochStore } from './epoch-sync.ts'
 import { LeaderReplication } from './leader-replication.ts'
 import { readLogSummary } from './legacy-log-summary.ts'
@@ -55,8 +55,7 @@ export interface LogStore {
     config: LogConfig,
     existed: boolean,
   ): PartitionLog | null
-  /** Whether the log is missing records that this broker once had. */
-  lostRecords(log: PartitionLog): boolean
+  lossOf(log: PartitionLog): LogLoss
   delete(topic: string, index: number): void
   /** Renames the log to `-stray`, so that `open` creates an empty one. `hasCommitted`: the leader lacks some of its committed records. */
   moveToStray(topic: string, index: number, hasCommitted: boolean): void
@@ -416,7 +415,7 @@ export class PartitionRegistry {
       brokerEpochs: this.#brokerEpochs,
       controller: this.#cluster.controller,
       nowMs: this.#clock.monotonicMs(),
-      candidacy: existed ? new Candidacy(this.#nodeId, this.#store.lostRecords(log), this.#events) : null,
+      candidacy: existed ? new Candidacy(this.#nodeId, this.#store.lossOf(log), this.#events) : null,
       syncedEpochs: this.#syncedEpochs,
       moveToStray: (replaced, hasCommitted) => this.#moveToStray(replaced, hasCommitted),
       hosts: () => this.#hosts,

@@ -38,7 +38,7 @@ import {
   META_PROPERTIES_FILE,
   type MetaProperties,
 } from './meta-properties.ts'
-import { partitionDirName } from './partition-dir-names.ts'
+import { parsePartitionDirName, partitionDirName } from './partition-dir-names.ts'
 import { NEW_LOG_FILE, StaleCheckpoints } from './stale-checkpoints.ts'
 import { SyncedEpochs } from './synced-epochs.ts'
 
@@ -68,6 +68,8 @@ export class LogDirectory {
   readonly logs = new Map<string, Log>()
   /** Future logs, by their final directory name. Only their start offsets are checkpointed. */
   readonly futureLogs = new Map<string, Log>()
+  /** The directory names of the logs that had records and are gone, until an empty log has taken their place. */
+  readonly missingLogs = new Set<string>()
   readonly staleEntries = new StaleCheckpoints()
   /** The offsets up to which compaction has cleaned, by directory name. */
   readonly cleanerOffsets = new Map<string, number>()
@@ -233,6 +235,7 @@ export class LogDirectory {
     this.#wasClean = marker !== null
     this.#brokerEpochAtStop = marker === null ? -1 : decodeCleanShutdown(marker)
     this.#offsets = this.#checkpoints.read()
+    this.#findMissingLogs(this.#offsets)
     this.syncedEpochs.load()
     this.#hasCurrentMarks = !this.#checkpoints.lacksChecksum()
     // Truncation lowers the recovery point first, so the cleaner offset may predate a truncation.
@@ -243,6 +246,16 @@ export class LogDirectory {
     // This also syncs partition directories that a killed process created, which would otherwise never be
     // synced.
     disk.syncDirectorySync(this.path)
+  }
+
+  /** The entry of a log that this broker has renamed for deletion may outlast it until the next checkpoint. */
+  #findMissingLogs({ recoveryPoint, highWatermark }: CheckpointedOffsets): void {
+    for (const [name, offset] of [...(recoveryPoint ?? []), ...(highWatermark ?? [])])
+      if (offset > 0) this.missingLogs.add(name)
+    for (const { name } of this.#world.disk.list(this.path)) {
+      const found = parsePartitionDirName(name)
+      if (found !== null) this.missingLogs.delete(partitionDirName(found.topic, found.partition))
+    }
   }
 
   /** The checkpointed offsets of a partition directory. */

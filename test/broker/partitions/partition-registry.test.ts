@@ -112,7 +112,7 @@ it('is created despite a failed directory if it is newly assigned', () => {
     },
     delete() {},
     moveToStray() {},
-    lostRecords: () => false,
+    lossOf: () => 'none',
     syncedEpochs: noSyncedEpochs,
     hasOfflineDirectory: true,
   }

@@ -111,7 +111,7 @@ export class ReplicaNode {
       },
       delete: (topic: string, index: number) => storage.manager.delete(topic, index),
       moveToStray: (topic: string, index: number) => storage.manager.delete(topic, index),
-      lostRecords: () => false,
+      lossOf: () => 'none',
       syncedEpochs: new PartitionLogStore(storage.manager, silentLog, () => []).syncedEpochs,
       hasOfflineDirectory: false,
     }

@@ -1,9 +1,11 @@
 /** Which replica leads after all have crashed. Nodes 4 to 7 only keep the quorum, so that the replicas can fail in any order. */
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { EpochSync } from '../../../src/broker/partitions/epoch-sync.ts'
+import { deleteTopics } from '../../../src/client/admin/topics.ts'
 import { LATEST, lookUpOffset } from '../../../src/client/consumer/list-offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
+import { createTopic } from '../../client/admin-calls.ts'
 import { replicaCluster } from './replica-cluster.ts'
 
 const LOG = '/data/t-0'
@@ -144,6 +146,32 @@ describe.each([true, false])('with synced epochs: %s', (isEnabled) => {
     expect([1, 2, 3].map(valuesOn)).toEqual(Array(3).fill(['<first>', '<second>', '<later>']))
   })
 })
+
+it.each(['new', 'recreated'])(
+  'two nodes serve a %s topic whose directories a crash kept from the disks',
+  async (kind) => {
+    const { simulation, client, write, startNodes } = await start(3)
+    await write('key', '<old>')
+    await simulation.pass(6_000)
+    const name = kind === 'new' ? 'u' : 't'
+    if (kind === 'recreated') await simulation.settled(deleteTopics(client, ['t']))
+    const leaders = [1, 2, 3]
+    await simulation.settled(
+      createTopic(client, { name, replicas: leaders.map((id) => [id, (id % 3) + 1, ((id + 1) % 3) + 1]) }),
+    )
+    for (const node of simulation.nodes) {
+      node.kill()
+      for (const index of leaders.keys()) node.disk.removeDirectory(`/data/${name}-${index}`)
+    }
+
+    // The controller fences the brokers in the order of their ids, which leaves 2 and 3 electable.
+    await startNodes(1, 2)
+    const producer = new Producer(simulation.client('later'))
+    for (const partition of leaders.keys())
+      await simulation.settled(producer.send(name, { partition, value: 'x' }), 10_000)
+    expect(simulation.node(1).segmentBytes(name, 0)).toEqual(simulation.node(2).segmentBytes(name, 0))
+  },
+)
 
 it.each(['disk', 'log'])(
   'an older %s with a record of a later epoch does not replace one that a leader committed without writing',
