@@ -11,7 +11,7 @@
 
 import { Admin, type Cluster, ONCE, quorumOf } from '../client/internal.ts'
 import { stackOf } from '../common/errors.ts'
-import { SeededRandom } from '../runtime/seeded-random.ts'
+import { configsOf } from './broker-configs.ts'
 import { sizeOf } from './cluster-size.ts'
 import * as final from './final-state.ts'
 import { History } from './history.ts'
@@ -29,7 +29,6 @@ import { QuorumObserver } from './observers/quorum-observer.ts'
 import { Simulation } from './simulation.ts'
 import { SimulatedTiering, tieringConfigs, tieringHooks } from './tiered-storage.ts'
 import { CommittingGroup } from './workload/committing-group.ts'
-import { SESSION_TIMEOUT_MS } from './workload/group-protocols.ts'
 import {
   canBeTiered,
   hasTransactions,
@@ -37,7 +36,6 @@ import {
   partitionsOf,
   type SimulatedTopic,
   TOPIC,
-  TRANSACTION_STATE,
   topicsOf,
 } from './workload/topics.ts'
 import * as transactions from './workload/transactions/final-state.ts'
@@ -89,86 +87,6 @@ const FAULT_END_MS_MAX = 120_000
 const LASTING_SHARE = 0.5
 const LASTING_NODES_MIN = 3
 const OBSERVE_INTERVAL_MS = 50
-const CONFIGS = {
-  'offsets.topic.num.partitions': String(OFFSETS.partitions),
-  'transaction.state.log.num.partitions': String(TRANSACTION_STATE.partitions),
-  'transaction.abort.timed.out.transaction.cleanup.interval.ms': String(transactions.ABORT_INTERVAL_MS),
-  'group.initial.rebalance.delay.ms': '0',
-  'group.min.session.timeout.ms': '500',
-  'group.consumer.min.session.timeout.ms': '500',
-  'group.consumer.session.timeout.ms': String(SESSION_TIMEOUT_MS),
-  'group.consumer.min.heartbeat.interval.ms': '100',
-  'group.consumer.heartbeat.interval.ms': '400',
-  'group.share.min.record.lock.duration.ms': '1000',
-  'share.coordinator.state.topic.num.partitions': '2',
-  'share.coordinator.snapshot.update.records.per.snapshot': '5',
-  'share.coordinator.state.topic.prune.interval.ms': '1500',
-  'share.coordinator.cold.partition.snapshot.interval.ms': '1000',
-  'balancer.interval.ms': '1000',
-  'usage.flush.interval.ms': '3000',
-  'log.retention.check.interval.ms': '500',
-  'log.cleaner.backoff.ms': '300',
-  // The invariants need the whole metadata log. Jumps of the clock would cause snapshots, which replace its start.
-  'metadata.log.max.snapshot.interval.ms': '0',
-  // They would also roll the internal topics, which the invariants take for uncompacted. This is ten years.
-  'log.roll.ms': '315360000000',
-  // A broker with a skewed clock must not reject the clients' timestamps.
-  'log.message.timestamp.after.max.ms': '9223372036854775807',
-}
-
-/**
- * With the long limit followers rarely leave the ISR, and with the short one they often do. Only the default
- * (null) keeps the detection of silent followers enabled.
- */
-const LAG_MS_MAX = [null, 3_000, 700] as const
-
-/**
- * With the long timeout an isolated broker is rarely fenced. With the short one it is often fenced while it
- * still acts as leader.
- */
-const SESSION_MS_MAX = [2_500, 800] as const
-
-const CHECKPOINT_MS = [5_000, 300] as const
-
-/** With the short time the balancer replaces the replicas of a broker that is about to return. */
-const BROKER_LOST_MS = [60_000, 1_000] as const
-
-/** With the short timeout a slow disk counts as stalled. */
-const STALL_MS = [5_000, 1_000] as const
-
-/** With the long interval, altered batches pile up and reads find them first. */
-const VERIFICATION_MS = [8_000, 1_500] as const
-
-/** With the small size a follower catches up in several reads, and gets the later ones as file regions. */
-const FOLLOWER_FETCH_BYTES = [1_048_576, 4_096] as const
-
-/** The small journal is often full. */
-const JOURNAL_BYTES = [262_144, 262_144, 65_536, 0] as const
-
-function configsOf(seed: number, nodes: number): Readonly<Record<string, string>> {
-  const random = new SeededRandom(seed).stream('settings')
-  const { replicationFactor, insyncMin } = sizeOf(nodes)
-  const lagMs = random.pick(LAG_MS_MAX)
-  return {
-    ...CONFIGS,
-    ...(lagMs !== null && { 'replica.lag.time.max.ms': String(lagMs) }),
-    'broker.session.timeout.ms': String(random.pick(SESSION_MS_MAX)),
-    'replica.high.watermark.checkpoint.interval.ms': String(random.pick(CHECKPOINT_MS)),
-    'balancer.broker.lost.ms': String(random.pick(BROKER_LOST_MS)),
-    'disk.stall.timeout.ms': String(random.pick(STALL_MS)),
-    'log.verification.interval.ms': String(random.pick(VERIFICATION_MS)),
-    'replica.fetch.max.bytes': String(random.pick(FOLLOWER_FETCH_BYTES)),
-    'log.journal.bytes': String(random.pick(JOURNAL_BYTES)),
-    'replica.push.enable': String(random.below(8) > 0),
-    'default.replication.factor': String(replicationFactor),
-    'offsets.topic.replication.factor': String(replicationFactor),
-    'transaction.state.log.replication.factor': String(replicationFactor),
-    'transaction.state.log.min.isr': String(insyncMin),
-    'share.coordinator.state.topic.replication.factor': String(replicationFactor),
-    'share.coordinator.state.topic.min.isr': String(insyncMin),
-    'min.insync.replicas': String(insyncMin),
-  }
-}
 
 export async function runSeed(options: RunOptions): Promise<RunReport> {
   const { seed, nodes, faults, keepsLines = false, skipsChecks = false, tiers = false, hostTurn } = options
