@@ -213,6 +213,8 @@ export interface DeliveredRecord {
 
 /** The first observation of a batch on one replica. */
 export interface WrittenBatch extends ObservedBatch {
+  /** The batch has no records. */
+  readonly isEmpty?: boolean
   readonly atMs: number
   readonly topic: string
   readonly partition: number

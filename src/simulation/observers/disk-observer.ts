@@ -6,6 +6,7 @@
  */
 
 import { decodeRecordSet } from '../../client/internal.ts'
+import { recordCount } from '../../protocol/records/batch.ts'
 import { joinPath } from '../../runtime/disk.ts'
 import { decodePartitionOffsets, type PartitionOffset } from '../../storage/checkpoint-format.ts'
 import { decodePurgedOffset, PURGED_OFFSET_FILE } from '../../storage/cleanup/purge-mark.ts'
@@ -43,6 +44,7 @@ export class DiskObserver {
   readonly #files = new Map<number, DirectoryFiles>()
   readonly #journals = new Map<number, JournalObserver>()
   readonly #decodedBatches = new Set<string>()
+  readonly #emptyBatches = new WeakSet<ObservedBatch>()
   readonly #metadataSeenMs = new Map<string, number>()
 
   constructor(nodes: readonly SimulatedNode[], history: History, partitions: readonly ObservedPartition[]) {
@@ -87,7 +89,10 @@ export class DiskObserver {
       isCompacted,
       findJournaled: () => journal.writesOf(node.disk, DATA, name),
       findAltered: () => alterationsInPlace(node, name),
-      ...(isCompacted && { onBatch: (batch, bytes) => this.#recordTombstones(name, batch, bytes) }),
+      onBatch: (batch, bytes) => {
+        if (isCompacted) this.#recordTombstones(name, batch, bytes)
+        else if (recordCount(bytes, 0) === 0) this.#emptyBatches.add(batch)
+      },
     })
   }
 
@@ -113,7 +118,8 @@ export class DiskObserver {
     const count = batches.length
     // Compaction rewrites batches at the same offsets, so log matching does not apply to them.
     for (const batch of isCompacted ? [] : batches.slice(count - fresh)) {
-      this.#history.writtenBatches.push({ ...batch, atMs, topic, partition, node: node.id })
+      const isEmpty = this.#emptyBatches.has(batch)
+      this.#history.writtenBatches.push({ ...batch, isEmpty, atMs, topic, partition, node: node.id })
       const place = `${batch.baseOffset}@${batch.leaderEpoch}`
       if (topic === METADATA_TOPIC && !this.#metadataSeenMs.has(place)) this.#metadataSeenMs.set(place, atMs)
     }

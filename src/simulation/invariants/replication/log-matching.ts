@@ -3,14 +3,13 @@
  * leader. This covers partitions and the metadata log.
  */
 import type { History, WrittenBatch } from '../../history.ts'
-import { isCorrupted } from '../lookups.ts'
 
 export function logMatching(history: History): string[] {
   const violations: string[] = []
   const known = new Map<string, { readonly checksum: number; readonly node: number }>()
   for (const batch of history.writtenBatches) {
     const { topic, partition, node, baseOffset, leaderEpoch, checksum } = batch
-    if (mayBePlaceholder(history, batch)) continue
+    if (isPlaceholder(history, batch)) continue
     const place = `${topic}-${partition}@${baseOffset} of epoch ${leaderEpoch}`
     const before = known.get(place)
     if (before === undefined) known.set(place, { checksum, node })
@@ -21,16 +20,14 @@ export function logMatching(history: History): string[] {
 }
 
 /** A repair fills altered or missing batches below the log start offset with an empty one, since no replica serves them. */
-function mayBePlaceholder(history: History, batch: WrittenBatch): boolean {
-  const { topic, partition, node, baseOffset, lastOffset, atMs } = batch
-  if (history.topics.get(topic)?.hasShortRetention !== true) return false
-  if (isCorrupted(history, batch, atMs)) return true
-  return history.corruption.alterations.some(
-    (one) =>
-      one.node === node &&
-      one.topicPartition === `${topic}-${partition}` &&
-      one.atMs <= atMs &&
-      one.baseOffset <= lastOffset &&
-      baseOffset <= one.lastOffset,
+function isPlaceholder(
+  { finalLogs }: History,
+  { topic, partition, lastOffset, isEmpty }: WrittenBatch,
+): boolean {
+  return (
+    isEmpty === true &&
+    finalLogs.some(
+      (log) => log.topic === topic && log.partition === partition && lastOffset < log.startOffset,
+    )
   )
 }
