@@ -25,6 +25,8 @@ export interface SentRecords {
   /** In send order. */
   readonly labels: readonly string[]
   readonly invokedMs: number
+  /** The records' timestamp, if the workload sets one. */
+  timestampMs?: number
   outcome: 'pending' | 'acknowledged' | 'unknown' | 'refused'
   /** When the outcome became known, or Infinity. */
   endedMs: number
@@ -265,6 +267,8 @@ export function endOf({
 export interface DiskObservation {
   readonly atMs: number
   readonly replicas: readonly ReplicaObservation[]
+  /** How far the fastest node's wall clock is ahead of true time. */
+  readonly clockAheadMs?: number
 }
 
 /** The metadata image after one batch of the final metadata log. */
@@ -437,6 +441,8 @@ export interface TopicRules {
   readonly disksMin: number
   /** Retention deletes records during the run, at different times on each replica. */
   readonly hasShortRetention: boolean
+  /** Set for a short retention. */
+  readonly retentionMs?: number
   readonly isTiered?: boolean
 }
 
@@ -457,6 +463,8 @@ export class History {
   readonly endReads: EndRead[] = []
   readonly highWatermarks: HighWatermark[] = []
   readonly startReads: StartRead[] = []
+  /** Every DeleteRecords request, whatever its outcome. */
+  readonly deletionRequests: Omit<RecordDeletion, 'leader' | 'confirmedMs'>[] = []
   readonly deletions: RecordDeletion[] = []
   readonly keyedSends: KeyedSend[] = []
   readonly tombstones: ObservedTombstone[] = []

@@ -341,6 +341,7 @@ class SeedRun {
     this.#history.topics.set(name, {
       disksMin: policy === 'plain' ? insyncMin : 0,
       hasShortRetention: policy === 'short-retention',
+      ...('retention.ms' in configs && { retentionMs: Number(configs['retention.ms']) }),
       isTiered,
     })
     const selected = { ...configs, 'min.insync.replicas': String(insyncMin) }

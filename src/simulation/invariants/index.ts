@@ -58,6 +58,7 @@ import { compactionKeepsLatest } from './storage/compaction-keeps-latest.ts'
 import { deletedRecordsStayDeleted } from './storage/deleted-records-stay-deleted.ts'
 import { dropsFollowUploads } from './storage/drops-follow-uploads.ts'
 import { indexesMatchSegments } from './storage/indexes-match-segments.ts'
+import { logStartIsJustified } from './storage/log-start-is-justified.ts'
 import { noEarlyRetention } from './storage/no-early-retention.ts'
 import { timestampLookupsMatch } from './storage/timestamp-lookups-match.ts'
 import { transactionInvariants } from './transactions.ts'
@@ -90,6 +91,7 @@ export const invariants: Invariants = {
   'high watermarks are monotonic': monotonicHighWatermark,
   'timestamp lookups match the log': timestampLookupsMatch,
   'deleted records stay deleted': deletedRecordsStayDeleted,
+  'only retention and DeleteRecords move the log start': logStartIsJustified,
   'compaction keeps the latest value': compactionKeepsLatest,
   'cleanup stays below the high watermark': cleanupBelowHighWatermark,
   'segments are dropped only after their upload': dropsFollowUploads,

@@ -14,6 +14,7 @@ import { decodeMetaProperties } from '../../storage/directories/meta-properties.
 import { alterationsInPlace } from '../altered-batches.ts'
 import type { History, ObservedBatch, ReplicaObservation } from '../history.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
+import { EPOCH_MS, wallMs } from '../virtual-clock.ts'
 import { withoutFaults } from '../without-faults.ts'
 import { JournalObserver } from './journal-observer.ts'
 import { contentOf, ReplicaTracker } from './replica-tracker.ts'
@@ -69,7 +70,9 @@ export class DiskObserver {
         }))
       }),
     )
-    this.#history.observations.push({ atMs, replicas })
+    const clockAheadMs =
+      Math.max(...this.#nodes.map(({ clockErrors }) => wallMs(atMs, clockErrors))) - EPOCH_MS - atMs
+    this.#history.observations.push({ atMs, replicas, clockAheadMs })
   }
 
   #filesOf(node: SimulatedNode): DirectoryFiles {

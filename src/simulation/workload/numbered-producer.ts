@@ -79,6 +79,7 @@ export class NumberedProducer {
     const padding = 'x'.repeat(this.#random.below(PADDING_BYTES_MAX))
     // Timestamps are out of order, as they are with several real producers.
     const timestampMs = this.#cluster.world.clock.wallMs() - this.#random.below(LATE_MS_MAX)
+    sent.timestampMs = timestampMs
     const records = labels.map((label) => ({
       partition,
       timestampMs,

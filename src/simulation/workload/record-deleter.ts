@@ -39,6 +39,7 @@ export class RecordDeleter {
     const end = await lookUpOffset(this.#cluster, topic, 0, LATEST)
     const offset = start + this.#random.below(Math.max(0, end - start) + 1)
     const invokedMs = clock.monotonicMs()
+    this.#history.deletionRequests.push({ topic, partition: 0, offset, invokedMs })
     await new Admin(this.#cluster).deleteRecords([{ topic, partition: 0, offset }])
     const confirmedMs = clock.monotonicMs()
     // The request may have been retried on another node, so read the leader from the cache afterwards.

@@ -29,6 +29,10 @@ const kafkajsSend = { labels: ['k:0'], isExact: true, isOrdered: true, phase: 'p
 
 const breaks: readonly (readonly [string, (history: History) => void])[] = [
   ['no lost writes', (history) => history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1']))],
+  [
+    'only retention and DeleteRecords move the log start',
+    (history) => history.finalLogs.splice(0, 1, { ...logOf(['w:0', 'w:1', 'w:2']), startOffset: 1 }),
+  ],
   ['planned moves are invisible to kafkajs', ({ kafkajs }) => kafkajs.sends.push(kafkajsSend)],
   [
     'acks to kafkajs are true',
@@ -288,7 +292,8 @@ const breaks: readonly (readonly [string, (history: History) => void])[] = [
   ],
   [
     'deleted records stay deleted',
-    ({ deletions, startReads }) => {
+    ({ deletionRequests, deletions, startReads }) => {
+      deletionRequests.push(deletionAt(1_000, 2))
       deletions.push(deletionAt(1_000, 2))
       startReads.push({ topic: 't', partition: 0, startOffset: 1, invokedMs: 1_001, endedMs: 1_002 })
     },
@@ -454,6 +459,7 @@ describe('invariants', () => {
   it('report a log start offset above the high watermark', () => {
     const history = validHistory()
     const place = { topic: 't', partition: 0 }
+    history.deletionRequests.push(deletionAt(20, 4))
     history.startReads.push({ ...place, startOffset: 4, invokedMs: 24, endedMs: 25 })
     expect(violated(history)).toEqual(['high watermarks are monotonic'])
     history.endReads.splice(0, 1, { ...place, endOffset: 4, invokedMs: 26, endedMs: 27 })
@@ -505,7 +511,7 @@ describe('invariants', () => {
 
   it('allow records deleted by retention to be missing', () => {
     const history = validHistory()
-    history.topics.set('t', { disksMin: 0, hasShortRetention: true })
+    history.topics.set('t', { disksMin: 0, hasShortRetention: true, retentionMs: 5 })
     const kept = logOf(['w:2'], [2], [batch(2)])
     history.finalLogs.splice(0, 1, { ...kept, startOffset: 2 })
     history.timeLookups.splice(0, 1)
