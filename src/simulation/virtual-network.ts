@@ -145,6 +145,12 @@ class VirtualConnection implements Connection {
     this.#isVanished = true
   }
 
+  /** Fails the connection if its peer has lost power. */
+  probePeer(): void {
+    if (this.#peer !== null && this.#peer.#isVanished)
+      this.incarnation.source.schedule(0, () => this.close(resetError()))
+  }
+
   /** The process died, so its kernel resets the connection. */
   reset(): void {
     if (this.#isClosed) return
@@ -261,6 +267,12 @@ export class VirtualNetwork implements NetworkContext {
     for (const [incarnation, connections] of this.#open)
       if (incarnation.host === host)
         for (const connection of connections) if (this.random.chance(share)) connection.breakMidWrite()
+  }
+
+  /** Fails the half-open connections of all other hosts, as their TCP keepalive eventually would. */
+  failHalfOpen(exceptHosts: readonly string[]): void {
+    for (const [{ host }, connections] of this.#open)
+      if (!exceptHosts.includes(host)) for (const connection of connections) connection.probePeer()
   }
 
   onClosed(connection: VirtualConnection): void {

@@ -112,6 +112,20 @@ it('hides a power loss until the machine is back and receives a write', async ()
   expect(receiver.ended).toBe('Connection reset by peer')
 })
 
+it('fails a half-open connection on request, unless its host is excepted', async () => {
+  const world = new World()
+  await world.serve()
+  const { connection, receiver } = await world.connect()
+  world.network.failHalfOpen([])
+  world.network.end(world.server, 'silent')
+  world.network.failHalfOpen([connection.localAddress])
+  await world.pass(50)
+  expect(receiver.ended).toBeNull()
+  world.network.failHalfOpen([])
+  await world.pass(50)
+  expect(receiver.ended).toBe('Connection reset by peer')
+})
+
 it('accepts a duplicate connection that stays silent and closes', async () => {
   const world = new World()
   await world.serve()
