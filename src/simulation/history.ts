@@ -425,12 +425,14 @@ export interface IndexedBatch {
   readonly maxTimestampMs: number
 }
 
-/** A fault removed part of a replica. Invariants about its completeness skip the replica from then on. */
-export interface Corruption {
+/** A fault removed part of a stopped replica. */
+export interface ReplicaLoss {
   readonly atMs: number
   readonly node: number
   /** `topic-partition` */
   readonly topicPartition: string
+  /** The last epoch that the broker knew as its own. Only a later incarnation has seen the loss. */
+  readonly brokerEpoch: bigint
 }
 
 /** The topic configs that the invariants depend on. */
@@ -490,7 +492,7 @@ export class History {
   readonly writeProbes: WriteProbe[] = []
   readonly observations: DiskObservation[] = []
   corruption = new CorruptionHistory()
-  corruptions: readonly Corruption[] = []
+  losses: readonly ReplicaLoss[] = []
   readonly writtenBatches: WrittenBatch[] = []
   readonly votes: ObservedVote[] = []
   readonly voteRequests: ObservedVoteRequest[] = []

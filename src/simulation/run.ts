@@ -2,8 +2,9 @@
  * Runs one seed: starts a cluster and its workloads, injects faults, heals the cluster and checks the
  * history.
  *
- * In the fault phase the nemesis injects faults while observers watch the disks and the network. After
- * healing, each liveness condition must hold within its limit: leaders, full ISRs, completed requests and
+ * In the fault phase the nemesis injects faults while observers watch the disks and the network. Some seeds then
+ * heal only a majority, which must serve. After the whole cluster has healed,
+ * each liveness condition must hold within its limit: leaders, full ISRs, completed requests and
  * caught-up consumers. In between, some seeds get one lasting fault, during which writes must resume. The run
  * then reads the logs, shuts the nodes down and checks every invariant. If a liveness condition fails, most
  * invariants cannot be checked. The same seed and code give the same result.
@@ -29,6 +30,7 @@ import { QuorumObserver } from './observers/quorum-observer.ts'
 import { Simulation } from './simulation.ts'
 import { SimulatedTiering, tieringConfigs, tieringHooks } from './tiered-storage.ts'
 import { CommittingGroup } from './workload/committing-group.ts'
+import { ProgressProbe } from './workload/progress-probe.ts'
 import {
   canBeTiered,
   hasTransactions,
@@ -40,7 +42,7 @@ import {
 } from './workload/topics.ts'
 import * as transactions from './workload/transactions/final-state.ts'
 import type { Workload } from './workload/workload.ts'
-import { GROUP, workloadsOf } from './workload/workloads.ts'
+import { GROUP, NODE_CHANGES, workloadsOf } from './workload/workloads.ts'
 import { probeWrites } from './workload/write-probe.ts'
 
 export interface RunOptions {
@@ -83,9 +85,10 @@ const QUERIES_MS_MAX = 60_000
 const STOPPED_MS_MAX = 60_000
 /** Time for the faults in progress to finish. */
 const FAULT_END_MS_MAX = 120_000
-/** The share of seeds that end with a lasting fault, and the cluster size that has a healthy majority during one. */
+/** The share of seeds that end with a lasting fault. */
 const LASTING_SHARE = 0.5
-const LASTING_NODES_MIN = 3
+/** The cluster size that has a majority without one node. */
+const MAJORITY_NODES_MIN = 3
 const OBSERVE_INTERVAL_MS = 50
 
 export async function runSeed(options: RunOptions): Promise<RunReport> {
@@ -184,6 +187,7 @@ class SeedRun {
   readonly #topics: readonly SimulatedTopic[]
   readonly #admin: Cluster
   readonly #observer: DiskObserver
+  #changesNodes = false
   #stopsWorkloads = false
   #stopsConsumers = false
   #stopsObserving = false
@@ -224,6 +228,7 @@ class SeedRun {
     await this.#simulation.start()
     for (const topic of this.#topics)
       if (topic.policy !== 'internal') await this.#create(topic, tiers && canBeTiered(topic))
+    this.#changesNodes = loads.some(({ name }) => name === NODE_CHANGES)
     this.#watching = this.#watch()
     const created = this.#topics.flatMap(({ name, policy }) => (policy === 'internal' ? [] : name))
     for (const load of loads)
@@ -245,9 +250,11 @@ class SeedRun {
   async injectAndHeal(nemesis: Nemesis, faultPhaseMs: number): Promise<boolean> {
     const simulation = this.#simulation
     await simulation.settled(nemesis.run(faultPhaseMs), 2 * faultPhaseMs + FAULT_END_MS_MAX)
-    await simulation.settled(nemesis.heal())
-    this.#history.corruptions = nemesis.corruptions
+    this.#history.losses = nemesis.losses
     this.#history.corruption = nemesis.corruption
+    if (!(await this.#serveWithMajority(nemesis))) return false
+
+    await simulation.settled(nemesis.heal())
     this.#history.healedMs = simulation.queue.nowMs
 
     const admin = this.#admin
@@ -299,12 +306,35 @@ class SeedRun {
     return await this.#awaitMilestone('every consumer has stopped', this.#consuming, RESOLVED_MS_MAX)
   }
 
+  /** Heals only a majority, if the seed has that phase. Returns false if something makes no progress in time. */
+  async #serveWithMajority(nemesis: Nemesis): Promise<boolean> {
+    const simulation = this.#simulation
+    // An operator who replaces nodes stops one of them too.
+    if (this.#changesNodes || simulation.nodes.length < MAJORITY_NODES_MIN) return true
+    const absence = await simulation.settled(nemesis.healMajority())
+    if (absence === null) return true
+
+    const { id, host } = absence.node
+    const probe = new ProgressProbe(simulation, this.#history, id)
+    const outcome = Promise.race([
+      probe.run(hasTransactions(this.#topics)).then(() => `the majority serves without ${host}`),
+      absence.needed.then(() => `${host} returns early, for a replica that has lost records`),
+    ]).then((line) => simulation.transcript.note('nemesis', line))
+    const hasEnded = await this.#awaitMilestone(
+      () => `the majority serves ${[...probe.pending].join(', ') || 'everything'} without ${host}`,
+      outcome,
+      WRITABLE_MS_MAX,
+    )
+    probe.stop()
+    return hasEnded
+  }
+
   /** Injects one lasting fault, and ends it when the partitions were writable or should have been. Returns whether it did. */
   async #writeDuringLastingFault(nemesis: Nemesis): Promise<boolean> {
     const simulation = this.#simulation
     if (!simulation.random.stream('lasting fault').chance(LASTING_SHARE)) return false
     const { currentVoters, observers } = (await simulation.settled(quorumOf(this.#admin))).quorum
-    if (Math.min(currentVoters.length, simulation.nodes.length) < LASTING_NODES_MIN) return false
+    if (Math.min(currentVoters.length, simulation.nodes.length) < MAJORITY_NODES_MIN) return false
     // A voter with a new disk observes until the leader adds it again. A fault would be the quorum's second.
     const observerIds = new Set(observers.map(({ replicaId }) => replicaId))
     if (currentVoters.some(({ replicaId }) => observerIds.has(replicaId))) return false
@@ -358,7 +388,11 @@ class SeedRun {
   }
 
   /** Runs until `work` completes and records how long it took. Returns false on timeout. */
-  async #awaitMilestone(what: string, work: Promise<unknown>, limitMs: number): Promise<boolean> {
+  async #awaitMilestone(
+    what: string | (() => string),
+    work: Promise<unknown>,
+    limitMs: number,
+  ): Promise<boolean> {
     const startMs = this.#simulation.queue.nowMs
     let isReached = false
     const reached = work.then(() => {
@@ -371,7 +405,12 @@ class SeedRun {
       if (this.#simulation.queue.nowMs < startMs + limitMs) throw error
     }
     const tookMs = isReached ? this.#simulation.queue.nowMs - startMs : Number.POSITIVE_INFINITY
-    this.#history.milestones.push({ what, tookMs, limitMs })
+    const condition = typeof what === 'string' ? what : what()
+    this.#history.milestones.push({ what: condition, tookMs, limitMs })
+    this.#simulation.transcript.note(
+      'run',
+      `${condition}: ${isReached ? `after ${Math.round(tookMs)} ms` : 'timed out'}`,
+    )
     return isReached
   }
 

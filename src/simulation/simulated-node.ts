@@ -99,6 +99,8 @@ export class SimulatedNode {
   readonly alterations: AlteredBatch[] = []
   /** The latest metadata that any incarnation has applied. */
   image: MetadataImage = emptyImage
+  /** The latest epoch of its own registration that any incarnation has applied, or -1. */
+  brokerEpoch = -1n
   /** Replace the cluster's static configs from the next start on. Null removes one. */
   ownSettings: Readonly<Record<string, string | null>> = {}
   /** The maximum extra latency of a disk operation. */
@@ -191,6 +193,8 @@ export class SimulatedNode {
       ...options,
       followed: (image, delta) => {
         this.image = image
+        const epoch = image.brokers.get(this.id)?.epoch ?? -1n
+        if (epoch > this.brokerEpoch) this.brokerEpoch = epoch
         this.#recoveredIncarnation = this.#incarnations
         options?.followed?.(image, delta)
       },

@@ -23,6 +23,13 @@ it('never wipes the last valid copy, and allows no other corruption after a wipe
   expect(atlas.tryCorrupt(1, 'a-7')).toBe(true)
 })
 
+it('spares only the node that has lost its disk, once there is one', () => {
+  const atlas = new FaultAtlas({ corruptionsMax: 1, wipesMax: 1 })
+  expect([1, 2].map((node) => atlas.canSpare(node))).toEqual([true, true])
+  atlas.tryWipe(2)
+  expect([1, 2].map((node) => atlas.canSpare(node))).toEqual([false, true])
+})
+
 it('supports a larger budget', () => {
   const atlas = new FaultAtlas({ corruptionsMax: 2, wipesMax: 2 })
   expect([atlas.tryCorrupt(1, 'a-0'), atlas.tryWipe(2), atlas.tryCorrupt(3, 'a-0')]).toEqual([
@@ -65,6 +72,7 @@ it('protects the last intact copy of a batch, until another is repaired', async 
     alterations.push({ ...first, topicPartition: 't-0', path, original, altered })
   }
   expect([tryAlter(3, first), atlas.tryWipe(3), atlas.tryCorrupt(3, 't-0')]).toEqual([false, false, false])
+  expect([atlas.canSpare(1), atlas.canSpare(3)]).toEqual([true, false])
   expect(tryAlter(3, second)).toBe(true)
 
   simulation.node(1).disk.corrupt(path, 0, original)

@@ -2,8 +2,10 @@
 
 import type { ServedBatch } from '../corruption-history.ts'
 import type { History, ReplicaObservation } from '../history.ts'
+import { parseTopicPartition } from '../nemesis/partition-copies.ts'
 import { isSameBatch } from '../observers/replica-tracker.ts'
 import { committedAt, committedByPartition } from './committed.ts'
+import { afterLoss } from './exemptions.ts'
 import { batchAt } from './lookups.ts'
 
 /**
@@ -73,16 +75,14 @@ function noAlteredReads({ corruption, finalLogs }: History): string[] {
 /**
  * A broker reports no corrupt range in a replica whose bytes no fault has changed. A torn write is not corruption.
  */
-function noFalseReports({ corruption, corruptions }: History): string[] {
-  const faults = [
-    ...corruption.alterations,
-    ...corruption.metadataAlterations,
-    ...corruption.staleReads,
-    ...corruptions,
-  ]
+function noFalseReports(history: History): string[] {
+  const { corruption } = history
+  const hasLoss = afterLoss(history)
+  const faults = [...corruption.alterations, ...corruption.metadataAlterations, ...corruption.staleReads]
   return corruption.reports
     .filter(
       ({ atMs, node, topicPartition }) =>
+        !hasLoss({ ...parseTopicPartition(topicPartition), node }, atMs) &&
         !faults.some(
           (fault) => fault.node === node && fault.topicPartition === topicPartition && fault.atMs <= atMs,
         ),

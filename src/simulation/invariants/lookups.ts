@@ -1,7 +1,7 @@
 /** Questions about a history that several invariants share. */
 
 import { binarySearch } from '../../common/collections/binary-search.ts'
-import type { History, MetadataState, ObservedBatch, ReplicaObservation } from '../history.ts'
+import type { MetadataState, ObservedBatch } from '../history.ts'
 
 /** Searches the first `count` batches. Returns undefined for an offset outside the log or in a gap. */
 export function batchAt(
@@ -25,21 +25,4 @@ export function metadataAt(states: readonly MetadataState[]): (atMs: number) => 
     while ((states[next]?.seenMs ?? Number.POSITIVE_INFINITY) <= atMs) state = states[next++]
     return state
   }
-}
-
-/**
- * Whether a fault had removed part of the replica by `atMs`. Altered bytes do not count, since their repair removes
- * nothing.
- */
-export function isCorrupted(
-  { corruptions }: History,
-  { topic, partition, node }: Pick<ReplicaObservation, 'topic' | 'partition' | 'node'>,
-  atMs: number,
-): boolean {
-  return corruptions.some(
-    (corruption) =>
-      corruption.topicPartition === `${topic}-${partition}` &&
-      corruption.node === node &&
-      corruption.atMs <= atMs,
-  )
 }

@@ -58,6 +58,11 @@ export class FaultAtlas {
     return true
   }
 
+  /** Whether the others can serve without the node. A node that has lost its metadata may not be a voter again yet. */
+  canSpare(nodeId: number): boolean {
+    return [...this.#wiped].every((id) => id === nodeId) && !this.#mayHoldLastCopy(nodeId)
+  }
+
   /** Whether an altered batch, of the partition or of any, has no intact copy on the other nodes. */
   #mayHoldLastCopy(nodeId: number, partition?: string): boolean {
     const nodes = this.#nodes()

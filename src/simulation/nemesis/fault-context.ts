@@ -2,20 +2,26 @@
 
 import type { SeededRandom } from '../../runtime/seeded-random.ts'
 import { CorruptionHistory } from '../corruption-history.ts'
-import type { Corruption } from '../history.ts'
+import type { ReplicaLoss } from '../history.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 import type { Simulation } from '../simulation.ts'
 import type { FaultAtlas } from './fault-atlas.ts'
 
 const DOWN_MS_MAX = 3_000
+/** Longer than any run. */
+const EXTENDED_WAIT = { 'restarted.leader.wait.ms': '3600000' }
 
 export class FaultContext {
   readonly simulation: Simulation
   readonly random: SeededRandom
   readonly atlas: FaultAtlas
   /** The replicas that faults have removed or shortened so far. */
-  readonly corruptions: Corruption[] = []
+  readonly losses: ReplicaLoss[] = []
   readonly corruption = new CorruptionHistory()
+  /** The nodes that `start` skips. */
+  readonly keptDown = new Set<SimulatedNode>()
+  /** The nodes whose wait as a restarted leader is extended. */
+  readonly waitingNodes = new Set<SimulatedNode>()
 
   constructor(simulation: Simulation, random: SeededRandom, atlas: FaultAtlas) {
     this.simulation = simulation
@@ -34,7 +40,35 @@ export class FaultContext {
    * left the cluster.
    */
   start(node: SimulatedNode): void {
-    if (!node.isRunning && this.simulation.nodes.includes(node)) void node.start()
+    if (!node.isRunning && this.simulation.nodes.includes(node) && !this.keptDown.has(node)) void node.start()
+  }
+
+  /**
+   * After a power loss, a client may wait out its request timeout of 30 s, which would be most of a run. Brokers get no such
+   * help.
+   */
+  wakeClients(): void {
+    const { network, machines } = this.simulation
+    network.failHalfOpen(machines.map(({ host }) => host))
+  }
+
+  recordLoss({ id, brokerEpoch }: SimulatedNode, topicPartition: string): void {
+    this.losses.push({ atMs: this.simulation.queue.nowMs, node: id, topicPartition, brokerEpoch })
+  }
+
+  /**
+   * A loss that no file proves is safe only if another electable replica returns within the restarted leader's wait. Further
+   * faults may keep the others away for any time, so the stopped node gets a wait that outlasts them.
+   */
+  extendWait(node: SimulatedNode): void {
+    node.ownSettings = EXTENDED_WAIT
+    this.waitingNodes.add(node)
+  }
+
+  /** Takes effect at each node's next start. */
+  restoreDefaultWaits(): void {
+    for (const node of this.waitingNodes) node.ownSettings = {}
+    this.waitingNodes.clear()
   }
 
   /** Waits for a random repair time. */

@@ -7,9 +7,10 @@
  */
 
 import type { CorruptionHistory } from '../corruption-history.ts'
-import type { Corruption } from '../history.ts'
+import type { ReplicaLoss } from '../history.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 import type { Simulation } from '../simulation.ts'
+import { ABSENT_NODE, type Absence, beginAbsence } from './absent-node.ts'
 import { CLOCK_FAULTS, type ClockFaultKind, ClockFaults, SHARED_JUMP } from './clock-faults.ts'
 import { DISK_FAULTS, type DiskFaultKind, DiskFaults } from './disk-faults.ts'
 import type { FaultAtlas } from './fault-atlas.ts'
@@ -32,12 +33,13 @@ export const FAULTS = [
   ...FILE_FAULTS,
   ...OPERATOR_FAULTS,
   ...LASTING_FAULTS,
+  ABSENT_NODE,
   LOST_MAJORITY,
 ] as const
 
 export type FaultKind = (typeof FAULTS)[number]
 
-type LiveFaultKind = Exclude<FaultKind, typeof LOST_MAJORITY | typeof SHARED_JUMP>
+type LiveFaultKind = Exclude<FaultKind, typeof ABSENT_NODE | typeof LOST_MAJORITY | typeof SHARED_JUMP>
 
 const ON_SHARE = 0.5
 const BETWEEN_MS_MAX = 2_500
@@ -58,6 +60,7 @@ export class Nemesis {
   readonly #segments: SegmentFaults
   readonly #files: FileFaults
   readonly #sharesJump: boolean
+  readonly #hasAbsence: boolean
   readonly #kinds: readonly LiveFaultKind[]
   #hasInjectedLasting = false
   /** Whether the run ends with `loseMajority`. */
@@ -69,9 +72,12 @@ export class Nemesis {
     this.#simulation = simulation
     this.#random = simulation.random.stream('nemesis')
     const enabled = allowed.filter(() => this.#random.chance(ON_SHARE))
-    this.#kinds = enabled.filter((kind) => kind !== LOST_MAJORITY && kind !== SHARED_JUMP)
+    this.#kinds = enabled.filter(
+      (kind) => kind !== ABSENT_NODE && kind !== LOST_MAJORITY && kind !== SHARED_JUMP,
+    )
     this.#sharesJump =
       enabled.includes(SHARED_JUMP) && (enabled.length === 1 || this.#random.chance(SHARED_JUMP_SHARE))
+    this.#hasAbsence = enabled.includes(ABSENT_NODE)
     this.losesMajority = enabled.includes(LOST_MAJORITY)
     this.#context = new FaultContext(simulation, this.#random, atlas)
     this.#machines = new MachineFaults(this.#context)
@@ -92,8 +98,8 @@ export class Nemesis {
   }
 
   /** The replicas that faults have removed or shortened. */
-  get corruptions(): readonly Corruption[] {
-    return this.#context.corruptions
+  get losses(): readonly ReplicaLoss[] {
+    return this.#context.losses
   }
 
   /** Injects faults repeatedly for `forMs`. */
@@ -121,11 +127,22 @@ export class Nemesis {
    * again.
    */
   async heal(): Promise<void> {
+    this.#context.keptDown.clear()
     for (const family of [this.#network, this.#clocks, this.#disks]) family.heal()
+    this.#context.wakeClients()
     for (const node of this.#simulation.nodes) {
       this.#context.start(node)
       void node.started.then(() => this.#context.start(node))
     }
+  }
+
+  /** Ends all faults, but keeps one node away until `heal`. Returns null if the seed has no such fault, or needs every node. */
+  async healMajority(): Promise<Absence | null> {
+    if (!this.#hasAbsence) return null
+    await this.heal()
+    const absence = await beginAbsence(this.#context, this.#kinds.includes('older partitions'))
+    if (absence !== null) this.#count(ABSENT_NODE)
+    return absence
   }
 
   /** Begins one of the enabled lasting faults on a healed cluster. Returns null if none is enabled. */

@@ -9,17 +9,21 @@ import { QuorumDisks } from '../observers/quorum-disks.ts'
 import { DATA, type SimulatedNode } from '../simulated-node.ts'
 import { withoutFaults } from '../without-faults.ts'
 import type { FaultContext } from './fault-context.ts'
+import { copyPartitions, restorePartitions } from './older-partitions.ts'
 
 export const OPERATOR_FAULTS = [
   'removed partition',
   'shortened log',
   'removed metadata log',
   'older disk',
+  'older partitions',
 ] as const
 
 export type OperatorFaultKind = (typeof OPERATOR_FAULTS)[number]
 
 const STOP_MS_MAX = 10_000
+/** The node's files may show no sign of these. */
+const UNPROVEN: readonly OperatorFaultKind[] = ['shortened log', 'older disk', 'older partitions']
 
 /** Resolves when the nodes were started again. Returns false if there was nothing to remove. */
 export async function injectOperatorFault(
@@ -28,24 +32,48 @@ export async function injectOperatorFault(
   node: SimulatedNode,
 ): Promise<boolean> {
   const { simulation, random } = context
-  const older = kind === 'older disk' ? node.copyDisk() : null
-  const { disk } = node
-  const vote = new QuorumDisks(() => [node]).voteOf(node.id)
-  if (older !== null) await context.downtime()
+  const damage = await prepareDamage(context, kind, node)
 
   // After a restart of the whole cluster, no running leader notices what a replica has lost.
   const stopped = random.chance(0.7) ? simulation.nodes : [node]
   if (random.chance(0.5))
     await Promise.race([Promise.all(stopped.map((one) => one.stop())), context.pause(STOP_MS_MAX)])
   for (const one of stopped) one.kill()
-  const isInjected = withoutFaults(node.disk, () => {
-    if (older !== null) return node.disk === disk && restoreDisk(context, node, older, vote)
-    return kind === 'removed metadata log'
-      ? removeMetadataLog(context, node)
-      : damagePartition(context, kind, node)
-  })
+  const isInjected = withoutFaults(node.disk, damage)
+  if (isInjected && UNPROVEN.includes(kind)) context.extendWait(node)
   await context.restart(stopped)
   return isInjected
+}
+
+/** Takes the copy that the fault needs, and lets it age. The result damages the disk of the stopped node. */
+async function prepareDamage(
+  context: FaultContext,
+  kind: OperatorFaultKind,
+  node: SimulatedNode,
+): Promise<() => boolean> {
+  switch (kind) {
+    case 'removed metadata log':
+      return () => removeMetadataLog(context, node)
+    case 'removed partition':
+    case 'shortened log':
+      return () => damagePartition(context, kind, node)
+    case 'older disk': {
+      const { disk } = node
+      const older = node.copyDisk()
+      const vote = new QuorumDisks(() => [node]).voteOf(node.id)
+      await context.downtime()
+      return () => node.disk === disk && restoreDisk(context, node, older, vote)
+    }
+    case 'older partitions': {
+      // The copy of a crashed leader may end in records that later leaders have replaced.
+      const crashes = context.random.chance(0.5)
+      if (crashes) node.kill()
+      const copy = copyPartitions(node)
+      if (crashes) await context.restart([node])
+      await context.downtime()
+      return () => restorePartitions(context, node, copy)
+    }
+  }
 }
 
 /**
@@ -53,11 +81,12 @@ export async function injectOperatorFault(
  * the node must not have voted since the copy, and the other nodes must have all its metadata.
  */
 function restoreDisk(
-  { simulation, atlas, corruptions }: FaultContext,
+  context: FaultContext,
   node: SimulatedNode,
   older: MemoryDisk,
   oldVote: ObservedVote['onDisk'],
 ): boolean {
+  const { simulation, atlas } = context
   const quorum = new QuorumDisks(() => simulation.nodes)
   const keepsPromises = ({ id }: SimulatedNode): boolean =>
     quorum.voteOf(id)?.epoch === oldVote?.epoch && quorum.logEndOf(id) >= quorum.logEndOf(node.id)
@@ -65,7 +94,7 @@ function restoreDisk(
   if (hasVoted || !simulation.nodes.every(keepsPromises) || !atlas.tryWipe(node.id)) return false
 
   for (const topicPartition of inspectDirectory(node.disk, DATA).partitions)
-    corruptions.push({ atMs: simulation.queue.nowMs, node: node.id, topicPartition })
+    context.recordLoss(node, topicPartition)
   node.disk = older
   return true
 }
@@ -84,16 +113,13 @@ export function emptyMetadataLog(disk: MemoryDisk): void {
   disk.syncDirectorySync(DATA)
 }
 
-function damagePartition(
-  context: FaultContext,
-  kind: OperatorFaultKind,
-  { id, disk }: SimulatedNode,
-): boolean {
-  const { random, atlas, corruptions, simulation } = context
+function damagePartition(context: FaultContext, kind: OperatorFaultKind, node: SimulatedNode): boolean {
+  const { random, atlas } = context
+  const { id, disk } = node
   const { partitions } = inspectDirectory(disk, DATA)
   const topicPartition = partitions.length === 0 ? null : random.pick(partitions)
   if (topicPartition === null || !atlas.tryCorrupt(id, topicPartition)) return false
-  corruptions.push({ atMs: simulation.queue.nowMs, node: id, topicPartition })
+  context.recordLoss(node, topicPartition)
   const path = joinPath(DATA, topicPartition)
   if (kind === 'removed partition') {
     disk.removeDirectory(path)

@@ -23,6 +23,14 @@ export function parseTopicPartition(name: string): TopicPartition {
   return { topic: name.slice(0, at), partition: Number(name.slice(at + 1)) }
 }
 
+/** The newest state of the partition that any node has applied. Undefined if the topic was deleted. */
+export function currentAssignment(nodes: readonly SimulatedNode[], name: string): PartitionImage | undefined {
+  const { topic, partition } = parseTopicPartition(name)
+  return nodes
+    .flatMap(({ image }) => topicByName(image, topic)?.partitions.get(partition) ?? [])
+    .sort((one, other) => other.partitionEpoch - one.partitionEpoch)[0]
+}
+
 export class PartitionCopies {
   /** `topic-partition` */
   readonly name: string
@@ -32,13 +40,10 @@ export class PartitionCopies {
   readonly #copies: readonly Copy[]
 
   constructor(nodes: readonly SimulatedNode[], name: string) {
-    const { topic, partition } = parseTopicPartition(name)
-    const isCompacted = policyOf(topic)?.endsWith('compacted') === true
+    const isCompacted = policyOf(parseTopicPartition(name).topic)?.endsWith('compacted') === true
     this.name = name
     this.isCompacted = isCompacted
-    this.#assignment = nodes
-      .flatMap(({ image }) => topicByName(image, topic)?.partitions.get(partition) ?? [])
-      .sort((one, other) => other.partitionEpoch - one.partitionEpoch)[0]
+    this.#assignment = currentAssignment(nodes, name)
     this.#copies = nodes
       .filter(({ id }) => this.#assignment?.replicas.includes(id))
       .map((node) => {

@@ -31,6 +31,7 @@ import { transactionalWorkloads } from './transactions/transactional-workloads.t
 import type { Workload } from './workload.ts'
 
 export const GROUP = 'group'
+export const NODE_CHANGES = 'node changes'
 const MEMBER_GROUP = 'team'
 const ON_SHARE = 0.35
 const CHANGED_SHARE = 0.25
@@ -192,7 +193,7 @@ class WorkloadFactory {
   nodeChanger(atlas: FaultAtlas): Workload {
     const world = { simulation: this.#simulation, atlas, leaving: this.#leaving }
     const changer = new NodeChanger(this.#client('operator', 'none'), this.#random('operator'), world)
-    return named('node changes', changer)
+    return named(NODE_CHANGES, changer)
   }
 
   keyedWriter(name: string, topic: string, acks: 1 | -1): Workload {

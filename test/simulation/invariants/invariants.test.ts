@@ -484,9 +484,9 @@ describe('invariants', () => {
     const history = validHistory()
     history.observations.push(observationOf(41, [batch(0, 2), batch(2)], [3]))
     expect(violated(history)).toContain('acknowledged records are on min.insync.replicas disks')
-    history.corruptions = [{ atMs: 41, node: 1, topicPartition: 't-0' }]
+    history.losses = [{ atMs: 41, node: 1, topicPartition: 't-0', brokerEpoch: 1n }]
     expect(violated(history)).not.toContain('acknowledged records are on min.insync.replicas disks')
-    history.corruptions = [{ atMs: 42, node: 1, topicPartition: 't-0' }]
+    history.losses = [{ atMs: 42, node: 1, topicPartition: 't-0', brokerEpoch: 1n }]
     expect(violated(history)).toContain('acknowledged records are on min.insync.replicas disks')
   })
 

@@ -41,8 +41,8 @@ it('reports indexes with wrong entries or without the maximum timestamp', () => 
   ])
   const corrupted = validHistory()
   corrupted.stoppedSegments.push(segmentOn(3, { timeEntries: [] }))
-  corrupted.corruptions = [{ atMs: 41, node: 3, topicPartition: 't-0' }]
-  expect(invariants['indexes match their segments']?.(corrupted)).toEqual([])
+  corrupted.losses = [{ atMs: 41, node: 3, topicPartition: 't-0', brokerEpoch: 3n }]
+  expect(invariants['indexes match their segments']?.(corrupted)).toHaveLength(1)
 })
 
 it('allows epochs below the log start offset to be dropped while their segment remains', () => {

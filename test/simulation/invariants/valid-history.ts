@@ -73,14 +73,14 @@ export function changed(image: MetadataImage, ...records: readonly MetadataRecor
   return applied.image
 }
 
-function brokerRecord(brokerId: number): MetadataRecord {
+export function brokerRecord(brokerId: number, brokerEpoch = BigInt(brokerId)): MetadataRecord {
   return {
     type: 'RegisterBrokerRecord',
     value: {
       brokerId,
       isMigratingZkBroker: false,
       incarnationId: TOPIC_ID,
-      brokerEpoch: BigInt(brokerId),
+      brokerEpoch,
       endPoints: [],
       features: [],
       rack: null,
@@ -95,7 +95,7 @@ function brokerRecord(brokerId: number): MetadataRecord {
 /** Three brokers and one partition, led by node 1 with a full ISR. */
 export const firstImage: MetadataImage = changed(
   emptyImage,
-  ...[1, 2, 3].map(brokerRecord),
+  ...[1, 2, 3].map((id) => brokerRecord(id)),
   { type: 'TopicRecord', value: { name: 't', topicId: TOPIC_ID } },
   {
     type: 'PartitionRecord',
@@ -121,6 +121,9 @@ export const firstImage: MetadataImage = changed(
 export function partitionChange(value: {
   readonly leader?: number
   readonly isr?: readonly number[]
+  readonly replicas?: readonly number[]
+  readonly directories?: readonly string[]
+  readonly eligibleLeaderReplicas?: readonly number[]
   readonly leaderRecoveryState?: number
 }): MetadataRecord {
   return {
@@ -140,6 +143,17 @@ export function partitionChange(value: {
       ...value,
     },
   }
+}
+
+/** Appends a metadata batch to the history. */
+export function appendMetadata(
+  history: History,
+  seenMs: number,
+  ...records: readonly MetadataRecord[]
+): void {
+  const last = history.metadataStates.at(-1)
+  const state = { endOffset: last.endOffset + 1, epoch: 1, seenMs, image: changed(last.image, ...records) }
+  history.metadataStates = [...history.metadataStates, state]
 }
 
 /** A consumer session that started at the given committed offset. */

@@ -1,17 +1,19 @@
 /**
  * Every ISR member and eligible leader replica has synced all records that a client knows to be committed.
  *
- * A member counts until a change that removes it is observed on any disk. Unregistered log directories and
- * partitions recovering from an unclean election are exempt.
+ * A member counts until a change that removes it is observed on any disk. Unregistered log directories are
+ * exempt, and so is a replica that a fault shortened, until it rejoins the ISR.
  */
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import type { History, ReplicaObservation } from '../../history.ts'
 import { committedAt, committedByPartition } from '../committed.ts'
-import { batchAt, isCorrupted, metadataAt } from '../lookups.ts'
+import { afterLoss } from '../exemptions.ts'
+import { batchAt, metadataAt } from '../lookups.ts'
 
 export function isrCompleteness(history: History): string[] {
   const violations: string[] = []
+  const hasLoss = afterLoss(history)
   const committed = committedByPartition(history.sends, history.reads, [], history.highWatermarks)
   const finals = new Map(
     history.finalLogs.map(({ topic, partition, batches }) => [`${topic}-${partition}`, batches]),
@@ -25,7 +27,7 @@ export function isrCompleteness(history: History): string[] {
       const endOffset = committedAt(committed.get(key) ?? [], atMs)
       if (endOffset <= replica.startOffset || !replica.isIntact || !mustBeComplete(state.image, replica))
         continue
-      if (isCorrupted(history, replica, atMs)) continue
+      if (hasLoss(replica, atMs)) continue
       const wanted = batchAt(finals.get(key) ?? [], endOffset - 1)
       const found = batchAt(replica.batches, endOffset - 1, replica.count)
       if (found === undefined)
@@ -44,7 +46,7 @@ function mustBeComplete(
   { topic, partition, node, directoryId }: ReplicaObservation,
 ): boolean {
   const assigned = topicByName(image, topic)?.partitions.get(partition)
-  if (assigned === undefined || assigned.leaderRecoveryState !== 0 || directoryId === null) return false
+  if (assigned === undefined || directoryId === null) return false
   if (!image.brokers.get(node)?.directories.includes(directoryId)) return false
   return assigned.isr.includes(node) || assigned.eligibleLeaderReplicas.includes(node)
 }

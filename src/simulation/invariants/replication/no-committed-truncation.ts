@@ -1,7 +1,7 @@
 /**
  * A replica never loses a committed record that it has synced, even if it could fetch the record again.
  *
- * Replicas that were reassigned or that a fault shortened are exempt. One outside the ISR that ends below what another has purged
+ * A replica that a reassignment removed or a fault shortened is exempt until it rejoins the ISR. One outside the ISR that ends below what another has purged
  * may have missed a tombstone, and may restart from an empty log. The leader epochs of the final log identify the
  * committed records, since a deposed leader must truncate its divergent ones.
  */
@@ -15,10 +15,12 @@ import {
   type StoppedReplica,
 } from '../../history.ts'
 import { committedAt, committedByPartition } from '../committed.ts'
-import { batchAt, isCorrupted, metadataAt } from '../lookups.ts'
+import { afterAlteration, afterLoss, afterRemoval } from '../exemptions.ts'
+import { batchAt, metadataAt } from '../lookups.ts'
 
 export function noCommittedTruncation(history: History): string[] {
   const violations: string[] = []
+  const hasLoss = afterLoss(history)
   const committed = committedByPartition(
     history.sends,
     history.reads,
@@ -26,7 +28,8 @@ export function noCommittedTruncation(history: History): string[] {
     history.highWatermarks,
   )
   const epochs = Map.groupBy(history.stoppedReplicas, keyOf)
-  const released = firstReleases(history.metadataStates)
+  const isRemoved = afterRemoval(history)
+  const isAltered = afterAlteration(history)
 
   /** The committed end offset that each disk has held. */
   const kept = new Map<string, number>()
@@ -45,16 +48,20 @@ export function noCommittedTruncation(history: History): string[] {
     for (const replica of replicas) {
       const { node, directoryId, isIntact } = replica
       const key = keyOf(replica)
-      if (directoryId === null || !isIntact || isCorrupted(history, replica, atMs)) continue
-      if (atMs >= (released.get(`${key} ${node}`) ?? Number.POSITIVE_INFINITY)) continue
       const disk = `${key} on node ${node} (${directoryId})`
+      if (hasLoss(replica, atMs) || isRemoved(replica, atMs)) {
+        kept.delete(disk)
+        continue
+      }
+      if (directoryId === null || !isIntact) continue
       const before = kept.get(disk) ?? 0
       const endOffset = endOf(replica)
       const last = previous.get(disk)
       previous.set(disk, { replica, state })
       const isNewCopy =
         endOffset < before &&
-        (before < (purged.get(key) ?? 0) || mayNeedFullCopy(history, replica, atMs)) &&
+        (before < (purged.get(key) ?? 0) ||
+          (isAltered(replica, atMs) && mayNeedFullCopy(history, replica))) &&
         (replica.count === 0 || replica.firstFileId !== last?.replica.firstFileId) &&
         !(isInIsr(state, replica) && isInIsr(last?.state, replica))
       if (endOffset < before && !isNewCopy)
@@ -70,16 +77,11 @@ export function noCommittedTruncation(history: History): string[] {
  * A compacted log with an altered batch is set aside if the other replicas' batches do not fit into it. So is a log that has lost its
  * epoch checkpoint too, if an epoch began in the destroyed batches: nothing then shows that the others' are the same.
  */
-function mayNeedFullCopy({ corruption }: History, replica: ReplicaObservation, atMs: number): boolean {
+function mayNeedFullCopy({ corruption }: History, replica: ReplicaObservation): boolean {
   const hasLostEpochs = corruption.alteredFiles.some(
     ({ node, path }) => node === replica.node && path.endsWith(`/${keyOf(replica)}/${LEADER_EPOCH_FILE}`),
   )
-  return (
-    (replica.purgedOffset !== undefined || hasLostEpochs) &&
-    corruption.alterations.some(
-      (one) => one.node === replica.node && one.topicPartition === keyOf(replica) && one.atMs <= atMs,
-    )
-  )
+  return replica.purgedOffset !== undefined || hasLostEpochs
 }
 
 function isInIsr(state: MetadataState | undefined, { topic, partition, node }: ReplicaObservation): boolean {
@@ -87,29 +89,6 @@ function isInIsr(state: MetadataState | undefined, { topic, partition, node }: R
     state !== undefined &&
     topicByName(state.image, topic)?.partitions.get(partition)?.isr.includes(node) === true
   )
-}
-
-/**
- * When each node was first removed from a partition. It may delete its log from then on, even if it is added
- * back.
- */
-function firstReleases(states: History['metadataStates']): Map<string, number> {
-  const released = new Map<string, number>()
-  const had = new Map<string, readonly number[]>()
-  for (const { seenMs, image } of states) {
-    for (const { name, partitions } of image.topics.values()) {
-      for (const [partition, { replicas }] of partitions) {
-        const key = keyOf({ topic: name, partition })
-        const before = had.get(key) ?? []
-        had.set(key, replicas)
-        if (before === replicas) continue
-        for (const node of before)
-          if (!replicas.includes(node) && !released.has(`${key} ${node}`))
-            released.set(`${key} ${node}`, seenMs)
-      }
-    }
-  }
-  return released
 }
 
 function keyOf({ topic, partition }: Pick<ReplicaObservation, 'topic' | 'partition'>): string {

@@ -7,11 +7,13 @@
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import type { History, IsrProposal, MetadataState, ReplicaObservation } from '../../history.ts'
 import { committedAt, committedByPartition } from '../committed.ts'
-import { batchAt, isCorrupted, metadataAt } from '../lookups.ts'
+import { afterLoss, type Exemption } from '../exemptions.ts'
+import { batchAt, metadataAt } from '../lookups.ts'
 
 export function proposedIsrCompleteness(history: History): string[] {
   const { sends, reads, observations, proposals, metadataStates, highWatermarks } = history
   const violations: string[] = []
+  const hasLoss = afterLoss(history)
   const committed = committedByPartition(sends, reads, [], highWatermarks)
   const stateAt = metadataAt(metadataStates)
   let next = 0
@@ -26,7 +28,7 @@ export function proposedIsrCompleteness(history: History): string[] {
       if (
         endOffset <= replica.startOffset ||
         !replica.isIntact ||
-        !isProposed(history, state, proposal, replica)
+        !isProposed(hasLoss, state, proposal, replica)
       )
         continue
       if (batchAt(replica.batches, endOffset - 1, replica.count) === undefined)
@@ -39,7 +41,7 @@ export function proposedIsrCompleteness(history: History): string[] {
 }
 
 function isProposed(
-  history: History,
+  hasLoss: Exemption,
   { image }: MetadataState,
   proposal: IsrProposal,
   replica: ReplicaObservation,
@@ -50,11 +52,10 @@ function isProposed(
   if (now?.leaderEpoch !== proposal.leaderEpoch || now.partitionEpoch !== proposal.partitionEpoch)
     return false
   // A member that is down or starting stays in the ISR until it is fenced. The leader cannot see what its disk loses meanwhile.
-  if ((replica.isDown || isCorrupted(history, replica, proposal.atMs)) && now.isr.includes(replica.node))
-    return false
+  if ((replica.isDown || hasLoss(replica, proposal.atMs)) && now.isr.includes(replica.node)) return false
   const member = proposal.isr.find(({ brokerId }) => brokerId === replica.node)
   const broker = image.brokers.get(replica.node)
   if (member === undefined || broker?.epoch !== member.brokerEpoch || replica.directoryId === null)
     return false
-  return now.leaderRecoveryState === 0 && broker.directories.includes(replica.directoryId)
+  return broker.directories.includes(replica.directoryId)
 }

@@ -2,14 +2,16 @@
  * Retention and compaction remove only committed records: every ISR member's log reaches the highest offset
  * that any replica has deleted or cleaned.
  *
- * Unregistered log directories and replicas that a fault shortened are exempt.
+ * Unregistered log directories are exempt, and so is a replica that a fault shortened, until it rejoins the ISR.
  */
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { endOf, type History, type MetadataState, type ReplicaObservation } from '../../history.ts'
-import { isCorrupted, metadataAt } from '../lookups.ts'
+import { afterLoss } from '../exemptions.ts'
+import { metadataAt } from '../lookups.ts'
 
 export function cleanupBelowHighWatermark(history: History): string[] {
   const violations: string[] = []
+  const hasLoss = afterLoss(history)
   const stateAt = metadataAt(history.metadataStates)
   for (const { atMs, replicas } of history.observations) {
     const state = stateAt(atMs)
@@ -24,7 +26,7 @@ export function cleanupBelowHighWatermark(history: History): string[] {
       const most = furthestCleaned.get(keyOf(replica))
       if (most === undefined || !replica.isIntact || !isInSync(state, replica)) continue
       const endOffset = endOf(replica)
-      if (endOffset >= cleanedBelow(most) || isCorrupted(history, replica, atMs)) continue
+      if (endOffset >= cleanedBelow(most) || hasLoss(replica, atMs)) continue
       violations.push(
         `${keyOf(replica)} was deleted or cleaned below ${cleanedBelow(most)} on node ${most.node} at ${atMs} ms, but ISR member ${replica.node} ended at ${endOffset}`,
       )
@@ -46,6 +48,6 @@ function isInSync(
   { topic, partition, node, directoryId }: ReplicaObservation,
 ): boolean {
   const assigned = topicByName(image, topic)?.partitions.get(partition)
-  if (assigned === undefined || assigned.leaderRecoveryState !== 0 || directoryId === null) return false
+  if (assigned === undefined || directoryId === null) return false
   return assigned.isr.includes(node) && image.brokers.get(node)?.directories.includes(directoryId) === true
 }

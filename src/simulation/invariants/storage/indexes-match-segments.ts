@@ -8,7 +8,6 @@
 
 import { segmentFileName } from '../../../storage/segment/segment-names.ts'
 import type { History, StoppedSegment } from '../../history.ts'
-import { isCorrupted } from '../lookups.ts'
 
 export function indexesMatchSegments(history: History): string[] {
   return history.stoppedSegments.flatMap((segment) => {
@@ -19,7 +18,6 @@ export function indexesMatchSegments(history: History): string[] {
           file.node === node &&
           file.path.endsWith(`/${topic}-${partition}/${segmentFileName(baseOffset, role)}`),
       )
-    if (isCorrupted(history, segment, Number.POSITIVE_INFINITY)) return []
     return [
       ...(isAltered('index') ? [] : offsetIndexViolations(segment)),
       ...(isAltered('timeindex') ? [] : timeIndexViolations(segment)),
