@@ -32,3 +32,21 @@ it.each([
   })
   expect(violated(history).includes('no truncation of committed records')).toBe(isViolation)
 })
+
+it('a deposed leader may truncate a tail of which compaction has hidden the divergence', () => {
+  const history = validHistory()
+  const observe = (atMs, ofFirst) => {
+    const { replicas } = observationOf(atMs, [batch(0, 2), batch(2, 1, 1)])
+    const own = { batches: ofFirst, count: ofFirst.length }
+    history.observations.push({
+      atMs,
+      replicas: replicas.map((one) =>
+        one.topic === 't' ? { ...one, purgedOffset: 0, ...(one.node === 1 && own) } : one,
+      ),
+    })
+  }
+  history.observations.splice(1)
+  observe(40, [batch(0, 2), batch(2)])
+  observe(45, [batch(0, 2)])
+  expect(violated(history)).not.toContain('no truncation of committed records')
+})

@@ -7,13 +7,7 @@
  */
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { LEADER_EPOCH_FILE } from '../../../storage/log/metadata-files.ts'
-import {
-  endOf,
-  type History,
-  type MetadataState,
-  type ReplicaObservation,
-  type StoppedReplica,
-} from '../../history.ts'
+import { endOf, type History, type MetadataState, type ReplicaObservation } from '../../history.ts'
 import { committedAt, committedByPartition } from '../committed.ts'
 import { afterAlteration, afterLoss, afterRemoval } from '../exemptions.ts'
 import { batchAt, metadataAt } from '../lookups.ts'
@@ -27,7 +21,7 @@ export function noCommittedTruncation(history: History): string[] {
     history.keyedSends,
     history.highWatermarks,
   )
-  const epochs = Map.groupBy(history.stoppedReplicas, keyOf)
+  const epochs = new EpochStarts(history)
   const isRemoved = afterRemoval(history)
   const isAltered = afterAlteration(history)
 
@@ -42,9 +36,10 @@ export function noCommittedTruncation(history: History): string[] {
 
   for (const { atMs, replicas } of history.observations) {
     const state = stateAt(atMs)
-    for (const replica of replicas)
-      if (replica.purgedOffset !== undefined)
-        purged.set(keyOf(replica), Math.max(purged.get(keyOf(replica)) ?? 0, replica.purgedOffset))
+    for (const replica of replicas.filter(({ purgedOffset }) => purgedOffset !== undefined)) {
+      purged.set(keyOf(replica), Math.max(purged.get(keyOf(replica)) ?? 0, replica.purgedOffset ?? 0))
+      epochs.observe(replica)
+    }
     for (const replica of replicas) {
       const { node, directoryId, isIntact } = replica
       const key = keyOf(replica)
@@ -67,7 +62,7 @@ export function noCommittedTruncation(history: History): string[] {
       if (endOffset < before && !isNewCopy)
         violations.push(`${disk} held offset ${before - 1} but ended at ${endOffset} at ${atMs} ms`)
       const known = Math.min(endOffset, committedAt(committed.get(key) ?? [], atMs))
-      if (endOffset < before || hasFinal(replica, epochs.get(key) ?? [], known - 1)) kept.set(disk, known)
+      if (endOffset < before || epochs.hasFinal(replica, known - 1)) kept.set(disk, known)
     }
   }
   return violations
@@ -96,15 +91,36 @@ function keyOf({ topic, partition }: Pick<ReplicaObservation, 'topic' | 'partiti
 }
 
 /**
- * Whether the replica's record at `offset` is the one in the final log. Uses the epochs of all replicas,
- * since compaction may have removed an epoch's first record from one.
+ * Where each leader epoch began, by the final replicas. Compaction may have removed an epoch's first records before all of
+ * them were copied, so the batches that a compacted partition held earlier count too.
  */
-function hasFinal(
-  { batches, count }: ReplicaObservation,
-  finals: readonly StoppedReplica[],
-  offset: number,
-): boolean {
-  const begun = finals.flatMap(({ epochs }) => epochs.filter(({ startOffset }) => startOffset <= offset))
-  const epoch = Math.max(...begun.map((start) => start.epoch))
-  return batchAt(batches, offset, count)?.leaderEpoch === epoch
+class EpochStarts {
+  /** By partition and epoch. */
+  readonly #starts = new Map<string, Map<number, number>>()
+
+  constructor({ stoppedReplicas }: History) {
+    for (const replica of stoppedReplicas)
+      for (const { epoch, startOffset } of replica.epochs) this.#add(keyOf(replica), epoch, startOffset)
+  }
+
+  observe(replica: ReplicaObservation): void {
+    let previous = -1
+    for (const { leaderEpoch, baseOffset } of replica.batches.slice(0, replica.count)) {
+      if (leaderEpoch !== previous) this.#add(keyOf(replica), leaderEpoch, baseOffset)
+      previous = leaderEpoch
+    }
+  }
+
+  /** Whether the replica's record at `offset` is the one in the final log. */
+  hasFinal(replica: ReplicaObservation, offset: number): boolean {
+    let latest = -1
+    for (const [epoch, startOffset] of this.#starts.get(keyOf(replica)) ?? [])
+      if (startOffset <= offset) latest = Math.max(latest, epoch)
+    return batchAt(replica.batches, offset, replica.count)?.leaderEpoch === latest
+  }
+
+  #add(key: string, epoch: number, offset: number): void {
+    const starts = this.#starts.get(key) ?? new Map<number, number>()
+    this.#starts.set(key, starts.set(epoch, Math.min(starts.get(epoch) ?? offset, offset)))
+  }
 }
