@@ -8,8 +8,7 @@ import type { Simulation } from '../simulation.ts'
 import type { FaultAtlas } from './fault-atlas.ts'
 
 const DOWN_MS_MAX = 3_000
-/** Longer than any run. */
-const EXTENDED_WAIT = { 'restarted.leader.wait.ms': '3600000' }
+const UNLIMITED_WAIT = { 'restarted.leader.wait.ms': '-1' }
 
 export class FaultContext {
   readonly simulation: Simulation
@@ -58,10 +57,10 @@ export class FaultContext {
 
   /**
    * A loss that no file proves is safe only if another electable replica returns within the restarted leader's wait. Further
-   * faults may keep the others away for any time, so the stopped node gets a wait that outlasts them.
+   * faults may keep the others away for any time, so the stopped node waits without limit.
    */
   extendWait(node: SimulatedNode): void {
-    node.ownSettings = EXTENDED_WAIT
+    node.ownSettings = UNLIMITED_WAIT
     this.waitingNodes.add(node)
   }
 

@@ -8,16 +8,12 @@ import type { MetadataImage, PartitionImage } from '../../../coordination/metada
 import type { History } from '../../history.ts'
 
 export function cleanElections({ metadataStates }: History): string[] {
-  const restarted = new Set<number>()
   return metadataStates.flatMap(({ image, endOffset }, index) => {
     const before = metadataStates[index - 1]?.image
-    for (const { id, epoch } of image.brokers.values())
-      if ((before?.brokers.get(id)?.epoch ?? epoch) !== epoch) restarted.add(id)
-
     return partitionsOf(image).flatMap(([place, partition, topicId, number]) => {
       const was = before?.topics.get(topicId)?.partitions.get(number)
       if (was === partition && before?.brokers === image.brokers) return []
-      const wrong = unclean(image, partition, was, restarted)
+      const wrong = unclean(image, partition, was)
       return wrong === null ? [] : [`${place} at metadata offset ${endOffset - 1}: ${wrong}`]
     })
   })
@@ -31,12 +27,7 @@ function* partitions(image: MetadataImage): Generator<readonly [string, Partitio
 
 const partitionsOf = (image: MetadataImage) => [...partitions(image)]
 
-function unclean(
-  image: MetadataImage,
-  now: PartitionImage,
-  was: PartitionImage | undefined,
-  restarted: ReadonlySet<number>,
-): string | null {
+function unclean(image: MetadataImage, now: PartitionImage, was: PartitionImage | undefined): string | null {
   const { leader, isr } = now
   if (leader < 0) return null
   const fenced = isr.filter((node) => image.brokers.get(node)?.fenced !== false)
@@ -44,20 +35,16 @@ function unclean(
   if (!isr.includes(leader)) return `leader ${leader} is not in the ISR`
   if (now.leaderRecoveryState !== 0) return `leader ${leader} was elected uncleanly`
   if (was === undefined || was.leader === leader) return null
+
+  const electable = [...was.isr, ...was.eligibleLeaderReplicas]
   // One record may both add a replica to the ISR and complete the reassignment that waited for it.
-  const isReassigning = was.addingReplicas.length + was.removingReplicas.length > 0
-  // A restarted leader may transfer leadership to any replica with a fuller log. Other invariants check that log.
-  // It passes over other ISR members only by proposing that replica alone, and not as part of a shutdown.
-  const former = image.brokers.get(was.leader)
-  const passesOverIsr =
-    restarted.has(was.leader) && isr.length === 1 && former?.inControlledShutdown === false
-  const isTransfer =
-    former?.fenced === false && (was.isr.length === 1 || passesOverIsr) && !isr.includes(was.leader)
-  const mayLead = [
-    ...was.isr,
-    ...was.eligibleLeaderReplicas,
-    ...(isReassigning || isTransfer ? was.replicas : []),
-  ]
+  const endsReassignment = was.removingReplicas.includes(was.leader) && !now.replicas.includes(was.leader)
+  // A restarted leader without an electable peer hands over to any replica that is ahead. Other invariants check that log.
+  const isHandOver =
+    image.brokers.get(was.leader)?.fenced === false &&
+    isr.length === 1 &&
+    electable.every((node) => node === was.leader)
+  const mayLead = endsReassignment || isHandOver ? was.replicas : electable
   return mayLead.includes(leader)
     ? null
     : `leader ${leader} was elected, but only ${mayLead.join(', ')} were eligible`
