@@ -23,6 +23,21 @@ export interface Mutation {
 export const mutations: readonly Mutation[] = [
   ...syncMutations,
   {
+    name: 'a longer follower makes a restarted leader wait without limit',
+    file: 'src/coordination/replication/leader-candidacy.ts',
+    from: "if (!hasLoss) return { kind: 'lead' }",
+    to: "if (!hasLoss && ahead.length === 0) return { kind: 'lead' }",
+    invariant: 'liveness',
+    faults: ['absent node'],
+  },
+  {
+    name: 'a restarted leader ignores a replica that is ahead',
+    file: 'src/coordination/replication/leader-candidacy.ts',
+    from: 'others.includes(id) && isAhead(reported, position)',
+    to: 'others.includes(id) && hasLoss && isAhead(reported, position)',
+    faults: ['older partitions'],
+  },
+  {
     name: 'acks=all does not wait for replication',
     file: 'src/broker/partitions/partition.ts',
     from: '    else if (this.#log.highWatermark >= ack.endOffset) ack.settle(0)',

@@ -56,7 +56,7 @@ export class FaultContext {
   }
 
   /**
-   * A loss that no file proves is safe only if another electable replica returns within the restarted leader's wait. Further
+   * Files may not prove a loss. It is then safe only if another electable replica returns within the restarted leader's wait. Further
    * faults may keep the others away for any time, so the stopped node waits without limit.
    */
   extendWait(node: SimulatedNode): void {

@@ -22,8 +22,6 @@ export const OPERATOR_FAULTS = [
 export type OperatorFaultKind = (typeof OPERATOR_FAULTS)[number]
 
 const STOP_MS_MAX = 10_000
-/** The node's files may show no sign of these. */
-const UNPROVEN: readonly OperatorFaultKind[] = ['shortened log', 'older disk', 'older partitions']
 
 /** Resolves when the nodes were started again. Returns false if there was nothing to remove. */
 export async function injectOperatorFault(
@@ -40,7 +38,7 @@ export async function injectOperatorFault(
     await Promise.race([Promise.all(stopped.map((one) => one.stop())), context.pause(STOP_MS_MAX)])
   for (const one of stopped) one.kill()
   const isInjected = withoutFaults(node.disk, damage)
-  if (isInjected && UNPROVEN.includes(kind)) context.extendWait(node)
+  if (isInjected && kind !== 'removed metadata log') context.extendWait(node)
   await context.restart(stopped)
   return isInjected
 }
