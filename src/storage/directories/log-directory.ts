@@ -286,6 +286,11 @@ export class LogDirectory {
     const isOutdated = ([name, offset]: readonly [string, number]): boolean =>
       (this.logs.get(name)?.logStartOffset ?? offset) < offset
     if ([...(this.#offsets?.logStart ?? [])].some(isOutdated)) this.#writeWithRetry('logStart', () => {})
+    // A log that was shortened refills the offsets below its old recovery point, which recovery would trust after a crash.
+    const isTooHigh = ([name, offset]: readonly [string, number]): boolean =>
+      (this.logs.get(name)?.recoveryTracker.recoveryPoint ?? offset) < offset
+    if ([...(this.#offsets?.recoveryPoint ?? [])].some(isTooHigh))
+      this.#writeWithRetry('recoveryPoint', () => {})
     // These logs were removed after the last checkpoint.
     for (const entries of Object.values(this.#offsets ?? {}))
       for (const name of entries?.keys() ?? []) if (!this.logs.has(name)) this.staleEntries.onLogRemoved(name)

@@ -11,6 +11,7 @@ import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { promiseTurn } from '../../../src/runtime/node/timers/promise-turn.ts'
 import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
+import { recoveryPointOf } from '../../../src/simulation/nemesis/flushed-segments.ts'
 import type { SimulatedNode } from '../../../src/simulation/simulated-node.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 import { createTopic } from '../../client/admin-calls.ts'
@@ -160,6 +161,18 @@ it('a restarted leader with an intact log leads without a replica that stays dow
   await simulation.settled(Promise.all([replicas[0].start(), replicas[1].start()]))
   await write(1)
   expect(await endOffset()).toBe(RECORDS + 1)
+})
+
+it('a shortened log lowers its checkpointed recovery point before it takes new records', async () => {
+  const { simulation, replicas } = await clusterWithRecords(1, 1)
+  const [node] = replicas
+  await simulation.settled(node.stop())
+  expect(recoveryPointOf(node.disk, 't-0')).toBe(RECORDS)
+
+  truncate(node, 0)
+  await simulation.start()
+  node.losePower()
+  expect(recoveryPointOf(node.disk, 't-0')).toBe(0)
 })
 
 it('the loss of the only replica is logged as an error', async () => {
