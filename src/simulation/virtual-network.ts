@@ -147,8 +147,8 @@ class VirtualConnection implements Connection {
 
   /** Fails the connection if its peer has lost power. */
   probePeer(): void {
-    if (this.#peer !== null && this.#peer.#isVanished)
-      this.incarnation.source.schedule(0, () => this.close(resetError()))
+    if (this.#peer === null) return
+    if (this.#peer.#isVanished) this.incarnation.source.schedule(0, () => this.close(resetError()))
   }
 
   /** The process died, so its kernel resets the connection. */

@@ -27,7 +27,7 @@ export class ProgressProbe {
   readonly #history: History
   readonly #absentId: number
   readonly #majority: readonly SimulatedNode[]
-  readonly #process: ClientProcess
+  readonly #client: ClientProcess
   readonly #cluster: Cluster
   readonly #startMs: number
   /** What has not made progress yet. */
@@ -38,8 +38,8 @@ export class ProgressProbe {
     this.#history = history
     this.#absentId = absentId
     this.#majority = simulation.nodes.filter(({ id }) => id !== absentId)
-    this.#process = simulation.clientProcess('progress', CLIENT)
-    this.#cluster = this.#process.cluster
+    this.#client = simulation.clientProcess('progress', CLIENT)
+    this.#cluster = this.#client.cluster
     this.#startMs = simulation.queue.nowMs
   }
 
@@ -62,7 +62,7 @@ export class ProgressProbe {
 
   /** `run` never settles after this. */
   stop(): void {
-    this.#process.kill()
+    this.#client.kill()
   }
 
   #probePartition(name: string): Promise<void> {

@@ -100,3 +100,16 @@ it.each([
     expect(violated(history).includes('log matching')).toBe(differs)
   },
 )
+
+it.each([
+  [[], []],
+  [[2], ['no unclean elections']],
+])(
+  'a leader may hand over to any replica only without an electable peer: ELR %j',
+  (eligibleLeaderReplicas, names) => {
+    const history = validHistory()
+    appendMetadata(history, 50, partitionChange({ isr: [1], eligibleLeaderReplicas }))
+    appendMetadata(history, 60, partitionChange({ leader: 3, isr: [3] }))
+    expect(violated(history)).toEqual(names)
+  },
+)

@@ -7,7 +7,6 @@ import { invariants } from '../../../src/simulation/invariants/index.ts'
 import { shareInvariants } from '../../../src/simulation/invariants/share.ts'
 import { transactionInvariants } from '../../../src/simulation/invariants/transactions.ts'
 import {
-  appendMetadata,
   batch,
   changed,
   deletionAt,
@@ -403,19 +402,6 @@ describe('invariants', () => {
     recovering.metadataStates = [{ endOffset: 1, epoch: 1, seenMs: 1, image: recovered }]
     expect(violated(recovering)).toEqual(['no unclean elections'])
   })
-
-  it.each([
-    [[], []],
-    [[2], ['no unclean elections']],
-  ])(
-    'accept a hand-over to any replica only without an electable peer: ELR %j',
-    (eligibleLeaderReplicas, names) => {
-      const history = validHistory()
-      appendMetadata(history, 50, partitionChange({ isr: [1], eligibleLeaderReplicas }))
-      appendMetadata(history, 60, partitionChange({ leader: 3, isr: [3] }))
-      expect(violated(history)).toEqual(names)
-    },
-  )
 
   it('report committed metadata that is lost or diverges', () => {
     const gone = validHistory()
