@@ -20,7 +20,7 @@ export class PartitionLogStore implements LogStore {
   readonly #events: EventLog
   readonly #cordonedPaths: () => readonly string[]
   /** Logs that were created in place of one that should have existed. */
-  readonly #recreated = new WeakMap<PartitionLog, LogLoss>()
+  readonly #recreated = new WeakSet<PartitionLog>()
 
   readonly syncedEpochs: LogStore['syncedEpochs'] = {
     get: (log) => this.#directoryOf(log).syncedEpochs.get(log),
@@ -66,18 +66,25 @@ export class PartitionLogStore implements LogStore {
   }
 
   lossOf(log: PartitionLog): LogLoss {
-    return this.#manager.wasShortened(log) ? 'proven' : (this.#recreated.get(log) ?? 'none')
+    const name = partitionDirName(log.topic, log.partition)
+    if (this.#manager.directories.some(({ lostLogs }) => lostLogs.has(name))) return 'proven'
+    return this.#recreated.has(log) ? 'possible' : 'none'
+  }
+
+  forgetLoss(topic: string, index: number): void {
+    for (const { lostLogs } of this.#manager.directories) lostLogs.delete(partitionDirName(topic, index))
   }
 
   delete(topic: string, index: number): void {
     this.#manager.delete(topic, index)
+    this.forgetLoss(topic, index)
   }
 
   moveToStray(topic: string, index: number, hasCommitted: boolean): void {
     const manager = this.#manager
     const log = manager.log(topic, index)
     if (log === null) return
-    manager.directoryOf(log)?.missingLogs.add(partitionDirName(topic, index))
+    manager.directoryOf(log)?.lostLogs.add(partitionDirName(topic, index))
     const remove = (): void => manager.remove(log, 'stray')
     if (hasCommitted) manager.strays.keepCommitted(log, remove)
     else remove()
@@ -92,6 +99,8 @@ export class PartitionLogStore implements LogStore {
 
   /** Deletes logs that were reassigned to other brokers, and renames those of unknown topics to `-stray`. */
   removeUnassigned(partitions: Pick<PartitionRegistry, 'isAssigned' | 'isAssignedElsewhere'>): void {
+    for (const { lostLogs } of this.#manager.allDirectories)
+      lostLogs.retainOnly((topic, partition) => partitions.isAssigned(topic, partition))
     for (const log of this.#manager.logs()) {
       const { topic, partition, topicId } = log
       if (topic === METADATA_TOPIC || partitions.isAssigned(topic, partition)) continue
@@ -163,10 +172,7 @@ export class PartitionLogStore implements LogStore {
       })
       return null
     }
-    const name = partitionDirName(topic, partition)
-    const hadRecords =
-      this.#manager.directories.filter(({ missingLogs }) => missingLogs.delete(name)).length > 0
-    if (existed) this.#recreated.set(created.log, hadRecords ? 'proven' : 'possible')
+    if (existed) this.#recreated.add(created.log)
     return created.log
   }
 

@@ -56,6 +56,8 @@ export interface LogStore {
     existed: boolean,
   ): PartitionLog | null
   lossOf(log: PartitionLog): LogLoss
+  /** The replica has caught up, or leads all the same. */
+  forgetLoss(topic: string, index: number): void
   delete(topic: string, index: number): void
   /** Renames the log to `-stray`, so that `open` creates an empty one. `hasCommitted`: the leader lacks some of its committed records. */
   moveToStray(topic: string, index: number, hasCommitted: boolean): void
@@ -416,6 +418,7 @@ export class PartitionRegistry {
       controller: this.#cluster.controller,
       nowMs: this.#clock.monotonicMs(),
       candidacy: existed ? new Candidacy(this.#nodeId, this.#store.lossOf(log), this.#events) : null,
+      onCandidacyEnded: () => this.#store.forgetLoss(topicName, index),
       syncedEpochs: this.#syncedEpochs,
       moveToStray: (replaced, hasCommitted) => this.#moveToStray(replaced, hasCommitted),
       hosts: () => this.#hosts,

@@ -66,6 +66,7 @@ export class Partition implements LogListener {
   #isTruncating = false
   /** Set from a restart until this replica has led or caught up. */
   #candidacy: Candidacy | null
+  readonly #onCandidacyEnded: (() => void) | undefined
   readonly #moveToStray: PartitionOptions<Partition>['moveToStray']
   readonly #impairments: () => Impairments
   readonly #isRestoring: (() => boolean) | undefined
@@ -88,6 +89,7 @@ export class Partition implements LogListener {
     this.#settings = options.settings
     this.#brokerEpochs = options.brokerEpochs
     this.#candidacy = options.candidacy ?? null
+    this.#onCandidacyEnded = options.onCandidacyEnded
     this.epochSync = new EpochSync(options.syncedEpochs ?? noSyncedEpochs, log, () => this.#onEpochSynced())
     this.#moveToStray = options.moveToStray
     this.#impairments = options.impairments ?? (() => NO_IMPAIRMENTS)
@@ -299,9 +301,11 @@ export class Partition implements LogListener {
     this.#maybeBecomeLeader(nowMs)
   }
 
-  /** As a follower: the log has everything that the leader has committed. */
-  onCaughtUp(): void {
+  /** Call when the log has everything that the leader has committed, or this replica is about to lead. */
+  endCandidacy(): void {
+    if (this.#candidacy === null) return
     this.#candidacy = null
+    this.#onCandidacyEnded?.()
   }
 
   /**
@@ -540,7 +544,7 @@ export class Partition implements LogListener {
       brokerEpochs: this.#brokerEpochs,
       nowMs,
     })
-    if (verdict.kind === 'lead') this.#candidacy = null
+    if (verdict.kind === 'lead') this.endCandidacy()
     if (verdict.kind === 'hand-over') {
       const { successor } = verdict
       this.#requests.proposeIsr({

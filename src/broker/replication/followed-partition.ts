@@ -206,7 +206,7 @@ export class FollowedPartition implements FollowerListener {
       response.divergingEpoch === null &&
       leaderEpoch === this.#machine.leaderEpoch
     if (isAccepted && response.isHighWatermarkCurrent && this.#machine.fetchOffset >= response.highWatermark)
-      this.partition.onCaughtUp()
+      this.partition.endCandidacy()
     // Appended records would be of the leader's epoch, and make the entry unnecessary.
     if (response.hasReachedEpoch && this.#machine.isPrefixConfirmed && this.isAt(leaderEpoch, fetchOffset))
       this.partition.epochSync.sync(leaderEpoch)

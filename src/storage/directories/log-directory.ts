@@ -32,13 +32,14 @@ import {
   DirectoryCheckpoints,
 } from './directory-checkpoints.ts'
 import { DirectorySyncer } from './directory-syncer.ts'
+import { LostLogs } from './lost-logs.ts'
 import {
   decodeMetaProperties,
   encodeMetaProperties,
   META_PROPERTIES_FILE,
   type MetaProperties,
 } from './meta-properties.ts'
-import { parsePartitionDirName, partitionDirName } from './partition-dir-names.ts'
+import { partitionDirName } from './partition-dir-names.ts'
 import { NEW_LOG_FILE, StaleCheckpoints } from './stale-checkpoints.ts'
 import { SyncedEpochs } from './synced-epochs.ts'
 
@@ -48,6 +49,7 @@ export class LogDirectory {
   readonly path: string
   readonly environment: LogEnvironment
   readonly syncedEpochs: SyncedEpochs
+  readonly lostLogs: LostLogs
   readonly #world: DirectoryWorld
   readonly #journalEnvironment: JournalEnvironment
   readonly #checkpoints: DirectoryCheckpoints
@@ -68,8 +70,6 @@ export class LogDirectory {
   readonly logs = new Map<string, Log>()
   /** Future logs, by their final directory name. Only their start offsets are checkpointed. */
   readonly futureLogs = new Map<string, Log>()
-  /** The directory names of the logs that had records and are gone, until an empty log has taken their place. */
-  readonly missingLogs = new Set<string>()
   readonly staleEntries = new StaleCheckpoints()
   /** The offsets up to which compaction has cleaned, by directory name. */
   readonly cleanerOffsets = new Map<string, number>()
@@ -86,6 +86,7 @@ export class LogDirectory {
     this.#onFailure = onFailure
     this.#checkpoints = new DirectoryCheckpoints(world.disk, path)
     this.syncedEpochs = new SyncedEpochs(world, this)
+    this.lostLogs = new LostLogs(world.disk, this)
     this.#journalEnvironment = {
       clock: world.clock,
       disk: world.disk,
@@ -235,7 +236,7 @@ export class LogDirectory {
     this.#wasClean = marker !== null
     this.#brokerEpochAtStop = marker === null ? -1 : decodeCleanShutdown(marker)
     this.#offsets = this.#checkpoints.read()
-    this.#findMissingLogs(this.#offsets)
+    this.lostLogs.beginLoading(this.#offsets)
     this.syncedEpochs.load()
     this.#hasCurrentMarks = !this.#checkpoints.lacksChecksum()
     // Truncation lowers the recovery point first, so the cleaner offset may predate a truncation.
@@ -246,16 +247,6 @@ export class LogDirectory {
     // This also syncs partition directories that a killed process created, which would otherwise never be
     // synced.
     disk.syncDirectorySync(this.path)
-  }
-
-  /** The entry of a log that this broker has renamed for deletion may outlast it until the next checkpoint. */
-  #findMissingLogs({ recoveryPoint, highWatermark }: CheckpointedOffsets): void {
-    for (const [name, offset] of [...(recoveryPoint ?? []), ...(highWatermark ?? [])])
-      if (offset > 0) this.missingLogs.add(name)
-    for (const { name } of this.#world.disk.list(this.path)) {
-      const found = parsePartitionDirName(name)
-      if (found !== null) this.missingLogs.delete(partitionDirName(found.topic, found.partition))
-    }
   }
 
   /** The checkpointed offsets of a partition directory. */
@@ -281,6 +272,7 @@ export class LogDirectory {
 
   /** Discards the previous run's state once all logs are open. Throws `DiskError`. */
   finishLoading(): void {
+    this.lostLogs.finishLoading()
     // A power failure may have left a log ending below its checkpointed start. New records there must not
     // count as deleted.
     const isOutdated = ([name, offset]: readonly [string, number]): boolean =>

@@ -11,7 +11,6 @@ import { catchDiskError, isTransient, toDiskError } from '../disk-errors.ts'
 import { forEachLimited } from '../for-each-limited.ts'
 import type { Log } from '../log/log.ts'
 import type { LogConfig } from '../log/log-config.ts'
-import type { PartitionLog } from '../log/partition-log.ts'
 import { RecentAppends } from '../log/read/recent-appends.ts'
 import { createLog, type LogCheckpoints, openLog, reopenLog } from '../recovery/log-open.ts'
 import { BufferPool } from '../segment/buffer-pool.ts'
@@ -90,7 +89,6 @@ export class LogManager {
   readonly #logs = new Map<string, Log>()
   readonly #directoryOf = new WeakMap<Log, LogDirectory>()
   readonly #deleter: PartitionDeleter
-  readonly #shortened = new WeakSet<PartitionLog>()
   #isRunning = false
   #checkpointTimer: Timer | null = null
   /** Called once for each directory that fails after startup. */
@@ -194,7 +192,7 @@ export class LogManager {
     if (log === null) return
     const checkpointedOffset = Math.max(checkpoints.recoveryPoint ?? 0, checkpoints.highWatermark ?? 0)
     const areOwn = checkpoints.wasClean || !log.state.hasNewMarker
-    if (areOwn && log.logEndOffset < checkpointedOffset) this.#shortened.add(log)
+    if (areOwn && log.logEndOffset < checkpointedOffset) directory.lostLogs.add(name)
     if (kind === 'live' && this.#logs.has(key)) {
       duplicates.push(identity.folder)
       this.#world.log.error(`Found a duplicate of partition ${key}`, { directory: path, folder: name })
@@ -205,11 +203,6 @@ export class LogManager {
       directory.futureLogs.set(key, log)
       this.#directoryOf.set(log, directory)
     }
-  }
-
-  /** Whether the log was found shorter than its directory's checkpoints say it once was. */
-  wasShortened(log: PartitionLog): boolean {
-    return this.#shortened.has(log)
   }
 
   /** Turns a stray directory of the partition back into its log, in place of a missing or empty one. */

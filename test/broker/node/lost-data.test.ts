@@ -4,7 +4,7 @@ import { recover } from '../../../src/broker/node/offline/recover.ts'
 import { requestElections } from '../../../src/client/admin/cluster/cluster.ts'
 import { deleteRecords } from '../../../src/client/admin/offsets.ts'
 import { describePartitions } from '../../../src/client/admin/topics.ts'
-import { LATEST, lookUpOffset } from '../../../src/client/consumer/list-offsets.ts'
+import { EARLIEST, LATEST, lookUpOffset } from '../../../src/client/consumer/list-offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
@@ -133,6 +133,35 @@ it('a replica that lost its directory waits as long as the other replica is down
   await simulation.start()
   expect(await endOffset()).toBe(RECORDS)
 })
+
+it.each(['its directory', 'half of its segment'])(
+  'a replica that lost %s still waits after another restart, and forgets the loss once it has caught up',
+  async (loss) => {
+    const { simulation, client, replicas, killAll, endOffset } = await clusterWithRecords(3, 2)
+    const [victim, other] = replicas
+    const startWithoutOther = () =>
+      simulation.settled(
+        Promise.all(simulation.nodes.filter((node) => node !== other).map((node) => node.start())),
+      )
+    await simulation.settled(Promise.all(simulation.nodes.map((node) => node.stop())))
+    losses[loss](victim)
+    await startWithoutOther()
+    await simulation.pass(10_000)
+    await simulation.settled(victim.stop())
+    await simulation.settled(victim.start())
+    await simulation.pass(30_000)
+    await expect(endOffset()).rejects.toThrow()
+    await simulation.start()
+    await simulation.pass(3_000)
+    expect(await endOffset()).toBe(RECORDS)
+
+    killAll()
+    await startWithoutOther()
+    await simulation.pass(10_000)
+    expect(contentOf(victim.disk, '/data/lost-logs')?.length).toBe(0)
+    expect(await simulation.settled(lookUpOffset(client, 't', 0, EARLIEST))).toBe(0)
+  },
+)
 
 it('an elected replica that waits for a fuller log serves no consumer', async () => {
   const { simulation, client, replicas, killAll } = await clusterWithRecords(3, 2)

@@ -113,6 +113,7 @@ it('is created despite a failed directory if it is newly assigned', () => {
     delete() {},
     moveToStray() {},
     lossOf: () => 'none',
+    forgetLoss() {},
     syncedEpochs: noSyncedEpochs,
     hasOfflineDirectory: true,
   }

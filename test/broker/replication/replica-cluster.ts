@@ -112,6 +112,7 @@ export class ReplicaNode {
       delete: (topic: string, index: number) => storage.manager.delete(topic, index),
       moveToStray: (topic: string, index: number) => storage.manager.delete(topic, index),
       lossOf: () => 'none',
+      forgetLoss() {},
       syncedEpochs: new PartitionLogStore(storage.manager, silentLog, () => []).syncedEpochs,
       hasOfflineDirectory: false,
     }
