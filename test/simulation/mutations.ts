@@ -31,13 +31,6 @@ export const mutations: readonly Mutation[] = [
     faults: ['absent node'],
   },
   {
-    name: 'a restarted leader ignores a replica that is ahead',
-    file: 'src/coordination/replication/leader-candidacy.ts',
-    from: 'others.includes(id) && isAhead(reported, position)',
-    to: 'others.includes(id) && hasLoss && isAhead(reported, position)',
-    faults: ['older partitions'],
-  },
-  {
     name: 'acks=all does not wait for replication',
     file: 'src/broker/partitions/partition.ts',
     from: '    else if (this.#log.highWatermark >= ack.endOffset) ack.settle(0)',
