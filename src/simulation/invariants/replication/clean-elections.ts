@@ -7,13 +7,19 @@
 import type { MetadataImage, PartitionImage } from '../../../coordination/metadata/image/image.ts'
 import type { History } from '../../history.ts'
 
+/** Half of `restarted.leader.wait.ms`, because the observer may see an election late. */
+const WAIT_MS_MIN = 2_500
+
 export function cleanElections({ metadataStates }: History): string[] {
-  return metadataStates.flatMap(({ image, endOffset }, index) => {
+  const electedMs = new Map<string, number>()
+  return metadataStates.flatMap(({ image, endOffset, seenMs }, index) => {
     const before = metadataStates[index - 1]?.image
     return partitionsOf(image).flatMap(([place, partition, topicId, number]) => {
       const was = before?.topics.get(topicId)?.partitions.get(number)
       if (was === partition && before?.brokers === image.brokers) return []
-      const wrong = unclean(image, partition, was)
+      const hasWaited = seenMs - (electedMs.get(place) ?? seenMs) >= WAIT_MS_MIN
+      if (partition.leaderEpoch !== was?.leaderEpoch) electedMs.set(place, seenMs)
+      const wrong = unclean(image, partition, was, hasWaited)
       return wrong === null ? [] : [`${place} at metadata offset ${endOffset - 1}: ${wrong}`]
     })
   })
@@ -27,7 +33,12 @@ function* partitions(image: MetadataImage): Generator<readonly [string, Partitio
 
 const partitionsOf = (image: MetadataImage) => [...partitions(image)]
 
-function unclean(image: MetadataImage, now: PartitionImage, was: PartitionImage | undefined): string | null {
+function unclean(
+  image: MetadataImage,
+  now: PartitionImage,
+  was: PartitionImage | undefined,
+  hasWaited: boolean,
+): string | null {
   const { leader, isr } = now
   if (leader < 0) return null
   const fenced = isr.filter((node) => image.brokers.get(node)?.fenced !== false)
@@ -39,11 +50,13 @@ function unclean(image: MetadataImage, now: PartitionImage, was: PartitionImage 
   const electable = [...was.isr, ...was.eligibleLeaderReplicas]
   // One record may both add a replica to the ISR and complete the reassignment that waited for it.
   const endsReassignment = was.removingReplicas.includes(was.leader) && !now.replicas.includes(was.leader)
-  // A restarted leader without an electable peer hands over to any replica that is ahead. Other invariants check that log.
+  const former = image.brokers.get(was.leader)
+  // A restarted leader hands over to any replica that is ahead if no electable peer has reported. Other invariants check that log.
   const isHandOver =
-    image.brokers.get(was.leader)?.fenced === false &&
+    former?.fenced === false &&
+    !former.inControlledShutdown &&
     isr.length === 1 &&
-    electable.every((node) => node === was.leader)
+    (hasWaited || electable.every((node) => node === was.leader))
   const mayLead = endsReassignment || isHandOver ? was.replicas : electable
   return mayLead.includes(leader)
     ? null
