@@ -25,8 +25,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'a longer follower makes a restarted leader wait without limit',
     file: 'src/coordination/replication/leader-candidacy.ts',
-    from: "if (!hasLoss) return { kind: 'lead' }",
-    to: "if (!hasLoss && ahead.length === 0) return { kind: 'lead' }",
+    from: 'const mayGoOn = !hasLoss || acceptsLoss',
+    to: 'const mayGoOn = (!hasLoss && ahead.length === 0) || acceptsLoss',
     invariant: 'liveness',
     faults: ['absent node'],
   },

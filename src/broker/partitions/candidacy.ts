@@ -7,7 +7,11 @@ import {
   type Verdict,
 } from '../../coordination/replication/leader-candidacy.ts'
 import { isAhead, type LogPosition } from '../../coordination/replication/log-position.ts'
-import type { LeaderPartition, LeaderSettings } from '../../coordination/replication/partition-leader.ts'
+import {
+  type LeaderPartition,
+  type LeaderSettings,
+  mayBeElected,
+} from '../../coordination/replication/partition-leader.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Log } from '../../runtime/log.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
@@ -102,19 +106,29 @@ export class Candidacy {
     else this.#events.warn(`${message}. ${LEADER_WAIT_REMEDY}`, fields)
   }
 
-  #onDecided(log: PartitionLog, verdict: Verdict, hasLoss: boolean, { replicas }: LeaderPartition): void {
+  #onDecided(log: PartitionLog, verdict: Verdict, hasLoss: boolean, assigned: LeaderPartition): void {
     const { topic, partition, logEndOffset } = log
     const name = `Partition ${topic}-${partition}`
     const fields = { topic, partition, logEndOffset }
     const awaited = this.#wait?.awaited ?? []
     this.#wait = null
 
-    if (verdict.kind === 'hand-over')
+    if (
+      verdict.kind === 'hand-over' &&
+      hasLoss &&
+      awaited.length > 0 &&
+      !mayBeElected(assigned, verdict.successor)
+    )
+      this.#events.error(
+        `${name} has lost records on this broker, and continues on broker ${verdict.successor} without those that only ${nodesText(awaited)} may have`,
+        fields,
+      )
+    else if (verdict.kind === 'hand-over')
       this.#events.info(
         `${name}: handing leadership to broker ${verdict.successor}, which may have more records`,
         fields,
       )
-    else if (this.#loss !== 'none' && replicas.length === 1)
+    else if (this.#loss !== 'none' && assigned.replicas.length === 1)
       this.#events.error(
         `${name} lost data on its only replica and continues at offset ${logEndOffset}`,
         fields,

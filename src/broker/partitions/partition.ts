@@ -141,6 +141,10 @@ export class Partition implements LogListener {
     return this.#leader
   }
 
+  get isCandidate(): boolean {
+    return this.#candidacy !== null
+  }
+
   /** Set while this broker is elected, but waits for another replica. */
   get leaderWait(): LeaderWait | null {
     return this.#candidacy?.wait ?? null
@@ -546,13 +550,13 @@ export class Partition implements LogListener {
     })
     if (verdict.kind === 'lead') this.endCandidacy()
     if (verdict.kind === 'hand-over') {
-      const { successor } = verdict
+      const { successor, staysElectable } = verdict
       this.#requests.proposeIsr({
         leaderEpoch: this.leaderEpoch,
         partitionEpoch: this.#assigned.partitionEpoch,
         isr: [{ brokerId: successor, brokerEpoch: this.#brokerEpochs.get(successor) ?? -1n }],
         lost: [],
-        isHandOver: true,
+        isHandOver: staysElectable,
       })
     }
     return verdict.kind === 'lead'

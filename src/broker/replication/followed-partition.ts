@@ -205,8 +205,7 @@ export class FollowedPartition implements FollowerListener {
       response.errorCode === 0 &&
       response.divergingEpoch === null &&
       leaderEpoch === this.#machine.leaderEpoch
-    if (isAccepted && response.isHighWatermarkCurrent && this.#machine.fetchOffset >= response.highWatermark)
-      this.partition.endCandidacy()
+    if (isAccepted) this.#maybeEndCandidacy(response.isHighWatermarkCurrent)
     // Appended records would be of the leader's epoch, and make the entry unnecessary.
     if (response.hasReachedEpoch && this.#machine.isPrefixConfirmed && this.isAt(leaderEpoch, fetchOffset))
       this.partition.epochSync.sync(leaderEpoch)
@@ -237,10 +236,12 @@ export class FollowedPartition implements FollowerListener {
   }
 
   onPersisted(): void {
+    this.#maybeEndCandidacy(false)
     if (!this.#isClosed) this.#owner.onPersisted(this)
   }
 
   onPositionChanged(): void {
+    this.#maybeEndCandidacy(false)
     if (!this.#isClosed) this.#owner.onStateChanged(this)
   }
 
@@ -251,6 +252,19 @@ export class FollowedPartition implements FollowerListener {
   onLogOffline(): void {
     this.#receive({ type: 'log-offline' })
     if (!this.#isClosed) this.#owner.onStateChanged(this)
+  }
+
+  /**
+   * A log that has synced the leader's epoch has what earlier leaders committed, although the leader's high watermark may wait
+   * for this very replica to join the ISR.
+   */
+  #maybeEndCandidacy(isHighWatermarkCurrent: boolean): void {
+    const { partition } = this
+    const { isPrefixConfirmed, fetchOffset, leaderEpoch } = this.#machine
+    if (!partition.isCandidate || !isPrefixConfirmed || fetchOffset < this.leaderHighWatermark) return
+    const { epochSync } = partition
+    if (isHighWatermarkCurrent || (epochSync.isEnabled && epochSync.hasSynced(leaderEpoch)))
+      partition.endCandidacy()
   }
 
   #nowMs(): number {

@@ -14,7 +14,7 @@ import {
 import { fetchConfigs } from '../cluster/config-changes.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
-import { printResult, printRows, type Row, warn } from '../output.ts'
+import { countOf, printResult, printRows, type Row, warn } from '../output.ts'
 import { fetchSizes, SIZE_COLUMNS } from './sizes.ts'
 
 interface Description {
@@ -54,25 +54,19 @@ interface Offsets {
 
 const NO_OFFSETS: Offsets = { startOffset: null, endOffset: null }
 
-/** A partition without a leader that serves has no offsets, but the rest of its description helps to find out why. */
+/** Null if the leader does not serve. The rest of the description then helps to find out why. */
 async function fetchOffsets(
-  { terminal }: CliContext,
   cluster: Cluster,
   topic: string,
   { partitionIndex, leaderId }: PartitionDescription,
-): Promise<Offsets> {
+): Promise<Offsets | null> {
   if (leaderId < 0) return NO_OFFSETS
   try {
     const startOffset = await lookUpOffset(cluster, topic, partitionIndex, EARLIEST)
     return { startOffset, endOffset: await lookUpOffset(cluster, topic, partitionIndex, LATEST) }
   } catch (error) {
-    if (!(error instanceof ClientError) || !error.retriable) throw error
-    const advice = `\`sluice explain partition ${topic} ${partitionIndex}\` shows why`
-    warn(
-      terminal,
-      `broker ${leaderId} returned no offsets for ${topic}-${partitionIndex} (${error.code}); ${advice}`,
-    )
-    return NO_OFFSETS
+    if (error instanceof ClientError && error.retriable) return null
+    throw error
   }
 }
 
@@ -85,23 +79,29 @@ async function describe(context: CliContext, cluster: Cluster, topic: string): P
   )
   const sizesOf = isTiered ? await fetchSizes(context, cluster, partitions) : null
 
-  const rows = await Promise.all(
-    partitions.map(async (partition) => ({
-      partition: partition.partitionIndex,
-      leader: partition.leaderId,
-      leaderEpoch: partition.leaderEpoch,
-      replicas: partition.replicaNodes.join(','),
-      isr: partition.isrNodes.join(','),
-      elr: (partition.eligibleLeaderReplicas ?? []).join(','),
-      lastKnownElr: (partition.lastKnownElr ?? []).join(','),
-      replicaIds: partition.replicaNodes,
-      isrIds: partition.isrNodes,
-      elrIds: partition.eligibleLeaderReplicas ?? [],
-      lastKnownElrIds: partition.lastKnownElr ?? [],
-      ...(await fetchOffsets(context, cluster, topic, partition)),
-      ...sizesOf?.(topic, [partition]),
-    })),
-  )
+  const offsets = await Promise.all(partitions.map((partition) => fetchOffsets(cluster, topic, partition)))
+  const silentCount = offsets.filter((found) => found === null).length
+  if (silentCount > 0)
+    warn(
+      context.terminal,
+      `no offsets for ${countOf(silentCount, 'partition')} of ${topic}, whose leader does not serve; \`sluice explain topic ${topic}\` shows why`,
+    )
+
+  const rows = partitions.map((partition, index) => ({
+    partition: partition.partitionIndex,
+    leader: partition.leaderId,
+    leaderEpoch: partition.leaderEpoch,
+    replicas: partition.replicaNodes.join(','),
+    isr: partition.isrNodes.join(','),
+    elr: (partition.eligibleLeaderReplicas ?? []).join(','),
+    lastKnownElr: (partition.lastKnownElr ?? []).join(','),
+    replicaIds: partition.replicaNodes,
+    isrIds: partition.isrNodes,
+    elrIds: partition.eligibleLeaderReplicas ?? [],
+    lastKnownElrIds: partition.lastKnownElr ?? [],
+    ...(offsets[index] ?? NO_OFFSETS),
+    ...sizesOf?.(topic, [partition]),
+  }))
   return { topic, topicId: described?.topicId ?? null, configs, isTiered, rows }
 }
 

@@ -19,7 +19,7 @@ function messageOf(problem: string, remedy: string): string {
   return `${problem}. ${remedy.slice(0, -1)}`
 }
 
-/** Describes the waits that do not end by themselves, if there are any. */
+/** If only some waits end by themselves, the message describes the others. */
 export function leaderWaitImpairment(waits: readonly PartitionWait[]): Impairment[] {
   if (waits.length === 0) return []
   const isLimited = waits.every((wait) => wait.isLimited)
@@ -27,10 +27,8 @@ export function leaderWaitImpairment(waits: readonly PartitionWait[]): Impairmen
   const awaited = [...new Set(described.flatMap((wait) => wait.awaited))].sort((a, b) => a - b)
   const wait = { awaited, isLimited, hasLoss: described.some(({ hasLoss }) => hasLoss) }
   const count = waits.length === 1 ? '1 partition serves' : `${waits.length} partitions serve`
-  const message = messageOf(
-    `${count} no reads or writes while this node ${waitText(wait)}`,
-    LEADER_WAIT_REMEDY,
-  )
+  const problem = `${count} no reads or writes while this node ${waitText(wait)}`
+  const message = isLimited ? problem : messageOf(problem, LEADER_WAIT_REMEDY)
   return [{ cause: 'leader-waiting', message, directoryIds: [], partitions: listed(waits) }]
 }
 

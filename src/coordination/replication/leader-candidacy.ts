@@ -5,7 +5,8 @@
  * So it compares positions (`log-position.ts`) with one other electable replica, and the one that is ahead leads. If only one
  * disk lies, one of the two has every committed record, and so has any log that is not behind that one.
  *
- * The other electable replicas may never return. So the wait ends, unless the candidate is known to have lost records.
+ * The other electable replicas may never return. So the wait ends, and the best running replica leads, unless the candidate is
+ * known to have lost records.
  */
 import { isAhead, type LogPosition } from './log-position.ts'
 import { type LeaderPartition, mayBeElected } from './partition-leader.ts'
@@ -33,36 +34,43 @@ export interface CandidacyFacts {
 
 export type Verdict =
   | { readonly kind: 'lead' }
-  | { readonly kind: 'hand-over'; readonly successor: number }
+  | { readonly kind: 'hand-over'; readonly successor: number; readonly staysElectable: boolean }
   | { readonly kind: 'wait'; readonly awaited: readonly number[] }
 
 export function decideCandidacy(facts: CandidacyFacts): Verdict {
   const { nodeId, partition, position, reports, isActive, hasLoss, acceptsLoss, isWaitOver } = facts
   const others = partition.replicas.filter((id) => id !== nodeId)
   const electable = others.filter((id) => mayBeElected(partition, id))
-  const ahead = [...reports]
-    .filter(([id, reported]) => others.includes(id) && isAhead(reported, position))
+  const handOver = (successor: number): Verdict => ({
+    kind: 'hand-over',
+    successor,
+    staysElectable: !hasLoss,
+  })
+  const ranked = [...reports]
+    .filter(([id]) => others.includes(id))
     .sort(([, a], [, b]) => Number(isAhead(b, a)) - Number(isAhead(a, b)))
+  const ahead = ranked.filter(([, reported]) => isAhead(reported, position))
+
+  // After a loss the peer is the honest one, however short its log.
+  const peers = (hasLoss ? ranked : ahead).map(([id]) => id).filter((id) => electable.includes(id))
+  // A replica that is not electable may have diverged, so it must extend this log.
+  const outsiders = ahead
+    .filter(([, { epoch }]) => hasLoss || position.offset === 0 || epoch === position.epoch)
     .map(([id]) => id)
-  const confirms = (id: number): boolean => reports.has(id) && !ahead.includes(id)
+  const successors = electable.length > 0 ? peers : outsiders
+  const successor = successors.find(isActive)
+  if (successor !== undefined) return handOver(successor)
+  if (electable.some((id) => reports.has(id) && !peers.includes(id))) return { kind: 'lead' }
 
-  // Without an electable peer, as under a minimum ISR of 1, it compares with all. One that has diverged may lack committed records.
-  const extendsLog = (id: number): boolean =>
-    position.offset === 0 || reports.get(id)?.epoch === position.epoch
-  const candidates = ahead.filter((id) =>
-    electable.length > 0 ? electable.includes(id) : hasLoss || extendsLog(id),
-  )
-  const successor = candidates.find(isActive)
-  if (successor !== undefined) return { kind: 'hand-over', successor }
-
+  // Without an electable peer, as under a minimum ISR of 1, it compares with all.
   const awaited =
-    electable.length > 0 ? electable : others.filter((id) => !reports.has(id) || candidates.includes(id))
-  if (awaited.length === 0 || electable.some(confirms)) return { kind: 'lead' }
+    electable.length > 0 ? electable : others.filter((id) => !reports.has(id) || successors.includes(id))
+  if (awaited.length === 0) return { kind: 'lead' }
   if (!isWaitOver) return { kind: 'wait', awaited }
-  if (!hasLoss) return { kind: 'lead' }
 
   // After a loss, a running electable replica is the better choice even if its report cannot get through.
-  const fallback = [...electable, ...(acceptsLoss ? ahead : [])].find(isActive)
-  if (fallback !== undefined) return { kind: 'hand-over', successor: fallback }
-  return acceptsLoss ? { kind: 'lead' } : { kind: 'wait', awaited }
+  const mayGoOn = !hasLoss || acceptsLoss
+  const fallback = [...(hasLoss ? electable : []), ...(mayGoOn ? outsiders : [])].find(isActive)
+  if (fallback !== undefined) return handOver(fallback)
+  return mayGoOn ? { kind: 'lead' } : { kind: 'wait', awaited }
 }

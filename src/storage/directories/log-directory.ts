@@ -344,7 +344,8 @@ export class LogDirectory {
       case 'recoveryPoint':
         return this.#entries((log) => log.recoveryTracker.recoveryPoint)
       case 'highWatermark':
-        return this.#entries((log) => log.highWatermark)
+        // A follower's high watermark can pass its synced offset, and would then prove a loss after a power failure.
+        return this.#entries((log) => Math.min(log.highWatermark, log.persistedOffset))
       case 'logStart':
         // As in Kafka, omit a start offset that the first segment's name implies, but only once the deletion
         // of earlier segments is durable. Cap it at the written offset, because unwritten records may still

@@ -178,6 +178,24 @@ it('takes the entry along to another log directory', async () => {
   expect(await positionAfterPowerLoss(storage)).toEqual({ epoch: 4, offset: 1 })
 })
 
+it('checkpoints no high watermark beyond the synced records, which would look like a loss after a power failure', async () => {
+  const storage = await withRecords([0])
+  storage.log().requestDurable()
+  storage.settle()
+  storage.disk.fault = (operation, path) => {
+    if (operation === 'write' && path.includes('recovery-point')) {
+      storage.log().append(testBatch(), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
+      storage.log().setHighWatermark(2)
+    }
+    return null
+  }
+  await storage.checkpoint()
+  storage.kill(() => 0)
+  await storage.start()
+  expect(storage.log().logEndOffset).toBe(1)
+  expect(new PartitionLogStore(storage.manager, silentLog, () => []).lossOf(storage.log())).toBe('none')
+})
+
 it('reports the same in both formats while no epoch is stored, and ignores a field that is cut short', async () => {
   const storage = await withRecords([0, 0, 2, 3])
   storage.settle()

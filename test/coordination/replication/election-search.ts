@@ -289,7 +289,8 @@ class Search {
     const { log } = disks[chosen]
     if (!startsWith(log, state.committed))
       throw new Violation(`broker ${chosen} is chosen without a committed record`)
-    if (chosen !== leader) return this.#change(state, [chosen], [chosen])
+    if (chosen !== leader)
+      return this.#change(state, [chosen], [chosen], verdict.staysElectable ? [] : [leader])
     const leading = { start: log.length, highWatermark: 0 }
     return { ...healed(state, leader), leading }
   }

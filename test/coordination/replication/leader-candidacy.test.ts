@@ -4,7 +4,11 @@ import { decideCandidacy } from '../../../src/coordination/replication/leader-ca
 const at = (epoch: number, offset: number) => ({ epoch, offset })
 const OWN = at(2, 10)
 const LEAD = { kind: 'lead' }
-const handOver = (successor: number) => ({ kind: 'hand-over', successor })
+const handOver = (successor: number, staysElectable = true) => ({
+  kind: 'hand-over',
+  successor,
+  staysElectable,
+})
 const waitFor = (...awaited: number[]) => ({ kind: 'wait', awaited })
 
 /** Broker 1 is elected. By default 3 is electable and 2 is not, and both are active. */
@@ -50,11 +54,15 @@ describe('with an electable peer', () => {
     expect(decide({ 2: at(3, 4), 3: at(2, 12) }, { eligible })).toEqual(handOver(2))
   })
 
-  it.each([OWN, at(2, 12), at(3, 12)])(
-    'waits for it whatever another follower reports, and then leads',
-    (position) => {
+  it.each([
+    [OWN, LEAD],
+    [at(2, 12), handOver(2)],
+    [at(3, 12), LEAD],
+  ])(
+    'waits for it whatever another follower reports, and then takes the longest of the same epoch',
+    (position, verdict) => {
       expect(decide({ 2: position })).toEqual(waitFor(3))
-      expect(decide({ 2: position }, { isWaitOver: true })).toEqual(LEAD)
+      expect(decide({ 2: position }, { isWaitOver: true })).toEqual(verdict)
     },
   )
 
@@ -66,8 +74,9 @@ describe('with an electable peer', () => {
   describe('after a proven loss', () => {
     const lost = { hasLoss: true, isWaitOver: true }
 
-    it('leads if the peer has no more', () => {
-      expect(decide({ 3: OWN }, lost)).toEqual(LEAD)
+    it('gives up its electability to the peer, even to one that is not ahead', () => {
+      expect(decide({ 3: at(2, 9) }, { hasLoss: true })).toEqual(handOver(3, false))
+      expect(decide({ 3: OWN }, { ...lost, active: [2] })).toEqual(waitFor(3))
     })
 
     it('keeps waiting while the peer is down, although another follower is ahead', () => {
@@ -76,12 +85,12 @@ describe('with an electable peer', () => {
 
     it('hands over to a running peer that does not report, once the wait is over', () => {
       expect(decide({}, { hasLoss: true })).toEqual(waitFor(3))
-      expect(decide({ 2: at(2, 12) }, { ...lost, acceptsLoss: true })).toEqual(handOver(3))
+      expect(decide({ 2: at(2, 12) }, { ...lost, acceptsLoss: true })).toEqual(handOver(3, false))
     })
 
     it('takes the best of the rest if the topic accepts a loss', () => {
       const accepted = { ...lost, active: [2], acceptsLoss: true }
-      expect(decide({ 2: at(2, 12) }, accepted)).toEqual(handOver(2))
+      expect(decide({ 2: at(2, 12) }, accepted)).toEqual(handOver(2, false))
       expect(decide({ 2: OWN }, accepted)).toEqual(LEAD)
     })
   })
@@ -109,6 +118,6 @@ describe('without an electable peer', () => {
 
   it('hands over to one that may have diverged only after a proven loss', () => {
     expect(decide({ 2: at(3, 11), 3: OWN }, alone)).toEqual(LEAD)
-    expect(decide({ 2: at(3, 11), 3: OWN }, { ...alone, hasLoss: true })).toEqual(handOver(2))
+    expect(decide({ 2: at(3, 11), 3: OWN }, { ...alone, hasLoss: true })).toEqual(handOver(2, false))
   })
 })

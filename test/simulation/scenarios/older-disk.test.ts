@@ -99,7 +99,7 @@ it('names the awaited node and the ways out in health, explain and the log, and 
   expect(cluster.log().split(`warn Partition t-0 ${wait}`)).toHaveLength(2)
 
   const described = await cluster.sluice('topic describe t -o json')
-  expect(described).toMatchObject({ exitCode: 0, errors: expect.stringContaining('explain partition t 0') })
+  expect(described).toMatchObject({ exitCode: 0, errors: expect.stringContaining('explain topic t') })
   expect(described.output).toMatch(/"elr": ?"2"[\s\S]*"endOffset": ?null/)
 
   await expectThirdAfterReturn(cluster)
@@ -118,13 +118,18 @@ it('continues with the fullest replica once the awaited node is replaced with an
 })
 
 it('continues with the fullest replica once the topic accepts a loss, also without a limit on the wait', async () => {
-  const { simulation, write, sluice } = await leaderWithOlderDisk(2, { 'restarted.leader.wait.ms': '-1' })
+  const { simulation, write, sluice, log } = await leaderWithOlderDisk(2, {
+    'restarted.leader.wait.ms': '-1',
+  })
   await simulation.pass(10_000)
   expect(await sluice('topic alter t --set unclean.leader.election.enable=true')).toMatchObject({
     exitCode: 0,
   })
   await write('key', 'fourth')
   expect(simulation.node(1).segmentBytes('t', 0).toString()).toMatch(/first.*second.*fourth/s)
+  expect(log()).toMatch(
+    /error Partition t-0 has lost records .* broker 3 without those that only node 2 may have/,
+  )
 })
 
 it('keeps the records of a replica that returns too late, and reports them until the operator has removed them', async () => {

@@ -11,8 +11,8 @@ import { replicaCluster } from './replica-cluster.ts'
 const LOG = '/data/t-0'
 const SEGMENT = `${LOG}/${'0'.repeat(20)}.log`
 
-async function start(nodes = 7) {
-  const cluster = await replicaCluster({ nodes, replicas: [1, 2, 3] })
+async function start(nodes = 7, options = {}) {
+  const cluster = await replicaCluster({ nodes, replicas: [1, 2, 3], ...options })
   const { simulation, client, until, partition } = cluster
   const each = (ids: number[]) => ids.map((id) => simulation.node(id))
   let writers = 0
@@ -78,7 +78,21 @@ describe.each([true, false])('with synced epochs: %s', (isEnabled) => {
 
     await startNodes(1, 2)
     await write('key', '<later>')
-    expect(valuesOn(1)).toEqual(['<acked>', '<later>'])
+    // Node 2 has synced a later epoch, which outranks the longer log.
+    const values = ['<acked>', ...(isEnabled ? [] : ['<unacked>']), '<later>']
+    expect([1, 2].map(valuesOn)).toEqual([values, values])
+  })
+
+  it('a leader with an older disk yields to a running replica that extends its log, once the wait is over', async () => {
+    const { simulation, write, startNodes, valuesOn } = await start(3)
+    await write('key', '<first>')
+    const older = simulation.node(2).copyDisk()
+    await write('key', '<second>')
+    for (const node of simulation.nodes) node.kill()
+    simulation.node(2).disk = older
+    await startNodes(1, 2)
+    await write('key', '<later>')
+    expect(valuesOn(2)).toEqual(['<first>', '<second>', '<later>'])
   })
 
   it('a leader that hands over stays electable, in case its successor does not last', async () => {
@@ -123,7 +137,10 @@ describe.each([true, false])('with synced epochs: %s', (isEnabled) => {
     expect([1, 2, 3].map(valuesOn)).toEqual(Array(3).fill(['<first>', '<second>']))
   })
 
-  it('a log ranks without the corrupt batches at its end', async () => {
+  it.each([
+    ['<second>', 2],
+    ['<unacked>', 1],
+  ])('a log that is corrupt from %s on does not lead if node %i is elected', async (corrupt, elected) => {
     const { simulation, write, crash, crashWhileWriting, startNodes, untilAllInSync, valuesOn } =
       await start()
     await write('key', '<first>')
@@ -136,15 +153,55 @@ describe.each([true, false])('with synced epochs: %s', (isEnabled) => {
     await startNodes(1)
     await simulation.settled(node.stop())
     const file = node.disk.open(SEGMENT, 'read-write')
-    file.truncateSync(node.segmentBytes('t', 0).indexOf('<second>'))
+    file.truncateSync(node.segmentBytes('t', 0).indexOf(corrupt))
     file.close()
 
-    await startNodes(2)
-    await startNodes(1, 3)
+    await startNodes(elected)
+    await startNodes(3 - elected, 3)
     await untilAllInSync()
     await write('key', '<later>')
     expect([1, 2, 3].map(valuesOn)).toEqual(Array(3).fill(['<first>', '<second>', '<later>']))
   })
+})
+
+it('a replica that has copied a lost log and joined the ISR waits for no other', async () => {
+  const { simulation, write, crash, startNodes, until, log, valuesOn } = await start()
+  await write('key', '<first>')
+  await simulation.pass(6_000)
+  await write('key', '<second>')
+  for (const id of [3, 2, 1]) await crash(id)
+  simulation.node(3).disk.removeDirectory(LOG)
+  await startNodes(1)
+  await simulation.pass(6_000)
+
+  void simulation.node(3).start()
+  await until(
+    () => log().includes('Expanded the ISR of t-0 from [1] to [1,3]'),
+    () => simulation.pass(0.5),
+  )
+  await crash(1)
+  await startNodes(2)
+  await write('key', '<later>')
+  expect(valuesOn(2)).toEqual(['<first>', '<second>', '<later>'])
+})
+
+it.each([
+  ['without pushes', {}, { 'replica.push.enable': 'false' }],
+  ['that retention has emptied', { 'retention.ms': '1000' }, { 'log.retention.check.interval.ms': '1000' }],
+])('an idle partition %s regains its ISR and its high watermark', async (_, configs, settings) => {
+  const { simulation, write, startNodes, untilInSync, endOffset } = await start(3, { configs, settings })
+  await write('key', '<only>')
+  await simulation.pass(3_000)
+  for (const survivors of [
+    [1, 2],
+    [3, 1],
+  ]) {
+    for (const node of simulation.nodes) node.kill()
+    await startNodes(...survivors)
+    await simulation.pass(8_000)
+    for (const id of survivors) await untilInSync(id)
+    expect(await endOffset()).toBe(1)
+  }
 })
 
 it.each(['new', 'recreated'])(

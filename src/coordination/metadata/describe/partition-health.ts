@@ -4,6 +4,7 @@ import { countHosts, type Hosts, sharesHost } from '../../../common/hosts.ts'
 import { compareTopics, MIN_ISR_CONFIG } from '../../../common/reports/restart-impact.ts'
 import { numberValue } from '../../configs/typed-value.ts'
 import { type Impairments, impairmentsOf, replicaImpairment } from '../../health/impairments.ts'
+import { healthLimits } from '../../health/limits.ts'
 import { isrSurplus } from '../../replication/insync-replicas.ts'
 import { type NodeFacts, topicConfig } from '../config-layers.ts'
 import { hostsOf } from '../hosts.ts'
@@ -53,10 +54,13 @@ function isUnwritable(topic: string, partition: PartitionImage, impairments: Imp
 function isOffline(
   topic: string,
   index: number,
-  { leader }: PartitionImage,
+  { leader, isr, replicas }: PartitionImage,
   impairments: Impairments,
 ): boolean {
   const waiting = impairments.get(leader)?.find(({ cause }) => cause === 'leader-waiting')?.partitions ?? []
+  // A full list may omit partitions. No follower can join a leader that waits.
+  if (waiting.length === healthLimits.reportedPartitionsMax && isr.length === 1 && replicas.length > 1)
+    return true
   return leader === NO_LEADER || waiting.some((one) => one.topic === topic && one.partition === index)
 }
 

@@ -3,6 +3,7 @@
 import { clusterHealth } from '../../../client/internal.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { corruptionRemedy, corruptionText } from '../../../common/reports/corruption.ts'
+import type { DescribeHealthResponse } from '../../../protocol/extensions/describe-health.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
 import type { SqlClient } from '../../sql/console-entry.ts'
 import { VOLUME_WARNING_SHARE } from '../api/constants.ts'
@@ -39,6 +40,25 @@ function topicTrouble({ name, partitionCount, offlineCount, notWritableCount }: 
   return problems.length === 0 ? [] : [{ kind: 'topic', name, severity: 'bad', message: problems.join(' ') }]
 }
 
+/** The topics of each impairment that concerns single partitions, such as a leader that waits for another node. */
+function impairedTopics(health: DescribeHealthResponse | null): Trouble[] {
+  return (health?.nodes ?? []).flatMap(({ nodeId, impairments }) =>
+    impairments.flatMap(({ cause, message }) => {
+      const listed = health?.impairedPartitions.filter(
+        (one) => one.brokerId === nodeId && one.cause === cause,
+      )
+      return [...new Set(listed?.map(({ topic }) => topic))].map(
+        (name): Trouble => ({
+          kind: 'topic',
+          name,
+          severity: 'bad',
+          message: `Node ${nodeId} is impaired: ${message}.`,
+        }),
+      )
+    }),
+  )
+}
+
 async function brokerTrouble({ cluster, monitor }: Session): Promise<Trouble[]> {
   const [snapshot, health] = await Promise.all([
     monitor.topics.get().catch(orNull),
@@ -62,7 +82,13 @@ async function brokerTrouble({ cluster, monitor }: Session): Promise<Trouble[]> 
       message: `${corruptionText(one.brokerId, one)}. ${corruptionRemedy(one)}`,
     }),
   )
-  return [...(snapshot?.topics ?? []).flatMap(topicTrouble), ...corrupt, ...disks, ...warnings]
+  return [
+    ...(snapshot?.topics ?? []).flatMap(topicTrouble),
+    ...impairedTopics(health),
+    ...corrupt,
+    ...disks,
+    ...warnings,
+  ]
 }
 
 async function connectorTrouble(connectors: Connectors): Promise<Trouble[]> {
