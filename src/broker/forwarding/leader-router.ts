@@ -124,8 +124,8 @@ export class LeaderRouter {
     if (write.origin.deadlineMs - nowMs < 2 * limits.forwardBackoff.maxMs && write.failedSinceMs !== null)
       return false
 
-    // After a metadata refresh, a batch can overtake its predecessor, which another broker is still forwarding.
-    if (write.errorCode === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) {
+    // After a metadata refresh, a batch of kafkajs can overtake its predecessor, which another broker is still forwarding.
+    if (write.errorCode === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && write.mayBeKafkajs) {
       write.outOfOrderSinceMs ??= nowMs
       return nowMs - write.outOfOrderSinceMs < Math.min(this.waitMsMax, limits.forwardSequenceWaitMs)
     }

@@ -7,6 +7,7 @@ import {
   compressionCode,
   hasProducerId,
   isTransactional,
+  producerEpoch,
   producerId,
 } from '../../protocol/records/batch.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
@@ -32,6 +33,15 @@ const NEVER = Number.NEGATIVE_INFINITY
 /** kafkajs is too old to name its software in ApiVersions. The clients that do name it retry correctly. */
 export function mayBeKafkajs(connection: Pick<ClientConnection, 'softwareName'>): boolean {
   return connection.softwareName === 'unknown'
+}
+
+/**
+ * kafkajs raises its epoch only for transactions. sarama, which does not name its software either, raises it after each
+ * failed record, and recovers only if its outdated batches fail faster than it creates new ones.
+ */
+export function mayBeKafkajsBatch(records: Buffer): boolean {
+  if (records.length < BATCH_HEADER_BYTES || !hasProducerId(records, 0)) return true
+  return isTransactional(records, 0) || producerEpoch(records, 0) === 0
 }
 
 export class LegacyProducer {

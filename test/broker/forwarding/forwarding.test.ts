@@ -194,6 +194,20 @@ it('lets a batch wait for its predecessor, which comes through another broker', 
   expect(ms).toBeLessThan(limits.forwardSequenceWaitMs + 200)
 })
 
+it.each([1, 2])(
+  'refuses a gap at once if the producer has raised its epoch, through broker %i',
+  async (via) => {
+    const { connect, run, timed } = await forwardingCluster()
+    const connection = connect(via)
+    await run(connection.send('a', { producerId: 7_000n, producerEpoch: 0, baseSequence: 0 }))
+    const { result, ms } = await timed(
+      connection.send('c', { producerId: 7_000n, producerEpoch: 1, baseSequence: 2 }),
+    )
+    expect(result).toBe('OUT_OF_ORDER_SEQUENCE_NUMBER')
+    expect(ms).toBeLessThan(500)
+  },
+)
+
 it("applies the client's ACLs, needs only CLUSTER_ACTION of the broker, and lets no client claim to forward", async () => {
   const settings = { 'authorizer.class.name': 'StandardAuthorizer', 'allow.everyone.if.no.acl.found': 'true' }
   const { connect, simulation, run, admin, log } = await forwardingCluster({ settings })

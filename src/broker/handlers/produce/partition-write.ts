@@ -43,7 +43,7 @@ import { wholeBatch } from '../../../storage/segment/batch-records.ts'
 import type { PendingVerification } from '../../coordinators/transactions/partition-verifier.ts'
 import type { ForwardedWrite, WriteOrigin, WriteResult } from '../../forwarding/forwarded-write.ts'
 import { isRetriable } from '../../forwarding/leader-router.ts'
-import { type LegacyProducer, mayBeKafkajs } from '../../forwarding/legacy-producer.ts'
+import { type LegacyProducer, mayBeKafkajs, mayBeKafkajsBatch } from '../../forwarding/legacy-producer.ts'
 import type { Partition } from '../../partitions/partition.ts'
 import type { PendingAck } from '../../partitions/pending-acks.ts'
 import type { Call } from '../common/handler.ts'
@@ -130,7 +130,8 @@ export class PartitionWrite implements ForwardedWrite {
     this.index = index
     this.order = origin.producer === null ? 0 : origin.producer.writeCount++
     this.isIdempotent = records.length >= BATCH_HEADER_BYTES && hasProducerId(records, 0)
-    this.mayBeKafkajs = origin.mayReuseSequences && mayBeKafkajs(origin.call.connection)
+    this.mayBeKafkajs =
+      origin.mayReuseSequences && mayBeKafkajs(origin.call.connection) && mayBeKafkajsBatch(records)
     this.arrivedMs = origin.producer?.producedMs ?? Number.POSITIVE_INFINITY
     this.#records = records
   }
