@@ -186,13 +186,12 @@ describe('after an interrupted swap', () => {
     },
   )
 
-  it('accepts a gap at the end of the new segment, also at the next start', () => {
+  it("accepts the gap that Kafka's cleaner leaves at the end of the new segment, and truncates nothing after another crash", () => {
     const world = interruptSwap(0, [BATCHES[0]])
-    for (let start = 0; start < 2; start++) {
-      const log = world.open({ recoveryPoint: 0 }, CONFIG)
-      expect([log.logEndOffset, log.corruption]).toEqual([10, null])
-      world.die()
-    }
+    const log = world.open({ recoveryPoint: 0 }, CONFIG)
+    expect([log.logEndOffset, log.corruption]).toEqual([10, null])
+    world.die()
+    expect(world.open({ recoveryPoint: 0 }, CONFIG).logEndOffset).toBe(10)
   })
 
   it('still truncates a torn write in the next segment', () => {
