@@ -66,7 +66,7 @@ export interface LogIdentity {
 }
 
 /** The log's entries in the checkpoint files. */
-export interface LogCheckpoints extends Omit<RecoveryInput, 'synced'> {
+export interface LogCheckpoints extends Omit<RecoveryInput, 'synced' | 'swappedSegments'> {
   /** Null means the base offset of the first segment. */
   readonly logStartOffset: number | null
   /** Null means the log start offset. The value is only a hint, because the checkpoint may lag. */
@@ -169,7 +169,11 @@ export function openLog(
   // After a clean shutdown, the recovery point is at the log end.
   if (checkpoints.wasClean && files.some(({ name }) => isSyncedOffsetFile(name)))
     lowerSyncedOffset(environment.disk, identity.folder, 0)
-  const shutdown = { ...checkpoints, synced: syncedOffsetOf(checkpoints, files, state.segments.active) }
+  const shutdown = {
+    ...checkpoints,
+    synced: syncedOffsetOf(checkpoints, files, state.segments.active),
+    swappedSegments: swaps.map(({ baseOffset }) => baseOffset),
+  }
   const recovered = recoverLog(state, shutdown, epochs !== null, snapshotOffsets(state, files))
   const { corruption } = recovered
   state.epochs.truncateFromStart(state.logStartOffset)

@@ -28,6 +28,8 @@ import { CorruptionSearch, type ShutdownState } from './corruption-search.ts'
 import { wasSynced } from './synced-offset.ts'
 
 export interface RecoveryInput extends ShutdownState {
+  /** The base offsets of the segments whose swap this startup has completed. */
+  readonly swappedSegments: readonly number[]
   /** The cleaner checkpoint, which Kafka may have written, or -1 if there is none. */
   readonly cleanedOffset: number
 }
@@ -209,7 +211,7 @@ function recoverTail(
   search: CorruptionSearch,
 ): ScanFault | 'again' | null {
   const { segments } = state
-  const { synced, cleanedOffset } = shutdown
+  const { synced, cleanedOffset, swappedSegments } = shutdown
   // Include a segment that ends at the recovery point, because it may have been sealed after the checkpoint.
   let index = Math.max(0, segments.indexOf(checkedFrom - 1))
   let nextOffset = segments.at(index)?.baseOffset ?? 0
@@ -217,10 +219,13 @@ function recoverTail(
     const nextBaseOffset = segments.nextBaseOffset(segment)
     // The last batch of the previous segment may have a corrupt base offset.
     if (segment.baseOffset < nextOffset && search.search(segments.at(index - 1) as Segment)) return 'again'
-    // A gap between segments is no torn write below the synced offset or the cleaner checkpoint (Kafka's cleaner
-    // leaves such gaps), or if the previous segment's index could not have held the missing offsets.
-    const gapsUpTo = Math.max(checkedFrom, synced.offset, cleanedOffset)
-    const mayEndEarly = segments.at(index - 1)?.fitsOffset(segment.baseOffset - 1) === false
+    // A gap between segments is valid only below the recovery point or the cleaner checkpoint (Kafka's cleaner leaves such
+    // gaps), or if the previous segment was just swapped in or its index could not have held the missing offsets.
+    const gapsUpTo = Math.max(checkedFrom, cleanedOffset)
+    const previous = segments.at(index - 1)
+    const mayEndEarly =
+      previous !== undefined &&
+      (swappedSegments.includes(previous.baseOffset) || !previous.fitsOffset(segment.baseOffset - 1))
     const follows = segment.baseOffset === nextOffset || segment.baseOffset <= gapsUpTo || mayEndEarly
     const scanned: RecoveredSegment =
       follows && segment.baseOffset >= nextOffset
