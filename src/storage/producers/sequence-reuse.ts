@@ -43,6 +43,9 @@ export type SequenceReuse =
   /** A delayed request, which may belong to an earlier transaction than the open one. */
   | { readonly kind: 'delayed' }
 
+/** Sequence numbers wrap, so a greater distance means the opposite order. */
+const SEQUENCE_DISTANCE_MAX = 2 ** 30
+
 type Log = Pick<PartitionLog, 'read' | 'payloads' | 'abortedRanges'>
 
 interface ReceivedBatch {
@@ -62,6 +65,16 @@ function indexIn({ lastSequence, offsetDelta }: RecentBatch, sequence: number): 
  */
 function predecessor({ batches }: ProducerEntry, batch: ProducerBatch): RecentBatch | undefined {
   return batches.findLast((recent) => indexIn(recent, batch.baseSequence) <= recent.offsetDelta + 1)
+}
+
+/**
+ * Whether a later batch has set the sequence back into `recent` or before it. The producer has then given up those records, so a
+ * record that equals one of them is a new send.
+ */
+function isAbandoned({ batches }: ProducerEntry, recent: RecentBatch): boolean {
+  return batches
+    .slice(batches.indexOf(recent) + 1)
+    .some((later) => indexIn(later, recent.lastSequence) < SEQUENCE_DISTANCE_MAX)
 }
 
 function isNext(entry: ProducerEntry, batch: ProducerBatch): boolean {
@@ -123,6 +136,7 @@ async function findOverlap(
     if (index > original.offsetDelta) continue
     const count = Math.min(original.offsetDelta - index, batch.lastOffsetDelta - first) + 1
     const isWhole = hasSameSequences(original, batch)
+    if (!isWhole && isAbandoned(entry, original)) continue
 
     // If the stored batch cannot be read, only equal sequence numbers and timestamps count as a retry. A duplicate does
     // less harm than a lost record.

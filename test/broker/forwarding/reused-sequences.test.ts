@@ -54,7 +54,8 @@ describe.each([
     ['lies inside a batch', ['0 abcd 0', '1 bc 1', '3 d 3', '4 e 4'], 'abcde'],
     ['spans several batches', ['0 ab 0', '2 c 2', '3 de 3', '1 bcdef 1'], 'abcdef'],
     ['continues with other records', ['0 ab 0', '2 cd 2', '0 abxy 0'], 'abcdxy'],
-    ['follows a batch that set the sequence back', ['0 abc 0', '0 x 3', '1 bcd 1'], 'abcxd'],
+    ['is new after a batch that set the sequence back', ['0 abcd 0', '0 x 4', '1 b 5', '2 c 6'], 'abcdxbc'],
+    ['is still recognized in that batch', ['0 abc 0', '0 xy 3', '1 yz 4'], 'abcxyz'],
     ['is new if it differs within the overlap', ['0 ab 0', '0 acd 2'], 'abacd'],
   ])('%s', async (_case, batches, expected) => {
     const { send, read } = await start(options, node)
