@@ -24,6 +24,8 @@ export interface RouterServices extends ChannelServices {
 
 type Responses = ReadonlyMap<ForwardedWrite, LeaderResponse>
 
+const ACKS_ALL = -1
+
 const RETRIABLE: ReadonlySet<number> = new Set([
   errorCode.NOT_LEADER_OR_FOLLOWER,
   // From a broker that has not applied the creation yet. A topic that this broker does not know fails at once.
@@ -46,8 +48,10 @@ export class LeaderRouter {
   waitMsMax: number = limits.forwardWaitMsMax
   readonly #services: () => RouterServices
   readonly #forwarded: Counter
-  /** Both are keyed by the partition's state, so that any change of the partition ends an entry. */
+  /** All three are keyed by the partition's state, so that any change of the partition ends an entry. */
   readonly #hints = new WeakMap<PartitionImage, LeaderHint>()
+  /** The offset of the last forwarded write that has committed. */
+  readonly #committed = new WeakMap<PartitionImage, number>()
   readonly #outages = new WeakMap<PartitionImage, { readonly sinceMs: number; readonly lastMs: number }>()
 
   constructor(services: () => RouterServices, metrics: MetricsRegistry) {
@@ -106,11 +110,12 @@ export class LeaderRouter {
   /** A write without a response may have been stored all the same. */
   async send(brokerId: number, writes: readonly ForwardedWrite[]): Promise<Responses> {
     const responses: Responses = (await this.channel.send(brokerId, writes)) ?? new Map()
-    for (const [write, { errorCode: code, currentLeader }] of responses) {
+    for (const [write, { errorCode: code, baseOffset, currentLeader }] of responses) {
       const partition = this.#partitionOf(write)
       if (partition === undefined) continue
       if (code === 0) {
         this.#forwarded.add()
+        if (write.origin.acks === ACKS_ALL) this.#committed.set(partition, baseOffset)
         this.onRecovered(write)
       } else if (currentLeader.leaderEpoch > (this.#hints.get(partition) ?? partition).leaderEpoch)
         this.#hints.set(partition, currentLeader)
@@ -148,12 +153,13 @@ export class LeaderRouter {
     if (partition !== undefined) this.#outages.delete(partition)
   }
 
-  /** What this broker's replica knows to be committed cannot contain a write that is only being sent. */
+  /** The write is only being sent, so it cannot lie below an offset that this broker knows to be committed. */
   #attemptFor(write: ForwardedWrite, requestId: number): AppendAttempt {
     const partition = this.#partitionOf(write)
     const leaderEpoch = partition === undefined ? -1 : (this.#hints.get(partition) ?? partition).leaderEpoch
     const replica = this.#services().partitions.byTopicId(write.topicId, write.index)
-    const offset = typeof replica === 'number' ? 0 : replica.log.highWatermark
+    const highWatermark = typeof replica === 'number' ? 0 : replica.log.highWatermark
+    const offset = Math.max(highWatermark, (partition && this.#committed.get(partition)) ?? 0)
     return { leaderEpoch, offset, isExact: false, requestId }
   }
 
