@@ -84,7 +84,6 @@ export class PartitionLogStore implements LogStore {
     const manager = this.#manager
     const log = manager.log(topic, index)
     if (log === null) return
-    manager.directoryOf(log)?.lostLogs.add(partitionDirName(topic, index))
     const remove = (): void => manager.remove(log, 'stray')
     if (hasCommitted) manager.strays.keepCommitted(log, remove)
     else remove()

@@ -41,6 +41,8 @@ export class Candidacy {
   readonly #reports = new Map<number, LogPosition>()
   /** The furthest that any follower has reported, in any leader epoch. */
   #committed: LogPosition = { epoch: -1, offset: 0 }
+  /** A successor that has handed back has a loss of its own, so this replica does not hand over to it again. */
+  readonly #formerSuccessors = new Set<number>()
   #decidedMs: number | null = null
   #waitedMs = 0
   #wait: LeaderWait | null = null
@@ -82,12 +84,16 @@ export class Candidacy {
       nodeId: this.#nodeId,
       partition,
       position,
-      reports: this.#reports,
+      reports: new Map(
+        [...this.#reports].filter(([id]) => mayBeElected(partition, id) || !this.#formerSuccessors.has(id)),
+      ),
       isActive: (broker) => brokerEpochs.has(broker),
       hasLoss,
       acceptsLoss,
       isWaitOver: this.#waitedMs >= waitMs,
     })
+
+    if (verdict.kind === 'hand-over') this.#formerSuccessors.add(verdict.successor)
 
     const isLimited = Number.isFinite(waitMs) && (acceptsLoss || !hasLoss)
     if (verdict.kind === 'wait') this.#onWaiting(log, { awaited: verdict.awaited, hasLoss, isLimited })
@@ -125,7 +131,7 @@ export class Candidacy {
       )
     else if (verdict.kind === 'hand-over')
       this.#events.info(
-        `${name}: handing leadership to broker ${verdict.successor}, which may have more records`,
+        `${name}: handing leadership to broker ${verdict.successor}, ${hasLoss ? 'because this log has lost records' : 'whose log is ahead'}`,
         fields,
       )
     else if (this.#loss !== 'none' && assigned.replicas.length === 1)

@@ -20,7 +20,7 @@ export interface SyncedEpochStore {
 
 export const noSyncedEpochs: SyncedEpochStore = { isEnabled: () => false, get: () => null, set() {} }
 
-/** The end of the log without corrupt batches at its end, which no other replica may have. */
+/** The log end offset without any corrupt batches at the end. Those may be uncommitted, and then have no other copy. */
 export function validEndOffset({ integrity, logEndOffset }: PartitionLog): number {
   return integrity.corruptRanges.reduceRight(
     (endOffset, { fromOffset, toOffset }) =>
@@ -84,7 +84,7 @@ export class EpochSync {
     if (synced !== null && (hasMoved || this.#pending !== null)) this.#write(synced)
   }
 
-  /** The records come first. After a crash, an entry beyond the log's end would be void, and the previous one gone. */
+  /** Syncs the log before it writes the entry. After a crash, an entry beyond the log's end would be void, and the previous one gone. */
   #write(synced: SyncedEpoch, done?: () => void): void {
     const log = this.#log
     const finish = (isStored: boolean): void => {

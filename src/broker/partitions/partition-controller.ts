@@ -23,6 +23,8 @@ export interface IsrProposal {
   readonly lost: readonly number[]
   /** The leader removes itself in favour of a replica that is ahead, and stays electable. */
   readonly isHandOver?: boolean
+  /** 1 passes an unclean election on to the next leader. The default is 0. */
+  readonly leaderRecoveryState?: number | undefined
   /** Absent when a replica removes itself. */
   readonly reason?: IsrChangeReason
   /**

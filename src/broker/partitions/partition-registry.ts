@@ -56,7 +56,7 @@ export interface LogStore {
     existed: boolean,
   ): PartitionLog | null
   lossOf(log: PartitionLog): LogLoss
-  /** The replica has caught up, or leads all the same. */
+  /** The replica has caught up, or leads despite the loss. */
   forgetLoss(topic: string, index: number): void
   delete(topic: string, index: number): void
   /** Renames the log to `-stray`, so that `open` creates an empty one. `hasCommitted`: the leader lacks some of its committed records. */

@@ -557,6 +557,7 @@ export class Partition implements LogListener {
         isr: [{ brokerId: successor, brokerEpoch: this.#brokerEpochs.get(successor) ?? -1n }],
         lost: [],
         isHandOver: staysElectable,
+        leaderRecoveryState: this.#assigned.leaderRecoveryState,
       })
     }
     return verdict.kind === 'lead'
@@ -593,7 +594,7 @@ export class Partition implements LogListener {
   #countOwnLog({ epochStartOffset }: PartitionLeader): void {
     const log = this.#log
     const isSynced = log.persistedOffset > epochStartOffset || this.epochSync.hasSynced(this.leaderEpoch)
-    // A record of this epoch makes the entry unnecessary.
+    // A record of this epoch gives the log its position without a stored synced epoch.
     if (!isSynced && log.logEndOffset === epochStartOffset) this.epochSync.sync(this.leaderEpoch)
     this.#receive({ type: 'persisted', endOffset: this.#countedOffset(log, isSynced) })
   }

@@ -206,7 +206,7 @@ export class FollowedPartition implements FollowerListener {
       response.divergingEpoch === null &&
       leaderEpoch === this.#machine.leaderEpoch
     if (isAccepted) this.#maybeEndCandidacy(response.isHighWatermarkCurrent)
-    // Appended records would be of the leader's epoch, and make the entry unnecessary.
+    // Appended records would be of the leader's epoch, which then need not be stored.
     if (response.hasReachedEpoch && this.#machine.isPrefixConfirmed && this.isAt(leaderEpoch, fetchOffset))
       this.partition.epochSync.sync(leaderEpoch)
     if (this.#machine.phase !== 'truncating') this.#releaseRecords()
@@ -236,12 +236,12 @@ export class FollowedPartition implements FollowerListener {
   }
 
   onPersisted(): void {
-    this.#maybeEndCandidacy(false)
+    this.#maybeEndCandidacy()
     if (!this.#isClosed) this.#owner.onPersisted(this)
   }
 
   onPositionChanged(): void {
-    this.#maybeEndCandidacy(false)
+    this.#maybeEndCandidacy()
     if (!this.#isClosed) this.#owner.onStateChanged(this)
   }
 
@@ -255,10 +255,10 @@ export class FollowedPartition implements FollowerListener {
   }
 
   /**
-   * A log that has synced the leader's epoch has what earlier leaders committed, although the leader's high watermark may wait
-   * for this very replica to join the ISR.
+   * Ends the candidacy once the log has every committed record. It must have reached the leader's high watermark. That value may
+   * lag after an election, so it must be known to be current, or the log must have synced the leader's epoch.
    */
-  #maybeEndCandidacy(isHighWatermarkCurrent: boolean): void {
+  #maybeEndCandidacy(isHighWatermarkCurrent = false): void {
     const { partition } = this
     const { isPrefixConfirmed, fetchOffset, leaderEpoch } = this.#machine
     if (!partition.isCandidate || !isPrefixConfirmed || fetchOffset < this.leaderHighWatermark) return

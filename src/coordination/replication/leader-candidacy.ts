@@ -51,18 +51,19 @@ export function decideCandidacy(facts: CandidacyFacts): Verdict {
     .sort(([, a], [, b]) => Number(isAhead(b, a)) - Number(isAhead(a, b)))
   const ahead = ranked.filter(([, reported]) => isAhead(reported, position))
 
-  // After a loss the peer is the honest one, however short its log.
-  const peers = (hasLoss ? ranked : ahead).map(([id]) => id).filter((id) => electable.includes(id))
-  // A replica that is not electable may have diverged, so it must extend this log.
+  // Only one disk is assumed to be faulty. If it is this one, any electable replica has every committed record.
+  const betterPeers = (hasLoss ? ranked : ahead).map(([id]) => id).filter((id) => electable.includes(id))
+  // A replica that is not electable may have diverged, and then lacks committed records that an intact candidate has. So its
+  // log must extend this one: this one is empty, or both end in the same epoch.
   const outsiders = ahead
     .filter(([, { epoch }]) => hasLoss || position.offset === 0 || epoch === position.epoch)
     .map(([id]) => id)
-  const successors = electable.length > 0 ? peers : outsiders
+  const successors = electable.length > 0 ? betterPeers : outsiders
   const successor = successors.find(isActive)
   if (successor !== undefined) return handOver(successor)
-  if (electable.some((id) => reports.has(id) && !peers.includes(id))) return { kind: 'lead' }
+  if (electable.some((id) => reports.has(id) && !betterPeers.includes(id))) return { kind: 'lead' }
 
-  // Without an electable peer, as under a minimum ISR of 1, it compares with all.
+  // Under a minimum ISR of 1 there may be no electable peer. The candidate then waits for a report from every follower.
   const awaited =
     electable.length > 0 ? electable : others.filter((id) => !reports.has(id) || successors.includes(id))
   if (awaited.length === 0) return { kind: 'lead' }

@@ -55,15 +55,15 @@ export function syncedEpochAt(log: EpochLog, { epoch, offset }: LogPosition): Sy
   return { epoch, offset, previousEpoch: recordPosition(log, offset).epoch }
 }
 
-/** What keeps the log's epoch through a truncation to `offset`. The truncation may remove its only record of that epoch. */
+/** The synced epoch to store before a truncation to `offset`, which may remove the log's only records of its last epoch. */
 export function syncedEpochBelow(log: EpochLog, synced: SyncedEpoch | null, offset: number): SyncedEpoch {
   const position = logPosition(log, synced, log.logEndOffset)
   return syncedEpochAt(log, { epoch: position.epoch, offset: Math.min(position.offset, offset) })
 }
 
 /**
- * The offset that a leader counts for a replica that has not synced the leader's epoch: less than the epoch's start, unless the
- * replica has persisted a record of that epoch since.
+ * The offset that a leader counts for a replica that has not synced the leader's epoch. It is below the epoch's start, so that the
+ * replica neither advances the high watermark nor joins the ISR. A persisted record of the epoch lifts that limit.
  */
 export function unsyncedOffset(
   persistedOffset: number,

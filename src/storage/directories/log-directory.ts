@@ -86,7 +86,7 @@ export class LogDirectory {
     this.#onFailure = onFailure
     this.#checkpoints = new DirectoryCheckpoints(world.disk, path)
     this.syncedEpochs = new SyncedEpochs(world, this)
-    this.lostLogs = new LostLogs(world.disk, this)
+    this.lostLogs = new LostLogs(world, this)
     this.#journalEnvironment = {
       clock: world.clock,
       disk: world.disk,
@@ -236,7 +236,7 @@ export class LogDirectory {
     this.#wasClean = marker !== null
     this.#brokerEpochAtStop = marker === null ? -1 : decodeCleanShutdown(marker)
     this.#offsets = this.#checkpoints.read()
-    this.lostLogs.beginLoading(this.#offsets)
+    this.lostLogs.beginLoading(this.#offsets.recoveryPoint)
     this.syncedEpochs.load()
     this.#hasCurrentMarks = !this.#checkpoints.lacksChecksum()
     // Truncation lowers the recovery point first, so the cleaner offset may predate a truncation.
@@ -271,8 +271,8 @@ export class LogDirectory {
   }
 
   /** Discards the previous run's state once all logs are open. Throws `DiskError`. */
-  finishLoading(): void {
-    this.lostLogs.finishLoading()
+  finishLoading(mayHaveMoved: (name: string) => boolean): void {
+    this.lostLogs.finishLoading(mayHaveMoved)
     // A power failure may have left a log ending below its checkpointed start. New records there must not
     // count as deleted.
     const isOutdated = ([name, offset]: readonly [string, number]): boolean =>
@@ -285,7 +285,11 @@ export class LogDirectory {
       this.#writeWithRetry('recoveryPoint', () => {})
     // These logs were removed after the last checkpoint.
     for (const entries of Object.values(this.#offsets ?? {}))
-      for (const name of entries?.keys() ?? []) if (!this.logs.has(name)) this.staleEntries.onLogRemoved(name)
+      for (const name of entries?.keys() ?? []) {
+        if (this.logs.has(name)) continue
+        this.staleEntries.onLogRemoved(name)
+        this.#isDirty = true
+      }
     for (const name of this.cleanerOffsets.keys()) if (!this.logs.has(name)) this.cleanerOffsets.delete(name)
     this.#offsets = null
     if (this.#syncHadFailed && !this.isOffline) this.#world.disk.remove(this.#syncFailedPath)
@@ -344,8 +348,7 @@ export class LogDirectory {
       case 'recoveryPoint':
         return this.#entries((log) => log.recoveryTracker.recoveryPoint)
       case 'highWatermark':
-        // A follower's high watermark can pass its synced offset, and would then prove a loss after a power failure.
-        return this.#entries((log) => Math.min(log.highWatermark, log.persistedOffset))
+        return this.#entries((log) => log.highWatermark)
       case 'logStart':
         // As in Kafka, omit a start offset that the first segment's name implies, but only once the deletion
         // of earlier segments is durable. Cap it at the written offset, because unwritten records may still

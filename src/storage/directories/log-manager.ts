@@ -162,7 +162,9 @@ export class LogManager {
   }
 
   #finishLoading(duplicates: readonly string[]): LoadedLogs {
-    for (const directory of this.#directories) directory.tryIo(() => directory.finishLoading())
+    const mayHaveMoved = (name: string): boolean =>
+      this.#logs.has(name) || this.#directories.some(({ isOffline }) => isOffline)
+    for (const directory of this.#directories) directory.tryIo(() => directory.finishLoading(mayHaveMoved))
     this.#isRunning = true
     this.#scheduleCheckpoint()
     const working = this.#directories.filter((directory) => !directory.isOffline)
@@ -190,9 +192,9 @@ export class LogManager {
     const checkpoints = directory.checkpointsOf(name)
     const log = openLog(environment, identity, this.#options.configOf(topic), checkpoints)
     if (log === null) return
-    const checkpointedOffset = Math.max(checkpoints.recoveryPoint ?? 0, checkpoints.highWatermark ?? 0)
+    // The checkpointed high watermark proves nothing: a follower's can pass its synced records.
     const areOwn = checkpoints.wasClean || !log.state.hasNewMarker
-    if (areOwn && log.logEndOffset < checkpointedOffset) directory.lostLogs.add(name)
+    if (areOwn && log.logEndOffset < (checkpoints.recoveryPoint ?? 0)) directory.lostLogs.add(name)
     if (kind === 'live' && this.#logs.has(key)) {
       duplicates.push(identity.folder)
       this.#world.log.error(`Found a duplicate of partition ${key}`, { directory: path, folder: name })

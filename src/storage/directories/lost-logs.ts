@@ -4,10 +4,12 @@
  * The checkpoints prove such a loss only until they are next written. So the file `lost-logs` keeps the names, and a replica that
  * waits for a fuller one still waits after a restart.
  */
-import { type Disk, type DiskError, joinPath } from '../../runtime/disk.ts'
+import { assert } from '../../common/assert.ts'
+import { type DiskError, joinPath } from '../../runtime/disk.ts'
+import { limits } from '../../runtime/limits.ts'
+import type { World } from '../../runtime/world.ts'
 import { AtomicFile, readSmallFile, replaceFileSync } from '../atomic-file.ts'
 import { catchDiskError, isTransient } from '../disk-errors.ts'
-import type { CheckpointedOffsets } from './directory-checkpoints.ts'
 import { parsePartitionDirName, partitionDirName } from './partition-dir-names.ts'
 
 const LOST_LOGS_FILE = 'lost-logs'
@@ -19,37 +21,44 @@ export interface LostLogsDirectory {
 }
 
 export class LostLogs {
-  readonly #disk: Disk
+  readonly #world: Pick<World, 'clock' | 'disk'>
   readonly #directory: LostLogsDirectory
   readonly #file: AtomicFile
   #names = new Set<string>()
-  #isLoading = true
+  /** The logs that had records at the last checkpoint, and are not in this directory. Null once loading has finished. */
+  #missing: Set<string> | null = new Set()
 
-  constructor(disk: Disk, directory: LostLogsDirectory) {
-    this.#disk = disk
+  constructor(world: Pick<World, 'clock' | 'disk'>, directory: LostLogsDirectory) {
+    this.#world = world
     this.#directory = directory
-    this.#file = new AtomicFile(disk, joinPath(directory.path, LOST_LOGS_FILE))
+    this.#file = new AtomicFile(world.disk, joinPath(directory.path, LOST_LOGS_FILE))
   }
 
-  /** Reads the file, and adds the logs that had records at the last checkpoint and are gone. Throws `DiskError`. */
-  beginLoading({ recoveryPoint, highWatermark }: CheckpointedOffsets): void {
-    const checkpointed = [...(recoveryPoint ?? []), ...(highWatermark ?? [])]
-    const missing = new Set(checkpointed.flatMap(([name, offset]) => (offset > 0 ? [name] : [])))
+  /** Throws `DiskError`. */
+  beginLoading(recoveryPoints: ReadonlyMap<string, number> | null): void {
+    const { disk } = this.#world
+    const missing = new Set(
+      [...(recoveryPoints ?? [])].flatMap(([name, offset]) => (offset > 0 ? [name] : [])),
+    )
     // The entry of a log that was renamed for deletion lasts until the next checkpoint.
-    for (const { name } of this.#disk.list(this.#directory.path)) {
+    for (const { name } of disk.list(this.#directory.path)) {
       const found = parsePartitionDirName(name)
       if (found !== null) missing.delete(partitionDirName(found.topic, found.partition))
     }
 
-    const stored = readSmallFile(this.#disk, this.#file.path)?.toString().match(/^.+$/gm) ?? []
-    this.#names = new Set([...stored, ...missing])
+    this.#missing = missing
+    this.#names = new Set(readSmallFile(disk, this.#file.path)?.toString().match(/^.+$/gm))
   }
 
-  /** Call before a checkpoint is written. A full disk does not keep the node from starting. Throws any other `DiskError`. */
-  finishLoading(): void {
-    this.#isLoading = false
+  /**
+   * Call before a checkpoint is written. `mayHaveMoved` tells whether another log directory may hold a log. A full disk does not
+   * keep the node from starting. Throws any other `DiskError`.
+   */
+  finishLoading(mayHaveMoved: (name: string) => boolean): void {
+    for (const name of this.#missing ?? []) if (!mayHaveMoved(name)) this.#names.add(name)
+    this.#missing = null
     if (this.#names.size === 0) return
-    const failure = catchDiskError(() => replaceFileSync(this.#disk, this.#file.path, this.#encode()))
+    const failure = catchDiskError(() => replaceFileSync(this.#world.disk, this.#file.path, this.#encode()))
     if (failure !== null && !isTransient(failure)) throw failure
   }
 
@@ -58,8 +67,8 @@ export class LostLogs {
   }
 
   add(name: string): void {
+    assert(this.#missing !== null, 'only startup finds a loss')
     this.#names.add(name)
-    if (!this.#isLoading) this.#save()
   }
 
   delete(name: string): void {
@@ -77,13 +86,14 @@ export class LostLogs {
     return Buffer.from(Array.from(this.#names, (name) => `${name}\n`).join(''))
   }
 
-  /** If the disk is full, the next change writes the file. */
   #save(): void {
     if (!this.#directory.isWritable) return
     this.#file.replace(
       () => this.#encode(),
       (error) => {
-        if (error !== null && !isTransient(error)) this.#directory.fail(error)
+        if (error === null) return
+        if (isTransient(error)) this.#world.clock.schedule(limits.checkpointRetryMs, () => this.#save())
+        else this.#directory.fail(error)
       },
     )
   }

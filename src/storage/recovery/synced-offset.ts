@@ -1,9 +1,9 @@
 /**
- * A log's synced offset: recovery's one answer to what was synced. Damage below it is corruption, and is neither truncated nor
+ * The offset up to which recovery knows a log to have been synced. Damage below it is corruption, and is neither truncated nor
  * served. Only damage above it can be a torn tail.
  *
- * It is normally the recovery point. That also vouches for the indexes, epochs and producer state, so it lags behind batches that
- * a journal or a swap has made durable, and stands still in an unusable log. A higher value is kept in the name of an empty
+ * It is normally the recovery point. The recovery point also covers the indexes, epochs and producer state, so it lags behind batches
+ * that a journal or a swap has made durable, and does not advance in an unusable log. A higher value is kept in the name of an empty
  * file, which needs no free block and follows the partition directory when that is renamed or deleted.
  *
  * The name ends in `.deleted`, so Kafka and earlier releases remove the file before they open the log. They would not lower it
@@ -83,7 +83,7 @@ function update(disk: Disk, dir: string, change: (stored: SyncedOffset) => Synce
 }
 
 /**
- * Call once the batches are synced, and before the evidence of that goes. A full disk leaves the old value, which is still
+ * Call once the batches are synced, and before the journal or the swap file that shows it is removed. A full disk leaves the old value, which is still
  * true. Throws any other `DiskError`.
  */
 export function raiseSyncedOffset(

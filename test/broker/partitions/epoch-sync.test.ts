@@ -178,7 +178,7 @@ it('takes the entry along to another log directory', async () => {
   expect(await positionAfterPowerLoss(storage)).toEqual({ epoch: 4, offset: 1 })
 })
 
-it('checkpoints no high watermark beyond the synced records, which would look like a loss after a power failure', async () => {
+it('takes a checkpointed high watermark beyond the synced records for no proof of a loss', async () => {
   const storage = await withRecords([0])
   storage.log().requestDurable()
   storage.settle()

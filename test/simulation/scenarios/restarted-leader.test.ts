@@ -1,6 +1,7 @@
 /** Which replica leads after all have crashed. Nodes 4 to 7 only keep the quorum, so that the replicas can fail in any order. */
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { EpochSync } from '../../../src/broker/partitions/epoch-sync.ts'
+import { alterReplicaLogDirs } from '../../../src/client/admin/cluster/log-dirs.ts'
 import { deleteTopics } from '../../../src/client/admin/topics.ts'
 import { LATEST, lookUpOffset } from '../../../src/client/consumer/list-offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
@@ -202,6 +203,70 @@ it.each([
     for (const id of survivors) await untilInSync(id)
     expect(await endOffset()).toBe(1)
   }
+})
+
+it('leads if the replica with the longer log hands back, because its tail is corrupt', async () => {
+  const { simulation, write, crash, startNodes, valuesOn } = await start()
+  const node = simulation.node(1)
+  await write('key', '<acked>')
+  for (const id of [2, 3]) simulation.links.cut(node.host, simulation.node(id).host)
+  const producer = new Producer(simulation.client('writer'), { acks: 1, idempotent: false })
+  for (const value of ['<unacked>', '<corrupt>']) await simulation.settled(producer.send('t', { value }))
+  await simulation.pass(50)
+  await crash(1, 2, 3)
+  simulation.links.heal()
+  await startNodes(1)
+  await simulation.settled(node.stop())
+  node.disk.corrupt(SEGMENT, node.segmentBytes('t', 0).indexOf('<corrupt>'), Buffer.from('X'))
+
+  await startNodes(1, 2)
+  await write('key', '<later>')
+  expect(valuesOn(2)).toEqual(['<acked>', '<later>'])
+})
+
+it('does not take a log that has moved to another directory for lost', async () => {
+  const { simulation, client, write, startNodes, until, untilAllInSync, log } = await start(3, {
+    settings: { 'log.dirs': '/data,/data2' },
+  })
+  const node = simulation.node(2)
+  await write('key', '<acked>')
+  await simulation.pass(6_000)
+  const path = node.disk.status(LOG) === null ? '/data' : '/data2'
+  await simulation.settled(alterReplicaLogDirs(client, [{ brokerId: 2, topic: 't', partition: 0, path }]))
+  await until(() => log().includes('Moved partition t-0'))
+  node.kill()
+  await startNodes(2)
+  await untilAllInSync()
+
+  for (const each of simulation.nodes) each.kill()
+  await startNodes(1, 2)
+  await write('key', '<later>')
+  expect(log()).not.toContain('has lost records')
+})
+
+it('passes an unclean election on to the replica that is ahead, which then accepts its loss too', async () => {
+  const { simulation, write, crash, startNodes, valuesOn } = await start(7, {
+    configs: { 'flush.ms': '3600000' },
+  })
+  await crash(3)
+  for (const value of ['<first>', '<second>', '<third>']) await write('key', value)
+  await simulation.pass(6_000)
+  await crash(2)
+  await crash(1)
+  // What a power cut may leave of the unsynced records.
+  for (const [id, value] of [
+    [1, '<second>'],
+    [2, '<third>'],
+  ] as const) {
+    const node = simulation.node(id)
+    const file = node.disk.open(SEGMENT, 'read-write')
+    file.truncateSync(node.segmentBytes('t', 0).indexOf(value))
+    file.close()
+  }
+
+  await startNodes(1, 2)
+  await write('key', '<later>')
+  expect(valuesOn(1)).toEqual(['<first>', '<second>', '<later>'])
 })
 
 it.each(['new', 'recreated'])(

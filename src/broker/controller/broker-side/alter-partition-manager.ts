@@ -160,15 +160,17 @@ export class AlterPartitionManager implements PartitionController {
       brokerEpoch: this.#dependencies.brokerEpoch(),
       topics: [...Map.groupBy(batch, ({ topicId }) => topicId)].map(([topicId, ofTopic]) => ({
         topicId,
-        partitions: ofTopic.map(({ partition, leaderEpoch, partitionEpoch, isr, lost, isHandOver }) => ({
-          partitionIndex: partition,
-          leaderEpoch,
-          newIsr: [],
-          newIsrWithEpochs: isr,
-          leaderRecoveryState: 0,
-          partitionEpoch,
-          _unknownTaggedFields: isHandOver ? [HAND_OVER] : writeLostReplicas(lost),
-        })),
+        partitions: ofTopic.map(
+          ({ partition, leaderEpoch, partitionEpoch, isr, lost, isHandOver, leaderRecoveryState = 0 }) => ({
+            partitionIndex: partition,
+            leaderEpoch,
+            newIsr: [],
+            newIsrWithEpochs: isr,
+            leaderRecoveryState,
+            partitionEpoch,
+            _unknownTaggedFields: isHandOver ? [HAND_OVER] : writeLostReplicas(lost),
+          }),
+        ),
       })),
     }
   }
