@@ -27,6 +27,7 @@ const response = (changes = {}) => ({
   leaders: [],
   transactions: [],
   corruptions: [],
+  replicaFindings: [],
   hasAllTransactions: true,
   partitionEvents: [],
   groupEvents: [],
