@@ -35,6 +35,7 @@ export interface Election {
 const STEP_MS_MAX = 2 * limits.isrTickMs
 
 export class Candidacy {
+  readonly onEnded: () => void
   readonly #nodeId: number
   readonly #loss: LogLoss
   readonly #events: Log
@@ -47,7 +48,8 @@ export class Candidacy {
   #waitedMs = 0
   #wait: LeaderWait | null = null
 
-  constructor(nodeId: number, loss: LogLoss, events: Log) {
+  constructor(nodeId: number, loss: LogLoss, events: Log, onEnded: () => void) {
+    this.onEnded = onEnded
     this.#nodeId = nodeId
     this.#loss = loss
     this.#events = events

@@ -1,4 +1,6 @@
 /** One partition's outstanding requests to the controller: its pending ISR proposal and its resignation. */
+import type { Verdict } from '../../coordination/replication/leader-candidacy.ts'
+import type { LeaderPartition } from '../../coordination/replication/partition-leader.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { IsrProposal, PartitionController } from './partition-controller.ts'
 
@@ -34,6 +36,23 @@ export class ControllerRequests {
     }
     this.#pending = proposal
     this.#controller.proposeIsr(proposal)
+  }
+
+  /** Proposes an ISR of only the successor, which makes the controller elect it. */
+  handOver(
+    { leaderEpoch, partitionEpoch, leaderRecoveryState }: LeaderPartition,
+    { successor, staysElectable }: Extract<Verdict, { kind: 'hand-over' }>,
+    brokerEpochs: ReadonlyMap<number, bigint>,
+  ): void {
+    const isr = [{ brokerId: successor, brokerEpoch: brokerEpochs.get(successor) ?? -1n }]
+    this.proposeIsr({
+      leaderEpoch,
+      partitionEpoch,
+      leaderRecoveryState,
+      isr,
+      lost: [],
+      isHandOver: staysElectable,
+    })
   }
 
   /** A new partition epoch either contains the pending proposal or fences it. */

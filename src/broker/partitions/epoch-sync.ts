@@ -7,6 +7,7 @@ import {
   type SyncedEpoch,
   syncedEpochAt,
   syncedEpochBelow,
+  unsyncedOffset,
 } from '../../coordination/replication/log-position.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 
@@ -68,6 +69,15 @@ export class EpochSync {
     const log = this.#log
     if (log.logEndOffset === 0 || this.#pending?.epoch === leaderEpoch || this.hasSynced(leaderEpoch)) return
     this.#write(syncedEpochAt(log, { epoch: leaderEpoch, offset: log.logEndOffset }))
+  }
+
+  /** Stores the leader's own epoch if necessary. Returns the offset that its log counts towards the high watermark. */
+  syncAsLeader(leaderEpoch: number, epochStartOffset: number): number {
+    const { persistedOffset, logStartOffset, logEndOffset } = this.#log
+    if (persistedOffset > epochStartOffset || this.hasSynced(leaderEpoch)) return persistedOffset
+    // A record of this epoch gives the log its position without a stored synced epoch.
+    if (logEndOffset === epochStartOffset) this.sync(leaderEpoch)
+    return unsyncedOffset(persistedOffset, logStartOffset, epochStartOffset)
   }
 
   /** Calls `proceed` once a truncation to `offset` can no longer lower the log's epoch. */

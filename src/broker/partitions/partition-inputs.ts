@@ -21,7 +21,6 @@ export interface PartitionOptions<Self> {
   readonly nowMs: number
   /** Set for a log that existed before this process. */
   readonly candidacy?: Candidacy | null
-  readonly onCandidacyEnded?: () => void
   readonly syncedEpochs?: SyncedEpochStore
   /** Keeps the log as a stray directory and replaces this partition with an empty one. */
   readonly moveToStray?: (partition: Self, hasCommitted: boolean) => void

@@ -409,6 +409,7 @@ export class PartitionRegistry {
     }
 
     this.#unplaced.delete(key)
+    const forgetLoss = (): void => this.#store.forgetLoss(topicName, index)
     const partition = new Partition(log, {
       nodeId: this.#nodeId,
       topicId,
@@ -417,8 +418,9 @@ export class PartitionRegistry {
       brokerEpochs: this.#brokerEpochs,
       controller: this.#cluster.controller,
       nowMs: this.#clock.monotonicMs(),
-      candidacy: existed ? new Candidacy(this.#nodeId, this.#store.lossOf(log), this.#events) : null,
-      onCandidacyEnded: () => this.#store.forgetLoss(topicName, index),
+      candidacy: existed
+        ? new Candidacy(this.#nodeId, this.#store.lossOf(log), this.#events, forgetLoss)
+        : null,
       syncedEpochs: this.#syncedEpochs,
       moveToStray: (replaced, hasCommitted) => this.#moveToStray(replaced, hasCommitted),
       hosts: () => this.#hosts,

@@ -66,7 +66,6 @@ export class Partition implements LogListener {
   #isTruncating = false
   /** Set from a restart until this replica has led or caught up. */
   #candidacy: Candidacy | null
-  readonly #onCandidacyEnded: (() => void) | undefined
   readonly #moveToStray: PartitionOptions<Partition>['moveToStray']
   readonly #impairments: () => Impairments
   readonly #isRestoring: (() => boolean) | undefined
@@ -89,7 +88,6 @@ export class Partition implements LogListener {
     this.#settings = options.settings
     this.#brokerEpochs = options.brokerEpochs
     this.#candidacy = options.candidacy ?? null
-    this.#onCandidacyEnded = options.onCandidacyEnded
     this.epochSync = new EpochSync(options.syncedEpochs ?? noSyncedEpochs, log, () => this.#onEpochSynced())
     this.#moveToStray = options.moveToStray
     this.#impairments = options.impairments ?? (() => NO_IMPAIRMENTS)
@@ -281,12 +279,15 @@ export class Partition implements LogListener {
 
   /** The caller has already validated the fetch's epoch and offset against this log. */
   onFollowerFetched(fetched: FollowerFetched): void {
-    const { replica, brokerEpoch, logEndOffset, logStartOffset, nowMs, sequence } = fetched
+    const { replica, brokerEpoch, persistedOffset, logEndOffset, logStartOffset, nowMs, sequence } = fetched
+    const epochStartOffset = this.#leader?.epochStartOffset ?? 0
     const fetch: LeaderEvent = {
       type: 'follower-fetched',
       replica,
       brokerEpoch,
-      fetchOffset: this.#countedOffset(fetched, fetched.awaitsEpochSync !== true),
+      fetchOffset: fetched.awaitsEpochSync
+        ? unsyncedOffset(persistedOffset, logStartOffset, epochStartOffset)
+        : persistedOffset,
       logEndOffset,
       nowMs,
       isLogCorrupt: this.#log.corruption !== null,
@@ -307,9 +308,8 @@ export class Partition implements LogListener {
 
   /** Call when the log has everything that the leader has committed, or this replica is about to lead. */
   endCandidacy(): void {
-    if (this.#candidacy === null) return
+    this.#candidacy?.onEnded()
     this.#candidacy = null
-    this.#onCandidacyEnded?.()
   }
 
   /**
@@ -549,17 +549,7 @@ export class Partition implements LogListener {
       nowMs,
     })
     if (verdict.kind === 'lead') this.endCandidacy()
-    if (verdict.kind === 'hand-over') {
-      const { successor, staysElectable } = verdict
-      this.#requests.proposeIsr({
-        leaderEpoch: this.leaderEpoch,
-        partitionEpoch: this.#assigned.partitionEpoch,
-        isr: [{ brokerId: successor, brokerEpoch: this.#brokerEpochs.get(successor) ?? -1n }],
-        lost: [],
-        isHandOver: staysElectable,
-        leaderRecoveryState: this.#assigned.leaderRecoveryState,
-      })
-    }
+    if (verdict.kind === 'hand-over') this.#requests.handOver(this.#assigned, verdict, this.#brokerEpochs)
     return verdict.kind === 'lead'
   }
 
@@ -592,17 +582,8 @@ export class Partition implements LogListener {
   }
 
   #countOwnLog({ epochStartOffset }: PartitionLeader): void {
-    const log = this.#log
-    const isSynced = log.persistedOffset > epochStartOffset || this.epochSync.hasSynced(this.leaderEpoch)
-    // A record of this epoch gives the log its position without a stored synced epoch.
-    if (!isSynced && log.logEndOffset === epochStartOffset) this.epochSync.sync(this.leaderEpoch)
-    this.#receive({ type: 'persisted', endOffset: this.#countedOffset(log, isSynced) })
-  }
-
-  /** What a replica's log counts towards the high watermark. */
-  #countedOffset(log: Pick<PartitionLog, 'persistedOffset' | 'logStartOffset'>, isSynced: boolean): number {
-    if (isSynced || this.#leader === null) return log.persistedOffset
-    return unsyncedOffset(log.persistedOffset, log.logStartOffset, this.#leader.epochStartOffset)
+    const endOffset = this.epochSync.syncAsLeader(this.leaderEpoch, epochStartOffset)
+    this.#receive({ type: 'persisted', endOffset })
   }
 
   #onEpochSynced(): void {
