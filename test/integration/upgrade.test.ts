@@ -282,13 +282,16 @@ it(
 it(
   `serves with two nodes after a crash of all, and stores synced epochs only once no node can run ${FOURTH_RELEASE}`,
   async () => {
-    const { cluster, load, restart, expectEverything } = await loadedRelease(FOURTH_RELEASE)
+    const { cluster, kafka, load, restart, expectEverything } = await loadedRelease(FOURTH_RELEASE)
     const storesEpochs = () =>
       [1, 2, 3].some((node) => readdirSync(cluster.dataDirectory(node)).includes('synced-epoch-checkpoint'))
     for (const node of [1, 2, 3]) await restart(node, 'checkout')
+    await commitTransaction(kafka, 'before')
+    // kafkajs gives up while no broker is reachable.
+    await load.stop()
     await Promise.all([1, 2, 3].map((node) => cluster.kill(node)))
     await Promise.all([1, 2].map((node) => cluster.startNode(node)))
-    await load.advance()
+    await vi.waitFor(() => commitTransaction(kafka, 'on two nodes'), WAIT)
     await cluster.startNode(3)
     expect(storesEpochs()).toBe(false)
 
@@ -300,9 +303,10 @@ it(
       async () => expect((await sluice(cluster, 'cluster health')).text).toMatch(/^Healthy/),
       WAIT,
     )
-    await restart(1, 'checkout')
-    expect(storesEpochs()).toBe(true)
-    await expectEverything([])
+    await cluster.kill(1, 'SIGTERM')
+    await cluster.startNode(1)
+    await vi.waitUntil(storesEpochs, WAIT)
+    await expectEverything(['before', 'on two nodes'])
   },
   TEST_MS,
 )
