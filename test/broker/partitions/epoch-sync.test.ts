@@ -1,5 +1,5 @@
 /** A replica's synced epoch, on a disk that loses what was not synced. */
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { PartitionLogStore } from '../../../src/broker/node/partition-log-store.ts'
 import { EpochSync } from '../../../src/broker/partitions/epoch-sync.ts'
 import { readLogSummary, writeLogSummary } from '../../../src/broker/partitions/legacy-log-summary.ts'
@@ -56,6 +56,18 @@ it('counts as synced only once the entry and the records before it survive a pow
   expect(sync.hasSynced(4)).toBe(false)
   storage.settle()
   expect([sync.hasSynced(4), sync.hasSynced(5)]).toEqual([true, false])
+  expect(await positionAfterPowerLoss(storage)).toEqual({ epoch: 4, offset: 2 })
+})
+
+it('stores an entry that still waited for a log that was replaced', async () => {
+  const storage = await withRecords([0, 1])
+  const sync = syncOf(storage)
+  vi.spyOn(storage.log(), 'whenDurable').mockImplementationOnce(() => {})
+  sync.sync(4)
+  storage.settle()
+  expect(sync.hasSynced(4)).toBe(false)
+  sync.onLogReplaced(storage.log())
+  storage.settle()
   expect(await positionAfterPowerLoss(storage)).toEqual({ epoch: 4, offset: 2 })
 })
 
