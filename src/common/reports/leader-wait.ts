@@ -1,4 +1,4 @@
-/** The wait of a restarted leader and the records that it may end without, in the words that the log, health, `explain` and the console share. */
+/** The texts about a waiting leader and about records that are kept aside. The log, health, `explain` and the console share them. */
 
 export interface LeaderWait {
   /** The brokers whose logs it waits to compare with its own. */

@@ -8,7 +8,7 @@ export const healthLimits = {
   settleMs: 500,
   /** With the longest topic names, this many corrupt ranges still fit a config value. */
   reportedCorruptionsMax: 50,
-  /** The same for the partitions that an impairment lists. */
+  /** The most partitions that one impairment lists, so that it fits a config value. */
   reportedPartitionsMax: 100,
   /** A stall counts only if it is this many times as long as the recent disk delays of the other brokers. */
   outlierFactor: 4,

@@ -176,7 +176,7 @@ export function findMaxTimestamp(log: SearchedLog, done: LookupCallback): void {
     )
 }
 
-/** The same in the segment that has the log start offset, for timestamps above `floorMs`. Its index may name a deleted record. */
+/** Finds the max timestamp above `floorMs` in the segment with the log start offset, whose index may name a deleted record. */
 function findMaxInPartial(log: SearchedLog, segment: Segment, floorMs: number, done: LookupCallback): void {
   const { state, logStartOffset } = log
   const endOffset = state.segments.nextBaseOffset(segment) ?? state.writtenOffset
