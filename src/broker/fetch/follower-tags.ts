@@ -1,6 +1,6 @@
 /** The tagged fields that Sluice adds to a follower's Fetch and to its response. */
 
-import type { UnknownTaggedField } from '../../protocol/schema/field.ts'
+import { hasTag, type UnknownTaggedField } from '../../protocol/schema/field.ts'
 import { readTaggedInt64, writeTaggedInt64 } from '../../protocol/tagged-int64.ts'
 import type { PurgeMark } from '../../storage/log/log-state.ts'
 import type { ProducerEntry } from '../../storage/producers/producer-entry.ts'
@@ -26,7 +26,7 @@ export function readFetchSequence(fields: readonly UnknownTaggedField[] | undefi
 export const ACCEPTS_PUSHES: UnknownTaggedField = { tag: 10_002, data: Buffer.alloc(0) }
 
 export function acceptsPushes(fields: readonly UnknownTaggedField[] | undefined): boolean {
-  return fields?.some(({ tag }) => tag === ACCEPTS_PUSHES.tag) === true
+  return hasTag(fields, ACCEPTS_PUSHES.tag)
 }
 
 /**
@@ -79,7 +79,7 @@ export function readPurgeMark(fields: readonly UnknownTaggedField[] | undefined)
 export const EPOCH_REACHED: UnknownTaggedField = { tag: 10_003, data: Buffer.alloc(0) }
 
 export function hasReachedEpoch(fields: readonly UnknownTaggedField[] | undefined): boolean {
-  return fields?.some(({ tag }) => tag === EPOCH_REACHED.tag) === true
+  return hasTag(fields, EPOCH_REACHED.tag)
 }
 
 const RESTART_TAG = 10_002

@@ -4,14 +4,14 @@ import { markReassignments } from '../../coordination/balancer/manual-assignment
 import { decideAlterPartitionReassignments } from '../../coordination/metadata/decide/alter-partition-reassignments.ts'
 import { computedAssignmentTag } from '../../protocol/extensions/index.ts'
 import { alterPartitionReassignments } from '../../protocol/messages/alter-partition-reassignments.ts'
+import { hasTag } from '../../protocol/schema/field.ts'
 import { decisionCommand } from '../controller/commands/command.ts'
 import { needsCluster } from './common/access.ts'
 import { serveByController } from './common/handler.ts'
 
 export const alterPartitionReassignmentsCommand = decisionCommand(alterPartitionReassignments, {
   decide(image, request, { node }) {
-    const isComputed =
-      request._unknownTaggedFields?.some(({ tag }) => tag === computedAssignmentTag.tag) === true
+    const isComputed = hasTag(request._unknownTaggedFields, computedAssignmentTag.tag)
     return markReassignments(
       image,
       request,

@@ -4,7 +4,7 @@
  */
 import type { LogReport } from '../../coordination/replication/leader-candidacy.ts'
 import type { LogPosition } from '../../coordination/replication/log-position.ts'
-import type { UnknownTaggedField } from '../../protocol/schema/field.ts'
+import { hasTag, type UnknownTaggedField } from '../../protocol/schema/field.ts'
 
 const TAG = 10_003
 /** An int32 epoch and an int64 offset. */
@@ -19,7 +19,7 @@ export function writeLogReport({ position, committed }: LogReport): UnknownTagge
 }
 
 export function hasLogReport(fields: readonly UnknownTaggedField[] | undefined): boolean {
-  return fields?.some(({ tag }) => tag === TAG) === true
+  return hasTag(fields, TAG)
 }
 
 /** Returns null if there is no report, or a short one. A later release may append to it. */

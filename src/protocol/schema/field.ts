@@ -12,6 +12,10 @@ export interface UnknownTaggedField {
   readonly data: Buffer
 }
 
+export function hasTag(fields: readonly UnknownTaggedField[] | undefined, wanted: number): boolean {
+  return fields?.some(({ tag }) => tag === wanted) === true
+}
+
 export interface FieldOptions<T> {
   /** The first version with this field. Defaults to the message's first version. */
   readonly since?: number

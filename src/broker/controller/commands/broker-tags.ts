@@ -8,6 +8,7 @@ import { compile, encodeToBuffer } from '../../../protocol/codec/compile.ts'
 import { corruptionFields } from '../../../protocol/extensions/verification.ts'
 import {
   array,
+  hasTag,
   int32,
   string,
   struct,
@@ -99,7 +100,7 @@ export function readLostReplicas(fields: readonly UnknownTaggedField[] | undefin
 export const HAND_OVER: UnknownTaggedField = { tag: 10_002, data: Buffer.alloc(0) }
 
 export function isHandOver(fields: readonly UnknownTaggedField[] | undefined): boolean {
-  return fields?.some(({ tag }) => tag === HAND_OVER.tag) === true
+  return hasTag(fields, HAND_OVER.tag)
 }
 
 const RELAXED_FLUSH_TAG = 10_001
@@ -118,5 +119,5 @@ export function writeRelaxedFlush(statics: ConfigLookup): readonly UnknownTagged
 }
 
 export function readRelaxedFlush(fields: readonly UnknownTaggedField[] | undefined): boolean {
-  return fields?.some(({ tag }) => tag === RELAXED_FLUSH_TAG) === true
+  return hasTag(fields, RELAXED_FLUSH_TAG)
 }

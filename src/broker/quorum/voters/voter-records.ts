@@ -5,10 +5,12 @@
  * An unknown directory id is written as the zero UUID, which matches any directory. The leader rewrites the
  * set once it knows the id.
  */
+
 import { type ClusterHistory, decodeHistory, encodeHistory } from '../../../coordination/cluster-history.ts'
 import type { Voter } from '../../../coordination/raft/message.ts'
 import type { ControlRecordInput } from '../../../protocol/records/control.ts'
 import type { VotersRecord } from '../../../protocol/records/control-schemas.ts'
+import { hasTag } from '../../../protocol/schema/field.ts'
 
 /** The `kraft.version` in which a voter is identified by node id and directory id (KIP-853). */
 export const KRAFT_VERSION = 1
@@ -56,7 +58,7 @@ export function votersRecords(
 
 /** Whether the record removes a voter only because it lost its disk. */
 export function isRenewal({ _unknownTaggedFields: fields }: VotersRecord): boolean {
-  return fields?.some(({ tag }) => tag === RENEWAL_TAG) === true
+  return hasTag(fields, RENEWAL_TAG)
 }
 
 export function historyOfRecord({ _unknownTaggedFields: fields }: VotersRecord): ClusterHistory | null {
