@@ -12,6 +12,7 @@ import { startConsole } from '../../../src/services/console/console.ts'
 import { startRegistry } from '../../../src/services/registry/registry.ts'
 import { startRestProxy } from '../../../src/services/rest/rest.ts'
 import { sqlService } from '../../../src/services/sql/sql.ts'
+import { until } from '../../support/wait.ts'
 import { consoleClient } from '../console/support.ts'
 import { lowerLimits } from '../limits.ts'
 import { basic, httpClient, serviceContext } from '../support.ts'
@@ -155,7 +156,18 @@ describe('logins', () => {
     const response = await fetch(service.url + path, { method, headers, body })
     expect(response.status).toBe(200)
 
-    const ended = expect(response.text()).rejects.toThrow('terminated')
+    // A stream that still has to open a connection is refused there, and ends with an error event instead.
+    const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
+    let text = ''
+    const readToEnd = async () => {
+      for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) text += chunk.value
+    }
+    const ended = expect(readToEnd()).rejects.toThrow('terminated')
+    await until('the stream has a record', 20_000, async () => {
+      await platform.producer.send('tailed', { value: 'tailed record' })
+      return /tailed record|dGFpbGVkIHJlY29yZA/.test(text)
+    })
+
     await user.delete()
     await ended
   })
