@@ -1,8 +1,9 @@
 /** The assigned partitions, and the accounting of their prefetched data. */
 import { partitionName } from '../group/partitions.ts'
 import type { TopicPartition } from '../types.ts'
+import type { ConsumerRecord } from './consumer-record.ts'
 import { PartitionState, type SeekTarget } from './partition-state.ts'
-import type { Position, RecordSet } from './record-set.ts'
+import { DECODE_BYTES_MAX, type DecodedRecords, type Position, type RecordSet } from './record-set.ts'
 
 export interface AssignmentListener {
   /** A partition has records or an error for the application. */
@@ -102,6 +103,27 @@ export class Assignment {
     this.#account(state, records.sizeBytes)
     if (state.isPaused) this.#limitPaused(state)
     else this.offer(state)
+  }
+
+  /**
+   * Decodes about `recordsMin` buffered records, or returns null if nothing is buffered. They may come from many small responses.
+   * With one response per poll, a consumer that commits after each poll would never catch up with such a producer.
+   */
+  decode(state: PartitionState, recordsMin: number): DecodedRecords | null {
+    let decoded: DecodedRecords | null = null
+    let bytesLeft = DECODE_BYTES_MAX
+    for (let [set] = state.buffer; set !== undefined; [set] = state.buffer) {
+      const earlier: ConsumerRecord[] = decoded?.records ?? []
+      const more = set.decode(recordsMin - earlier.length, bytesLeft)
+      if (decoded === null || set.compression !== 'none') state.compression = set.compression
+      decoded = earlier.length === 0 ? more : { ...more, records: earlier.concat(more.records) }
+      bytesLeft -= set.decodedBytes
+      if (!set.isExhausted) break
+
+      this.shift(state)
+      if (decoded.records.length >= recordsMin || bytesLeft <= 0) break
+    }
+    return decoded
   }
 
   /** Frees the first record set, which has been decoded. */

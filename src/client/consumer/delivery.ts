@@ -205,11 +205,8 @@ export class Delivery {
         state.advance(state.decoded, 0)
         state.finish()
       }
-      const [records] = state.buffer
-      if (records === undefined) break
-      const decoded = records.decode(config.maxPollRecords)
-      state.compression = records.compression
-      if (records.isExhausted) assignment.shift(state)
+      const decoded = assignment.decode(state, config.maxPollRecords)
+      if (decoded === null) break
       const using = this.topicSerializers.get(state.topic) ?? this.#defaultSerializers
       const result = deserialize(decoded, state.topic, using, config.onDecodeError)
       if (result instanceof Promise) void this.#awaitDecoded(state, result)

@@ -52,7 +52,7 @@ const PREFIX_BYTES = 17
 /** Of the attributes of a legacy message, which follow the magic byte. */
 const LEGACY_CODEC_MASK = 7
 /** `decode` starts no further batch after this much uncompressed data. */
-const DECODE_BYTES_MAX = 1024 * 1024
+export const DECODE_BYTES_MAX = 1024 * 1024
 
 export class RecordSet {
   /** The position after the last complete batch. It comes from headers whose checksums are not yet verified. */
@@ -61,6 +61,8 @@ export class RecordSet {
   readonly sizeBytes: number
   /** The codec of the last compressed batch that `decode` has returned records of. */
   compression: CompressionCodec = 'none'
+  /** The uncompressed size of what the last `decode` has read. */
+  decodedBytes = 0
   readonly #source: TopicPartition
   /** Sorted by descending first offset. */
   readonly #aborted: AbortedTransaction[]
@@ -117,14 +119,16 @@ export class RecordSet {
     const records: ConsumerRecord[] = []
     const bytes = this.#bytes
     let error: PartitionError | null = null
-    for (let decodedBytes = 0; !this.isExhausted; ) {
+    this.decodedBytes = 0
+    while (!this.isExhausted) {
       const at = this.#at
       const count = records.length
       try {
         if (!hasPlausibleSize(bytes, at)) throw new Error(`invalid size ${batchSizeBytes(bytes, at)}`)
         const isLegacy = magicOf(bytes, at) !== MAGIC
-        if ((count >= recordsMin || decodedBytes >= bytesMax) && (isLegacy || !isControl(bytes, at))) break
-        decodedBytes += isLegacy ? this.#decodeLegacy(records) : this.#decodeBatch(records)
+        const hasEnough = count >= recordsMin || this.decodedBytes >= bytesMax
+        if (hasEnough && (isLegacy || !isControl(bytes, at))) break
+        this.decodedBytes += isLegacy ? this.#decodeLegacy(records) : this.#decodeBatch(records)
       } catch (cause) {
         records.length = count
         const problem = `corrupt record batch: ${messageOf(cause)}`

@@ -1,6 +1,6 @@
 /** Fetch loops, sessions, prefetch limits, resets and metadata changes. */
 
-import { expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { requestElections } from '../../../src/client/admin/cluster/cluster.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
@@ -309,4 +309,30 @@ it('reads stable offsets, and does not take a partition error for a missing offs
   })
   expect(await drain(consumer({ ...GROUP, isolation: 'read_uncommitted' }))).toEqual(['not read'])
   expect(requests.map(({ body }) => body.requireStable)).toEqual([true, true])
+})
+
+describe('a poll', () => {
+  /** Each value arrives in a response of its own, while the application is busy. */
+  async function bufferOneByOne(values, options, batch) {
+    const { world, write, consumer } = await start({ values: ['first'] })
+    const reader = consumer({ offsetReset: 'earliest', ...options })
+    reader.assign([FIRST])
+    const poll = async () => (await world.settled(reader.poll({ timeoutMs: 1_000 })))[0].records.length
+    expect(await poll()).toBe(1)
+    for (const value of values) {
+      await write([value], 0, batch)
+      await world.advance(100)
+    }
+    return poll
+  }
+
+  it('returns the records of many small responses together', async () => {
+    const poll = await bufferOneByOne([...'abcdefg'], { maxPollRecords: 5 })
+    expect([await poll(), await poll()]).toEqual([5, 2])
+  })
+
+  it('decompresses about 1 MiB of them at once', async () => {
+    const poll = await bufferOneByOne(Array(5).fill('x'.repeat(400_000)), {}, { compression: 'gzip' })
+    expect([await poll(), await poll()]).toEqual([3, 2])
+  })
 })
