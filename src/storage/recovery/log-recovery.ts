@@ -398,14 +398,18 @@ function findEnd(state: LogState): LogEnd {
     return { offset: active.baseOffset, lastEpoch, lastBaseOffset, corruption: null }
 
   const { position } = verifiedFloor(state, active, Number.POSITIVE_INFINITY)
+  let maxTimestampMs = -1
   const scanned = scanBatches(active, state.environment.buffers, position, (info) => {
     lastEpoch = info.leaderEpoch
     lastBaseOffset = info.baseOffset
+    maxTimestampMs = Math.max(maxTimestampMs, info.maxTimestampMs)
     return true
   })
   const fault = corruptionFoundBy(scanned, active)
-  const isIndexWrong = fault === null && position !== (active.offsetIndex.last?.position ?? 0)
-  if (isIndexWrong) rebuildIndexes(state, active)
+  // A copy of a running node's files lacks the index entries that were still buffered, even beside a clean shutdown marker.
+  const isIndexWrong =
+    position !== (active.offsetIndex.last?.position ?? 0) || maxTimestampMs > active.maxTimestampMs
+  if (fault === null && isIndexWrong) rebuildIndexes(state, active)
   return {
     offset: scanned.nextOffset,
     lastEpoch,

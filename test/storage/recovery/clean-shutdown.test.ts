@@ -301,3 +301,27 @@ it('a checkpoint in flight does not prevent a clean shutdown', async () => {
     expect([slowMs, (await world.start()).wasClean]).toEqual([slowMs, true])
   }
 })
+
+it('indexes the latest batch of a copy that was taken while its time index lagged', async () => {
+  const world = await ManagedWorld.started()
+  const log = world.create()
+  const appendAt = (timestampMs: number) =>
+    world
+      .log()
+      .append(testBatch({ baseTimestamp: timestampMs }), {
+        origin: 'client',
+        leaderEpoch: 0,
+        nowMs: timestampMs,
+      })
+  const path = `${log.state.dir}/00000000000000000000.timeindex`
+  appendAt(1_000)
+  await world.stop()
+  const laggingBytes = world.disk.status(path).sizeBytes
+  await world.start()
+  appendAt(2_000)
+  await world.stop()
+
+  world.disk.open(path, 'read-write').truncateSync(laggingBytes)
+  expect((await world.start()).wasClean).toBe(true)
+  expect(world.log().state.segments.active.maxTimestampMs).toBe(2_000)
+})
