@@ -67,6 +67,7 @@ describe('a truncation below the recovery point', () => {
     const world = await checkpointedLog()
     await world.stop()
     await world.start()
+    world.log().closeFiles()
     world.disk.fault = (operation, path) => (operation === 'open' && path.includes('/t-0/') ? 'EMFILE' : null)
     let isDone = false
     const done = (): void => {

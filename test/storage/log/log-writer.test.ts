@@ -194,6 +194,7 @@ describe('writing to a log', () => {
     append(0)
     await world.stop()
     await world.start()
+    world.log().closeFiles()
     world.disk.fault = (operation) => (operation === 'open' ? 'EMFILE' : null)
     expect(append(1)).toMatchObject({ ok: false, errorCode: 56 })
     world.disk.fault = () => null
