@@ -202,7 +202,7 @@ class SegmentCheck {
   /** The position of the batch that ends at `to`, if the lengths lead there. */
   *#lastFramedPosition(from: number, to: number): Reading<number | null> {
     let position = from
-    for (let attempt = 0; attempt < FRAMING_ATTEMPTS_MAX; attempt++) {
+    for (let attempt = 0; attempt < FRAMING_ATTEMPTS_MAX && position < to; attempt++) {
       const header = yield* this.#headerAt(position)
       if (header === null || batchSizeBytes(header, 0) < BATCH_HEADER_BYTES) return null
       if (position + batchSizeBytes(header, 0) === to) return position
@@ -257,7 +257,8 @@ class SegmentCheck {
       if (candidate === limit) break
       candidate = yield* this.#search(candidate + 1, limit)
     }
-    if (byLengths !== null) return byLengths
+    // If the lengths of the valid batches in between lead there too, the wrong length has skipped them.
+    if (byLengths !== null && (yield* this.#lastFramedPosition(first, byLengths)) === null) return byLengths
 
     // Zeros at the end are what a power failure leaves, and no evidence against the batches before them.
     const isBlankTail =

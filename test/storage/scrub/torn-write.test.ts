@@ -31,3 +31,18 @@ it('a torn write is not taken for a corrupt range that was truncated', () => {
   replica.restart('crashed', () => replica.corrupt(5 * SIZE, Buffer.alloc(2 * SIZE)))
   expect([replica.log.corruption, replica.log.logEndOffset]).toEqual([null, 5])
 })
+
+it('keeps the synced batches that a foreign length happens to skip', () => {
+  const replica = new Replica(BATCHES.slice(0, 3))
+  replica.restart('checkpointed')
+  for (const batch of BATCHES.slice(3, 5)) replica.append(batch)
+  replica.world.die()
+  // Its length leads to the last batch.
+  const foreign = Array.from({ length: 4 * SIZE }, (_, valueBytes) => batchAt(90, 1, {}, valueBytes)).find(
+    ({ length }) => length === 4 * SIZE,
+  )
+  replica.corrupt(0, foreign.subarray(0, 3 * SIZE))
+
+  const log = replica.world.open({ recoveryPoint: 3 })
+  expect([corruptOffsets(log), log.logEndOffset]).toEqual([[[0, 3]], 5])
+})
