@@ -20,7 +20,7 @@ import { UNPOOLED_MEMORY } from '../../../storage/log/append/append-outcome.ts'
 import type { VerificationGuard } from '../../../storage/producers/transaction-verification.ts'
 import type { Partition } from '../../partitions/partition.ts'
 import { appendMarker, type Marker } from '../../partitions/transaction-markers.ts'
-import { loadState } from './loader.ts'
+import { type LoadResult, loadState } from './loader.ts'
 import { buildBatches, encodeWithin } from './record-batches.ts'
 import type { CoordinatorTypes, Effect, EffectHost, StateMachine, TimerChange } from './state-machine.ts'
 
@@ -388,8 +388,9 @@ export class Coordinator<T extends CoordinatorTypes> {
     const { log, index: partition } = this.#partition
     const { name } = this.#machine
     const startMs = world.clock.monotonicMs()
-    loadState(log, world.clock, this.#machine, (loaded) => {
-      if (loadId !== this.#loadId) return
+    const isCurrent = (): boolean => loadId === this.#loadId
+    const onLoaded = (loaded: LoadResult<T['state']>): void => {
+      if (!isCurrent()) return
       if (!loaded.ok && log !== this.#partition.log) {
         // The replica moved to another log directory during the load, which closed the old log.
         this.#load(timerDelayMsMin)
@@ -412,7 +413,8 @@ export class Coordinator<T extends CoordinatorTypes> {
       this.#phase = 'serving'
       this.#loadTimeMs = world.clock.monotonicMs() - startMs
       this.#updateTimers(this.#machine.timersAfterLoad(this.#state), timerDelayMsMin)
-    })
+    }
+    loadState(log, world.clock, this.#machine, onLoaded, isCurrent)
   }
 
   #scheduleLoadRetry(): void {

@@ -20,6 +20,7 @@ class Loader<State> {
   readonly #clock: Clock
   readonly #replay: BatchReplay<State>
   readonly #done: (result: LoadResult<State>) => void
+  readonly #isWanted: () => boolean
   #offset: number
 
   constructor(
@@ -27,15 +28,18 @@ class Loader<State> {
     clock: Clock,
     replayer: Replayer<State>,
     done: (result: LoadResult<State>) => void,
+    isWanted: () => boolean,
   ) {
     this.#log = log
     this.#clock = clock
     this.#replay = new BatchReplay(replayer)
     this.#done = done
+    this.#isWanted = isWanted
     this.#offset = log.logStartOffset
   }
 
   step(): void {
+    if (!this.#isWanted()) return
     const { corruption, isOffline } = this.#log
     if (corruption !== null || isOffline) {
       const reason = corruption?.reason ?? 'the log directory is offline'
@@ -77,12 +81,13 @@ class Loader<State> {
   }
 }
 
-/** Replays the whole log and calls `done` once. */
+/** Replays the whole log and calls `done` once. When `isWanted` returns false, it stops before the next chunk without a result. */
 export function loadState<State>(
   log: PartitionLog,
   clock: Clock,
   replayer: Replayer<State>,
   done: (result: LoadResult<State>) => void,
+  isWanted: () => boolean = () => true,
 ): void {
-  new Loader(log, clock, replayer, done).step()
+  new Loader(log, clock, replayer, done, isWanted).step()
 }

@@ -1,11 +1,12 @@
 /** The coordinator runtime hosting a toy state machine: a sum that resets one second after the last addition. */
-import { beforeEach, expect, it } from 'vitest'
+import { beforeEach, expect, it, vi } from 'vitest'
 import { Coordinator } from '../../../../src/broker/coordinators/runtime/coordinator.ts'
 import type { Decision, StateMachine } from '../../../../src/broker/coordinators/runtime/state-machine.ts'
 import type { Partition } from '../../../../src/broker/partitions/partition.ts'
 import { errorCode } from '../../../../src/protocol/errors.ts'
 import { limits } from '../../../../src/runtime/limits.ts'
 import { silentLog } from '../../../../src/runtime/log.ts'
+import { testBatch } from '../../../storage/support/batches.ts'
 import { ManagedWorld } from '../../../storage/support/managed-world.ts'
 import { partitionOn } from '../../support/partition.ts'
 
@@ -137,4 +138,20 @@ it('refuses a request whose records exceed the budget, without encoding the rest
   expect(replies).toEqual([{ token: 1, errorCode: errorCode.UNKNOWN_SERVER_ERROR }])
   expect(encodedCount).toBe(64)
   expect(partition.log.logEndOffset).toBe(0)
+})
+
+it('stops reading the log once it has resigned', () => {
+  const batch = testBatch({ records: [{ key: 'sum', value: '1'.padEnd(limits.readChunkBytes * 0.6) }] })
+  for (let count = 0; count < 5; count++)
+    partition.append(Buffer.from(batch), { origin: 'coordinator', nowMs: 0 })
+  storage.settle()
+  const replay = vi.fn(sumMachine.replay)
+  start({ ...sumMachine, replay })
+  storage.settle()
+  expect(replay).toHaveBeenCalledTimes(5)
+
+  replay.mockClear()
+  start({ ...sumMachine, replay }).resign()
+  storage.settle()
+  expect(replay).toHaveBeenCalledTimes(1)
 })
