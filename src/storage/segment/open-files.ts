@@ -64,9 +64,10 @@ export class OpenFiles {
 
   #closeIdle(count: number): void {
     let left = count
-    for (let stepsLeft = this.#open.size * 2; stepsLeft > 0 && left > 0; stepsLeft--) {
-      const [file] = this.#open
-      if (file === undefined) return
+    let stepsLeft = this.#open.size * 2
+    // The loop also visits the files that it moves to the end.
+    for (const file of this.#open) {
+      if (left === 0 || stepsLeft-- === 0) return
       if (file.hasSecondChance() || this.#keptOpen.has(file)) {
         this.#open.delete(file)
         this.#open.add(file)
