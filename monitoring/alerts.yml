@@ -121,6 +121,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot use tiered storage, so its disks may fill. `sluice cluster health` says why."
+      - alert: SluiceTooManyProducers
+        expr: increase(sluice_producer_state_delayed_writes_total[5m]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} slows new producers down, because it remembers too many. `sluice doctor` names the client."
       - alert: SluiceUsageNotWritten
         expr: sluice_usage_unwritten_pages > 0
         for: 30m

@@ -202,6 +202,15 @@ export const limits = {
   loadSliceMs: 50,
   /** Logs that are opened, checkpointed or closed concurrently. */
   concurrentLogOperationsMax: 32,
+  /** Segments of one log whose indexes are synced concurrently. */
+  indexSyncsPerLogMax: 4,
+  /** The heap's share for producer state, and the size of a producer's entry in one log with all its recent batches. */
+  heapForProducersShare: 1 / 4,
+  producerEntryBytes: 512,
+  /** Entries that a node keeps by default, however large its heap is. A snapshot encodes a log's entries in one step. */
+  producerEntriesMax: 1_000_000,
+  /** Interval at which waiting new producers are admitted. */
+  producerAdmissionTickMs: 50,
   /** Producer state changes that a truncation can undo without replaying the log. */
   producerChangesPerLogMax: 500,
   /**

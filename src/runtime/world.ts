@@ -46,4 +46,6 @@ export interface World {
   readonly descriptorsMax: number
   /** Unset in worlds that share a process. */
   readonly container?: ContainerLimits
+  /** The limit of the heap's long-lived objects. Unset in worlds that share a process. */
+  readonly heapBytes?: number
 }

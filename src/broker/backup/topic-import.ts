@@ -111,9 +111,8 @@ export class ImportStep {
       ...accepted.map(([, fromOffset, toOffset]) => ({ fromOffset, toOffset })),
     ])
     const open = log
-      .activeProducers()
-      .flatMap(({ producerId, producerEpoch, currentTransactionStartOffset: firstOffset }) => {
-        if (firstOffset < 0) return []
+      .openTransactions()
+      .map(({ producerId, producerEpoch, currentTransactionStartOffset: firstOffset }) => {
         const spansLoss = givenUp.some(
           ({ toOffset }) => firstOffset < toOffset && toOffset <= log.logEndOffset,
         )

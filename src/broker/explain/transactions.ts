@@ -12,7 +12,7 @@ export function openProducerOf(
 ): { readonly openProducerId: bigint; readonly openProducerIdleMs: bigint } {
   const producer =
     log.lastStableOffset < log.highWatermark
-      ? log.activeProducers().find((one) => one.currentTransactionStartOffset === log.lastStableOffset)
+      ? log.openTransactions().find((one) => one.currentTransactionStartOffset === log.lastStableOffset)
       : undefined
   return {
     openProducerId: producer?.producerId ?? -1n,

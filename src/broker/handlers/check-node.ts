@@ -27,6 +27,21 @@ function checkClients(findings: Findings, { legacyProducers }: BrokerServices): 
   )
 }
 
+function checkProducerState(findings: Findings, { logs, producerAdmission }: BrokerServices): void {
+  const budget = logs.producerBudget
+  if (!budget.isForgetting) return
+  const client = producerAdmission.busiestClient
+  const source =
+    client === null
+      ? ''
+      : ` New producers come from client ${JSON.stringify(shortClientId(client.clientId))} of ${JSON.stringify(client.principal)}.`
+  findings.warning(
+    'clients',
+    `The node remembers ${budget.countEntries()} producers, counted per partition, and has room for ${budget.limits.entriesMax}. It forgets idle ones early, and slows new ones down above half.${source}`,
+    'Reuse one producer for many sends, or give the nodes more memory. See docs/reference/resource-limits.md.',
+  )
+}
+
 // The findings reveal configs.
 export const checkNodeHandler = serve(
   checkNode,
@@ -42,6 +57,7 @@ export const checkNodeHandler = serve(
     for (const directory of directories) checkDisk(node, directory)
     checkLimits(node, world, settings, directories.flatMap(({ replicas }) => replicas).length)
     checkClients(node, call.broker)
+    checkProducerState(node, call.broker)
     if (clusterClock.problem !== null)
       node.error(
         'clocks',

@@ -19,6 +19,7 @@ import { METADATA_LOG_NAME, METADATA_TOPIC } from '../../storage/directories/par
 import type { Log } from '../../storage/log/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../storage/log/log-config.ts'
 import { MetadataSnapshots } from '../../storage/log/metadata-snapshots.ts'
+import { type ProducerLimits, producerEntriesFor } from '../../storage/producers/producer-budget.ts'
 import { Volumes } from '../../storage/volumes/volumes.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { cordonedAmong } from '../config/cordoned-directories.ts'
@@ -166,6 +167,7 @@ function lockDirectories(config: BrokerConfig, settings: Settings, world: World)
       Math.floor(world.descriptorsMax * limits.descriptorsForSegmentsShare),
     ),
     checkpointIntervalMs: settings.number('replica.high.watermark.checkpoint.interval.ms'),
+    producerLimits: producerLimitsOf(settings, world),
   })
   const openings = manager.openDirectories()
   const locked = openings.find(({ isLocked }) => isLocked)
@@ -176,6 +178,16 @@ function lockDirectories(config: BrokerConfig, settings: Settings, world: World)
       ? openings.map(({ path, failure }) => `${path} cannot be used: ${failure}`).join('; ')
       : `${locked.path} is used by another broker; give this one another --data-dir`,
   )
+}
+
+function producerLimitsOf(
+  settings: Settings,
+  { heapBytes = Number.POSITIVE_INFINITY }: World,
+): ProducerLimits {
+  return {
+    entriesMax: settings.number('producer.state.entries.max') || producerEntriesFor(heapBytes),
+    retryWindowMs: settings.number('producer.retry.window.ms'),
+  }
 }
 
 /** Whether the operator has replaced the metadata log of a node with data by an empty directory. */

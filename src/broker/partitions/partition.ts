@@ -363,12 +363,13 @@ export class Partition implements LogListener {
     leaderEpoch: number,
     nowMs: number,
     released?: () => void,
+    leaderHighWatermark = Number.POSITIVE_INFINITY,
   ): AppendOutcome {
     if (this.#leader !== null || leaderEpoch !== this.leaderEpoch) {
       released?.()
       return appendFailure(errorCode.FENCED_LEADER_EPOCH, 'the records are from a different leader epoch')
     }
-    return this.#log.append(records, { origin: 'replica', leaderEpoch, nowMs, released })
+    return this.#log.append(records, { origin: 'replica', leaderEpoch, nowMs, released, leaderHighWatermark })
   }
 
   followHighWatermark(offset: number): void {

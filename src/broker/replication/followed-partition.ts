@@ -367,7 +367,13 @@ export class FollowedPartition implements FollowerListener {
     const { bytes, memory, purgedOffset } = this.#records
     const wallMs = this.#world.clock.wallMs()
     const outcome = this.partition.log.inheritPurgeMark(purgedOffset)
-      ? this.partition.appendFromLeader(bytes, this.#machine.leaderEpoch, wallMs, retain(memory))
+      ? this.partition.appendFromLeader(
+          bytes,
+          this.#machine.leaderEpoch,
+          wallMs,
+          retain(memory),
+          this.leaderHighWatermark,
+        )
       : appendFailure(errorCode.KAFKA_STORAGE_ERROR, "cannot store the leader's purged offset")
     if (outcome.ok) {
       this.#releaseRecords()

@@ -24,8 +24,7 @@ export async function saveLocalCopies(
   if (log.logEndOffset >= state.endOffset) return state
 
   // An upload must know the outcomes of its transactions.
-  const openOffsets = log.activeProducers().map((producer) => producer.currentTransactionStartOffset)
-  const endOffset = Math.min(log.logEndOffset, ...openOffsets.filter((offset) => offset >= 0))
+  const endOffset = log.openTransactions()[0]?.currentTransactionStartOffset ?? log.logEndOffset
   const local = segments.filter(
     (one) => Math.max(one.baseOffset, log.logStartOffset) < Math.min(one.endOffset, endOffset),
   )

@@ -216,6 +216,8 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'observability.series.max': { type: 'INT', default: '10000', valid: '[1,...,100000]' },
   'log.read.verify.enable': { type: 'BOOLEAN', default: 'true' },
   'produce.forwarding.enable': { type: 'BOOLEAN', default: 'true' },
+  'producer.retry.window.ms': { type: 'INT', default: '300000', valid: '[1,...]', update: 'read-only' },
+  'producer.state.entries.max': { type: 'INT', default: '0', valid: '[0,...]', update: 'read-only' },
   'proxied.listeners': { type: 'LIST', default: '' },
   'replica.push.enable': { type: 'BOOLEAN', default: 'true' },
   'restarted.leader.wait.ms': { type: 'INT', default: '5000', valid: '[-1,...]' },

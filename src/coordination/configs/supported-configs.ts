@@ -141,6 +141,10 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
     'Hides planned changes of leader from [kafkajs](../build/kafkajs.md) and other clients of Produce v7 and below.',
   'producer.id.expiration.check.interval.ms': 'Time between checks for expired producer ids.',
   'producer.id.expiration.ms': 'Time a partition remembers an inactive idempotent producer.',
+  'producer.retry.window.ms':
+    'Time for which a partition remembers an inactive producer even if the node [has too many](resource-limits.md#producer-state).',
+  'producer.state.entries.max':
+    'Producers that a node remembers, counted once per partition. With `0`, it [follows the heap](resource-limits.md#producer-state).',
   'proxied.listeners':
     'Plaintext listeners behind [a proxy](../build/kafkajs.md#what-a-restart-can-still-cost) that their advertised address does not reveal.',
   'remote.fetch.max.wait.ms':

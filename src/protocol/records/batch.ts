@@ -52,7 +52,7 @@ function readInt64(buffer: Buffer, at: number): number {
   return buffer.readInt32BE(at) * 2 ** 32 + buffer.readUInt32BE(at + 4)
 }
 
-function writeInt64(buffer: Buffer, value: number, at: number): void {
+export function writeInt64(buffer: Buffer, value: number, at: number): void {
   const high = Math.floor(value / 2 ** 32)
   buffer.writeInt32BE(high, at)
   buffer.writeUInt32BE(value - high * 2 ** 32, at + 4)

@@ -9,7 +9,7 @@ import { nodeHttpClient } from './http/client.ts'
 import { nodeMetricsExporter } from './metrics/exporter.ts'
 import { nodeNetwork } from './network/network.ts'
 import { nodeObjectStores } from './objects/stores.ts'
-import { containerLimits } from './process/cgroup.ts'
+import { containerLimits, heapBytes } from './process/cgroup.ts'
 import { descriptorsMax } from './process/descriptors.ts'
 import { nodeRandom } from './random.ts'
 import { createNodeClock } from './timers/clock.ts'
@@ -33,5 +33,6 @@ export function createNodeWorld(log: Log, peers: PeerNetwork): World {
     log,
     descriptorsMax: descriptorsMax(),
     container: containerLimits(),
+    heapBytes: heapBytes(),
   }
 }

@@ -51,10 +51,7 @@ export function markerBatch(marker: TransactionMarker, offset: number, leaderEpo
 
 /** The markers that abort the log's open transactions. No coordinator knows of these, so none would ever end them. */
 export function abortBatches(log: PartitionLog, leaderEpoch: number, nowMs: number): Buffer[] {
-  const open = log
-    .activeProducers()
-    .filter(({ currentTransactionStartOffset }) => currentTransactionStartOffset >= 0)
-  return open.map((producer, index) => {
+  return log.openTransactions().map((producer, index) => {
     const coordinatorEpoch = Math.max(0, producer.coordinatorEpoch)
     const marker = { ...producer, coordinatorEpoch, isAbort: true, timestampMs: nowMs }
     return markerBatch(marker, log.logEndOffset + index, leaderEpoch)

@@ -5,6 +5,7 @@ import type { LogState } from '../log/log-state.ts'
 import { advanceLogStart } from '../log/log-state.ts'
 import { syncOrDropEpochs } from '../log/metadata-files.ts'
 import { syncLogStartSnapshot } from '../producers/log-start-snapshot.ts'
+import { pruneSnapshots } from '../producers/producer-replay.ts'
 import { markFirstSegment, unmarkFirstSegment } from '../segment/first-segment-mark.ts'
 import { hasValidMaxTimestamp, rebuildIndexes, verifiedMaxTimestampMs } from '../segment/index-repair.ts'
 import type { Segment } from '../segment/segment.ts'
@@ -110,6 +111,7 @@ export function applyRetention(log: RetainedLog, nowMs: number, replica: Replica
   deleteSegmentFiles(state, deleted)
   markFirstSegment(state)
   environment.checkpointsChanged()
+  pruneSnapshots(state)
 
   environment.logger.info(
     replica.uploaded === null ? 'Deleted segments past retention' : 'Dropped uploaded segments',

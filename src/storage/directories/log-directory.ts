@@ -77,7 +77,10 @@ export class LogDirectory {
   constructor(
     path: string,
     world: DirectoryWorld,
-    shared: Pick<LogEnvironment, 'files' | 'buffers' | 'recentAppends' | 'payloads' | 'corruptionFound'> &
+    shared: Pick<
+      LogEnvironment,
+      'files' | 'buffers' | 'recentAppends' | 'payloads' | 'producerBudget' | 'corruptionFound'
+    > &
       Pick<JournalEnvironment, 'journalBytes'>,
     onFailure: (directory: LogDirectory, error: DiskError) => void,
   ) {

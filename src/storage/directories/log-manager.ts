@@ -12,6 +12,8 @@ import { forEachLimited } from '../for-each-limited.ts'
 import type { Log } from '../log/log.ts'
 import type { LogConfig } from '../log/log-config.ts'
 import { RecentAppends } from '../log/read/recent-appends.ts'
+import { DEFAULT_PRODUCER_LIMITS, ProducerBudget, type ProducerLimits } from '../producers/producer-budget.ts'
+import type { ProducerState } from '../producers/producer-state.ts'
 import { createLog, type LogCheckpoints, openLog, reopenLog } from '../recovery/log-open.ts'
 import { BufferPool } from '../segment/buffer-pool.ts'
 import { OpenFiles } from '../segment/open-files.ts'
@@ -28,7 +30,9 @@ import { type PartitionDirName, partitionDirName, suffixedDirName } from './part
 import { markAsNew, removeUnfinished } from './stale-checkpoints.ts'
 import { StrayLogs } from './stray-logs.ts'
 
-export type StorageWorld = DirectoryWorld & Pick<World, 'codecPool' | 'container'>
+export type StorageWorld = DirectoryWorld &
+  Pick<World, 'codecPool' | 'container'> &
+  Partial<Pick<World, 'calendar'>>
 
 export interface LogManagerOptions {
   /** `log.dirs`, without duplicates. */
@@ -41,6 +45,7 @@ export interface LogManagerOptions {
   readonly openFilesMax: number
   /** How often changed high watermarks and recovery points are checkpointed. */
   readonly checkpointIntervalMs: number
+  readonly producerLimits?: ProducerLimits
 }
 
 export interface DirectoryOpening {
@@ -83,6 +88,7 @@ const UNCHECKPOINTED: LogCheckpoints = {
 
 export class LogManager {
   readonly strays: StrayLogs
+  readonly producerBudget: ProducerBudget
   readonly #world: StorageWorld
   readonly #options: LogManagerOptions
   readonly #directories: LogDirectory[]
@@ -103,7 +109,14 @@ export class LogManager {
     this.#options = options
     this.#deleter = new PartitionDeleter(world, this)
     this.strays = new StrayLogs(world.disk)
+    this.producerBudget = new ProducerBudget(
+      world.calendar ?? world.clock,
+      world.log,
+      options.producerLimits ?? DEFAULT_PRODUCER_LIMITS,
+      () => this.#producerStates(),
+    )
     const shared = {
+      producerBudget: this.producerBudget,
       files: new OpenFiles(world.disk, options.openFilesMax),
       buffers: new BufferPool(),
       recentAppends: new RecentAppends(),
@@ -115,6 +128,12 @@ export class LogManager {
     this.#directories = (metadataDirectory ? [...directories, metadataDirectory] : directories).map(
       (path) => new LogDirectory(path, world, shared, (directory) => this.#onDirectoryFailed(directory)),
     )
+  }
+
+  #producerStates(): ProducerState[] {
+    return this.#directories
+      .flatMap(({ logs, futureLogs }) => [...logs.values(), ...futureLogs.values()])
+      .map(({ state }) => state.producers)
   }
 
   #onDirectoryFailed(directory: LogDirectory): void {

@@ -6,6 +6,7 @@ import type { Log } from '../../runtime/log.ts'
 import type { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
 import type { DirectorySyncer } from '../directories/directory-syncer.ts'
 import type { Journal } from '../journal/journal.ts'
+import type { ProducerBudget } from '../producers/producer-budget.ts'
 import type { BufferPool } from '../segment/buffer-pool.ts'
 import type { OpenFiles } from '../segment/open-files.ts'
 import type { PayloadStreams } from '../segment/payload-streams.ts'
@@ -22,6 +23,7 @@ export interface LogEnvironment {
   readonly buffers: BufferPool
   readonly recentAppends: RecentAppends
   readonly payloads: PayloadStreams
+  readonly producerBudget: ProducerBudget
   readonly syncs: Semaphore
   readonly journal: Journal
   readonly writeLatency: WriteLatency

@@ -14,7 +14,11 @@ import { retentionInputOf } from '../cleanup/retention.ts'
 import type { RetentionInput } from '../cleanup/retention-plan.ts'
 import { isTransient } from '../disk-errors.ts'
 import { findAbortedTransactions } from '../producers/aborted-transactions.ts'
-import { lastSequenceOf, type ProducerEntry } from '../producers/producer-entry.ts'
+import {
+  describeProducer,
+  type ProducerDescription,
+  type ProducerEntry,
+} from '../producers/producer-entry.ts'
 import { producersAsOf } from '../producers/producer-replay.ts'
 import { TransactionVerifications, type VerificationGuard } from '../producers/transaction-verification.ts'
 import { RecoveryPointTracker } from '../recovery/recovery-point.ts'
@@ -31,7 +35,7 @@ import { LogStartSaver } from './log-start-saver.ts'
 import { advanceLogStart, type LogState, onDirRenamed, type PurgeMark } from './log-state.ts'
 import { LogTruncator } from './log-truncation.ts'
 import { writeTopicId } from './metadata-files.ts'
-import type { LogCorruption, PartitionLog, ProducerDescription } from './partition-log.ts'
+import type { LogCorruption, PartitionLog } from './partition-log.ts'
 import { LogReader } from './read/log-reader.ts'
 import type {
   AbortedRange,
@@ -487,15 +491,16 @@ export class Log implements PartitionLog {
     return Math.max(0, this.logEndOffset - (this.#recentEndOffsets.atWindowStart(nowMs) ?? this.logEndOffset))
   }
 
+  get producerCount(): number {
+    return this.state.producers.size
+  }
+
   activeProducers(): ProducerDescription[] {
-    return Array.from(this.state.producers.entries(), (entry) => ({
-      producerId: entry.producerId,
-      producerEpoch: entry.producerEpoch,
-      lastSequence: lastSequenceOf(entry),
-      lastTimestampMs: entry.lastTimestampMs,
-      coordinatorEpoch: entry.coordinatorEpoch,
-      currentTransactionStartOffset: entry.transactionStartOffset,
-    }))
+    return Array.from(this.state.producers.entries(), describeProducer)
+  }
+
+  openTransactions(): ProducerDescription[] {
+    return this.state.producers.openEntries().map(describeProducer)
   }
 
   producerEntry(producerId: bigint): ProducerEntry | undefined {

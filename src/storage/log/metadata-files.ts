@@ -13,11 +13,11 @@ import { readSmallFile, replaceFileSync } from '../atomic-file.ts'
 import { decodeEpochStarts, type EpochStart, encodeEpochStarts } from '../checkpoint-format.ts'
 import { areNearlyEqual } from '../checksums/bit-correction.ts'
 import { asSyncFailure, isTransient, toDiskError } from '../disk-errors.ts'
-import type { ProducerEntry } from '../producers/producer-entry.ts'
 import {
   correctProducerSnapshot,
-  decodeProducerSnapshot,
   encodeProducerSnapshot,
+  openProducerSnapshot,
+  type ProducerEntries,
 } from '../producers/producer-snapshot.ts'
 import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
 import { type LogState, pathIn } from './log-state.ts'
@@ -52,10 +52,10 @@ export function snapshotProducers(state: LogState): void {
 }
 
 /** Returns null if the file is missing or corrupt. */
-export function readSnapshot(state: LogState, offset: number): ProducerEntry[] | null {
+export function readSnapshot(state: LogState, offset: number): ProducerEntries | null {
   const content = readSmallFile(state.environment.disk, pathIn(state, segmentFileName(offset, 'snapshot')))
   if (content === null) return null
-  return decodeProducerSnapshot(content) ?? decodeProducerSnapshot(correctProducerSnapshot(content))
+  return openProducerSnapshot(content) ?? openProducerSnapshot(correctProducerSnapshot(content))
 }
 
 /** Returns null if the file is missing or corrupt. Recovery then reads the epochs from the batches. */

@@ -7,7 +7,7 @@
  */
 
 import type { RetentionInput } from '../cleanup/retention-plan.ts'
-import type { ProducerEntry } from '../producers/producer-entry.ts'
+import type { ProducerDescription, ProducerEntry } from '../producers/producer-entry.ts'
 import type { VerificationGuard } from '../producers/transaction-verification.ts'
 import type { LogIntegrity } from '../scrub/log-integrity.ts'
 import type { PayloadStreams } from '../segment/payload-streams.ts'
@@ -36,18 +36,6 @@ export interface LogCorruption {
   readonly isEndUnknown: boolean
   /** The leader epoch in which the leader has verified its whole log. The follower may then copy it again. */
   readonly replaceableEpoch?: number
-}
-
-/** An active producer, for DescribeProducers. */
-export interface ProducerDescription {
-  readonly producerId: bigint
-  readonly producerEpoch: number
-  /** -1 when only a marker is known. */
-  readonly lastSequence: number
-  readonly lastTimestampMs: number
-  readonly coordinatorEpoch: number
-  /** The first offset of the open transaction, or -1. */
-  readonly currentTransactionStartOffset: number
 }
 
 export interface PartitionLog {
@@ -166,7 +154,10 @@ export interface PartitionLog {
     supportsEpochBump: boolean,
   ): VerificationGuard | null
   producerEntry(producerId: bigint): ProducerEntry | undefined
+  readonly producerCount: number
   activeProducers(): ProducerDescription[]
+  /** The producers with an open transaction, oldest first. */
+  openTransactions(): ProducerDescription[]
   hasOpenTransaction(producerId: bigint, producerEpoch: number): boolean
 
   /** The current input for planning retention. With `verifies`, reading a segment's timestamp checks it against its batch. */

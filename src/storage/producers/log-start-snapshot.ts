@@ -76,9 +76,9 @@ export function restoreLogStartSnapshot(state: LogState, later: readonly number[
 /** Derives the producer state at `offset` from later state, and loads it if no snapshot was loaded. */
 function deriveEntriesAt(state: LogState, offset: number, later: readonly number[]): ProducerEntry[] {
   const hasNoSnapshot = state.snapshotOffset < 0
-  let known = [...state.producers.entries()]
+  let known: Iterable<ProducerEntry> = state.producers.entries()
   if (hasNoSnapshot) for (const snapshot of later) known = readSnapshot(state, snapshot) ?? known
-  const entries = known.flatMap((entry) => entryBefore(entry, offset))
+  const entries = [...known].flatMap((entry) => entryBefore(entry, offset))
   if (hasNoSnapshot) state.producers.restore(entries, offset)
   return entries
 }

@@ -50,6 +50,18 @@ export interface TransactionMarker {
   readonly timestampMs: number
 }
 
+/** An active producer, for DescribeProducers. */
+export interface ProducerDescription {
+  readonly producerId: bigint
+  readonly producerEpoch: number
+  /** -1 when only a marker is known. */
+  readonly lastSequence: number
+  readonly lastTimestampMs: number
+  readonly coordinatorEpoch: number
+  /** The first offset of the open transaction, or -1. */
+  readonly currentTransactionStartOffset: number
+}
+
 export function sequenceAfter(sequence: number, delta: number): number {
   return sequence > SEQUENCE_MAX - delta ? delta - (SEQUENCE_MAX - sequence) - 1 : sequence + delta
 }
@@ -61,6 +73,17 @@ export function sequenceBefore(sequence: number, delta: number): number {
 /** Returns -1 if the entry has no batch. */
 export function lastSequenceOf(entry: ProducerEntry): number {
   return entry.batches.at(-1)?.lastSequence ?? -1
+}
+
+export function describeProducer(entry: ProducerEntry): ProducerDescription {
+  return {
+    producerId: entry.producerId,
+    producerEpoch: entry.producerEpoch,
+    lastSequence: lastSequenceOf(entry),
+    lastTimestampMs: entry.lastTimestampMs,
+    coordinatorEpoch: entry.coordinatorEpoch,
+    currentTransactionStartOffset: entry.transactionStartOffset,
+  }
 }
 
 /** Returns the recent batch that `batch` duplicates, or null. */

@@ -8,7 +8,7 @@ import type { Segment } from '../segment/segment.ts'
 import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
 import { corruptionFoundBy, corruptionIn, type ScanFault, scanBatches } from '../segment/segment-scan.ts'
 import type { ProducerEntry } from './producer-entry.ts'
-import { type CompletedTransaction, ProducerState } from './producer-state.ts'
+import type { CompletedTransaction, ProducerState } from './producer-state.ts'
 import { readTransactionMarker } from './transaction-marker.ts'
 
 /** The offsets of the producer snapshots among `files`, newest first. */
@@ -69,7 +69,7 @@ function snapshotAtOrBelow(
   state: LogState,
   offset: number,
 ): { producers: ProducerState; fromOffset: number } {
-  const producers = new ProducerState()
+  const producers = state.environment.producerBudget.temporaryState()
   const { baseOffset } = state.segments.first
   for (const snapshot of snapshotOffsets(state)) {
     const entries = snapshot < baseOffset || snapshot > offset ? null : readSnapshot(state, snapshot)
@@ -84,6 +84,21 @@ export function removeSnapshots(state: LogState, offsets: readonly number[]): vo
   for (const offset of offsets) {
     state.environment.disk.remove(pathIn(state, segmentFileName(offset, 'snapshot')))
   }
+}
+
+/**
+ * Removes the snapshots that no recovery needs: those below the first segment, and those inside a segment but for the two newest.
+ * The newest may be above the recovery point. One beyond its segment's indexes stays, because it may show that a segment is missing.
+ * Throws `DiskError`.
+ */
+export function pruneSnapshots(state: LogState, offsets: readonly number[] = snapshotOffsets(state)): void {
+  const { segments } = state
+  const obsolete = offsets.filter((offset, age) => {
+    const segment = segments.at(segments.indexOf(offset))
+    if (segment === undefined) return true
+    return age >= 2 && offset > segment.baseOffset && offset <= segment.lastIndexedOffset
+  })
+  removeSnapshots(state, obsolete)
 }
 
 /**
@@ -120,7 +135,7 @@ function applyBatch(
   if (!info.isControl) {
     // At startup no peer has confirmed this broker's clock yet. Use the batch's timestamp if it is later, so that a
     // slow clock does not make the producer expire early.
-    producers.applyBatch(info, info.baseOffset, Math.max(nowMs, info.maxTimestampMs))
+    producers.applyBatch(info, info.baseOffset, Math.max(nowMs, info.maxTimestampMs), true)
     return null
   }
   const marker = readTransactionMarker(chunk, at)

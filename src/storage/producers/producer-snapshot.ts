@@ -7,6 +7,7 @@
  * each producer.
  */
 
+import { writeInt64 } from '../../protocol/records/batch.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import { correctBitAfterCrc, differInOneBit } from '../checksums/bit-correction.ts'
 import { readTimestamp, writeTimestamp } from '../segment/time-index.ts'
@@ -26,20 +27,22 @@ export function encodeProducerSnapshot(
   entries: Iterable<ProducerEntry>,
   batchesMax = RECENT_BATCHES_MAX,
 ): Buffer {
-  const rows: Array<[ProducerEntry, RecentBatch]> = []
-  for (const entry of entries) {
-    if (entry.batches.length === 0) rows.push([entry, NO_BATCH])
-    for (const batch of entry.batches.slice(-batchesMax)) rows.push([entry, batch])
-  }
-
-  const bytes = Buffer.alloc(HEADER_BYTES + rows.length * ENTRY_BYTES)
+  const all = [...entries]
+  const count = all.reduce((sum, { batches }) => sum + Math.max(1, Math.min(batches.length, batchesMax)), 0)
+  const bytes = Buffer.alloc(HEADER_BYTES + count * ENTRY_BYTES)
   bytes.writeInt16BE(VERSION, 0)
-  bytes.writeInt32BE(rows.length, COUNT_START)
-  rows.forEach(([entry, batch], index) => {
-    writeEntry(bytes, HEADER_BYTES + index * ENTRY_BYTES, entry, batch)
-  })
+  bytes.writeInt32BE(count, COUNT_START)
+
+  let row = 0
+  for (const entry of all)
+    for (const batch of entry.batches.length === 0 ? [NO_BATCH] : entry.batches.slice(-batchesMax))
+      writeEntry(bytes, startOf(row++), entry, batch)
   bytes.writeUInt32BE(crc32c(bytes, COUNT_START, bytes.length), CRC_START)
   return bytes
+}
+
+function startOf(row: number): number {
+  return HEADER_BYTES + row * ENTRY_BYTES
 }
 
 function writeEntry(bytes: Buffer, start: number, entry: ProducerEntry, batch: RecentBatch): void {
@@ -47,11 +50,11 @@ function writeEntry(bytes: Buffer, start: number, entry: ProducerEntry, batch: R
   bytes.writeBigInt64BE(entry.producerId, start)
   bytes.writeInt16BE(entry.producerEpoch, start + 8)
   bytes.writeInt32BE(batch.lastSequence, start + 10)
-  bytes.writeBigInt64BE(BigInt(batch.lastOffset), start + 14)
+  writeInt64(bytes, batch.lastOffset, start + 14)
   bytes.writeInt32BE(batch.offsetDelta, start + 22)
   writeTimestamp(bytes, isLast ? entry.lastTimestampMs : batch.timestampMs, start + 26)
   bytes.writeInt32BE(entry.coordinatorEpoch, start + 34)
-  bytes.writeBigInt64BE(BigInt(entry.transactionStartOffset), start + 38)
+  writeInt64(bytes, entry.transactionStartOffset, start + 38)
 }
 
 function readEntry(bytes: Buffer, start: number): ProducerEntry {
@@ -81,20 +84,51 @@ export function correctProducerSnapshot(bytes: Buffer): Buffer {
   return bytes
 }
 
-/** Returns one entry per producer, or null if the file is corrupt or has another version. */
-export function decodeProducerSnapshot(bytes: Buffer): ProducerEntry[] | null {
+/** The producers of a snapshot. An array is one too. */
+export interface ProducerEntries extends Iterable<ProducerEntry> {
+  readonly length: number
+}
+
+/**
+ * Decodes one producer at a time, longest idle first, so that the reader can forget the oldest before it has the newest.
+ * Returns null if the file is corrupt or has another version.
+ */
+export function openProducerSnapshot(bytes: Buffer): ProducerEntries | null {
   if (bytes.length < HEADER_BYTES || bytes.readInt16BE(0) !== VERSION) return null
   const count = bytes.readInt32BE(COUNT_START)
-  if (count < 0 || bytes.length !== HEADER_BYTES + count * ENTRY_BYTES) return null
+  if (count < 0 || bytes.length !== startOf(count)) return null
   if (bytes.readUInt32BE(CRC_START) !== crc32c(bytes, COUNT_START, bytes.length)) return null
 
-  const byProducer = new Map<bigint, ProducerEntry>()
-  for (let index = 0; index < count; index++) {
-    const entry = readEntry(bytes, HEADER_BYTES + index * ENTRY_BYTES)
-    const older = byProducer.get(entry.producerId)
-    const joins = older !== undefined && older.producerEpoch === entry.producerEpoch
-    const batches = joins ? [...older.batches, ...entry.batches].slice(-RECENT_BATCHES_MAX) : entry.batches
-    byProducer.set(entry.producerId, { ...entry, batches })
+  const lastRows: number[] = []
+  for (let row = 0; row < count; row++) if (!isContinued(bytes, row)) lastRows.push(row)
+  const timeOf = (row: number): number => readTimestamp(bytes, startOf(row) + 26)
+  return {
+    length: lastRows.length,
+    *[Symbol.iterator]() {
+      for (const row of lastRows.sort((a, b) => timeOf(a) - timeOf(b))) yield readProducer(bytes, row)
+    },
   }
-  return [...byProducer.values()]
+}
+
+/** Whether the next row has the same producer id and epoch. */
+function isContinued(bytes: Buffer, row: number): boolean {
+  const start = startOf(row)
+  const next = start + ENTRY_BYTES
+  if (row < 0 || next >= bytes.length) return false
+  for (let at = 9; at >= 0; at--) if (bytes[start + at] !== bytes[next + at]) return false
+  return true
+}
+
+function readProducer(bytes: Buffer, lastRow: number): ProducerEntry {
+  const entry = readEntry(bytes, startOf(lastRow))
+  let { batches } = entry
+  for (let row = lastRow - 1; batches.length < RECENT_BATCHES_MAX && isContinued(bytes, row); row--)
+    batches = readEntry(bytes, startOf(row)).batches.concat(batches)
+  return batches === entry.batches ? entry : { ...entry, batches }
+}
+
+/** Like `openProducerSnapshot`, but decodes all producers at once. */
+export function decodeProducerSnapshot(bytes: Buffer): ProducerEntry[] | null {
+  const producers = openProducerSnapshot(bytes)
+  return producers && [...producers]
 }

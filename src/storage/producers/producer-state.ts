@@ -54,8 +54,18 @@ function reject(errorCode: number, message: string): ProducerCheck {
   return { kind: 'reject', errorCode, message }
 }
 
+export interface ProducerListener {
+  /** The state has one more entry. The listener may call `forget`. */
+  onAdded(state: ProducerState): void
+}
+
 export class ProducerState {
+  readonly #listener: ProducerListener
+  /** In the order of the producers' last batches. */
   readonly #entries = new Map<bigint, ProducerEntry>()
+  #newestProducerId = -1n
+  /** This node has read the batches below this offset from a log. It has not seen them being produced. */
+  #historyEndOffset = 0
   /** The producer of each open transaction by first offset, oldest first. */
   #ongoingTransactions = new Map<number, bigint>()
   /** Completed transactions whose marker is not yet below the high watermark. */
@@ -63,6 +73,10 @@ export class ProducerState {
   /** All changes from `#undoableFrom` on, oldest first. */
   #changes: ProducerChange[] = []
   #undoableFrom = 0
+
+  constructor(listener: ProducerListener) {
+    this.#listener = listener
+  }
 
   get size(): number {
     return this.#entries.size
@@ -74,6 +88,13 @@ export class ProducerState {
 
   entries(): IterableIterator<ProducerEntry> {
     return this.#entries.values()
+  }
+
+  /** The producers with an open transaction, oldest first. */
+  openEntries(): ProducerEntry[] {
+    return [...this.#ongoingTransactions.values()].flatMap(
+      (producerId) => this.#entries.get(producerId) ?? [],
+    )
   }
 
   /** The first offset of the earliest open or unreplicated transaction, or null. */
@@ -161,10 +182,14 @@ export class ProducerState {
     return APPEND
   }
 
-  applyBatch(batch: ProducerBatch, baseOffset: number, nowMs: number): ProducerChange {
+  /** `isHistory` means that the batch may have been produced long before `nowMs`. */
+  applyBatch(batch: ProducerBatch, baseOffset: number, nowMs: number, isHistory = false): ProducerChange {
     const before = this.#entries.get(batch.producerId)
     const after = withBatch(before, batch, baseOffset, nowMs)
-    this.#entries.set(batch.producerId, after)
+    this.#historyEndOffset = isHistory
+      ? baseOffset + batch.lastOffsetDelta + 1
+      : Math.min(this.#historyEndOffset, baseOffset)
+    this.#setNewest(after)
     const opened = after.transactionStartOffset
     if (opened >= 0 && opened !== before?.transactionStartOffset)
       this.#ongoingTransactions.set(opened, batch.producerId)
@@ -174,7 +199,7 @@ export class ProducerState {
   /** The returned change includes the transaction that the marker completed, if one was open. */
   applyMarker(marker: TransactionMarker, offset: number): ProducerChange {
     const before = this.#entries.get(marker.producerId)
-    this.#entries.set(marker.producerId, withMarker(before, marker))
+    this.#setNewest(withMarker(before, marker))
 
     const firstOffset = before?.transactionStartOffset ?? -1
     let completed: CompletedTransaction | null = null
@@ -191,6 +216,14 @@ export class ProducerState {
       this.#unreplicated.add(completed)
     }
     return this.#recordChange({ offset, producerId: marker.producerId, before, completed })
+  }
+
+  #setNewest(entry: ProducerEntry): void {
+    const { size } = this.#entries
+    if (entry.producerId !== this.#newestProducerId) this.#entries.delete(entry.producerId)
+    this.#newestProducerId = entry.producerId
+    this.#entries.set(entry.producerId, entry)
+    if (this.#entries.size > size) this.#listener.onAdded(this)
   }
 
   #recordChange(change: ProducerChange): ProducerChange {
@@ -256,11 +289,34 @@ export class ProducerState {
     return expired
   }
 
+  /**
+   * Removes up to `countMax` producers that last wrote before `beforeMs` and have no open transaction, longest idle first.
+   * Returns their number.
+   */
+  forget(countMax: number, beforeMs: number): number {
+    let count = 0
+    for (const entry of this.#entries.values()) {
+      if (entry.transactionStartOffset >= 0) continue
+      // All later producers wrote after this one, whatever the timestamps of their records say.
+      if (count >= countMax || this.#lastWriteMs(entry) >= beforeMs) break
+      this.#entries.delete(entry.producerId)
+      count++
+    }
+    return count
+  }
+
+  /** After a replay or a follower's catch-up, only the records tell when a producer wrote. */
+  #lastWriteMs({ lastTimestampMs, batches }: ProducerEntry): number {
+    const last = batches.at(-1)
+    const isHistory = last !== undefined && last.lastOffset < this.#historyEndOffset
+    return isHistory ? Math.min(lastTimestampMs, last.timestampMs) : lastTimestampMs
+  }
+
   /** Replaces the state with a snapshot taken at `offset`. */
   restore(entries: Iterable<ProducerEntry>, offset: number): void {
     this.clear()
     this.#undoableFrom = offset
-    for (const entry of entries) this.#entries.set(entry.producerId, entry)
+    for (const entry of entries) this.#setNewest(entry)
     const open = [...this.#entries.values()].filter((entry) => entry.transactionStartOffset >= 0)
     open.sort((a, b) => a.transactionStartOffset - b.transactionStartOffset)
     for (const entry of open) this.#ongoingTransactions.set(entry.transactionStartOffset, entry.producerId)
@@ -284,5 +340,6 @@ export class ProducerState {
     this.#unreplicated.clear()
     this.#changes = []
     this.#undoableFrom = 0
+    this.#historyEndOffset = 0
   }
 }

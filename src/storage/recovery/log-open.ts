@@ -25,7 +25,7 @@ import {
   writeTopicId,
 } from '../log/metadata-files.ts'
 import { verifyTransactionIndexes } from '../producers/aborted-transactions.ts'
-import { snapshotOffsets } from '../producers/producer-replay.ts'
+import { pruneSnapshots, snapshotOffsets } from '../producers/producer-replay.ts'
 import { ProducerState } from '../producers/producer-state.ts'
 import { CORRUPT_SEGMENTS_FILE, NO_HINT, readCorruptionHint } from '../scrub/corruption-hint.ts'
 import {
@@ -174,8 +174,12 @@ export function openLog(
     synced: syncedOffsetOf(checkpoints, files, state.segments.active),
     swappedSegments: swaps.map(({ baseOffset }) => baseOffset),
   }
-  const recovered = recoverLog(state, shutdown, epochs !== null, snapshotOffsets(state, files))
+  const snapshots = snapshotOffsets(state, files)
+  const recovered = recoverLog(state, shutdown, epochs !== null, snapshots)
   const { corruption } = recovered
+  // Each clean shutdown adds a snapshot. The one just loaded counts as the newest, because later ones may be torn.
+  const upToLoaded = snapshots.filter((offset) => offset <= state.snapshotOffset)
+  if (corruption === null) pruneSnapshots(state, upToLoaded)
   state.epochs.truncateFromStart(state.logStartOffset)
   if (has(PURGED_OFFSET_FILE)) loadPurgeMark(state)
   verifyTransactionIndexes(state)
@@ -261,7 +265,7 @@ function newState(
     segments: new SegmentList(segments),
     epochs: new LeaderEpochCache(),
     epochFile: new AtomicFile(environment.disk, joinPath(identity.folder, LEADER_EPOCH_FILE)),
-    producers: new ProducerState(),
+    producers: new ProducerState(environment.producerBudget),
     logStartOffset: 0,
     logEndOffset: 0,
     writtenOffset: 0,

@@ -9,11 +9,13 @@
 import { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { awaitAll, catchDiskError, isTransient, toDiskError, worseError } from '../disk-errors.ts'
+import { forEachLimited } from '../for-each-limited.ts'
 import type { RollListener } from '../log/append/log-appender.ts'
 import type { LogSyncer } from '../log/append/log-syncer.ts'
 import type { QueuedAppend } from '../log/append/log-writer.ts'
 import type { LogState } from '../log/log-state.ts'
 import { saveEpochs, snapshotProducers, writeSnapshot } from '../log/metadata-files.ts'
+import { pruneSnapshots } from '../producers/producer-replay.ts'
 import { encodeProducerSnapshot } from '../producers/producer-snapshot.ts'
 import type { ProducerChange } from '../producers/producer-state.ts'
 import type { BatchInfo } from '../segment/batch-info.ts'
@@ -183,7 +185,7 @@ export class RecoveryPointTracker implements RollListener {
     }
 
     this.#tryIndexWrite(() => this.#snapshotIfDue())
-    const finish = awaitAll(3 + unsynced.length, this.#diskFailed, (failure) => {
+    const finish = awaitAll(3, this.#diskFailed, (failure) => {
       // After a concurrent truncation, `target` no longer refers to the synced data.
       const wasTruncated = this.#isTruncating || this.#state.truncationCount !== truncationCount
       if (failure === null && !wasTruncated) {
@@ -197,10 +199,29 @@ export class RecoveryPointTracker implements RollListener {
     // Do not rely on a write that is already in flight: it may fail on a full disk.
     if (epochs.isDirty(logEndOffset) || epochFile.isWriting) saveEpochs(this.#state, finish)
     else finish(null)
-    for (const segment of unsynced) this.#syncIndexes(segment, finish)
-    // New index files need a directory sync. Recovery cannot detect a missing transaction index.
-    if (unsynced.length > 0) this.#state.environment.disk.syncDirectory(this.#state.dir, finish)
-    else finish(null)
+    this.#syncAllIndexes(unsynced, finish)
+  }
+
+  /** Each sync pins a file, and after a recovery thousands of segments may be unsynced. So only a few are synced at a time. */
+  #syncAllIndexes(segments: readonly Segment[], done: Done): void {
+    let failure: DiskError | null = null
+    const sync = (segment: Segment, next: () => void): void => {
+      // The files of a stopped log may already belong to its successor.
+      if (this.#syncer.isStopped) failure ??= new DiskError('EAGAIN', this.#state.dir, 'the log is closed')
+      if (segment.isRetired || this.#syncer.isStopped) {
+        next()
+        return
+      }
+      this.#syncIndexes(segment, (error) => {
+        failure = worseError(failure, error)
+        next()
+      })
+    }
+    forEachLimited(segments, limits.indexSyncsPerLogMax, sync, () => {
+      // New index files need a directory sync. Recovery cannot detect a missing transaction index.
+      if (segments.length === 0 || failure !== null) done(failure)
+      else this.#state.environment.disk.syncDirectory(this.#state.dir, done)
+    })
   }
 
   #snapshotIfDue(): void {
@@ -209,6 +230,7 @@ export class RecoveryPointTracker implements RollListener {
     if (!isIdle || this.#bytesSinceSnapshot < limits.bytesBetweenProducerSnapshotsMax) return
     snapshotProducers(state)
     this.#bytesSinceSnapshot = 0
+    pruneSnapshots(state)
   }
 
   #syncIndexes(segment: Segment, done: Done): void {

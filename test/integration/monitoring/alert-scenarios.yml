@@ -25,6 +25,7 @@ tests:
       - { series: 'sluice_log_directory_total_bytes{job="s",instance="a"}', values: 100x60 }
       - { series: 'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent{job="s",instance="a"}', values: 0.05x60 }
       - { series: 'sluice_usage_unwritten_pages{job="s",instance="a"}', values: 2x60 }
+      - { series: 'sluice_producer_state_delayed_writes_total{job="s",instance="a"}', values: 0+9x60 }
       - { series: 'sluice_backup_overdue{job="s",instance="a"}', values: 1x60 }
       - { series: 'sluice_backup_damaged_points{job="s",instance="a"}', values: 1x60 }
       - { series: 'sluice_bucket_conflict{job="s",instance="a"}', values: 1x60 }
@@ -55,6 +56,7 @@ tests:
           - { labels: '{alertname="SluiceBackupDamaged"}', value: 1 }
           - { labels: '{alertname="SluiceBucketConflict"}', value: 1 }
           - { labels: '{alertname="SluiceTieredStorageFailing"}', value: 1 }
+          - { labels: '{alertname="SluiceTooManyProducers"}', value: 1 }
           - { labels: '{alertname="SluiceUsageNotWritten"}', value: 1 }
           - { labels: '{alertname="SluiceSeriesDropped"}', value: 1 }
   - name: a rolling restart, and groups that are busy, idle or abandoned
@@ -75,6 +77,7 @@ tests:
       - { series: 'sluice_log_directory_total_bytes{job="s",instance="a"}', values: 100x60 }
       - { series: 'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent{job="s",instance="a"}', values: 0.5x60 }
       - { series: 'sluice_usage_unwritten_pages{job="s",instance="a"}', values: 0x60 }
+      - { series: 'sluice_producer_state_delayed_writes_total{job="s",instance="a"}', values: 9x60 }
       - { series: 'sluice_backup_overdue{job="s",instance="a"}', values: 0x60 }
       - { series: 'sluice_backup_damaged_points{job="s",instance="a"}', values: 0x60 }
       - { series: 'sluice_bucket_conflict{job="s",instance="a"}', values: 0x60 }

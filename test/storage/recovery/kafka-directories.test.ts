@@ -80,7 +80,8 @@ describe('a log directory that Kafka wrote', () => {
     expect(
       txn
         .activeProducers()
-        .map((producer) => [producer.producerId, producer.producerEpoch, producer.lastSequence]),
+        .map((producer) => [producer.producerId, producer.producerEpoch, producer.lastSequence])
+        .sort(),
     ).toEqual([
       [6n, 4, -1],
       [7n, 4, 0],

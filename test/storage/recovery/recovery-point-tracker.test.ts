@@ -139,3 +139,19 @@ it('syncs a rolled segment whatever the flush policy, and otherwise leaves a wri
     [true, true],
   ])
 })
+
+it('keeps few files open while it syncs the indexes of many recovered segments', () => {
+  const batches = Array.from({ length: 150 }, (_, offset) => batchAt(offset))
+  const replica = new Replica(batches, { segmentBytes: batches[0].length })
+  replica.restart('crashed')
+  replica.log.requestDurable()
+  replica.world.clock.advance(1_000)
+
+  let isDone = false
+  replica.log.recoveryTracker.advance(() => {
+    isDone = true
+  })
+  for (; !isDone; replica.world.clock.advance(1))
+    expect(replica.world.environment.files.openCount).toBeLessThanOrEqual(100)
+  expect(pointOf(replica)).toBe(150)
+})

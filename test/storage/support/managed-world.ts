@@ -6,6 +6,7 @@ import { type LoadedLogs, LogManager } from '../../../src/storage/directories/lo
 import type { AppendOutcome } from '../../../src/storage/log/append/append-outcome.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../../src/storage/log/log-config.ts'
+import type { ProducerLimits } from '../../../src/storage/producers/producer-budget.ts'
 import { stepUntilSettled } from '../../support/wait.ts'
 import { TestClock } from './world.ts'
 
@@ -32,6 +33,7 @@ export class ManagedWorld {
   readonly warnings: string[] = []
   readonly errors: string[] = []
   journalBytes = 0
+  producerLimits: ProducerLimits | undefined
   manager: LogManager
 
   constructor(
@@ -84,6 +86,7 @@ export class ManagedWorld {
         configOf: () => this.config,
         openFilesMax: 100,
         checkpointIntervalMs: 100,
+        producerLimits: this.producerLimits,
       },
     )
   }

@@ -15,6 +15,7 @@ import { defaultLogConfig, type LogConfig } from '../../../src/storage/log/log-c
 import type { LogEnvironment } from '../../../src/storage/log/log-environment.ts'
 import type { LogSlice, ReadOptions, ReadOutcome } from '../../../src/storage/log/read/read-outcome.ts'
 import { RecentAppends } from '../../../src/storage/log/read/recent-appends.ts'
+import { DEFAULT_PRODUCER_LIMITS, ProducerBudget } from '../../../src/storage/producers/producer-budget.ts'
 import { createLog, type LogCheckpoints, openLog } from '../../../src/storage/recovery/log-open.ts'
 import { BufferPool } from '../../../src/storage/segment/buffer-pool.ts'
 import { OpenFiles } from '../../../src/storage/segment/open-files.ts'
@@ -114,6 +115,7 @@ export class TestWorld {
       recentAppends: new RecentAppends(),
       payloads: new PayloadStreams(this.clock, undefined),
       buffers: new BufferPool(),
+      producerBudget: new ProducerBudget(this.clock, silentLog, DEFAULT_PRODUCER_LIMITS, () => []),
       rollbackWarnings: new RateLimitedWarning(
         this.clock,
         silentLog,

@@ -170,7 +170,8 @@ describe('a log that ends below the adopted uploads', () => {
     'saves its stable part of a corrupt segment: %j, open transaction at %i',
     async (log, currentTransactionStartOffset, expected, splices) => {
       const broker = await brokerWith(...log)
-      broker.log.activeProducers = () => [{ currentTransactionStartOffset }]
+      broker.log.openTransactions = () =>
+        currentTransactionStartOffset < 0 ? [] : [{ currentTransactionStartOffset }]
       const segments = await broker.putSegments('0-8 8-9')
       await broker.putManifest(segments)
       await broker.corrupt(keyOf(segments[0]))

@@ -59,7 +59,7 @@ function logOf(logStartOffset, logEndOffset) {
       segmentBytes: 100,
     },
     leaderEpochOf: () => 0,
-    activeProducers: () => [],
+    openTransactions: () => [],
     abortedRanges: () => [],
     segmentAt(offset) {
       const baseOffset = offset - (offset % 10)

@@ -22,10 +22,7 @@ function countPartitionsWithLateTransactions({
   let count = 0
   for (const { log } of partitions.all()) {
     if (log.lastStableOffset === log.highWatermark) continue
-    const isLate = log
-      .activeProducers()
-      .some((producer) => producer.currentTransactionStartOffset >= 0 && producer.lastTimestampMs < lateMs)
-    if (isLate) count++
+    if (log.openTransactions().some(({ lastTimestampMs }) => lastTimestampMs < lateMs)) count++
   }
   return count
 }

@@ -22,6 +22,7 @@ import type { LegacyProducers } from '../../forwarding/legacy-producers.ts'
 import type { TopicTraffic } from '../../monitoring/topic-traffic.ts'
 import type { LogDirectoryMoves } from '../../partitions/log-directory-moves.ts'
 import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
+import type { ProducerAdmission } from '../../partitions/producer-admission.ts'
 import type { ChannelServices } from '../../peers/broker-channel.ts'
 import type { ClusterClock } from '../../quorum/cluster-clock.ts'
 import type { MetadataQuorum } from '../../quorum/metadata-quorum.ts'
@@ -55,6 +56,7 @@ export interface BrokerServices {
   readonly partitions: PartitionRegistry
   readonly logDirectoryMoves: LogDirectoryMoves
   readonly producerIds: ProducerIdManager
+  readonly producerAdmission: ProducerAdmission
   readonly connectToBroker: ChannelServices['connectToBroker']
   readonly legacyProducers: LegacyProducers
   readonly repairs: LogRepairs

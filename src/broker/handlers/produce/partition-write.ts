@@ -5,7 +5,8 @@
  * - are expensive to decompress, or must be recompressed,
  * - have an unknown schema id,
  * - reuse a sequence number, or may have been appended by an earlier attempt,
- * - are a transaction's first in this partition, which the transaction coordinator must verify, or
+ * - are a transaction's first in this partition, which the transaction coordinator must verify,
+ * - come from a new producer while the node remembers too many, or
  * - follow a pending asynchronous append of the same connection or partition.
  *
  * After a retriable failure, the write of a legacy producer enters its connection's forward queue.
@@ -316,10 +317,12 @@ export class PartitionWrite implements ForwardedWrite {
       return
     }
 
+    const admission = this.#admit(partition, headers)
     const inline = (check?: RecordCheck): Validation | null =>
       validateInline(headers, config, nowMs, origin.budget, check)
     const isImmediate =
       verification === null &&
+      admission === null &&
       this.attempts.length === 0 &&
       appendOrder.isIdle(connection, partition) &&
       this.#producerIfSequenceReused(partition, headers) === null
@@ -330,6 +333,9 @@ export class PartitionWrite implements ForwardedWrite {
     }
 
     const append = async (): Promise<void> => {
+      // Such a write has not had its turn. The connection's later writes fail too, so none is taken for the producer's first.
+      if (!this.isSettled && origin.isAbandoned && this.#newProducerId(partition, headers) !== null)
+        this.failWithoutRetry(errorCode.REQUEST_TIMED_OUT)
       if (!this.#checkWritable(partition)) return
       const streaming = (check?: RecordCheck): Promise<Validation> =>
         validateStreaming(headers, config, nowMs, payloads, check)
@@ -339,7 +345,30 @@ export class PartitionWrite implements ForwardedWrite {
       if (validated.ok && this.attempts.length > 0) await this.#appendUnlessStored(partition, validated)
       else await this.#appendInTurn(partition, validated, verification)
     }
-    origin.defer(appendOrder.enqueue(connection, partition, append, verification?.done))
+    const ready = admission?.then(() => verification?.done) ?? verification?.done
+    origin.defer(appendOrder.enqueue(connection, partition, append, ready))
+  }
+
+  /** Returns null unless the records come from a new producer that must wait for its turn. */
+  #admit(partition: Partition, headers: InspectedBatches): Promise<void> | null {
+    const producerId = this.#newProducerId(partition, headers)
+    if (producerId === null) return null
+    const { origin } = this
+    const { broker, clientId } = origin.call
+    const isAbandoned = (): boolean => origin.isAbandoned || this.isSettled
+    return broker.producerAdmission.admit({
+      partition,
+      producerId,
+      clientId,
+      principal: origin.principal,
+      isAbandoned,
+    })
+  }
+
+  #newProducerId({ log }: Partition, { batches }: InspectedBatches): bigint | null {
+    for (const { hasProducer, producerId } of batches)
+      if (hasProducer && log.producerEntry(producerId) === undefined) return producerId
+    return null
   }
 
   /** Appends a retried write without a producer id only if the log is proven to lack it. */

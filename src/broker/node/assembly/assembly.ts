@@ -29,6 +29,7 @@ import { TopicTraffic } from '../../monitoring/topic-traffic.ts'
 import { SlabPool } from '../../network/slab-pool.ts'
 import { LogDirectoryMoves } from '../../partitions/log-directory-moves.ts'
 import { PartitionRegistry, type PartitionReplication } from '../../partitions/partition-registry.ts'
+import { ProducerAdmission } from '../../partitions/producer-admission.ts'
 import { PeerConnection } from '../../peers/peer-connection.ts'
 import type { ClusterQuorum } from '../../quorum/metadata-quorum.ts'
 import { MajorityContact } from '../../quorum/voters/majority-contact.ts'
@@ -97,6 +98,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     logs: storage.manager,
     logDirectoryMoves: new LogDirectoryMoves(storage.manager, partitions, world),
     producerIds: new ProducerIdManager(config.nodeId, controller, quorum),
+    producerAdmission: new ProducerAdmission(storage.manager.producerBudget, world.clock, metrics),
     connectToBroker: peerConnector(context),
     legacyProducers,
     repairs: new LogRepairs(() => services, metrics),
@@ -121,7 +123,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     health: health.node,
     close() {
       closeServices(services)
-      for (const part of [services.repairs, reporter, proposals]) part.close()
+      for (const part of [services.repairs, services.producerAdmission, reporter, proposals]) part.close()
       health.node.stop()
       fetchers.stop()
       partitions.stop()

@@ -98,3 +98,10 @@ export function restartWithHeapFor({ memoryBytes }: ContainerLimits): void {
   // Node.js has `execve` from version 22.15.
   process.execve?.(execPath, [execPath, flag, ...execArgv, ...argv.slice(1)], env)
 }
+
+/** With the flag, V8's own limit is up to 192 MiB higher, because it includes the young objects. */
+export function heapBytes(): number {
+  const flags = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ')
+  const flagMiB = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1]
+  return Number(flagMiB) * MiB || getHeapStatistics().heap_size_limit
+}

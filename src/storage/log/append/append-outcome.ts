@@ -34,6 +34,8 @@ export interface AppendOptions {
   readonly leaderEpoch: number
   /** Wall-clock time, for LogAppendTime and the timestamp limits. */
   readonly nowMs: number
+  /** For a replica: the batches from here on are newly produced. Without it, all may be old. */
+  readonly leaderHighWatermark?: number
   /** The result of the caller's validation of these records. Without it, the log validates them synchronously. */
   readonly validated?: InspectedBatches
   /** The guard from `beginVerification`, for a client's transactional batches (KIP-890). */

@@ -200,13 +200,17 @@ export class LogAppender {
     const inspected = validateReplicaBatches(records, this.#state.logEndOffset, options.leaderEpoch)
     if (!inspected.ok) return inspected
     if (inspected.batches.length === 0) return this.#nothingAppended()
+    const { producers } = this.#state
+    const { nowMs, leaderHighWatermark = Number.POSITIVE_INFINITY } = options
     const changes: ProducerChange[] = []
     for (const batch of inspected.batches) {
       if (!batch.hasProducer) continue
       const marker = batch.isControl ? readTransactionMarker(records, batch.position) : null
       if (marker !== null) changes.push(this.#applyMarker(marker, batch.baseOffset))
       else if (!batch.isControl)
-        changes.push(this.#state.producers.applyBatch(batch, batch.baseOffset, options.nowMs))
+        changes.push(
+          producers.applyBatch(batch, batch.baseOffset, nowMs, batch.baseOffset < leaderHighWatermark),
+        )
     }
     return this.#enqueue(records, inspected, options, changes, -1)
   }

@@ -236,6 +236,10 @@ export class LogSyncer {
   }
 
   /** Stops syncing for good. The result of a sync in flight is ignored. */
+  get isStopped(): boolean {
+    return this.#isStopped
+  }
+
   stop(): void {
     this.#isStopped = true
     this.#flushTimer?.cancel()

@@ -1,0 +1,127 @@
+/** Which producers a node forgets when it has too many. The bound is 100 entries, so it forgets above 40. */
+import { expect, it } from 'vitest'
+import { writeInPlace } from '../../../src/storage/log/metadata-files.ts'
+import { producerEntriesFor } from '../../../src/storage/producers/producer-budget.ts'
+import { encodeProducerSnapshot } from '../../../src/storage/producers/producer-snapshot.ts'
+import { testBatch } from '../support/batches.ts'
+import { ManagedWorld } from '../support/managed-world.ts'
+
+const WINDOW_MS = 10_000
+const range = (from, to) => Array.from({ length: to - from }, (_, index) => from + index)
+
+async function start() {
+  const world = new ManagedWorld({ verifiesTransactions: false })
+  world.producerLimits = { entriesMax: 100, retryWindowMs: WINDOW_MS }
+  await world.start()
+  world.create()
+  const batchOf = (id, fields) =>
+    testBatch({
+      producerId: BigInt(id),
+      producerEpoch: 0,
+      baseSequence: 0,
+      baseTimestamp: world.clock.nowMs,
+      ...fields,
+    })
+  const send = (ids, fields = {}, partition = 0) =>
+    ids.map((id) =>
+      world
+        .log(partition)
+        .append(batchOf(id, fields), { origin: 'client', leaderEpoch: 0, nowMs: world.clock.nowMs }),
+    )
+  const replicate = (ids, leaderHighWatermark, fields = {}) => {
+    const log = world.log()
+    const options = { origin: 'replica', leaderEpoch: 0, nowMs: world.clock.nowMs, leaderHighWatermark }
+    for (const id of ids)
+      log.append(batchOf(id, { baseOffset: log.logEndOffset, leaderEpoch: 0, ...fields }), options)
+  }
+  const known = (partition = 0) => {
+    world.manager.producerBudget.sweep()
+    return world
+      .log(partition)
+      .activeProducers()
+      .map(({ producerId }) => Number(producerId))
+  }
+  return { world, send, replicate, known }
+}
+
+it('follows the heap, up to a million entries', () => {
+  expect([256, 4_096].map((mib) => producerEntriesFor(mib * 2 ** 20))).toEqual([131_072, 1_000_000])
+})
+
+it('forgets nothing within the retry window, and then the longest idle producers', async () => {
+  const { world, send, known } = await start()
+  send(range(0, 60))
+  world.clock.advance(WINDOW_MS / 2)
+  send([0], { baseSequence: 1 })
+  world.clock.advance(WINDOW_MS / 2)
+  expect(known()).toHaveLength(60)
+
+  world.clock.advance(1)
+  expect(known()).toEqual([...range(21, 60), 0])
+  expect(send([0], { baseSequence: 1 })).toMatchObject([{ duplicate: true }])
+})
+
+it('never forgets an open transaction', async () => {
+  const { world, send, known } = await start()
+  send([0], { attributes: 0x10 })
+  send(range(1, 300))
+  world.clock.advance(2 * WINDOW_MS)
+  expect(known()).toEqual([0, ...range(261, 300)])
+  expect(world.log().openTransactions()).toMatchObject([{ producerId: 0n, currentTransactionStartOffset: 0 }])
+})
+
+it('spares a log with few producers', async () => {
+  const { world, send, known } = await start()
+  world.create(1)
+  send(range(0, 12), {}, 1)
+  world.clock.advance(2 * WINDOW_MS)
+  send(range(0, 60))
+  expect(known(1)).toHaveLength(12)
+  expect([12, 13].map((size) => world.manager.producerBudget.slowsDown(size))).toEqual([false, true])
+})
+
+it('judges a producer by the arrival of its batch, not by the timestamps in it', async () => {
+  const { send, replicate, known } = await start()
+  replicate(range(0, 50), 0, { baseTimestamp: 1 })
+  send(range(50, 100), { baseTimestamp: 1 })
+  expect(known()).toHaveLength(100)
+})
+
+it('forgets old producers while it catches up, but none that follows a recent one', async () => {
+  const { world, replicate, known } = await start()
+  replicate(range(0, 1_000), 2_000, { baseTimestamp: 1 })
+  expect(known()).toEqual(range(960, 1_000))
+
+  replicate([1_000], 2_000)
+  replicate(range(1_001, 1_060), 2_000, { baseTimestamp: 1 })
+  expect([known(), world.warnings]).toEqual([range(1_000, 1_060), []])
+})
+
+it('does not revive the forgotten producers after a crash', async () => {
+  const { world, send, known } = await start()
+  for (const first of [0, 100, 200, 300]) {
+    world.clock.advance(2 * WINDOW_MS)
+    send(range(first, first + 45))
+  }
+  world.settle()
+  world.kill()
+  await world.start()
+  expect([known(), world.warnings]).toEqual([range(300, 345), []])
+})
+
+it('starts with a snapshot of any size, keeps its newest producers and warns', async () => {
+  const { world, send, known } = await start()
+  send([0])
+  const entry = world.log().producerEntry(0n)
+  await world.stop()
+  const entries = range(0, 1_000).map((id) => ({
+    ...entry,
+    producerId: BigInt(id),
+    lastTimestampMs: world.clock.nowMs - id,
+  }))
+  writeInPlace(world.disk, '/data/t-0/00000000000000000001.snapshot', encodeProducerSnapshot(entries))
+
+  await world.start()
+  expect(known()).toEqual(range(0, 200).reverse())
+  expect(world.warnings).toContainEqual(expect.stringContaining('Forgot producers that may still retry'))
+})
