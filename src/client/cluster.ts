@@ -10,16 +10,18 @@
  */
 
 import { type Backoff, backoffMs, withJitter } from '../common/backoff.ts'
+import { evictOldest } from '../common/collections/evict-oldest.ts'
 import { errorCode } from '../protocol/errors.ts'
 import { findCoordinator } from '../protocol/messages/find-coordinator.ts'
 import { type MetadataResponse, metadata } from '../protocol/messages/metadata.ts'
 import type { Fields, StructInput, StructValue } from '../protocol/schema/field.ts'
 import type { Api } from '../protocol/schema/message.ts'
-import type { Clock } from '../runtime/clock.ts'
+import type { Clock, Timer } from '../runtime/clock.ts'
 import type { CodecPool } from '../runtime/codec-pool.ts'
 import { limits } from '../runtime/limits.ts'
 import type { Network } from '../runtime/network.ts'
 import type { Random } from '../runtime/random.ts'
+import { repeat } from '../runtime/scheduling/waiting.ts'
 import type { Tls, TlsClientOptions } from '../runtime/tls.ts'
 import type { Tracer } from '../runtime/tracing/tracer.ts'
 import type { CustomSaslOptions, SaslOptions } from '../security/sasl/sasl-options.ts'
@@ -31,6 +33,8 @@ import type { Remedies } from './network/remedies.ts'
 
 export interface ClientWorld {
   readonly clock: Clock
+  /** Drives what an idle client does by itself. Its timers keep no process alive. The default is `clock`. */
+  readonly idleClock?: Clock
   readonly network: Network
   readonly random: Random
   /** Required for the `ssl` option. */
@@ -120,6 +124,7 @@ export class Cluster {
   readonly #lanePools = new Set<ConnectionPool>()
   /** Each function ends a `pause`. */
   readonly #pauses = new Set<() => void>()
+  readonly #idleTimers = new Set<Timer>()
   readonly #coordinators = new Map<string, number>()
   readonly #topics = new Map<string, TopicMetadata>()
   /** The highest leader epoch seen, by topic id and partition. */
@@ -207,6 +212,19 @@ export class Cluster {
     })
   }
 
+  /** Calls `callback` at each interval, until the timer is cancelled or the cluster closes. */
+  repeat(intervalMs: number, callback: () => void): Timer {
+    const timer = repeat(this.world.idleClock ?? this.world.clock, intervalMs, callback)
+    if (this.#closed) timer.cancel()
+    else this.#idleTimers.add(timer)
+    return {
+      cancel: () => {
+        timer.cancel()
+        this.#idleTimers.delete(timer)
+      },
+    }
+  }
+
   /** Sends a request to a broker, or to any reachable broker if `nodeId` is null. */
   async request<Q extends Fields, R extends Fields>(
     nodeId: number | null,
@@ -284,6 +302,7 @@ export class Cluster {
     this.#nodes = new Map(response.brokers.map((broker) => [broker.nodeId, broker]))
     this.#controllerId = response.controllerId
     this.#clusterId = response.clusterId
+    if (topics === null) this.#topics.clear()
     for (const topic of response.topics) {
       if (topic.name === null) continue
       if (topic.errorCode === 0) this.#topics.set(topic.name, this.#withoutStaleLeaders(topic))
@@ -311,10 +330,7 @@ export class Cluster {
       return partition
     })
     // Evict the oldest entries first, because their topics are the most likely to be deleted.
-    for (const first of this.#leaderEpochs.keys()) {
-      if (this.#leaderEpochs.size <= limits.leaderEpochsKeptMax) break
-      this.#leaderEpochs.delete(first)
-    }
+    evictOldest(this.#leaderEpochs, limits.leaderEpochsKeptMax)
     return { ...topic, partitions }
   }
 
@@ -428,6 +444,7 @@ export class Cluster {
         rack: null,
       })
       this.#coordinators.set(`${type} ${key}`, response.nodeId)
+      evictOldest(this.#coordinators, limits.coordinatorsKeptMax)
       return response.nodeId
     })
   }
@@ -460,6 +477,7 @@ export class Cluster {
     this.#closed = true
     this.#bootstrap.close()
     for (const end of this.#pauses) end()
+    for (const timer of this.#idleTimers) timer.cancel()
     await Promise.all([this.#pool, ...this.#lanePools].map((pool) => pool.close()))
   }
 

@@ -402,6 +402,10 @@ export const limits = {
   leaderResponseTimeoutMsMin: 1_500,
   /** Partitions for which a client remembers the last leader epoch. */
   leaderEpochsKeptMax: 100_000,
+  /** Groups and transactional ids whose coordinator a client remembers. */
+  coordinatorsKeptMax: 10_000,
+  /** A producer forgets a topic that it has not sent to for this long, like Java's with `metadata.max.idle.ms`. */
+  producerTopicIdleMs: 300_000,
   /** Longest delay of a response that names a leader to which this broker's connection has just broken. */
   suspectedLeaderMs: 500,
   /** The same if only a connection from that leader has closed. */

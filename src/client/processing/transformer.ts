@@ -52,6 +52,7 @@ const ABORT_CODES: readonly ClientErrorCode[] = [
   'TRANSACTION_ABORTABLE',
   'INVALID_TXN_STATE',
   'INVALID_PRODUCER_EPOCH',
+  'INVALID_PRODUCER_ID_MAPPING',
   'OUT_OF_ORDER_SEQUENCE_NUMBER',
   'UNKNOWN_PRODUCER_ID',
   'UNKNOWN_TOPIC_ID',
@@ -114,7 +115,10 @@ export class Transformer<Key, Value> {
     this.#lifetime = lifetime
     this.#read = recordReader(options)
     this.#backoff = new Condition(cluster.world.clock)
-    this.#producer = new Producer(cluster, { ...options.producer, transactionalId }, cluster.world.tracer)
+    // The group fences an instance too, because each transaction commits offsets as its member.
+    this.#producer = new Producer(cluster, { ...options.producer, transactionalId }, cluster.world.tracer, {
+      survivesExpiry: true,
+    })
     this.#spans = new ConsumerSpans(cluster.world.tracer, groupId)
     this.#watch = new ProgressWatch(cluster, options)
     this.#consumer = new Consumer(cluster, {

@@ -25,11 +25,12 @@ export class IdempotentEpochs implements EpochSource {
     return this.#current
   }
 
-  retire(epoch: ProducerEpoch): void {
-    if (epoch !== this.#current) return
+  retire(epoch: ProducerEpoch): boolean {
+    if (epoch !== this.#current) return true
     const { producerId, producerEpoch } = epoch
     this.#current =
       producerEpoch < PRODUCER_EPOCH_MAX ? { producerId, producerEpoch: producerEpoch + 1 } : null
+    return true
   }
 
   async #requestId(): Promise<void> {

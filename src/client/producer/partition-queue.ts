@@ -225,6 +225,11 @@ export class PartitionQueue {
       this.#sequenceState = 'rejected'
   }
 
+  /** Returns whether no new queue would continue in this one's epoch. */
+  releaseEpoch(): boolean {
+    return this.#epoch === null || this.#context.epochs()?.retire(this.#epoch) === true
+  }
+
   /** Fails the batches that are past the delivery timeout. Returns when the next one is. */
   expire(nowMs: number): number {
     const { deliveryTimeoutMs } = this.#context.config

@@ -13,8 +13,8 @@ export interface EpochSource {
   readonly produceVersionMax: number
   /** Returns null until the partition may be written to. The source then wakes the sender. */
   epochFor(partition: TopicPartition): ProducerEpoch | null
-  /** Reports that a partition's sequence numbers in this epoch cannot be continued. */
-  retire(epoch: ProducerEpoch): void
+  /** Reports that a partition's sequence numbers in this epoch cannot be continued. Returns false if `epochFor` may still return it. */
+  retire(epoch: ProducerEpoch): boolean
 }
 
 export interface ProducerContext {

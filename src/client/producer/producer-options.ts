@@ -37,6 +37,8 @@ export interface ProducerOptions {
   readonly transactionalId?: string | undefined
   /** The coordinator aborts a transaction that stays open for longer. The default is one minute. */
   readonly transactionTimeoutMs?: number | undefined
+  /** The longest time for which an idle producer does not renew its `transactionalId`, which expires otherwise. The default is an hour. */
+  readonly keepAliveMs?: number | undefined
   /** Uses the classic transaction protocol even if the cluster's `transaction.version` is 2 or higher. */
   readonly forceClassicProtocol?: boolean | undefined
 }
@@ -76,6 +78,12 @@ export interface ProducerConfig {
   readonly metadataMaxAgeMs: number
   readonly transactionalId: string | null
   readonly transactionTimeoutMs: number
+  readonly keepAliveMs: number
+  /**
+   * Continues with a new producer id after the transactional id has expired. Nothing then shows whether the producer was fenced before,
+   * so its owner must have another way to fence instances.
+   */
+  readonly survivesExpiry?: boolean
   readonly forceClassicProtocol: boolean
   readonly allowAutoTopicCreation: boolean
   readonly retrySchedule?: RetrySchedule
@@ -104,6 +112,7 @@ const RULES: OptionRules<ProducerOptions> = {
   allowAutoTopicCreation: rule.boolean,
   transactionalId: rule.text,
   transactionTimeoutMs: rule.integer(1),
+  keepAliveMs: rule.integer(2),
   forceClassicProtocol: rule.boolean,
 }
 
@@ -154,6 +163,7 @@ export function producerConfig(options: ProducerOptions): ProducerConfig {
     allowAutoTopicCreation: options.allowAutoTopicCreation ?? true,
     transactionalId: options.transactionalId ?? null,
     transactionTimeoutMs: options.transactionTimeoutMs ?? 60_000,
+    keepAliveMs: options.keepAliveMs ?? 3_600_000,
     forceClassicProtocol: options.forceClassicProtocol ?? false,
   }
   if (config.idempotent && acks !== -1) throw invalidOption('an idempotent producer needs acks=all')

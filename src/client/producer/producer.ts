@@ -68,6 +68,7 @@ export class Producer {
   readonly #tracer: Tracer | undefined
   readonly #transactions: TransactionManager | null
   #closing: Promise<void> | null = null
+  #hasWarnedOfBacklog = false
 
   /** Connects on the first send. `overrides` is for other parts of Sluice, and is not validated. */
   constructor(
@@ -170,7 +171,18 @@ export class Producer {
       'an idempotent producer sends with acks=all',
     )
     if (this.#closing !== null) throw closedError()
+    this.#warnOfBacklog()
     return this.#sender.topic(nameOf(request.topic)).enqueueAtomic(request)
+  }
+
+  /** Atomic sends ignore `bufferBytes`, so this warns where other sends fail. It warns again only after the buffer had room. */
+  #warnOfBacklog(): void {
+    if (this.hasRoom) this.#hasWarnedOfBacklog = false
+    if (this.#hasWarnedOfBacklog || this.bufferedBytes < 2 * this.#config.bufferBytes) return
+    this.#hasWarnedOfBacklog = true
+    this.#cluster.world.warn?.(
+      `${this.bufferedBytes} bytes of records are not acknowledged yet, and nothing limits them. Await each send, or the process may run out of memory.`,
+    )
   }
 
   /** Resolves when the buffer has room. A caller that does not await each send should await this instead. */

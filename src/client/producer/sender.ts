@@ -5,6 +5,7 @@
  * timer covers all lingers, back-offs and delivery timeouts. An idle sender has none.
  */
 import type { Timer } from '../../runtime/clock.ts'
+import { limits } from '../../runtime/limits.ts'
 import type { ClientError } from '../client-error.ts'
 import type { Lane } from '../cluster.ts'
 import { BrokerChannel, type Candidate } from './broker-channel.ts'
@@ -16,7 +17,10 @@ import { TopicAccumulator } from './topic-accumulator.ts'
 export class Sender {
   readonly #context: ProducerContext
   readonly #lane: Lane
+  /** The topics that may have records to send. */
   readonly #topics = new Map<string, TopicAccumulator>()
+  /** The other topics, longest idle first. */
+  readonly #idleTopics = new Map<string, { readonly topic: TopicAccumulator; readonly sinceMs: number }>()
   readonly #channels = new Map<number, BrokerChannel>()
   #roomWaiter: PromiseWithResolvers<void> | null = null
   #flushCount = 0
@@ -43,7 +47,8 @@ export class Sender {
   topic(name: string): TopicAccumulator {
     let topic = this.#topics.get(name)
     if (topic === undefined) {
-      topic = new TopicAccumulator(this.#context, name)
+      topic = this.#idleTopics.get(name)?.topic ?? new TopicAccumulator(this.#context, name)
+      this.#idleTopics.delete(name)
       this.#topics.set(name, topic)
     }
     return topic
@@ -105,8 +110,13 @@ export class Sender {
     const nowMs = this.#context.cluster.world.clock.monotonicMs()
     this.#dueMs = Number.POSITIVE_INFINITY
     const byLeader = new Map<number, Candidate[]>()
-    for (const topic of this.#topics.values())
-      if (topic.waiting.size > 0 || topic.active.size > 0) this.#collect(topic, nowMs, byLeader)
+    for (const topic of this.#topics.values()) {
+      if (!topic.isIdle) this.#collect(topic, nowMs, byLeader)
+      if (!topic.isIdle) continue
+      this.#topics.delete(topic.name)
+      this.#idleTopics.set(topic.name, { topic, sinceMs: nowMs })
+    }
+    this.#forgetIdleTopics(nowMs)
     for (const [nodeId, candidates] of byLeader) this.#sendTo(this.#channel(nodeId), candidates, nowMs)
     if (this.#context.config.onBacklog !== undefined)
       for (const [nodeId, channel] of this.#channels) channel.reportBacklog(byLeader.get(nodeId) ?? [])
@@ -115,6 +125,15 @@ export class Sender {
       this.#roomWaiter = null
     }
     this.#setTimer(nowMs)
+  }
+
+  #forgetIdleTopics(nowMs: number): void {
+    for (const [name, { topic, sinceMs }] of this.#idleTopics) {
+      if (nowMs - sinceMs < limits.producerTopicIdleMs) return
+      this.#idleTopics.delete(name)
+      if (topic.leaders.release()) this.#context.cluster.forget(name)
+      else this.#idleTopics.set(name, { topic, sinceMs: nowMs })
+    }
   }
 
   /** Expires what is overdue, and adds the partitions that could send to `byLeader`. */
@@ -134,7 +153,7 @@ export class Sender {
         candidates.push({ leaders, queue })
       }
     }
-    if (topic.waiting.size > 0 || active.size > 0) this.#runAgainAt(leaders.update(nowMs, isLeaderMissing))
+    if (!topic.isIdle) this.#runAgainAt(leaders.update(nowMs, isLeaderMissing))
   }
 
   /** Once one partition is due, the request takes the lingering batches of the others along. */

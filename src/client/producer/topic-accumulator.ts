@@ -38,6 +38,10 @@ export class TopicAccumulator {
     this.leaders = new TopicLeaders(context, name, (error, waitedMs) => this.failWaiting(error, waitedMs))
   }
 
+  get isIdle(): boolean {
+    return this.waiting.size === 0 && this.active.size === 0
+  }
+
   /** True if a record can go straight into a batch without overtaking another. */
   get isOpen(): boolean {
     return this.waiting.size === 0 && this.#canPlace

@@ -71,6 +71,11 @@ export class TopicLeaders {
     return queue
   }
 
+  /** Returns whether the idle topic can be forgotten. New queues would start their sequence numbers at 0. */
+  release(): boolean {
+    return this.pinnedId === null && [...this.#queues.values()].every((queue) => queue.releaseEpoch())
+  }
+
   /** Starts a lookup if one is needed. Returns the time at which to call again. */
   update(nowMs: number, isLeaderMissing: boolean): number {
     const { cluster, config } = this.#context

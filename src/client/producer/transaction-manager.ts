@@ -8,16 +8,23 @@
  *
  * The classic protocol uses one epoch for many transactions, so a delayed request can act on the next one. The
  * producer therefore bumps its epoch after a transaction in which a response was lost or a send failed.
+ *
+ * An idle producer bumps its epoch too, so that its transactional id does not expire. If it has expired all the same, the
+ * coordinator has also forgotten whether the producer was fenced, and the producer is unusable.
  */
 import { bestEffort, reportedElsewhere } from '../../common/errors.ts'
+import { errorCode } from '../../protocol/errors.ts'
+import type { Timer } from '../../runtime/clock.ts'
 import {
   AbortableTransactionError,
+  brokerError,
   ClientError,
   type ClientErrorCode,
   ProducerFencedError,
 } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import type { OffsetToCommit, TopicPartition } from '../types.ts'
+import type { ProducerEpoch } from './batch-encoder.ts'
 import { failuresIn, RefusedSendError, toClientError } from './delivery-error.ts'
 import type { EpochSource } from './producer-context.ts'
 import type { ProducerConfig } from './producer-options.ts'
@@ -51,23 +58,33 @@ const FATAL: readonly ClientErrorCode[] = [
   'UNSUPPORTED',
 ]
 
+/** From about this epoch on, a bump may return a new producer id, because the epochs are used up. */
+const EXHAUSTED_EPOCH = 32_760
+
 function hasCode(error: unknown, code: ClientErrorCode): boolean {
   return error instanceof ClientError && error.code === code
 }
 
 export class TransactionManager implements EpochSource {
+  readonly #cluster: Cluster
   readonly #config: ProducerConfig
   readonly #subject: string
   readonly #requests: TransactionRequests
   readonly #sender: Sender
   #session: ProducerSession | null = null
-  #initializing: Promise<void> | null = null
+  #bumping: Promise<void> | null = null
   #current: TransactionState | null = null
   #isBeginning = false
   #fatalError: ClientError | null = null
   #hasUnresolvedRequests = false
+  /** The session may be outdated: a bump got no response, or the id has expired. */
+  #isSessionStale = false
+  #keepAlive: Timer | null = null
+  /** When the coordinator last confirmed the session. */
+  #confirmedMs = 0
 
   constructor(cluster: Cluster, config: ProducerConfig, transactionalId: string, sender: Sender) {
+    this.#cluster = cluster
     this.#config = config
     this.#subject = `transaction ${transactionalId}`
     this.#sender = sender
@@ -90,7 +107,7 @@ export class TransactionManager implements EpochSource {
 
   /** True if the next `begin` requests a new epoch. */
   get needsEpochBump(): boolean {
-    return this.#hasUnresolvedRequests && this.#session?.protocol === 'classic'
+    return this.#isSessionStale || (this.#hasUnresolvedRequests && this.#session?.protocol === 'classic')
   }
 
   get produceVersionMax(): number {
@@ -100,10 +117,21 @@ export class TransactionManager implements EpochSource {
   async init(): Promise<void> {
     if (this.#fatalError !== null) throw this.#fatalError
     if (this.#session !== null) return
-    this.#initializing ??= this.#requestEpoch().finally(() => {
-      this.#initializing = null
-    })
-    await this.#initializing
+    await this.#bumpEpoch()
+    // Half the time, because each check comes up to one interval after the producer has become idle.
+    const intervalMs = this.#config.keepAliveMs / 2
+    if (this.#fatalError === null)
+      this.#keepAlive ??= this.#cluster.repeat(intervalMs, () => this.#keepAliveAfter(intervalMs))
+  }
+
+  /** A failure shows at the next `begin`, which requests the epoch again or throws the fatal error. */
+  #keepAliveAfter(idleMsMax: number): void {
+    const isIdle = this.#current === null && !this.#isBeginning && this.#idleMs >= idleMsMax
+    if (isIdle) void reportedElsewhere(this.#bumpEpoch())
+  }
+
+  get #idleMs(): number {
+    return this.#cluster.world.clock.monotonicMs() - this.#confirmedMs
   }
 
   async begin(): Promise<TransactionState> {
@@ -115,7 +143,7 @@ export class TransactionManager implements EpochSource {
     try {
       await this.init()
       if (previous !== null) await this.#finish(previous)
-      if (this.needsEpochBump) await this.#requestEpoch()
+      if (this.needsEpochBump) await this.#bumpEpoch()
     } finally {
       this.#isBeginning = false
     }
@@ -187,7 +215,7 @@ export class TransactionManager implements EpochSource {
         // The failed request may have been the first, and then the coordinator has nothing to abort.
         const isEmpty =
           transaction.failure !== null && this.needsEpochBump && hasCode(error, 'INVALID_TXN_STATE')
-        if (!isEmpty) throw this.#failProducer(error)
+        if (!isEmpty && !this.#survives(error)) throw this.#failProducer(error)
         transaction.phase = 'aborted'
         this.#current = null
       }
@@ -196,6 +224,7 @@ export class TransactionManager implements EpochSource {
 
   /** Aborts an open transaction, so that it does not hold up consumers until its timeout. Never rejects. */
   async close(): Promise<void> {
+    this.#keepAlive?.cancel()
     if (this.#current?.ending) await reportedElsewhere(this.#current.ending)
     if (this.#current?.phase === 'open') await bestEffort(this.abort(this.#current))
     this.#fatalError ??= new ClientError('CLOSED', 'the producer is closed', false)
@@ -213,8 +242,12 @@ export class TransactionManager implements EpochSource {
     return null
   }
 
-  /** The failure has doomed the transaction, and the next one gets a new epoch from the coordinator. */
-  retire(): void {}
+  /** A transaction cannot change its epoch. The next one gets a new epoch from the coordinator. */
+  retire({ producerId, producerEpoch }: ProducerEpoch): boolean {
+    const isCurrent = producerId === this.session.producerId && producerEpoch === this.session.producerEpoch
+    this.#hasUnresolvedRequests ||= isCurrent
+    return !isCurrent
+  }
 
   onBatchFailed(error: ClientError): void {
     if (this.#current !== null) this.#failTransaction(this.#current, error)
@@ -274,20 +307,48 @@ export class TransactionManager implements EpochSource {
 
   async #sendEnd(transaction: TransactionState, committed: boolean): Promise<void> {
     if (transaction.mayHaveStarted)
-      this.#session = await this.#requests.endTransaction(this.session, committed)
+      this.#confirm(await this.#requests.endTransaction(this.session, committed))
     transaction.phase = committed ? 'committed' : 'aborted'
     this.#current = null
   }
 
+  #confirm(session: ProducerSession): void {
+    this.#session = session
+    this.#confirmedMs = this.#cluster.world.clock.monotonicMs()
+  }
+
+  /** Concurrent callers share one request. */
+  #bumpEpoch(): Promise<void> {
+    this.#bumping ??= this.#requestEpoch().finally(() => {
+      this.#bumping = null
+    })
+    return this.#bumping
+  }
+
   async #requestEpoch(): Promise<void> {
-    const { transactionTimeoutMs, forceClassicProtocol } = this.#config
+    const { transactionTimeoutMs, forceClassicProtocol, survivesExpiry } = this.#config
+    const before = this.#session
+    this.#isSessionStale = before !== null
     try {
-      const session = await this.#requests.initProducerId(transactionTimeoutMs, this.#session)
-      this.#session = forceClassicProtocol ? { ...session, protocol: 'classic' } : session
+      const session = await this.#requests.initProducerId(transactionTimeoutMs, before)
+      // The coordinator gives an unknown transactional id a new producer id, whichever one the request names.
+      const hasExpired =
+        before !== null && session.producerId !== before.producerId && before.producerEpoch < EXHAUSTED_EPOCH
+      if (hasExpired && !survivesExpiry)
+        throw brokerError(errorCode.INVALID_PRODUCER_ID_MAPPING, this.#subject)
+      this.#confirm(forceClassicProtocol ? { ...session, protocol: 'classic' } : session)
       this.#hasUnresolvedRequests = false
+      this.#isSessionStale = false
     } catch (error) {
       throw this.#failProducer(error)
     }
+  }
+
+  /** Whether `error` only reports an expired id, which the next `begin` renews. That fails if another producer has the id. */
+  #survives(error: unknown): boolean {
+    const survives = this.#config.survivesExpiry === true && hasCode(error, 'INVALID_PRODUCER_ID_MAPPING')
+    this.#isSessionStale ||= survives
+    return survives
   }
 
   /**
@@ -296,7 +357,7 @@ export class TransactionManager implements EpochSource {
    */
   #failTransaction(transaction: TransactionState, error: unknown): unknown {
     const cause = toClientError(error, this.#subject)
-    if (FATAL.includes(cause.code)) this.#failProducer(cause)
+    if (FATAL.includes(cause.code) && !this.#survives(cause)) this.#failProducer(cause)
     if (transaction.failure === null) {
       this.#hasUnresolvedRequests = true
       transaction.failure = new AbortableTransactionError(cause)
@@ -310,6 +371,9 @@ export class TransactionManager implements EpochSource {
   /** Makes the producer unusable, unless the error is retriable. Returns the error for the caller. */
   #failProducer(error: unknown): unknown {
     if (!(error instanceof ClientError) || error.retriable) return error
+    this.#keepAlive?.cancel()
+    if (this.#fatalError === null && error.code === 'INVALID_PRODUCER_ID_MAPPING')
+      error.message += `. The transactional id has expired, and this producer last used it ${Math.round(this.#idleMs / 1_000)} s ago. Create a new producer, and keep keepAliveMs below the brokers' transactional.id.expiration.ms.`
     const isFenced = error.code === 'PRODUCER_FENCED' || error.code === 'INVALID_PRODUCER_EPOCH'
     this.#fatalError ??= isFenced ? new ProducerFencedError(error) : error
     return this.#fatalError

@@ -1,10 +1,12 @@
 /** kafkajs's partitioners. They differ only in the hash of a key. */
 import { partitionOfKey } from '../../client/internal.ts'
+import { evictOldest } from '../../common/collections/evict-oldest.ts'
 import { randomBelow } from '../node/environment.ts'
 import type { ICustomPartitioner } from './types.ts'
 
 type Key = string | Uint8Array
 
+const POSITIONS_MAX = 10_000
 const SEED = 0x9747b28c
 const MULTIPLIER = 0x5bd1e995
 
@@ -40,6 +42,7 @@ function partitionerWith(place: (key: Key, partitionCount: number) => number): I
 
       // The random start spreads the records of short-lived producers.
       const last = positions.get(topic) ?? randomBelow(count)
+      if (!positions.has(topic)) evictOldest(positions, POSITIONS_MAX - 1)
       for (let step = 1; step <= count; step++) {
         const position = (last + step) % count
         const candidate = partitionMetadata[position]

@@ -7,10 +7,11 @@
  * 2. It reads the topic to its end. No other writer can add to it from now on without fencing this one.
  * 3. It decides, commits, and waits until its own reader has applied the records.
  *
- * After any failure it starts again at 1, which also settles a commit whose outcome is unknown.
+ * After any failure it starts again at 1, which also settles a commit whose outcome is unknown. If the id had only expired,
+ * it does so at once, and the caller sees no failure.
  */
 
-import type { Client, Producer } from '../../client/index.ts'
+import { type Client, ClientError, type Producer } from '../../client/index.ts'
 import { abortable } from '../../client/internal.ts'
 import { messageOf, reportedElsewhere } from '../../common/errors.ts'
 import { closeQuietly } from '../../common/resources.ts'
@@ -39,6 +40,12 @@ const WAITING_WRITES_MAX = 1_000
 /** Bounds how long the transaction of a dead writer holds readers back if no other writer takes over. */
 const TRANSACTION_TIMEOUT_MS = 30_000
 
+/** The transactional id has expired while the writer was idle. */
+function isExpiry(error: unknown): boolean {
+  const cause = error instanceof WriteError ? error.cause : null
+  return cause instanceof ClientError && cause.code === 'INVALID_PRODUCER_ID_MAPPING'
+}
+
 export class FencedWriter {
   readonly #client: Client
   readonly #reader: TopicReader
@@ -65,11 +72,15 @@ export class FencedWriter {
     if (this.#waitingCount >= WAITING_WRITES_MAX)
       throw new TooManyWritesError(`More than ${WAITING_WRITES_MAX} writes are waiting`)
     this.#waitingCount++
-    const written = this.#queue.then(async () => {
+    const attempt = async (): Promise<Result> => {
       const producer = await this.#guarded(() => this.#open(term, deadline))
       const { records, result } = await decide()
       if (records.length > 0) await this.#guarded(() => this.#commit(producer, records, deadline))
       return result
+    }
+    const written = this.#queue.then(attempt).catch((error: unknown) => {
+      if (!isExpiry(error)) throw error
+      return attempt()
     })
     this.#queue = reportedElsewhere(written).finally(() => this.#waitingCount--)
     return await written

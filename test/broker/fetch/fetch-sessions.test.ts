@@ -40,6 +40,13 @@ function counting(): Random {
 }
 
 describe('FetchSessions (KIP-227)', () => {
+  it('continues with epoch 1 after the largest', () => {
+    const sessions = new FetchSessions(counting(), () => 10)
+    sessions.open(request(0, 0, { 0: 5 }), VERSION, 0).session.epoch = 2 ** 31 - 1
+    const kinds = [2 ** 31 - 1, 1].map((epoch) => sessions.open(request(1, epoch, {}), VERSION, 1).kind)
+    expect(kinds).toEqual(['incremental', 'incremental'])
+  })
+
   it('adds, updates and forgets partitions', () => {
     const sessions = new FetchSessions(counting(), () => 10)
     const first = sessions.open(request(0, 0, { 0: 5, 1: 6 }), VERSION, 0)

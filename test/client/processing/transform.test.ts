@@ -89,3 +89,13 @@ describe.each(['classic', 'consumer'])('with the %s protocol', (protocol) => {
     expect(await outputOf(test)).toEqual(range(5))
   })
 })
+
+it('continues after its transactional id has expired', async () => {
+  const test = await startWith({ records: 5 })
+  const done = test.newClient().transform(OPTIONS, copy)
+  await untilCommitted(test, 5)
+  await test.cluster.advance('8d')
+  await test.cluster.settled(test.producer.send('input', { key: 'key', value: '5' }))
+  await Promise.race([done, untilCommitted(test, 6)])
+  expect((await outputOf(test)).at(-1)).toBe(5)
+})

@@ -1,5 +1,6 @@
 /** Sends with their own settings, whose records for a partition stay together, and the retry schedule. */
 import { describe, expect, it } from 'vitest'
+import { Cluster } from '../../../src/client/cluster.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { startAdmin } from '../admin/support.ts'
 import { spyOn } from '../consumer/support.ts'
@@ -175,4 +176,29 @@ describe('a retry schedule', () => {
       seconds: expect.toBeOneOf([7, 8]),
     })
   })
+})
+
+it('warns once of each backlog beyond twice bufferBytes, and still sends it', async () => {
+  const { world, settled } = await startAdmin({ nodes: 1, topics: [{ name: 't', partitions: 1 }] })
+  const warnings = []
+  const base = world.client().world
+  const cluster = new Cluster(
+    { ...base, warn: (text) => warnings.push(text) },
+    { bootstrap: ['node-1:9092'] },
+  )
+  const producer = new Producer(cluster, { bufferBytes: 10_000 })
+  const settings = { acks: -1, timeoutMs: 30_000, compression: 'none' }
+  const request = {
+    topic: 't',
+    records: [{ value: 'x'.repeat(6_000) }],
+    settings,
+    choosePartitions: () => [0],
+  }
+
+  const counts = []
+  for (const sends of [1, 4, 8, 8]) {
+    await settled(Promise.all(Array.from({ length: sends }, () => producer.sendAtomic(request))))
+    counts.push(warnings.length)
+  }
+  expect([counts, (await storedValues(world, 't')).length]).toEqual([[0, 0, 1, 2], 21])
 })

@@ -40,6 +40,18 @@ describe('the leader', () => {
     expect((await leader.call('GET /metrics')).text).toContain('route="/subjects/:subject",status="404"} 1')
   })
 
+  it('writes after its transactional id has expired', async () => {
+    const configs = {
+      'transactional.id.expiration.ms': 2_000,
+      'transaction.remove.expired.transaction.cleanup.interval.ms': 500,
+    }
+    await using virtual = await startVirtual({ configs })
+    const leader = await virtual.start(startRegistry, {})
+    await register(leader, 'a')
+    await virtual.cluster.advance(4_000)
+    expect((await register(leader, 'b')).id).toBe(2)
+  })
+
   it('is replaced after the session timeout when it is killed, and a write waits for that', async () => {
     await using virtual = await startVirtual()
     const { leader, follower } = await startPair(virtual)
