@@ -1,7 +1,7 @@
 /** A seed sweep. `npm run simulate` sweeps more seeds. */
 
 import { expect, it } from 'vitest'
-import { derivedSeed } from '../support/counts.ts'
+import { derivedSeed, IS_FULL } from '../support/counts.ts'
 import { expectNoViolations } from './support/seed-checks.ts'
 
 const TIMEOUT_MS = 900_000
@@ -37,7 +37,7 @@ const WORKLOADS = [
   'transactional producer',
 ]
 
-it.each([1_000, 7_000])(
+it.each(IS_FULL ? [1_000, 7_000] : [1_000])(
   'keeps every invariant in 100 seeds from %i with all faults',
   { timeout: TIMEOUT_MS },
   async (from) => {
