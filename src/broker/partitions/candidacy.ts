@@ -42,8 +42,12 @@ export class Candidacy {
   readonly #reports = new Map<number, LogPosition>()
   /** The furthest that any follower has reported, in any leader epoch. */
   #committed: LogPosition = { epoch: -1, offset: 0 }
-  /** A successor that has handed back has a loss of its own, so this replica does not hand over to it again. */
-  readonly #formerSuccessors = new Set<number>()
+  /**
+   * The broker epochs of the successors that have led. One that hands back without a restart has a loss of its own, so this replica
+   * does not hand over to it again.
+   */
+  readonly #formerSuccessors = new Map<number, bigint | undefined>()
+  #proposedSuccessor: { readonly id: number; readonly brokerEpoch: bigint | undefined } | null = null
   #decidedMs: number | null = null
   #waitedMs = 0
   #wait: LeaderWait | null = null
@@ -60,7 +64,9 @@ export class Candidacy {
     return this.#wait
   }
 
-  onNewEpoch(): void {
+  onNewEpoch(leader: number): void {
+    if (leader === this.#proposedSuccessor?.id)
+      this.#formerSuccessors.set(leader, this.#proposedSuccessor.brokerEpoch)
     this.#reports.clear()
     this.#decidedMs = null
     this.#waitedMs = 0
@@ -82,12 +88,14 @@ export class Candidacy {
     const acceptsLoss = settings.allowsUnclean === true || partition.leaderRecoveryState === RECOVERING
     const fallbackMs = acceptsLoss ? limits.uncleanLeaderWaitMs : Number.POSITIVE_INFINITY
     const waitMs = settings.restartWaitMs < 0 ? fallbackMs : settings.restartWaitMs
+    const hasHandedBack = (id: number): boolean =>
+      this.#formerSuccessors.has(id) && this.#formerSuccessors.get(id) === brokerEpochs.get(id)
     const verdict = decideCandidacy({
       nodeId: this.#nodeId,
       partition,
       position,
       reports: new Map(
-        [...this.#reports].filter(([id]) => mayBeElected(partition, id) || !this.#formerSuccessors.has(id)),
+        [...this.#reports].filter(([id]) => mayBeElected(partition, id) || !hasHandedBack(id)),
       ),
       isActive: (broker) => brokerEpochs.has(broker),
       hasLoss,
@@ -95,7 +103,8 @@ export class Candidacy {
       isWaitOver: this.#waitedMs >= waitMs,
     })
 
-    if (verdict.kind === 'hand-over') this.#formerSuccessors.add(verdict.successor)
+    if (verdict.kind === 'hand-over')
+      this.#proposedSuccessor = { id: verdict.successor, brokerEpoch: brokerEpochs.get(verdict.successor) }
 
     const isLimited = Number.isFinite(waitMs) && (acceptsLoss || !hasLoss)
     if (verdict.kind === 'wait') this.#onWaiting(log, { awaited: verdict.awaited, hasLoss, isLimited })

@@ -243,7 +243,7 @@ export class Partition implements LogListener {
     this.#requests.onNewPartitionEpoch()
     this.#receive({ type: 'partition-committed', partition: assigned, settings, nowMs })
     this.#followerLogStarts.retainOnly(assigned.replicas)
-    if (isNewEpoch) this.#candidacy?.onNewEpoch()
+    if (isNewEpoch) this.#candidacy?.onNewEpoch(assigned.leader)
 
     if (assigned.leader === this.#nodeId) this.#maybeBecomeLeader(nowMs)
     else if (isNewEpoch) this.#persistAll()
