@@ -200,9 +200,9 @@ class SegmentCheck {
   }
 
   /** The position of the batch that ends at `to`, if the lengths lead there. */
-  *#lastFramedPosition(from: number, to: number): Reading<number | null> {
+  *#lastFramedPosition(from: number, to: number, batchesMax = FRAMING_ATTEMPTS_MAX): Reading<number | null> {
     let position = from
-    for (let attempt = 0; attempt < FRAMING_ATTEMPTS_MAX && position < to; attempt++) {
+    for (let attempt = 0; attempt < batchesMax && position < to; attempt++) {
       const header = yield* this.#headerAt(position)
       if (header === null || batchSizeBytes(header, 0) < BATCH_HEADER_BYTES) return null
       if (position + batchSizeBytes(header, 0) === to) return position
@@ -258,7 +258,9 @@ class SegmentCheck {
       candidate = yield* this.#search(candidate + 1, limit)
     }
     // If the lengths of the valid batches in between lead there too, the wrong length has skipped them.
-    if (byLengths !== null && (yield* this.#lastFramedPosition(first, byLengths)) === null) return byLengths
+    const skipsBatches =
+      (yield* this.#lastFramedPosition(first, byLengths ?? first, Number.POSITIVE_INFINITY)) !== null
+    if (byLengths !== null && !skipsBatches) return byLengths
 
     // Zeros at the end are what a power failure leaves, and no evidence against the batches before them.
     const isBlankTail =
