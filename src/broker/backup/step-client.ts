@@ -65,7 +65,8 @@ export class StepClient {
   async #sendRemotely(brokerId: number, request: StepRequest): Promise<StepResult> {
     const { quorum, world } = this.#services
     const epoch = quorum.image.brokers.get(brokerId)?.epoch ?? -1n
-    if (this.#connections.get(brokerId)?.epoch !== epoch) this.#disconnect(brokerId)
+    const known = this.#connections.get(brokerId)
+    if (known?.epoch !== epoch || known.connection.isClosed) this.#disconnect(brokerId)
     const connectMs = Math.min(this.#timeoutMs, CONNECT_TIMEOUT_MS_MAX)
     const connection =
       this.#connections.get(brokerId)?.connection ??

@@ -15,6 +15,8 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import { interBrokerEndpoint } from './inter-broker-endpoint.ts'
 
 export interface BrokerConnection {
+  /** The other broker closes a connection after `connections.max.idle.ms`. */
+  readonly isClosed: boolean
   /** Rejects if the connection is closed or the response times out. `waitMs` extends the timeout. */
   request<Q extends Fields, R extends Fields, T>(
     api: Api<Q, R>,
@@ -167,6 +169,8 @@ export class BrokerChannel<Item, Result> {
   /** Returns no results if the request fails. */
   async #request(destination: Destination<Item, Result>, items: readonly Item[]): Promise<readonly Result[]> {
     let connection = destination.idle.pop()
+    for (; connection?.isClosed; connection = destination.idle.pop())
+      destination.connections.delete(connection)
     try {
       connection ??= await this.#connect(destination)
       const results = await this.#exchange(connection, items)

@@ -145,6 +145,10 @@ export class PeerConnection {
       this.#socket.write(encodeRequest(replicaPush, 0, PUSH_CORRELATION_ID, null, body))
   }
 
+  get isClosed(): boolean {
+    return this.#failure !== null
+  }
+
   close(): void {
     this.#fail(new Error('the connection was closed'))
   }

@@ -28,3 +28,23 @@ it('keeps a batch within the budget of its request, and sends a larger item alon
   expect(await Promise.all(items.map((item) => channel.send(2, item)))).toEqual(items)
   expect(batches.slice(occupying.length)).toEqual([[half, half], [half], [3 * half], [1]])
 })
+
+it('sends nothing on a connection that the other broker has closed for being idle', async () => {
+  const broker = { epoch: 1n, endPoints: [{ name: 'PLAINTEXT', host: 'node-2', port: 9092 }] }
+  const connections = []
+  const services = {
+    config: { nodeId: 1, interBrokerListener: 'PLAINTEXT' },
+    quorum: { image: { brokers: new Map([[2, broker]]) } },
+    connectToBroker: async () => connections[connections.push({ isClosed: false, close() {} }) - 1],
+  }
+  const exchange = async (connection) => [connections.indexOf(connection)]
+  const channel = new BrokerChannel(
+    () => services,
+    'test',
+    exchange,
+    () => 1,
+  )
+  expect([await channel.send(2, 'a'), await channel.send(2, 'b')]).toEqual([0, 0])
+  connections[0].isClosed = true
+  expect(await channel.send(2, 'c')).toBe(1)
+})
