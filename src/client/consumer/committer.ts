@@ -1,9 +1,10 @@
 /** Commits a consumer's offsets, one request at a time so that an older offset never overwrites a newer one. */
-import { reportedElsewhere } from '../../common/errors.ts'
+import { bestEffort, reportedElsewhere } from '../../common/errors.ts'
+import { limits } from '../../runtime/limits.ts'
 import { ClientError } from '../client-error.ts'
 import { Condition, isRetriableError } from '../group/condition.ts'
 import { isMembershipError, type Membership } from '../group/membership.ts'
-import { commitOffsets } from '../group/offsets.ts'
+import { commitOffsets, fetchOffsets } from '../group/offsets.ts'
 import { partitionName } from '../group/partitions.ts'
 import type { GroupMetadata, OffsetToCommit } from '../types.ts'
 import type { ConsumerContext } from './consumer-context.ts'
@@ -51,12 +52,35 @@ export class Committer {
 
   /** The loop of automatic commits. */
   async run(): Promise<void> {
-    const { assignment, config } = this.#context
+    const { assignment, config, cluster } = this.#context
+    const { clock } = cluster.world
+    let renewedMs = clock.monotonicMs()
     while (!this.#changed.isClosed && !this.#isClosing) {
       if (!this.#isRequested) await this.#changed.wait(config.autoCommitIntervalMs)
       this.#isRequested = false
       if (!this.#isClosing) await this.commitFinished(assignment.states, config.autoCommitIntervalMs)
+
+      const isRenewalDue = clock.monotonicMs() - renewedMs >= limits.offsetRenewalMs
+      if (config.topics !== undefined || !isRenewalDue || this.#isClosing) continue
+      renewedMs = clock.monotonicMs()
+      // The next renewal repeats a failed one.
+      this.#lastRequest = this.#lastRequest.then(() => bestEffort(this.#renewOffsets()))
     }
+  }
+
+  /**
+   * Commits the stored offsets again, with their metadata. Without a membership, the offset of a quiet partition would expire.
+   * An offset that another client has changed is left alone.
+   */
+  async #renewOffsets(): Promise<void> {
+    const { assignment, cluster } = this.#context
+    const stored = await fetchOffsets(cluster, this.#groupId, assignment.states, true)
+    const own = stored.flatMap((offset) => {
+      const state = assignment.get(offset)
+      const isOwn = offset.offset >= 0 && offset.offset === state?.committedOffset
+      return isOwn ? [{ ...offset, topicId: state.assumedTopicId }] : []
+    })
+    await this.#send(own, 0)
   }
 
   /** Starts an automatic commit now. */

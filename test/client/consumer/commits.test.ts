@@ -1,8 +1,9 @@
 /** What a consumer commits and reports, and when. */
 
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
+import { limits } from '../../../src/runtime/limits.ts'
 import { watch } from '../../support/manual-clock.ts'
 import { FIRST, GROUP, PROTOCOLS, spyOn, start, TOPIC } from './support.ts'
 
@@ -297,4 +298,20 @@ it('joins again if the protocol changes between JoinGroup and SyncGroup', async 
   )
   expect(await world.settled(consumer(GROUP).poll())).toHaveLength(1)
   expect(syncs).toHaveLength(2)
+})
+
+it('keeps the offsets of quiet partitions from expiring without a membership, with their metadata', async () => {
+  const { offsetRenewalMs } = limits
+  Object.assign(limits, { offsetRenewalMs: 20_000 })
+  onTestFinished(() => void Object.assign(limits, { offsetRenewalMs }))
+  const configs = { 'offsets.retention.minutes': 1, 'offsets.retention.check.interval.ms': 5_000 }
+  const { world, consumer, drain } = await start({ partitions: 2, values: VALUES, configs })
+  const reader = consumer({ groupId: 'team' })
+  const partitions = [FIRST, { topic: TOPIC, partition: 1 }]
+  await world.settled(reader.commit([{ ...FIRST, offset: 4, metadata: 'kept' }, ...committing(0, 1)]))
+  reader.assign([FIRST])
+  await drain(reader, 90_000)
+  expect(await world.settled(reader.committed(partitions))).toMatchObject([
+    { ...FIRST, offset: 4, metadata: 'kept' },
+  ])
 })
