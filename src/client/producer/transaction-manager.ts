@@ -58,11 +58,15 @@ const FATAL: readonly ClientErrorCode[] = [
   'UNSUPPORTED',
 ]
 
-/** From about this epoch on, a bump may return a new producer id, because the epochs are used up. */
-const EXHAUSTED_EPOCH = 32_760
+/** From this epoch on, a bump that also aborts a transaction uses up the epochs, and returns a new producer id. */
+const EXHAUSTED_EPOCH = 32_765
 
 function hasCode(error: unknown, code: ClientErrorCode): boolean {
   return error instanceof ClientError && error.code === code
+}
+
+function isFencing(error: unknown): boolean {
+  return hasCode(error, 'PRODUCER_FENCED') || hasCode(error, 'INVALID_PRODUCER_EPOCH')
 }
 
 export class TransactionManager implements EpochSource {
@@ -79,7 +83,7 @@ export class TransactionManager implements EpochSource {
   #hasUnresolvedRequests = false
   /** The session may be outdated: a bump got no response, or the id has expired. */
   #isSessionStale = false
-  #keepAlive: Timer | null = null
+  #keepAliveTimer: Timer | null = null
   /** When the coordinator last confirmed the session. */
   #confirmedMs = 0
 
@@ -117,17 +121,22 @@ export class TransactionManager implements EpochSource {
   async init(): Promise<void> {
     if (this.#fatalError !== null) throw this.#fatalError
     if (this.#session !== null) return
-    await this.#bumpEpoch()
-    // Half the time, because each check comes up to one interval after the producer has become idle.
-    const intervalMs = this.#config.keepAliveMs / 2
+    await this.#bumpEpoch().catch((error: unknown) => Promise.reject(this.#failProducer(error)))
     if (this.#fatalError === null)
-      this.#keepAlive ??= this.#cluster.repeat(intervalMs, () => this.#keepAliveAfter(intervalMs))
+      this.#keepAliveTimer ??= this.#cluster.repeat(this.#config.keepAliveMs / 2, () => this.#keepAlive())
   }
 
-  /** A failure shows at the next `begin`, which requests the epoch again or throws the fatal error. */
-  #keepAliveAfter(idleMsMax: number): void {
-    const isIdle = this.#current === null && !this.#isBeginning && this.#idleMs >= idleMsMax
-    if (isIdle) void reportedElsewhere(this.#bumpEpoch())
+  /** Only a lost id is fatal. Another failure may be over by the next `begin`, which requests the epoch again. */
+  #keepAlive(): void {
+    if (this.#current !== null || this.#isBeginning || !this.#isRenewalDue) return
+    this.#bumpEpoch().catch((error: unknown) => {
+      if (isFencing(error) || hasCode(error, 'INVALID_PRODUCER_ID_MAPPING')) this.#failProducer(error)
+    })
+  }
+
+  /** After half the time, because a check may come that much later. An empty transaction does not reach the coordinator. */
+  get #isRenewalDue(): boolean {
+    return this.#idleMs >= this.#config.keepAliveMs / 2
   }
 
   get #idleMs(): number {
@@ -143,7 +152,8 @@ export class TransactionManager implements EpochSource {
     try {
       await this.init()
       if (previous !== null) await this.#finish(previous)
-      if (this.needsEpochBump) await this.#bumpEpoch()
+      if (this.needsEpochBump || this.#isRenewalDue)
+        await this.#bumpEpoch().catch((error: unknown) => Promise.reject(this.#failProducer(error)))
     } finally {
       this.#isBeginning = false
     }
@@ -224,7 +234,7 @@ export class TransactionManager implements EpochSource {
 
   /** Aborts an open transaction, so that it does not hold up consumers until its timeout. Never rejects. */
   async close(): Promise<void> {
-    this.#keepAlive?.cancel()
+    this.#keepAliveTimer?.cancel()
     if (this.#current?.ending) await reportedElsewhere(this.#current.ending)
     if (this.#current?.phase === 'open') await bestEffort(this.abort(this.#current))
     this.#fatalError ??= new ClientError('CLOSED', 'the producer is closed', false)
@@ -329,19 +339,15 @@ export class TransactionManager implements EpochSource {
     const { transactionTimeoutMs, forceClassicProtocol, survivesExpiry } = this.#config
     const before = this.#session
     this.#isSessionStale = before !== null
-    try {
-      const session = await this.#requests.initProducerId(transactionTimeoutMs, before)
-      // The coordinator gives an unknown transactional id a new producer id, whichever one the request names.
-      const hasExpired =
-        before !== null && session.producerId !== before.producerId && before.producerEpoch < EXHAUSTED_EPOCH
-      if (hasExpired && !survivesExpiry)
-        throw brokerError(errorCode.INVALID_PRODUCER_ID_MAPPING, this.#subject)
-      this.#confirm(forceClassicProtocol ? { ...session, protocol: 'classic' } : session)
-      this.#hasUnresolvedRequests = false
-      this.#isSessionStale = false
-    } catch (error) {
-      throw this.#failProducer(error)
-    }
+    const session = await this.#requests.initProducerId(transactionTimeoutMs, before)
+
+    // The coordinator gives an unknown transactional id a new producer id, whichever one the request names.
+    const hasExpired =
+      before !== null && session.producerId !== before.producerId && before.producerEpoch < EXHAUSTED_EPOCH
+    if (hasExpired && !survivesExpiry) throw brokerError(errorCode.INVALID_PRODUCER_ID_MAPPING, this.#subject)
+    this.#confirm(forceClassicProtocol ? { ...session, protocol: 'classic' } : session)
+    this.#hasUnresolvedRequests = false
+    this.#isSessionStale = false
   }
 
   /** Whether `error` only reports an expired id, which the next `begin` renews. That fails if another producer has the id. */
@@ -371,11 +377,10 @@ export class TransactionManager implements EpochSource {
   /** Makes the producer unusable, unless the error is retriable. Returns the error for the caller. */
   #failProducer(error: unknown): unknown {
     if (!(error instanceof ClientError) || error.retriable) return error
-    this.#keepAlive?.cancel()
+    this.#keepAliveTimer?.cancel()
     if (this.#fatalError === null && error.code === 'INVALID_PRODUCER_ID_MAPPING')
-      error.message += `. The transactional id has expired, and this producer last used it ${Math.round(this.#idleMs / 1_000)} s ago. Create a new producer, and keep keepAliveMs below the brokers' transactional.id.expiration.ms.`
-    const isFenced = error.code === 'PRODUCER_FENCED' || error.code === 'INVALID_PRODUCER_EPOCH'
-    this.#fatalError ??= isFenced ? new ProducerFencedError(error) : error
+      error.message += `. The transactional id has expired or has another producer. This one last used it ${Math.round(this.#idleMs / 1_000)} s ago. Unless another has taken over, create a new producer. Keep keepAliveMs below the brokers' transactional.id.expiration.ms.`
+    this.#fatalError ??= isFencing(error) ? new ProducerFencedError(error) : error
     return this.#fatalError
   }
 

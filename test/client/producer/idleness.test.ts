@@ -56,6 +56,31 @@ describe.each([true, false])(
       expect(await storedValues(world)).toEqual(['a', 'b'])
     })
 
+    it('keeps its id alive through empty transactions', async () => {
+      const { world, idle, commit } = await start()
+      const producer = new Producer(world.client(), options)
+      for (let count = 0; count < 24; count++) {
+        const transaction = await world.settled(producer.beginTransaction())
+        await idle(EXPIRY_MS / 8)
+        await world.settled(transaction.commit())
+      }
+      await commit(producer, 'a')
+      expect(await storedValues(world)).toEqual(['a'])
+    })
+
+    it('continues after a renewal was refused for a while', async () => {
+      const { world, idle, commit } = await start()
+      const producer = new Producer(world.client(), options)
+      await commit(producer, 'a')
+      const refused = world.fail('InitProducerId', {
+        code: 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
+        times: 1,
+      })
+      await idle(2 * EXPIRY_MS)
+      await commit(producer, 'b')
+      expect([refused.count, await storedValues(world)]).toEqual([1, ['a', 'b']])
+    })
+
     it('stays fenced after the id of its successor has expired', async () => {
       const { world, idle, commit } = await start()
       const [fenced, successor] = [1, 2].map(() => new Producer(world.client(), options))
