@@ -205,10 +205,12 @@ export const limits = {
   /** Segments of one log whose indexes are synced concurrently. */
   indexSyncsPerLogMax: 4,
   /** The heap's share for producer state, and the size of a producer's entry in one log with all its recent batches. */
-  heapForProducersShare: 1 / 4,
+  heapForProducersShare: 1 / 2,
   producerEntryBytes: 512,
-  /** Entries that a node keeps by default, however large its heap is. A snapshot encodes a log's entries in one step. */
-  producerEntriesMax: 1_000_000,
+  /** The bound of those entries where the heap is not the node's own. */
+  producerEntriesDefault: 1_000_000,
+  /** The records of new producers that wait for their turn. They hold request memory, which all clients share. */
+  waitingProducerBytesMax: 8 * MiB,
   /** Interval at which waiting new producers are admitted. */
   producerAdmissionTickMs: 50,
   /** Producer state changes that a truncation can undo without replaying the log. */
@@ -404,6 +406,8 @@ export const limits = {
   leaderEpochsKeptMax: 100_000,
   /** Groups and transactional ids whose coordinator a client remembers. */
   coordinatorsKeptMax: 10_000,
+  /** A consumer that commits automatically without a membership commits its unchanged offsets again this often. */
+  offsetRenewalMs: 3_600_000,
   /** A producer forgets a topic that it has not sent to for this long, like Java's with `metadata.max.idle.ms`. */
   producerTopicIdleMs: 300_000,
   /** Longest delay of a response that names a leader to which this broker's connection has just broken. */

@@ -180,10 +180,7 @@ function lockDirectories(config: BrokerConfig, settings: Settings, world: World)
   )
 }
 
-function producerLimitsOf(
-  settings: Settings,
-  { heapBytes = Number.POSITIVE_INFINITY }: World,
-): ProducerLimits {
+function producerLimitsOf(settings: Settings, { heapBytes }: World): ProducerLimits {
   return {
     entriesMax: settings.number('producer.state.entries.max') || producerEntriesFor(heapBytes),
     retryWindowMs: settings.number('producer.retry.window.ms'),

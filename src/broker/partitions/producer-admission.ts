@@ -18,6 +18,8 @@ export interface ProducerClient {
 export interface NewProducer extends ProducerClient {
   readonly partition: Pick<Partition, 'isLeader' | 'log'>
   readonly producerId: bigint
+  readonly sizeBytes: number
+  readonly connection: { close(reason: string): void }
   /** The client no longer waits for the response. */
   isAbandoned(): boolean
 }
@@ -35,6 +37,7 @@ export class ProducerAdmission {
   readonly #clock: Clock
   readonly #delayedWrites: Counter
   readonly #waiting: Waiting[] = []
+  #waitingBytes = 0
   #timer: Timer | null = null
   #tickMs = 0
   /** The producers that may be admitted now. Only a fraction carries over to the next tick. */
@@ -70,6 +73,13 @@ export class ProducerAdmission {
     this.#vote(producer)
     if (!this.#budget.slowsDown(producer.partition.log.producerCount)) return null
     this.#delayedWrites.add()
+    if (this.#waitingBytes >= limits.waitingProducerBytesMax) {
+      // This also ends the producer's later batches in flight, and the client sends all of them again in order.
+      producer.connection.close('too many new producers are waiting')
+      return Promise.resolve()
+    }
+
+    this.#waitingBytes += producer.sizeBytes
     if (this.#timer === null) this.#scheduleTick()
     return new Promise((admit) => this.#waiting.push({ producer, admit }))
   }
@@ -106,6 +116,7 @@ export class ProducerAdmission {
       }
     }
 
+    this.#waitingBytes = this.#waiting.reduce((sum, { producer }) => sum + producer.sizeBytes, 0)
     this.#timer = null
     if (this.#waiting.length > 0) this.#scheduleTick()
   }

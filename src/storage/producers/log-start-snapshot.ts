@@ -48,7 +48,7 @@ export function inheritProducers(
   entries: readonly ProducerEntry[],
   offset = state.logEndOffset,
 ): void {
-  state.producers.restore(entries, offset)
+  state.producers.restore(entries, offset, state.environment.clock.wallMs())
   if (entries.length === 0) return
   writeSnapshot(state, offset, encodeProducerSnapshot(entries))
   syncSnapshot(state, offset)
@@ -79,7 +79,7 @@ function deriveEntriesAt(state: LogState, offset: number, later: readonly number
   let known: Iterable<ProducerEntry> = state.producers.entries()
   if (hasNoSnapshot) for (const snapshot of later) known = readSnapshot(state, snapshot) ?? known
   const entries = [...known].flatMap((entry) => entryBefore(entry, offset))
-  if (hasNoSnapshot) state.producers.restore(entries, offset)
+  if (hasNoSnapshot) state.producers.restore(entries, offset, state.environment.clock.wallMs())
   return entries
 }
 

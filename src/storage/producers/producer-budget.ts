@@ -1,9 +1,9 @@
 /**
  * Bounds the producer state of all logs of a node. An entry is one producer in one log.
  *
- * 1. Above 40 % of the bound, the node forgets producers that have been idle for the retry window, longest idle first.
+ * 1. Above a quarter of the bound, the node forgets producers that have been idle for the retry window, longest idle first.
  * 2. Above half, leaders slow new producers down (`broker/partitions/producer-admission.ts`).
- * 3. A node cannot refuse what it replays or replicates. At twice the bound it forgets the oldest producers whatever their age,
+ * 3. A node cannot refuse what it replays or replicates. A quarter above the bound, it forgets the oldest producers whatever their age,
  *    because it would otherwise run out of memory at every start.
  *
  * An open transaction is never forgotten. A log with few producers is exempt, so a flood on one topic does not affect the others.
@@ -22,20 +22,20 @@ export interface ProducerLimits {
 }
 
 export const DEFAULT_PRODUCER_LIMITS: ProducerLimits = {
-  entriesMax: limits.producerEntriesMax,
+  entriesMax: limits.producerEntriesDefault,
   retryWindowMs: 300_000,
 }
 
 /** Shares of the bound. */
-const FORGETS_ABOVE = 0.4
+const FORGETS_ABOVE = 0.25
 const SLOWS_ABOVE = 0.5
-const FORGETS_ALL_ABOVE = 2
-const EXEMPT_LOGS_SHARE = 0.25
+const FORGETS_ALL_ABOVE = 1.25
+const EXEMPT_LOGS_SHARE = 0.125
 const SWEEP_INTERVAL_SHARE = 1 / 64
 
-export function producerEntriesFor(heapBytes: number): number {
-  const entries = Math.floor((heapBytes * limits.heapForProducersShare) / limits.producerEntryBytes)
-  return Math.min(entries, limits.producerEntriesMax)
+export function producerEntriesFor(heapBytes: number | undefined): number {
+  if (heapBytes === undefined) return limits.producerEntriesDefault
+  return Math.floor((heapBytes * limits.heapForProducersShare) / limits.producerEntryBytes)
 }
 
 export class ProducerBudget implements ProducerListener {

@@ -36,13 +36,22 @@ export function producersAsOf(state: LogState, offset: number): ProducerEntry[] 
   for (const segment of segments.from(fromOffset)) {
     if (segment.baseOffset >= offset) break
     if (segment.writtenBytes === 0) continue
-    scanBatches(segment, environment.buffers, 0, (info, chunk, at) => {
-      if (info.baseOffset >= offset) return false
-      if (info.baseOffset >= fromOffset) applyBatch(producers, nowMs, info, chunk, at)
-      return true
-    })
+    scanBatches(
+      segment,
+      environment.buffers,
+      startPositionOf(state, segment, fromOffset),
+      (info, chunk, at) => {
+        if (info.baseOffset >= offset) return false
+        if (info.baseOffset >= fromOffset) applyBatch(producers, nowMs, info, chunk, at)
+        return true
+      },
+    )
   }
   return [...producers.entries()]
+}
+
+function startPositionOf(state: LogState, segment: Segment, fromOffset: number): number {
+  return fromOffset > segment.baseOffset ? verifiedFloor(state, segment, fromOffset).position : 0
 }
 
 /** The transactions that the segment's markers abort, or the corruption that hides them. Throws `DiskError`. */
@@ -74,7 +83,7 @@ function snapshotAtOrBelow(
   for (const snapshot of snapshotOffsets(state)) {
     const entries = snapshot < baseOffset || snapshot > offset ? null : readSnapshot(state, snapshot)
     if (entries === null) continue
-    producers.restore(entries, snapshot)
+    producers.restore(entries, snapshot, state.environment.clock.wallMs())
     return { producers, fromOffset: snapshot }
   }
   return { producers, fromOffset: baseOffset }
@@ -114,7 +123,7 @@ export function loadSnapshot(state: LogState, offsets: readonly number[], offset
       removeSnapshots(state, [offset])
       continue
     }
-    state.producers.restore(entries, offset)
+    state.producers.restore(entries, offset, state.environment.clock.wallMs())
     state.snapshotOffset = offset
     return offset
   }
@@ -164,8 +173,7 @@ export function replayProducers(
     if (Number.isFinite(syncedOffset)) transactionIndex.recoverTo(abortsFrom)
 
     if (segment.writtenBytes === 0) continue
-    const startPosition =
-      fromOffset > segment.baseOffset ? verifiedFloor(state, segment, fromOffset).position : 0
+    const startPosition = startPositionOf(state, segment, fromOffset)
     const scanned = scanBatches(segment, environment.buffers, startPosition, (info, chunk, at) => {
       if (info.baseOffset < fromOffset) return true
       const completed = applyBatch(state.producers, nowMs, info, chunk, at)

@@ -54,6 +54,11 @@ function reject(errorCode: number, message: string): ProducerCheck {
   return { kind: 'reject', errorCode, message }
 }
 
+/** The time of the producer's last records, unless that is in the future. */
+function recordedTimeOf({ lastTimestampMs, batches }: ProducerEntry): number {
+  return Math.min(lastTimestampMs, batches.at(-1)?.timestampMs ?? lastTimestampMs)
+}
+
 export interface ProducerListener {
   /** The state has one more entry. The listener may call `forget`. */
   onAdded(state: ProducerState): void
@@ -66,6 +71,9 @@ export class ProducerState {
   #newestProducerId = -1n
   /** This node has read the batches below this offset from a log. It has not seen them being produced. */
   #historyEndOffset = 0
+  /** The latest time in that history, and when the node read its end. */
+  #historyEndMs = 0
+  #historyReadMs = 0
   /** The producer of each open transaction by first offset, oldest first. */
   #ongoingTransactions = new Map<number, bigint>()
   /** Completed transactions whose marker is not yet below the high watermark. */
@@ -186,9 +194,8 @@ export class ProducerState {
   applyBatch(batch: ProducerBatch, baseOffset: number, nowMs: number, isHistory = false): ProducerChange {
     const before = this.#entries.get(batch.producerId)
     const after = withBatch(before, batch, baseOffset, nowMs)
-    this.#historyEndOffset = isHistory
-      ? baseOffset + batch.lastOffsetDelta + 1
-      : Math.min(this.#historyEndOffset, baseOffset)
+    if (isHistory) this.#onHistory(after, baseOffset + batch.lastOffsetDelta + 1, nowMs)
+    else this.#historyEndOffset = Math.min(this.#historyEndOffset, baseOffset)
     this.#setNewest(after)
     const opened = after.transactionStartOffset
     if (opened >= 0 && opened !== before?.transactionStartOffset)
@@ -216,6 +223,12 @@ export class ProducerState {
       this.#unreplicated.add(completed)
     }
     return this.#recordChange({ offset, producerId: marker.producerId, before, completed })
+  }
+
+  #onHistory(entry: ProducerEntry, endOffset: number, nowMs: number): void {
+    this.#historyEndOffset = endOffset
+    this.#historyEndMs = Math.max(this.#historyEndMs, recordedTimeOf(entry))
+    this.#historyReadMs = nowMs
   }
 
   #setNewest(entry: ProducerEntry): void {
@@ -305,18 +318,24 @@ export class ProducerState {
     return count
   }
 
-  /** After a replay or a follower's catch-up, only the records tell when a producer wrote. */
-  #lastWriteMs({ lastTimestampMs, batches }: ProducerEntry): number {
-    const last = batches.at(-1)
-    const isHistory = last !== undefined && last.lastOffset < this.#historyEndOffset
-    return isHistory ? Math.min(lastTimestampMs, last.timestampMs) : lastTimestampMs
+  /**
+   * After a replay or a follower's catch-up, only the records tell when a producer wrote. The latest of them count as just written,
+   * because a producer could not retry while the node was down, and its clock may be behind.
+   */
+  #lastWriteMs(entry: ProducerEntry): number {
+    const lastOffset = entry.batches.at(-1)?.lastOffset ?? Number.POSITIVE_INFINITY
+    if (lastOffset >= this.#historyEndOffset) return entry.lastTimestampMs
+    return this.#historyReadMs - (this.#historyEndMs - recordedTimeOf(entry))
   }
 
   /** Replaces the state with a snapshot taken at `offset`. */
-  restore(entries: Iterable<ProducerEntry>, offset: number): void {
+  restore(entries: Iterable<ProducerEntry>, offset: number, nowMs: number): void {
     this.clear()
     this.#undoableFrom = offset
-    for (const entry of entries) this.#setNewest(entry)
+    for (const entry of entries) {
+      this.#onHistory(entry, offset, nowMs)
+      this.#setNewest(entry)
+    }
     const open = [...this.#entries.values()].filter((entry) => entry.transactionStartOffset >= 0)
     open.sort((a, b) => a.transactionStartOffset - b.transactionStartOffset)
     for (const entry of open) this.#ongoingTransactions.set(entry.transactionStartOffset, entry.producerId)
@@ -341,5 +360,6 @@ export class ProducerState {
     this.#changes = []
     this.#undoableFrom = 0
     this.#historyEndOffset = 0
+    this.#historyEndMs = 0
   }
 }

@@ -4,6 +4,7 @@ import { startSimulation } from '../../../src/embedded/testing.ts'
 import { checkNode } from '../../../src/protocol/extensions/check-node.ts'
 import { describeProducers } from '../../../src/protocol/messages/describe-producers.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
+import { limits } from '../../../src/runtime/limits.ts'
 import { testBatch } from '../../storage/support/batches.ts'
 
 const WINDOW_MS = 4_000
@@ -89,4 +90,15 @@ it('stores nothing of a waiting producer that has left', async () => {
   await cluster.settled(Promise.all([client.close(), all, sent]))
   await cluster.advance(2_000)
   expect(await known()).not.toContain(1)
+})
+
+it('closes the connection of a new producer while too many bytes are waiting', async () => {
+  const { waitingProducerBytesMax } = limits
+  Object.assign(limits, { waitingProducerBytesMax: 1 })
+  onTestFinished(() => void Object.assign(limits, { waitingProducerBytesMax }))
+  const { cluster, known, flood } = await start()
+  const outcomes = await cluster.settled(Promise.allSettled(flood(100, 23)))
+  expect(outcomes.flatMap(({ reason }) => reason?.code ?? [])).toEqual(['CONNECTION_LOST', 'CONNECTION_LOST'])
+  expect(await known()).toHaveLength(21)
+  await cluster.settled(flood(200, 1)[0])
 })

@@ -1,4 +1,4 @@
-/** Which producers a node forgets when it has too many. The bound is 100 entries, so it forgets above 40. */
+/** Which producers a node forgets when it has too many. The bound is 160 entries, so it forgets above 40. */
 import { expect, it } from 'vitest'
 import { writeInPlace } from '../../../src/storage/log/metadata-files.ts'
 import { producerEntriesFor } from '../../../src/storage/producers/producer-budget.ts'
@@ -11,7 +11,7 @@ const range = (from, to) => Array.from({ length: to - from }, (_, index) => from
 
 async function start() {
   const world = new ManagedWorld({ verifiesTransactions: false })
-  world.producerLimits = { entriesMax: 100, retryWindowMs: WINDOW_MS }
+  world.producerLimits = { entriesMax: 160, retryWindowMs: WINDOW_MS }
   await world.start()
   world.create()
   const batchOf = (id, fields) =>
@@ -44,8 +44,8 @@ async function start() {
   return { world, send, replicate, known }
 }
 
-it('follows the heap, up to a million entries', () => {
-  expect([256, 4_096].map((mib) => producerEntriesFor(mib * 2 ** 20))).toEqual([131_072, 1_000_000])
+it('follows the heap', () => {
+  expect([256, 4_096].map((mib) => producerEntriesFor(mib * 2 ** 20))).toEqual([262_144, 4_194_304])
 })
 
 it('forgets nothing within the retry window, and then the longest idle producers', async () => {
@@ -73,11 +73,11 @@ it('never forgets an open transaction', async () => {
 it('spares a log with few producers', async () => {
   const { world, send, known } = await start()
   world.create(1)
-  send(range(0, 12), {}, 1)
+  send(range(0, 10), {}, 1)
   world.clock.advance(2 * WINDOW_MS)
-  send(range(0, 60))
-  expect(known(1)).toHaveLength(12)
-  expect([12, 13].map((size) => world.manager.producerBudget.slowsDown(size))).toEqual([false, true])
+  send(range(0, 80))
+  expect(known(1)).toHaveLength(10)
+  expect([10, 11].map((size) => world.manager.producerBudget.slowsDown(size))).toEqual([false, true])
 })
 
 it('judges a producer by the arrival of its batch, not by the timestamps in it', async () => {
@@ -89,12 +89,27 @@ it('judges a producer by the arrival of its batch, not by the timestamps in it',
 
 it('forgets old producers while it catches up, but none that follows a recent one', async () => {
   const { world, replicate, known } = await start()
-  replicate(range(0, 1_000), 2_000, { baseTimestamp: 1 })
+  for (const id of range(0, 1_000)) replicate([id], 2_000, { baseTimestamp: 1_000 * id })
   expect(known()).toEqual(range(960, 1_000))
 
-  replicate([1_000], 2_000)
-  replicate(range(1_001, 1_060), 2_000, { baseTimestamp: 1 })
-  expect([known(), world.warnings]).toEqual([range(1_000, 1_060), []])
+  replicate(range(1_000, 1_060), 2_000, { baseTimestamp: 1 })
+  expect([known(), world.warnings]).toEqual([range(989, 1_060), []])
+})
+
+it.each([
+  ['a crash, although their records look old', { baseTimestamp: 1 }, (world) => world.kill()],
+  ['a long outage', {}, (world) => world.stop().then(() => world.clock.advance(9 * WINDOW_MS))],
+])('recognizes the retries of its latest producers for a whole window after %s', async (_, fields, stop) => {
+  const { world, send, known } = await start()
+  send(range(0, 45), fields)
+  world.settle()
+  await stop(world)
+  await world.start()
+  world.clock.advance(WINDOW_MS - 100)
+  expect(known()).toHaveLength(45)
+  expect(send([0], fields)).toMatchObject([{ duplicate: true }])
+  world.clock.advance(200)
+  expect(known()).toHaveLength(40)
 })
 
 it('does not revive the forgotten producers after a crash', async () => {

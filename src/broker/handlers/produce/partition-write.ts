@@ -354,14 +354,15 @@ export class PartitionWrite implements ForwardedWrite {
     const producerId = this.#newProducerId(partition, headers)
     if (producerId === null) return null
     const { origin } = this
-    const { broker, clientId } = origin.call
-    const isAbandoned = (): boolean => origin.isAbandoned || this.isSettled
+    const { broker, clientId, connection } = origin.call
     return broker.producerAdmission.admit({
       partition,
       producerId,
       clientId,
+      connection,
       principal: origin.principal,
-      isAbandoned,
+      sizeBytes: this.sizeBytes,
+      isAbandoned: () => origin.isAbandoned || this.isSettled,
     })
   }
 
