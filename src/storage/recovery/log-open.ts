@@ -22,6 +22,7 @@ import {
   readEpochs,
   readTopicId,
   rewriteSmallFiles,
+  syncOrDropEpochs,
   writeTopicId,
 } from '../log/metadata-files.ts'
 import { verifyTransactionIndexes } from '../producers/aborted-transactions.ts'
@@ -164,6 +165,7 @@ export function openLog(
   state.hasNewMarker = isMarked
   const epochs = has(LEADER_EPOCH_FILE) ? readEpochs(state) : null
   if (epochs !== null) state.epochs.load(epochs)
+  const savedEpochOf = state.epochs.lookup()
   state.logStartOffset = Math.max(checkpoints.logStartOffset ?? 0, state.segments.first.baseOffset)
 
   // After a clean shutdown, the recovery point is at the log end.
@@ -190,6 +192,9 @@ export function openLog(
   const durableOffset = checkpoints.wasClean
     ? recovered.endOffset
     : Math.min(checkpoints.recoveryPoint ?? 0, recovered.endOffset)
+  // The next recovery trusts the checkpoint below the recovery point. It lags in a copy of a running node's files.
+  const isCheckpointBehind = savedEpochOf(durableOffset - 1) < state.epochs.epochOf(durableOffset - 1)
+  if (epochs !== null && isCheckpointBehind && corruption === null) syncOrDropEpochs(state)
   if (checkpoints.rewritesTail) rewriteTail(state, durableOffset)
   if (checkpoints.rewritesTail) rewriteSmallFiles(state)
   const highWatermark = checkpoints.highWatermark ?? state.logStartOffset

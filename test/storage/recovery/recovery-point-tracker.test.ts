@@ -1,6 +1,8 @@
 /** What must be on disk before the recovery point moves. `recovery-point.test.ts` searches the interleavings. */
 import { expect, it } from 'vitest'
 import { nothing } from '../../../src/runtime/memory/crash-survival.ts'
+import { encodeEpochStarts } from '../../../src/storage/checkpoint-format.ts'
+import { writeInPlace } from '../../../src/storage/log/metadata-files.ts'
 import { batchAt, Replica } from '../scrub/support.ts'
 
 const BATCHES = [0, 1, 2, 3, 4].map((offset) =>
@@ -154,4 +156,18 @@ it('keeps few files open while it syncs the indexes of many recovered segments',
   for (; !isDone; replica.world.clock.advance(1))
     expect(replica.world.environment.files.openCount).toBeLessThanOrEqual(100)
   expect(pointOf(replica)).toBe(150)
+})
+
+it('saves the epochs that a lagging checkpoint lacks below the recovery point, before the next crash', () => {
+  const batches = [1, 1, 2, 2, 2, 2].map((leaderEpoch, offset) => batchAt(offset, 1, { leaderEpoch }))
+  const replica = new Replica(batches, { segmentBytes: 2 * batches[0].length })
+  const { world } = replica
+  const lagging = encodeEpochStarts([{ epoch: 1, startOffset: 0 }])
+  replica.restart('clean', () => writeInPlace(world.disk, '/data/t-0/leader-epoch-checkpoint', lagging))
+
+  world.die()
+  expect(world.open({ recoveryPoint: 6 }).state.epochs.entries).toEqual([
+    { epoch: 1, startOffset: 0 },
+    { epoch: 2, startOffset: 2 },
+  ])
 })
