@@ -96,6 +96,16 @@ export class LeaderEpochCache {
     return true
   }
 
+  /** Adds an unknown epoch that fits between a known one and the next, if any. Returns whether it did. */
+  insert(epoch: number, startOffset: number): boolean {
+    const before = this.#entries.filter((entry) => entry.epoch < epoch && entry.startOffset < startOffset)
+    const after = this.#entries.filter((entry) => entry.epoch > epoch && entry.startOffset > startOffset)
+    if (before.length === 0 || before.length + after.length < this.#entries.length) return false
+    this.#entries = [...before, { epoch, startOffset }, ...after]
+    this.#markAdded()
+    return true
+  }
+
   /**
    * Starts a new leader's epoch at the log end. It needs no checkpoint before it has a batch, so an election
    * writes no file for an idle partition. A restart may therefore forget the epoch.

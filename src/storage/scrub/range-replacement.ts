@@ -8,13 +8,20 @@
 import { assert } from '../../common/assert.ts'
 import { totalBytes } from '../../common/collections/total-bytes.ts'
 import type { OffsetRange } from '../../common/reports/corruption.ts'
-import { baseOffset, isCrcValid, lastOffset, maxTimestamp } from '../../protocol/records/batch.ts'
+import {
+  baseOffset,
+  isCrcValid,
+  lastOffset,
+  leaderEpoch,
+  maxTimestamp,
+} from '../../protocol/records/batch.ts'
 import { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { CleanedOutput, createCleanedSegment } from '../cleanup/cleaned-segment.ts'
 import { finishSwaps, removeCleaned, swapSegments } from '../cleanup/segment-swap.ts'
 import type { Log } from '../log/log.ts'
 import { pathIn } from '../log/log-state.ts'
+import { syncOrDropEpochs } from '../log/metadata-files.ts'
 import { readTransactionMarker } from '../producers/transaction-marker.ts'
 import { readBatchInfo } from '../segment/batch-info.ts'
 import { wholeBatch } from '../segment/batch-records.ts'
@@ -146,10 +153,20 @@ export class RangeReplacement {
       ...segment.findings,
       ranges: segment.findings.ranges.filter((one) => one !== this.range),
     }
+    this.#addMissingEpochs(originals)
     if (segment.unindexedMaxTimestampMs >= 0 || !originals.every((batch) => this.#isInTimeIndex(batch)))
       rebuildIndexes(this.#log.state, segment)
     this.#log.integrity.saveHint()
     return true
+  }
+
+  /** A valid batch counts as corrupt if a lagging checkpoint lacks its epoch, and would again after each repair. */
+  #addMissingEpochs(originals: readonly Buffer[]): void {
+    const { state } = this.#log
+    const added = originals.filter((batch) =>
+      state.epochs.insert(leaderEpoch(batch, 0), baseOffset(batch, 0)),
+    )
+    if (added.length > 0) syncOrDropEpochs(state)
   }
 
   /** An index that was built while the batch was corrupt lacks its timestamp, or has it at a later batch. */

@@ -1,5 +1,7 @@
 /** Torn writes that resemble corruption. */
 import { expect, it } from 'vitest'
+import { encodeEpochStarts } from '../../../src/storage/checkpoint-format.ts'
+import { writeInPlace } from '../../../src/storage/log/metadata-files.ts'
 import { corruptOffsets } from '../support/world.ts'
 import { batchAt, Replica } from './support.ts'
 
@@ -46,3 +48,20 @@ it('keeps the synced batches that a foreign length happens to skip', () => {
   const log = replica.world.open({ recoveryPoint: 3 })
   expect([corruptOffsets(log), log.logEndOffset]).toEqual([[[0, 3]], 5])
 })
+
+it.each([[[1, 1, 2]], [[1, 1, 2, 3, 3]]])(
+  'believes a batch that a replica confirms, and not a lagging epoch checkpoint: %j',
+  async (epochs) => {
+    const batches = epochs.map((leaderEpoch, offset) => batchAt(offset, 1, { leaderEpoch }))
+    const [replica, peer] = [new Replica(batches), new Replica(batches)]
+    const lagging = encodeEpochStarts([{ epoch: 1, startOffset: 0 }])
+    replica.restart('checkpointed', () =>
+      writeInPlace(replica.world.disk, '/data/t-0/leader-epoch-checkpoint', lagging),
+    )
+
+    await replica.repair([peer])
+    await replica.check()
+    expect([replica.log.corruption, corruptOffsets(replica.log)]).toEqual([null, []])
+    expect(replica.log.state.epochs.entries).toEqual(peer.log.state.epochs.entries)
+  },
+)
