@@ -286,6 +286,13 @@ export class LogDirectory {
       (this.logs.get(name)?.recoveryTracker.recoveryPoint ?? offset) < offset
     if ([...(this.#offsets?.recoveryPoint ?? [])].some(isTooHigh))
       this.#writeWithRetry('recoveryPoint', () => {})
+    // A log that lacks its end may be an older copy, from before a compaction. If its records counted as cleaned, a tombstone
+    // would be purged without the values that it deletes.
+    const shortened = [...(this.#offsets?.recoveryPoint ?? [])].filter(
+      (entry) => isTooHigh(entry) || this.logs.get(entry[0])?.corruption?.isEndUnknown,
+    )
+    if (shortened.filter(([name]) => this.cleanerOffsets.delete(name)).length > 0)
+      this.#writeWithRetry('cleaner', () => {})
     // These logs were removed after the last checkpoint.
     for (const entries of Object.values(this.#offsets ?? {}))
       for (const name of entries?.keys() ?? []) {

@@ -1,6 +1,6 @@
 /** The cleaner checkpoint must not apply to records that replace truncated or deleted ones. */
 import { expect, it } from 'vitest'
-import { replaceFileSync } from '../../../src/storage/atomic-file.ts'
+import { readSmallFile, replaceFileSync } from '../../../src/storage/atomic-file.ts'
 import { DirectoryCheckpoints } from '../../../src/storage/directories/directory-checkpoints.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
 import { type TestRecord, testBatch } from '../support/batches.ts'
@@ -171,4 +171,28 @@ it('a truncation above the recovery point lowers the cleaner checkpoint', async 
   log.truncateTo(2, () => {})
   world.clock.advance(10)
   expect([log.logEndOffset, cleaned()]).toEqual([2, 2])
+})
+
+it('does not apply to an older copy of the log', async () => {
+  const world = await ManagedWorld.started({ compacts: true, deletes: false, deleteRetentionMs: 0 })
+  append(world, world.create(), [{ key: 'k', value: 'old' }, { key: 'k', value: null }, { key: 'x' }])
+  await world.stop()
+  const pathsOf = () => world.disk.list('/data/t-0').map(({ name }) => `/data/t-0/${name}`)
+  const copy = pathsOf().map((path) => [path, readSmallFile(world.disk, path)])
+  await world.start()
+  append(world, world.log(), [{ key: 'y' }])
+  await clean(world, world.log())
+  await world.stop()
+
+  for (const path of pathsOf()) world.disk.remove(path)
+  for (const [path, content] of copy) replaceFileSync(world.disk, path, content)
+  await world.start()
+  world.settle()
+  world.kill()
+  await world.start()
+  for (const key of ['y', 'z', 'w']) {
+    append(world, world.log(), [{ key }])
+    await clean(world, world.log())
+  }
+  expect(consume(world, world.log()).map(({ key }) => key)).not.toContain('k')
 })
