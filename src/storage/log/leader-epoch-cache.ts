@@ -96,11 +96,13 @@ export class LeaderEpochCache {
     return true
   }
 
-  /** Adds an unknown epoch that fits between a known one and the next, if any. Returns whether it did. */
+  /** Adds an epoch, or lowers its start, if it then fits between a known one and the next, if any. Returns whether it did. */
   insert(epoch: number, startOffset: number): boolean {
     const before = this.#entries.filter((entry) => entry.epoch < epoch && entry.startOffset < startOffset)
     const after = this.#entries.filter((entry) => entry.epoch > epoch && entry.startOffset > startOffset)
-    if (before.length === 0 || before.length + after.length < this.#entries.length) return false
+    const later = this.#entries.filter((entry) => entry.epoch === epoch && entry.startOffset > startOffset)
+    if (before.length === 0 || before.length + later.length + after.length < this.#entries.length)
+      return false
     this.#entries = [...before, { epoch, startOffset }, ...after]
     this.#markAdded()
     return true

@@ -60,6 +60,7 @@ export function recoverLog(
   const { wasClean, recoveryPoint, synced } = shutdown
   const checkedFrom = wasClean ? null : Math.max(state.segments.first.baseOffset, recoveryPoint ?? 0)
   const search = new CorruptionSearch(state, shutdown)
+  const savedEpochOf = state.epochs.lookup()
   const tail =
     checkedFrom === null
       ? null
@@ -70,7 +71,10 @@ export function recoverLog(
   state.logEndOffset = end.offset
   state.writtenOffset = end.offset
 
-  const epochs = runStep(state, search, () => recoverEpochs(state, end, epochsKnown))
+  // If the checkpoint lags below the recovery point, the scan of the tail has not seen where its first epoch began.
+  const lastTrusted = Math.min(recoveryPoint ?? 0, end.offset) - 1
+  const areEpochsKnown = epochsKnown && savedEpochOf(lastTrusted) >= state.epochs.epochOf(lastTrusted)
+  const epochs = runStep(state, search, () => recoverEpochs(state, end, areEpochsKnown))
   // Keep an epoch that starts at the log end offset and has no records yet.
   state.epochs.truncateFromEnd(end.offset + 1)
   removeSnapshotsAbove(state, snapshots, end.offset)

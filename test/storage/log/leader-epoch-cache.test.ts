@@ -85,3 +85,25 @@ describe('the leader epoch cache', () => {
     expect(pairs(list)).toEqual([[7, 50]])
   })
 })
+
+it.each([
+  [2, 7, '1@0 2@7 3@10'],
+  [3, 7, '1@0 3@7'],
+  [4, 12, '1@0 3@10 4@12'],
+  [3, 10, null],
+  [2, 10, null],
+  [1, 7, null],
+  [0, 0, null],
+])('inserts epoch %i at offset %i only where it fits', (epoch, offset, expected) => {
+  const cache = new LeaderEpochCache([
+    { epoch: 1, startOffset: 0 },
+    { epoch: 3, startOffset: 10 },
+  ])
+  const isInserted = cache.insert(epoch, offset)
+  const text = cache.entries.map((entry) => `${entry.epoch}@${entry.startOffset}`).join(' ')
+  expect([isInserted, cache.isDirty(20), text]).toEqual([
+    expected !== null,
+    expected !== null,
+    expected ?? '1@0 3@10',
+  ])
+})

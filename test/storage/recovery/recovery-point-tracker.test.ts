@@ -158,16 +158,19 @@ it('keeps few files open while it syncs the indexes of many recovered segments',
   expect(pointOf(replica)).toBe(150)
 })
 
-it('saves the epochs that a lagging checkpoint lacks below the recovery point, before the next crash', () => {
-  const batches = [1, 1, 2, 2, 2, 2].map((leaderEpoch, offset) => batchAt(offset, 1, { leaderEpoch }))
-  const replica = new Replica(batches, { segmentBytes: 2 * batches[0].length })
-  const { world } = replica
-  const lagging = encodeEpochStarts([{ epoch: 1, startOffset: 0 }])
-  replica.restart('clean', () => writeInPlace(world.disk, '/data/t-0/leader-epoch-checkpoint', lagging))
+it.each(['clean', 'checkpointed'])(
+  'saves the epochs that a lagging checkpoint lacks below the recovery point: %s',
+  (how) => {
+    const batches = [1, 1, 2, 2, 2, 2].map((leaderEpoch, offset) => batchAt(offset, 1, { leaderEpoch }))
+    const replica = new Replica(batches, { segmentBytes: 2 * batches[0].length })
+    const { world } = replica
+    const lagging = encodeEpochStarts([{ epoch: 1, startOffset: 0 }])
+    replica.restart(how, () => writeInPlace(world.disk, '/data/t-0/leader-epoch-checkpoint', lagging))
 
-  world.die()
-  expect(world.open({ recoveryPoint: 6 }).state.epochs.entries).toEqual([
-    { epoch: 1, startOffset: 0 },
-    { epoch: 2, startOffset: 2 },
-  ])
-})
+    world.die()
+    expect(world.open({ recoveryPoint: 6 }).state.epochs.entries).toEqual([
+      { epoch: 1, startOffset: 0 },
+      { epoch: 2, startOffset: 2 },
+    ])
+  },
+)
