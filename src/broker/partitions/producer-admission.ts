@@ -73,7 +73,9 @@ export class ProducerAdmission {
     this.#vote(producer)
     if (!this.#budget.slowsDown(producer.partition.log.producerCount)) return null
     this.#delayedWrites.add()
-    if (this.#waitingBytes >= limits.waitingProducerBytesMax) {
+    // Only a connection's first write is refused, or a request above the limit could never be admitted.
+    const isOfConnection = (one: Waiting): boolean => one.producer.connection === producer.connection
+    if (this.#waitingBytes >= limits.waitingProducerBytesMax && !this.#waiting.some(isOfConnection)) {
       // This also ends the producer's later batches in flight, and the client sends all of them again in order.
       producer.connection.close('too many new producers are waiting')
       return Promise.resolve()

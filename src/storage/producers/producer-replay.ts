@@ -144,7 +144,7 @@ function applyBatch(
   if (!info.isControl) {
     // At startup no peer has confirmed this broker's clock yet. Use the batch's timestamp if it is later, so that a
     // slow clock does not make the producer expire early.
-    producers.applyBatch(info, info.baseOffset, Math.max(nowMs, info.maxTimestampMs), true)
+    producers.applyBatch(info, info.baseOffset, Math.max(nowMs, info.maxTimestampMs), nowMs)
     return null
   }
   const marker = readTransactionMarker(chunk, at)

@@ -54,7 +54,7 @@ function reject(errorCode: number, message: string): ProducerCheck {
   return { kind: 'reject', errorCode, message }
 }
 
-/** The time of the producer's last records, unless that is in the future. */
+/** The time of the producer's last records, unless this node has seen them earlier. */
 function recordedTimeOf({ lastTimestampMs, batches }: ProducerEntry): number {
   return Math.min(lastTimestampMs, batches.at(-1)?.timestampMs ?? lastTimestampMs)
 }
@@ -65,6 +65,8 @@ export interface ProducerListener {
 }
 
 export class ProducerState {
+  /** A replay would bring these back. */
+  forgottenSinceSnapshot = 0
   readonly #listener: ProducerListener
   /** In the order of the producers' last batches. */
   readonly #entries = new Map<bigint, ProducerEntry>()
@@ -190,11 +192,16 @@ export class ProducerState {
     return APPEND
   }
 
-  /** `isHistory` means that the batch may have been produced long before `nowMs`. */
-  applyBatch(batch: ProducerBatch, baseOffset: number, nowMs: number, isHistory = false): ProducerChange {
+  /** `readMs` is when this node read the batch from a log, if it may have been produced long before. */
+  applyBatch(
+    batch: ProducerBatch,
+    baseOffset: number,
+    nowMs: number,
+    readMs: number | null = null,
+  ): ProducerChange {
     const before = this.#entries.get(batch.producerId)
     const after = withBatch(before, batch, baseOffset, nowMs)
-    if (isHistory) this.#onHistory(after, baseOffset + batch.lastOffsetDelta + 1, nowMs)
+    if (readMs !== null) this.#onHistory(after, baseOffset + batch.lastOffsetDelta + 1, readMs)
     else this.#historyEndOffset = Math.min(this.#historyEndOffset, baseOffset)
     this.#setNewest(after)
     const opened = after.transactionStartOffset
@@ -227,7 +234,7 @@ export class ProducerState {
 
   #onHistory(entry: ProducerEntry, endOffset: number, nowMs: number): void {
     this.#historyEndOffset = endOffset
-    this.#historyEndMs = Math.max(this.#historyEndMs, recordedTimeOf(entry))
+    this.#historyEndMs = Math.max(this.#historyEndMs, Math.min(nowMs, recordedTimeOf(entry)))
     this.#historyReadMs = nowMs
   }
 
@@ -315,6 +322,7 @@ export class ProducerState {
       this.#entries.delete(entry.producerId)
       count++
     }
+    this.forgottenSinceSnapshot += count
     return count
   }
 
@@ -325,7 +333,7 @@ export class ProducerState {
   #lastWriteMs(entry: ProducerEntry): number {
     const lastOffset = entry.batches.at(-1)?.lastOffset ?? Number.POSITIVE_INFINITY
     if (lastOffset >= this.#historyEndOffset) return entry.lastTimestampMs
-    return this.#historyReadMs - (this.#historyEndMs - recordedTimeOf(entry))
+    return this.#historyReadMs - Math.max(0, this.#historyEndMs - recordedTimeOf(entry))
   }
 
   /** Replaces the state with a snapshot taken at `offset`. */

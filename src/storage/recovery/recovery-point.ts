@@ -169,6 +169,7 @@ export class RecoveryPointTracker implements RollListener {
       return
     }
 
+    this.#tryIndexWrite(() => this.#snapshotIfDue())
     const target = this.#syncer.durableOffset
     const { truncationCount, epochs, epochFile, logEndOffset } = this.#state
     const unsealed = this.#sealRolled()
@@ -184,7 +185,6 @@ export class RecoveryPointTracker implements RollListener {
       return
     }
 
-    this.#tryIndexWrite(() => this.#snapshotIfDue())
     const finish = awaitAll(3, this.#diskFailed, (failure) => {
       // After a concurrent truncation, `target` no longer refers to the synced data.
       const wasTruncated = this.#isTruncating || this.#state.truncationCount !== truncationCount
@@ -224,11 +224,18 @@ export class RecoveryPointTracker implements RollListener {
     })
   }
 
+  /** Bounds what a recovery replays: the bytes, and the forgotten producers that would come back. */
   #snapshotIfDue(): void {
     const state = this.#state
-    const isIdle = state.writtenOffset === state.logEndOffset
-    if (!isIdle || this.#bytesSinceSnapshot < limits.bytesBetweenProducerSnapshotsMax) return
-    snapshotProducers(state)
+    const { producers, logEndOffset } = state
+    const isDue =
+      this.#bytesSinceSnapshot >= limits.bytesBetweenProducerSnapshotsMax ||
+      producers.forgottenSinceSnapshot > producers.size
+    // A snapshot at a segment's base offset may be the only record of its producers, so it is not overwritten.
+    if (!isDue || state.writtenOffset < logEndOffset || logEndOffset === state.segments.active.baseOffset)
+      return
+    writeSnapshot(state, logEndOffset, encodeProducerSnapshot(producers.entries()))
+    producers.forgottenSinceSnapshot = 0
     this.#bytesSinceSnapshot = 0
     pruneSnapshots(state)
   }

@@ -96,9 +96,11 @@ it('closes the connection of a new producer while too many bytes are waiting', a
   const { waitingProducerBytesMax } = limits
   Object.assign(limits, { waitingProducerBytesMax: 1 })
   onTestFinished(() => void Object.assign(limits, { waitingProducerBytesMax }))
-  const { cluster, known, flood } = await start()
+  const { cluster, send, known, flood } = await start()
   const outcomes = await cluster.settled(Promise.allSettled(flood(100, 23)))
   expect(outcomes.flatMap(({ reason }) => reason?.code ?? [])).toEqual(['CONNECTION_LOST', 'CONNECTION_LOST'])
   expect(await known()).toHaveLength(21)
-  await cluster.settled(flood(200, 1)[0])
+
+  const client = cluster.client()
+  expect(await cluster.settled(Promise.all([200, 201].map((id) => send(client, id))))).toEqual([21, 22])
 })

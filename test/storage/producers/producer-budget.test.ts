@@ -140,3 +140,34 @@ it('starts with a snapshot of any size, keeps its newest producers and warns', a
   expect(known()).toEqual(range(0, 200).reverse())
   expect(world.warnings).toContainEqual(expect.stringContaining('Forgot producers that may still retry'))
 })
+
+it('keeps its recent producers through a crash, although one has a fast clock', async () => {
+  const { world, send, known } = await start()
+  send(range(0, 60))
+  send([60], { baseTimestamp: world.clock.nowMs + 9 * WINDOW_MS })
+  send([61])
+  world.settle()
+  world.kill()
+  await world.start()
+  expect(known()).toHaveLength(62)
+})
+
+it('does not revive the last producers of logs that have long been idle', async () => {
+  const { world, send, known } = await start()
+  for (const partition of [1, 2, 3, 4]) {
+    world.create(partition)
+    send(range(0, 40), {}, partition)
+    world.log(partition).requestDurable()
+    world.clock.advance(2 * WINDOW_MS)
+  }
+  send(range(0, 50))
+  const sizes = () => [0, 1, 2, 3, 4].map((partition) => known(partition).length)
+  expect(sizes()).toEqual([50, 4, 4, 4, 4])
+  world.log().requestDurable()
+  world.clock.advance(500)
+
+  world.kill()
+  await world.start()
+  // A log writes a snapshot once it has forgotten more producers than it keeps.
+  expect(sizes()).toEqual([50, 6, 5, 4, 4])
+})

@@ -206,11 +206,9 @@ export class LogAppender {
     for (const batch of inspected.batches) {
       if (!batch.hasProducer) continue
       const marker = batch.isControl ? readTransactionMarker(records, batch.position) : null
+      const readMs = batch.baseOffset < leaderHighWatermark ? nowMs : null
       if (marker !== null) changes.push(this.#applyMarker(marker, batch.baseOffset))
-      else if (!batch.isControl)
-        changes.push(
-          producers.applyBatch(batch, batch.baseOffset, nowMs, batch.baseOffset < leaderHighWatermark),
-        )
+      else if (!batch.isControl) changes.push(producers.applyBatch(batch, batch.baseOffset, nowMs, readMs))
     }
     return this.#enqueue(records, inspected, options, changes, -1)
   }
