@@ -306,13 +306,11 @@ it('indexes the latest batch of a copy that was taken while its time index lagge
   const world = await ManagedWorld.started()
   const log = world.create()
   const appendAt = (timestampMs: number) =>
-    world
-      .log()
-      .append(testBatch({ baseTimestamp: timestampMs }), {
-        origin: 'client',
-        leaderEpoch: 0,
-        nowMs: timestampMs,
-      })
+    world.log().append(testBatch({ baseTimestamp: timestampMs }), {
+      origin: 'client',
+      leaderEpoch: 0,
+      nowMs: timestampMs,
+    })
   const path = `${log.state.dir}/00000000000000000000.timeindex`
   appendAt(1_000)
   await world.stop()
