@@ -102,7 +102,7 @@ describe('an import', () => {
   function fakePartition(batches) {
     const log = {
       logEndOffset: 0,
-      activeProducers: () => [],
+      openTransactions: () => [],
       append(run, { released }) {
         batches.push(...batchesIn(run))
         log.logEndOffset = lastOffset(batches.at(-1), 0) + 1

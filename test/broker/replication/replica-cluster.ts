@@ -143,6 +143,7 @@ export class ReplicaNode {
       clusterClock: { nearestWallMs: () => clock.wallMs() },
       schemas: new SchemaValidation(() => ({ settings: { schemaScopes: () => null } })),
       rejectedBatches: { warn() {} },
+      producerAdmission: { admit: () => null },
       usage: { onProduced() {}, onFetched() {} },
       quorum: {
         clusterId: 'cluster',

@@ -24,7 +24,7 @@ function fakeLog(fields) {
     logStartOffset: 0,
     logEndOffset: 0,
     appended: [],
-    activeProducers: () => [],
+    openTransactions: () => [],
     whenDurable: vi.fn((done) => done(true)),
     assignTopicId: (topicId) => Object.assign(log, { topicId }),
     setHighWatermark: (highWatermark) => Object.assign(log, { highWatermark }),
@@ -159,14 +159,9 @@ it('fills a huge gap with batches that each fit a segment', () => {
 })
 
 it('aborts each open transaction at the end of the log', () => {
-  const activeProducers = () =>
-    [0, -1, 3].map((currentTransactionStartOffset, index) => ({
-      currentTransactionStartOffset,
-      producerId: BigInt(index),
-      producerEpoch: 0,
-      coordinatorEpoch: index - 1,
-    }))
-  const batches = abortBatches({ logEndOffset: 9, activeProducers }, 0, 1)
+  const openTransactions = () =>
+    [0, 2].map((index) => ({ producerId: BigInt(index), producerEpoch: 0, coordinatorEpoch: index - 1 }))
+  const batches = abortBatches({ logEndOffset: 9, openTransactions }, 0, 1)
   expect(batches.map((batch) => [baseOffset(batch, 0), readTransactionMarker(batch, 0)])).toMatchObject([
     [9, { producerId: 0n, coordinatorEpoch: 0, isAbort: true }],
     [10, { producerId: 2n, coordinatorEpoch: 1, isAbort: true }],
