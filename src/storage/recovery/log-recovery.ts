@@ -78,6 +78,8 @@ export function recoverLog(
   // Keep an epoch that starts at the log end offset and has no records yet.
   state.epochs.truncateFromEnd(end.offset + 1)
   removeSnapshotsAbove(state, snapshots, end.offset)
+  // A log that was shortened would index the aborts of its lost batches a second time.
+  if (wasClean && end.corruption === null) state.segments.active.transactionIndex.truncateTo(end.offset)
   const producers = runStep(state, search, () => recoverProducers(state, snapshots, end.offset, checkedFrom))
   state.logStartOffset = Math.min(state.logStartOffset, end.offset)
   const firstEpoch = runStep(state, search, () => repairFirstEpoch(state))

@@ -138,3 +138,32 @@ it('an abort is reported while its batches exist, wherever their deletion crashe
     next.kill()
   }
 })
+
+it('indexes each abort once after the log was shortened while the node was stopped', async () => {
+  const world = await ManagedWorld.started({ verifiesTransactions: false })
+  const abort = (baseSequence: number) => {
+    world.log().append(testBatch({ producerId: 9n, producerEpoch: 0, attributes: 0x10, baseSequence }), OWN)
+    world.log().append(marker(false), OWN)
+    world.log().whenDurable(() => {})
+    world.settle()
+  }
+  world.create()
+  abort(0)
+  const { sizeBytes } = world.log()
+  abort(1)
+  await world.stop()
+  world.disk.open('/data/t-0/00000000000000000000.log', 'read-write').truncateSync(sizeBytes)
+
+  await world.start()
+  for (const sequence of [1, 2]) abort(sequence)
+  world.clock.advance(1_000)
+  expect(world.log().recoveryTracker.recoveryPoint).toBe(6)
+  world.kill()
+  await world.start()
+  expect(
+    world
+      .log()
+      .abortedTransactions(0, 6)
+      .map(({ firstOffset }) => firstOffset),
+  ).toEqual([0, 2, 4])
+})
