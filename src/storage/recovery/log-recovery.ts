@@ -400,8 +400,11 @@ function findEnd(state: LogState): LogEnd {
   const { active } = state.segments
   let lastEpoch = -1
   let lastBaseOffset = -1
-  if (active.writtenBytes === 0)
+  if (active.writtenBytes === 0) {
+    // The indexes of an emptied file would describe other batches once it is filled again.
+    if (active.lastIndexedOffset >= 0) active.resetIndexes()
     return { offset: active.baseOffset, lastEpoch, lastBaseOffset, corruption: null }
+  }
 
   const { position } = verifiedFloor(state, active, Number.POSITIVE_INFINITY)
   let maxTimestampMs = -1

@@ -323,3 +323,12 @@ it('indexes the latest batch of a copy that was taken while its time index lagge
   expect((await world.start()).wasClean).toBe(true)
   expect(world.log().state.segments.active.maxTimestampMs).toBe(2_000)
 })
+
+it('clears the indexes of a segment that was emptied while the node was stopped', async () => {
+  const world = await ManagedWorld.started({ indexIntervalBytes: 1 })
+  append(world, world.create(), 3)
+  await world.stop()
+  world.disk.open('/data/t-0/00000000000000000000.log', 'read-write').truncateSync(0)
+  await world.start()
+  expect(world.log().state.segments.active.lastIndexedOffset).toBe(-1)
+})
