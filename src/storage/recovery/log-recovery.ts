@@ -73,13 +73,17 @@ export function recoverLog(
 
   // If the checkpoint lags below the recovery point, the scan of the tail has not seen where its first epoch began.
   const lastTrusted = Math.min(recoveryPoint ?? 0, end.offset) - 1
-  const areEpochsKnown = epochsKnown && savedEpochOf(lastTrusted) >= state.epochs.epochOf(lastTrusted)
-  const epochs = runStep(state, search, () => recoverEpochs(state, end, areEpochsKnown))
+  const isLagging =
+    lastTrusted >= state.logStartOffset && savedEpochOf(lastTrusted) < state.epochs.epochOf(lastTrusted)
+  const epochs = runStep(state, search, () => recoverEpochs(state, end, epochsKnown && !isLagging))
   // Keep an epoch that starts at the log end offset and has no records yet.
   state.epochs.truncateFromEnd(end.offset + 1)
   removeSnapshotsAbove(state, snapshots, end.offset)
-  // A log that was shortened would index the aborts of its lost batches a second time.
-  if (wasClean && end.corruption === null) state.segments.active.transactionIndex.truncateTo(end.offset)
+  // A log that was shortened would index the aborts of its lost batches a second time. Verify first, because the truncation
+  // would also remove the checksums that show missing entries.
+  const { transactionIndex } = state.segments.active
+  if (wasClean && end.corruption === null && transactionIndex.verify())
+    transactionIndex.truncateTo(end.offset)
   const producers = runStep(state, search, () => recoverProducers(state, snapshots, end.offset, checkedFrom))
   state.logStartOffset = Math.min(state.logStartOffset, end.offset)
   const firstEpoch = runStep(state, search, () => repairFirstEpoch(state))

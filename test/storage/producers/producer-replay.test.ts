@@ -167,3 +167,15 @@ it('indexes each abort once after the log was shortened while the node was stopp
       .map(({ firstOffset }) => firstOffset),
   ).toEqual([0, 2, 4])
 })
+
+it("rebuilds the active segment's transaction index if it was removed while the node was stopped", async () => {
+  const world = await ManagedWorld.started({ verifiesTransactions: false })
+  world
+    .create()
+    .append(testBatch({ producerId: 9n, producerEpoch: 0, attributes: 0x10, baseSequence: 0 }), OWN)
+  world.log().append(marker(false), OWN)
+  await world.stop()
+  world.disk.remove('/data/t-0/00000000000000000000.txnindex')
+  await world.start()
+  expect(world.log().abortedTransactions(0, 2)).toEqual([{ producerId: 9n, firstOffset: 0 }])
+})

@@ -174,3 +174,14 @@ it.each(['clean', 'checkpointed'])(
     ])
   },
 )
+
+it('keeps the epoch of a log whose records were all deleted before a crash', () => {
+  const replica = new Replica(BATCHES)
+  replica.log.roll(replica.world.clock.nowMs)
+  replica.log.state.segments.active.createFile()
+  replica.log.deleteRecordsBefore(5)
+  advance(replica)
+  replica.world.die()
+  const log = replica.world.open({ recoveryPoint: 5, logStartOffset: 5 })
+  expect(log.state.epochs.entries).toEqual([{ epoch: 1, startOffset: 5 }])
+})
