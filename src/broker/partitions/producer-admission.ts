@@ -19,6 +19,7 @@ export interface NewProducer extends ProducerClient {
   readonly partition: Pick<Partition, 'isLeader' | 'log'>
   readonly producerId: bigint
   readonly sizeBytes: number
+  readonly request: object
   readonly connection: { close(reason: string): void }
   /** The client no longer waits for the response. */
   isAbandoned(): boolean
@@ -73,9 +74,9 @@ export class ProducerAdmission {
     this.#vote(producer)
     if (!this.#budget.slowsDown(producer.partition.log.producerCount)) return null
     this.#delayedWrites.add()
-    // Only a connection's first write is refused, or a request above the limit could never be admitted.
-    const isOfConnection = (one: Waiting): boolean => one.producer.connection === producer.connection
-    if (this.#waitingBytes >= limits.waitingProducerBytesMax && !this.#waiting.some(isOfConnection)) {
+    // The writes of a request arrive together. Only its first is refused, or a request above the limit could never be admitted.
+    const isFirst = this.#waiting.at(-1)?.producer.request !== producer.request
+    if (this.#waitingBytes >= limits.waitingProducerBytesMax && isFirst) {
       // This also ends the producer's later batches in flight, and the client sends all of them again in order.
       producer.connection.close('too many new producers are waiting')
       return Promise.resolve()

@@ -42,7 +42,7 @@ async function start() {
     (await cluster.settled(request(admin, checkNode, {}))).nodeFindings.filter(
       ({ check }) => check === 'clients',
     )
-  return { cluster, send, known, flood, findings }
+  return { cluster, request, send, known, flood, findings }
 }
 
 it('slows the flood down within the bound, while other producers continue and their retries are stored once', async () => {
@@ -96,11 +96,16 @@ it('closes the connection of a new producer while too many bytes are waiting', a
   const { waitingProducerBytesMax } = limits
   Object.assign(limits, { waitingProducerBytesMax: 1 })
   onTestFinished(() => void Object.assign(limits, { waitingProducerBytesMax }))
-  const { cluster, send, known, flood } = await start()
+  const { cluster, request, known, flood } = await start()
   const outcomes = await cluster.settled(Promise.allSettled(flood(100, 23)))
   expect(outcomes.flatMap(({ reason }) => reason?.code ?? [])).toEqual(['CONNECTION_LOST', 'CONNECTION_LOST'])
   expect(await known()).toHaveLength(21)
 
-  const client = cluster.client()
-  expect(await cluster.settled(Promise.all([200, 201].map((id) => send(client, id))))).toEqual([21, 22])
+  const partitionData = [200n, 201n].map((producerId) => ({
+    index: 0,
+    records: testBatch({ producerId, producerEpoch: 0, baseSequence: 0 }),
+  }))
+  const body = { acks: -1, timeoutMs: 30_000, topicData: [{ name: 'flooded', partitionData }] }
+  await cluster.settled(request(cluster.client(), produce, body))
+  expect(await known()).toEqual(expect.arrayContaining([200, 201]))
 })

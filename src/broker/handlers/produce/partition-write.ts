@@ -360,6 +360,7 @@ export class PartitionWrite implements ForwardedWrite {
       producerId,
       clientId,
       connection,
+      request: origin,
       principal: origin.principal,
       sizeBytes: this.sizeBytes,
       isAbandoned: () => origin.isAbandoned || this.isSettled,
