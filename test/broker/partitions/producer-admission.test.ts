@@ -5,14 +5,15 @@ import { checkNode } from '../../../src/protocol/extensions/check-node.ts'
 import { describeProducers } from '../../../src/protocol/messages/describe-producers.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { limits } from '../../../src/runtime/limits.ts'
+import { lowerLimits } from '../../services/limits.ts'
 import { testBatch } from '../../storage/support/batches.ts'
 
 const WINDOW_MS = 4_000
 
-async function start() {
+async function start(nodes = 1) {
   const cluster = await startSimulation({
-    nodes: 1,
-    topics: ['flooded', 'quiet'].map((name) => ({ name, partitions: 1 })),
+    nodes,
+    topics: ['flooded', 'quiet'].map((name) => ({ name, partitions: 1, replicationFactor: nodes })),
     configs: { 'producer.state.entries.max': 40, 'producer.retry.window.ms': WINDOW_MS },
   })
   onTestFinished(() => cluster.close())
@@ -72,6 +73,18 @@ it('slows the flood down within the bound, while other producers continue and th
   ])
 })
 
+it.each([1, 2, 3])(
+  'admits the whole flood, and stores each batch once, while node %i stays down',
+  async (node) => {
+    const { cluster, send, flood } = await start(3)
+    await cluster.kill(node)
+    await cluster.advance(40_000)
+    const offsets = await cluster.settled(Promise.all(flood(100, 100)))
+    expect(offsets.toSorted((a, b) => a - b)).toEqual([...offsets.keys()])
+    expect(await cluster.settled(send(cluster.client(), 100 + offsets.indexOf(99)))).toBe(99)
+  },
+)
+
 it("keeps a waiting producer's batches in order", async () => {
   const { cluster, send, flood } = await start()
   await cluster.settled(Promise.all(flood(100, 25)))
@@ -93,9 +106,7 @@ it('stores nothing of a waiting producer that has left', async () => {
 })
 
 it('closes the connection of a new producer while too many bytes are waiting', async () => {
-  const { waitingProducerBytesMax } = limits
-  Object.assign(limits, { waitingProducerBytesMax: 1 })
-  onTestFinished(() => void Object.assign(limits, { waitingProducerBytesMax }))
+  lowerLimits(limits, { waitingProducerBytesMax: 1 })
   const { cluster, request, known, flood } = await start()
   const outcomes = await cluster.settled(Promise.allSettled(flood(100, 23)))
   expect(outcomes.flatMap(({ reason }) => reason?.code ?? [])).toEqual(['CONNECTION_LOST', 'CONNECTION_LOST'])
