@@ -2,7 +2,7 @@
  * Slows down producers that are new to a partition, while this node's producer state is above half of its bound.
  *
  * They are admitted in the order of their arrival. A write waits and is not refused, because the log would take the producer's
- * next batch in flight for its first.
+ * next batch in flight for its first. Beyond `limits.waitingProducerBytesMax`, its connection is closed instead.
  */
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'

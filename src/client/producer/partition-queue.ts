@@ -225,7 +225,7 @@ export class PartitionQueue {
       this.#sequenceState = 'rejected'
   }
 
-  /** Returns whether no new queue would continue in this one's epoch. */
+  /** Retires the queue's epoch, since a new queue starts at sequence 0. Returns false if the epoch stays in use. */
   releaseEpoch(): boolean {
     return this.#epoch === null || this.#context.epochs()?.retire(this.#epoch) === true
   }

@@ -65,7 +65,7 @@ export interface ProducerListener {
 }
 
 export class ProducerState {
-  /** A replay would bring these back. */
+  /** The number of forgotten producers that a replay from the last snapshot would bring back. */
   forgottenSinceSnapshot = 0
   readonly #listener: ProducerListener
   /** In the order of the producers' last batches. */

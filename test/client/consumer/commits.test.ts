@@ -1,9 +1,10 @@
 /** What a consumer commits and reports, and when. */
 
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { limits } from '../../../src/runtime/limits.ts'
+import { lowerLimits } from '../../services/limits.ts'
 import { watch } from '../../support/manual-clock.ts'
 import { FIRST, GROUP, PROTOCOLS, spyOn, start, TOPIC } from './support.ts'
 
@@ -301,9 +302,7 @@ it('joins again if the protocol changes between JoinGroup and SyncGroup', async 
 })
 
 it('keeps the offsets of quiet partitions from expiring without a membership, with their metadata', async () => {
-  const { offsetRenewalMs } = limits
-  Object.assign(limits, { offsetRenewalMs: 20_000 })
-  onTestFinished(() => void Object.assign(limits, { offsetRenewalMs }))
+  lowerLimits(limits, { offsetRenewalMs: 20_000 })
   const configs = { 'offsets.retention.minutes': 1, 'offsets.retention.check.interval.ms': 5_000 }
   const { world, consumer, drain } = await start({ partitions: 2, values: VALUES, configs })
   const reader = consumer({ groupId: 'team' })

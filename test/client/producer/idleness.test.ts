@@ -4,6 +4,7 @@ import { ProducerFencedError } from '../../../src/client/client-error.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { startSimulation } from '../../../src/embedded/start-simulation.ts'
 import { limits } from '../../../src/runtime/limits.ts'
+import { lowerLimits } from '../../services/limits.ts'
 import { observedProducer, storedValues } from './support.ts'
 
 const EXPIRY_MS = 4_000
@@ -25,9 +26,7 @@ async function start() {
 }
 
 function forgetTopicsAfter(ms) {
-  const { producerTopicIdleMs } = limits
-  Object.assign(limits, { producerTopicIdleMs: ms })
-  onTestFinished(() => void Object.assign(limits, { producerTopicIdleMs }))
+  lowerLimits(limits, { producerTopicIdleMs: ms })
 }
 
 describe.each([true, false])(

@@ -1,9 +1,10 @@
 /** A log's producer snapshots are bounded by its segments. */
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { limits } from '../../../src/runtime/limits.ts'
 import { writeInPlace } from '../../../src/storage/log/metadata-files.ts'
 import { snapshotOffsets } from '../../../src/storage/producers/producer-replay.ts'
 import { encodeProducerSnapshot } from '../../../src/storage/producers/producer-snapshot.ts'
+import { lowerLimits } from '../../services/limits.ts'
 import { testBatch } from '../support/batches.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
 
@@ -28,9 +29,7 @@ async function start() {
 }
 
 function snapshotAtEachCheckpoint() {
-  const { bytesBetweenProducerSnapshotsMax } = limits
-  Object.assign(limits, { bytesBetweenProducerSnapshotsMax: 1 })
-  onTestFinished(() => void Object.assign(limits, { bytesBetweenProducerSnapshotsMax }))
+  lowerLimits(limits, { bytesBetweenProducerSnapshotsMax: 1 })
 }
 
 it("keeps the snapshots at the segments' base offsets, and the two newest", async () => {

@@ -333,7 +333,8 @@ export class PartitionWrite implements ForwardedWrite {
     }
 
     const append = async (): Promise<void> => {
-      // Such a write has not had its turn. The connection's later writes fail too, so none is taken for the producer's first.
+      // On a closed connection, a new producer may not have been admitted. All of its writes fail, so the log cannot
+      // take a later batch for its first.
       if (!this.isSettled && origin.isAbandoned && this.#newProducerId(partition, headers) !== null)
         this.failWithoutRetry(errorCode.REQUEST_TIMED_OUT)
       if (!this.#checkWritable(partition)) return

@@ -1,5 +1,7 @@
 /** The topic that holds the pages of a mirror's offset maps. A page's address is its offset. */
+
 import { type Client, ClientError, type Consumer, type Producer } from '../../../client/index.ts'
+import { evictOldest } from '../../../common/collections/evict-oldest.ts'
 import { RetriableError } from '../api/index.ts'
 import type { PageStore } from './offset-map.ts'
 
@@ -37,7 +39,7 @@ export class PageTopic {
         if (found?.owner !== owner) return null
         this.#cache.delete(address)
         this.#cache.set(address, found)
-        if (this.#cache.size > CACHED_PAGES_MAX) this.#cache.delete(this.#cache.keys().next().value as number)
+        evictOldest(this.#cache, CACHED_PAGES_MAX)
         return found.page
       },
     }

@@ -235,11 +235,11 @@ export class LogSyncer {
     this.#state.environment.clock.schedule(limits.syncRetryMs, () => this.maybeSync())
   }
 
-  /** Stops syncing for good. The result of a sync in flight is ignored. */
   get isStopped(): boolean {
     return this.#isStopped
   }
 
+  /** Stops syncing for good. The result of a sync in flight is ignored. */
   stop(): void {
     this.#isStopped = true
     this.#flushTimer?.cancel()
