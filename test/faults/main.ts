@@ -104,6 +104,11 @@ export const faults: Suite = {
       duration: '15 minutes of faults',
     },
     'node-changes': { summary: 'Reassigns partitions and replaces a node under load', duration: MINUTES },
+    'one-shot-producers': {
+      summary: 'Sends two million one-shot idempotent producers to three nodes of 512 MiB',
+      needs: 'Linux, Docker',
+      duration: 'about an hour',
+    },
     'power-cut': {
       summary: "Cuts the power of a broker's disk 50 times",
       needs: 'Linux, root, a C compiler',
@@ -114,6 +119,12 @@ export const faults: Suite = {
       summary: 'Measures the cost of many groups, connections and keys',
       needs: 'Linux',
       duration: TENS_OF_MINUTES,
+    },
+    'service-soak': {
+      summary:
+        'Checks that heaps, descriptors and files of nodes and services level off under churn and restarts',
+      needs: 'Linux',
+      duration: '2 hours of load',
     },
     'sick-nodes': {
       summary: 'Sends a file while disks fill up and syncs hang',

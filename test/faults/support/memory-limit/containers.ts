@@ -26,6 +26,9 @@ export function limitedContainers(count: number, memoryMiB: number) {
       return state.Pid
     },
 
+    /** Also removes the container, so that the node can start again. */
+    kill: (node: number) => docker('rm', '--force', names[node - 1]),
+
     remove: () => docker('rm', '--force', ...names),
   }
 }
