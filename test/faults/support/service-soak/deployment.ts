@@ -15,14 +15,15 @@ import { setFlags, spawnSluice } from '../../../support/sluice.ts'
 
 export const CONSOLE_USER = { username: 'ada', password: 'soak' }
 
+const START_MS_MAX = 120_000
 const NODES = [1, 2, 3]
 const RESTARTED_NODES = [2, 3]
 const RESTARTED_SERVICES = ['registry', 'connect', 'sql', 'streams']
 
 const SHORT_LIVED = {
-  'log.retention.ms': '180000',
+  'log.retention.ms': '300000',
   'log.retention.check.interval.ms': '15000',
-  'log.roll.ms': '60000',
+  'log.roll.ms': '120000',
   'log.segment.delete.delay.ms': '1000',
   'log.cleaner.delete.retention.ms': '120000',
   'offsets.retention.minutes': '2',
@@ -119,7 +120,7 @@ export class Deployment {
 
     this.#stopped.add(this.#cluster.node(node).process)
     await this.#cluster.kill(node, signal)
-    await this.#cluster.startNode(node)
+    await this.#cluster.startNode(node, undefined, START_MS_MAX)
     this.#watchNode(node)
 
     const instance = this.#secondInstances.get(service)

@@ -186,7 +186,7 @@ export class Work {
     const instance = `/consumers/rest-${turn}/instances/one`
     await rest(`POST /consumers/rest-${turn}`, {
       name: 'one',
-      format: 'json',
+      format: 'binary',
       'auto.offset.reset': 'earliest',
     })
     await rest(`POST ${instance}/subscription`, { topics: ['events'] })
