@@ -7,6 +7,7 @@
  * producers that send every batch three times: twice at once, and again after a second or after four minutes. At the end, each
  * node is killed and started again in the same memory. No node may die, and the log must hold every record once.
  */
+import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../../../src/client/index.ts'
 import { initProducerId } from '../../../src/protocol/messages/init-producer-id.ts'
@@ -227,13 +228,19 @@ async function run(): Promise<void> {
     violations.push(`A steady write took ${steady.slowestWriteMs} ms`)
 }
 
+/** The signals' default action would leave the containers running. */
+async function failOnSignal(): Promise<never> {
+  const [signal] = await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
+  throw new Error(`Interrupted by ${signal}`)
+}
+
 try {
   cluster = await BrokerCluster.start({
     places: containers.places,
     settingsOf: (node) => ({ 'observability.listener': `127.0.0.1:${metricsPorts[node - 1]}` }),
   })
   client = new Client({ bootstrap: cluster.bootstrap })
-  await run()
+  await Promise.race([run(), failOnSignal()])
 } catch (error) {
   violations.push(error.stack)
   for (const node of cluster?.runningNodes ?? []) console.log(cluster.node(node).errors().slice(-5_000))
