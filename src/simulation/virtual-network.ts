@@ -51,6 +51,7 @@ class VirtualConnection implements Connection {
   #mustDrain = false
   #isPaused = false
   #isClosed = false
+  #closeError: Error | null = null
   #isEnding = false
   #isVanished = false
   #breaksMidWrite = false
@@ -79,7 +80,9 @@ class VirtualConnection implements Connection {
 
   start(receiver: Receiver): void {
     this.#receiver = receiver
-    this.incarnation.source.endOfTurn(() => this.#deliver())
+    // A reset can overtake the handshake.
+    const error = this.#closeError
+    this.incarnation.source.endOfTurn(() => (error === null ? this.#deliver() : receiver.closed(error)))
   }
 
   write(buffers: readonly Buffer[], sent?: () => void): void {
@@ -163,6 +166,7 @@ class VirtualConnection implements Connection {
   close(error: Error | null): void {
     if (this.#isClosed) return
     this.#isClosed = true
+    this.#closeError = error
     this.#context.onClosed(this)
     this.#receiver?.closed(error)
   }

@@ -136,3 +136,18 @@ it('accepts a duplicate connection that stays silent and closes', async () => {
   expect(world.accepted.map(({ receiver }) => receiver.text).sort()).toEqual(['', 'hello'])
   expect(world.accepted.find(({ receiver }) => receiver.text === '')?.receiver.ended).toBe('in order')
 })
+
+it('reports a reset that arrives before the connection is started', async () => {
+  const world = new World()
+  await world.serve()
+  const connecting = world.network.of(world.client).connect('server', PORT, 1_000)
+  await world.pass(50)
+  world.network.end(world.server)
+  await world.pass(50)
+
+  const receiver = new RecordingReceiver()
+  const connection = await connecting
+  connection.start(receiver)
+  await world.pass(50)
+  expect(receiver.ended).toBe('Connection reset by peer')
+})
