@@ -10,6 +10,11 @@ const TAG = 10_003
 /** An int32 epoch and an int64 offset. */
 const POSITION_BYTES = 12
 
+export const EMPTY_LOG_REPORT: LogReport = {
+  position: { epoch: -1, offset: 0 },
+  committed: { epoch: -1, offset: 0 },
+}
+
 export function writeLogReport({ position, committed }: LogReport): UnknownTaggedField {
   const data = Buffer.alloc(2 * POSITION_BYTES)
   let at = 0

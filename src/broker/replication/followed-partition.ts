@@ -21,7 +21,7 @@ import type { World } from '../../runtime/world.ts'
 import { appendFailure, type RecordsMemory } from '../../storage/log/append/append-outcome.ts'
 import type { LogRestart } from '../fetch/follower-tags.ts'
 import { writeLogSummary } from '../partitions/legacy-log-summary.ts'
-import { writeLogReport } from '../partitions/log-report.ts'
+import { EMPTY_LOG_REPORT, writeLogReport } from '../partitions/log-report.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { FollowerListener } from '../partitions/partition-watchers.ts'
 import type { ReplicationMetrics } from './replication-metrics.ts'
@@ -162,10 +162,15 @@ export class FollowedPartition implements FollowerListener {
     )
   }
 
-  /** The log's position, for a leader that may have to compare it with its own. An unusable log has none. */
+  /**
+   * The log's position, for a leader that may have to compare it with its own. An unusable log has none until it is repaired. If it
+   * must be copied again instead, it counts as empty: that copy waits for the leader, which would wait for the report.
+   */
   get reportField(): UnknownTaggedField | null {
     const { epochSync, log } = this.partition
     const { phase, isPrefixConfirmed, leaderEpoch } = this.#machine
+    if (phase === 'reporting-corruption' && log.corruption?.replaceableEpoch === leaderEpoch)
+      return epochSync.isEnabled ? writeLogReport(EMPTY_LOG_REPORT) : null
     if (phase !== 'fetching') return null
     if (!epochSync.isEnabled) return isPrefixConfirmed ? null : writeLogSummary(log)
     return epochSync.hasSynced(leaderEpoch) ? null : writeLogReport(epochSync.report)

@@ -80,7 +80,7 @@ function readFiles(disk: MemoryDisk, directory: string, selects = (_name: string
   return new Map(names.map((name) => [name, contentOf(disk, joinPath(directory, name)) as Buffer]))
 }
 
-function replaceFiles(
+export function replaceFiles(
   disk: MemoryDisk,
   directory: string,
   files: Files,

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
 import { quorumOf } from '../../../src/client/internal.ts'
+import { copyPartitions, replaceFiles } from '../../../src/simulation/nemesis/older-partitions.ts'
 import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
 import { createTopic } from '../../client/admin-calls.ts'
 import { replicaCluster } from './replica-cluster.ts'
@@ -74,6 +75,32 @@ it.each([
   await cluster.simulation.pass(30_000)
   expect((await cluster.partition()).isrNodes).toEqual([1])
   await expectThirdAfterReturn(cluster)
+})
+
+it('does not wait for an electable replica whose log must be copied again', async () => {
+  const settings = { 'restarted.leader.wait.ms': '-1' }
+  const { simulation, write, makeLeader, until, partition } = await replicaCluster({
+    replicas: [1, 2, 3],
+    settings,
+  })
+  const [first, second, third] = simulation.nodes
+  await write('key', 'first')
+  await simulation.settled(first.stop())
+  const older = copyPartitions(first).partitions.get('t-0')
+  await simulation.settled(first.start())
+  await makeLeader(3)
+  await write('key', 'second')
+  await simulation.settled(second.stop())
+  // Long enough for a checkpoint, which proves the loss.
+  await simulation.pass(11_000)
+  first.kill()
+  third.kill()
+
+  // The older directory does not know the epoch of the second record, so no copy of that record can repair it.
+  replaceFiles(first.disk, '/data/t-0', older)
+  await simulation.start()
+  await until(async () => (await partition()).isrNodes.length === 3)
+  for (const node of simulation.nodes) expect(node.segmentBytes('t', 0).toString()).toMatch(/first.*second/s)
 })
 
 it('names the awaited node and the ways out in health, explain and the log, and still describes the topic', async () => {
