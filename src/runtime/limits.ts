@@ -406,7 +406,7 @@ export const limits = {
   leaderEpochsKeptMax: 100_000,
   /** Groups and transactional ids whose coordinator a client remembers. */
   coordinatorsKeptMax: 10_000,
-  /** A consumer that commits automatically without a membership commits its unchanged offsets again this often. */
+  /** How often offsets are renewed without a membership: by a consumer that commits automatically, and by Connect and SQL. */
   offsetRenewalMs: 3_600_000,
   /** A producer forgets a topic that it has not sent to for this long, like Java's with `metadata.max.idle.ms`. */
   producerTopicIdleMs: 300_000,

@@ -34,6 +34,7 @@ import { createRouter } from './rest/router.ts'
 import { addRoutes } from './rest/routes.ts'
 import { type Creation, readCreation } from './rest/schemas.ts'
 import { ConnectMetrics } from './runtime/metrics.ts'
+import { keepSinkOffsets } from './runtime/sink-groups.ts'
 import { NO_ASSIGNMENT, Worker } from './runtime/worker.ts'
 import type { WorkerContext } from './runtime/worker-context.ts'
 import { openDistributedStores, openStandaloneStores } from './storage/stores.ts'
@@ -144,20 +145,11 @@ export function startConnect(service: ServiceContext): Promise<RunningService> {
       background.add(watchReplicas({ client, clock: world.clock, log, metrics: server.metrics }, stateTopics))
     }
     const metrics = new ConnectMetrics(server.metrics)
-    const context = {
-      ...stores,
-      world,
-      config,
-      log,
-      plugins,
-      providers,
-      files,
-      metrics,
-      client,
-      connections,
-    }
+    const parts = { ...stores, world, config, log, plugins, providers, files, metrics, client, connections }
 
     let worker: Worker | null = null
+    const offsetKeeper = background.add(keepSinkOffsets(parts, () => Boolean(worker?.assignment.term)))
+    const context = { ...parts, offsetKeeper }
     const forwarder = new Forwarder(world.http, server.listener)
     acceptJson(server.app, /^application\/json\b/, parseExactJson)
     addRoutes(

@@ -65,6 +65,10 @@ export function producerOptions(config: ConfigOf<typeof PRODUCER_CONFIG>): Produ
   }
 }
 
+export function sinkGroupIdOf(connector: string, configured: string | null | undefined): string {
+  return configured || `connect-${connector}`
+}
+
 export function consumerOptions(config: ConfigOf<typeof CONSUMER_CONFIG>): ConsumerOptions {
   return {
     protocol: config['group.protocol'],

@@ -15,7 +15,13 @@ import {
   withPrefix,
 } from '../api/index.ts'
 import type { PluginKind, Plugins } from '../plugins/plugins.ts'
-import { CONSUMER_CONFIG, consumerOptions, PRODUCER_CONFIG, producerOptions } from './client-configs.ts'
+import {
+  CONSUMER_CONFIG,
+  consumerOptions,
+  PRODUCER_CONFIG,
+  producerOptions,
+  sinkGroupIdOf,
+} from './client-configs.ts'
 import {
   COMMON_CONFIG,
   type CommonConfig,
@@ -137,7 +143,7 @@ class Inspector {
       stages,
       warnings: this.warnings,
       producer: producerOptions(producer),
-      consumer: { ...consumerOptions(consumer), groupId: consumer['group.id'] || `connect-${common.name}` },
+      consumer: { ...consumerOptions(consumer), groupId: sinkGroupIdOf(common.name, consumer['group.id']) },
     }
   }
 

@@ -49,7 +49,7 @@ async function awaitStoppedTasks(
 }
 
 async function alterSinkOffsets(
-  { client }: WorkerContext,
+  { client, offsetKeeper }: WorkerContext,
   groupId: string,
   entries: readonly OffsetEntry[] | null,
 ): Promise<void> {
@@ -77,6 +77,8 @@ async function alterSinkOffsets(
   const removed = positions
     .filter(({ offset }) => offset < 0)
     .map(({ topic, partition }) => ({ topic, partition }))
+
+  await offsetKeeper.awaitLeft(groupId)
   try {
     if (altered.length > 0) await client.admin.alterGroupOffsets(groupId, altered)
     if (removed.length > 0) await client.admin.deleteGroupOffsets(groupId, removed)

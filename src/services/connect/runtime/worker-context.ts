@@ -3,6 +3,7 @@
 import type { Client } from '../../../client/index.ts'
 import type { Log } from '../../../runtime/log.ts'
 import type { StateRecord } from '../../common/fenced-writer.ts'
+import type { OffsetKeeper } from '../../common/offset-keeper.ts'
 import type { KafkaConnection } from '../../common/service.ts'
 import type { ServiceWorld } from '../../common/world.ts'
 import type { FileRules } from '../config/allowed-directories.ts'
@@ -42,6 +43,7 @@ export interface WorkerContext extends Stores {
   readonly files: FileRules
   readonly metrics: ConnectMetrics
   readonly client: Client
+  readonly offsetKeeper: OffsetKeeper
   /** For source tasks, sink tasks and connectors. */
   readonly connections: Readonly<Record<'producer' | 'consumer' | 'admin', KafkaConnection>>
 }
