@@ -64,12 +64,16 @@ export class OffsetMap {
     else runs.push([source, target, 1])
   }
 
-  /** Moves the full pages to the store. */
+  /**
+   * Moves the full pages to the store. The newest run stays: the pages of busy partitions would push that of a quiet one out
+   * of the topic's retention, and with it the translation for every group that has caught up.
+   */
   async spill(store: PageStore): Promise<void> {
     for (const [level, entries] of this.#levels.entries()) {
       if (entries.length < OPEN_ENTRIES_MAX) return
       const pages: Entry[][] = []
-      while (entries.length > 0) pages.push(entries.splice(0, PAGE_ENTRIES_MAX))
+      const spilled = entries.splice(0, level === 0 ? entries.length - 1 : entries.length)
+      while (spilled.length > 0) pages.push(spilled.splice(0, PAGE_ENTRIES_MAX))
       const addresses = await store.write(pages.map(encode))
       const parent = this.#levels[level + 1] ?? []
       this.#levels[level + 1] = parent

@@ -48,6 +48,17 @@ describe('the offset map', () => {
     expect(wrong).toEqual([])
   })
 
+  it('translates the newest offset without a page, since retention deletes those of a quiet partition', async () => {
+    const store = { ...memoryStore(), read: async () => null }
+    let map = OffsetMap.startingAt(0)
+    for (let offset = 0; offset < 300; offset++) {
+      map.add(offset, 2 * offset)
+      await map.spill(store)
+      map = new OffsetMap(map.toString())
+      expect(await map.translate(offset + 1, store)).toBe(2 * offset + 1)
+    }
+  })
+
   it('does not guess if a page is gone or was replaced', async () => {
     const store = memoryStore()
     const { map, copies } = await fill(store, 100)
