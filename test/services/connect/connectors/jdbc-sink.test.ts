@@ -383,6 +383,15 @@ describe('the connection', () => {
     expect(await attempt()).toBe('60000 ms')
   })
 
+  it('is replaced without a failure if the database has closed it between two batches', async () => {
+    const database = new FakePostgres(TABLE)
+    const sink = await start(database)
+    await sink.put([named(1, 'a')])
+    for (const onLost of database.sessions) onLost(serverError('57P05', 'idle-session timeout'))
+    await sink.put([named(2, 'b')])
+    expect([database.sql('SELECT * FROM t'), database.sessions.size]).toEqual([['1 a', '2 b'], 1])
+  })
+
   it('ends a statement when the connection breaks, but not for the loss of an earlier one', async () => {
     const database = new FakePostgres(TABLE)
     const sink = await start(database)

@@ -223,6 +223,15 @@ describe('the timestamp modes', () => {
     ).toEqual([2])
   })
 
+  it('replaces a connection that the database has closed between two reads, without a failure', async () => {
+    const database = new FakePostgres(table('TIMESTAMP', '2020-01-01 00:00:00.000000'))
+    const source = await start(database, configs)
+    expect(await source.poll()).toEqual([1])
+    for (const onLost of database.sessions) onLost(new Error('idle-session timeout'))
+    database.sql("INSERT INTO t (id, at) VALUES (2, '2020-01-02 00:00:00.000000')")
+    expect([await source.polls(2), database.sessions.size]).toEqual([[[2], []], 1])
+  })
+
   it('takes a lost cursor as retriable, and continues after its last offset on a new connection', async () => {
     const database = new FakePostgres(
       table('TIMESTAMP', ...[1, 2, 3, 4, 5].map((day) => `2020-01-0${day} 00:00:00.000000`)),

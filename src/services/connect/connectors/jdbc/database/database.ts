@@ -42,6 +42,7 @@ export class Database {
   readonly #deadline = new AdaptiveDeadline()
   #closing = new AbortController()
   #session: Session | null = null
+  #isLost = false
   #rejectPending: ((error: Error) => void) | null = null
 
   constructor(config: ConnectionConfig, context: PluginContext) {
@@ -90,11 +91,20 @@ export class Database {
     }
   }
 
+  /**
+   * Lets the next call reconnect if the server has closed the connection, as it does after its idle timeout. The caller must
+   * have no transaction or cursor open.
+   */
+  discardIfLost(): void {
+    if (this.#isLost) this.close()
+  }
+
   close(reason = 'the connection was closed'): void {
     const error = new RetriableError(reason)
     this.#rejectPending?.(error)
     this.#closing.abort(error)
     this.#session = null
+    this.#isLost = false
   }
 
   async #connect(): Promise<Session> {
@@ -106,7 +116,9 @@ export class Database {
     let loss: RetriableError | null = null
     const onLost = (error: Error): void => {
       loss ??= new RetriableError(error.message)
-      if (!signal.aborted) this.#rejectPending?.(loss)
+      if (signal.aborted) return
+      this.#isLost = true
+      this.#rejectPending?.(loss)
     }
     const call = <T>(start: () => Promise<T>): Promise<T> =>
       this.#guard(() => (loss || signal.aborted ? Promise.reject(loss ?? signal.reason) : start()))

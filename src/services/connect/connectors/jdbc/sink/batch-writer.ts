@@ -40,6 +40,7 @@ export class BatchWriter {
 
   async write(records: readonly SinkRecord[]): Promise<void> {
     if (records.length === 0) return
+    this.#database.discardIfLost()
     const failures = await this.#database.run(
       async (session) =>
         (await this.#writeAll(session, records)) ?? (await this.#writeAround(session, records)),

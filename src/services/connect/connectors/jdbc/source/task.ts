@@ -52,6 +52,7 @@ export class JdbcSourceTask implements SourceTask {
   }
 
   async #read(reader: TableReader): Promise<SourceRecord[]> {
+    if (!reader.isReading) this.#database.discardIfLost()
     // A refused login concerns every table, and so fails the task.
     await this.#database.open()
     // The worker forgets a retry once any table has been read.
