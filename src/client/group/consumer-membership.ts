@@ -220,10 +220,11 @@ export class ConsumerMembership implements Membership {
   #errorOf({ errorCode: code, errorMessage }: ConsumerGroupHeartbeatResponse): ClientError {
     const error = coordinatorError(this.#cluster, this.#options.groupId, code, errorMessage)
     // A crashed predecessor holds the instance id until its session expires.
-    const mayBeReleased =
-      code === errorCode.UNRELEASED_INSTANCE_ID &&
-      this.#nowMs() - this.#startedMs < this.#options.sessionTimeoutMs
-    return mayBeReleased ? new ClientError(error.code, error.message, true) : error
+    const isHeld = code === errorCode.UNRELEASED_INSTANCE_ID
+    // Kafka 4.3 fails to convert a classic group that is in its first rebalance.
+    const isConverting = code === errorCode.UNKNOWN_SERVER_ERROR && this.#epoch === JOIN_EPOCH
+    const isEarly = this.#nowMs() - this.#startedMs < this.#options.sessionTimeoutMs
+    return (isHeld || isConverting) && isEarly ? new ClientError(error.code, error.message, true) : error
   }
 
   #explain(error: unknown): unknown {

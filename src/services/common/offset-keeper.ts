@@ -6,11 +6,14 @@
  * ignores the time of a commit in an empty classic group.
  */
 
+import type { Assignor } from '../../client/index.ts'
 import {
   Admin,
+  assignPartitions,
   ClassicMember,
   type Cluster,
   CONSUMER_PROTOCOL_TYPE,
+  decodeSubscriptions,
   encodeSubscription,
   isRebalancing,
 } from '../../client/internal.ts'
@@ -32,6 +35,7 @@ export const OFFSET_KEEPER_CLIENT_ID = 'sluice-offset-keeper'
 /** Early, for a service that restarts often, but after its own consumers have joined. */
 const FIRST_RENEWAL_MS = 60_000
 const REBALANCE_TIMEOUT_MS = 30_000
+const NO_PARTITIONS: Assignor = { name: '', assign: () => new Map() }
 
 export class OffsetKeeper {
   readonly #options: OffsetKeeperOptions
@@ -102,7 +106,7 @@ export class OffsetKeeper {
         type: CONSUMER_PROTOCOL_TYPE,
         protocols: () => assignors.map((name) => ({ name, metadata })),
         // A consumer that has joined meanwhile gets its partitions in the rebalance that the leave starts.
-        assign: async () => new Map(),
+        assign: (joined) => assignPartitions(NO_PARTITIONS, decodeSubscriptions(joined), new Map()),
       })
     } catch (error) {
       if (!isRebalancing(error)) throw error

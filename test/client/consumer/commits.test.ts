@@ -314,3 +314,11 @@ it('keeps the offsets of quiet partitions from expiring without a membership, wi
     { ...FIRST, offset: 4, metadata: 'kept' },
   ])
 })
+
+it('joins again if Kafka fails to convert a classic group', async () => {
+  const { world, consumer } = await start({ values: VALUES })
+  const beats = spyOn('ConsumerGroupHeartbeat', (response) =>
+    beats.length === 1 ? { ...response, errorCode: errorCode.UNKNOWN_SERVER_ERROR } : response,
+  )
+  expect(await world.settled(consumer({ ...GROUP, protocol: 'consumer' }).poll())).toHaveLength(1)
+})

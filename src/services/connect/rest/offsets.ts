@@ -78,7 +78,7 @@ async function alterSinkOffsets(
     .filter(({ offset }) => offset < 0)
     .map(({ topic, partition }) => ({ topic, partition }))
 
-  await offsetKeeper.awaitLeft(groupId)
+  await offsetKeeper?.awaitLeft(groupId)
   try {
     if (altered.length > 0) await client.admin.alterGroupOffsets(groupId, altered)
     if (removed.length > 0) await client.admin.deleteGroupOffsets(groupId, removed)

@@ -6,13 +6,11 @@ import { sinkGroupIdOf } from '../config/client-configs.ts'
 import type { StoredConnector } from '../storage/config-state.ts'
 import type { WorkerContext } from './worker-context.ts'
 
-type Context = Omit<WorkerContext, 'offsetKeeper'>
-
 const GROUP_OVERRIDE = 'consumer.override.group.id'
 
 /** It reads no other config, because a sink may be down for a missing plugin or secret. */
 async function findGroupId(
-  { plugins, providers, config }: Context,
+  { plugins, providers, config }: WorkerContext,
   { name, properties }: StoredConnector,
 ): Promise<string | null> {
   if (plugins.entry(properties['connector.class']?.trim() ?? '', 'connector')?.type === 'source') return null
@@ -22,7 +20,7 @@ async function findGroupId(
   return resolved && sinkGroupIdOf(name, resolved.properties.groupId?.trim())
 }
 
-export function keepSinkOffsets(context: Context, isLeader: () => boolean): OffsetKeeper {
+export function keepSinkOffsets(context: WorkerContext, isLeader: () => boolean): OffsetKeeper {
   const { world, log, connections, config, configs } = context
   return new OffsetKeeper({
     world,

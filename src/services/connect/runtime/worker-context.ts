@@ -43,7 +43,8 @@ export interface WorkerContext extends Stores {
   readonly files: FileRules
   readonly metrics: ConnectMetrics
   readonly client: Client
-  readonly offsetKeeper: OffsetKeeper
+  /** Absent in the mirror, which has no sinks. */
+  readonly offsetKeeper?: OffsetKeeper
   /** For source tasks, sink tasks and connectors. */
   readonly connections: Readonly<Record<'producer' | 'consumer' | 'admin', KafkaConnection>>
 }
