@@ -143,16 +143,21 @@ async function readSettings(
   environment: Environment,
   world: LoginWorld,
 ): Promise<ClientSettings & { readonly properties: Properties }> {
-  const readFile = (name: string): Buffer | null =>
-    world.readFile(
-      baseDirectory === null || /^([A-Za-z]:)?[\\/]/.test(name) ? name : `${baseDirectory}/${name}`,
-    )
+  const pathOf = (name: string): string =>
+    baseDirectory === null || name.startsWith(`${baseDirectory}/`) || /^([A-Za-z]:)?[\\/]/.test(name)
+      ? name
+      : `${baseDirectory}/${name}`
+  const readFile = (name: string): Buffer | null => world.readFile(pathOf(name))
   const properties = new Map(paths.flatMap((path) => [...readProperties(world, path)]))
   try {
     // An empty profile would select the default address. Scripts for Kafka's tools do pass empty files.
     if (properties.size === 0 && baseDirectory !== null) throw new Error('the profile is empty')
     const jaasFile = jaasFileIn(environment.KAFKA_OPTS)
-    return { ...(await clientSettings(properties, { ...world, readFile }, jaasFile)), properties }
+    // A service reads the stores again, without knowing the profile's directory.
+    const located = new Map(properties)
+    for (const [key, name] of properties)
+      if (/^ssl\.\w+\.location$/.test(key) && name.trim()) located.set(key, pathOf(name.trim()))
+    return { ...(await clientSettings(located, { ...world, readFile }, jaasFile)), properties }
   } catch (error) {
     throw new Error(`${paths.join(' with ')}: ${messageOf(error)}`)
   }

@@ -3,6 +3,7 @@ import { isContainerImage } from '../broker/config/sources/container-defaults.ts
 import { defaultPortOf, type ServiceName, type ServiceOptions } from '../cli/services/services.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import type { KafkaConnection } from '../services/common/service.ts'
+import { trustStoreConfigsOf } from '../services/common/tls-reloader.ts'
 
 type Configs = [name: string, value: string][]
 
@@ -11,8 +12,14 @@ function loginFor(prefix: string, url: string, { sasl, ssl }: KafkaConnection): 
   const configs: Configs = []
   if (sasl !== undefined && 'password' in sasl)
     configs.push([`${prefix}basic.auth.user.info`, `${sasl.username}:${sasl.password}`])
-  if (url.startsWith('https:') && typeof ssl === 'object' && ssl.ca !== undefined)
-    configs.push([`${prefix}ssl.truststore.type`, 'PEM'], [`${prefix}ssl.truststore.certificates`, ssl.ca])
+  if (!url.startsWith('https:') || typeof ssl !== 'object' || ssl.ca === undefined) return configs
+
+  // A file is reloaded when it changes.
+  const trustStore = trustStoreConfigsOf(ssl) ?? [
+    ['ssl.truststore.type', 'PEM'],
+    ['ssl.truststore.certificates', ssl.ca],
+  ]
+  for (const [name, value] of trustStore) configs.push([prefix + name, value])
   return configs
 }
 

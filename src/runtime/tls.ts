@@ -1,7 +1,8 @@
 /**
  * The interface to TLS. It wraps an established `Connection` that has not been started.
  *
- * Keys and certificates are PEM. They are parsed once per options object, so callers should reuse it.
+ * Keys and certificates are PEM. They are parsed once per options object, so callers should reuse it. If its keys or certificates
+ * are replaced, the next connection uses the new ones.
  */
 import type { Connection } from './network.ts'
 

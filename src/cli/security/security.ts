@@ -170,7 +170,7 @@ export function addSecurityCommands(
       }))
       await printRows(terminal, output, rows, ['file', 'serialNumber', 'expires'])
       terminal.writeError(
-        'A running node loads its new file within seconds. Copy it to a node on another host. Services load theirs at a restart.\n',
+        'A running node or service loads its new file within seconds. Copy it to a node on another host.\n',
       )
     })
   withCommonFlags(security.command('issue'))

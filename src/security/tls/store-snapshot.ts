@@ -1,20 +1,21 @@
-/** The settings of a listener together with the content of its store files at one moment. */
-import { type Disk, DiskError } from '../../../runtime/disk.ts'
-import { limits } from '../../../runtime/limits.ts'
-import { readSmallFile } from '../../../storage/atomic-file.ts'
-import type { ListenerTlsSettings } from '../../config/tls-settings.ts'
+/** Reads key and trust store files, and notices when they have changed. */
+import { toError } from '../../common/errors.ts'
+import type { ReadFile } from './key-stores.ts'
+import type { TlsSettings } from './tls-settings.ts'
 
 type Content = Buffer | Error | null
 
-/** Compares content, because a swapped symlink or a copy that keeps its time need not change a file's status. */
-export class StoreSnapshot {
-  readonly settings: ListenerTlsSettings
-  readonly #files = new Map<string, Content>()
+/**
+ * TLS settings together with the content of their store files at one moment. It compares content, because a swapped symlink or
+ * a copy that keeps its time need not change a file's status.
+ */
+export class StoreSnapshot<Settings extends TlsSettings = TlsSettings> {
+  readonly settings: Settings
+  readonly #files: ReadonlyMap<string, Content>
 
-  constructor(disk: Disk, settings: ListenerTlsSettings) {
+  constructor(readFile: ReadFile, settings: Settings) {
     this.settings = settings
-    for (const source of [settings.keyStore, settings.trustStore])
-      if (source !== null && 'file' in source) this.#files.set(source.file, read(disk, source.file))
+    this.#files = new Map(storeFilesOf(settings).map((path) => [path, contentOf(readFile, path)]))
   }
 
   readonly readFile = (path: string): Buffer | null => {
@@ -23,7 +24,7 @@ export class StoreSnapshot {
     return content
   }
 
-  equals(other: StoreSnapshot): boolean {
+  equals(other: StoreSnapshot<Settings>): boolean {
     return (
       this.settings === other.settings &&
       [...this.#files].every(([path, content]) => isSame(content, other.#files.get(path) ?? null))
@@ -31,17 +32,59 @@ export class StoreSnapshot {
   }
 }
 
-function read(disk: Disk, path: string): Content {
+export class StorePoller<Settings extends TlsSettings = TlsSettings> {
+  readonly #readFile: ReadFile
+  /** The result of the last poll. */
+  #seen: StoreSnapshot<Settings>
+  /** The last snapshot that was loaded or refused, and when to try it again. */
+  #tried: StoreSnapshot<Settings>
+  #retryAtMs = Number.POSITIVE_INFINITY
+
+  constructor(readFile: ReadFile, loaded: StoreSnapshot<Settings>) {
+    this.#readFile = readFile
+    this.#seen = loaded
+    this.#tried = loaded
+  }
+
+  get settings(): Settings {
+    return this.#seen.settings
+  }
+
+  /** Returns the stores to load, if any. A file that is being written can be valid yet incomplete, so two polls must agree. */
+  poll(nowMs: number): StoreSnapshot<Settings> | null {
+    const previous = this.#seen
+    this.#seen = new StoreSnapshot(this.#readFile, previous.settings)
+    const isDue = !this.#seen.equals(this.#tried) || nowMs >= this.#retryAtMs
+    return isDue && this.#seen.equals(previous) ? this.#try() : null
+  }
+
+  /** Follows other settings from now on, and returns their stores to load. */
+  configure(settings: Settings): StoreSnapshot<Settings> {
+    this.#seen = new StoreSnapshot(this.#readFile, settings)
+    return this.#try()
+  }
+
+  /** For stores that were refused for a reason that time will resolve. */
+  retryAt(timeMs: number): void {
+    this.#retryAtMs = timeMs
+  }
+
+  #try(): StoreSnapshot<Settings> {
+    this.#tried = this.#seen
+    this.#retryAtMs = Number.POSITIVE_INFINITY
+    return this.#tried
+  }
+}
+
+export function storeFilesOf({ keyStore, trustStore }: TlsSettings): string[] {
+  return [keyStore, trustStore].flatMap((source) => (source !== null && 'file' in source ? source.file : []))
+}
+
+function contentOf(readFile: ReadFile, path: string): Content {
   try {
-    const status = disk.status(path)
-    // Opening a pipe would block the event loop.
-    if (status !== null && status.kind !== 'file') return new Error('it is not a regular file')
-    if (status !== null && status.sizeBytes > limits.configFileBytesMax)
-      return new Error(`it is larger than ${limits.configFileBytesMax} bytes`)
-    return readSmallFile(disk, path)
+    return readFile(path)
   } catch (error) {
-    if (error instanceof DiskError) return error
-    throw error
+    return toError(error)
   }
 }
 

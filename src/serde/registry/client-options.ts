@@ -74,7 +74,10 @@ export function checkClientOptions(options: RegistryClientOptions): void {
   })
 }
 
+/** Returns the same object if it needs no conversion, because a service replaces its certificates in place. */
 export function tlsOptionsOf(ssl: RegistrySslOptions): TlsClientOptions {
+  if (Object.values(ssl).every((value) => value !== undefined && !(value instanceof Uint8Array)))
+    return ssl as TlsClientOptions
   const entries = Object.entries(ssl).filter(([, value]) => value !== undefined)
   return Object.fromEntries(
     entries.map(([name, value]) => [

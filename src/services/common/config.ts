@@ -5,6 +5,8 @@ import { resolveUnit } from '../../common/config/units.ts'
 import { configNameOf } from '../../common/config/variable-names.ts'
 import { messageOf } from '../../common/errors.ts'
 import { readHostFile } from '../../runtime/node/files/host-files.ts'
+import type { TlsClientOptions } from '../../runtime/tls.ts'
+import { clientTlsOptions } from '../../security/tls/client-options.ts'
 
 export interface ConfigSources {
   readonly files: readonly string[]
@@ -49,6 +51,7 @@ export class ServiceConfig {
   readonly #values: ReadonlyMap<string, string>
   readonly #defaults: ReadonlyMap<string, string>
   #read = new Set<string>()
+  #tlsOptions: TlsClientOptions[] = []
   /** What precedes this view's names in `#read`. */
   #prefix = ''
 
@@ -79,6 +82,7 @@ export class ServiceConfig {
   alsoWithout(prefix: string, pattern: RegExp): ServiceConfig {
     const view = new ServiceConfig([...this.#values, ...this.section(prefix, pattern)], this.#defaults)
     view.#read = this.#read
+    view.#tlsOptions = this.#tlsOptions
     return view
   }
 
@@ -87,8 +91,25 @@ export class ServiceConfig {
     const own = [...this.#values].filter(([name]) => name.startsWith(prefix))
     const view = new ServiceConfig(own.map(([name, value]) => [name.slice(prefix.length), value]))
     view.#read = this.#read
+    view.#tlsOptions = this.#tlsOptions
     view.#prefix = this.#prefix + prefix
     return view
+  }
+
+  /** The TLS options that were loaded from these configs or a view of them. The service's HTTP server reloads them. */
+  get tlsOptions(): readonly TlsClientOptions[] {
+    return this.#tlsOptions
+  }
+
+  /** Loads the stores that a section's `ssl.*` configs name. */
+  async loadTls(section: ReadonlyMap<string, string>): Promise<TlsClientOptions> {
+    const options = await clientTlsOptions(section, readHostFile)
+    this.addTls(options)
+    return options
+  }
+
+  addTls(options: TlsClientOptions): void {
+    this.#tlsOptions.push(options)
   }
 
   /** The value of the first name that is set. An empty value is returned as it is. */

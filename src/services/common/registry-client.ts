@@ -1,7 +1,5 @@
 /** Connects a service to a Schema Registry, with the config names of Confluent's serializers. */
 
-import { readHostFile } from '../../runtime/node/files/host-files.ts'
-import { clientTlsOptions } from '../../security/tls/client-options.ts'
 import { RegistryClient } from '../../serde/registry/client.ts'
 import type { ServiceConfig } from './config.ts'
 import type { ServiceWorld } from './world.ts'
@@ -26,14 +24,12 @@ export async function registryClientOf(
   if (userInfo && username === undefined)
     throw new Error('schema.registry.basic.auth.user.info: expected USER:PASSWORD')
   const tls = config.section('schema.registry.', /^ssl\./)
-  const { ca, cert, key } =
-    tls.size === 0 ? ({} as Record<string, undefined>) : await clientTlsOptions(tls, readHostFile)
   return new RegistryClient(
     {
       ...REQUEST,
       url,
       auth: username === undefined ? undefined : { username, password },
-      ssl: tls.size === 0 ? undefined : { ca, cert, key },
+      ssl: tls.size === 0 ? undefined : await config.loadTls(tls),
     },
     world,
   )

@@ -66,6 +66,8 @@ export async function kafkaConnection(
       : await clientSettings(properties, { ...world, readFile: readHostFile }).catch((error: Error) => {
           throw new Error(`${prefix}*: ${error.message}`)
         })
+  if (typeof ssl === 'object') config.addTls(ssl)
+
   const configured = config.list(bootstrapConfig).map((address) => address.replace(/^\w+:\/\//, ''))
   return {
     bootstrap: configured.length > 0 ? configured : connection.bootstrap,

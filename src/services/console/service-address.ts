@@ -1,8 +1,6 @@
 /** Reads where another service is, and how the console logs in to it. */
 
 import type { ServerAddress } from '../../runtime/http-client.ts'
-import { readHostFile } from '../../runtime/node/files/host-files.ts'
-import { clientTlsOptions } from '../../security/tls/client-options.ts'
 import type { ServiceConfig } from '../common/config.ts'
 import { basicAuthorizationOf } from '../common/http/authentication.ts'
 
@@ -24,6 +22,6 @@ export async function loadServiceAddress(
   return {
     url: url.origin + url.pathname,
     authorization: basicAuthorizationOf(config, `${name}.basic.auth.user.info`),
-    tls: settings.size > 0 ? await clientTlsOptions(settings, readHostFile) : undefined,
+    tls: settings.size > 0 ? await config.loadTls(settings) : undefined,
   }
 }

@@ -7,23 +7,29 @@
 import { messageOf } from '../../../common/errors.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import type { Disk } from '../../../runtime/disk.ts'
+import { limits } from '../../../runtime/limits.ts'
 import type { Log } from '../../../runtime/log.ts'
 import type { Counter, MetricsRegistry } from '../../../runtime/metrics/metrics.ts'
 import type { Tls } from '../../../runtime/tls.ts'
 import { distinguishedName } from '../../../security/tls/distinguished-name.ts'
+import {
+  ExpiryMonitor,
+  firstToExpire,
+  NotYetValidError,
+  validityError,
+} from '../../../security/tls/expiry-monitor.ts'
+import type { ReadFile } from '../../../security/tls/key-stores.ts'
 import { type PrincipalMapper, parsePrincipalRules } from '../../../security/tls/principal-mapping.ts'
+import { StorePoller, StoreSnapshot } from '../../../security/tls/store-snapshot.ts'
+import { readSmallFile } from '../../../storage/atomic-file.ts'
 import type { ListenerTlsSettings } from '../../config/tls-settings.ts'
-import { ExpiryMonitor } from './expiry-monitor.ts'
-import { StoreSnapshot } from './store-snapshot.ts'
 import {
   checkHandshake,
   checkPeersAgree,
   checkSameNames,
   checkTrustedBy,
   loadMaterial,
-  NotYetValidError,
   type TlsMaterial,
-  validityError,
 } from './tls-material.ts'
 
 export interface TlsEnvironment {
@@ -37,13 +43,26 @@ export interface TlsEnvironment {
 /** The nodes that a listener's stores are used with. An observer without a quorum port only connects to them. */
 export type ListenerPeers = 'none' | 'brokers' | 'quorum' | 'quorum-outbound'
 
+type Snapshot = StoreSnapshot<ListenerTlsSettings>
+
 interface InitialState {
-  readonly snapshot: StoreSnapshot
+  readonly snapshot: Snapshot
   readonly material: TlsMaterial
   readonly mapName: PrincipalMapper
   readonly isServer: boolean
   /** Whether this node's stores show what its peers accept. */
   readonly checksPeers: boolean
+}
+
+function storeReader(disk: Disk): ReadFile {
+  return (path) => {
+    const status = disk.status(path)
+    // Opening a pipe would block the event loop.
+    if (status !== null && status.kind !== 'file') throw new Error('it is not a regular file')
+    if (status !== null && status.sizeBytes > limits.configFileBytesMax)
+      throw new Error(`it is larger than ${limits.configFileBytesMax} bytes`)
+    return readSmallFile(disk, path)
+  }
 }
 
 export class ListenerCertificates {
@@ -56,12 +75,8 @@ export class ListenerCertificates {
   readonly #checksPeers: boolean
   readonly #expiry: ExpiryMonitor
   readonly #refusals: Counter
+  readonly #poller: StorePoller<ListenerTlsSettings>
   #material: TlsMaterial
-  /** The result of the last poll. */
-  #seen: StoreSnapshot
-  /** The last snapshot that was loaded or refused, and when to try it again. */
-  #tried: StoreSnapshot
-  #retryAtMs = Number.POSITIVE_INFINITY
   /** Serializes the replacements. */
   #replacing: Promise<void> = Promise.resolve()
 
@@ -74,7 +89,7 @@ export class ListenerCertificates {
   ): Promise<ListenerCertificates> {
     const { clock, disk, tls } = environment
     try {
-      const snapshot = new StoreSnapshot(disk, settings)
+      const snapshot = new StoreSnapshot(storeReader(disk), settings)
       const material = await loadMaterial(settings, snapshot.readFile)
       const mapName = await parsePrincipalRules(settings.principalMappingRules)
       const isServer = peers !== 'quorum-outbound'
@@ -103,22 +118,27 @@ export class ListenerCertificates {
   }
 
   private constructor(name: string, environment: TlsEnvironment, initial: InitialState) {
-    const { clock, log, metrics } = environment
+    const { clock, disk, log, metrics } = environment
     this.name = name
     this.#environment = environment
     this.#mapName = initial.mapName
     this.#isServer = initial.isServer
     this.#checksPeers = initial.checksPeers
     this.#material = initial.material
-    this.#seen = initial.snapshot
-    this.#tried = initial.snapshot
+    this.#poller = new StorePoller(storeReader(disk), initial.snapshot)
     this.#refusals = metrics.counter(
       'kafka_server_tls_refused_reloads_total',
       'Changes of a key store or trust store that were refused.',
       { listener: name },
     )
-    this.#expiry = new ExpiryMonitor(name, log, metrics, () => this.#material)
-    this.#expiry.check(clock.wallMs())
+    metrics.gauge(
+      'kafka_server_tls_certificate_expiry_timestamp_seconds',
+      "When the listener's certificate, or an authority above it, expires.",
+      () => firstToExpire(this.#material).notAfterMs / 1_000,
+      { listener: name },
+    )
+    this.#expiry = new ExpiryMonitor(log, { listener: name })
+    this.#expiry.check(this.#material, clock.wallMs())
   }
 
   get material(): TlsMaterial {
@@ -141,27 +161,23 @@ export class ListenerCertificates {
     return `User:${user}`
   }
 
-  /** A file that is being written can be valid yet incomplete, so a change counts only when two polls agree. */
   poll(): void {
-    const { clock, disk } = this.#environment
-    const previous = this.#seen
-    this.#seen = new StoreSnapshot(disk, previous.settings)
-    const isDue = !this.#seen.equals(this.#tried) || clock.wallMs() >= this.#retryAtMs
-    if (isDue && this.#seen.equals(previous)) this.#replace(this.#seen, true)
-    this.#expiry.check(clock.wallMs())
+    const nowMs = this.#environment.clock.wallMs()
+    const changed = this.#poller.poll(nowMs)
+    if (changed !== null) this.#replace(changed, true)
+    this.#expiry.check(this.#material, nowMs)
   }
 
   /** `isRotation` is false for the dynamic configs that a node finds at startup: they were checked when set. */
   configure(settings: ListenerTlsSettings, isRotation: boolean): void {
-    if (JSON.stringify(settings) === JSON.stringify(this.#seen.settings)) return
-    this.#seen = new StoreSnapshot(this.#environment.disk, settings)
-    this.#replace(this.#seen, isRotation)
+    if (JSON.stringify(settings) === JSON.stringify(this.#poller.settings)) return
+    this.#replace(this.#poller.configure(settings), isRotation)
   }
 
   /** Rejects if the settings would be refused. */
   async validate(settings: ListenerTlsSettings): Promise<void> {
     await this.#replacing
-    await this.#load(new StoreSnapshot(this.#environment.disk, settings), true)
+    await this.#load(new StoreSnapshot(storeReader(this.#environment.disk), settings), true)
   }
 
   refuse(reason: string): void {
@@ -173,9 +189,7 @@ export class ListenerCertificates {
     })
   }
 
-  #replace(snapshot: StoreSnapshot, isRotation: boolean): void {
-    this.#tried = snapshot
-    this.#retryAtMs = Number.POSITIVE_INFINITY
+  #replace(snapshot: Snapshot, isRotation: boolean): void {
     this.#replacing = this.#replacing.then(async () => {
       try {
         this.#material = await this.#load(snapshot, isRotation)
@@ -189,13 +203,13 @@ export class ListenerCertificates {
           expires,
         })
       } catch (error) {
-        if (error instanceof NotYetValidError) this.#retryAtMs = error.validFromMs
+        if (error instanceof NotYetValidError) this.#poller.retryAt(error.validFromMs)
         this.refuse(messageOf(error))
       }
     })
   }
 
-  async #load(snapshot: StoreSnapshot, isRotation: boolean): Promise<TlsMaterial> {
+  async #load(snapshot: Snapshot, isRotation: boolean): Promise<TlsMaterial> {
     const { clock, tls } = this.#environment
     const current = this.#material
     const next = await loadMaterial(snapshot.settings, snapshot.readFile)

@@ -1,6 +1,7 @@
 /** One generation of a listener's key, certificates and trust, and the checks before it replaces another. */
 import type { Tls, TlsClientOptions, TlsServerOptions } from '../../../runtime/tls.ts'
 import { clientOptionsOf } from '../../../security/tls/client-options.ts'
+import { validityError } from '../../../security/tls/expiry-monitor.ts'
 import {
   type Identity,
   loadIdentity,
@@ -20,16 +21,6 @@ export interface TlsMaterial {
   readonly client: TlsClientOptions
 }
 
-/** A refusal that time will resolve. */
-export class NotYetValidError extends Error {
-  readonly validFromMs: number
-
-  constructor(validFromMs: number) {
-    super(`the certificate is not valid before ${new Date(validFromMs).toISOString()}`)
-    this.validFromMs = validFromMs
-  }
-}
-
 export async function loadMaterial(settings: ListenerTlsSettings, readFile: ReadFile): Promise<TlsMaterial> {
   const identity = await loadIdentity(settings, readFile)
   if (identity === null) throw new Error('ssl.keystore.location: SSL needs a key and a certificate')
@@ -41,14 +32,6 @@ function materialOf(settings: ListenerTlsSettings, identity: Identity, trust: Tr
   const { cert, key } = identity
   const server = { ...protocols, cert, key, clientAuth, ...(trust !== null && { ca: trust.ca }) }
   return { settings, identity, trust, server, client: clientOptionsOf(settings, identity, trust) }
-}
-
-/** Why the node's own certificate is not valid at this time, or null if it is. */
-export function validityError({ identity }: TlsMaterial, nowMs: number): Error | null {
-  const [{ notBeforeMs, notAfterMs }] = identity.chain
-  if (nowMs < notBeforeMs) return new NotYetValidError(notBeforeMs)
-  if (nowMs > notAfterMs) return new Error(`the certificate expired at ${new Date(notAfterMs).toISOString()}`)
-  return null
 }
 
 /** Rejects unless a client that trusts the certificate can complete a handshake, given the key and the ciphers. */

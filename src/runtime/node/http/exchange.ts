@@ -1,11 +1,13 @@
 /** Sends one HTTP request, and receives the head of its response. */
 import { type Agent, request as httpRequest, type IncomingMessage, type RequestOptions } from 'node:http'
 import { request as httpsRequest, Agent as TlsAgent } from 'node:https'
+import type { SecureContext } from 'node:tls'
 import { type HttpResponse, NotSentError, type StreamRequest } from '../../http-client.ts'
 import type { TlsClientOptions } from '../../tls.ts'
 import { secureContextOf } from '../tls/secure-context.ts'
 
-const agents = new WeakMap<TlsClientOptions, Agent>()
+/** Options get a new context when their stores are reloaded. */
+const agents = new WeakMap<SecureContext, Agent>()
 
 function tlsAgentOf(tls: TlsClientOptions, keepAlive: boolean): Agent {
   return new TlsAgent({
@@ -20,8 +22,9 @@ function agentOf({ url, tls, isIsolated }: StreamRequest): RequestOptions['agent
   if (tls === undefined || !/^https:/i.test(url)) return isIsolated ? false : undefined
   if (isIsolated) return tlsAgentOf(tls, false)
 
-  const agent = agents.get(tls) ?? tlsAgentOf(tls, true)
-  agents.set(tls, agent)
+  const context = secureContextOf(tls)
+  const agent = agents.get(context) ?? tlsAgentOf(tls, true)
+  agents.set(context, agent)
   return agent
 }
 

@@ -6,7 +6,7 @@ import { realWallMs } from '../timers/real-timers.ts'
 
 type Options = TlsClientOptions | TlsServerOptions
 
-const contexts = new WeakMap<Options, SecureContext>()
+const contexts = new WeakMap<Options, { readonly parsed: Options; readonly context: SecureContext }>()
 
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 /** The extended key usages serverAuth and clientAuth, with their object identifiers in DER. */
@@ -27,9 +27,12 @@ function sharedOptions<Given extends Options>(options: Given) {
 }
 
 export function secureContextOf(options: Options): SecureContext {
-  const context =
-    contexts.get(options) ?? createSecureContext({ ...sharedOptions(options), allowPartialTrustChain: true })
-  contexts.set(options, context)
+  const { parsed, context: cached } = contexts.get(options) ?? {}
+  if (cached && parsed?.ca === options.ca && parsed?.cert === options.cert && parsed?.key === options.key)
+    return cached
+
+  const context = createSecureContext({ ...sharedOptions(options), allowPartialTrustChain: true })
+  contexts.set(options, { parsed: { ...options }, context })
   return context
 }
 

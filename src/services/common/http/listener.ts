@@ -2,16 +2,14 @@
 import { isIP } from 'node:net'
 import { readHostFile } from '../../../runtime/node/files/host-files.ts'
 import type { TlsClientOptions, TlsServerOptions } from '../../../runtime/tls.ts'
-import { clientOptionsOf } from '../../../security/tls/client-options.ts'
-import { loadIdentity, loadTrust } from '../../../security/tls/key-stores.ts'
-import { parseTlsSettings } from '../../../security/tls/tls-settings.ts'
+import { clientTlsOptions } from '../../../security/tls/client-options.ts'
 import type { ServiceConfig } from '../config.ts'
 
 export interface HttpListener {
   /** Without brackets. */
   readonly host: string
   readonly port: number
-  /** `client` connects to other instances of the service. */
+  /** `server` has the stores of the start. `client` connects to other instances of the service, and follows the files. */
   readonly tls: { readonly server: TlsServerOptions; readonly client: TlsClientOptions } | null
 }
 
@@ -26,10 +24,9 @@ export function addressOf(host: string, port: number): string {
 }
 
 async function loadTls(config: ServiceConfig, prefix: string): Promise<HttpListener['tls']> {
-  const settings = parseTlsSettings((name) => config.text(prefix + name))
-  const identity = await loadIdentity(settings, readHostFile)
-  const trust = await loadTrust(settings, readHostFile)
-  if (identity === null)
+  const client = await clientTlsOptions({ get: (name) => config.text(prefix + name) }, readHostFile)
+  const { verifyHostName: _, cert, key, ...shared } = client
+  if (cert === undefined || key === undefined)
     throw new Error(`${prefix}ssl.keystore.location: an https listener needs a certificate`)
   const modes = ['none', 'requested', 'required'] as const
   // Confluent's services write this config as a boolean, and Kafka Connect as a mode.
@@ -37,13 +34,9 @@ async function loadTls(config: ServiceConfig, prefix: string): Promise<HttpListe
   const preset = older === 'true' ? 'required' : older === 'false' ? 'none' : older
   const clientAuth = config.choice([`${prefix}ssl.client.authentication`], modes, preset)
   // Otherwise any certificate from a public authority would be accepted.
-  if (clientAuth !== 'none' && trust === null)
+  if (clientAuth !== 'none' && client.ca === undefined)
     throw new Error(`${prefix}ssl.truststore.location: required to verify the certificates of clients`)
-  const { cert, key } = identity
-  return {
-    server: { ...settings.protocols, cert, key, ...(trust !== null && { ca: trust.ca }), clientAuth },
-    client: clientOptionsOf(settings, identity, trust),
-  }
+  return { server: { ...shared, cert, key, clientAuth }, client }
 }
 
 export async function listenerOf(

@@ -1,6 +1,7 @@
 /** The HTTP server of every service: TLS, authentication, limits, the browser guard and the operators' routes. */
 
 import type { Server } from 'node:http'
+import type { Server as HttpsServer } from 'node:https'
 import { hostname } from 'node:os'
 import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify'
 import { toError } from '../../../common/errors.ts'
@@ -9,6 +10,7 @@ import type { Registry } from '../../../runtime/node/metrics/prom-client.ts'
 import { contextOptionsOf } from '../../../runtime/node/tls/secure-context.ts'
 import { repeat } from '../../../runtime/scheduling/waiting.ts'
 import { hasCredentials, type KafkaConnection, type ServiceContext } from '../service.ts'
+import { TlsReloader } from '../tls-reloader.ts'
 import {
   type Authenticator,
   authenticationMethodOf,
@@ -56,6 +58,8 @@ export interface HttpServer {
   readonly app: FastifyInstance
   readonly listener: HttpListener
   readonly metrics: Registry
+  /** From `listen` on, it watches the stores of the listener, of `connection` and of the configs. */
+  readonly reloader: TlsReloader
   /** Call after the service has read all its configs, and before it changes anything. */
   checkConfigs(): void
   listen(): Promise<BoundServer>
@@ -109,6 +113,22 @@ function createApp(
   app.server.maxConnections = CONNECTIONS_MAX
   app.removeAllContentTypeParsers()
   return app
+}
+
+/** For `localhost`, Fastify binds a second server to the other IP version, and has no public way to reach it. */
+function serversOf(app: FastifyInstance): HttpsServer[] {
+  const key = Object.getOwnPropertySymbols(app).find(
+    ({ description }) => description === 'fastify.serverBindings',
+  )
+  return [app.server, ...((key && Reflect.get(app, key)) ?? [])]
+}
+
+function watchListener(reloader: TlsReloader, app: FastifyInstance, { tls }: HttpListener): void {
+  if (tls === null) return
+  reloader.watch(tls.client, () => {
+    const { verifyHostName: _, ...current } = tls.client
+    for (const server of serversOf(app)) server.setSecureContext(contextOptionsOf(current))
+  })
 }
 
 function handleErrors(app: FastifyInstance, log: Log, { mapError }: HttpServerOptions): void {
@@ -182,6 +202,8 @@ export async function createHttpServer(
   const http2 = options.servesHttp2 ? serveHttp2(app, listener.tls !== null) : null
   const metrics = addOperationsRoutes(app, options.title)
 
+  const reloader = new TlsReloader(world.clock, log)
+
   const { host, tls } = listener
   const advertisedHost = config.text('host.name') || (['0.0.0.0', '::'].includes(host) ? hostname() : host)
   const isAuthenticated =
@@ -190,6 +212,7 @@ export async function createHttpServer(
     app,
     listener,
     metrics,
+    reloader,
     checkConfigs() {
       const unused = config.checkUnused()
       if (unused.length > 0) log.warn(`Ignoring unknown configs: ${unused.join(', ')}`)
@@ -204,10 +227,13 @@ export async function createHttpServer(
     },
     async listen() {
       const port = await world.listen(app, host, listener.port)
+      watchListener(reloader, app, listener)
+      for (const ssl of [options.connection?.ssl, ...config.tlsOptions]) reloader.watch(ssl)
       const url = `${tls === null ? 'http' : 'https'}://${addressOf(advertisedHost, port)}`
       return { url, addresses: [addressOf(host, port)] }
     },
     async close() {
+      reloader.close()
       // A connection that was busy when the server closed would otherwise stay until its keep-alive timeout.
       const idle = repeat(world.clock, 50, () => app.server.closeIdleConnections())
       http2?.drain()

@@ -126,6 +126,7 @@ export function startMirror(
 
     const failures: Promise<never>[] = []
     for (const flow of flows) {
+      for (const { connection } of [flow.source, flow.target]) server.reloader.watch(connection.ssl)
       const own = log.child({ flow: `${flow.source.alias}->${flow.target.alias}` })
       failures.push(
         ...(await startFlow(

@@ -36,5 +36,6 @@ export async function kafkaAccess({ config, connection, world }: ServiceContext)
       throw new Error(`kafka.*: ${error.message}`)
     },
   )
+  if (ssl !== undefined) config.addTls(ssl)
   return accessOf(ssl, usesSasl(protocol))
 }

@@ -7,8 +7,6 @@ import {
   parseServerUrl,
 } from '../../../admin-tools/connect-client.ts'
 import type { HttpRequest } from '../../../runtime/http-client.ts'
-import { readHostFile } from '../../../runtime/node/files/host-files.ts'
-import { clientTlsOptions } from '../../../security/tls/client-options.ts'
 import { basicAuthorizationOf } from '../../common/http/authentication.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { ServiceContext } from '../../common/service.ts'
@@ -47,7 +45,7 @@ export class ConnectorStatements {
 
     // With an http URL they stay unread, which refuses the start.
     const settings = address.url.startsWith('https:') ? config.section('ksql.connect.', /^ssl\./) : new Map()
-    const tls = settings.size > 0 ? await clientTlsOptions(settings, readHostFile) : undefined
+    const tls = settings.size > 0 ? await config.loadTls(settings) : undefined
     const authorization =
       basicAuthorizationOf(config, 'ksql.connect.basic.auth.user.info') ?? address.authorization
     return new ConnectorStatements(new ConnectClient(world.http, { ...address, authorization, tls }))
