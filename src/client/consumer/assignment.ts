@@ -100,7 +100,7 @@ export class Assignment {
   append(state: PartitionState, records: RecordSet): void {
     state.buffer.push(records)
     state.fetched = records.end
-    this.#account(state, records.sizeBytes)
+    this.#account(state, records.heldBytes)
     if (state.isPaused) this.#limitPaused(state)
     else this.offer(state)
   }
@@ -128,7 +128,7 @@ export class Assignment {
 
   /** Frees the first record set, which has been decoded. */
   shift(state: PartitionState): void {
-    this.#account(state, -(state.buffer.shift()?.sizeBytes ?? 0))
+    this.#account(state, -(state.buffer.shift()?.heldBytes ?? 0))
   }
 
   fail(state: PartitionState, error: unknown): void {

@@ -53,6 +53,8 @@ const PREFIX_BYTES = 17
 const LEGACY_CODEC_MASK = 7
 /** `decode` starts no further batch after this much uncompressed data. */
 export const DECODE_BYTES_MAX = 1024 * 1024
+/** The heap that a `RecordSet` takes beside its bytes, as measured. */
+const OVERHEAD_BYTES = 600
 
 export class RecordSet {
   /** The position after the last complete batch. It comes from headers whose checksums are not yet verified. */
@@ -97,6 +99,11 @@ export class RecordSet {
     this.sizeBytes = at
     const end = last < 0 ? from : positionAfter(bytes, last)
     this.end = end.offset > from.offset ? end : from
+  }
+
+  /** What it counts in the prefetch buffer. For a response with one small record, that is mostly overhead. */
+  get heldBytes(): number {
+    return this.sizeBytes + OVERHEAD_BYTES
   }
 
   get isExhausted(): boolean {

@@ -71,6 +71,19 @@ it('stops fetching behind a slow handler, and is not blocked by a paused partiti
   expect(await drain(reader)).toHaveLength(39)
 })
 
+it('counts the heap of small responses against prefetchBytes', async () => {
+  const { world, consumer, drain, write } = await start()
+  const fetches = spyOn('Fetch')
+  const reader = consumer({ ...ALONE, prefetchBytes: 5_000 })
+  await world.settled(reader.poll({ timeoutMs: 100 }))
+  for (let index = 0; index < 30; index++) {
+    await write(['x'])
+    await world.advance('100ms')
+  }
+  expect(fetches.flatMap(partsOf).filter(({ records }) => records?.length > 0).length).toBeLessThan(10)
+  expect(await drain(reader)).toHaveLength(30)
+})
+
 it('reads the other partitions while one has no leader, and that one later', async () => {
   const { world, admin, member, write, committed } = await start({
     nodes: 3,

@@ -37,8 +37,8 @@ function startAssignment(prefetchBytes = 100) {
 }
 
 describe('the assignment', () => {
-  const records = (sizeBytes) => ({
-    sizeBytes,
+  const records = (heldBytes) => ({
+    heldBytes,
     end: { offset: 9, leaderEpoch: 1 },
     isDetached: false,
     detach() {
