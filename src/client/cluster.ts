@@ -33,8 +33,11 @@ import type { Remedies } from './network/remedies.ts'
 
 export interface ClientWorld {
   readonly clock: Clock
-  /** Drives what an idle client does by itself. Its timers keep no process alive. The default is `clock`. */
-  readonly idleClock?: Clock
+  /**
+   * Measures idle time, and drives what an idle client does by itself. Its timers keep no process alive. Tests advance
+   * it by days, without timing out the requests in flight. The default is `clock`.
+   */
+  readonly calendar?: Clock
   readonly network: Network
   readonly random: Random
   /** Required for the `ssl` option. */
@@ -117,6 +120,8 @@ function tlsOf({ tls }: ClientWorld, { ssl }: ClusterOptions): ConnectionOptions
 
 export class Cluster {
   readonly world: ClientWorld
+  /** See `ClientWorld`. */
+  readonly calendar: Clock
   readonly #bootstrap: Bootstrap
   readonly #connectionOptions: ConnectionOptions
   readonly #retryMs: number
@@ -141,6 +146,7 @@ export class Cluster {
 
   constructor(world: ClientWorld, options: ClusterOptions, remedies?: Remedies) {
     this.world = world
+    this.calendar = world.calendar ?? world.clock
     this.#bootstrap = new Bootstrap(options.bootstrap, options.discoverBrokers)
     const sasl = options.customSasl ?? options.sasl
     this.#connectionOptions = {
@@ -214,7 +220,7 @@ export class Cluster {
 
   /** Calls `callback` at each interval, until the timer is cancelled or the cluster closes. */
   repeat(intervalMs: number, callback: () => void): Timer {
-    const timer = repeat(this.world.idleClock ?? this.world.clock, intervalMs, callback)
+    const timer = repeat(this.calendar, intervalMs, callback)
     if (this.#closed) timer.cancel()
     else this.#idleTimers.add(timer)
     return {

@@ -17,7 +17,7 @@ export function createNodeClientWorld(createSocket?: SocketFactory): ClientWorld
   return {
     // While every broker is down, only a back-off timer stands between a pending call and the exit of the process.
     clock: createNodeClock({ keepsAlive: true }),
-    idleClock: createNodeClock(),
+    calendar: createNodeClock(),
     network: createSocket === undefined ? nodeNetwork : createFactoryNetwork(createSocket),
     tls: nodeTls,
     random: nodeRandom,

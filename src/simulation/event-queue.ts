@@ -21,7 +21,7 @@ export interface Events {
 export class EventSource implements Events {
   readonly name: string
   readonly #queue: EventQueue
-  readonly heap = new TimerHeap()
+  heap = new TimerHeap()
   #frozenUntilMs = 0
   #isEnded = false
 
@@ -54,6 +54,7 @@ export class EventSource implements Events {
   /** Drops all pending and future events. */
   end(): void {
     this.#isEnded = true
+    this.heap = new TimerHeap()
     this.#queue.remove(this)
   }
 }

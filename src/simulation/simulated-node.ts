@@ -50,8 +50,10 @@ export interface SimulationHooks {
   readonly brokerOptions?: (nodeId: number) => BrokerOptions
   /** Wraps the peer network of each incarnation. */
   readonly tapPeers?: (peers: PeerNetwork) => PeerNetwork
-  /** Builds an incarnation's clocks on top of the machine's clock. */
+  /** Builds the clocks of a node's incarnation, or of a client, on top of the machine's clock. */
   readonly wrapClocks?: (machine: Clock) => IncarnationClocks
+  /** Adds to or replaces parts of an incarnation's world. */
+  readonly wrapWorld?: (world: World, nodeId: number) => World
   /** The object stores as an incarnation with that clock sees them. */
   readonly objects?: (clock: Clock) => ObjectStores
   /** A partition's batches in tiered storage below the offset. */
@@ -168,7 +170,11 @@ export class SimulatedNode {
       ...(hooks.objects && { objects: hooks.objects(clocks.clock) }),
     }
 
-    const broker = createBroker(this.#config(), world, this.#brokerOptions())
+    const broker = createBroker(
+      this.#config(),
+      hooks.wrapWorld?.(world, this.id) ?? world,
+      this.#brokerOptions(),
+    )
     const incarnation: Incarnation = { endpoint, source, clocks, broker, isStopping: false }
     this.#incarnation = incarnation
     this.#attach(source)

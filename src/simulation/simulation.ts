@@ -10,6 +10,7 @@ import { EventQueue, type EventSource } from './event-queue.ts'
 import {
   CLIENT_PORT,
   hostOf,
+  type IncarnationClocks,
   type NodeOptions,
   type SimulatedMachines,
   SimulatedNode,
@@ -124,28 +125,38 @@ export class Simulation {
 
   /** Creates a client on its own host. */
   client(name: string, options: Partial<ClusterOptions> = {}): Cluster {
-    return this.#clientOf({ host: name, source: this.#clients }, options)
+    return this.#clientOf({ host: name, source: this.#clients }, this.clocksOf(this.#clients), options)
   }
 
   /** Creates a client that can be frozen and killed. */
   clientProcess(name: string, options: Partial<ClusterOptions> = {}): ClientProcess {
     const incarnation = { host: name, source: this.queue.source(name) }
+    const clocks = this.clocksOf(incarnation.source)
     return {
-      cluster: this.#clientOf(incarnation, options),
+      cluster: this.#clientOf(incarnation, clocks, options),
       freeze: (ms) => incarnation.source.freeze(this.queue.nowMs + ms),
       kill: () => {
         this.network.end(incarnation)
         incarnation.source.end()
+        clocks.end()
       },
     }
   }
 
+  /** The clocks of a process other than a node. */
+  clocksOf(source: EventSource): IncarnationClocks {
+    const machine = new VirtualClock(this.queue, source)
+    return this.#shared.hooks.wrapClocks?.(machine) ?? { clock: machine, calendar: machine, end() {} }
+  }
+
   #clientOf(
     incarnation: { readonly host: string; readonly source: EventSource },
+    { clock, calendar }: IncarnationClocks,
     options: Partial<ClusterOptions>,
   ): Cluster {
     const world = {
-      clock: new VirtualClock(this.queue, incarnation.source),
+      clock,
+      calendar,
       network: this.network.of(incarnation),
       random: this.random.stream(incarnation.host),
     }

@@ -82,7 +82,7 @@ class VirtualConnection implements Connection {
     this.#receiver = receiver
     // A reset can overtake the handshake.
     const error = this.#closeError
-    this.incarnation.source.endOfTurn(() => (error === null ? this.#deliver() : receiver.closed(error)))
+    this.incarnation.source.endOfTurn(() => (error === null ? this.#deliver() : this.#reportClosed(error)))
   }
 
   write(buffers: readonly Buffer[], sent?: () => void): void {
@@ -123,7 +123,7 @@ class VirtualConnection implements Connection {
     this.#out?.send(() => peer?.onPeerEnd())
     this.#isClosed = true
     this.#context.onClosed(this)
-    this.incarnation.source.endOfTurn(() => this.#receiver?.closed(null))
+    this.incarnation.source.endOfTurn(() => this.#reportClosed(null))
   }
 
   /** A real abort may discard bytes in flight. Here they always arrive. */
@@ -158,6 +158,7 @@ class VirtualConnection implements Connection {
   reset(): void {
     if (this.#isClosed) return
     this.#isClosed = true
+    this.#receiver = null
     this.#context.onClosed(this)
     const peer = this.#peer
     this.#out?.send(() => peer?.close(resetError()))
@@ -168,7 +169,14 @@ class VirtualConnection implements Connection {
     this.#isClosed = true
     this.#closeError = error
     this.#context.onClosed(this)
-    this.#receiver?.closed(error)
+    this.#reportClosed(error)
+  }
+
+  /** The peer refers to this connection, and must not keep its owner in memory. */
+  #reportClosed(error: Error | null): void {
+    const receiver = this.#receiver
+    this.#receiver = null
+    receiver?.closed(error)
   }
 
   #split(bytes: Buffer): Buffer[] {

@@ -11,7 +11,6 @@ import { openSimulation } from '../../src/embedded/virtual/open-simulation.ts'
 import { ServiceConfig } from '../../src/services/common/config.ts'
 import type { ServiceWorld } from '../../src/services/common/world.ts'
 import { CLIENT_PORT } from '../../src/simulation/simulated-node.ts'
-import { VirtualClock } from '../../src/simulation/virtual-clock.ts'
 import { untilPasses } from '../support/wait.ts'
 import { httpClient } from './support.ts'
 import { connectSocket, serveVirtually, virtualHttpClient } from './virtual/http.ts'
@@ -20,9 +19,12 @@ import { turnWithoutFileRequests, VirtualTime } from './virtual/time.ts'
 const POLL_MS = 50
 
 /** Collects lines such as `warn: Waiting for the cluster`. */
-function recordingLog(lines: string[]) {
+export function recordingLog(lines: string[], prefix = '') {
+  const withoutBigInts = (_, value) => (typeof value === 'bigint' ? String(value) : value)
   const write = (level) => (message, fields) =>
-    void lines.push(`${level}: ${message}${fields ? ` ${JSON.stringify(fields)}` : ''}`)
+    void lines.push(
+      `${prefix}${level}: ${message}${fields ? ` ${JSON.stringify(fields, withoutBigInts)}` : ''}`,
+    )
   const log = {
     debug() {},
     info: write('info'),
@@ -38,7 +40,15 @@ class VirtualServices {
   /** By the host in a bootstrap address. The first also carries HTTP. */
   readonly #simulations = new Map()
   readonly #processes = []
+  readonly #hooks
   #tester
+
+  /** Every cluster takes the `hooks`. With `tls`, the services and clients connect to the first one with `ssl`. */
+  constructor({ hooks = {}, tls = undefined, ssl = undefined }) {
+    this.#hooks = hooks
+    this.tls = tls
+    this.connection = { bootstrap: ['kafka:9092'], ...(ssl && { ssl }) }
+  }
 
   async open(options) {
     this.cluster = await this.addCluster('kafka', options)
@@ -50,10 +60,14 @@ class VirtualServices {
 
   /** Starts another cluster, which services reach at `NAME:9092`. */
   async addCluster(name: string, options = {}) {
-    const { cluster, simulation } = await openSimulation(options, turnWithoutFileRequests)
+    const { cluster, simulation } = await openSimulation(options, turnWithoutFileRequests, this.#hooks)
     this.#simulations.set(name, simulation)
     this.#time.adopt(simulation)
     return cluster
+  }
+
+  simulation(name = 'kafka') {
+    return this.#simulations.get(name)
   }
 
   /** Lets time pass until `work` settles. */
@@ -73,7 +87,9 @@ class VirtualServices {
 
   /** Await its calls through `run`. */
   client(cluster = 'kafka') {
-    return new Client(this.world.connect({ bootstrap: [`${cluster}:9092`] }))
+    return new Client(
+      this.world.connect(cluster === 'kafka' ? this.connection : { bootstrap: [`${cluster}:9092`] }),
+    )
   }
 
   /** Like `fetch`, but it resolves only when the whole body has arrived. */
@@ -114,7 +130,7 @@ class VirtualServices {
       config: new ServiceConfig(entries.map(([name, value]) => [name, String(value)])),
       log: recordingLog(logs),
       world: process.world,
-      connection: { bootstrap: ['kafka:9092'] },
+      connection: this.connection,
     }
 
     const service = await this.run(startService(context))
@@ -129,23 +145,29 @@ class VirtualServices {
     const placeIn = (simulation) => {
       if (!places.has(simulation)) {
         const incarnation = { host, source: simulation.queue.source(host) }
-        const clock = new VirtualClock(simulation.queue, incarnation.source)
+        const clocks = simulation.clocksOf(incarnation.source)
         const random = simulation.random.stream(`${host}-${this.#processes.length}`)
-        places.set(simulation, { incarnation, clock, random, network: simulation.network.of(incarnation) })
+        places.set(simulation, {
+          incarnation,
+          ...clocks,
+          random,
+          network: simulation.network.of(incarnation),
+        })
       }
       return places.get(simulation)
     }
-    const { clock, random, network } = placeIn(this.#simulations.get('kafka'))
+    const { clock, calendar, random, network } = placeIn(this.#simulations.get('kafka'))
 
     const world: ServiceWorld = {
       clock,
+      calendar,
       random,
       http: virtualHttpClient(network, clock),
       connect: (options, remedies) => {
         const simulation = this.#simulations.get(options.bootstrap[0].split(':')[0])
         if (simulation === undefined) return new Cluster({ clock, random, network }, options, remedies)
         const bootstrap = simulation.nodes.map((node) => `${node.host}:${CLIENT_PORT}`)
-        return new Cluster(placeIn(simulation), { ...options, bootstrap }, remedies)
+        return new Cluster({ ...placeIn(simulation), tls: this.tls }, { ...options, bootstrap }, remedies)
       },
       async listen(app, _host, port) {
         app.addHook('onClose', () => served.close())
@@ -155,7 +177,13 @@ class VirtualServices {
       },
     }
 
-    const process = { host, world, network, ...this.#faultsOf(host, places) }
+    const faults = this.#faultsOf(host, places)
+    /** Kills it, and keeps no reference to it. */
+    const discard = () => {
+      faults.kill()
+      this.#processes.splice(this.#processes.indexOf(process), 1)
+    }
+    const process = { host, world, network, ...faults, discard }
     this.#processes.push(process)
     return process
   }
@@ -164,9 +192,10 @@ class VirtualServices {
     return {
       /** Like SIGKILL: its connections are reset, and its timers never fire. */
       kill() {
-        for (const [simulation, { incarnation }] of places) {
+        for (const [simulation, { incarnation, end }] of places) {
           simulation.network.end(incarnation)
           incarnation.source.end()
+          end()
         }
       },
       /** Like SIGSTOP for `ms`. */
@@ -200,6 +229,6 @@ class VirtualServices {
 }
 
 /** Takes the options of `startSimulation`. */
-export function startVirtual(options = {}) {
-  return new VirtualServices().open(options)
+export function startVirtual(options = {}, extensions = {}) {
+  return new VirtualServices(extensions).open(options)
 }

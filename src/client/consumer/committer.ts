@@ -53,16 +53,16 @@ export class Committer {
   /** The loop of automatic commits. */
   async run(): Promise<void> {
     const { assignment, config, cluster } = this.#context
-    const { clock } = cluster.world
-    let renewedMs = clock.monotonicMs()
+    const { calendar } = cluster
+    let renewedMs = calendar.monotonicMs()
     while (!this.#changed.isClosed && !this.#isClosing) {
       if (!this.#isRequested) await this.#changed.wait(config.autoCommitIntervalMs)
       this.#isRequested = false
       if (!this.#isClosing) await this.commitFinished(assignment.states, config.autoCommitIntervalMs)
 
-      const isRenewalDue = clock.monotonicMs() - renewedMs >= limits.offsetRenewalMs
+      const isRenewalDue = calendar.monotonicMs() - renewedMs >= limits.offsetRenewalMs
       if (config.topics !== undefined || !isRenewalDue || this.#isClosing) continue
-      renewedMs = clock.monotonicMs()
+      renewedMs = calendar.monotonicMs()
       // The next renewal repeats a failed one.
       this.#lastRequest = this.#lastRequest.then(() => bestEffort(this.#renewOffsets()))
     }

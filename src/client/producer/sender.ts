@@ -108,15 +108,16 @@ export class Sender {
     this.#isAwake = false
     if (this.#isClosed) return
     const nowMs = this.#context.cluster.world.clock.monotonicMs()
+    const calendarMs = this.#context.cluster.calendar.monotonicMs()
     this.#dueMs = Number.POSITIVE_INFINITY
     const byLeader = new Map<number, Candidate[]>()
     for (const topic of this.#topics.values()) {
       if (!topic.isIdle) this.#collect(topic, nowMs, byLeader)
       if (!topic.isIdle) continue
       this.#topics.delete(topic.name)
-      this.#idleTopics.set(topic.name, { topic, sinceMs: nowMs })
+      this.#idleTopics.set(topic.name, { topic, sinceMs: calendarMs })
     }
-    this.#forgetIdleTopics(nowMs)
+    this.#forgetIdleTopics(calendarMs)
     for (const [nodeId, candidates] of byLeader) this.#sendTo(this.#channel(nodeId), candidates, nowMs)
     if (this.#context.config.onBacklog !== undefined)
       for (const [nodeId, channel] of this.#channels) channel.reportBacklog(byLeader.get(nodeId) ?? [])

@@ -140,7 +140,7 @@ export class TransactionManager implements EpochSource {
   }
 
   get #idleMs(): number {
-    return this.#cluster.world.clock.monotonicMs() - this.#confirmedMs
+    return this.#cluster.calendar.monotonicMs() - this.#confirmedMs
   }
 
   async begin(): Promise<TransactionState> {
@@ -324,7 +324,7 @@ export class TransactionManager implements EpochSource {
 
   #confirm(session: ProducerSession): void {
     this.#session = session
-    this.#confirmedMs = this.#cluster.world.clock.monotonicMs()
+    this.#confirmedMs = this.#cluster.calendar.monotonicMs()
   }
 
   /** Concurrent callers share one request. */

@@ -2,7 +2,7 @@
 
 import type { Cluster, ClusterOptions } from '../../client/internal.ts'
 import { MemoryStore } from '../../runtime/objects/memory-store.ts'
-import { hostOf } from '../../simulation/simulated-node.ts'
+import { hostOf, type SimulationHooks } from '../../simulation/simulated-node.ts'
 import { Simulation } from '../../simulation/simulation.ts'
 import { EPOCH_MS } from '../../simulation/virtual-clock.ts'
 import type { VirtualLinks } from '../../simulation/virtual-links.ts'
@@ -28,7 +28,7 @@ class VirtualWorld implements ClusterWorld {
   readonly #calendar: Calendar
   #store: MemoryStore | null = null
 
-  constructor(options: TestClusterOptions, turn: () => Promise<void>) {
+  constructor(options: TestClusterOptions, turn: () => Promise<void>, hooks: SimulationHooks) {
     const count = nodeCount(options)
     const hosts = new Set(Array.from({ length: count }, (_, index) => hostOf(index + 1)))
     const handlers = faultyHandlers(this.rules, (address) => hosts.has(address))
@@ -43,6 +43,7 @@ class VirtualWorld implements ClusterWorld {
         ...(options.tieredStorage && {
           objects: (clock) => ({ open: ({ url }) => this.#openStore().connect(clock, url) }),
         }),
+        ...hooks,
       },
       hostTurn: turn,
     })
@@ -106,12 +107,13 @@ class VirtualCluster extends ControlledCluster implements SimulatedCluster {
 export async function openSimulation(
   options: TestClusterOptions,
   turn: () => Promise<void>,
+  hooks: SimulationHooks = {},
 ): Promise<{ readonly cluster: SimulatedCluster; readonly simulation: Simulation }> {
   validateOptions(options)
   // Hashing, TLS and HTTP run in real time, and would break the determinism.
   const real = ['tls', 'users', 'acls', 'registry'].find((name) => name in options)
   if (real !== undefined) throw new TypeError(`options.${real} works only with startCluster`)
-  const world = new VirtualWorld(options, turn)
+  const world = new VirtualWorld(options, turn, hooks)
   await world.simulation.start()
   if (hasInitialData(options))
     await world.settled(makeInitialData(world.simulation.client('initial-data'), options))

@@ -71,8 +71,6 @@ export class MemoryDisk implements Disk {
   readonly #options: MemoryDiskOptions
   #root = new MemoryDirectory(0)
   #nodes = 1
-  /** By file id. */
-  readonly #modifiedMs = new Map<number, number>()
   readonly #locks = new Set<string>()
   #boots = 0
   /** Total size of all files. A write beyond it is cut short and fails with ENOSPC. */
@@ -109,7 +107,6 @@ export class MemoryDisk implements Disk {
     const other = new MemoryDisk(options)
     other.#root = this.#root.copy(new Map())
     other.#nodes = this.#nodes
-    for (const [id, modifiedMs] of this.#modifiedMs) other.#modifiedMs.set(id, modifiedMs)
     return other
   }
 
@@ -161,7 +158,7 @@ export class MemoryDisk implements Disk {
       if (mode !== 'create' && mode !== 'create-exclusive')
         throw new DiskError('ENOENT', path, `no such file: ${path}`)
       node = new MemoryFile(this.#nodes++, this.#options.tracksDurability)
-      this.#modifiedMs.set(node.id, this.#options.wallMs())
+      node.modifiedMs = this.#options.wallMs()
       directory.change([[name, node]])
     }
     return this.#handle(path, node, mode === 'read' || mode === 'read-direct')
@@ -254,7 +251,7 @@ export class MemoryDisk implements Disk {
       if (fits.length > 0) file.write(fits, at)
       at += buffer.length
     }
-    this.#modifiedMs.set(file.id, this.#options.wallMs())
+    file.modifiedMs = this.#options.wallMs()
     if (at <= end) return
     throw new DiskError(isShort ? fault.code : 'ENOSPC', path, `no space left for ${path}`)
   }
@@ -328,7 +325,7 @@ export class MemoryDisk implements Disk {
     const node = this.#find(path)
     if (node === undefined) return null
     if (node instanceof MemoryDirectory) return { kind: 'directory', sizeBytes: 0, modifiedMs: 0 }
-    return { kind: 'file', sizeBytes: node.sizeBytes, modifiedMs: this.#modifiedMs.get(node.id) ?? 0 }
+    return { kind: 'file', sizeBytes: node.sizeBytes, modifiedMs: node.modifiedMs }
   }
 
   /** See `MemoryDirectory.lastChange`. Returns null if the directory does not exist. */

@@ -76,6 +76,7 @@ export class MemoryFile {
   readonly id: number
   /** Updated when the cached or the durable content changes. */
   lastChange = nextChange()
+  modifiedMs = 0
   #cached = new GrowingBytes()
   #durable = new GrowingBytes()
   #journal: ContentStep[] = []
@@ -90,6 +91,7 @@ export class MemoryFile {
 
   copy(): MemoryFile {
     const copied = new MemoryFile(this.id, this.#tracksDurability)
+    copied.modifiedMs = this.modifiedMs
     copied.#cached = this.#cached.copy()
     copied.#durable = this.#durable.copy()
     copied.#journal = [...this.#journal]

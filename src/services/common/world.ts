@@ -15,6 +15,8 @@ import type { Random } from '../../runtime/random.ts'
 export interface ServiceWorld {
   /** Its timers keep no process alive, so a deadline need not be cancelled. The launcher keeps the process running. */
   readonly clock: Clock
+  /** Measures idle time. It is the same as `clock`, except in tests that skip days without timing out requests. */
+  readonly calendar: Clock
   readonly random: Random
   readonly http: StreamingHttpClient
   /** Unset in virtual time. */
@@ -25,8 +27,11 @@ export interface ServiceWorld {
   listen(app: FastifyInstance, host: string, port: number): Promise<number>
 }
 
+const nodeClock = createNodeClock()
+
 export const nodeServiceWorld: ServiceWorld = {
-  clock: createNodeClock(),
+  clock: nodeClock,
+  calendar: nodeClock,
   random: nodeRandom,
   http: nodeHttpClient,
   container: containerLimits(),

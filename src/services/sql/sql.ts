@@ -102,7 +102,7 @@ function runQueries(
       .catch((error: unknown) =>
         log.debug(`Did not look for the topics of ended queries: ${messageOf(error)}`),
       )
-  const timer = repeat(world.clock, SWEEP_INTERVAL_MS, sweep)
+  const timer = repeat(world.calendar, SWEEP_INTERVAL_MS, sweep)
   resources.defer(() => timer.cancel())
   sweep()
 }

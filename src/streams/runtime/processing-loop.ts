@@ -187,7 +187,7 @@ export class ProcessingLoop {
     await this.#waitFor('the brokers, or for a serializer', sendOutputs(this.#writer, running))
 
     if (nowMs >= this.#commitDueMs || this.#isBufferFull()) await this.#commit()
-    if (nowMs >= this.#housekeepingDueMs) this.#doHousekeeping(nowMs)
+    this.#maybeDoHousekeeping()
     for (const task of running) if (tasks.halts.review(task, nowMs)) tasks.restart(task)
 
     if (this.#hasRequestedRebalance || !tasks.isWarmedUp) return
@@ -246,8 +246,10 @@ export class ProcessingLoop {
   }
 
   /** Deletes the consumed records of repartition topics. */
-  #doHousekeeping(nowMs: number): void {
+  #maybeDoHousekeeping(): void {
     const { cluster, tasks, state, services } = this.#parts
+    const nowMs = cluster.calendar.monotonicMs()
+    if (nowMs < this.#housekeepingDueMs) return
     this.#housekeepingDueMs = nowMs + HOUSEKEEPING_INTERVAL_MS
     state.cleanUp(nowMs, services.topics.incompleteStores)
 

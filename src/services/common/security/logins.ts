@@ -144,14 +144,14 @@ export class KafkaLogins<Own extends Login = Login> {
     )
       throw new HttpError(40101, 'Send your Kafka credentials, with Basic or bearer authentication.')
 
-    const { clock } = this.#world
+    const { calendar } = this.#world
     const digest = hash('sha256', JSON.stringify(credentials), 'base64')
     const entry = this.#entries.get(digest) ?? this.#add(digest, credentials)
     const lease: Lease<Own> = {
       login: entry.login,
       release() {
         entry.leases.delete(lease)
-        entry.usedMs = clock.monotonicMs()
+        entry.usedMs = calendar.monotonicMs()
       },
     }
     entry.leases.add(lease)
@@ -212,7 +212,7 @@ export class KafkaLogins<Own extends Login = Login> {
 
   #closeIdle(idleMs: number): void {
     for (const [digest, { leases, usedMs }] of this.#entries)
-      if (leases.size === 0 && this.#world.clock.monotonicMs() - usedMs >= idleMs) this.#close(digest)
+      if (leases.size === 0 && this.#world.calendar.monotonicMs() - usedMs >= idleMs) this.#close(digest)
   }
 
   #close(digest: string): void {

@@ -31,6 +31,7 @@ export class ConsumerInstance {
   /** Null while a request is in progress. */
   #idleSinceMs: number | null
   readonly #clock: Clock
+  readonly #calendar: Clock
   readonly #cluster: Cluster
   readonly #client: Client
   #caller: Caller
@@ -51,7 +52,8 @@ export class ConsumerInstance {
     const login = sasl?.mechanism === 'oauthbearer' ? { ...sasl, oauthBearerProvider: latestToken } : sasl
 
     this.#clock = world.clock
-    this.#idleSinceMs = world.clock.monotonicMs()
+    this.#calendar = world.calendar
+    this.#idleSinceMs = world.calendar.monotonicMs()
     this.options = options
     this.owner = caller.identity
     this.#caller = caller
@@ -60,7 +62,7 @@ export class ConsumerInstance {
   }
 
   get idleMs(): number {
-    return this.#idleSinceMs === null ? 0 : this.#clock.monotonicMs() - this.#idleSinceMs
+    return this.#idleSinceMs === null ? 0 : this.#calendar.monotonicMs() - this.#idleSinceMs
   }
 
   get subscription(): string[] {
@@ -85,7 +87,7 @@ export class ConsumerInstance {
       try {
         return await work()
       } finally {
-        this.#idleSinceMs = this.#clock.monotonicMs()
+        this.#idleSinceMs = this.#calendar.monotonicMs()
       }
     })
     this.#queue = reportedElsewhere(done)
