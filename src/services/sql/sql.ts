@@ -6,9 +6,11 @@ import type { Resources } from '../../common/resources.ts'
 import type { Log } from '../../runtime/log.ts'
 import type { Registry } from '../../runtime/node/metrics/prom-client.ts'
 import { repeat } from '../../runtime/scheduling/waiting.ts'
+import { ASSIGNOR_NAME } from '../../streams/runtime/assignor.ts'
 import { ensureCompactedTopic, whenReachable } from '../common/compacted-topic.ts'
 import { acceptJson } from '../common/http/json-body.ts'
 import { createHttpServer } from '../common/http/server.ts'
+import { OffsetKeeper } from '../common/offset-keeper.ts'
 import { registryClientOf } from '../common/registry-client.ts'
 import { SubjectGuard } from '../common/security/subject-guard.ts'
 import {
@@ -107,6 +109,15 @@ function runQueries(
   sweep()
 }
 
+function keepQueryOffsets({ applications, commands, config }: Engine, context: ServiceContext): OffsetKeeper {
+  return new OffsetKeeper({
+    ...context,
+    assignors: [ASSIGNOR_NAME],
+    sessionTimeoutMs: config.sessionTimeoutMs,
+    listGroupIds: () => [...commands.catalog.queries.values()].map((query) => applications.idOf(query)),
+  })
+}
+
 async function open(
   context: ServiceContext,
   resources: Resources,
@@ -156,6 +167,7 @@ async function open(
   peers.url = bound.url
   applications.cluster = world.connect({ ...connection, clientId: bound.url })
   runQueries(engine, peers, log, resources)
+  resources.add(keepQueryOffsets(engine, { ...context, connection }))
   return { ...bound, failure: commands.failure }
 }
 

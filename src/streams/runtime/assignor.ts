@@ -17,6 +17,7 @@ export interface Assignment extends InstanceTasks {
   readonly endpoints: Readonly<Record<string, string>>
 }
 
+export const ASSIGNOR_NAME = 'sluice-streams-v1'
 export const NO_TASKS: Assignment = { active: [], standby: [], warmUp: [], endpoints: {} }
 
 /** Task ids mean the same only in the same topology. */
@@ -73,7 +74,7 @@ export function streamsAssignor(
   onAssignment: (assignment: Assignment, member: GroupMetadata) => void,
 ): Assignor {
   return {
-    name: 'sluice-streams-v1',
+    name: ASSIGNOR_NAME,
     userData: () => Buffer.from(JSON.stringify({ ...subscription(), fingerprint: fingerprintOf(topology) })),
     assign: (group) => assign(topology, config, group),
     onAssignment: ({ userData }, member) =>

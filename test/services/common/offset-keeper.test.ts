@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { limits } from '../../../src/runtime/limits.ts'
 import { OFFSET_KEEPER_CLIENT_ID } from '../../../src/services/common/offset-keeper.ts'
 import { SINK, scripts, startWorker } from '../connect/virtual.ts'
+import { startSqlCluster, stream } from '../sql/servers.ts'
 import { startVirtual } from '../virtual.ts'
 
 const configs = {
@@ -92,4 +93,30 @@ describe('a sink', () => {
     expect(received.s).toEqual(['old', 'new'])
     expect(worker.logs.filter((line) => !line.startsWith('info'))).toEqual([])
   })
+})
+
+it('keeps the position of a paused query, which can resume during a renewal', async () => {
+  await using own = await startSqlCluster({ configs })
+  const { virtual, client } = own
+  const api = await own.start()
+  const created = await api.execute(
+    `${stream('e', 'k STRING KEY, n INT')} CREATE TABLE c AS SELECT k, COUNT(*) AS n FROM e GROUP BY k;`,
+  )
+  const id = created.at(-1).commandStatus.queryId
+  const groups = () => virtual.run(client.admin.listGroups())
+  const offsets = async () => client.admin.listGroupOffsets(groupId)
+  const groupId = (await groups()).find((group) => group.groupId.includes(id)).groupId
+  await own.send('e', { key: 'k', value: '{}' })
+  await virtual.until(async () => (await offsets())[0].offset === 1)
+
+  await api.execute(`PAUSE ${id};`)
+  await virtual.pass(BEYOND_RETENTION_MS)
+  expect(await virtual.run(offsets)).toMatchObject([{ offset: 1 }])
+
+  await own.send('e', { key: 'k', value: '{}' })
+  await untilRenewing(virtual, client, groupId)
+  expect((await api.execute(`EXPLAIN ${id};`))[0].queryDescription.ksqlHostQueryStatus).toEqual({})
+  await api.execute(`RESUME ${id};`)
+  await virtual.until(async () => (await offsets())[0].offset === 2, 9_000)
+  expect(api.logs.filter((line) => !line.startsWith('info'))).toEqual([])
 })

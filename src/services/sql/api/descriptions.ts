@@ -1,6 +1,7 @@
 /** Streams, tables and queries in the JSON of ksqlDB's API. */
 
 import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
+import { OFFSET_KEEPER_CLIENT_ID } from '../../common/offset-keeper.ts'
 import { type Catalog, type PersistentQuery, queriesReading, queriesWriting } from '../catalog/catalog.ts'
 import type { Source, SourceColumn } from '../catalog/source.ts'
 import { inputsOf, type Step } from '../planner/plan.ts'
@@ -180,7 +181,11 @@ export async function fetchHosts(
       client.admin.describeGroups([applications.idOf(query)], { signal }).catch(() => []),
     ),
   )
-  return groups.map(([group]) => group?.members.map(({ clientId }) => withoutScheme(clientId)) ?? [])
+  return groups.map(([group]) =>
+    (group?.members ?? []).flatMap(({ clientId }) =>
+      clientId === OFFSET_KEEPER_CLIENT_ID ? [] : withoutScheme(clientId),
+    ),
+  )
 }
 
 /** `problems`, `warnings`, `processingLog` and `tasks` are additions. A task's stream time shows why a window is still open. */
