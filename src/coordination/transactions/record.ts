@@ -1,5 +1,6 @@
 /** Converts between a transactional id's metadata and its record in `__transaction_state`. */
 import type { TransactionLogValue, TransactionRecord } from '../../protocol/stored/transaction-log.ts'
+import { readTaggedInt64, writeTaggedInt64 } from '../../protocol/tagged-int64.ts'
 import { noPartitions } from './partition-set.ts'
 import {
   EPOCH_BUMP_VERSION,
@@ -21,6 +22,8 @@ export function toRecord(
 }
 
 function toValue(transaction: TransactionMetadata): TransactionLogValue {
+  const { status, lastProducerEpoch } = transaction
+  const isRenewed = status === 'Empty' && lastProducerEpoch !== NO_PRODUCER_EPOCH
   return {
     producerId: transaction.producerId,
     previousProducerId: transaction.previousProducerId,
@@ -33,6 +36,7 @@ function toValue(transaction: TransactionMetadata): TransactionLogValue {
     transactionLastUpdateTimestampMs: BigInt(transaction.updatedMs),
     transactionStartTimestampMs: BigInt(transaction.startMs),
     clientTransactionVersion: transaction.transactionVersion,
+    ...(isRenewed && { _unknownTaggedFields: writeTaggedInt64(lastProducerEpoch) }),
   }
 }
 
@@ -56,12 +60,12 @@ export function fromValue(value: TransactionLogValue): TransactionMetadata | nul
 }
 
 /**
- * The record has no field for `lastProducerEpoch`. If the transaction ended with an epoch bump, use the epoch before
- * the bump.
+ * Kafka's record has no field for `lastProducerEpoch`, so a new coordinator would fence a producer that retries its
+ * InitProducerId. That record has the epoch in a tag. If a transaction ended with an epoch bump, it is the one before the bump.
  */
 function lastEpochOf(value: TransactionLogValue, status: TransactionStatus): number {
-  const hasEnded = status !== 'Empty' && status !== 'Ongoing'
-  if (!hasEnded || value.clientTransactionVersion < EPOCH_BUMP_VERSION) return NO_PRODUCER_EPOCH
+  if (status === 'Empty') return Number(readTaggedInt64(value._unknownTaggedFields) ?? NO_PRODUCER_EPOCH)
+  if (status === 'Ongoing' || value.clientTransactionVersion < EPOCH_BUMP_VERSION) return NO_PRODUCER_EPOCH
   const isRotated =
     value.previousProducerId !== NO_PRODUCER_ID && value.previousProducerId !== value.producerId
   return (isRotated ? PRODUCER_EPOCH_MAX : value.producerEpoch) - 1

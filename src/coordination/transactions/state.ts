@@ -1,8 +1,8 @@
 /**
  * The immutable state of a transaction coordinator: the transactional ids of one `__transaction_state` partition.
  *
- * Parked requests exist only in memory. `lastProducerEpoch` is not stored either, but a load infers it where it can
- * (`record.ts`). Everything else is rebuilt from the log.
+ * Parked requests exist only in memory. Everything else is rebuilt from the log, and `lastProducerEpoch` where a
+ * retry needs it (`record.ts`).
  */
 import { OrderedMap } from '../ordered-map.ts'
 import type { PartitionSet } from './partition-set.ts'

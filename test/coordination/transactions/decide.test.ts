@@ -101,6 +101,15 @@ describe('InitProducerId', () => {
     expectRejected(init(2, 7n), PRODUCER_FENCED)
   })
 
+  it('accepts the retry at a new coordinator, unless a new instance has fenced the producer', () => {
+    init(0)
+    reload()
+    expect(init(0).replies).toMatchObject(granted(1n, 1))
+    init()
+    reload()
+    expectRejected(init(1), PRODUCER_FENCED)
+  })
+
   it('rejects invalid timeouts and ids', () => {
     for (const timeoutMs of [0, 5_001])
       expectRejected(init(-1, -1n, { timeoutMs }), errorCode.INVALID_TRANSACTION_TIMEOUT)
