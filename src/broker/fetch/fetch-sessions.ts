@@ -6,7 +6,9 @@
  * `MIN_EVICTION_MS`, a follower at once. Follower sessions are never evicted. A fetcher without a session
  * sends full requests.
  */
+
 import { errorCode } from '../../protocol/errors.ts'
+import { int32Counter } from '../../protocol/int32-counter.ts'
 import type { FetchRequest } from '../../protocol/messages/fetch.ts'
 import type { Random } from '../../runtime/random.ts'
 import { hasLogReport } from '../partitions/log-report.ts'
@@ -70,7 +72,7 @@ export type FetchContext =
 export const CONSUMER = -1
 const FINAL_EPOCH = -1
 const INITIAL_EPOCH = 0
-const EPOCH_MAX = 2 ** 31 - 1
+const SESSION_ID_MAX = 2 ** 31 - 1
 const MIN_EVICTION_MS = 120_000
 export const FIRST_VERSION_WITH_TOPIC_IDS = 13
 
@@ -156,7 +158,7 @@ export class FetchSessions {
     // As in Kafka, a consumer that forgets its last partition gives up its cache slot.
     if (replicaId === CONSUMER && session.targets.size === 0)
       return this.open({ ...request, sessionEpoch: FINAL_EPOCH }, apiVersion, nowMs, replicaId, principal)
-    session.epoch = session.epoch === EPOCH_MAX ? 1 : session.epoch + 1
+    session.epoch = int32Counter.next(session.epoch)
     session.lastUsedMs = nowMs
     const targets = replicaId === CONSUMER ? [...session.targets.values()] : updated
     return { kind: 'incremental', session, targets, updated, forgotten }
@@ -233,7 +235,7 @@ export class FetchSessions {
     if (this.#sessions.size >= this.#sessionsMax() && !this.#evict(nowMs, replicaId)) return null
 
     let id = 0
-    while (id === 0 || this.#sessions.has(id)) id = this.#random.below(EPOCH_MAX)
+    while (id === 0 || this.#sessions.has(id)) id = this.#random.below(SESSION_ID_MAX)
     const session: FetchSession = {
       id,
       usesTopicIds: apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS,

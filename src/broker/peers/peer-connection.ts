@@ -5,6 +5,7 @@
  * timeout or a malformed response closes the connection: after a network partition, reconnecting is much
  * faster than TCP's retransmission. The peer is always a Sluice broker, so the ApiVersions version is fixed.
  */
+
 import {
   PUSH_CORRELATION_ID,
   type Push,
@@ -12,6 +13,7 @@ import {
   replicaPush,
 } from '../../protocol/extensions/replica-push.ts'
 import { decodeResponse, encodeRequest } from '../../protocol/header.ts'
+import { int32Counter } from '../../protocol/int32-counter.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import type { Fields, StructInput, StructValue } from '../../protocol/schema/field.ts'
 import type { Api, VersionRange } from '../../protocol/schema/message.ts'
@@ -180,7 +182,7 @@ export class PeerConnection {
   ): Promise<T> {
     if (this.#failure !== null) return Promise.reject(this.#failure)
     const correlationId = this.#nextCorrelationId
-    this.#nextCorrelationId = correlationId === 2 ** 31 - 1 ? 1 : correlationId + 1
+    this.#nextCorrelationId = int32Counter.next(correlationId)
     return new Promise((resolve, reject) => {
       const { clientId, responseTimeoutMs } = this.#options
       this.#inFlight.push({

@@ -2,8 +2,10 @@
  * The follower's side of an incremental fetch session (KIP-227). It tracks what the leader knows, so that a
  * request lists only the partitions whose position changed.
  */
+
 import { assert } from '../../common/assert.ts'
 import type { PushAcknowledgement } from '../../protocol/extensions/replica-push.ts'
+import { int32Counter } from '../../protocol/int32-counter.ts'
 import type { FetchRequestInput } from '../../protocol/messages/fetch.ts'
 import { writePersistedOffset } from '../fetch/follower-tags.ts'
 import type { FollowedPartition, FollowerPosition } from './followed-partition.ts'
@@ -23,7 +25,6 @@ export interface SessionRequest {
 
 const NO_SESSION = 0
 const FULL_EPOCH = 0
-const EPOCH_MAX = 2 ** 31 - 1
 
 function byTopic<T>(
   partitions: Iterable<FollowedPartition>,
@@ -149,7 +150,7 @@ export class FetchSessionHandler {
       return
     }
     this.#id = sessionId
-    this.#epoch = this.#epoch === EPOCH_MAX ? 1 : this.#epoch + 1
+    this.#epoch = int32Counter.next(this.#epoch)
   }
 }
 

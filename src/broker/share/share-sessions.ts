@@ -4,15 +4,16 @@
  * A session lasts until its member closes it or the connection that opened it closes. Its end releases the member's
  * records. A member that opens its session again keeps them.
  */
+
 import { partitionKey } from '../../common/partition-key.ts'
 import type { SharePartitionId } from '../../coordination/share/coordinator/state.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import { int32Counter } from '../../protocol/int32-counter.ts'
 import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { ShareLeader } from './share-leader.ts'
 
 export const INITIAL_EPOCH = 0
 export const FINAL_EPOCH = -1
-const EPOCH_MAX = 2 ** 31 - 1
 
 export interface SessionPartition {
   readonly id: SharePartitionId
@@ -127,7 +128,7 @@ export class ShareSessions {
     const session = this.#sessions.get(keyOf(groupId, memberId))
     if (session === undefined) return errorCode.SHARE_SESSION_NOT_FOUND
     if (epoch !== FINAL_EPOCH && epoch !== session.nextEpoch) return errorCode.INVALID_SHARE_SESSION_EPOCH
-    session.nextEpoch = epoch === EPOCH_MAX ? 1 : epoch + 1
+    session.nextEpoch = int32Counter.next(epoch)
     session.requestCount++
     return session
   }

@@ -1,4 +1,5 @@
 /** The client's side of an incremental fetch session (KIP-227): a request lists only the partitions that changed. */
+import { int32Counter } from '../../protocol/int32-counter.ts'
 import type { FetchRequestInput } from '../../protocol/messages/fetch.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
 import { byTopic } from '../group/partitions.ts'
@@ -20,7 +21,6 @@ type SessionFields = Pick<FetchRequestInput, 'sessionId' | 'sessionEpoch' | 'top
 
 const NO_SESSION = 0
 const FULL_FETCH_EPOCH = 0
-const EPOCH_MAX = 2 ** 31 - 1
 
 export class FetchSession {
   readonly #partitionMaxBytes: number
@@ -87,7 +87,7 @@ export class FetchSession {
   /** The broker returns no id if its session cache is full. */
   onResponse(sessionId: number): void {
     this.#id = sessionId
-    this.#epoch = sessionId === NO_SESSION ? FULL_FETCH_EPOCH : (this.#epoch % EPOCH_MAX) + 1
+    this.#epoch = sessionId === NO_SESSION ? FULL_FETCH_EPOCH : int32Counter.next(this.#epoch)
   }
 
   /** Makes the next request a full fetch, which replaces the broker's session. */

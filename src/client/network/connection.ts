@@ -8,6 +8,7 @@
 import { totalBytes } from '../../common/collections/total-bytes.ts'
 import { compile } from '../../protocol/codec/compile.ts'
 import { decodeResponse, encodeRequest } from '../../protocol/header.ts'
+import { int32Counter } from '../../protocol/int32-counter.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import type { Fields, StructInput, StructValue } from '../../protocol/schema/field.ts'
 import type { Api, VersionRange } from '../../protocol/schema/message.ts'
@@ -310,7 +311,7 @@ export class BrokerConnection {
   /** Wraps from the int32 maximum to 1. */
   #takeCorrelationId(): number {
     const correlationId = this.#nextCorrelationId
-    this.#nextCorrelationId = correlationId === 2 ** 31 - 1 ? 1 : correlationId + 1
+    this.#nextCorrelationId = int32Counter.next(correlationId)
     return correlationId
   }
 

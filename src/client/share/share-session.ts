@@ -7,6 +7,7 @@
 
 import { partitionKey } from '../../common/partition-key.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import { int32Counter } from '../../protocol/int32-counter.ts'
 import { shareAcknowledge } from '../../protocol/messages/share-acknowledge.ts'
 import { type ShareFetchResponse, shareFetch } from '../../protocol/messages/share-fetch.ts'
 import { brokerError, ClientError } from '../client-error.ts'
@@ -36,7 +37,6 @@ type FetchedPartition = ShareFetchResponse['responses'][number]['partitions'][nu
 
 const INITIAL_EPOCH = 0
 const FINAL_EPOCH = -1
-const EPOCH_MAX = 2 ** 31 - 1
 /** KIP-1222. */
 const RENEW_VERSION = 2
 const ACQUIRE_MODES = { batch_optimized: 0, record_limit: 1 } as const
@@ -260,7 +260,7 @@ export class ShareSession {
     }
     if (this.#connection === null)
       throw new ClientError('CONNECTION_LOST', 'the share session has ended', true)
-    this.#epoch = this.#epoch === EPOCH_MAX ? 1 : this.#epoch + 1
+    this.#epoch = int32Counter.next(this.#epoch)
     if (response.acquisitionLockTimeoutMs > 0) this.#lockDurationMs = response.acquisitionLockTimeoutMs
     return {
       renewAtMs: sentMs + this.#lockDurationMs / 3,
