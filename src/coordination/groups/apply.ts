@@ -17,7 +17,13 @@ import { groupTypeOf } from './group-type.ts'
 import type { GroupMetadataValue, GroupRecord, OffsetCommitValue } from './record.ts'
 import { applyToShareGroup, isShareGroupRecord, type ShareGroupRecord } from './share/records.ts'
 import { newShareGroup } from './share/share-group.ts'
-import type { CommittedOffset, GroupOffsets, GroupsState, PendingOffset } from './state.ts'
+import {
+  type CommittedOffset,
+  type GroupOffsets,
+  type GroupsState,
+  type PendingOffset,
+  pendingKey,
+} from './state.ts'
 import { applyToStreamsGroup, isStreamsGroupRecord, type StreamsGroupRecord } from './streams/records.ts'
 import { newStreamsGroup } from './streams/streams-group.ts'
 
@@ -41,11 +47,19 @@ export function applyRecord(state: GroupsState, record: GroupRecord, position: R
 
 /** Applies the transaction's pending offsets on commit, and discards them on abort. */
 export function applyTransactionEnd(state: GroupsState, producerId: bigint, committed: boolean): GroupsState {
-  const key = String(producerId)
-  const pending = state.transactions.get(key)
-  if (pending === undefined) return state
-  let next: GroupsState = { ...state, transactions: state.transactions.without(key) }
-  if (committed) for (const write of pending) next = withOffset(next, write)
+  const producer = String(producerId)
+  const writes = state.transactions.get(producer)
+  if (writes === undefined) return state
+
+  let { pendingProducers } = state
+  for (const key of writes.keys()) {
+    const others = pendingProducers.get(key)?.filter((one) => one !== producer) ?? []
+    pendingProducers =
+      others.length === 0 ? pendingProducers.without(key) : pendingProducers.with(key, others)
+  }
+
+  let next: GroupsState = { ...state, transactions: state.transactions.without(producer), pendingProducers }
+  if (committed) for (const write of writes.values()) next = withOffset(next, write)
   return next
 }
 
@@ -114,9 +128,14 @@ function committedOf(value: StoredOffset, logOffset: bigint): CommittedOffset {
 }
 
 function withPending(state: GroupsState, write: PendingOffset, position: RecordPosition): GroupsState {
-  const key = String(position.producerId)
-  const pending = [...(state.transactions.get(key) ?? []), write]
-  return { ...withSimpleGroup(state, write.groupId), transactions: state.transactions.with(key, pending) }
+  const producer = String(position.producerId)
+  const key = pendingKey(write.groupId, write.topic, write.partition)
+  const writes = state.transactions.get(producer) ?? OrderedMap.empty<string, PendingOffset>()
+  const pendingProducers = writes.has(key)
+    ? state.pendingProducers
+    : state.pendingProducers.with(key, [...(state.pendingProducers.get(key) ?? []), producer])
+  const transactions = state.transactions.with(producer, writes.with(key, write))
+  return { ...withSimpleGroup(state, write.groupId), transactions, pendingProducers }
 }
 
 /** A commit for an unknown group creates a simple group, which has offsets but no members. */
@@ -130,14 +149,16 @@ function withSimpleGroup(state: GroupsState, groupId: string): GroupsState {
  * either.
  */
 function withoutPending(state: GroupsState, { groupId, topic, partition }: PendingOffset): GroupsState {
+  const key = pendingKey(groupId, topic, partition)
+  const producers = state.pendingProducers.get(key)
+  if (producers === undefined) return state
+
   let { transactions } = state
-  for (const [key, pending] of state.transactions) {
-    const kept = pending.filter(
-      (write) => write.partition !== partition || write.topic !== topic || write.groupId !== groupId,
-    )
-    if (kept.length < pending.length) transactions = transactions.with(key, kept)
+  for (const producer of producers) {
+    const writes = transactions.get(producer)
+    if (writes !== undefined) transactions = transactions.with(producer, writes.without(key))
   }
-  return transactions === state.transactions ? state : { ...state, transactions }
+  return { ...state, transactions, pendingProducers: state.pendingProducers.without(key) }
 }
 
 function withOffset(

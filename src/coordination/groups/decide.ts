@@ -71,7 +71,7 @@ export function decide(state: GroupsState, command: GroupCommand, context: Group
     case 'sync-phase-ended':
       return decideSyncPhaseEnded(state, command, context)
     case 'expire-offsets':
-      return decideExpireOffsets(state, context)
+      return decideExpireOffsets(state, context, command.from)
     case 'topics-deleted':
       return decideTopicsDeleted(state, command.topics, context)
   }

@@ -164,8 +164,8 @@ export type GroupEvent =
   | { readonly type: 'join-phase-ended'; readonly groupId: string }
   /** The rebalance timeout elapsed while waiting for SyncGroup requests. */
   | { readonly type: 'sync-phase-ended'; readonly groupId: string; readonly generation: number }
-  /** Every `offsets.retention.check.interval.ms`. */
-  | { readonly type: 'expire-offsets' }
+  /** Every `offsets.retention.check.interval.ms`. With `from`, it continues a check at that group. */
+  | { readonly type: 'expire-offsets'; readonly from?: ExpiryPosition }
   | { readonly type: 'topics-deleted'; readonly topics: readonly string[] }
   /** The parts of a `ShareStateChange` that succeeded. */
   | {
@@ -223,6 +223,12 @@ export type GroupReply =
   | { readonly token: number; readonly api: 'txn-offset-commit'; readonly body: TxnOffsetCommitResponseInput }
   | { readonly token: number; readonly api: 'offset-delete'; readonly body: OffsetDeleteResponseInput }
   | { readonly token: number; readonly api: 'delete-groups'; readonly body: DeleteGroupsResponseInput }
+
+export interface ExpiryPosition {
+  /** The groups are checked by type: classic, consumer, and then streams. */
+  readonly typeIndex: number
+  readonly groupId: string
+}
 
 /** Setting a timer replaces the timer with the same key, unless `keepsExisting` is set. */
 export type TimerChange =
@@ -324,4 +330,5 @@ export const timerKey = {
   join: (groupId: string) => `join/${groupId}`,
   sync: (groupId: string) => `sync/${groupId}`,
   shareState: (groupId: string) => `share-state/${groupId}`,
+  expiry: 'expiry',
 } as const

@@ -44,8 +44,10 @@ export interface GroupsState {
   readonly shareGroups: OrderedMap<string, ShareGroup>
   readonly streamsGroups: OrderedMap<string, StreamsGroup>
   readonly offsets: OrderedMap<string, GroupOffsets>
-  /** The pending offsets of open transactions, by producer id. */
-  readonly transactions: OrderedMap<string, readonly PendingOffset[]>
+  /** The pending offsets of open transactions, by producer id and then by `pendingKey`. */
+  readonly transactions: OrderedMap<string, OrderedMap<string, PendingOffset>>
+  /** The producer ids in `transactions` that have each `pendingKey`. */
+  readonly pendingProducers: OrderedMap<string, readonly string[]>
 }
 
 export const emptyGroups: GroupsState = {
@@ -55,6 +57,7 @@ export const emptyGroups: GroupsState = {
   streamsGroups: OrderedMap.empty(),
   offsets: OrderedMap.empty(),
   transactions: OrderedMap.empty(),
+  pendingProducers: OrderedMap.empty(),
 }
 
 export function committedOffset(
@@ -77,6 +80,15 @@ export function isOfDeletedTopic({ topicId }: CommittedOffset, currentId: string
   return currentId !== undefined && topicId !== ZERO_UUID && topicId !== currentId
 }
 
+/** It includes the group id's length, so that the keys of one group are adjacent, and no other group's have the same prefix. */
+function pendingKeyPrefix(groupId: string): string {
+  return `${groupId.length}/${groupId}/`
+}
+
+export function pendingKey(groupId: string, topic: string, partition: number): string {
+  return `${pendingKeyPrefix(groupId)}${partition}/${topic}`
+}
+
 /** Whether an open transaction has written an offset of this partition for the group. */
 export function hasPendingOffset(
   state: GroupsState,
@@ -84,19 +96,13 @@ export function hasPendingOffset(
   topic: string,
   partition: number,
 ): boolean {
-  for (const pending of state.transactions.values()) {
-    const found = pending.some(
-      (write) => write.groupId === groupId && write.topic === topic && write.partition === partition,
-    )
-    if (found) return true
-  }
-  return false
+  const { pendingProducers } = state
+  return pendingProducers.size > 0 && pendingProducers.has(pendingKey(groupId, topic, partition))
 }
 
 /** Whether an open transaction has written any offset for the group. */
 export function hasPendingOffsets(state: GroupsState, groupId: string): boolean {
-  for (const pending of state.transactions.values()) {
-    if (pending.some((write) => write.groupId === groupId)) return true
-  }
-  return false
+  const prefix = pendingKeyPrefix(groupId)
+  const [first] = state.pendingProducers.keys(prefix)
+  return first?.startsWith(prefix) ?? false
 }

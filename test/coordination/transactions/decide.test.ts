@@ -279,7 +279,7 @@ it('ends transactions at feature level 0, but begins none', () => {
 
 it('expires idle ids in bounded slices', () => {
   add(0)
-  for (let index = 0; index < 2_500; index++) init(-1, -1n, { transactionalId: `idle-${index}` })
+  for (let index = 0; index < 500; index++) init(-1, -1n, { transactionalId: `idle-${index}` })
   expect(run({ type: 'expire-ids', from: '' }).records).toEqual([])
   context = { ...context, nowMs: context.nowMs + context.idExpirationMs }
   const slices: number[] = []
@@ -289,7 +289,7 @@ it('expires idle ids in bounded slices', () => {
     next = timers[0]?.type === 'set' ? timers[0].command : undefined
   }
   reload()
-  expect([slices, [...state.transactions.keys()]]).toEqual([[1_000, 1_000, 500], [transactionalId]])
+  expect([slices, [...state.transactions.keys()]]).toEqual([[200, 200, 100], [transactionalId]])
 })
 
 it('lists ids by state, producer, duration and pattern', () => {

@@ -7,10 +7,17 @@
  * broker's.
  */
 
+import type { OrderedMap } from '../../ordered-map.ts'
 import { type ClassicGroup, subscribedTopics } from '../classic-group.ts'
 import { type ConsumerGroup, subscribedTopicsOf } from '../consumer/consumer-group.ts'
 import { consumerGroupTombstones } from '../consumer/records.ts'
-import type { GroupChange, GroupsContext, GroupsDecision } from '../decision.ts'
+import {
+  type ExpiryPosition,
+  type GroupChange,
+  type GroupsContext,
+  type GroupsDecision,
+  timerKey,
+} from '../decision.ts'
 import type { GroupRecord } from '../record.ts'
 import { type CommittedOffset, type GroupsState, hasPendingOffset, hasPendingOffsets } from '../state.ts'
 import { streamsGroupTombstones } from '../streams/records.ts'
@@ -20,14 +27,27 @@ import { groupTombstone, offsetTombstone } from '../tombstones.ts'
 /** When the retention time of an offset started, or null while the group still uses it. */
 type RetentionStart = (topic: string, committed: CommittedOffset) => number | null
 
-export function decideExpireOffsets(state: GroupsState, context: GroupsContext): GroupsDecision {
+/**
+ * A decision ends with the group that reaches either limit, and a timer continues with the next. The limits are low, because all
+ * coordinators of a broker take their step in the same turn of the event loop.
+ */
+const CHECKS_PER_DECISION_MAX = 1_000
+const TOMBSTONES_PER_DECISION_MAX = 100
+
+export function decideExpireOffsets(
+  state: GroupsState,
+  context: GroupsContext,
+  from?: ExpiryPosition,
+): GroupsDecision {
   const records: GroupRecord[] = []
   const changes: GroupChange[] = []
+  let checkCount = 0
 
   /** Returns whether the group has no offsets left. */
   const expire = (groupId: string, retentionStart: RetentionStart): boolean => {
     let kept = 0
     for (const [topic, partitions] of state.offsets.get(groupId) ?? []) {
+      checkCount += partitions.size
       for (const [partition, committed] of partitions) {
         const isExpired = hasExpired(committed, retentionStart(topic, committed), context)
         if (isExpired && !hasPendingOffset(state, groupId, topic, partition))
@@ -38,26 +58,49 @@ export function decideExpireOffsets(state: GroupsState, context: GroupsContext):
     return kept === 0 && !hasPendingOffsets(state, groupId)
   }
 
-  for (const group of state.groups.values()) {
-    if (
-      expire(group.id, classicRetentionStart(group)) &&
-      group.phase === 'Empty' &&
-      group.pendingMembers.size === 0
-    ) {
-      records.push(groupTombstone(group.id))
-      changes.push({ groupId: group.id, group: null })
-    }
+  const checkClassic = (group: ClassicGroup): void => {
+    const isUnused = group.phase === 'Empty' && group.pendingMembers.size === 0
+    if (!expire(group.id, classicRetentionStart(group)) || !isUnused) return
+    records.push(groupTombstone(group.id))
+    changes.push({ groupId: group.id, group: null })
   }
-  for (const group of state.consumerGroups.values())
+  const checkConsumer = (group: ConsumerGroup): void => {
     if (
       expire(group.id, consumerRetentionStart(group, subscribedTopicsOf(group))) &&
       group.members.size === 0
     )
       records.push(...consumerGroupTombstones(group))
-  for (const group of state.streamsGroups.values())
+  }
+  const checkStreams = (group: StreamsGroup): void => {
     if (expire(group.id, consumerRetentionStart(group, consumedTopicsOf(group))) && group.members.size === 0)
       records.push(...streamsGroupTombstones(group.id))
-  return { records, changes, replies: [], timers: [] }
+  }
+
+  /** Returns the position at which a limit has stopped it. */
+  const checkAll = <Group>(
+    typeIndex: number,
+    groups: OrderedMap<string, Group>,
+    check: (group: Group) => void,
+  ): ExpiryPosition | undefined => {
+    if (from !== undefined && from.typeIndex > typeIndex) return undefined
+    for (const [groupId, group] of groups.entries(from?.typeIndex === typeIndex ? from.groupId : '')) {
+      if (checkCount++ >= CHECKS_PER_DECISION_MAX || records.length >= TOMBSTONES_PER_DECISION_MAX)
+        return { typeIndex, groupId }
+      check(group)
+    }
+    return undefined
+  }
+
+  const next =
+    checkAll(0, state.groups, checkClassic) ??
+    checkAll(1, state.consumerGroups, checkConsumer) ??
+    checkAll(2, state.streamsGroups, checkStreams)
+  if (next === undefined) return { records, changes, replies: [], timers: [] }
+
+  // A check that takes longer than the interval must reach the last group, so the next one does not replace its timer.
+  const command = { type: 'expire-offsets', from: next } as const
+  const timer = { type: 'set', key: timerKey.expiry, delayMs: 0, command, keepsExisting: true } as const
+  return { records, changes, replies: [], timers: [timer] }
 }
 
 function hasExpired(

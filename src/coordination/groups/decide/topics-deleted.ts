@@ -8,7 +8,7 @@ import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import type { GroupsContext, GroupsDecision } from '../decision.ts'
 import type { GroupRecord } from '../record.ts'
 import { forgetDeletedTopics } from '../share/share-state.ts'
-import { committedOffset, type GroupsState } from '../state.ts'
+import { committedOffset, type GroupsState, pendingKey } from '../state.ts'
 import { offsetTombstone } from '../tombstones.ts'
 
 export function decideTopicsDeleted(
@@ -17,18 +17,20 @@ export function decideTopicsDeleted(
   context: GroupsContext,
 ): GroupsDecision {
   const records: GroupRecord[] = forgetDeletedTopics(state, context.topics)
-  const pendingOfNewTopics = [...state.transactions.values()]
-    .flat()
-    .filter(
-      ({ topic, committed }) =>
-        topics.includes(topic) && committed !== null && committed.topicId === context.topics.idOf(topic),
-    )
+  const pending = [...state.transactions.values()]
+    .flatMap((writes) => [...writes])
+    .filter(([, { topic }]) => topics.includes(topic))
+  const pendingOfNewTopics = new Set(
+    pending
+      .filter(
+        ([, { topic, committed }]) => committed !== null && committed.topicId === context.topics.idOf(topic),
+      )
+      .map(([key]) => key),
+  )
   // A tombstone would also delete a pending offset of the new topic. The old offset can stay if it has its topic's id,
   // because OffsetFetch then ignores it.
   const remove = (groupId: string, topic: string, partition: number, topicId = ZERO_UUID): void => {
-    const isPending = pendingOfNewTopics.some(
-      (one) => one.groupId === groupId && one.topic === topic && one.partition === partition,
-    )
+    const isPending = pendingOfNewTopics.has(pendingKey(groupId, topic, partition))
     if (!isPending || topicId === ZERO_UUID) records.push(offsetTombstone(groupId, topic, partition))
   }
 
@@ -41,16 +43,14 @@ export function decideTopicsDeleted(
     }
   }
 
-  for (const pending of state.transactions.values()) {
-    for (const { groupId, topic, partition, committed } of pending) {
-      const presentId = context.topics.idOf(topic)
-      if (!topics.includes(topic) || committed?.topicId === presentId) continue
-      // Write no tombstone if the group has committed an offset for the new topic, because it would delete that offset
-      // too.
-      const isRecommitted =
-        presentId !== undefined && committedOffset(state, groupId, topic, partition)?.topicId === presentId
-      if (!isRecommitted) remove(groupId, topic, partition, committed?.topicId)
-    }
+  for (const [, { groupId, topic, partition, committed }] of pending) {
+    const presentId = context.topics.idOf(topic)
+    if (committed?.topicId === presentId) continue
+    // Write no tombstone if the group has committed an offset for the new topic, because it would delete that offset
+    // too.
+    const isRecommitted =
+      presentId !== undefined && committedOffset(state, groupId, topic, partition)?.topicId === presentId
+    if (!isRecommitted) remove(groupId, topic, partition, committed?.topicId)
   }
   return { records, changes: [], replies: [], timers: [] }
 }
