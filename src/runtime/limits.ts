@@ -213,6 +213,8 @@ export const limits = {
   waitingProducerBytesMax: 8 * MiB,
   /** Interval at which waiting new producers are admitted. */
   producerAdmissionTickMs: 50,
+  /** Producers of one log that expire between two yields to the event loop. */
+  producerExpiriesPerStepMax: 20_000,
   /** Producer state changes that a truncation can undo without replaying the log. */
   producerChangesPerLogMax: 500,
   /**
@@ -261,6 +263,8 @@ export const limits = {
   syncRetryMs: 100,
   /** Concurrent syncs per log directory. It is below the size of the thread pool. */
   syncsPerDirectoryMax: 8,
+  /** Index rebuilds that run in the background of a log directory. Each takes a time slice in every turn. */
+  indexRebuildsPerDirectoryMax: 2,
   /** A log with more unsynced bytes than this bypasses the journal, because writing them twice costs more than a sync. */
   journalAppendBytesMax: 32 * KiB,
   journalFrameBytesMax: 1 * MiB,
@@ -520,6 +524,7 @@ export const limits = {
   loadAverageMs: 600_000,
   /** A long computation lets other work run after this time. */
   computationSliceMs: 5,
+  stringsSortedPerStepMax: 2_048,
   /** Lines kept in a test cluster's history. */
   historyLinesMax: 10_000,
 } as const

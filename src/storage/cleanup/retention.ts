@@ -7,7 +7,8 @@ import { syncOrDropEpochs } from '../log/metadata-files.ts'
 import { syncLogStartSnapshot } from '../producers/log-start-snapshot.ts'
 import { pruneSnapshots } from '../producers/producer-replay.ts'
 import { markFirstSegment, unmarkFirstSegment } from '../segment/first-segment-mark.ts'
-import { hasValidMaxTimestamp, rebuildIndexes, verifiedMaxTimestampMs } from '../segment/index-repair.ts'
+import { startIndexRebuild } from '../segment/index-rebuild.ts'
+import { hasValidMaxTimestamp, verifiedMaxTimestampMs } from '../segment/index-repair.ts'
 import type { Segment } from '../segment/segment.ts'
 import { deleteSegmentFiles } from '../segment/segment-deletion.ts'
 import type { RetainedSegment, RetentionInput, UploadedPrefix } from './retention-plan.ts'
@@ -49,7 +50,7 @@ export function retentionInputOf(
 
 /**
  * Verifies the time index of each segment that would be deleted by age. If one is wrong, rebuilds it and
- * plans again.
+ * plans again. A large segment then waits for a later round.
  */
 function verifiedPlan(
   state: LogState,
@@ -71,7 +72,7 @@ function verifiedPlan(
       (segment) => segment.writtenBytes > 0 && !hasValidMaxTimestamp(state, segment),
     )
     if (suspect.length === 0) return plan
-    for (const segment of suspect) rebuildIndexes(state, segment)
+    for (const segment of suspect) void startIndexRebuild(state, segment)
     for (const segment of candidates) verified.add(segment)
   }
 }

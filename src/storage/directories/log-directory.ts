@@ -112,6 +112,7 @@ export class LogDirectory {
         'Rolled back appends after a failed write',
       ),
       syncs: new Semaphore(limits.syncsPerDirectoryMax),
+      indexRebuilds: new Semaphore(limits.indexRebuildsPerDirectoryMax),
       directorySyncer: new DirectorySyncer(world.disk, path),
       lowerRecoveryPoint: (topic, partition, recoveryPoint, done) =>
         this.#writeWithRetry('recoveryPoint', () =>

@@ -26,7 +26,7 @@ import { lowerSyncedOffset } from '../recovery/synced-offset.ts'
 import { findCorruptRanges } from '../scrub/log-integrity.ts'
 import { type BatchInfo, nextOffsetOf } from '../segment/batch-info.ts'
 import { unmarkFirstSegment } from '../segment/first-segment-mark.ts'
-import { rebuildIndexes } from '../segment/index-repair.ts'
+import { rebuildIndexes } from '../segment/index-rebuild.ts'
 import { Segment } from '../segment/segment.ts'
 import { deleteSegmentFiles } from '../segment/segment-deletion.ts'
 import {

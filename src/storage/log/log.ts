@@ -23,7 +23,6 @@ import { producersAsOf } from '../producers/producer-replay.ts'
 import { TransactionVerifications, type VerificationGuard } from '../producers/transaction-verification.ts'
 import { RecoveryPointTracker } from '../recovery/recovery-point.ts'
 import { LogIntegrity } from '../scrub/log-integrity.ts'
-import { rebuildIndexes } from '../segment/index-repair.ts'
 import type { PayloadStreams } from '../segment/payload-streams.ts'
 import { type AppendOptions, type AppendOutcome, appendFailure } from './append/append-outcome.ts'
 import { LogAppender } from './append/log-appender.ts'
@@ -132,7 +131,6 @@ export class Log implements PartitionLog {
     this.#reader = new LogReader(state, {
       log: this,
       diskFailed: (error) => this.#onDiskFailed(error),
-      rebuildIndexes: (segment) => rebuildIndexes(state, segment),
     })
   }
 
@@ -315,6 +313,7 @@ export class Log implements PartitionLog {
     if (this.#isOffline) return
     this.#isOffline = true
     this.syncer.stop()
+    for (const segment of this.state.segments.all) segment.pendingRebuild = null
     this.#writer.abandon(error)
     this.#failDurableWaiters(-1)
     this.#listener.onOffline(error.message)

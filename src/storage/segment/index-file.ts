@@ -18,6 +18,8 @@ const scratch = Buffer.allocUnsafe(64)
 export class IndexFile {
   readonly file: PooledFile
   readonly entryBytes: number
+  /** A draft keeps all its entries in the buffer. */
+  isDraft = false
   /** The number of entries in the file, or -1 until it is read. */
   #storedCount = -1
   #buffer: Buffer | null = null
@@ -69,7 +71,7 @@ export class IndexFile {
   /** Reserves one entry at the end. The caller must fill it completely. */
   extend(): { readonly target: Buffer; readonly start: number } {
     const page = Math.floor(PAGE_BYTES / this.entryBytes) * this.entryBytes
-    if (this.#bufferedBytes >= page) this.flush()
+    if (this.#bufferedBytes >= page && !this.isDraft) this.flush()
     if (this.#buffer === null || this.#buffer.length < this.#bufferedBytes + this.entryBytes) {
       const larger = Buffer.allocUnsafe(Math.max(8 * this.entryBytes, this.#bufferedBytes * 2))
       this.#buffer?.copy(larger, 0, 0, this.#bufferedBytes)
@@ -150,6 +152,12 @@ export class IndexFile {
       this.file.use().truncateSync(0)
     }
     this.#storedCount = 0
+  }
+
+  /** Takes over the entries of a draft. This index must be empty. */
+  adopt(draft: IndexFile): void {
+    this.#buffer = draft.#buffer
+    this.#bufferedBytes = draft.#bufferedBytes
   }
 
   /** All complete entries, including the buffered ones. */

@@ -1,8 +1,8 @@
-/** Verifies a segment's time index against its batches, and rebuilds the offset and time indexes. */
+/** Verifies a segment's indexes against its batches. */
 
-import { DiskError } from '../../runtime/disk.ts'
 import type { LogState } from '../log/log-state.ts'
 import { nextOffsetOf } from './batch-info.ts'
+import { rebuildIndexes, startIndexRebuild } from './index-rebuild.ts'
 import type { OffsetPosition } from './offset-index.ts'
 import type { Segment } from './segment.ts'
 import { scanBatches } from './segment-scan.ts'
@@ -48,6 +48,8 @@ export function matchesBatch(state: LogState, segment: Segment, entry: Timestamp
  * Scanning from the last time index entry instead could read the whole segment. Throws `DiskError`.
  */
 export function hasValidMaxTimestamp(state: LogState, segment: Segment): boolean {
+  // A corrupt batch fails the check again after each rebuild, and would keep the segment forever.
+  if (segment.wasRebuiltInBackground) return true
   const { last } = segment.timeIndex
   if (last === null || !segment.timeIndex.isValid(Number.POSITIVE_INFINITY)) return false
   if (!matchesBatch(state, segment, last)) return false
@@ -62,7 +64,8 @@ export function hasValidMaxTimestamp(state: LogState, segment: Segment): boolean
 
 /**
  * The max timestamp of a non-empty segment. The last entry of a time index from before startup is verified
- * once. If it is wrong, both indexes are rebuilt. Throws `DiskError`.
+ * once. If it is wrong, both indexes are rebuilt. While a rebuild is pending, the result is infinite, so that the segment does not
+ * count as old. Throws `DiskError`.
  */
 export function verifiedMaxTimestampMs(state: LogState, segment: Segment): number {
   if (!segment.isTimeIndexVerified && segment.writtenBytes > 0) {
@@ -70,33 +73,11 @@ export function verifiedMaxTimestampMs(state: LogState, segment: Segment): numbe
     const matches = last !== null && matchesBatch(state, segment, last)
     // Postpone a rebuild while appends are queued, because the new index would miss them.
     if (matches || state.writtenOffset === state.logEndOffset) segment.isTimeIndexVerified = true
-    if (!matches && segment.isTimeIndexVerified) rebuildIndexes(state, segment)
+    if (!matches && segment.isTimeIndexVerified) {
+      // The next append would hide the wrong entry of the active segment, so that rebuild cannot wait.
+      if (segment === state.segments.active) rebuildIndexes(state, segment)
+      else void startIndexRebuild(state, segment)
+    }
   }
-  return segment.maxTimestampMs
-}
-
-/**
- * Scans the whole segment. Returns false if it is unreadable, or corrupt outside its known ranges. For the
- * records that corruption hides, the file's modification time serves as the max timestamp.
- */
-export function rebuildIndexes(state: LogState, segment: Segment): boolean {
-  const isSealed = segment !== state.segments.active
-  try {
-    // The old entries may be the only sign that the file has lost its end.
-    if (isSealed) segment.formerIndexedOffset = segment.lastIndexedOffset
-    segment.resetIndexes()
-    const scanned = scanBatches(segment, state.environment.buffers, 0, (info) => {
-      segment.indexBatch(info, info.position, state.config.indexIntervalBytes)
-      return true
-    })
-
-    if (scanned.fault !== null || segment.findings.ranges.length > 0)
-      segment.unindexedMaxTimestampMs = state.environment.disk.status(segment.log.path)?.modifiedMs ?? -1
-    if (isSealed) segment.seal()
-    state.environment.logger.info('Rebuilt the indexes of a segment', { path: segment.log.path })
-    return scanned.fault === null
-  } catch (error) {
-    if (error instanceof DiskError) return false
-    throw error
-  }
+  return segment.pendingRebuild === null ? segment.maxTimestampMs : Number.POSITIVE_INFINITY
 }

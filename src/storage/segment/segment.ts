@@ -60,6 +60,10 @@ export class Segment {
    */
   unindexedMaxTimestampMs = -1
   formerIndexedOffset = -1
+  /** The rebuild of the indexes that runs in the background. Setting it to null cancels the rebuild. */
+  pendingRebuild: Promise<boolean> | null = null
+  /** Such a rebuild has finished, so another one would find nothing new. */
+  wasRebuiltInBackground = false
   #bytesSinceEntry = 0
   /** Covers the batches that this process indexed, and the time index once that is loaded. */
   #maxTimestampMs = -1
@@ -104,6 +108,13 @@ export class Segment {
       hasTransactionIndex: false,
       modifiedMs: nowMs,
     })
+  }
+
+  /** A stand-in that indexes batches in memory, for `adoptIndexes`. */
+  static indexDraft(files: OpenFiles, dir: string, baseOffset: number): Segment {
+    const draft = Segment.fresh(files, dir, baseOffset, 0)
+    for (const index of draft.indexFiles()) index.isDraft = true
+    return draft
   }
 
   get maxTimestampMs(): number {
@@ -214,8 +225,18 @@ export class Segment {
     this.#firstTimestampMs = UNKNOWN
   }
 
+  /** Call after `resetIndexes`. The next `indexBatch` continues where the draft has stopped. */
+  adoptIndexes(draft: Segment): void {
+    this.offsetIndex.entries.adopt(draft.offsetIndex.entries)
+    this.timeIndex.entries.adopt(draft.timeIndex.entries)
+    this.#bytesSinceEntry = draft.#bytesSinceEntry
+    this.#maxTimestampMs = draft.#maxTimestampMs
+    this.#offsetOfMaxTimestamp = draft.#offsetOfMaxTimestamp
+  }
+
   /** Truncates the log file at `position`. Does not change the indexes. */
   truncateFile(position: number): void {
+    this.wasRebuiltInBackground = false
     if (this.hasLog && this.log.use().sizeBytes() > position) this.log.use().truncateSync(position)
     this.sizeBytes = position
     this.writtenBytes = position
@@ -258,6 +279,7 @@ export class Segment {
   }
 
   closeFiles(): void {
+    this.pendingRebuild = null
     for (const file of this.pooledFiles()) file.close()
   }
 }

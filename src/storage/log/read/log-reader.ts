@@ -21,6 +21,7 @@ import { pause } from '../../../runtime/scheduling/waiting.ts'
 import { isTransient } from '../../disk-errors.ts'
 import type { CorruptRange } from '../../scrub/corrupt-range.ts'
 import { isLocalLoss } from '../../scrub/salvage-read.ts'
+import { startIndexRebuild } from '../../segment/index-rebuild.ts'
 import { type ReadCursor, ReadCursors } from '../../segment/read-cursors.ts'
 import type { Segment } from '../../segment/segment.ts'
 import { NO_EPOCHS } from '../leader-epoch-cache.ts'
@@ -38,8 +39,6 @@ import { selectRegion } from './region-selection.ts'
 
 export interface ReaderOwner {
   diskFailed(error: DiskError): void
-  /** Returns false if the indexes cannot be rebuilt. */
-  rebuildIndexes(segment: Segment): boolean
   readonly log: Pick<PartitionLog, 'corruption' | 'isOffline' | 'integrity'>
 }
 
@@ -452,8 +451,9 @@ class ReadJob {
     }
     if (this.#faults >= FAULTS_MAX) this.#done(readFailure(errorCode.KAFKA_STORAGE_ERROR, reason))
     else if (this.#faults === 1 && this.#indexedOffset >= 0 && !this.#segment.isRetired) {
-      owner.rebuildIndexes(this.#segment)
-      retry()
+      const rebuild = startIndexRebuild(this.#reader.state, this.#segment)
+      if (rebuild === null) retry()
+      else void rebuild.then(retry)
     } else owner.log.integrity.suspect(this.#segment, retry)
     return false
   }

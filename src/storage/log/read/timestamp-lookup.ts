@@ -9,7 +9,8 @@ import type { ScannedRecord } from '../../../protocol/records/record-scanner.ts'
 import { DiskError } from '../../../runtime/disk.ts'
 import { limits } from '../../../runtime/limits.ts'
 import { type RecordScanResult, scanInline, wholeBatch } from '../../segment/batch-records.ts'
-import { matchesBatch, rebuildIndexes, verifiedMaxTimestampMs } from '../../segment/index-repair.ts'
+import { startIndexRebuild } from '../../segment/index-rebuild.ts'
+import { matchesBatch, verifiedMaxTimestampMs } from '../../segment/index-repair.ts'
 import type { PayloadStreams } from '../../segment/payload-streams.ts'
 import type { Segment } from '../../segment/segment.ts'
 import type { TimestampOffset } from '../../segment/time-index.ts'
@@ -113,9 +114,14 @@ function startEntry(state: LogState, segment: Segment, timestampMs: number): Tim
     const previous = segment.timeIndex.lastBefore(entry.timestampMs)
     return previous === null || previous.offset < entry.offset ? previous : entry
   }
-  if (segment === state.segments.active) return null
-  rebuildIndexes(state, segment)
-  return segment.timeIndex.lastBefore(timestampMs)
+  if (segment === state.segments.active || segment.wasRebuiltInBackground) return null
+  return startIndexRebuild(state, segment) === null ? segment.timeIndex.lastBefore(timestampMs) : null
+}
+
+function retryAfter(rebuild: Promise<boolean>, retry: () => void, done: LookupCallback): void {
+  void rebuild.then((isComplete) =>
+    isComplete ? retry() : done(null, 'the log changed while its indexes were being rebuilt'),
+  )
 }
 
 /** Runs an index lookup and turns a disk error into its message. */
@@ -145,14 +151,16 @@ export function findTimestamp(
     )
     if (segment === undefined) return null
     const entry = startEntry(state, segment, timestampMs)
-    return Math.max(logStartOffset, entry?.offset ?? segment.baseOffset)
+    return segment.pendingRebuild ?? Math.max(logStartOffset, entry?.offset ?? segment.baseOffset)
   })
 
   const isWanted = (record: ScannedRecord): boolean =>
     record.timestampMs >= timestampMs && record.offset >= logStartOffset
   if ('failure' in lookup) done(null, lookup.failure)
   else if (lookup.start === null) done(null, null)
-  else search(log, lookup.start, timestampMs, isWanted, done, upperBoundOffset)
+  else if (typeof lookup.start === 'number')
+    search(log, lookup.start, timestampMs, isWanted, done, upperBoundOffset)
+  else retryAfter(lookup.start, () => findTimestamp(log, timestampMs, done, upperBoundOffset), done)
 }
 
 /** Finds the first record with the max timestamp among those that are not deleted. */
@@ -163,6 +171,12 @@ export function findMaxTimestamp(log: SearchedLog, done: LookupCallback): void {
   const lookup = tryLookup(() => segments.map((segment) => verifiedMaxTimestampMs(state, segment)))
   if ('failure' in lookup) {
     done(null, lookup.failure)
+    return
+  }
+
+  const rebuild = segments.find(({ pendingRebuild }) => pendingRebuild !== null)?.pendingRebuild
+  if (rebuild) {
+    retryAfter(rebuild, () => findMaxTimestamp(log, done), done)
     return
   }
 

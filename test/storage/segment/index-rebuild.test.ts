@@ -1,0 +1,152 @@
+/** Index rebuilds of segments that are too large to scan in one turn. Each asynchronous read takes a millisecond of the test's clock. */
+import { beforeEach, expect, it, vi } from 'vitest'
+import { limits } from '../../../src/runtime/limits.ts'
+import { rebuildIndexes, startIndexRebuild } from '../../../src/storage/segment/index-rebuild.ts'
+import { Segment } from '../../../src/storage/segment/segment.ts'
+import { segmentFileName } from '../../../src/storage/segment/segment-names.ts'
+import { lowerLimits } from '../../services/limits.ts'
+import { batchAt, Replica } from '../scrub/support.ts'
+
+const COUNT = 400
+const BATCHES = Array.from({ length: COUNT }, (_, offset) => batchAt(offset, 1, {}, 58))
+const SIZE = BATCHES[0].length
+const BATCHES_PER_CHUNK = 32
+const CONFIG = { indexIntervalBytes: 0, retentionMs: 1_000 }
+
+let indexed = vi.fn()
+beforeEach(() => {
+  lowerLimits(limits, {
+    readChunkBytes: BATCHES_PER_CHUNK * SIZE,
+    compactionChunkBytes: BATCHES_PER_CHUNK * SIZE,
+  })
+  indexed = vi.spyOn(Segment.prototype, 'indexBatch')
+  return () => indexed.mockRestore()
+})
+
+const pathOf = (role) => `/data/t-0/${segmentFileName(0, role)}`
+
+function sealed(): Replica {
+  const replica = new Replica(BATCHES, CONFIG)
+  replica.log.roll(replica.world.clock.nowMs)
+  replica.world.settle()
+  return replica
+}
+
+/** A restart forgets what the log has verified or cached. The extra batch keeps the first segment sealed. */
+function restartedWith(corrupt): Replica {
+  const replica = sealed()
+  replica.append(batchAt(COUNT, 1, { baseTimestamp: 1 }))
+  replica.restart('clean', () => corrupt(replica.world.disk))
+  return replica
+}
+
+function indexesOf({ log }: Replica) {
+  const { offsetIndex, timeIndex, maxTimestampMs, unindexedMaxTimestampMs } = log.state.segments.first
+  const entries = [offsetIndex, timeIndex].map((index) => index.entries.readEntries().toString('hex'))
+  return { entries, maxTimestampMs, unindexedMaxTimestampMs }
+}
+
+/** Runs `start` and then the rebuild to its end, and checks that no turn has indexed more than a chunk. */
+async function runInTurns(replica: Replica, start: () => unknown, eachTurn = (_turn: number) => {}) {
+  indexed.mockClear()
+  const result = start()
+  for (let turn = 0; turn < 80; turn++) {
+    expect(indexed.mock.calls.length).toBeLessThanOrEqual(2 * BATCHES_PER_CHUNK)
+    indexed.mockClear()
+    eachTurn(turn)
+    await replica.settled(new Promise((resolve) => replica.world.clock.schedule(1, resolve)))
+  }
+  expect(replica.log.state.segments.first.pendingRebuild).toBeNull()
+  return await result
+}
+
+const rebuild = (replica: Replica, eachTurn?) =>
+  runInTurns(replica, () => startIndexRebuild(replica.log.state, replica.log.state.segments.first), eachTurn)
+
+function expectSameAsSynchronous(replica: Replica): void {
+  const built = indexesOf(replica)
+  rebuildIndexes(replica.log.state, replica.log.state.segments.first)
+  expect(built).toEqual(indexesOf(replica))
+}
+
+it.each(['intact', 'known range', 'unknown corruption'])(
+  'builds what a synchronous scan builds: %s',
+  async (kind) => {
+    const replica = sealed()
+    if (kind !== 'intact') replica.flip(100 * SIZE - 2)
+    if (kind === 'known range') await replica.check()
+    replica.log.state.segments.first.resetIndexes()
+    expect(await rebuild(replica)).toBe(true)
+    expect(indexesOf(replica).maxTimestampMs).toBe(kind === 'unknown corruption' ? 1_098 : 1_399)
+    expectSameAsSynchronous(replica)
+  },
+)
+
+it('keeps the old indexes until it ends, and includes the appends in between', async () => {
+  const replica = new Replica(BATCHES, CONFIG)
+  const before = indexesOf(replica)
+  await rebuild(replica, (turn) => {
+    if (turn === 8) expect(indexesOf(replica)).toEqual(before)
+    if (turn >= 8 && turn < 58)
+      replica.world.append(replica.log, batchAt(COUNT + turn - 8), { origin: 'replica', leaderEpoch: 1 })
+  })
+  expect(indexesOf(replica).maxTimestampMs).toBe(1_449)
+  expectSameAsSynchronous(replica)
+})
+
+it('starts over after a truncation', async () => {
+  const replica = new Replica(BATCHES, CONFIG)
+  expect(await rebuild(replica, (turn) => turn === 5 && replica.log.truncateTo(100, () => {}))).toBe(true)
+  expect(indexesOf(replica).maxTimestampMs).toBe(1_099)
+  expectSameAsSynchronous(replica)
+})
+
+it.each(['close', 'retire'])('stops without a write when the log is told to %s', async (end) => {
+  const replica = sealed()
+  replica.log.state.segments.first.resetIndexes()
+  expect(await rebuild(replica, (turn) => turn === 5 && replica.log[end](() => {}))).toBe(false)
+  expect(replica.world.content(segmentFileName(0, 'index'))).toHaveLength(0)
+})
+
+it('a read waits for the rebuild of a corrupt offset index', async () => {
+  const replica = restartedWith((disk) => disk.corrupt(pathOf('index'), 198 * 8 + 4, Buffer.of(0, 0, 0, 7)))
+  const options = { sizeBytesMax: 1, upperBoundOffset: COUNT, atLeastOneBatch: true }
+  const read = () => new Promise((resolve) => replica.log.read(200, options, resolve))
+  expect(Buffer.concat((await runInTurns(replica, read)).buffers)).toEqual(BATCHES[200])
+  expect(replica.log.state.segments.first.wasRebuiltInBackground).toBe(true)
+})
+
+it.each([
+  ['a timestamp', 198, (log, done) => log.offsetForTimestamp(1_200, done), 200],
+  ['a timestamp above the wrong last entry', 398, (log, done) => log.offsetForTimestamp(1_399, done), 399],
+  ['the max timestamp', 398, (log, done) => log.offsetOfMaxTimestamp(done), 399],
+])('a lookup of %s waits for the rebuild', async (_name, entry, lookUp, offset) => {
+  const replica = restartedWith((disk) => disk.flipBit(pathOf('timeindex'), entry * 12 + 6, 2))
+  const found = await runInTurns(replica, () => new Promise((resolve) => lookUp(replica.log, resolve)))
+  expect([found?.offset, replica.log.state.segments.first.wasRebuiltInBackground]).toEqual([offset, true])
+})
+
+it.each([
+  ['a corrupt time index', (replica) => replica.world.disk.flipBit(pathOf('timeindex'), 100 * 12 + 6, 2)],
+  ['a corrupt last batch', (replica) => replica.flip(COUNT * SIZE - 2)],
+])('retention keeps a segment with %s for one round', async (_name, corrupt) => {
+  const replica = sealed()
+  corrupt(replica)
+  const applyRetention = () => replica.log.cleanup.applyRetention(replica.world.clock.nowMs + 10_000)
+  expect(await runInTurns(replica, applyRetention)).toBe(0)
+  expect(applyRetention()).toBe(COUNT * SIZE)
+})
+
+it('a repair indexes the batches that the corruption had hidden', async () => {
+  const replica = sealed()
+  const intact = indexesOf(replica)
+  replica.flip(100 * SIZE - 2)
+  await rebuild(replica)
+  await replica.check()
+  const round = replica.round([new Replica(BATCHES)])
+  indexed.mockClear()
+  await replica.settled(round.run())
+  expect(indexed.mock.calls.length).toBeLessThan(COUNT / 2)
+  await runInTurns(replica, () => {})
+  expect(indexesOf(replica)).toEqual(intact)
+})
