@@ -6,6 +6,7 @@
  */
 
 import type { Clock, Timer } from '../../runtime/clock.ts'
+import { limits } from '../../runtime/limits.ts'
 import type { Log as EventLog } from '../../runtime/log.ts'
 import type { LogManager } from '../directories/log-manager.ts'
 import { partitionDirName } from '../directories/partition-dir-names.ts'
@@ -200,9 +201,13 @@ export class CleanupScheduler {
   }
 
   async expireProducers(): Promise<void> {
-    await this.#forEachLog((log) => {
-      log.expireProducers(this.#clock.wallMs())
-    })
+    const slicer = new TimeSlicer(this.#clock)
+    for (const log of [...this.#manager.logs()])
+      for (let hasMore = true; hasMore; ) {
+        hasMore = log.expireProducers(this.#clock.wallMs()) === limits.producerExpiriesPerStepMax
+        const pause = slicer.maybeYield()
+        if (pause !== null) await pause
+      }
   }
 
   /** Compacts every log that is due, dirtiest first. Returns the number of logs compacted. */

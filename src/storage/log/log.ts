@@ -9,6 +9,7 @@ import { assert } from '../../common/assert.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { DiskError } from '../../runtime/disk.ts'
 import { RecentValues } from '../../runtime/history/recent-values.ts'
+import { limits } from '../../runtime/limits.ts'
 import { type CleanupOwner, LogCleanup } from '../cleanup/log-cleanup.ts'
 import { retentionInputOf } from '../cleanup/retention.ts'
 import type { RetentionInput } from '../cleanup/retention-plan.ts'
@@ -510,11 +511,11 @@ export class Log implements PartitionLog {
     return this.state.producers.hasOpenTransaction(producerId, producerEpoch)
   }
 
-  /** Expires idle producers and stale verifications. */
+  /** Expires stale verifications, and up to `producerExpiriesPerStepMax` idle producers. Returns the number of producers. */
   expireProducers(nowMs: number): number {
     const { producerIdExpirationMs } = this.state.config
     this.#verifications.expire(nowMs, producerIdExpirationMs)
-    return this.state.producers.expire(nowMs, producerIdExpirationMs)
+    return this.state.producers.expire(nowMs, producerIdExpirationMs, limits.producerExpiriesPerStepMax)
   }
 
   truncateTo(offset: number, done: (truncated: boolean) => void): void {

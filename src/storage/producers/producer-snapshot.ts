@@ -7,10 +7,9 @@
  * each producer.
  */
 
-import { writeInt64 } from '../../protocol/records/batch.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import { correctBitAfterCrc, differInOneBit } from '../checksums/bit-correction.ts'
-import { readTimestamp, writeTimestamp } from '../segment/time-index.ts'
+import { readTimestamp } from '../segment/time-index.ts'
 import { type ProducerEntry, RECENT_BATCHES_MAX, type RecentBatch } from './producer-entry.ts'
 
 const VERSION = 1
@@ -18,6 +17,7 @@ const CRC_START = 2
 const COUNT_START = 6
 const HEADER_BYTES = 10
 const ENTRY_BYTES = 46
+const INT64_MAX = 2n ** 63n - 1n
 
 /** The placeholder for a producer without batches. */
 const NO_BATCH: RecentBatch = { lastSequence: -1, lastOffset: -1, offsetDelta: 0, timestampMs: -1 }
@@ -28,15 +28,21 @@ export function encodeProducerSnapshot(
   batchesMax = RECENT_BATCHES_MAX,
 ): Buffer {
   const all = [...entries]
-  const count = all.reduce((sum, { batches }) => sum + Math.max(1, Math.min(batches.length, batchesMax)), 0)
-  const bytes = Buffer.alloc(HEADER_BYTES + count * ENTRY_BYTES)
+  let count = 0
+  for (const { batches } of all) count += Math.max(1, Math.min(batches.length, batchesMax))
+  const bytes = Buffer.alloc(startOf(count))
   bytes.writeInt16BE(VERSION, 0)
   bytes.writeInt32BE(count, COUNT_START)
 
+  // A log may have a million producers, and a view writes them several times faster than the methods of `Buffer`.
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   let row = 0
-  for (const entry of all)
-    for (const batch of entry.batches.length === 0 ? [NO_BATCH] : entry.batches.slice(-batchesMax))
-      writeEntry(bytes, startOf(row++), entry, batch)
+  for (const entry of all) {
+    const { batches } = entry
+    if (batches.length === 0) writeEntry(view, startOf(row++), entry, NO_BATCH)
+    for (let index = Math.max(0, batches.length - batchesMax); index < batches.length; index++)
+      writeEntry(view, startOf(row++), entry, batches[index] as RecentBatch)
+  }
   bytes.writeUInt32BE(crc32c(bytes, COUNT_START, bytes.length), CRC_START)
   return bytes
 }
@@ -45,16 +51,26 @@ function startOf(row: number): number {
   return HEADER_BYTES + row * ENTRY_BYTES
 }
 
-function writeEntry(bytes: Buffer, start: number, entry: ProducerEntry, batch: RecentBatch): void {
-  const isLast = batch === NO_BATCH || batch === entry.batches.at(-1)
-  bytes.writeBigInt64BE(entry.producerId, start)
-  bytes.writeInt16BE(entry.producerEpoch, start + 8)
-  bytes.writeInt32BE(batch.lastSequence, start + 10)
-  writeInt64(bytes, batch.lastOffset, start + 14)
-  bytes.writeInt32BE(batch.offsetDelta, start + 22)
-  writeTimestamp(bytes, isLast ? entry.lastTimestampMs : batch.timestampMs, start + 26)
-  bytes.writeInt32BE(entry.coordinatorEpoch, start + 34)
-  writeInt64(bytes, entry.transactionStartOffset, start + 38)
+function writeEntry(view: DataView, start: number, entry: ProducerEntry, batch: RecentBatch): void {
+  const isLast = batch === NO_BATCH || batch === entry.batches[entry.batches.length - 1]
+  view.setBigInt64(start, entry.producerId)
+  view.setInt16(start + 8, entry.producerEpoch)
+  view.setInt32(start + 10, batch.lastSequence)
+  setInt64(view, start + 14, batch.lastOffset)
+  view.setInt32(start + 22, batch.offsetDelta)
+  setInt64(view, start + 26, isLast ? entry.lastTimestampMs : batch.timestampMs)
+  view.setInt32(start + 34, entry.coordinatorEpoch)
+  setInt64(view, start + 38, entry.transactionStartOffset)
+}
+
+/** Clamps, because the largest int64 timestamp rounds up to 2^63 as a number. */
+function setInt64(view: DataView, start: number, value: number): void {
+  if (value >= 2 ** 63) view.setBigInt64(start, INT64_MAX)
+  else {
+    const high = Math.floor(value / 2 ** 32)
+    view.setInt32(start, high)
+    view.setUint32(start + 4, value - high * 2 ** 32)
+  }
 }
 
 function readEntry(bytes: Buffer, start: number): ProducerEntry {

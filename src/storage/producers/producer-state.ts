@@ -298,13 +298,13 @@ export class ProducerState {
     }
   }
 
-  /** Removes producers that have been idle for `expirationMs` and have no open transaction. */
-  expire(nowMs: number, expirationMs: number): number {
+  /** Removes up to `countMax` producers that have been idle for `expirationMs` and have no open transaction. */
+  expire(nowMs: number, expirationMs: number, countMax: number): number {
     let expired = 0
     for (const entry of this.#entries.values()) {
       if (entry.transactionStartOffset >= 0 || nowMs - entry.lastTimestampMs < expirationMs) continue
       this.#entries.delete(entry.producerId)
-      expired++
+      if (++expired === countMax) break
     }
     return expired
   }
@@ -350,15 +350,16 @@ export class ProducerState {
   }
 
   /** The entries as they were before `changes` (oldest first). */
-  *entriesBefore(changes: readonly ProducerChange[]): IterableIterator<ProducerEntry> {
-    const before = new Map<bigint, ProducerEntry | undefined>()
-    for (const change of changes) {
-      if (!before.has(change.producerId)) before.set(change.producerId, change.before)
-    }
+  entriesBefore(changes: readonly ProducerChange[]): ProducerEntry[] {
+    // By entry, because hashing every producer id would take longer than encoding the snapshot.
+    const before = new Map<ProducerEntry | undefined, ProducerEntry | undefined>()
+    for (const change of changes.toReversed()) before.set(this.#entries.get(change.producerId), change.before)
+    const entries: ProducerEntry[] = []
     for (const entry of this.#entries.values()) {
-      const past = before.has(entry.producerId) ? before.get(entry.producerId) : entry
-      if (past !== undefined) yield past
+      const past = before.has(entry) ? before.get(entry) : entry
+      if (past !== undefined) entries.push(past)
     }
+    return entries
   }
 
   clear(): void {

@@ -1,7 +1,9 @@
 /** Scheduled retention, compaction and producer expiration across all logs of a broker. */
 import { describe, expect, it, vi } from 'vitest'
+import { limits } from '../../../src/runtime/limits.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
 import { CleanupScheduler } from '../../../src/storage/cleanup/cleanup-scheduler.ts'
+import { lowerLimits } from '../../services/limits.ts'
 import { testBatch } from '../support/batches.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
 
@@ -76,4 +78,16 @@ describe('the cleanup scheduler', () => {
     expect(cleaned).toHaveBeenCalledTimes(12)
     maintenance.stop()
   })
+})
+
+it('expires the producers of one log in steps', async () => {
+  lowerLimits(limits, { producerExpiriesPerStepMax: 4 })
+  const world = await ManagedWorld.started({ producerIdExpirationMs: 1_000 })
+  const log = world.create()
+  for (let id = 0n; id < 10n; id++)
+    world.append(testBatch({ producerId: id, producerEpoch: 0, baseSequence: 0 }))
+  world.clock.advance(2_000)
+  const steps = vi.spyOn(log, 'expireProducers')
+  await new CleanupScheduler(world.manager, world.clock, silentLog, {}).expireProducers()
+  expect(steps.mock.results.map(({ value }) => value)).toEqual([4, 4, 2])
 })
