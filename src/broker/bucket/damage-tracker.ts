@@ -2,6 +2,7 @@
 
 import { messageOf } from '../../common/errors.ts'
 import { bucketEntry } from '../../coordination/object-store/bucket-state.ts'
+import { forEachInSlices, runInSlices } from '../../runtime/scheduling/slices.ts'
 import { checkObject, UnreadableObject } from '../../storage/object-store/blocks.ts'
 import { publishEntries } from '../object-store/bucket-commits.ts'
 import { type DamageReport, type Fault, faultText, reportDamage } from './damage-report.ts'
@@ -29,6 +30,16 @@ interface Finding {
 /** The prefix of the backup or the owner that the object belongs to. */
 export function prefixOf(key: string): string {
   return /^(tiered|backups\/[^/]+)\/[^/]+\//.exec(key)?.[0] ?? ''
+}
+
+function* groupByPrefix(keys: Iterable<string>): Generator<void, Map<string, Set<string>>> {
+  const groups = new Map<string, Set<string>>()
+  for (const key of keys) {
+    const prefix = prefixOf(key)
+    groups.set(prefix, (groups.get(prefix) ?? new Set<string>()).add(key))
+    yield
+  }
+  return groups
 }
 
 /** An object that lacks whole blocks at its end passes the check of each block. */
@@ -61,15 +72,18 @@ export class DamageTracker {
   /** Lists the bucket, and returns the references that it has looked for. */
   async findMissing(): Promise<References> {
     const { objects } = this.#env.backups.store
+    const { clock } = this.#env.services.world
     // Before the listing, which then shows every object that has not been deleted.
     const references = await this.#finder.find()
-    for (const [prefix, keys] of Map.groupBy(references.byKey.keys(), prefixOf)) {
-      const listed = new Set(await objects.list(prefix))
-      await this.#pace(1 + Math.floor(listed.size / KEYS_PER_PAGE), 0)
-      for (const key of keys)
-        if (!listed.has(key)) this.note(key, 'missing')
-        else if (this.#findings.get(key)?.fault === 'missing')
-          await this.check(key, references.byKey.get(key) as Reference)
+    for (const [prefix, unlisted] of await runInSlices(clock, groupByPrefix(references.byKey.keys()))) {
+      const listed = await objects.list(prefix)
+      await this.#pace(1 + Math.floor(listed.length / KEYS_PER_PAGE), 0)
+      const returned: string[] = []
+      await forEachInSlices(clock, listed, (key) => {
+        if (unlisted.delete(key) && this.#findings.get(key)?.fault === 'missing') returned.push(key)
+      })
+      await forEachInSlices(clock, unlisted, (key) => this.note(key, 'missing'))
+      for (const key of returned) await this.check(key, references.byKey.get(key) as Reference)
     }
     return references
   }

@@ -8,6 +8,7 @@
 import { messageOf } from '../../common/errors.ts'
 import { backupLeaderOf } from '../../coordination/backup/backup-state.ts'
 import { bucketEntry, type Verification } from '../../coordination/object-store/bucket-state.ts'
+import { forEachInSlices, runInSlices, sortStrings } from '../../runtime/scheduling/slices.ts'
 import { Pacer, pause } from '../../runtime/scheduling/waiting.ts'
 import type { ObjectFault } from '../../storage/object-store/blocks.ts'
 import { publishEntries } from '../object-store/bucket-commits.ts'
@@ -108,16 +109,25 @@ export class Verifier {
     }
 
     const references = await tracker.findMissing()
-    this.#queueNew(references)
+    await this.#queueNew(references)
     await tracker.publish()
     await tracker.repairAll(references, timeBox())
     if (references.byKey.size > 0) await this.#read(tracker, references, timeBox())
     this.#problem = null
   }
 
-  #queueNew({ byKey }: References): void {
-    const added = [...byKey.keys()].filter((key) => this.#previous?.has(key) === false)
-    this.#unread = [...this.#unread.filter((key) => byKey.has(key)), ...added]
+  /** A bucket may have millions of objects. */
+  async #filterKeys(keys: Iterable<string>, isKept: (key: string) => boolean): Promise<string[]> {
+    const kept: string[] = []
+    await forEachInSlices(this.#env.services.world.clock, keys, (key) => {
+      if (isKept(key)) kept.push(key)
+    })
+    return kept
+  }
+
+  async #queueNew({ byKey }: References): Promise<void> {
+    const added = await this.#filterKeys(byKey.keys(), (key) => this.#previous?.has(key) === false)
+    this.#unread = (await this.#filterKeys(this.#unread, (key) => byKey.has(key))).concat(added)
     this.#previous = byKey
   }
 
@@ -126,11 +136,8 @@ export class Verifier {
     const passMs = services.settings.number('object.store.verify.interval.ms')
     if (passMs < 0) return
     let { cursor, startedMs, verifiedMs } = this.#duePass(passMs)
-    const keys = [...byKey.keys()]
-    const ahead = keys
-      .filter((key) => cursor !== null && key > cursor)
-      .sort()
-      .reverse()
+    const keys = await this.#filterKeys(byKey.keys(), (key) => cursor !== null && key > cursor)
+    const ahead = (await runInSlices(services.world.clock, sortStrings(keys))).reverse()
     if (cursor === '') this.#readInPass.clear()
     const added = this.#unread
     const check = async (key: string | undefined): Promise<void> => {

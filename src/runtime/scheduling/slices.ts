@@ -13,3 +13,35 @@ export async function runInSlices<Result>(clock: Clock, work: Generator<void, Re
     sliceStartMs = clock.monotonicMs()
   }
 }
+
+export function forEachInSlices<Item>(
+  clock: Clock,
+  items: Iterable<Item>,
+  visit: (item: Item) => void,
+): Promise<void> {
+  function* visitAll(): Generator<void, void> {
+    for (const item of items) {
+      visit(item)
+      yield
+    }
+  }
+  return runInSlices(clock, visitAll())
+}
+
+/** A merge sort in short steps, in the default order of `Array.prototype.sort`. */
+export function* sortStrings(strings: readonly string[]): Generator<void, string[]> {
+  if (strings.length <= limits.stringsSortedPerStepMax) return strings.toSorted()
+  const middle = strings.length >>> 1
+  const left = yield* sortStrings(strings.slice(0, middle))
+  const right = yield* sortStrings(strings.slice(middle))
+
+  const merged: string[] = []
+  let leftIndex = 0
+  let rightIndex = 0
+  while (leftIndex < left.length && rightIndex < right.length) {
+    const isLeftFirst = (left[leftIndex] as string) <= (right[rightIndex] as string)
+    const count = merged.push((isLeftFirst ? left[leftIndex++] : right[rightIndex++]) as string)
+    if (count % limits.stringsSortedPerStepMax === 0) yield
+  }
+  return merged.concat(left.slice(leftIndex), right.slice(rightIndex))
+}

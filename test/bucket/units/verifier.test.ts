@@ -173,3 +173,18 @@ it('reads the rest of a pass that another leader began after its own', async () 
   bucket.broker.fenced = false
   expect(await readsIn(250)).toBe('bc')
 })
+
+it('lets other work run while it goes through the objects', async () => {
+  for (let index = 0; index < 50; index++) bucket.addPack(`p${index}`)
+  // Each look at the clock takes a millisecond, so a slice ends after five objects.
+  let spentMs = 0
+  const { monotonicMs, schedule } = bucket.clock
+  bucket.clock.monotonicMs = () => monotonicMs() + spentMs++
+  let yieldCount = 0
+  bucket.clock.schedule = (delayMs, callback) => {
+    if (delayMs === 0) yieldCount++
+    return schedule(delayMs, callback)
+  }
+  expect(await start()).toHaveLength(53)
+  expect(yieldCount).toBeGreaterThanOrEqual(4 * 10)
+})
