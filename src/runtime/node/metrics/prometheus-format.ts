@@ -4,8 +4,10 @@ import type { MetricFamily } from '../../metrics/metrics.ts'
 import { kafkaProcessMetrics } from './kafka-process-metrics.ts'
 import { collectDefaultMetrics, type Metric, Registry } from './prom-client.ts'
 
-/** Samples that are formatted in one turn of the event loop, at about 2 µs each. A metric is never split. */
+/** Samples that are formatted in one turn of the event loop, at about 2 µs each. */
 const SAMPLES_PER_TURN = 2_000
+/** Only the first part of a large metric keeps these lines. */
+const HELP_AND_TYPE = /^# HELP .*\n# TYPE .*\n/
 /** These duplicate `nodejs_active_resources`, or are gauges with a counter's suffix, which `promtool` rejects. */
 const OMITTED = /^nodejs_active_(handles|requests|resources_total)/
 
@@ -38,15 +40,19 @@ export function prometheusFormat(): (families: readonly MetricFamily[]) => Promi
     const registry = new Registry()
     const chunks: Buffer[] = []
     let samplesInTurn = 0
-    for (const family of [...families, ...readKafkaMetrics()]) {
-      samplesInTurn += family.samples.length
-      if (samplesInTurn > SAMPLES_PER_TURN) {
-        await nextTurn()
-        samplesInTurn = family.samples.length
+    for (const family of [...families, ...readKafkaMetrics()])
+      for (let start = 0; start === 0 || start < family.samples.length; start += SAMPLES_PER_TURN) {
+        const samples = family.samples.slice(start, start + SAMPLES_PER_TURN)
+        samplesInTurn += samples.length
+        if (samplesInTurn > SAMPLES_PER_TURN) {
+          await nextTurn()
+          samplesInTurn = samples.length
+        }
+        registry.clear()
+        registry.registerMetric(asMetric({ ...family, samples }))
+        const text = await registry.getSingleMetricAsString(family.name)
+        chunks.push(Buffer.from(`${start === 0 ? text : text.replace(HELP_AND_TYPE, '')}\n`))
       }
-      registry.registerMetric(asMetric(family))
-      chunks.push(Buffer.from(`${await registry.getSingleMetricAsString(family.name)}\n`))
-    }
     return Buffer.concat([...chunks, Buffer.from(await ofProcess.metrics())])
   }
 }
