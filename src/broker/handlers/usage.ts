@@ -7,7 +7,7 @@ import { type UsageRequest, type UsageResponse, usage, usageAction } from '../..
 import { limits } from '../../runtime/limits.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { Permissions } from '../security/authorizer.ts'
-import { appendPages, sumUsage, UsageError } from '../usage/usage-log.ts'
+import { appendPages, type ReportCaller, sumUsage, UsageError } from '../usage/usage-log.ts'
 import { dependsOn, needsNamedRight } from './common/access.ts'
 import { type AccessTo, replyAsync, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
@@ -39,7 +39,7 @@ function visibilityFor(permissions: Permissions): (topic: string) => boolean {
 async function execute(
   request: UsageRequest,
   broker: BrokerServices,
-  permissions: Permissions,
+  caller: ReportCaller,
 ): Promise<Partial<UsageResponse>> {
   const { action, pages } = request
   const { clock } = broker.world
@@ -47,7 +47,7 @@ async function execute(
     return { errorCode: (await broker.usage.flush()) ? errorCode.NONE : errorCode.LEADER_NOT_AVAILABLE }
   if (action === usageAction.describe) {
     if (!broker.quorum.image.topicIds.has(USAGE_TOPIC)) return {}
-    const totals = await sumUsage(ledPartition(broker), clock, request, visibilityFor(permissions))
+    const totals = await sumUsage(ledPartition(broker), clock, request, caller)
     return { rows: [...totals.rowsByTopic()].flat() }
   }
   if (action === usageAction.write && pages.length <= limits.usagePagesPerWriteMax && pages.every(isPage))
@@ -60,8 +60,9 @@ const access: AccessTo<typeof usage> = dependsOn(({ action }) =>
 )
 
 export const usageHandler = serve(usage, access, (request, call, permissions) => {
-  const { broker } = call
-  const outcome = execute(request, broker, permissions).catch((error: unknown) => {
+  const { broker, connection } = call
+  const caller = { isVisible: visibilityFor(permissions), isWaiting: () => connection.canRespond }
+  const outcome = execute(request, broker, caller).catch((error: unknown) => {
     if (error instanceof UsageError) return usageError(request, error.code, error.message)
     throw error
   })

@@ -68,14 +68,23 @@ function* pagesIn(batches: Buffer): Generator<StoredPage> {
   }
 }
 
+/** The client that has requested a report. */
+export interface ReportCaller {
+  readonly isVisible: (topic: string) => boolean
+  /** False once the caller's connection has closed. */
+  readonly isWaiting: () => boolean
+}
+
 /** Visits the committed pages from `startOffset`, and lets other work run between chunks. */
 async function scan(
   { log }: Partition,
   clock: Clock,
+  { isWaiting }: ReportCaller,
   startOffset: number,
   visit: (page: StoredPage) => void,
 ): Promise<void> {
   for (let offset = startOffset; offset < log.highWatermark; ) {
+    if (!isWaiting()) throw new UsageError(errorCode.REQUEST_TIMED_OUT, 'The client has disconnected')
     const options = {
       sizeBytesMax: limits.usageReadBytes,
       upperBoundOffset: log.highWatermark,
@@ -114,14 +123,14 @@ export async function sumUsage(
   partition: Partition,
   clock: Clock,
   { fromMs, toMs }: { readonly fromMs: number; readonly toMs: number },
-  isVisible: (topic: string) => boolean,
+  caller: ReportCaller,
 ): Promise<UsageTotals> {
   const { log, leaderEpoch } = partition
   const startOffset = await firstOffsetSince(log, Math.max(0, fromMs))
   const newestOffsets = new Map<string, number>()
-  await scan(partition, clock, startOffset, ({ id, offset }) => newestOffsets.set(id, offset))
+  await scan(partition, clock, caller, startOffset, ({ id, offset }) => newestOffsets.set(id, offset))
   const totals = new UsageTotals()
-  await scan(partition, clock, startOffset, ({ id, offset, value }) => {
+  await scan(partition, clock, caller, startOffset, ({ id, offset, value }) => {
     if (offset < (newestOffsets.get(id) ?? Number.POSITIVE_INFINITY)) return
     newestOffsets.delete(id)
     const page = decodePage(value)
@@ -131,7 +140,7 @@ export async function sumUsage(
         `The usage record at offset ${offset} has an unknown format`,
       )
     if (page.hourMs < fromMs || page.hourMs >= toMs) return
-    for (const row of page.rows) if (isVisible(row.topic)) totals.add(row)
+    for (const row of page.rows) if (caller.isVisible(row.topic)) totals.add(row)
     if (totals.rowCount > limits.usageReportRowsMax)
       throw new UsageError(
         errorCode.INVALID_REQUEST,

@@ -1,10 +1,13 @@
 /** Metering in a simulated cluster, against workloads whose bytes are known. */
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { Admin } from '../../../src/client/admin/admin.ts'
 import { startSimulation } from '../../../src/embedded/start-simulation.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
+import { limits } from '../../../src/runtime/limits.ts'
+import { Log } from '../../../src/storage/log/log.ts'
 import { sluiceIn } from '../../cli/simulated-terminal.ts'
+import { lowerLimits } from '../../services/limits.ts'
 
 const HOUR_MS = 3_600_000
 const ALWAYS = { from: new Date(0), to: new Date('2200-01-01') }
@@ -125,4 +128,24 @@ it('refuses a period that is not two dates in order', async () => {
   await using world = await startSimulation()
   for (const period of [{}, { from: 0, to: 1 }, { from: ALWAYS.to, to: ALWAYS.from }])
     await expect(report(world, period)).rejects.toMatchObject({ code: 'INVALID_OPTION' })
+})
+
+it('stops reading for a report when its client has disconnected', async () => {
+  await using world = await startSimulation({ topics, configs: METERED })
+  for (let round = 0; round < 30; round++) {
+    await send(world, 0)
+    await world.advance('3s')
+  }
+  lowerLimits(limits, { usageReadBytes: 1 })
+  const client = world.client()
+  const { read } = Log.prototype
+  let readCount = 0
+  vi.spyOn(Log.prototype, 'read').mockImplementation(function (offset, options, done) {
+    if (options.sizeBytesMax !== 1) return read.call(this, offset, options, done)
+    if (++readCount === 3) void client.close()
+    this.state.environment.clock.schedule(100, () => read.call(this, offset, options, done))
+  })
+  await expect(world.settled(new Admin(client).describeUsage(ALWAYS))).rejects.toThrow()
+  await world.advance('10s')
+  expect(readCount).toBe(3)
 })
