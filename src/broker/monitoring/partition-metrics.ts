@@ -8,6 +8,8 @@
 import type { MetadataImage, PartitionImage } from '../../coordination/metadata/image/image.ts'
 import { type Disk, DiskError } from '../../runtime/disk.ts'
 import type { Labels, MetricDefinition, Scrape } from '../../runtime/metrics/metrics.ts'
+import type { LogDirectory } from '../../storage/directories/log-directory.ts'
+import { catchDiskError } from '../../storage/disk-errors.ts'
 import { formatAddress } from '../config/endpoints.ts'
 import type { Partition } from '../partitions/partition.ts'
 
@@ -46,6 +48,10 @@ const DIRECTORY_USABLE = gauge(
   'sluice_log_directory_usable_bytes',
   'Free bytes of the volume, by position in log.dirs.',
 )
+const DIRECTORY_STRAYS = gauge(
+  'sluice_log_directory_stray_logs',
+  'Stray directories, which only the operator deletes, by position in log.dirs.',
+)
 
 function addAssignment(
   scrape: Scrape,
@@ -76,6 +82,20 @@ export function collectDirectories(scrape: Scrape, disk: Disk, paths: readonly s
     if (space === null) continue
     scrape.add(DIRECTORY_TOTAL, { index: String(index) }, space.totalBytes)
     scrape.add(DIRECTORY_USABLE, { index: String(index) }, space.usableBytes)
+  }
+}
+
+/** Lists each directory, because the operator deletes strays while the node runs. */
+export function collectStrays(scrape: Scrape, disk: Disk, directories: readonly LogDirectory[]): void {
+  for (const [index, { path, isOffline, environment }] of directories.entries()) {
+    // A listing on a stalled disk would block the event loop.
+    if (isOffline || environment.volume.isStalled) continue
+    catchDiskError(() => {
+      const strays = disk
+        .list(path)
+        .filter(({ name, kind }) => kind === 'directory' && name.endsWith('-stray'))
+      scrape.add(DIRECTORY_STRAYS, { index: String(index) }, strays.length)
+    })
   }
 }
 

@@ -15,6 +15,7 @@ import {
   collectBrokers,
   collectDirectories,
   collectReplicas,
+  collectStrays,
   collectTopics,
 } from '../../monitoring/partition-metrics.ts'
 import { collectShareLag } from '../../monitoring/share-lag.ts'
@@ -27,6 +28,7 @@ async function collect(scrape: Scrape, services: BrokerServices, quorum: Cluster
   const { nodeId } = config
   const { image, isActive } = quorum
   collectDirectories(scrape, world.disk, config.logDirectories)
+  collectStrays(scrape, world.disk, services.logs.directories)
   if (isActive) collectBrokers(scrape, image)
   collectLeaderWaits(scrape, partitions.leaderWaits)
   // Until the node has applied its metadata, a dynamic config that hides the names would not be in effect.
