@@ -10,6 +10,7 @@ import { catchDiskError, isTransient } from '../disk-errors.ts'
 import { type LogState, pathIn } from '../log/log-state.ts'
 import { writeInPlace } from '../log/metadata-files.ts'
 import { raiseSyncedOffset, syncedBelow } from '../recovery/synced-offset.ts'
+import { startIndexRebuild } from '../segment/index-rebuild.ts'
 import type { Segment } from '../segment/segment.ts'
 import { segmentFileName } from '../segment/segment-names.ts'
 import type { CorruptRange, SegmentFindings } from './corrupt-range.ts'
@@ -101,17 +102,32 @@ export class LogIntegrity {
   }
 
   /** Reports the ranges that recovery found, and checks the segments that were corrupt before the restart. */
-  onOpened({ text, baseOffsets }: CorruptionHint): void {
+  onOpened({ text, baseOffsets, reindexOffsets }: CorruptionHint): void {
     this.#hint = text
     const suspects = this.#log.state.segments.all.filter(({ baseOffset }) => baseOffsets.includes(baseOffset))
+    const unindexed = suspects.filter(({ baseOffset }) => reindexOffsets.includes(baseOffset))
+    for (const segment of unindexed) this.reindex(segment)
+
     for (const segment of suspects) {
       // The last process may have ended between a repair's write and its sync, and the check would see only the cache.
       segment.log.sync((error) => {
         if (error !== null && !isTransient(error)) this.#diskFailed(error)
       })
-      this.suspect(segment)
+      this.suspect(segment, () => {
+        // A rebuild that ends before the check stops at the first range that the check finds.
+        if (unindexed.includes(segment) && segment.findings.ranges.length > 0) this.reindex(segment)
+      })
     }
     this.#report(this.corruptRanges)
+  }
+
+  /** Rebuilds the indexes after a repair. The hint names the segment until that ends, so that a restart begins the rebuild again. */
+  reindex(segment: Segment): void {
+    const { state, isOffline, isClosing } = this.#log
+    if (isOffline || isClosing || segment.isRetired) return
+    void startIndexRebuild(state, segment)?.then((isComplete) => {
+      if (isComplete) this.saveHint()
+    })
   }
 
   /** Checks the segment at full speed. `done` runs afterwards, whatever the result. */

@@ -26,7 +26,6 @@ import { readTransactionMarker } from '../producers/transaction-marker.ts'
 import { readBatchInfo } from '../segment/batch-info.ts'
 import { wholeBatch } from '../segment/batch-records.ts'
 import { MISSING_BATCHES } from '../segment/first-segment-mark.ts'
-import { startIndexRebuild } from '../segment/index-rebuild.ts'
 import { PooledFile } from '../segment/open-files.ts'
 import type { Segment } from '../segment/segment.ts'
 import { CorruptBatchError, scanSegmentAsync, TimeSlicer } from '../segment/segment-scan-async.ts'
@@ -155,7 +154,7 @@ export class RangeReplacement {
     }
     this.#addMissingEpochs(originals)
     if (segment.unindexedMaxTimestampMs >= 0 || !originals.every((batch) => this.#isInTimeIndex(batch)))
-      void startIndexRebuild(this.#log.state, segment)
+      this.#log.integrity.reindex(segment)
     this.#log.integrity.saveHint()
     return true
   }

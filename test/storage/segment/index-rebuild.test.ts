@@ -150,3 +150,32 @@ it('a repair indexes the batches that the corruption had hidden', async () => {
   await runInTurns(replica, () => {})
   expect(indexesOf(replica)).toEqual(intact)
 })
+
+/** Repairs batch 99, which the indexes lack, and restarts before their rebuild has ended. */
+async function restartedAfterRepair(batches: Buffer[], how, isRangeKnown: boolean): Promise<Replica> {
+  const replica = new Replica(batches, CONFIG)
+  replica.log.roll(replica.world.clock.nowMs)
+  replica.append(batchAt(COUNT))
+  replica.flip(100 * SIZE - 2)
+  if (isRangeKnown) await replica.check()
+  await rebuild(replica)
+  await replica.repair([new Replica(batches)])
+  expect(replica.log.state.segments.first.pendingRebuild).not.toBeNull()
+  replica.restart(how)
+  replica.log.setHighWatermark(replica.log.logEndOffset)
+  return replica
+}
+
+it.each(['clean', 'checkpointed'])('a lookup finds repaired records after a %s restart', async (how) => {
+  const replica = await restartedAfterRepair(BATCHES, how, false)
+  const lookUp = () => new Promise((resolve) => replica.log.offsetForTimestamp(1_200, resolve))
+  expect((await runInTurns(replica, lookUp))?.offset).toBe(200)
+  expect(replica.world.files()).not.toContain('corrupt-segments')
+})
+
+it('retention keeps a repaired batch with the newest timestamp after a restart', async () => {
+  const batches = BATCHES.with(99, batchAt(99, 1, { baseTimestamp: 50_000 }, 58))
+  const replica = await restartedAfterRepair(batches, 'clean', true)
+  const applyRetention = () => replica.log.cleanup.applyRetention(50_500)
+  expect([await runInTurns(replica, applyRetention), applyRetention()]).toEqual([0, 0])
+})
