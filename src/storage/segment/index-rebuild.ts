@@ -54,7 +54,7 @@ export function rebuildIndexes(state: LogState, segment: Segment, draft?: Draft)
 
 /**
  * Like `rebuildIndexes`, without blocking the event loop. Returns null if the segment is small, and its indexes are rebuilt already.
- * The promise resolves with false if the segment was deleted or closed meanwhile.
+ * The promise resolves with false if the segment was deleted or closed meanwhile, or its indexes could not be replaced.
  */
 export function startIndexRebuild(state: LogState, segment: Segment): Promise<boolean> | null {
   if (segment.pendingRebuild !== null) return segment.pendingRebuild
@@ -85,9 +85,11 @@ async function rebuildInBackground(
     if (!isValid()) continue
 
     segment.pendingRebuild = null
-    rebuildIndexes(state, segment, draft)
-    segment.wasRebuiltInBackground = true
-    return true
+    // After a disk error, the old indexes may still be in place, and must be verified again.
+    const isRebuilt = rebuildIndexes(state, segment, draft) || segment.unindexedMaxTimestampMs >= 0
+    segment.wasRebuiltInBackground = isRebuilt
+    segment.isTimeIndexVerified = isRebuilt
+    return isRebuilt
   }
   return false
 }

@@ -1,5 +1,6 @@
 /** Index rebuilds of segments that are too large to scan in one turn. Each asynchronous read takes a millisecond of the test's clock. */
 import { beforeEach, expect, it, vi } from 'vitest'
+import { DiskError } from '../../../src/runtime/disk.ts'
 import { limits } from '../../../src/runtime/limits.ts'
 import { rebuildIndexes, startIndexRebuild } from '../../../src/storage/segment/index-rebuild.ts'
 import { Segment } from '../../../src/storage/segment/segment.ts'
@@ -178,4 +179,16 @@ it('retention keeps a repaired batch with the newest timestamp after a restart',
   const replica = await restartedAfterRepair(batches, 'clean', true)
   const applyRetention = () => replica.log.cleanup.applyRetention(50_500)
   expect([await runInTurns(replica, applyRetention), applyRetention()]).toEqual([0, 0])
+})
+
+it('retention does not trust an index whose rebuild has failed', async () => {
+  const replica = restartedWith((disk) => disk.flipBit(pathOf('timeindex'), 398 * 12 + 6, 2))
+  const { first } = replica.log.state.segments
+  replica.log.setHighWatermark(replica.log.logEndOffset)
+  vi.spyOn(first, 'resetIndexes').mockImplementationOnce(() => {
+    throw new DiskError('EMFILE', pathOf('index'), 'too many open files')
+  })
+  const applyRetention = () => replica.log.cleanup.applyRetention(2_000)
+  for (let round = 0; round < 3; round++) expect(await runInTurns(replica, applyRetention)).toBe(0)
+  expect(first.maxTimestampMs).toBe(1_399)
 })
