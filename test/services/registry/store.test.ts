@@ -127,6 +127,7 @@ it('writes configs, modes and deletions in the format of Confluent, whose keys c
     '{"keytype":"MODE","subject":"a","magic":0} null',
     '{"keytype":"MAX_ID","context":".","magic":0} {"id":1}',
     '{"keytype":"SCHEMA","subject":"a","version":1,"magic":1} null',
+    '{"keytype":"DELETE_SUBJECT","subject":"a","magic":0} null',
     '{"keytype":"CONFIG","magic":0} null',
   ])
 })

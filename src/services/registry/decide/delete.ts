@@ -26,10 +26,15 @@ function checkUnreferenced(
 
 function removalRecords(
   { state }: RegistryView,
-  { context }: Subject,
+  { context, qualified }: Subject,
   doomed: readonly SchemaVersion[],
 ): StateRecord[] {
-  return [records.maxId(context, state.maxId(context)), ...doomed.map(records.schemaTombstone)]
+  const isLast = doomed.length === state.versionsOf(qualified, true).length
+  return [
+    records.maxId(context, state.maxId(context)),
+    ...doomed.map(records.schemaTombstone),
+    ...(isLast ? [records.deleteSubject(qualified, null)] : []),
+  ]
 }
 
 /** A subject's settings go with its last live version. IMPORT stays, because an import also deletes versions. */

@@ -64,9 +64,9 @@ export const records = {
   },
   schemaTombstone: ({ subject, version }: SchemaVersion) =>
     record({ keytype: 'SCHEMA', subject, version, magic: 1 }, null),
-  /** Soft-deletes the versions up to `version`. */
-  deleteSubject: (subject: string, version: number) =>
-    record({ keytype: 'DELETE_SUBJECT', subject, magic: 0 }, { subject, version }),
+  /** Soft-deletes the versions up to `version`. Null makes a tombstone. */
+  deleteSubject: (subject: string, version: number | null) =>
+    record({ keytype: 'DELETE_SUBJECT', subject, magic: 0 }, version === null ? null : { subject, version }),
   config: (scope: Scope, value: ConfigValue | null) =>
     record(
       { keytype: 'CONFIG', subject: scope ?? undefined, magic: 0 },
