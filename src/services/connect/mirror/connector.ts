@@ -74,6 +74,8 @@ async function createStateTopics({ flow, target }: Link, { log }: ConnectorConte
     'retention.ms': -1,
     'retention.bytes': flow.config['offset.map.retention.bytes'],
     'segment.bytes': PAGE_SEGMENT_BYTES,
+    // Only the size limits this topic, so weekly segments would pile up.
+    'segment.ms': Number.MAX_SAFE_INTEGER,
   }
   await createIfMissing(target.admin, {
     name: pageTopic,
