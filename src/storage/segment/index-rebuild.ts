@@ -7,6 +7,7 @@
 
 import { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
+import { isTransient } from '../disk-errors.ts'
 import type { LogState } from '../log/log-state.ts'
 import { type BatchInfo, nextOffsetOf } from './batch-info.ts'
 import { Segment } from './segment.ts'
@@ -19,6 +20,8 @@ interface Draft {
   endPosition: number
   /** The batch at `endPosition` is corrupt or unreadable. */
   endsAtFault: boolean
+  /** The fault may pass, as a lack of descriptors does. */
+  isInterrupted: boolean
 }
 
 /**
@@ -86,7 +89,8 @@ async function rebuildInBackground(
 
     segment.pendingRebuild = null
     // After a disk error, the old indexes may still be in place, and must be verified again.
-    const isRebuilt = rebuildIndexes(state, segment, draft) || segment.unindexedMaxTimestampMs >= 0
+    const isRebuilt =
+      !draft.isInterrupted && (rebuildIndexes(state, segment, draft) || segment.unindexedMaxTimestampMs >= 0)
     segment.wasRebuiltInBackground = isRebuilt
     segment.isTimeIndexVerified = isRebuilt
     return isRebuilt
@@ -99,7 +103,7 @@ async function scanIntoDraft(state: LogState, segment: Segment, isValid: () => b
   const { clock, files } = state.environment
   const slicer = new TimeSlicer(clock)
   const indexes = Segment.indexDraft(files, state.dir, segment.baseOffset)
-  const draft: Draft = { indexes, endPosition: 0, endsAtFault: false }
+  const draft: Draft = { indexes, endPosition: 0, endsAtFault: false, isInterrupted: false }
   const visit = (info: BatchInfo): boolean => {
     if (!segment.fitsOffset(nextOffsetOf(info) - 1)) return false
     indexes.indexBatch(info, draft.endPosition, state.config.indexIntervalBytes)
@@ -111,6 +115,7 @@ async function scanIntoDraft(state: LogState, segment: Segment, isValid: () => b
       if (isValid()) await scanSegmentAsync(state, segment, slicer, visit, draft.endPosition, endPosition)
     } catch (error) {
       if (!(error instanceof CorruptBatchError || error instanceof DiskError)) throw error
+      draft.isInterrupted = error instanceof DiskError && isTransient(error)
     }
     draft.endsAtFault = draft.endPosition < endPosition
     return !draft.endsAtFault

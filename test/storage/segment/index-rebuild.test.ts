@@ -192,3 +192,13 @@ it('retention does not trust an index whose rebuild has failed', async () => {
   for (let round = 0; round < 3; round++) expect(await runInTurns(replica, applyRetention)).toBe(0)
   expect(first.maxTimestampMs).toBe(1_399)
 })
+
+it('keeps the old indexes if a transient error ends the scan', async () => {
+  const replica = sealed()
+  const before = indexesOf(replica)
+  const { state } = replica.log
+  replica.world.disk.fault = (operation) => (operation === 'read' ? 'EAGAIN' : null)
+  expect(await runInTurns(replica, () => startIndexRebuild(state, state.segments.first))).toBe(false)
+  replica.world.disk.fault = () => null
+  expect(indexesOf(replica)).toEqual(before)
+})
