@@ -7,7 +7,7 @@ import { tryExecuteSync } from '../support/processes.ts'
 import { copyCheckout, loadBugs, plantBug } from './planting.ts'
 
 /** A bug may cause an endless loop, which no test's timeout ends. */
-const TIMEOUT_MS = 300_000
+const TIMEOUT_MS = 600_000
 
 const text = process.argv[2] ?? ''
 const bugs = (await loadBugs()).filter(({ file, name }) => `${file} ${name}`.includes(text))
@@ -15,7 +15,10 @@ if (bugs.length === 0) conclude([`no planted bug matches "${text}"`], '')
 
 const copy = mkdtempSync(join(tmpdir(), 'sluice-planted-'))
 process.on('exit', () => rmSync(copy, { recursive: true }))
-copyCheckout(['src', 'test', 'docs', 'examples', 'package.json', 'tsconfig.json', 'vitest.config.ts'], copy)
+copyCheckout(
+  ['src', 'dist', 'test', 'docs', 'examples', 'package.json', 'tsconfig.json', 'vitest.config.ts'],
+  copy,
+)
 
 function passes(tests: readonly string[]): boolean {
   const args = ['node_modules/vitest/vitest.mjs', 'run', '--bail', '1', '--no-cache', ...tests]

@@ -7,18 +7,23 @@
 import type { PartitionReport, UploadRequest } from '../../protocol/extensions/backup.ts'
 import type { Extent } from '../../protocol/stored/backup.ts'
 
+/** They bound what the bucket holds beyond the logs' records. */
+export const uploadLimits = {
+  /** A run of this many small extents is merged. */
+  runExtentsMax: 64,
+  /** A compacted log is uploaded again when its copy has twice its size, and this much more. */
+  compactionSlackBytes: 64 * 1024,
+} as const
+
 /** A pack is uploaded when it reaches this size. */
 export const PACK_BYTES = 8 * 1024 * 1024
 /** The unmerged extents that all partitions together may have in a manifest, within the bounds for one run. */
 const RUN_EXTENTS_BUDGET = 16_384
 const RUN_EXTENTS_MIN = 8
-const RUN_EXTENTS_MAX = 64
 /** An extent is merged only into one that is larger by this share of the run's length, which bounds how often a byte is uploaded. */
 const GROWTH_SHARE_MIN = 5 / 8
 /** A copy with the extents of this many runs also merges those that are too large to form a long run. */
 const CROWDED_RUNS = 3
-/** A compacted log is uploaded again when its copy has twice its size, and this much more. */
-const COMPACTION_SLACK_BYTES = 64 * 1024
 /** The backup leader has the brokers upload this often. */
 export const UPLOAD_INTERVAL_MS = 2_000
 
@@ -50,7 +55,10 @@ export function mergeOffset(
   sparsePackIds: ReadonlySet<string>,
   partitionCount: number,
 ): number {
-  const runLength = Math.min(RUN_EXTENTS_MAX, Math.max(RUN_EXTENTS_MIN, RUN_EXTENTS_BUDGET / partitionCount))
+  const runLength = Math.min(
+    uploadLimits.runExtentsMax,
+    Math.max(RUN_EXTENTS_MIN, RUN_EXTENTS_BUDGET / partitionCount),
+  )
   const isCrowded = extents.length >= CROWDED_RUNS * runLength
 
   let offset = extents.at(-1)?.endOffset ?? 0
@@ -90,7 +98,7 @@ export function uploadOffset(copy: UploadRequest, log: LogFacts): number {
     copy.endOffset <= log.boundOffset && log.leaderEpochOf(copy.endOffset - 1) === copy.leaderEpoch
   // The copy has a key, and the log has lost its tombstone. See `storage/cleanup/purge-mark.ts`.
   const missedPurge = copy.endOffset < log.purgedOffset && copy.purgeStamp !== log.purgeStamp
-  const hasShrunk = log.compacts && copy.sizeBytes > 2 * log.sizeBytes + COMPACTION_SLACK_BYTES
+  const hasShrunk = log.compacts && copy.sizeBytes > 2 * log.sizeBytes + uploadLimits.compactionSlackBytes
   if (!isPrefix || missedPurge || hasShrunk) return logStartOffset
 
   if (copy.mergeOffset <= logStartOffset) return logStartOffset

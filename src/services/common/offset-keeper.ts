@@ -61,10 +61,10 @@ export class OffsetKeeper {
   async #run(): Promise<void> {
     const { world, log } = this.#options
     const { signal } = this.#stop
-    await pause(world.clock, FIRST_RENEWAL_MS, signal)
+    await pause(world.calendar, FIRST_RENEWAL_MS, signal)
     while (!signal.aborted) {
       await this.#renewAll().catch((error) => log.warn(`Could not renew offsets: ${messageOf(error)}`))
-      await pause(world.clock, limits.offsetRenewalMs, signal)
+      await pause(world.calendar, limits.offsetRenewalMs, signal)
     }
   }
 
