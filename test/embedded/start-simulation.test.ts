@@ -77,6 +77,19 @@ it('advances by days and applies retention', async () => {
   expect(cluster.history().some((line) => line.includes('leads'))).toBe(false)
 })
 
+it('advances its clients too, so that an idle producer keeps its transactional id', async () => {
+  await using cluster = await startSimulation({ topics: ['orders'] })
+  const producer = new Producer(cluster.client(), { transactionalId: 'checkout' })
+  const send = () =>
+    cluster.settled(producer.transaction((transaction) => transaction.send('orders', [{ value: 'a' }])))
+  await send()
+  await cluster.advance('8d')
+  const beforeMs = cluster.nowMs
+  const [sent] = await send()
+  expect(sent.offset).toBe(2)
+  expect(sent.timestampMs).toBeGreaterThanOrEqual(beforeMs)
+})
+
 it('fails a call that can never settle', async () => {
   await using cluster = await startSimulation({ nodes: 1 })
   await expect(cluster.settled(new Promise(() => {}))).rejects.toThrow('not within')
