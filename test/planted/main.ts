@@ -1,4 +1,4 @@
-/** `npm run test:planted [TEXT]`: checks that the tests catch each planted bug whose file or name has the text. */
+/** `npm run test:planted [TEXT]`: checks that the tests catch each planted bug whose file, name or tests have the text. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,7 +10,7 @@ import { copyCheckout, loadBugs, plantBug } from './planting.ts'
 const TIMEOUT_MS = 600_000
 
 const text = process.argv[2] ?? ''
-const bugs = (await loadBugs()).filter(({ file, name }) => `${file} ${name}`.includes(text))
+const bugs = (await loadBugs()).filter(({ file, name, tests }) => `${file} ${name} ${tests}`.includes(text))
 if (bugs.length === 0) conclude([`no planted bug matches "${text}"`], '')
 
 const copy = mkdtempSync(join(tmpdir(), 'sluice-planted-'))

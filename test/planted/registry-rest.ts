@@ -13,7 +13,7 @@ export const bugs = [
   {
     name: 'an id is issued again after a hard delete and compaction',
     file: `${SOURCE}/registry/decide/delete.ts`,
-    from: 'records.maxId(context, state.maxId(context)), ',
+    from: '    records.maxId(context, state.maxId(context)),\n',
     to: '',
     tests: [`${TESTS}/registry/store.test.ts`],
   },

@@ -23,6 +23,7 @@ import {
 } from '../producers/producer-replay.ts'
 import type { RecoveryPointTracker } from '../recovery/recovery-point.ts'
 import { lowerSyncedOffset } from '../recovery/synced-offset.ts'
+import type { LogCorruption } from '../scrub/corrupt-range.ts'
 import { findCorruptRanges } from '../scrub/log-integrity.ts'
 import { type BatchInfo, nextOffsetOf } from '../segment/batch-info.ts'
 import { unmarkFirstSegment } from '../segment/first-segment-mark.ts'
@@ -38,7 +39,6 @@ import {
 import type { LogSyncer } from './append/log-syncer.ts'
 import { assertOffset, type LogState } from './log-state.ts'
 import { saveEpochs } from './metadata-files.ts'
-import type { LogCorruption } from './partition-log.ts'
 
 export interface TruncatedLog {
   readonly state: LogState

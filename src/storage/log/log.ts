@@ -23,6 +23,7 @@ import {
 import { producersAsOf } from '../producers/producer-replay.ts'
 import { TransactionVerifications, type VerificationGuard } from '../producers/transaction-verification.ts'
 import { RecoveryPointTracker } from '../recovery/recovery-point.ts'
+import type { LogCorruption } from '../scrub/corrupt-range.ts'
 import { LogIntegrity } from '../scrub/log-integrity.ts'
 import type { PayloadStreams } from '../segment/payload-streams.ts'
 import { type AppendOptions, type AppendOutcome, appendFailure } from './append/append-outcome.ts'
@@ -35,7 +36,7 @@ import { LogStartSaver } from './log-start-saver.ts'
 import { advanceLogStart, type LogState, onDirRenamed, type PurgeMark } from './log-state.ts'
 import { LogTruncator } from './log-truncation.ts'
 import { writeTopicId } from './metadata-files.ts'
-import type { LogCorruption, PartitionLog } from './partition-log.ts'
+import type { PartitionLog } from './partition-log.ts'
 import { LogReader } from './read/log-reader.ts'
 import type {
   AbortedRange,

@@ -9,6 +9,7 @@
 import type { RetentionInput } from '../cleanup/retention-plan.ts'
 import type { ProducerDescription, ProducerEntry } from '../producers/producer-entry.ts'
 import type { VerificationGuard } from '../producers/transaction-verification.ts'
+import type { LogCorruption } from '../scrub/corrupt-range.ts'
 import type { LogIntegrity } from '../scrub/log-integrity.ts'
 import type { PayloadStreams } from '../segment/payload-streams.ts'
 import type { AppendOptions, AppendOutcome } from './append/append-outcome.ts'
@@ -23,20 +24,6 @@ import type {
   ReadOutcome,
   TimestampedOffset,
 } from './read/read-outcome.ts'
-
-/**
- * Corruption that makes the log unusable: without the corrupt batches, the log end offset, the leader epochs or the
- * producer state are unknown.
- */
-export interface LogCorruption {
-  /** Reads below this offset work. Appends fail until the log is recovered again, or truncated to this offset. */
-  readonly offset: number
-  readonly reason: string
-  /** The log may have been longer than its log end offset now shows. */
-  readonly isEndUnknown: boolean
-  /** The leader epoch in which the leader has verified its whole log. The follower may then copy it again. */
-  readonly replaceableEpoch?: number
-}
 
 export interface PartitionLog {
   readonly topic: string

@@ -30,3 +30,17 @@ export const NO_FINDINGS: SegmentFindings = {
   contradictsEpochs: false,
   batchBytesMax: 0,
 }
+
+/**
+ * Corruption that makes the log unusable: without the corrupt batches, the log end offset, the leader epochs or the
+ * producer state are unknown.
+ */
+export interface LogCorruption {
+  /** Reads below this offset work. Appends fail until the log is recovered again, or truncated to this offset. */
+  readonly offset: number
+  readonly reason: string
+  /** The log may have been longer than its log end offset now shows. */
+  readonly isEndUnknown: boolean
+  /** The leader epoch in which the leader has verified its whole log. The follower may then copy it again. */
+  readonly replaceableEpoch?: number
+}

@@ -16,8 +16,7 @@ import {
   magicOf,
 } from '../../protocol/records/batch.ts'
 import { limits } from '../../runtime/limits.ts'
-import type { LogCorruption } from '../log/partition-log.ts'
-import type { CorruptRange } from '../scrub/corrupt-range.ts'
+import type { CorruptRange, LogCorruption } from '../scrub/corrupt-range.ts'
 import { type BatchInfo, nextOffsetOf, readBatchInfo } from './batch-info.ts'
 import type { BufferPool } from './buffer-pool.ts'
 import { RELATIVE_OFFSET_MAX } from './offset-index.ts'

@@ -92,7 +92,7 @@ describe.each(['classic', 'consumer'])('with the %s protocol', (protocol) => {
 
 it('continues after its transactional id has expired', async () => {
   const test = await startWith({ records: 5 })
-  const done = test.newClient().transform({ ...OPTIONS, producer: { keepAliveMs: 30 * 86_400_000 } }, copy)
+  const done = test.newClient().transform({ ...OPTIONS, producer: { keepAliveMs: 20 * 86_400_000 } }, copy)
   await untilCommitted(test, 5)
   await test.cluster.advance('8d')
   await test.cluster.settled(test.producer.send('input', { key: 'key', value: '5' }))
