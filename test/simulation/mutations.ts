@@ -359,8 +359,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'a commit marker loses a pending offset',
     file: 'src/coordination/groups/apply.ts',
-    from: '  if (committed) for (const write of pending)',
-    to: '  if (committed) for (const write of pending.slice(1))',
+    from: '  if (committed) for (const write of writes.values())',
+    to: '  if (committed) for (const write of [...writes.values()].slice(1))',
     invariant: 'transactions are atomic',
   },
   {
