@@ -75,6 +75,19 @@ describe('a sink', () => {
     expect(worker.logs.filter((line) => line.includes('renew'))).toEqual([])
   })
 
+  it('logs a renewal that fails, but not one that a shutdown ends', async () => {
+    await using virtual = await startVirtual({ configs })
+    const { client, worker } = await startSinks(virtual, { s: {} })
+    const warnings = () => worker.logs.filter((line) => line.includes('Could not renew'))
+    await worker.call('PUT /connectors/s/pause')
+    virtual.cluster.fail('DescribeGroups', { code: 'GROUP_AUTHORIZATION_FAILED', times: 1 })
+    await virtual.until(() => warnings().length > 0)
+    await untilRenewing(virtual, client, 'connect-s')
+    await worker.close()
+    await virtual.pass(60_000)
+    expect(warnings()).toEqual([expect.stringContaining('of group connect-s')])
+  })
+
   it.each(['classic', 'consumer'])('can resume and be reset during a renewal: %s protocol', async (name) => {
     await using virtual = await startVirtual({ configs })
     const sinks = { s: { 'consumer.override.group.protocol': name } }

@@ -171,3 +171,27 @@ it('does not revive the last producers of logs that have long been idle', async 
   // A log writes a snapshot once it has forgotten more producers than it keeps.
   expect(sizes()).toEqual([50, 6, 5, 4, 4])
 })
+
+it('admits up to half of the bound at once, and the rest over a retry window', async () => {
+  const { world, send } = await start()
+  const { producerBudget } = world.manager
+  const turns = () =>
+    [0, WINDOW_MS / 2, 2 * WINDOW_MS].map((elapsedMs) => producerBudget.turnsAfter(elapsedMs))
+  send(range(0, 39))
+  expect([turns(), producerBudget.isForgetting]).toEqual([[41, 60.5, 121], false])
+  send([39])
+  expect(producerBudget.isForgetting).toBe(true)
+  send(range(40, 79))
+  expect(producerBudget.slowsDown(79)).toBe(false)
+  send(range(79, 100))
+  expect([turns(), producerBudget.slowsDown(100)]).toEqual([[0, 30, 60], true])
+})
+
+it('forgets the producers of its largest log first, and no more than it must', async () => {
+  const { world, send, known } = await start()
+  world.create(1)
+  send(range(0, 15))
+  send(range(0, 35), {}, 1)
+  world.clock.advance(2 * WINDOW_MS)
+  expect([known(0).length, known(1).length]).toEqual([15, 25])
+})

@@ -202,3 +202,13 @@ it('keeps the old indexes if a transient error ends the scan', async () => {
   replica.world.disk.fault = () => null
   expect(indexesOf(replica)).toEqual(before)
 })
+
+it('indexes what it can read before a lasting error', async () => {
+  const replica = sealed()
+  replica.world.disk.fault = (operation, path) =>
+    operation === 'read' && path === pathOf('log') ? 'EIO' : null
+  const { first } = replica.log.state.segments
+  const resets = vi.spyOn(first, 'resetIndexes')
+  await rebuild(replica)
+  expect(resets).toHaveBeenCalledOnce()
+})
