@@ -69,3 +69,13 @@ it('keeps an offset pending until each transaction that wrote it has ended', () 
   expect(committedOffset(state, 'g', 'orders', 0)?.offset).toBe(3n)
   expect([state.transactions.size, state.pendingProducers.size]).toEqual([0, 0])
 })
+
+it.each([
+  ['checks', LATE_MS, 'g1500'],
+  ['tombstones', 0, 'g1050'],
+])('ends a decision at the group that reaches its limit of %s', (_, timeMs, groupId) => {
+  let state = emptyGroups
+  for (let index = 1_000; index < 2_000; index++) state = write(state, `g${index}`, 0, 1n, -1n, timeMs)
+  const { timers } = decide(state, { type: 'expire-offsets' }, { ...context, nowMs: LATE_MS })
+  expect(timers).toMatchObject([{ command: { from: { groupId } } }])
+})

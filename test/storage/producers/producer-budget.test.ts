@@ -1,7 +1,8 @@
 /** Which producers a node forgets when it has too many. The bound is 160 entries, so it forgets above 40. */
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
+import { limits } from '../../../src/runtime/limits.ts'
 import { writeInPlace } from '../../../src/storage/log/metadata-files.ts'
-import { producerEntriesFor } from '../../../src/storage/producers/producer-budget.ts'
+import { ProducerBudget, producerEntriesFor } from '../../../src/storage/producers/producer-budget.ts'
 import { encodeProducerSnapshot } from '../../../src/storage/producers/producer-snapshot.ts'
 import { testBatch } from '../support/batches.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
@@ -46,6 +47,7 @@ async function start() {
 
 it('follows the heap', () => {
   expect([256, 4_096].map((mib) => producerEntriesFor(mib * 2 ** 20))).toEqual([262_144, 4_194_304])
+  expect(producerEntriesFor(undefined)).toBe(limits.producerEntriesDefault)
 })
 
 it('forgets nothing within the retry window, and then the longest idle producers', async () => {
@@ -194,4 +196,13 @@ it('forgets the producers of its largest log first, and no more than it must', a
   send(range(0, 35), {}, 1)
   world.clock.advance(2 * WINDOW_MS)
   expect([known(0).length, known(1).length]).toEqual([15, 25])
+})
+
+it('sweeps after each 64th of the bound, and leaves the logs alone while there is room', () => {
+  const state = { size: 100, forget: vi.fn(() => 0) }
+  const states = vi.fn(() => [state])
+  const budget = new ProducerBudget({ wallMs: () => 0 }, {}, { entriesMax: 640, retryWindowMs: 1 }, states)
+  for (const _ of range(0, 20)) budget.onAdded(state)
+  expect(states).toHaveBeenCalledTimes(2)
+  expect(state.forget).not.toHaveBeenCalled()
 })

@@ -212,3 +212,12 @@ it('indexes what it can read before a lasting error', async () => {
   await rebuild(replica)
   expect(resets).toHaveBeenCalledOnce()
 })
+
+it('shares a pending rebuild between its callers, and rebuilds a segment of one chunk at once', () => {
+  const { state } = sealed().log
+  const pending = startIndexRebuild(state, state.segments.first)
+  expect(startIndexRebuild(state, state.segments.first)).toBe(pending)
+
+  const small = new Replica(BATCHES.slice(0, BATCHES_PER_CHUNK), CONFIG).log.state
+  expect(startIndexRebuild(small, small.segments.first)).toBeNull()
+})
