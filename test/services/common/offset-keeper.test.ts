@@ -1,8 +1,9 @@
 /** Sinks and queries that do not run keep their offsets beyond the retention time, in virtual time. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { beforeEach, describe, expect, it } from 'vitest'
 import { limits } from '../../../src/runtime/limits.ts'
 import { OFFSET_KEEPER_CLIENT_ID } from '../../../src/services/common/offset-keeper.ts'
 import { SINK, scripts, startWorker } from '../connect/virtual.ts'
+import { lowerLimits } from '../limits.ts'
 import { startSqlCluster, stream } from '../sql/servers.ts'
 import { startVirtual } from '../virtual.ts'
 
@@ -13,9 +14,7 @@ const configs = {
 }
 const BEYOND_RETENTION_MS = 220_000
 
-const { offsetRenewalMs } = limits
-beforeAll(() => void Object.assign(limits, { offsetRenewalMs: 30_000 }))
-afterAll(() => void Object.assign(limits, { offsetRenewalMs }))
+beforeEach(() => lowerLimits(limits, { offsetRenewalMs: 30_000 }))
 
 const untilRenewing = (virtual, client, groupId) =>
   virtual.until(async () => {
@@ -73,6 +72,18 @@ describe('a sink', () => {
       expect(received[name], name).toEqual(['old', 'new'])
     }
     expect(worker.logs.filter((line) => line.includes('renew'))).toEqual([])
+  })
+
+  it.each([1, 2, 3])('keeps its offsets and resumes while node %i stays down', async (node) => {
+    await using virtual = await startVirtual({ nodes: 3, configs })
+    const { worker, received, send } = await startSinks(virtual, { s: {} })
+    await worker.call('PUT /connectors/s/pause')
+    await virtual.cluster.kill(node)
+    await virtual.pass(BEYOND_RETENTION_MS)
+    await send('new')
+    await worker.call('PUT /connectors/s/resume')
+    await virtual.until(() => received.s.includes('new'))
+    expect(received.s).toEqual(['old', 'new'])
   })
 
   it('logs a renewal that fails, but not one that a shutdown ends', async () => {

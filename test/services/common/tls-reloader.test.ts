@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { connect, createServer } from 'node:tls'
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { beforeEach, expect, it, onTestFinished } from 'vitest'
 import { connectionOptions } from '../../../src/cli/profile.ts'
 import { Admin } from '../../../src/client/internal.ts'
 import { serviceDefaults } from '../../../src/launch/service-defaults.ts'
@@ -16,15 +16,14 @@ import { kafkaConnection } from '../../../src/services/common/service.ts'
 import { nodeServiceWorld as world } from '../../../src/services/common/world.ts'
 import { testDirectory } from '../../support/test-directory.ts'
 import { until } from '../../support/wait.ts'
+import { lowerLimits } from '../limits.ts'
 
 const DAY_MS = 86_400_000
 const [oldCa, newCa] = ['old', 'new'].map((name) => createAuthority({ name, nowMs: Date.now() }))
 const issue = (authority, name, more = {}) =>
   issueCertificate(authority, { name, nowMs: Date.now(), hosts: ['localhost', '127.0.0.1'], ...more })
 
-const { tlsPollMs } = limits
-beforeAll(() => void Object.assign(limits, { tlsPollMs: 10 }))
-afterAll(() => void Object.assign(limits, { tlsPollMs }))
+beforeEach(() => lowerLimits(limits, { tlsPollMs: 10 }))
 
 function createStores(identity = issue(oldCa, 'first')) {
   const directory = testDirectory()
