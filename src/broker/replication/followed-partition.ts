@@ -163,8 +163,9 @@ export class FollowedPartition implements FollowerListener {
   }
 
   /**
-   * The log's position, for a leader that may have to compare it with its own. An unusable log has none until it is repaired. If it
-   * must be copied again instead, it counts as empty: that copy waits for the leader, which would wait for the report.
+   * The log's position, for a leader that may have to compare it with its own. An unusable log has none until it is repaired.
+   * A log that cannot be repaired reports that it is empty. Otherwise a restarted leader would wait for this report, while this
+   * follower waits to copy that leader's log.
    */
   get reportField(): UnknownTaggedField | null {
     const { epochSync, log } = this.partition

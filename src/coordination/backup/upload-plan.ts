@@ -7,7 +7,7 @@
 import type { PartitionReport, UploadRequest } from '../../protocol/extensions/backup.ts'
 import type { Extent } from '../../protocol/stored/backup.ts'
 
-/** They bound what the bucket holds beyond the logs' records. */
+/** Limits on the small extents and the compacted records that a backup keeps. */
 export const uploadLimits = {
   /** A run of this many small extents is merged. */
   runExtentsMax: 64,

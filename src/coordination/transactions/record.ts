@@ -60,8 +60,9 @@ export function fromValue(value: TransactionLogValue): TransactionMetadata | nul
 }
 
 /**
- * Kafka's record has no field for `lastProducerEpoch`, so a new coordinator would fence a producer that retries its
- * InitProducerId. That record has the epoch in a tag. If a transaction ended with an epoch bump, it is the one before the bump.
+ * Kafka's record has no field for `lastProducerEpoch`. Without it, a new coordinator would fence a producer that retries its
+ * InitProducerId. So the record of an InitProducerId stores it in a tagged field. After a transaction that ended with an epoch
+ * bump, it is the epoch before the bump.
  */
 function lastEpochOf(value: TransactionLogValue, status: TransactionStatus): number {
   if (status === 'Empty') return Number(readTaggedInt64(value._unknownTaggedFields) ?? NO_PRODUCER_EPOCH)

@@ -1,8 +1,8 @@
 /**
  * The immutable state of a transaction coordinator: the transactional ids of one `__transaction_state` partition.
  *
- * Parked requests exist only in memory. Everything else is rebuilt from the log, and `lastProducerEpoch` where a
- * retry needs it (`record.ts`).
+ * Parked requests exist only in memory. Everything else is rebuilt from the log. `record.ts` says in which states
+ * that includes `lastProducerEpoch`.
  */
 import { OrderedMap } from '../ordered-map.ts'
 import type { PartitionSet } from './partition-set.ts'

@@ -20,7 +20,7 @@ interface Draft {
   endPosition: number
   /** The batch at `endPosition` is corrupt or unreadable. */
   endsAtFault: boolean
-  /** The fault may pass, as a lack of descriptors does. */
+  /** A transient disk error, such as EMFILE, has ended the scan. */
   isInterrupted: boolean
 }
 
