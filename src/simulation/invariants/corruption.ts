@@ -78,7 +78,12 @@ function noAlteredReads({ corruption, finalLogs }: History): string[] {
 function noFalseReports(history: History): string[] {
   const { corruption } = history
   const hasLoss = afterLoss(history)
-  const faults = [...corruption.alterations, ...corruption.metadataAlterations, ...corruption.staleReads]
+  const faults = [
+    ...corruption.alterations,
+    ...corruption.metadataAlterations,
+    ...corruption.staleReads,
+    ...corruption.shortenedLogs,
+  ]
   return corruption.reports
     .filter(
       ({ atMs, node, topicPartition }) =>

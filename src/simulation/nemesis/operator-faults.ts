@@ -135,5 +135,6 @@ function damagePartition(context: FaultContext, kind: OperatorFaultKind, node: S
   file.truncateSync(random.chance(0.5) ? 0 : random.below(file.sizeBytes() + 1))
   file.syncSync()
   file.close()
+  context.corruption.shortenedLogs.push({ atMs: context.simulation.queue.nowMs, node: id, topicPartition })
   return true
 }

@@ -63,3 +63,13 @@ it.each([{ node: 3 }, { atMs: 40 }, { topicPartition: 't-1' }])('rejects a repor
   history.corruption.reports.push({ ...report, ...change })
   expect(violated(history)).toEqual(['no false reports of corruption'])
 })
+
+it('accepts a report about a shortened log only from that replica', () => {
+  const history = validHistory()
+  const report = { atMs: 50, node: 1, topicPartition: 't-0', reason: '145 invalid bytes' }
+  history.corruption.shortenedLogs.push({ ...report, atMs: 41 })
+  history.corruption.reports.push(report)
+  expect(violated(history)).toEqual([])
+  history.corruption.reports.push({ ...report, node: 2 })
+  expect(violated(history)).toEqual(['no false reports of corruption'])
+})
