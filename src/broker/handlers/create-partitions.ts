@@ -10,13 +10,17 @@ import { serveByController } from './common/handler.ts'
 const FIRST_VERSION_WITH_QUOTA_ERROR = 3
 
 export const createPartitionsCommand = decisionCommand(createPartitions, {
-  decide: (image, request, { mutationQuotas, requester }, _nextOffset, apiVersion) =>
+  decide: (image, request, { node, mutationQuotas, requester }, _nextOffset, apiVersion) =>
     mutationQuotas.charge(
       image,
       requester,
       apiVersion >= FIRST_VERSION_WITH_QUOTA_ERROR,
       (mutationsAvailable) =>
-        markAssignedPartitions(image, request, decideCreatePartitions(image, request, mutationsAvailable)),
+        markAssignedPartitions(
+          image,
+          request,
+          decideCreatePartitions(image, request, node, mutationsAvailable),
+        ),
     ),
   errorResponse: (request, errorCode, errorMessage) => ({
     throttleTimeMs: 0,

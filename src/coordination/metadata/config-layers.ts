@@ -53,15 +53,15 @@ export function brokerConfig(image: MetadataImage, node: NodeFacts, name: string
   return resolveBrokerConfig(definition, brokerLayers(image, node))
 }
 
-/** Resolves a topic config. The topic need not exist. Throws if Kafka does not define `name`. */
+/** Resolves a topic config. For a topic that does not exist yet, pass its `own` configs. Throws if Kafka does not define `name`. */
 export function topicConfig(
   image: MetadataImage,
   node: NodeFacts,
   topic: string,
   name: string,
+  own: ConfigLookup = configsOf(image, { type: configResourceType.topic, name: topic }),
 ): ResolvedConfig {
   const definition = topicDefinitions.get(name)
   if (definition === undefined) throw new Error(`Unknown topic config ${name}`)
-  const own = configsOf(image, { type: configResourceType.topic, name: topic })
   return resolveTopicConfig(definition, own, brokerLayers(image, node))
 }

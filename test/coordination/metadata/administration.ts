@@ -203,7 +203,7 @@ export class Administration {
     const topics = [{ name, count: 1 + this.#random.below(4), assignments: null }]
     this.#commit(
       `grow ${name}`,
-      decideCreatePartitions(this.image, { topics, timeoutMs: 0, validateOnly: false }),
+      decideCreatePartitions(this.image, { topics, timeoutMs: 0, validateOnly: false }, node),
     )
   }
 

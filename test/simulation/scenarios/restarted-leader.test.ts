@@ -1,8 +1,9 @@
 /** Which replica leads after all have crashed. Nodes 4 to 7 only keep the quorum, so that the replicas can fail in any order. */
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { EpochSync } from '../../../src/broker/partitions/epoch-sync.ts'
+import { ONCE } from '../../../src/client/admin/batch.ts'
 import { alterReplicaLogDirs } from '../../../src/client/admin/cluster/log-dirs.ts'
-import { deleteTopics } from '../../../src/client/admin/topics.ts'
+import { createPartitions, deleteTopics } from '../../../src/client/admin/topics.ts'
 import { LATEST, lookUpOffset } from '../../../src/client/consumer/list-offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
@@ -333,5 +334,29 @@ it.each(['disk', 'log'])(
     await startNodes(1, 3)
     await untilAllInSync()
     expect([1, 2, 3].map(valuesOn)).toEqual(Array(3).fill(['<first>', '<committed>']))
+  },
+)
+
+it.each([
+  ['topic', 'u', 0],
+  ['partition', 't', 1],
+])(
+  'a %s that was created on one running replica serves after that replica is lost',
+  async (kind, topic, partition) => {
+    const { simulation, client, crash, startNodes } = await start()
+    await crash(1, 3)
+    const replicas = [[1, 2, 3]]
+    await simulation.settled(
+      kind === 'topic'
+        ? createTopic(client, { name: topic, replicas })
+        : createPartitions(client, [{ topic, count: 2, replicas }], ONCE),
+    )
+    await crash(2)
+
+    await startNodes(1, 3)
+    const producer = new Producer(simulation.client('later'))
+    await simulation.settled(producer.send(topic, { partition, value: '<first>' }), 10_000)
+    for (const id of [1, 3])
+      expect(simulation.node(id).segmentBytes(topic, partition).includes('<first>')).toBe(true)
   },
 )

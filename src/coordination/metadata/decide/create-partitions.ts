@@ -10,8 +10,10 @@ import type {
   CreatePartitionsRequest,
   CreatePartitionsResponseInput,
 } from '../../../protocol/messages/create-partitions.ts'
+import { numberValue } from '../../configs/typed-value.ts'
 import { coordinationLimits } from '../../limits.ts'
 import { isProblem, mutationQuotaExceeded, type Problem } from '../../problem.ts'
+import { type NodeFacts, topicConfig } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
 import { type MetadataImage, type TopicImage, topicByName } from '../image/image.ts'
 import { partitionRecord } from '../image/snapshot.ts'
@@ -28,6 +30,7 @@ type TopicResponse = CreatePartitionsResponseInput['results'][number]
 export function decideCreatePartitions(
   image: MetadataImage,
   request: CreatePartitionsRequest,
+  node: NodeFacts,
   mutationsAvailable = Number.POSITIVE_INFINITY,
 ): MetadataDecision<CreatePartitionsResponseInput> {
   const records: MetadataRecord[] = []
@@ -38,7 +41,7 @@ export function decideCreatePartitions(
     const times = counts.get(topic.name)
     if (times === undefined) continue
     counts.delete(topic.name)
-    const outcome = times > 1 ? duplicateName : newPartitions(image, topic, records.length)
+    const outcome = times > 1 ? duplicateName : newPartitions(image, node, topic, records.length)
     if (isProblem(outcome)) {
       results.push({ name: topic.name, ...outcome })
       continue
@@ -60,6 +63,7 @@ const duplicateName: Problem = {
 
 function newPartitions(
   image: MetadataImage,
+  node: NodeFacts,
   request: RequestedTopic,
   partitionsBefore: number,
 ): MetadataRecord[] | Problem {
@@ -89,7 +93,7 @@ function newPartitions(
     request.assignments === null
       ? placedReplicas(image, topic, added, factor)
       : assignedReplicas(image, request, added, factor)
-  return isProblem(replicas) ? replicas : partitionRecords(image, topic, replicas)
+  return isProblem(replicas) ? replicas : partitionRecords(image, node, topic, replicas)
 }
 
 function invalidPartitions(errorMessage: string): Problem {
@@ -129,13 +133,15 @@ function assignedReplicas(
 
 function partitionRecords(
   image: MetadataImage,
+  node: NodeFacts,
   topic: TopicImage,
   replicas: ReplicaLists,
 ): MetadataRecord[] | Problem {
+  const insyncReplicasMin = numberValue(topicConfig(image, node, topic.name, 'min.insync.replicas'))
   const records: MetadataRecord[] = []
   for (const [index, list] of replicas.entries()) {
     const partitionId = topic.partitions.size + index
-    const partition = newPartition(image, list)
+    const partition = newPartition(image, list, insyncReplicasMin)
     if (partition === undefined) return noActiveReplicaProblem(partitionId)
     records.push(partitionRecord(topic.id, partitionId, partition))
   }

@@ -19,7 +19,13 @@ import { numberValue } from '../../configs/typed-value.ts'
 import { valueSizeProblem } from '../../configs/value-size.ts'
 import { coordinationLimits } from '../../limits.ts'
 import { isProblem, mutationQuotaExceeded, type Problem } from '../../problem.ts'
-import { brokerConfig, brokerLayers, DEFAULT_REPLICAS, type NodeFacts } from '../config-layers.ts'
+import {
+  brokerConfig,
+  brokerLayers,
+  DEFAULT_REPLICAS,
+  type NodeFacts,
+  topicConfig,
+} from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
 import { hostCount } from '../hosts.ts'
 import { type MetadataImage, type PartitionImage, topicByName } from '../image/image.ts'
@@ -112,24 +118,21 @@ function plannedPartitions(
 ): PartitionImage[] | Problem {
   const badName = nameProblem(image, topic.name, progress)
   if (badName !== undefined) return badName
+  const own = ownConfigs(topic)
   const badConfig =
     valueSizeProblem(topic.configs.map(({ value }) => value)) ??
     topicConfigProblem(topic.configs.map(({ name, value }) => [name, value] as const)) ??
-    topicTieringProblem(
-      image,
-      context,
-      topic.name,
-      new Map(topic.configs.map(({ name, value }) => [name, value ?? ''])),
-    )
+    topicTieringProblem(image, context, topic.name, own)
   if (badConfig !== undefined) return badConfig
   const replicas =
     topic.assignments.length > 0
       ? assignedReplicas(image, topic)
       : placedReplicas(image, topic, context, progress)
   if (isProblem(replicas)) return replicas
+  const insyncReplicasMin = numberValue(topicConfig(image, context, topic.name, 'min.insync.replicas', own))
   const partitions: PartitionImage[] = []
   for (const [index, list] of replicas.entries()) {
-    const partition = newPartition(image, list)
+    const partition = newPartition(image, list, insyncReplicasMin)
     if (partition === undefined) return noActiveReplicaProblem(index)
     partitions.push(partition)
   }
@@ -139,6 +142,12 @@ function plannedPartitions(
   if (hasCollisionChars(topic.name)) progress.normalizedNames.set(normalizeTopicName(topic.name), topic.name)
   progress.brokers = withPlanned(progress.brokers, partitions)
   return partitions
+}
+
+function ownConfigs(topic: RequestedTopic): Map<string, string> {
+  const own = new Map<string, string>()
+  for (const { name, value } of topic.configs) if (value !== null) own.set(name, value)
+  return own
 }
 
 function nameProblem(image: MetadataImage, name: string, progress: Progress): Problem | undefined {
@@ -284,8 +293,7 @@ function createdTopic(
 }
 
 function configsOfNewTopic(topic: RequestedTopic, layers: BrokerConfigLayers): TopicResponse['configs'] {
-  const own = new Map<string, string>()
-  for (const { name, value } of topic.configs) if (value !== null) own.set(name, value)
+  const own = ownConfigs(topic)
   const rows: NonNullable<TopicResponse['configs']>[number][] = []
   for (const definition of topicDefinitions.values()) {
     const resolved = resolveTopicConfig(definition, own, layers)

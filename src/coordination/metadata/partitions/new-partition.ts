@@ -1,5 +1,5 @@
 /**
- * Builds the initial state of a partition: its leader, ISR and replica directories.
+ * Builds the initial state of a partition: its leader, ISR, ELR and replica directories.
  *
  * The replicas come from placement or from the client's manual assignment.
  */
@@ -8,8 +8,10 @@ import { errorCode } from '../../../protocol/errors.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import { impairmentsOf, isWhollyImpaired } from '../../health/impairments.ts'
 import type { Problem } from '../../problem.ts'
+import { insyncReplicasNeeded } from '../../replication/insync-replicas.ts'
 import { colocatedPair, hostsOf } from '../hosts.ts'
 import type { BrokerImage, MetadataImage, PartitionImage } from '../image/image.ts'
+import { keepsEligibleLeaders } from './eligible-leaders.ts'
 
 /** The broker will choose the replica's log directory (KIP-858). */
 const DIRECTORY_UNASSIGNED = ZERO_UUID
@@ -25,17 +27,26 @@ export function isStopping(broker: BrokerImage | undefined): boolean {
 }
 
 /** The first active replica becomes the leader, unless it is impaired. Returns undefined if no replica is active. */
-export function newPartition(image: MetadataImage, replicas: readonly number[]): PartitionImage | undefined {
+export function newPartition(
+  image: MetadataImage,
+  replicas: readonly number[],
+  insyncReplicasMin: number,
+): PartitionImage | undefined {
   const isr = replicas.filter((id) => isActive(image.brokers.get(id)))
   const leader = isr.find((id) => !isWhollyImpaired(impairmentsOf(image), id)) ?? isr[0]
   if (leader === undefined) return undefined
+
+  // Nothing commits while the ISR is below its minimum, so even a replica without a log has every committed record.
+  // If it were not eligible, the partition would stay offline after losing its only ISR member.
+  const canCommit = isr.length >= insyncReplicasNeeded({ replicas }, insyncReplicasMin)
+  const inactive = replicas.filter((id) => image.brokers.has(id) && !isr.includes(id))
   return {
     replicas,
     directories: replicas.map((id) => directoryOn(image.brokers.get(id))),
     isr,
     removingReplicas: [],
     addingReplicas: [],
-    eligibleLeaderReplicas: [],
+    eligibleLeaderReplicas: keepsEligibleLeaders(image) && !canCommit ? inactive : [],
     lastKnownEligibleLeaderReplicas: [],
     leader,
     leaderRecoveryState: 0,

@@ -86,7 +86,7 @@ describe('CreatePartitions', () => {
   ) {
     const lists = assignments?.map((brokerIds) => ({ brokerIds })) ?? null
     const request = { topics: [{ name, count, assignments: lists }], timeoutMs: 1000, validateOnly }
-    return decideCreatePartitions(image, request)
+    return decideCreatePartitions(image, request, node)
   }
 
   it.each([
@@ -113,7 +113,7 @@ describe('CreatePartitions', () => {
     expect(growth(4, null, 'absent').reply.results[0]?.errorCode).toBe(3)
     const twice = { name: 'plain', count: 5, assignments: null }
     const request = { topics: [twice, twice], timeoutMs: 1000, validateOnly: false }
-    const { reply, records } = decideCreatePartitions(image, request)
+    const { reply, records } = decideCreatePartitions(image, request, node)
     expect(records).toEqual([])
     expect(reply.results).toEqual([{ name: 'plain', errorCode: 42, errorMessage: 'Duplicate topic name.' }])
   })
@@ -122,7 +122,7 @@ describe('CreatePartitions', () => {
     const topics = [{ name: '__consumer_offsets', count: 100, assignments: null }]
     const coordinated = withTopic(image, '__consumer_offsets', { partitions: 50, factor: 1 })
     const request = { topics, timeoutMs: 1_000, validateOnly: false }
-    const { reply, records } = decideCreatePartitions(coordinated, request)
+    const { reply, records } = decideCreatePartitions(coordinated, request, node)
     expect(records).toEqual([])
     expect(reply.results).toMatchObject([{ name: '__consumer_offsets', errorCode: 37 }])
   })
@@ -147,7 +147,7 @@ describe('CreatePartitions', () => {
     const moving = applied(still, decideAlterPartitionReassignments(still, requested, node).records)
     expect(topicByName(moving, 'plain')?.partitions.get(0)?.replicas).toEqual([1, 3, 2])
     const request = { topics: [{ name: 'plain', count: 2, assignments: null }], timeoutMs: 1000 }
-    const { records } = decideCreatePartitions(moving, { ...request, validateOnly: false })
+    const { records } = decideCreatePartitions(moving, { ...request, validateOnly: false }, node)
     expect(topicByName(applied(moving, records), 'plain')?.partitions.get(1)?.replicas).toHaveLength(2)
   })
 })

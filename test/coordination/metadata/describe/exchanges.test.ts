@@ -164,7 +164,7 @@ describe('recorded exchanges', () => {
   })
 
   it('CreatePartitions', () => {
-    compareAll(createPartitions, 4, (request) => decideCreatePartitions(image, request).reply)
+    compareAll(createPartitions, 4, (request) => decideCreatePartitions(image, request, node).reply)
   })
 
   it('DescribeConfigs of topics, cluster defaults and unknown resources', () => {

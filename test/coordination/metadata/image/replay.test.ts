@@ -47,7 +47,7 @@ function recordsOf(image: MetadataImage, command: Command, offset: bigint): read
       ).records
     case 3: {
       const topics = [{ name, count: size + 2, assignments: null }]
-      return decideCreatePartitions(image, { topics, timeoutMs: 0, validateOnly: false }).records
+      return decideCreatePartitions(image, { topics, timeoutMs: 0, validateOnly: false }, node).records
     }
     case 4: {
       const configs = [{ name: 'retention.ms', configOperation: size % 2, value: `${size}` }]

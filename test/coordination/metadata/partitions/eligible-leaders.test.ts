@@ -143,6 +143,42 @@ class History {
 
 const MIN_2 = { 'min.insync.replicas': '2' }
 
+describe('a partition that is created while replicas are down', () => {
+  function created(down: readonly number[], configs = {}, image = cluster(null, null, null)): History {
+    const fence = (before: MetadataImage, brokerId: number) =>
+      applied(before, decideFenceBroker(before, { brokerId, brokerEpoch: BigInt(brokerId) }, node).records)
+    return new History(configs, down.reduce(fence, image))
+  }
+
+  it('keeps them eligible until its ISR can commit', () => {
+    const history = created([1, 3], MIN_2)
+    expect(history.state).toBe('2 [2] elr [1,3] last []')
+    history.unfence(1)
+    expect(history.inSync([2, 1])).toBe('2 [2,1] elr [] last []')
+  })
+
+  it('elects one of them if its only ISR member loses its disk', () => {
+    const history = created([1, 3], MIN_2)
+    history.fence(2)
+    history.register(2, { newDisk: true })
+    expect(history.unfence(3)).toBe('3 [3] elr [1] last []')
+  })
+
+  it('has no eligible replica if its ISR can commit at once', () => {
+    expect(created([3], MIN_2).state).toBe('1 [1,2] elr [] last []')
+    expect(created([1, 3], { 'min.insync.replicas': '1' }).state).toBe('2 [2] elr [] last []')
+  })
+
+  it('has none after a lower minimum lets its ISR commit', () => {
+    expect(created([1, 3], MIN_2).set(2, 't', 'min.insync.replicas', '1')).toBe('2 [2] elr [] last []')
+  })
+
+  it('has none without the feature', () => {
+    const image = withoutEligible(cluster(null, null, null))
+    expect(created([1, 3], MIN_2, image).state).toBe('2 [2] elr [] last []')
+  })
+})
+
 describe('all three brokers killed at once', () => {
   const orders = [
     [1, 2, 3],
