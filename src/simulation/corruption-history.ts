@@ -36,7 +36,7 @@ export class CorruptionHistory {
   readonly alteredFiles: { readonly node: number; readonly path: string }[] = []
   /** Reads that missed the page cache, and so the bytes that only the journal has synced. */
   readonly staleReads: Omit<CorruptionReport, 'reason'>[] = []
-  /** Files that were cut at any byte. Half a batch is a corrupt range, with which the replica may rejoin the ISR. */
+  /** A broker reports the missing end as corruption, and may rejoin the ISR before it has repaired that range. */
   readonly shortenedLogs: Omit<CorruptionReport, 'reason'>[] = []
   readonly served: ServedBatch[] = []
 }
