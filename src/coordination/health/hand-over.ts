@@ -11,7 +11,7 @@
 import { assert } from '../../common/assert.ts'
 import type { NodeFacts } from '../metadata/config-layers.ts'
 import { decideFenceBroker } from '../metadata/decide/fence-broker.ts'
-import { apply } from '../metadata/image/apply.ts'
+import { applyPlanned } from '../metadata/image/apply.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/image/image.ts'
 import { type TopicElection, topicElection } from '../metadata/partitions/election-rules.ts'
 import { changePartition, NO_LEADER } from '../metadata/partitions/partition-change.ts'
@@ -33,14 +33,14 @@ export function handOverRecords(
   node: NodeFacts,
 ): MetadataRecord[] {
   let records = impairmentRecords(image, wanted)
-  let current = applied(image, records)
+  let current = applyPlanned(image, records)
 
   const impairments = impairmentsOf(current)
   for (const { id: brokerId, epoch: brokerEpoch } of image.brokers.values()) {
     if (!hasImpairment(impairments, brokerId, 'metadata-stalled')) continue
     const fencing = decideFenceBroker(current, { brokerId, brokerEpoch }, node).records
     records = records.concat(fencing)
-    current = applied(current, fencing)
+    current = applyPlanned(current, fencing)
   }
 
   if (impairments.size === 0) return records
@@ -90,11 +90,4 @@ function relievedIsr(
   const isCutOff = impairmentOf(leader)?.cause === 'broker-unreachable'
   const canRecover = eligibleLeaderReplicas.some(isHealthy) && isEnough(replicas.filter(isHealthy))
   return isCutOff && canRecover ? [] : null
-}
-
-function applied(image: MetadataImage, records: readonly MetadataRecord[]): MetadataImage {
-  if (records.length === 0) return image
-  const result = apply(image, records)
-  if (!result.ok) throw new Error(`Cannot apply the records of a hand-over: ${result.problem.reason}`)
-  return result.image
 }

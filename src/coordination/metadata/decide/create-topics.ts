@@ -28,6 +28,7 @@ import {
 } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
 import { hostCount } from '../hosts.ts'
+import { applyPlanned } from '../image/apply.ts'
 import { type MetadataImage, type PartitionImage, topicByName } from '../image/image.ts'
 import { partitionRecord } from '../image/snapshot.ts'
 import { assignmentProblem, newPartition, noActiveReplicaProblem } from '../partitions/new-partition.ts'
@@ -57,10 +58,18 @@ interface Progress {
 }
 
 export function decideCreateTopics(
-  image: MetadataImage,
+  before: MetadataImage,
   request: CreateTopicsRequest,
   context: CreateTopicsContext,
 ): MetadataDecision<CreateTopicsResponseInput> {
+  // A forming cluster's first topic raises the default minimum ISR, which its own partitions must already use.
+  const defaults = defaultMinIsrRecords(
+    before,
+    context,
+    hostCount(before) + absentBrokers(before, context).length,
+  )
+  const image = applyPlanned(before, defaults)
+
   const records: MetadataRecord[] = []
   const topics: TopicResponse[] = []
   const progress: Progress = { normalizedNames: new Map(), partitions: 0, brokers: placementBrokers(image) }
@@ -85,8 +94,7 @@ export function decideCreateTopics(
     if (!request.validateOnly) records.push(...topicRecords(topic, topicId, partitions))
     topics.push(createdTopic(image, topic, topicId, partitions, context))
   }
-  const hosts = hostCount(image) + absentBrokers(image, context).length
-  if (records.length > 0) records.unshift(...defaultMinIsrRecords(image, context, hosts))
+  if (records.length > 0) records.unshift(...defaults)
   return { records, reply: { throttleTimeMs: 0, topics } }
 }
 

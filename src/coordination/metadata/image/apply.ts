@@ -64,6 +64,14 @@ export function apply(image: MetadataImage, records: Iterable<MetadataRecord>): 
   return { ok: true, image: draft.image, delta: deltaOf(image, draft) }
 }
 
+/** For records that a decision has just planned, which must apply. */
+export function applyPlanned(image: MetadataImage, records: readonly MetadataRecord[]): MetadataImage {
+  if (records.length === 0) return image
+  const result = apply(image, records)
+  if (!result.ok) throw new Error(`Cannot apply a planned ${result.problem.type}: ${result.problem.reason}`)
+  return result.image
+}
+
 function applyInTransaction(draft: Draft, record: MetadataRecord): string | undefined {
   const { open } = draft
   switch (record.type) {

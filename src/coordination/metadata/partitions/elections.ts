@@ -6,7 +6,7 @@
  */
 import { configResourceType } from '../../configs/definition.ts'
 import type { NodeFacts } from '../config-layers.ts'
-import { apply } from '../image/apply.ts'
+import { applyPlanned } from '../image/apply.ts'
 import { type MetadataImage, type PartitionImage, topicByName } from '../image/image.ts'
 import type { MetadataRecord } from '../record.ts'
 import type { Loss } from './data-loss.ts'
@@ -154,8 +154,7 @@ export function electionsAfterConfigChange(
     type === 'ConfigRecord' && ELECTION_CONFIGS.has(value.name) ? [value] : [],
   )
   if (changed.length === 0) return []
-  const applied = apply(image, configRecords)
-  if (!applied.ok) throw new Error(`Cannot apply the config records: ${applied.problem.reason}`)
+  const configured = applyPlanned(image, configRecords)
   // A broker config is the default for every topic.
   const topics = changed.every(({ resourceType }) => resourceType === configResourceType.topic)
     ? changed.map(({ resourceName }) => topicByName(image, resourceName))
@@ -163,7 +162,7 @@ export function electionsAfterConfigChange(
   const records: MetadataRecord[] = []
   for (const topic of new Set(topics)) {
     if (topic === undefined) continue
-    const rules = topicElection(applied.image, node, topic.name)
+    const rules = topicElection(configured, node, topic.name)
     const facts = { ...rules, election: automaticElection(rules) }
     for (const [partitionId, partition] of topic.partitions) {
       const { eligibleLeaderReplicas, leader } = partition

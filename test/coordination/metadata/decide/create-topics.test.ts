@@ -1,8 +1,9 @@
 /** CreateTopics: Kafka's error codes and messages, placement, defaults and the configs in the response. */
 import { describe, expect, it } from 'vitest'
 import { decideCreateTopics } from '../../../../src/coordination/metadata/decide/create-topics.ts'
+import { decideFenceBroker } from '../../../../src/coordination/metadata/decide/fence-broker.ts'
 import { topicByName } from '../../../../src/coordination/metadata/image/image.ts'
-import { applied, cluster, creation, requestedTopic, uuid, withTopic } from '../support.ts'
+import { applied, cluster, creation, node, requestedTopic, uuid, withTopic } from '../support.ts'
 
 type Options = Parameters<typeof requestedTopic>[1]
 
@@ -183,6 +184,20 @@ describe('CreateTopics', () => {
         directories,
       ]),
     ).toEqual(Array(4).fill([1, [1], 0, [uuid(1001)]]))
+  })
+
+  it("plans a forming cluster's first topic with the minimum ISR that it raises", () => {
+    const two = cluster(null, null)
+    const image = applied(two, decideFenceBroker(two, { brokerId: 2, brokerEpoch: 2n }, node).records)
+    const request = { topics: [requestedTopic('t', { factor: -1 })], timeoutMs: 1000, validateOnly: false }
+    const context = { ...node, topicIds: [uuid(9)], absentBrokers: [3] }
+    const { reply, records } = decideCreateTopics(image, request, context)
+    expect(reply.topics[0]?.configs?.find(({ name }) => name === 'min.insync.replicas')?.value).toBe('2')
+    // Broker 3 has not registered, so nothing is known about its disk.
+    expect(topicByName(applied(image, records), 't')?.partitions.get(0)).toMatchObject({
+      isr: [1],
+      eligibleLeaderReplicas: [2],
+    })
   })
 
   it('changes nothing with validateOnly', () => {
