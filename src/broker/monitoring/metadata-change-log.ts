@@ -172,7 +172,7 @@ export class MetadataChangeLog {
       const topics = listTopics([...new Set(group.map((outage) => outage.topic))])
       const total = group.length > 1 ? `. This applies to ${group.length} partitions of ${topics}` : ''
       this.#outages.warn(
-        `Partition ${topic}-${partition} is offline: ${reason}, and no other replica is eligible${total}`,
+        `Partition ${topic}-${partition} is offline: ${reason}, and no eligible replica is active${total}`,
         { topic, partition, leaderEpoch, partitionCount: group.length },
       )
     }
