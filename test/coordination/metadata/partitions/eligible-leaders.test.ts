@@ -3,6 +3,7 @@
 import { describe, expect, it } from 'vitest'
 import { decideAlterPartition } from '../../../../src/coordination/metadata/decide/alter-partition.ts'
 import { decideBrokerHeartbeat } from '../../../../src/coordination/metadata/decide/broker-heartbeat.ts'
+import { decideCreatePartitions } from '../../../../src/coordination/metadata/decide/create-partitions.ts'
 import { decideFenceBroker } from '../../../../src/coordination/metadata/decide/fence-broker.ts'
 import { decideIncrementalAlterConfigs } from '../../../../src/coordination/metadata/decide/incremental-alter-configs.ts'
 import { decideRegisterBroker } from '../../../../src/coordination/metadata/decide/register-broker.ts'
@@ -171,6 +172,17 @@ describe('a partition that is created while replicas are down', () => {
 
   it('has none after a lower minimum lets its ISR commit', () => {
     expect(created([1, 3], MIN_2).set(2, 't', 'min.insync.replicas', '1')).toBe('2 [2] elr [] last []')
+  })
+
+  it.each([
+    ['1', []],
+    ['2', [1, 3]],
+  ])("applies the topic's minimum of %s to an added partition", (minimum, eligible) => {
+    const { image } = created([1, 3], { 'min.insync.replicas': minimum })
+    const topics = [{ name: 't', count: 2, assignments: [{ brokerIds: [1, 2, 3] }] }]
+    const { records } = decideCreatePartitions(image, { topics, timeoutMs: 0, validateOnly: false }, node)
+    const partition = topicByName(applied(image, records), 't')?.partitions.get(1)
+    expect(partition?.eligibleLeaderReplicas).toEqual(eligible)
   })
 
   it('has none without the feature', () => {
