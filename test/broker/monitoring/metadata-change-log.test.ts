@@ -83,6 +83,6 @@ it('warns once for all the partitions that one broker takes offline', () => {
   new MetadataChangeLog(clock, { ...log, warn: log.info }).onCommitted(emptyImage, emptyImage, delta)
   expect(lines).toEqual([
     expect.stringMatching(/^Partition a-0 is offline: broker 1 .* 3 partitions of a, b$/),
-    expect.stringMatching(/^Partition c-3 is offline: broker 2 .* eligible$/),
+    expect.stringMatching(/^Partition c-3 is offline: broker 2 .* is active$/),
   ])
 })
