@@ -83,6 +83,15 @@ export function setHighWatermark(state: LogState, offset: number): void {
   const clamped = Math.min(Math.max(offset, state.logStartOffset), state.logEndOffset)
   if (clamped === state.highWatermark) return
   state.highWatermark = clamped
-  state.producers.onHighWatermark(clamped)
+  advanceLastStableOffset(state)
   state.environment.checkpointsChanged()
+}
+
+/**
+ * A transaction becomes stable when its marker is both below the high watermark and written. An abort is indexed only with
+ * that write, which a slow follower finishes after the high watermark has passed. Until then, compaction and read_committed
+ * fetches would take the aborted records for committed ones.
+ */
+export function advanceLastStableOffset(state: LogState): void {
+  state.producers.onHighWatermark(Math.min(state.highWatermark, state.writtenOffset))
 }

@@ -50,7 +50,10 @@ export interface PartitionLog {
    */
   readonly persistedOffset: number
   readonly highWatermark: number
-  /** The first offset of the earliest undecided transaction, capped at the high watermark. */
+  /**
+   * The first offset of the earliest transaction whose marker is not yet committed and written, capped at the high
+   * watermark. Every abort below it is indexed.
+   */
   readonly lastStableOffset: number
   /** The epoch of the last batch or of the last `assignLeaderEpoch`, or -1. */
   readonly latestLeaderEpoch: number

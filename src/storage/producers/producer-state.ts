@@ -78,7 +78,7 @@ export class ProducerState {
   #historyReadMs = 0
   /** The producer of each open transaction by first offset, oldest first. */
   #ongoingTransactions = new Map<number, bigint>()
-  /** Completed transactions whose marker is not yet below the high watermark. */
+  /** Completed transactions whose marker is not yet written, or not yet below the high watermark. */
   readonly #unreplicated = new Set<CompletedTransaction>()
   /** All changes from `#undoableFrom` on, oldest first. */
   #changes: ProducerChange[] = []
@@ -290,6 +290,7 @@ export class ProducerState {
     return true
   }
 
+  /** The caller caps `highWatermark` at the written offset. */
   onHighWatermark(highWatermark: number): void {
     if (this.#changes.length > 0) this.#dropChangesBefore(highWatermark)
     if (this.#unreplicated.size === 0) return

@@ -200,6 +200,7 @@ describe('transactions', () => {
     log.setHighWatermark(3)
     expect(log.lastStableOffset).toBe(1)
     expect(producer.end(true)).toMatchObject({ ok: true, baseOffset: 3 })
+    world.settle()
     expect(log.lastStableOffset).toBe(1)
     log.setHighWatermark(4)
     expect(log.lastStableOffset).toBe(4)

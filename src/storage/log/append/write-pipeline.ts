@@ -8,7 +8,7 @@ import { errorCode } from '../../../protocol/errors.ts'
 import type { DiskError } from '../../../runtime/disk.ts'
 import { RecoveryPointTracker } from '../../recovery/recovery-point.ts'
 import type { LogListener } from '../log-listener.ts'
-import { type LogState, setHighWatermark } from '../log-state.ts'
+import { advanceLastStableOffset, type LogState, setHighWatermark } from '../log-state.ts'
 import { LogSyncer } from './log-syncer.ts'
 import { LogWriter, type QueuedAppend } from './log-writer.ts'
 
@@ -100,6 +100,7 @@ export class WritePipeline {
       this.syncer.onAppended(append)
       state.writtenOffset = append.endOffset
     }
+    advanceLastStableOffset(state)
     this.recoveryTracker.afterWrite()
 
     for (const append of appends) {
