@@ -66,16 +66,21 @@ export function upgrade(group: ClassicGroup, context: GroupsContext): GroupsDeci
   const draft = consumerDraft(newConsumerGroup(group.id), context)
   const epoch = Math.max(group.generation, draft.group.epoch)
   const ordered = [...group.members.values()]
-  const members = ordered.map((member) => upgradedMember(group, member, context))
+  const members = ordered.flatMap((member) => upgradedMember(group, member, context) ?? [])
+  if (members.length < ordered.length)
+    return refusal(
+      'an unsupported custom assignor is in use. Please refer to the documentation or switch to a default assignor before re-attempting the upgrade',
+    )
+  const assignedKeys = new Set(
+    members.flatMap(({ converted }) => [...eachPartition(converted.assigned)].map(partitionKey)),
+  )
 
-  for (const [index, converted] of members.entries()) {
-    if (converted === null)
-      return refusal(
-        'an unsupported custom assignor is in use. Please refer to the documentation or switch to a default assignor before re-attempting the upgrade',
-      )
-    // A member that missed a rebalance may claim partitions that another has been given since.
+  for (const [index, { converted, claimed }] of members.entries()) {
+    // A cooperative member owns what it claimed in JoinGroup until it joins again, even if its assignment lacks it. The
+    // exception is a partition that another member has been given since.
+    const retained = filter(claimed, (partition) => !assignedKeys.has(partitionKey(partition)))
     const assigned = filter(
-      converted.assigned,
+      union(converted.assigned, retained),
       (partition) => !draft.group.owners.has(partitionKey(partition)),
     )
     const assignmentEpochs = new Map(
@@ -107,20 +112,17 @@ export function upgrade(group: ClassicGroup, context: GroupsContext): GroupsDeci
   }
 }
 
+/** `claimed` has the owned partitions of the member's last JoinGroup. Returns null if its metadata cannot be decoded. */
 function upgradedMember(
   group: ClassicGroup,
   member: Member,
   { topics }: GroupsContext,
-): ConsumerMember | null {
+): { readonly converted: ConsumerMember; readonly claimed: PartitionSet } | null {
   const protocol = member.protocols.find(({ name }) => name === group.protocolName) ?? member.protocols[0]
   const subscription = protocol === undefined ? null : decodeSubscription(protocol.metadata)
-  const assignment = decodeAssignment(member.assignment, topics)
-  if (subscription === null || assignment === null) return null
-  // A rebalance may have cleared the member's assignment, but a cooperative member still owns the partitions that it
-  // reported in JoinGroup.
-  const assigned: PartitionSet =
-    group.phase === 'Stable' ? assignment : union(assignment, byTopicId(subscription.ownedPartitions, topics))
-  return {
+  const assigned = decodeAssignment(member.assignment, topics)
+  if (subscription === null || assigned === null) return null
+  const converted = {
     ...newMember(member.id),
     instanceId: member.instanceId,
     rackId: subscription.rackId,
@@ -133,6 +135,7 @@ function upgradedMember(
     previousEpoch: group.generation,
     assigned,
   }
+  return { converted, claimed: byTopicId(subscription.ownedPartitions, topics) }
 }
 
 /** A downgrade requires that at least one member remains without `leaving`, and that all remaining members are classic. */

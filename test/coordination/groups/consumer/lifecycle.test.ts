@@ -144,6 +144,47 @@ describe('a migrating group', () => {
     return { coordinator, member }
   }
 
+  /** A stable classic group in which each member reported `owned` in JoinGroup, and was then given `assigned`. */
+  function cooperativeGroup(...members) {
+    const coordinator = new TestCoordinator({ orders: 2 })
+    const ids = members.map(() => cooperativeJoin(coordinator, '', []).memberId)
+    const joined = members.map(({ owned }, index) => cooperativeJoin(coordinator, ids[index], owned)).at(-1)
+    const assignments = members.map(({ assigned }, index) => ({
+      memberId: ids[index],
+      assignment: encodeAssignment(new Map([[idOf('orders'), new Set(assigned)]]), {
+        nameOf: () => 'orders',
+      }),
+    }))
+    classic(coordinator, 'sync-group', { ...joined, memberId: joined.leader }, assignments)
+    expect(coordinator.state.groups.get('g').phase).toBe('Stable')
+    return { coordinator, ids }
+  }
+
+  it.each([false, true])(
+    'withholds a partition that a cooperative member is revoking at the upgrade (after a reload: %s)',
+    (reloads) => {
+      const { coordinator, ids } = cooperativeGroup({ owned: [0, 1], assigned: [0] })
+      if (reloads) coordinator.reload()
+      const joined = coordinator.heartbeat('b', 0, onOrders)
+      expect(countOf(joined)).toBe(0)
+
+      cooperativeJoin(coordinator, ids[0], [0])
+      expect(countOf(coordinator.heartbeat('b', joined.memberEpoch))).toBe(1)
+    },
+  )
+
+  it('leaves a partition with its assignee at the upgrade, even if an earlier member claimed it', () => {
+    const { coordinator, ids } = cooperativeGroup(
+      { owned: [0, 1], assigned: [0] },
+      { owned: [], assigned: [1] },
+    )
+    coordinator.heartbeat('b', 0, onOrders)
+    const assigned = ids.map((id) => [
+      ...(coordinator.group.members.get(id).assigned.get(idOf('orders')) ?? []),
+    ])
+    expect(assigned).toEqual([[0], [1]])
+  })
+
   it('still rebalances if the coordinator reloads right after the downgrade', () => {
     const { coordinator, member } = mixedGroup()
     coordinator.heartbeat('b', -1)
