@@ -36,7 +36,10 @@ export class CorruptionHistory {
   readonly alteredFiles: { readonly node: number; readonly path: string }[] = []
   /** Reads that missed the page cache, and so the bytes that only the journal has synced. */
   readonly staleReads: Omit<CorruptionReport, 'reason'>[] = []
-  /** A broker reports the missing end as corruption, and may rejoin the ISR before it has repaired that range. */
+  /**
+   * The replicas whose log a fault has shortened. A broker reports the missing end as corruption, and may rejoin the ISR
+   * before it has repaired that range.
+   */
   readonly shortenedLogs: Omit<CorruptionReport, 'reason'>[] = []
   readonly served: ServedBatch[] = []
 }

@@ -16,7 +16,7 @@ import type {
 } from '../../../protocol/messages/alter-partition.ts'
 import type { NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
-import { apply } from '../image/apply.ts'
+import { applyPlanned } from '../image/apply.ts'
 import type { BrokerImage, MetadataImage, PartitionImage } from '../image/image.ts'
 import { automaticElection, topicElection } from '../partitions/election-rules.ts'
 import { isActive } from '../partitions/new-partition.ts'
@@ -121,8 +121,7 @@ function partitionAfter(
   topicId: string,
   index: number,
 ): PartitionImage {
-  const applied = apply(image, [record])
-  const changed = applied.ok ? applied.image.topics.get(topicId)?.partitions.get(index) : undefined
+  const changed = applyPlanned(image, [record]).topics.get(topicId)?.partitions.get(index)
   if (changed === undefined)
     throw new Error(`Cannot apply the change to partition ${index} of topic id ${topicId}`)
   return changed
