@@ -93,5 +93,5 @@ export function setHighWatermark(state: LogState, offset: number): void {
  * fetches would take the aborted records for committed ones.
  */
 export function advanceLastStableOffset(state: LogState): void {
-  state.producers.onHighWatermark(Math.min(state.highWatermark, state.writtenOffset))
+  state.producers.stabilizeBelow(Math.min(state.highWatermark, state.writtenOffset))
 }

@@ -51,8 +51,8 @@ export interface PartitionLog {
   readonly persistedOffset: number
   readonly highWatermark: number
   /**
-   * The first offset of the earliest transaction whose marker is not yet committed and written, capped at the high
-   * watermark. Every abort below it is indexed.
+   * The first offset of the earliest transaction that is open, or whose marker is unwritten or not below the high
+   * watermark. It is capped at the high watermark. Every abort below it is indexed.
    */
   readonly lastStableOffset: number
   /** The epoch of the last batch or of the last `assignLeaderEpoch`, or -1. */

@@ -62,7 +62,7 @@ export function abortsInSegment(state: LogState, target: Segment): CompletedTran
     const scanned = scanBatches(segment, state.environment.buffers, 0, (info, chunk, at) => {
       const completed = info.baseOffset < fromOffset ? null : applyBatch(producers, 0, info, chunk, at)
       if (completed?.isAbort === true && segment === target) aborts.push(completed)
-      producers.onHighWatermark(info.baseOffset)
+      producers.stabilizeBelow(info.baseOffset)
       return true
     })
     const range = segment.findings.ranges.find(({ mayHaveProducers }) => mayHaveProducers)
@@ -185,6 +185,6 @@ export function replayProducers(
     if (range !== undefined) skipped ??= corruptionIn(range, segment)
   }
 
-  state.producers.onHighWatermark(state.highWatermark)
+  state.producers.stabilizeBelow(state.highWatermark)
   return skipped
 }

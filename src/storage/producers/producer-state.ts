@@ -290,12 +290,12 @@ export class ProducerState {
     return true
   }
 
-  /** The caller caps `highWatermark` at the written offset. */
-  onHighWatermark(highWatermark: number): void {
-    if (this.#changes.length > 0) this.#dropChangesBefore(highWatermark)
+  /** The batches below `offset` are written and replicated, so they need no undo, and their markers take effect. */
+  stabilizeBelow(offset: number): void {
+    if (this.#changes.length > 0) this.#dropChangesBefore(offset)
     if (this.#unreplicated.size === 0) return
     for (const completed of this.#unreplicated) {
-      if (completed.lastOffset < highWatermark) this.#unreplicated.delete(completed)
+      if (completed.lastOffset < offset) this.#unreplicated.delete(completed)
     }
   }
 

@@ -200,7 +200,7 @@ export function openLog(
   if (checkpoints.rewritesTail) rewriteSmallFiles(state)
   const highWatermark = checkpoints.highWatermark ?? state.logStartOffset
   state.highWatermark = Math.min(Math.max(highWatermark, state.logStartOffset), recovered.endOffset)
-  state.producers.onHighWatermark(state.highWatermark)
+  state.producers.stabilizeBelow(state.highWatermark)
   assert(state.logStartOffset <= state.highWatermark, 'the high watermark is within the log')
 
   const log = new Log({

@@ -76,9 +76,10 @@ export function upgrade(group: ClassicGroup, context: GroupsContext): GroupsDeci
   )
 
   for (const [index, { converted, claimed }] of members.entries()) {
-    // A cooperative member owns what it claimed in JoinGroup until it joins again, even if its assignment lacks it. The
-    // exception is a partition that another member has been given since.
+    // A cooperative member may still be revoking partitions that it claimed in JoinGroup. It keeps them until it
+    // rejoins, unless they are assigned to another member.
     const retained = filter(claimed, (partition) => !assignedKeys.has(partitionKey(partition)))
+    // If two members claim a partition, the first one keeps it.
     const assigned = filter(
       union(converted.assigned, retained),
       (partition) => !draft.group.owners.has(partitionKey(partition)),
@@ -112,7 +113,10 @@ export function upgrade(group: ClassicGroup, context: GroupsContext): GroupsDeci
   }
 }
 
-/** `claimed` has the owned partitions of the member's last JoinGroup. Returns null if its metadata cannot be decoded. */
+/**
+ * Returns null if the member's subscription or assignment is malformed, or the assignment has user data. `claimed` has
+ * the owned partitions that the member reported in its last JoinGroup.
+ */
 function upgradedMember(
   group: ClassicGroup,
   member: Member,

@@ -173,16 +173,26 @@ describe('a migrating group', () => {
     },
   )
 
-  it('leaves a partition with its assignee at the upgrade, even if an earlier member claimed it', () => {
-    const { coordinator, ids } = cooperativeGroup(
-      { owned: [0, 1], assigned: [0] },
-      { owned: [], assigned: [1] },
-    )
+  it('withholds claimed partitions at an upgrade during a rebalance that has cleared the assignments', () => {
+    const { coordinator, ids } = cooperativeGroup({ owned: [], assigned: [0, 1] })
+    cooperativeJoin(coordinator, ids[0], [0, 1])
+    cooperativeJoin(coordinator, cooperativeJoin(coordinator, '', []).memberId, [])
+    expect(coordinator.state.groups.get('g').members.get(ids[0]).assignment).toHaveLength(0)
+
+    coordinator.heartbeat('b', 0, onOrders)
+    expect(coordinator.group.members.get(ids[0]).assigned.get(idOf('orders'))).toEqual(new Set([0, 1]))
+  })
+
+  it.each([
+    ['its assignee', { owned: [], assigned: [1] }, [[0], [1]]],
+    ['the first of two claimants', { owned: [1], assigned: [] }, [[0, 1], []]],
+  ])('gives a claimed partition only to %s at the upgrade', (_, second, expected) => {
+    const { coordinator, ids } = cooperativeGroup({ owned: [0, 1], assigned: [0] }, second)
     coordinator.heartbeat('b', 0, onOrders)
     const assigned = ids.map((id) => [
       ...(coordinator.group.members.get(id).assigned.get(idOf('orders')) ?? []),
     ])
-    expect(assigned).toEqual([[0], [1]])
+    expect(assigned).toEqual(expected)
   })
 
   it('still rebalances if the coordinator reloads right after the downgrade', () => {
