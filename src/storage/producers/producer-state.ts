@@ -78,7 +78,7 @@ export class ProducerState {
   #historyReadMs = 0
   /** The producer of each open transaction by first offset, oldest first. */
   #ongoingTransactions = new Map<number, bigint>()
-  /** Completed transactions whose marker is not yet written, or not yet below the high watermark. */
+  /** Completed transactions whose marker is not yet written, or not yet below the high watermark, in marker order. */
   readonly #unreplicated = new Set<CompletedTransaction>()
   /** All changes from `#undoableFrom` on, oldest first. */
   #changes: ProducerChange[] = []
@@ -295,7 +295,8 @@ export class ProducerState {
     if (this.#changes.length > 0) this.#dropChangesBefore(offset)
     if (this.#unreplicated.size === 0) return
     for (const completed of this.#unreplicated) {
-      if (completed.lastOffset < offset) this.#unreplicated.delete(completed)
+      if (completed.lastOffset >= offset) break
+      this.#unreplicated.delete(completed)
     }
   }
 
