@@ -57,8 +57,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'consumers read to the log end',
     file: 'src/broker/fetch/partition-fetch.ts',
-    from: '          : log.highWatermark\n',
-    to: '          : log.writtenOffset\n',
+    from: '? log.lastStableOffset : log.highWatermark',
+    to: '? log.lastStableOffset : log.writtenOffset',
   },
   {
     name: 'a follower continues a log that missed a purge',
@@ -352,8 +352,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'read_committed reads up to the high watermark',
     file: 'src/broker/fetch/partition-fetch.ts',
-    from: '          ? log.lastStableOffset\n',
-    to: '          ? log.highWatermark\n',
+    from: '? log.lastStableOffset : log.highWatermark',
+    to: '? log.highWatermark : log.highWatermark',
     invariant: 'no precommitted reads',
   },
   {

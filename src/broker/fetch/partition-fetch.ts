@@ -298,6 +298,11 @@ class FetchRead {
     return this.#params.reader.kind === 'replica' ? partition.log : partition.records
   }
 
+  #upperBoundOf({ log }: Partition): number {
+    if (this.#params.reader.kind === 'replica') return log.writtenOffset
+    return this.#params.readCommitted ? log.lastStableOffset : log.highWatermark
+  }
+
   /** Redirects a consumer to a closer replica, if there is one. */
   #redirect(partition: Partition, target: FetchTarget): boolean {
     const { reader } = this.#params
@@ -346,12 +351,7 @@ class FetchRead {
       return
     }
 
-    const upperBoundOffset =
-      reader.kind === 'replica'
-        ? log.writtenOffset
-        : this.#params.readCommitted
-          ? log.lastStableOffset
-          : log.highWatermark
+    const upperBoundOffset = this.#upperBoundOf(partition)
     const remainingBytes = this.#params.maxBytes - this.#sizeBytes
     this.#isFull ||= remainingBytes <= 0 && this.#sizeBytes > 0
     const isThrottled =
@@ -373,6 +373,14 @@ class FetchRead {
         skipsEmptyBatches: reader.kind === 'consumer',
       },
       (outcome) => {
+        // A truncation during the read has lowered the bound. It may have removed the abort marker of these records.
+        if (outcome.ok && this.#upperBoundOf(partition) < upperBoundOffset) {
+          outcome.release()
+          this.#push(this.#part(target, partition, {}))
+          next()
+          return
+        }
+
         const isNearlyFull = remainingBytes < this.#params.maxBytes * NEARLY_FULL_SHARE
         this.#isFull = isNearlyFull && outcome.ok && outcome.sizeBytes === 0 && !outcome.pending
         this.#push(

@@ -12,6 +12,7 @@ import { listOffsets } from '../../../src/protocol/messages/list-offsets.ts'
 import { offsetForLeaderEpoch } from '../../../src/protocol/messages/offset-for-leader-epoch.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { limits } from '../../../src/runtime/limits.ts'
+import { markerBatch, testBatch } from '../../storage/support/batches.ts'
 import { type ReplicaCluster, startReplicas } from './replica-cluster.ts'
 import { batch, fetchFrom, produceTo } from './replication-requests.ts'
 
@@ -265,6 +266,25 @@ describe('consumers', () => {
     const { part } = await made.settle(waiting)
     expect(part?.records?.length).toBeGreaterThan(0)
     expect(made.clock.nowMs - beganMs).toBeLessThan(60)
+  })
+
+  it('get no aborted records from a follower that truncates the abort marker during the read', async () => {
+    const made = await withManualFollower()
+    const { log } = made.node(2).partition()
+    const producer = { producerId: 7n, producerEpoch: 0 }
+    const marker = markerBatch({ ...producer, commits: false })
+    for (const records of [testBatch({ ...producer, baseSequence: 0, attributes: 0x10 }), marker])
+      log.append(records, { origin: 'coordinator', leaderEpoch: 0, nowMs: 1 })
+    await made.run(10)
+    // A restart has the same effect: the producer snapshot ends the transaction, even if its marker is unreplicated.
+    log.setHighWatermark(2)
+    expect(log.lastStableOffset).toBe(2)
+
+    const read = log.read.bind(log)
+    log.read = (...args) => log.truncateTo(1, () => read(...args))
+    const { part } = await made.settle(fetchFrom(await made.connect(2), made.topicId, { isolationLevel: 1 }))
+    expect(part).toMatchObject({ errorCode: 0, lastStableOffset: 0n })
+    expect(part?.records?.length ?? 0).toBe(0)
   })
 
   it('get no latest offset until a new leader knows it', async () => {

@@ -59,6 +59,7 @@ export async function fetchFrom(
     lastFetchedEpoch?: number
     rackId?: string
     maxWaitMs?: number
+    isolationLevel?: number
     /** Id 0 and epoch 0 start a session. Later epochs list no partition unless `names` is set. */
     session?: { id: number; epoch: number; names?: boolean }
   } = {},
@@ -71,7 +72,7 @@ export async function fetchFrom(
     maxWaitMs: options.maxWaitMs ?? 0,
     minBytes: 1,
     maxBytes: 1_000_000,
-    isolationLevel: 0,
+    isolationLevel: options.isolationLevel ?? 0,
     sessionId: options.session?.id ?? 0,
     sessionEpoch: options.session?.epoch ?? -1,
     topics:
