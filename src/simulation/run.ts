@@ -318,7 +318,7 @@ class SeedRun {
     const probe = new ProgressProbe(simulation, this.#history, id)
     const outcome = Promise.race([
       probe.run(hasTransactions(this.#topics)).then(() => `the majority serves without ${host}`),
-      absence.needed.then(() => `${host} returns early, for a replica that has lost records`),
+      absence.needed.then(() => `${host} returns early, for a replica that lacks records`),
     ]).then((line) => simulation.transcript.note('nemesis', line))
     const hasEnded = await this.#awaitMilestone(
       () => `the majority serves ${[...probe.pending].join(', ') || 'everything'} without ${host}`,

@@ -17,8 +17,8 @@ export const ABSENT_NODE = 'absent node'
 export interface Absence {
   readonly node: SimulatedNode
   /**
-   * Resolves if the node must return, because a replica that has lost records is the only electable one of the majority.
-   * That replica may wait for the absent node, or lead without those records.
+   * Resolves if the node must return, because the majority has no electable replica, except one that has lost records
+   * or lacks its log. That replica may wait for the absent node, or lead without those records.
    */
   readonly needed: Promise<void>
 }
@@ -107,7 +107,7 @@ async function crashUnderLoad(
   context.keptDown.clear()
 }
 
-/** The losses whose replicas have not been seen back in the ISR. */
+/** The losses and missing logs whose replicas have not been seen back in the ISR. */
 class OpenLosses {
   readonly #context: FaultContext
   readonly #closed = new Set<ReplicaLoss>()
@@ -140,6 +140,7 @@ class OpenLosses {
   }
 
   get #open(): ReplicaLoss[] {
-    return this.#context.losses.filter((loss) => !this.#closed.has(loss))
+    const { losses, missingLogs } = this.#context
+    return [...losses, ...missingLogs].filter((loss) => !this.#closed.has(loss))
   }
 }

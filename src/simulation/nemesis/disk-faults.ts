@@ -4,6 +4,7 @@
  * A node that halts on a fault is restarted with a working disk.
  */
 import type { DiskErrorCode } from '../../runtime/disk.ts'
+import type { LogFields } from '../../runtime/log.ts'
 import type { DiskFault, DiskOperation, MemoryDisk } from '../../runtime/memory/memory-disk.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 import type { FaultContext } from './fault-context.ts'
@@ -46,12 +47,24 @@ const EXHAUSTION_FAULTS: Readonly<Record<'no room for names' | 'no descriptors',
 }
 const FREE_BYTES_MAX = 20_000
 const SLOW_MS_MAX = 2_000
+/** Why a replica without a log leaves the ISR. */
+const NO_LOG_REASON = 'no log directory can hold the log'
 
 export class DiskFaults {
   readonly #context: FaultContext
 
   constructor(context: FaultContext) {
     this.#context = context
+    context.simulation.transcript.errorListeners.push((host, _, fields) => this.#onError(host, fields))
+  }
+
+  #onError(host: string, { topic, partition, reason }: LogFields): void {
+    const { simulation, missingLogs } = this.#context
+    const node = simulation.machines.find((one) => one.host === host)
+    if (reason !== NO_LOG_REASON || node === undefined) return
+    // The broker needs no restart to create the log, so it may rejoin in any broker epoch.
+    const topicPartition = `${topic}-${partition}`
+    missingLogs.push({ atMs: simulation.queue.nowMs, node: node.id, topicPartition, brokerEpoch: -1n })
   }
 
   /** Resolves when the fault has ended. Returns false if it had no effect. */

@@ -16,6 +16,8 @@ export class FaultContext {
   readonly atlas: FaultAtlas
   /** The replicas that faults have removed or shortened so far. */
   readonly losses: ReplicaLoss[] = []
+  /** The replicas that left the ISR because a disk fault kept them from creating their log. They too are not electable. */
+  readonly missingLogs: ReplicaLoss[] = []
   readonly corruption = new CorruptionHistory()
   /** The nodes that `start` skips. */
   readonly keptDown = new Set<SimulatedNode>()
