@@ -167,17 +167,22 @@ export class SegmentFaults {
     const content = (contentOf(node.disk, path) as Buffer).fill(0, start, end)
     const copies = new PartitionCopies(simulation.nodes, directory)
 
+    const overwritten = storedBatches(node, directory).filter(
+      (batch) =>
+        batch.path === path && batch.position < end && batch.position + batch.original.length > start,
+    )
+
     const source = random.pick(segments).path
-    // A batch does not name its partition, so a foreign batch at a fitting offset would be undetectable.
-    const mayFit = start === 0 && (copies.isCompacted || nameOf(source) === nameOf(path))
+    // A batch does not name its partition, and any log may have gaps from an earlier compaction. So a foreign batch at one of the
+    // overwritten offsets would be undetectable.
+    const sourceOffset = baseOffsetOf(source)
+    const isAmongOverwritten =
+      sourceOffset >= baseOffsetOf(path) && overwritten.some(({ lastOffset }) => sourceOffset <= lastOffset)
+    const mayFit = start === 0 && (copies.isCompacted || isAmongOverwritten)
     if (kind === 'misdirected write' && !mayFit)
       contentOf(node.disk, source, 0, end - start)?.copy(content, start)
 
-    const batches = storedBatches(node, directory)
-      .filter(
-        (batch) =>
-          batch.path === path && batch.position < end && batch.position + batch.original.length > start,
-      )
+    const batches = overwritten
       .map((batch) => ({
         ...batch,
         altered: content.subarray(batch.position, batch.position + batch.original.length),
@@ -269,6 +274,6 @@ export function storedBatches(node: SimulatedNode, topicPartition: string): Stor
   )
 }
 
-function nameOf(path: string): string {
-  return path.slice(path.lastIndexOf('/') + 1)
+function baseOffsetOf(segmentPath: string): number {
+  return Number.parseInt(segmentPath.slice(segmentPath.lastIndexOf('/') + 1), 10)
 }
