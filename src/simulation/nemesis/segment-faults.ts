@@ -7,7 +7,7 @@
  */
 
 import { topicByName } from '../../coordination/metadata/image/image.ts'
-import { BATCH_HEADER_BYTES, BatchField, batchSizeBytes } from '../../protocol/records/batch.ts'
+import { BATCH_HEADER_BYTES, BatchField, batchSizeBytes, leaderEpoch } from '../../protocol/records/batch.ts'
 import { joinPath } from '../../runtime/disk.ts'
 import type { LogFields } from '../../runtime/log.ts'
 import { inspectDirectory } from '../../storage/directories/directory-inspection.ts'
@@ -17,7 +17,7 @@ import { contentOf, isSameBatch, originalContentOf, validBatches } from '../obse
 import { DATA, type SimulatedNode } from '../simulated-node.ts'
 import { readingSynced, withoutFaults } from '../without-faults.ts'
 import type { FaultContext } from './fault-context.ts'
-import { flushedSegments } from './flushed-segments.ts'
+import { flushedSegments, recoveryPointOf } from './flushed-segments.ts'
 import { PartitionCopies, parseTopicPartition } from './partition-copies.ts'
 import { patrolRead } from './patrol-read.ts'
 
@@ -153,6 +153,17 @@ export class SegmentFaults {
 
     const altered = Buffer.from(batch.original)
     altered.writeUInt8(altered.readUInt8(at) ^ (1 << random.below(8)), at)
+    // Above the recovery point the epochs may not be checkpointed, so recovery can check only their order.
+    const epoch = leaderEpoch(altered, 0)
+    const previousEpoch = batches[batches.indexOf(batch) - 1]?.leaderEpoch ?? 0
+    const movesEpochStart =
+      epoch !== batch.leaderEpoch && previousEpoch <= epoch && epoch <= (next?.leaderEpoch ?? epoch)
+    if (
+      movesEpochStart &&
+      batch.baseOffset >= readingSynced(node.disk, () => recoveryPointOf(node.disk, partition))
+    )
+      return false
+
     return this.#alter(node, copies, [{ ...batch, altered }])
   }
 
