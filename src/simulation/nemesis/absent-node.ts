@@ -17,8 +17,8 @@ export const ABSENT_NODE = 'absent node'
 export interface Absence {
   readonly node: SimulatedNode
   /**
-   * Resolves if the node must return, because the majority has no electable replica, except one that has lost records
-   * or lacks its log. That replica may wait for the absent node, or lead without those records.
+   * Resolves if a partition depends on the absent node, because its replica in the majority has lost records or has no log.
+   * The promise does not require that partition to serve, so the node must return.
    */
   readonly needed: Promise<void>
 }

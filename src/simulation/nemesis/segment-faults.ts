@@ -6,11 +6,13 @@
  * because above it a broker cannot tell it from a torn write.
  */
 
+import { assert } from '../../common/assert.ts'
 import { topicByName } from '../../coordination/metadata/image/image.ts'
 import { BATCH_HEADER_BYTES, BatchField, batchSizeBytes, leaderEpoch } from '../../protocol/records/batch.ts'
 import { joinPath } from '../../runtime/disk.ts'
 import type { LogFields } from '../../runtime/log.ts'
 import { inspectDirectory } from '../../storage/directories/directory-inspection.ts'
+import { parseSegmentFileName } from '../../storage/segment/segment-names.ts'
 import { alterationsInPlace, digestOf } from '../altered-batches.ts'
 import type { AlteredBatch } from '../observers/observed-batch.ts'
 import { contentOf, isSameBatch, originalContentOf, validBatches } from '../observers/replica-tracker.ts'
@@ -154,12 +156,8 @@ export class SegmentFaults {
     const altered = Buffer.from(batch.original)
     altered.writeUInt8(altered.readUInt8(at) ^ (1 << random.below(8)), at)
     // Above the recovery point the epochs may not be checkpointed, so recovery can check only their order.
-    const epoch = leaderEpoch(altered, 0)
-    const previousEpoch = batches[batches.indexOf(batch) - 1]?.leaderEpoch ?? 0
-    const movesEpochStart =
-      epoch !== batch.leaderEpoch && previousEpoch <= epoch && epoch <= (next?.leaderEpoch ?? epoch)
     if (
-      movesEpochStart &&
+      movesEpochStart(batches, batch, leaderEpoch(altered, 0)) &&
       batch.baseOffset >= readingSynced(node.disk, () => recoveryPointOf(node.disk, partition))
     )
       return false
@@ -262,6 +260,14 @@ export function isUndetectable(at: number, isCompacted: boolean, mayBeLast: bool
   return mayBeLast && at >= LEADER_EPOCH.start && at < LEADER_EPOCH.end
 }
 
+/** Whether `epoch` is wrong for `batch`, but in order with the epochs of its neighbours. */
+function movesEpochStart(batches: readonly StoredBatch[], batch: StoredBatch, epoch: number): boolean {
+  const index = batches.indexOf(batch)
+  const previousEpoch = batches[index - 1]?.leaderEpoch ?? 0
+  const nextEpoch = batches[index + 1]?.leaderEpoch ?? epoch
+  return epoch !== batch.leaderEpoch && previousEpoch <= epoch && epoch <= nextEpoch
+}
+
 /** The synced batches of the node's replica, in their original form. */
 export function storedBatches(node: SimulatedNode, topicPartition: string): StoredBatch[] {
   const { disk } = node
@@ -286,5 +292,7 @@ export function storedBatches(node: SimulatedNode, topicPartition: string): Stor
 }
 
 function baseOffsetOf(segmentPath: string): number {
-  return Number.parseInt(segmentPath.slice(segmentPath.lastIndexOf('/') + 1), 10)
+  const name = parseSegmentFileName(segmentPath.slice(segmentPath.lastIndexOf('/') + 1))
+  assert(name !== null, 'the path names a segment file')
+  return name.offset
 }
