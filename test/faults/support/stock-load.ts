@@ -11,7 +11,7 @@ import { createTopic } from '../../client/admin-calls.ts'
 import { Gate } from './gate.ts'
 import { type NumberedRecord, NumberedWriter } from './numbered-writer.ts'
 import { pause } from './script.ts'
-import { disconnected } from './stock-client.ts'
+import { connectWithWholeResponses, disconnected } from './stock-client.ts'
 import { StockGroup } from './stock-group.ts'
 import { connectTo } from './test-client.ts'
 import { WrittenTopic } from './written-topic.ts'
@@ -84,6 +84,7 @@ export class StockLoad {
       brokers: bootstrap.split(','),
       logLevel: kafkajs.logLevel.INFO,
       logCreator: () => (entry) => this.#note(entry),
+      socketFactory: connectWithWholeResponses,
       connectionTimeout: 1_000,
       requestTimeout: requestTimeoutMs,
       retry: { initialRetryTime: 50, maxRetryTime: 500, retries: 20 },
