@@ -5,6 +5,7 @@ import kafkajs from 'kafkajs'
 import { expect, it } from 'vitest'
 import { startCluster } from '../../src/embedded/testing.ts'
 import * as replacement from '../../src/kafkajs/index.ts'
+import { eventually } from '../support/wait.ts'
 import { connectWithWholeResponses } from './support/stock-client.ts'
 
 const VALUE = 'x'.repeat(10_000)
@@ -62,7 +63,7 @@ it.for([
   // A reset discards unread bytes, so the client must have read the first part.
   const cut = await proxy.cut
   const reader = sockets.find(({ localPort }) => localPort === cut.remotePort)
-  await expect.poll(() => reader.bytesRead, { timeout: 30_000 }).toBe(cut.bytesWritten)
+  await eventually(() => reader.bytesRead === cut.bytesWritten)
   cut.resetAndDestroy()
 
   expect(await received.promise).toBe(VALUE)
