@@ -4,6 +4,7 @@ import { connect, type Socket } from 'node:net'
 import { decodeResponse, encodeRequest } from '../../src/protocol/header.ts'
 import { apiVersions } from '../../src/protocol/messages/api-versions.ts'
 import type { Api } from '../../src/protocol/schema/message.ts'
+import { FrameSplitter, SIZE_BYTES } from '../support/frame-splitter.ts'
 
 export type Struct = Record<string, unknown>
 export type Outcome = Struct | 'disconnected' | 'no response'
@@ -64,11 +65,10 @@ export class Wire {
 
 function readFrame(socket: Socket, timeoutMs: number): Promise<Buffer | Exclude<Outcome, Struct>> {
   const { promise, resolve } = Promise.withResolvers<Buffer | Exclude<Outcome, Struct>>()
-  let received = Buffer.alloc(0)
+  const splitter = new FrameSplitter()
   const onData = (chunk: Buffer): void => {
-    received = Buffer.concat([received, chunk])
-    const end = received.length < 4 ? Number.POSITIVE_INFINITY : 4 + received.readInt32BE(0)
-    if (received.length >= end) resolve(received.subarray(4, end))
+    const [frame] = splitter.push(chunk)
+    if (frame !== undefined) resolve(frame.subarray(SIZE_BYTES))
   }
   const onClose = (): void => resolve('disconnected')
   const timer = setTimeout(resolve, timeoutMs, 'no response')

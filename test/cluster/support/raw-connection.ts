@@ -8,6 +8,7 @@ import { connect, type Socket } from 'node:net'
 import { decodeResponse, encodeRequest } from '../../../src/protocol/header.ts'
 import type { Fields, StructInput, StructValue } from '../../../src/protocol/schema/field.ts'
 import type { Api } from '../../../src/protocol/schema/message.ts'
+import { FrameSplitter, SIZE_BYTES } from '../../support/frame-splitter.ts'
 
 export class ConnectionClosed extends Error {
   constructor() {
@@ -29,10 +30,7 @@ export class RawConnection {
   readonly #readers: Reader[] = []
   /** Resolves when either side closes the connection. */
   readonly closed: Promise<void>
-  #received: Buffer = Buffer.alloc(0)
-  /** Further bytes of an incomplete frame. Joining them on arrival would take quadratic time. */
-  readonly #chunks: Buffer[] = []
-  #missingBytes = 0
+  readonly #splitter = new FrameSplitter()
   #isClosed = false
   #nextCorrelationId = 1
 
@@ -112,16 +110,8 @@ export class RawConnection {
   }
 
   #receive(bytes: Buffer): void {
-    this.#chunks.push(bytes)
-    this.#missingBytes -= bytes.length
-    if (this.#missingBytes > 0) return
-    this.#received = Buffer.concat([this.#received, ...this.#chunks.splice(0)])
-    while (this.#received.length >= 4) {
-      const sizeBytes = this.#received.readInt32BE(0)
-      this.#missingBytes = 4 + sizeBytes - this.#received.length
-      if (this.#missingBytes > 0) return
-      const frame = this.#received.subarray(4, 4 + sizeBytes)
-      this.#received = this.#received.subarray(4 + sizeBytes)
+    for (const prefixed of this.#splitter.push(bytes)) {
+      const frame = prefixed.subarray(SIZE_BYTES)
       const reader = this.#readers.shift()
       if (reader === undefined) this.#frames.push(frame)
       else reader.taken(frame)

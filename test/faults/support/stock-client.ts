@@ -1,9 +1,9 @@
 /** Avoids the defects of kafkajs that would end a fault scenario, whatever the brokers do. */
 import { connect, type Socket } from 'node:net'
+import { FrameSplitter } from '../../support/frame-splitter.ts'
 import { within } from '../../support/wait.ts'
 
 const DISCONNECT_MS_MAX = 20_000
-const SIZE_BYTES = 4
 const READ_BYTES = 64 * 1_024
 const RESPONSE_BYTES_MAX = 64 * 1_024 * 1_024
 
@@ -17,16 +17,10 @@ export async function disconnected(client: { disconnect(): Promise<void> }): Pro
  * bytes for its rest, and then hangs or throws an uncaught `RangeError`.
  */
 export function connectWithWholeResponses({ host, port, onConnect }): Socket {
-  let pending = Buffer.alloc(0)
+  const splitter = new FrameSplitter(RESPONSE_BYTES_MAX)
   const callback = (length: number, buffer: Uint8Array): boolean => {
-    pending = Buffer.concat([pending, buffer.subarray(0, length)])
-    while (pending.length >= SIZE_BYTES) {
-      const end = SIZE_BYTES + pending.readUInt32BE(0)
-      if (end > RESPONSE_BYTES_MAX) throw new Error(`${host}:${port} announced a response of ${end} bytes`)
-      if (end > pending.length) break
-      socket.emit('data', pending.subarray(0, end))
-      pending = pending.subarray(end)
-    }
+    // The socket reuses its buffer, so the splitter gets a copy.
+    for (const frame of splitter.push(Buffer.from(buffer.subarray(0, length)))) socket.emit('data', frame)
     return true
   }
   const socket = connect({ host, port, onread: { buffer: Buffer.alloc(READ_BYTES), callback } }, onConnect)
