@@ -30,6 +30,7 @@ export interface PendingProduce {
 }
 
 const NEVER = Number.NEGATIVE_INFINITY
+const CLIENTS_LISTED_MAX = 5
 
 /** kafkajs is too old to name its software in ApiVersions. The clients that do name it retry correctly. */
 export function mayBeKafkajs(connection: Pick<ClientConnection, 'softwareName'>): boolean {
@@ -157,4 +158,11 @@ export class LegacyProducer {
 
 export function shortClientId(clientId: string | null): string {
   return (clientId ?? '').slice(0, 100)
+}
+
+/** Names the first few clients, for a message. */
+export function listClientIds(producers: readonly LegacyProducer[]): string {
+  const ids = [...new Set(producers.map((producer) => JSON.stringify(producer.shortClientId)))].sort()
+  const omitted = ids.length > CLIENTS_LISTED_MAX ? ` and ${ids.length - CLIENTS_LISTED_MAX} more` : ''
+  return ids.slice(0, CLIENTS_LISTED_MAX).join(', ') + omitted
 }

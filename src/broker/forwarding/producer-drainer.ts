@@ -15,7 +15,7 @@ import { pause } from '../../runtime/scheduling/waiting.ts'
 import type { Listeners } from '../network/listeners.ts'
 import type { ChannelServices } from '../peers/broker-channel.ts'
 import { DrainPeers } from './drain-peers.ts'
-import { type LegacyProducer, mayBeKafkajs } from './legacy-producer.ts'
+import { type LegacyProducer, listClientIds, mayBeKafkajs } from './legacy-producer.ts'
 import type { LegacyProducers } from './legacy-producers.ts'
 
 type DrainedListeners = Pick<Listeners, 'stopListening' | 'connections'>
@@ -207,7 +207,7 @@ export class ProducerDrainer {
     if (first === undefined) return
     this.#services.world.log.warn(
       `Shutting down while producers that may be kafkajs ${state}: their retries can drop records`,
-      { connections: producers.length, clientId: first.shortClientId },
+      { connections: producers.length, clientId: first.shortClientId, clientIds: listClientIds(producers) },
     )
   }
 

@@ -7,22 +7,18 @@ import { checkConfigs, checkVoterCount } from '../checklist/config-checks.ts'
 import { checkCertificates, checkDisk, checkLimits } from '../checklist/machine-checks.ts'
 import { checkBucket, checkHosts, checkTopics } from '../checklist/metadata-checks.ts'
 import { checkPeers } from '../checklist/peer-checks.ts'
-import { mayBeKafkajs, shortClientId } from '../forwarding/legacy-producer.ts'
+import { listClientIds, mayBeKafkajs, shortClientId } from '../forwarding/legacy-producer.ts'
 import { needsNamedRight } from './common/access.ts'
 import { continueAfter, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 import { describeHealthError } from './describe-health.ts'
 
-const CLIENTS_LISTED_MAX = 5
-
 function checkClients(findings: Findings, { legacyProducers }: BrokerServices): void {
   const producers = legacyProducers.all.filter(({ connection }) => mayBeKafkajs(connection))
-  const ids = [...new Set(producers.map(({ clientId }) => JSON.stringify(shortClientId(clientId))))].sort()
-  if (ids.length === 0) return
-  const omitted = ids.length > CLIENTS_LISTED_MAX ? ` and ${ids.length - CLIENTS_LISTED_MAX} more` : ''
+  if (producers.length === 0) return
   findings.warning(
     'clients',
-    `These producers seem to be kafkajs, which can lose acknowledged records when a broker crashes: ${ids.slice(0, CLIENTS_LISTED_MAX).join(', ')}${omitted}.`,
+    `These producers seem to be kafkajs, which can lose acknowledged records when a broker crashes: ${listClientIds(producers)}.`,
     'Install the replacement for kafkajs, or wrap send(). See docs/build/kafkajs.md.',
   )
 }

@@ -172,20 +172,20 @@ it('has the other brokers fail a compressed send that begins at the close', asyn
   await run(stopping)
 })
 
-it('stops in bounded time under a producer that never leaves, and says so', async () => {
+it('stops in bounded time under producers that never leave, and names them', async () => {
   const { connect, simulation, run, timed, log } = await forwardingCluster()
-  const connection = connect(1)
-  await run(connection.send('x'))
+  const connections = [connect(1, 'orders'), connect(1, 'billing'), connect(1, 'orders')]
+  await run(Promise.all(connections.map((connection) => connection.send('x'))))
   const stopping = simulation.node(1).stop()
-  const sendOn = async () => {
+  const sendOn = async (connection) => {
     for (;;) {
       await connection.send('x')
       await new Promise((resolve) => simulation.clientClock().schedule(100, resolve))
     }
   }
-  sendOn().catch(() => {})
+  for (const connection of connections) sendOn(connection).catch(() => {})
   expect((await timed(stopping)).ms).toBeLessThan(limits.drainMsMax + 2_000)
-  expect(log(1)).toContain('Shutting down while producers that may be kafkajs are still sending')
+  expect(log(1)).toMatch(/Shutting down while producers .* are still sending here.*"billing", "orders"/)
 })
 
 it('redirects a transactional producer by its lookup, and stays until the transaction has ended', async () => {

@@ -44,8 +44,8 @@ export async function forwardingCluster({ settings = {}, configs = {}, ...option
   await createTopic()
   const { world } = simulation.client('app')
 
-  function connect(node: number) {
-    const connection = new KafkajsConnection(world, 'app', { host: `node-${node}`, port: 9092 })
+  function connect(node: number, clientId = 'app') {
+    const connection = new KafkajsConnection(world, clientId, { host: `node-${node}`, port: 9092 })
     /** Resolves with the base offset, or the name of the error. A value may also be a whole record. */
     async function send(
       values,
