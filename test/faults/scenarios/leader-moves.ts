@@ -157,12 +157,19 @@ function spread(values: number[]): string {
 /** A failed send fails the run, so the remaining rounds need not run. */
 const hasFailed = () => senders.some(({ failures }) => failures.length > 0)
 
+/** Prints the broker's warnings that kafkajs may drop records, as it does on an overloaded host. */
+async function shutDown(node: number): Promise<void> {
+  const { errors } = cluster.node(node)
+  await cluster.kill(node, 'SIGTERM')
+  for (const line of errors().split('\n')) if (line.includes('can drop records')) console.log(line)
+}
+
 async function restartNodes(): Promise<void> {
   const stopsMs: number[] = []
   for (let round = 0; round < restarts && !hasFailed(); round++) {
     const node = 1 + (round % 3)
     const startMs = performance.now()
-    await cluster.kill(node, 'SIGTERM')
+    await shutDown(node)
     stopsMs.push(performance.now() - startMs)
     await wake('down')
     await cluster.startNode(node)
@@ -225,7 +232,7 @@ try {
     await sluice('cluster', 'balance', '--pause')
     await moveLeaders(Math.floor(moves / 2))
     await sluice('node', 'drain', String(added), '--execute')
-    await cluster.kill(added, 'SIGTERM')
+    await shutDown(added)
     await wake('down')
   }
 
