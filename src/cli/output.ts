@@ -1,7 +1,7 @@
 /** Prints rows as a table, one JSON document, or JSON lines. Offsets are JSON numbers. */
 
+import { escapeControls } from '../common/escape-controls.ts'
 import { countOf, sizeText } from '../formats/amounts.ts'
-import { escapeControls } from '../formats/escape-controls.ts'
 import { TextTable } from '../formats/text-table.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import { listLine, withAccount } from './unfinished-work.ts'

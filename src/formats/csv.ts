@@ -1,5 +1,5 @@
 /** Writes CSV (RFC 4180) in which a spreadsheet takes every name as text. */
-import { escapeControls } from './escape-controls.ts'
+import { escapeControls } from '../common/escape-controls.ts'
 
 /** Quotes do not keep a spreadsheet from running a formula, or from converting a number, date or boolean. */
 const NOT_TEXT =

@@ -8,7 +8,7 @@ import { parse } from 'csv-parse/sync'
 import type { UsageRow } from '../client/index.ts'
 import { decodeProperties } from '../common/config/properties.ts'
 import { messageOf } from '../common/errors.ts'
-import { escapeControls } from './escape-controls.ts'
+import { escapeControls } from '../common/escape-controls.ts'
 
 const PRICE_COLUMNS = ['per_gib_in', 'per_gib_out', 'per_gib_month'] as const
 /** Needed only for topics with tiered storage. */

@@ -1,5 +1,5 @@
 /** Lays out rows as aligned text. Every cell is escaped here, so that no record can act on the terminal. */
-import { escapeControls } from './escape-controls.ts'
+import { escapeControls } from '../common/escape-controls.ts'
 
 export interface TableColumn {
   readonly name: string

@@ -3,6 +3,7 @@
  * change appears once in a cluster's logs. Partition leaders log ISR changes, and the audit log names the client.
  */
 
+import { escapeControls } from '../../common/escape-controls.ts'
 import { listTopics } from '../../common/reports/restart-impact.ts'
 import { brokerDefinition, configResourceType } from '../../coordination/configs/definition.ts'
 import { impairmentsOf, replicaImpairment } from '../../coordination/health/impairments.ts'
@@ -30,10 +31,7 @@ const RESOURCE_TYPES: ReadonlyMap<number, string> = new Map([
 /** Clients choose these texts, so they must not break the line or reach a terminal as commands. */
 function quote(text: string): string {
   const { auditFieldCharactersMax: lengthMax } = limits
-  return JSON.stringify(text.length > lengthMax ? `${text.slice(0, lengthMax)}…` : text).replace(
-    /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  )
+  return escapeControls(JSON.stringify(text.length > lengthMax ? `${text.slice(0, lengthMax)}…` : text))
 }
 
 /** As in DescribeConfigs, a broker config without a definition counts as a secret. */

@@ -1,7 +1,7 @@
 /** PRINT: the records of any topic, in the format that each seems to have. */
 import { isUtf8 } from 'node:buffer'
 import type { Client } from '../../../client/index.ts'
-import { escapeControls } from '../../../formats/escape-controls.ts'
+import { escapeControls } from '../../../common/escape-controls.ts'
 import { decodeReadable } from '../../../serde/decode-record.ts'
 import { isFramed } from '../../../serde/framing.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'

@@ -1,6 +1,6 @@
 /** Executes the shell's statements, and prints their results. */
 import { type FileHandle, open } from 'node:fs/promises'
-import { escapeControls } from '../../../formats/escape-controls.ts'
+import { escapeControls } from '../../../common/escape-controls.ts'
 import type { Terminal } from '../../../runtime/terminal.ts'
 import type { ClientSession } from '../client/client-session.ts'
 import type { Entity, ResultHeader } from '../client/responses.ts'

@@ -1,7 +1,7 @@
 /** Reads statements from a terminal, with line editing, history and completion. */
 import { createInterface, type Interface } from 'node:readline'
 import { Writable } from 'node:stream'
-import { escapeControls } from '../../../formats/escape-controls.ts'
+import { escapeControls } from '../../../common/escape-controls.ts'
 import { complete, NO_VOCABULARY, type Vocabulary } from '../client/completion.ts'
 import { tokenize, UnterminatedError } from '../syntax/lexer.ts'
 import { HISTORY_ENTRIES_MAX, type History } from './history.ts'

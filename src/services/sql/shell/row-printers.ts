@@ -1,6 +1,6 @@
 /** The three ways to print a query's rows: as JSON lines, as a growing table, and as a table that updates in place. */
 
-import { escapeControls } from '../../../formats/escape-controls.ts'
+import { escapeControls } from '../../../common/escape-controls.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { repeat } from '../../../runtime/scheduling/waiting.ts'
 import { printJson } from '../../../serde/json.ts'

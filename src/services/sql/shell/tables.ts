@@ -1,6 +1,6 @@
 /** The tables of the SQL shell. */
 
-import { escapeControls } from '../../../formats/escape-controls.ts'
+import { escapeControls } from '../../../common/escape-controls.ts'
 import { TextTable } from '../../../formats/text-table.ts'
 import type { ResultColumn, Section } from '../client/responses.ts'
 

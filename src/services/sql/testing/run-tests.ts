@@ -1,6 +1,6 @@
 /** `sluice sql test`: runs each test of some files in a sandbox of its own. */
 import { messageOf } from '../../../common/errors.ts'
-import { escapeControls } from '../../../formats/escape-controls.ts'
+import { escapeControls } from '../../../common/escape-controls.ts'
 import type { Terminal } from '../../../runtime/terminal.ts'
 import { RecordError } from '../../../streams/errors.ts'
 import { isUserError, SqlError } from '../errors.ts'
