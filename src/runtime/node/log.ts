@@ -4,6 +4,7 @@
  * It writes to stderr, because stdout carries command output such as `listening on …`.
  */
 import { type Logger, pino } from 'pino'
+import { escapeControls } from '../../common/escape-controls.ts'
 import { LOG_LEVELS, type Log, type LogFields, type LogLevel, type LogThreshold } from '../log.ts'
 
 /** JSON has no bigint, so those values become strings. */
@@ -31,6 +32,16 @@ function wrap(logger: Logger, threshold: LogThreshold): Log {
   }
 }
 
+async function loadTerminalFormat(): Promise<(line: string) => string> {
+  const { default: pretty } = await import('pino-pretty')
+  return pretty.prettyFactory({ singleLine: true, ignore: 'pid,hostname', translateTime: 'SYS:HH:MM:ss.l' })
+}
+
+/** JSON escapes only the control characters below a space. Clients can also put the others into names. */
+function escapeHighControls(line: string): string {
+  return line.replace(/[\x7f-\uffff]+/g, escapeControls)
+}
+
 /** `terminal` selects the human-readable format. Every line has the fields of `common`. */
 export async function createNodeLog(
   threshold: LogThreshold,
@@ -38,19 +49,8 @@ export async function createNodeLog(
   common: LogFields = {},
 ): Promise<Log> {
   const options = { level: 'debug', base: null, mixin: () => printable(common) }
-  if (!terminal) return wrap(pino(options, pino.destination({ fd: 2, sync: true })), threshold)
-  const { default: pretty } = await import('pino-pretty')
-  return wrap(
-    pino(
-      options,
-      pretty({
-        destination: 2,
-        sync: true,
-        singleLine: true,
-        ignore: 'pid,hostname',
-        translateTime: 'SYS:HH:MM:ss.l',
-      }),
-    ),
-    threshold,
-  )
+  const format = terminal ? await loadTerminalFormat() : (line: string) => line
+  const stderr = pino.destination({ fd: 2, sync: true })
+  const write = (line: string): boolean => stderr.write(escapeHighControls(format(line)))
+  return wrap(pino(options, { write }), threshold)
 }
