@@ -30,7 +30,6 @@ export interface PendingProduce {
 }
 
 const NEVER = Number.NEGATIVE_INFINITY
-const CLIENTS_LISTED_MAX = 5
 
 /** kafkajs is too old to name its software in ApiVersions. The clients that do name it retry correctly. */
 export function mayBeKafkajs(connection: Pick<ClientConnection, 'softwareName'>): boolean {
@@ -160,9 +159,9 @@ export function shortClientId(clientId: string | null): string {
   return (clientId ?? '').slice(0, 100)
 }
 
-/** Names the first few clients, for a message. */
-export function listClientIds(producers: readonly LegacyProducer[]): string {
+/** Names the distinct clients, for a message. */
+export function listClientIds(producers: readonly LegacyProducer[], countMax: number): string {
   const ids = [...new Set(producers.map((producer) => JSON.stringify(producer.shortClientId)))].sort()
-  const omitted = ids.length > CLIENTS_LISTED_MAX ? ` and ${ids.length - CLIENTS_LISTED_MAX} more` : ''
-  return ids.slice(0, CLIENTS_LISTED_MAX).join(', ') + omitted
+  const omitted = ids.length > countMax ? ` and ${ids.length - countMax} more` : ''
+  return ids.slice(0, countMax).join(', ') + omitted
 }

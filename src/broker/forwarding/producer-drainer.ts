@@ -20,6 +20,9 @@ import type { LegacyProducers } from './legacy-producers.ts'
 
 type DrainedListeners = Pick<Listeners, 'stopListening' | 'connections'>
 
+/** The operator cannot look up the other clients after the shutdown, so this is generous. */
+const CLIENTS_LISTED_MAX = 100
+
 export class ProducerDrainer {
   readonly #services: ChannelServices
   readonly #clock: Clock
@@ -207,7 +210,11 @@ export class ProducerDrainer {
     if (first === undefined) return
     this.#services.world.log.warn(
       `Shutting down while producers that may be kafkajs ${state}: their retries can drop records`,
-      { connections: producers.length, clientId: first.shortClientId, clientIds: listClientIds(producers) },
+      {
+        connections: producers.length,
+        clientId: first.shortClientId,
+        clientIds: listClientIds(producers, CLIENTS_LISTED_MAX),
+      },
     )
   }
 

@@ -13,12 +13,14 @@ import { continueAfter, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 import { describeHealthError } from './describe-health.ts'
 
+const CLIENTS_LISTED_MAX = 5
+
 function checkClients(findings: Findings, { legacyProducers }: BrokerServices): void {
   const producers = legacyProducers.all.filter(({ connection }) => mayBeKafkajs(connection))
   if (producers.length === 0) return
   findings.warning(
     'clients',
-    `These producers seem to be kafkajs, which can lose acknowledged records when a broker crashes: ${listClientIds(producers)}.`,
+    `These producers seem to be kafkajs, which can lose acknowledged records when a broker crashes: ${listClientIds(producers, CLIENTS_LISTED_MAX)}.`,
     'Install the replacement for kafkajs, or wrap send(). See docs/build/kafkajs.md.',
   )
 }

@@ -174,7 +174,7 @@ it('has the other brokers fail a compressed send that begins at the close', asyn
 
 it('stops in bounded time under producers that never leave, and names them', async () => {
   const { connect, simulation, run, timed, log } = await forwardingCluster()
-  const connections = [connect(1, 'orders'), connect(1, 'billing'), connect(1, 'orders')]
+  const connections = [...'fedcbaf'].map((clientId) => connect(1, clientId))
   await run(Promise.all(connections.map((connection) => connection.send('x'))))
   const stopping = simulation.node(1).stop()
   const sendOn = async (connection) => {
@@ -185,7 +185,9 @@ it('stops in bounded time under producers that never leave, and names them', asy
   }
   for (const connection of connections) sendOn(connection).catch(() => {})
   expect((await timed(stopping)).ms).toBeLessThan(limits.drainMsMax + 2_000)
-  expect(log(1)).toMatch(/Shutting down while producers .* are still sending here.*"billing", "orders"/)
+  expect(log(1)).toMatch(
+    /Shutting down while producers .* are still sending here.*="a", "b", "c", "d", "e", "f"$/m,
+  )
 })
 
 it('redirects a transactional producer by its lookup, and stays until the transaction has ended', async () => {
