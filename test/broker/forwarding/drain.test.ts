@@ -185,9 +185,8 @@ it('stops in bounded time under producers that never leave, and names them', asy
   }
   for (const connection of connections) sendOn(connection).catch(() => {})
   expect((await timed(stopping)).ms).toBeLessThan(limits.drainMsMax + 2_000)
-  expect(log(1)).toMatch(
-    /Shutting down while producers .* are still sending here.*="a", "b", "c", "d", "e", "f"$/m,
-  )
+  expect(log(1)).toContain('Shutting down while producers that may be kafkajs are still sending')
+  expect(log(1)).toMatch(/are still sending here.* clientIds="a", "b", "c", "d", "e", "f"$/m)
 })
 
 it('redirects a transactional producer by its lookup, and stays until the transaction has ended', async () => {
