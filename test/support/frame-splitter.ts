@@ -12,7 +12,7 @@ export class FrameSplitter {
     this.#frameBytesMax = frameBytesMax
   }
 
-  /** Keeps `bytes`. Returns the frames that they complete, each with its size prefix. */
+  /** Returns the frames that `bytes` completes, each with its size prefix. The caller must not reuse `bytes`. */
   push(bytes: Buffer): Buffer[] {
     this.#chunks.push(bytes)
     this.#missingBytes -= bytes.length

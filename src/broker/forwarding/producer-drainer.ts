@@ -20,7 +20,7 @@ import type { LegacyProducers } from './legacy-producers.ts'
 
 type DrainedListeners = Pick<Listeners, 'stopListening' | 'connections'>
 
-/** The operator cannot look up the other clients after the shutdown, so this is generous. */
+/** The warning is the only record of which clients may have lost data, so the limit is high. */
 const CLIENTS_LISTED_MAX = 100
 
 export class ProducerDrainer {

@@ -37,7 +37,7 @@ async function loadTerminalFormat(): Promise<(line: string) => string> {
   return pretty.prettyFactory({ singleLine: true, ignore: 'pid,hostname', translateTime: 'SYS:HH:MM:ss.l' })
 }
 
-/** JSON escapes only the control characters below a space. Clients can also put the others into names. */
+/** JSON leaves DEL, C1 controls and bidirectional overrides unescaped. In a client id, they could act on a terminal. */
 function escapeHighControls(line: string): string {
   return line.replace(/[\x7f-\uffff]+/g, escapeControls)
 }
