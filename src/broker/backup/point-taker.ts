@@ -2,6 +2,7 @@
 
 import { nameMatcher } from '../../common/config/name-patterns.ts'
 import { bestEffort } from '../../common/errors.ts'
+import { listFirst } from '../../common/list-first.ts'
 import { partitionKey } from '../../common/partition-key.ts'
 import { backupStateOf } from '../../coordination/backup/backup-state.ts'
 import {
@@ -268,8 +269,7 @@ export class PointTaker {
     const names = copies
       .filter(isStale)
       .map(({ topicId, partition }) => `${topics.get(topicId)?.name}-${partition}`)
-    const rest = names.length > LOGGED_NAMES_MAX ? ` and ${names.length - LOGGED_NAMES_MAX} more` : ''
-    const text = names.slice(0, LOGGED_NAMES_MAX).join(', ') + rest
+    const text = listFirst(names, LOGGED_NAMES_MAX)
     if (text === this.#loggedStale) return
 
     const { log } = this.#env.services.world

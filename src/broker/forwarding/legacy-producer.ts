@@ -1,6 +1,7 @@
 /** A connection that sends Produce v7 or below, and what it has done lately. */
 
 import { SlotSet } from '../../common/collections/slot-set.ts'
+import { listFirst } from '../../common/list-first.ts'
 import { drainLimits, type ProducerActivity } from '../../coordination/producer-drain.ts'
 import {
   BATCH_HEADER_BYTES,
@@ -162,6 +163,5 @@ export function shortClientId(clientId: string | null): string {
 /** Names the distinct clients, for a message. */
 export function listClientIds(producers: readonly LegacyProducer[], countMax: number): string {
   const ids = [...new Set(producers.map((producer) => JSON.stringify(producer.shortClientId)))].sort()
-  const omitted = ids.length > countMax ? ` and ${ids.length - countMax} more` : ''
-  return ids.slice(0, countMax).join(', ') + omitted
+  return listFirst(ids, countMax)
 }

@@ -1,4 +1,5 @@
 /** Decides whether a node may give up its own metadata log to join a peer's cluster. */
+import { listFirst } from '../../../common/list-first.ts'
 import { type ClusterHistory, keepsRecords, LEGACY_HISTORY } from '../../../coordination/cluster-history.ts'
 import { type Disk, joinPath } from '../../../runtime/disk.ts'
 import { hasRecords } from '../../../storage/directories/directory-inspection.ts'
@@ -21,16 +22,14 @@ export function checkRejoin(
     names.filter((name) => !name.startsWith('__consumer_offsets-') && hasRecords(disk, joinPath(path, name))),
   )
   if (partitions.length === 0) return
-  const listed = partitions.slice(0, LISTED_PARTITIONS_MAX).join(', ')
-  const more =
-    partitions.length > LISTED_PARTITIONS_MAX ? ` and ${partitions.length - LISTED_PARTITIONS_MAX} more` : ''
+  const listed = listFirst(partitions, LISTED_PARTITIONS_MAX)
   const cause =
     history?.recovery?.previousId === own.id
       ? `the recovery counted node ${nodeId} as lost, and it may hold newer records`
       : `node ${nodeId} has accepted other records`
   throw new Error(
     [
-      `Node ${peerId} runs a recovered cluster, but ${cause}: ${listed}${more}. No data was changed.`,
+      `Node ${peerId} runs a recovered cluster, but ${cause}: ${listed}. No data was changed.`,
       `To join that cluster, move ${stored.directories.map(({ path }) => path).join(', ')} away and start this node again.`,
       'To read these records first, stop the recovered node and start this one with its former peers.',
     ].join('\n'),

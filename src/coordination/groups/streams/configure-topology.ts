@@ -5,6 +5,7 @@
  * is fixed or it is co-partitioned. A subtopology has one task for each partition of its widest input, and so have its
  * changelogs.
  */
+import { listFirst } from '../../../common/list-first.ts'
 import { coordinationLimits } from '../../limits.ts'
 import type { TopicLookup } from '../decision.ts'
 import { type InternalTopic, inputTopicsOf, type Subtopology, type Topology } from './streams-group.ts'
@@ -47,8 +48,7 @@ function notReady(code: number, statusDetail: string): ConfiguredTopology {
 }
 
 function listed(names: readonly string[]): string {
-  const more = names.length - NAMES_LISTED_MAX
-  return names.toSorted().slice(0, NAMES_LISTED_MAX).join(', ') + (more > 0 ? ` and ${more} more` : '')
+  return listFirst(names.toSorted(), NAMES_LISTED_MAX)
 }
 
 function maxOf(counts: readonly number[]): number {

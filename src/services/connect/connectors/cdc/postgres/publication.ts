@@ -1,5 +1,6 @@
 /** Creates the publication and adds tables to it, without making the application's writes fail. */
 
+import { listFirst } from '../../../../../common/list-first.ts'
 import { type Filters, qualifiedName } from '../common/filters.ts'
 import { type Catalog, type CatalogTable, fetchCatalog, fetchPublication, quoteTable } from './catalog.ts'
 import type { PostgresConfig } from './config.ts'
@@ -10,8 +11,7 @@ const NAMES_MAX = 5
 
 /** For a message. */
 export function listNames(tables: readonly CatalogTable[]): string {
-  const more = tables.length > NAMES_MAX ? ` and ${tables.length - NAMES_MAX} more` : ''
-  return tables.slice(0, NAMES_MAX).map(quoteTable).join(', ') + more
+  return listFirst(tables.map(quoteTable), NAMES_MAX)
 }
 
 export function isWanted(config: PostgresConfig, filters: Filters, table: CatalogTable): boolean {
