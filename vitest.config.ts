@@ -3,6 +3,7 @@ import { matchesGlob } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
+import { durationReporter } from './test/support/duration-reporter.ts'
 import { filesBySuite, type Suite } from './test/support/suites.ts'
 
 const pathOf = (relative: string) => fileURLToPath(new URL(relative, import.meta.url))
@@ -45,6 +46,7 @@ class SlowFirstSequencer extends BaseSequencer {
 }
 
 const files = filesBySuite()
+const durationsPath = process.env.TEST_DURATIONS
 
 const project = (name: string, include: string[] = [], options = {}) => ({
   extends: true as const,
@@ -83,6 +85,7 @@ export default defineConfig({
     // The default leaves one core to the main process, which is nearly idle.
     maxWorkers: availableParallelism(),
     setupFiles: ['test/support/setup.ts'],
+    ...(durationsPath && { reporters: ['default', durationReporter(durationsPath)] }),
     sequence: { sequencer: SlowFirstSequencer },
     // Node.js loads the source itself. Vite's module runner makes every call between modules slower.
     server: { deps: { external: [new RegExp(`^${RegExp.escape(pathOf('src/'))}`)] } },

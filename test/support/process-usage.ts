@@ -7,14 +7,22 @@ type Pid = number | string | undefined
 /** The resident memory now, or at its peak. */
 type MemoryField = 'VmRSS' | 'VmHWM'
 
+const statFields = (pid: Pid) => readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1].split(' ')
+
 export function cpuTimes(pid: Pid): { userS: number; systemS: number } {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1].split(' ')
+  const fields = statFields(pid)
   return { userS: Number(fields[11]) / TICKS_PER_SECOND, systemS: Number(fields[12]) / TICKS_PER_SECOND }
 }
 
 export function cpuSeconds(pid: Pid): number {
   const { userS, systemS } = cpuTimes(pid)
   return userS + systemS
+}
+
+/** Of this process and its children that have exited. Containers are not its children. */
+export function cpuSecondsWithChildren(): number {
+  const ticks = statFields('self').slice(11, 15)
+  return ticks.reduce((sum, field) => sum + Number(field), 0) / TICKS_PER_SECOND
 }
 
 export function memoryKiB(pid: Pid, field: MemoryField = 'VmRSS'): number {
