@@ -35,17 +35,10 @@ const WORKLOADS = [
   'transactional producer',
 ]
 
-const SEEDS_MAX = 100
-const SEEDS_MIN = IS_FULL ? SEEDS_MAX : 30
-const TIERED_SEEDS = IS_FULL ? 20 : 10
-
 it.each(IS_FULL ? [1_000, 7_000] : [1_000])(
-  `keeps every invariant in at least ${SEEDS_MIN} seeds from %i with all faults and all workloads`,
+  'keeps every invariant in 100 seeds from %i with all faults',
   async (from) => {
-    const ran = new Set(await expectNoViolations(from, SEEDS_MIN))
-    for (let count = SEEDS_MIN; count < SEEDS_MAX && ran.size < WORKLOADS.length; count++)
-      for (const workload of await expectNoViolations(from + count, 1)) ran.add(workload)
-    expect([...ran].sort()).toEqual(WORKLOADS)
+    expect(await expectNoViolations(from, 100)).toEqual(WORKLOADS)
   },
 )
 
@@ -53,6 +46,6 @@ it(`keeps every invariant in 10 seeds from ${derivedSeed()}`, async () => {
   await expectNoViolations(derivedSeed(), 10)
 })
 
-it(`keeps every invariant in ${TIERED_SEEDS} seeds with tiered topics`, async () => {
-  expect(await expectNoViolations(1, TIERED_SEEDS, true)).toContain('consumer of history')
+it('keeps every invariant in 20 seeds with tiered topics', async () => {
+  expect(await expectNoViolations(1, 20, true)).toContain('consumer of history')
 })
