@@ -100,6 +100,8 @@ export default defineConfig({
         hookTimeout: SIMULATION_TIMEOUT_MS,
       }),
       project('integration', files.integration),
+      // Some of its files are also in `integration`, and need fixed ports. So it never runs beside that.
+      project('nightly', files.nightly, { env: { TEST_SUITE: 'nightly' }, sequence: { groupOrder: 2 } }),
     ],
   },
 })

@@ -48,6 +48,7 @@ export function stepsOf(commit: string): Step[] {
   const firstSeed = SEED_MIN + Number.parseInt(commit.slice(0, 7), 16)
   return [
     { name: 'ci', command: '.ci/run' },
+    { name: 'nightly', command: '.ci/run nightly' },
     ...faultScenarios(firstSeed).map((scenario) => ({
       name: scenario.split(' ')[0],
       command: `npm run faults -- ${scenario}`,

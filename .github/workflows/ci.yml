@@ -4,22 +4,23 @@ on:
   push:
     branches: [main]
   pull_request:
-  # New advisories appear without a commit.
+  # Runs the nightly stage, and the audit, because new advisories appear without a commit.
   schedule:
-    - cron: '17 4 * * 1'
+    - cron: '17 4 * * *'
 
 permissions:
   contents: read
 
 jobs:
   stage:
-    if: github.event_name != 'schedule'
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
-        stage: [check, unit, cluster, processes, simulation, integration]
+        stage: >-
+          ${{ fromJSON(github.event_name == 'schedule' && '["nightly"]'
+          || '["check", "unit", "cluster", "processes", "simulation", "integration", "changed"]') }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -29,12 +30,17 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 20
-      - if: matrix.stage == 'integration'
+      - if: contains(fromJSON('["integration", "changed", "nightly"]'), matrix.stage)
         uses: mamba-org/setup-micromamba@v2
       # The installers of the integration tests need root.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run "$STAGE"
         env:
           STAGE: ${{ matrix.stage }}
+      - if: ${{ !cancelled() }}
+        uses: actions/upload-artifact@v4
+        with:
+          name: test-durations-${{ matrix.stage }}
+          path: test-durations.log
 
   audit:
     runs-on: ubuntu-24.04

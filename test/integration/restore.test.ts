@@ -18,7 +18,7 @@ import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { startBroker } from '../cluster/support/broker-process.ts'
 import { kafkaOf, startConsumer, unique } from '../cluster/support/kafkajs-client.ts'
 import { execute } from '../support/processes.ts'
-import { buildRelease, THIRD_RELEASE } from '../support/releases.ts'
+import { buildRelease, releasesSince, THIRD_RELEASE } from '../support/releases.ts'
 import { sluiceCommand } from '../support/sluice.ts'
 import { PASSWORD, startS3 } from './connectors/servers.ts'
 
@@ -257,67 +257,75 @@ async function grow(cluster, { segmentKeys }, topics: string[]) {
   await sluice('backup', 'create', '--bootstrap', cluster.bootstrap)
 }
 
-test('the backup and the tiered topics of 0.2.0 continue after a restore and after a rolling upgrade', {
-  timeout: 600_000,
-}, async () => {
-  const bucket = bucketAt('upgraded')
-  const { objects } = bucket.store
-  const topics = ['plain', 'history']
-  const oldProgram = join(buildRelease(THIRD_RELEASE, directory), 'bin/sluice.js')
-  const upgraded = new Set<number>()
-  const cluster = await BrokerCluster.start({
-    settings: bucket.settings,
-    programOf: (node) => (upgraded.has(node) ? undefined : oldProgram),
-  })
-  await using cleanup = new AsyncDisposableStack()
-  cleanup.defer(() => cluster.close())
-  await using client = clientOf(cluster)
-  await client.admin.createTopics(
-    [...topics, 'dropped'].map((name) => ({ name, partitions: 2, configs: name === 'plain' ? {} : TIERED })),
-  )
-  await grow(cluster, bucket, [...topics, 'dropped'])
-  await client.admin.deleteTopics(['dropped'])
-  const written = await readAll(cluster, topics)
-  expect(written).toHaveLength(100)
+test.each(releasesSince(THIRD_RELEASE))(
+  'the backup and the tiered topics of %s continue after a restore and after a rolling upgrade',
+  {
+    timeout: 600_000,
+  },
+  async (release) => {
+    const bucket = bucketAt(`upgraded-${release}`)
+    const { objects } = bucket.store
+    const topics = ['plain', 'history']
+    const oldProgram = join(buildRelease(release, directory), 'bin/sluice.js')
+    const upgraded = new Set<number>()
+    const cluster = await BrokerCluster.start({
+      settings: bucket.settings,
+      programOf: (node) => (upgraded.has(node) ? undefined : oldProgram),
+    })
+    await using cleanup = new AsyncDisposableStack()
+    cleanup.defer(() => cluster.close())
+    await using client = clientOf(cluster)
+    await client.admin.createTopics(
+      [...topics, 'dropped'].map((name) => ({
+        name,
+        partitions: 2,
+        configs: name === 'plain' ? {} : TIERED,
+      })),
+    )
+    await grow(cluster, bucket, [...topics, 'dropped'])
+    await client.admin.deleteTopics(['dropped'])
+    const written = await readAll(cluster, topics)
+    expect(written).toHaveLength(100)
 
-  async function checkContinues(target, itsBucket) {
-    await grow(target, itsBucket, topics)
-    const records = await readAll(target, topics)
-    expect([records.length, records.filter(({ offset }) => offset < 25)]).toEqual([200, written])
-    await sluice('backup', 'verify', '--bootstrap', target.bootstrap)
-    await untilHealthy(target)
-  }
-
-  // The restore gets a copy of the bucket, so that the two clusters do not meet. The catalogs go first, as they name the rest.
-  const copy = bucketAt('restored')
-  const oldKeys = []
-  for (const prefix of ['backups/catalogs/', 'backups/data/', 'tiered/'])
-    for (const one of await objects.list(prefix)) {
-      const body = await objects.get(one)
-      if (body !== null) await copy.store.objects.put(one, body)
-      oldKeys.push(one)
+    async function checkContinues(target, itsBucket) {
+      await grow(target, itsBucket, topics)
+      const records = await readAll(target, topics)
+      expect([records.length, records.filter(({ offset }) => offset < 25)]).toEqual([200, written])
+      await sluice('backup', 'verify', '--bootstrap', target.bootstrap)
+      await untilHealthy(target)
     }
-  const dataDirectory = join(directory, 'restored')
-  await copy.restore(dataDirectory)
-  const restored = await startBroker({ dataDirectory, settings: copy.settings })
-  await checkContinues(restored, copy).finally(() => restored.kill('SIGKILL'))
 
-  for (const node of NODES) {
-    await cluster.kill(node, 'SIGTERM')
-    upgraded.add(node)
-    await cluster.startNode(node)
-    await until(() => sluice('cluster', 'health', '--bootstrap', cluster.bootstrap))
-    await sluice('backup', 'create', '--bootstrap', cluster.bootstrap)
-  }
-  await checkContinues(cluster, bucket)
+    // The restore gets a copy of the bucket, so that the two clusters do not meet. The catalogs go first, as they name the rest.
+    const copy = bucketAt(`restored-${release}`)
+    const oldKeys = []
+    for (const prefix of ['backups/catalogs/', 'backups/data/', 'tiered/'])
+      for (const one of await objects.list(prefix)) {
+        const body = await objects.get(one)
+        if (body !== null) await copy.store.objects.put(one, body)
+        oldKeys.push(one)
+      }
+    const dataDirectory = join(directory, `restored-${release}`)
+    await copy.restore(dataDirectory)
+    const restored = await startBroker({ dataDirectory, settings: copy.settings })
+    await checkContinues(restored, copy).finally(() => restored.kill('SIGKILL'))
 
-  await client.admin.deleteRecords(
-    PARTITIONS.map((partition) => ({ topic: 'history', partition, offset: 40 })),
-  )
-  await client.admin.alterConfigs([{ type: 'broker', name: '', set: { 'backup.retention.ms': '1000' } }])
-  await until(async () => {
-    const left = [...(await objects.list('tiered/')), ...(await objects.list('backups/'))]
-    expect(left.filter((one) => oldKeys.includes(one) && /segment|manifest|catalogs/.test(one))).toEqual([])
-  })
-  await untilHealthy(cluster)
-})
+    for (const node of NODES) {
+      await cluster.kill(node, 'SIGTERM')
+      upgraded.add(node)
+      await cluster.startNode(node)
+      await until(() => sluice('cluster', 'health', '--bootstrap', cluster.bootstrap))
+      await sluice('backup', 'create', '--bootstrap', cluster.bootstrap)
+    }
+    await checkContinues(cluster, bucket)
+
+    await client.admin.deleteRecords(
+      PARTITIONS.map((partition) => ({ topic: 'history', partition, offset: 40 })),
+    )
+    await client.admin.alterConfigs([{ type: 'broker', name: '', set: { 'backup.retention.ms': '1000' } }])
+    await until(async () => {
+      const left = [...(await objects.list('tiered/')), ...(await objects.list('backups/'))]
+      expect(left.filter((one) => oldKeys.includes(one) && /segment|manifest|catalogs/.test(one))).toEqual([])
+    })
+    await untilHealthy(cluster)
+  },
+)

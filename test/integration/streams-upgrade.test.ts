@@ -10,9 +10,10 @@ import { startCluster } from '../../src/embedded/testing.ts'
 import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import * as current from '../../src/streams/index.ts'
 import { sqlClient } from '../services/sql/api.ts'
-import { buildRelease, RELEASES_WITH_SERVICES } from '../support/releases.ts'
+import { buildRelease, releasesSince, SECOND_RELEASE } from '../support/releases.ts'
 import { spawnSluice } from '../support/sluice.ts'
 
+const RELEASES = releasesSince(SECOND_RELEASE)
 const SHOPS = ['a', 'b', 'c', 'd', 'e', 'f']
 const ROUND_ORDERS = 10 * SHOPS.length
 const HOUR_MS = 3_600_000
@@ -24,7 +25,7 @@ const TEST = { timeout: 240_000 }
 const directory = temporaryDirectory('sluice-upgrade-')
 
 beforeAll(() => {
-  for (const commit of RELEASES_WITH_SERVICES) buildRelease(commit, directory.path)
+  for (const commit of RELEASES) buildRelease(commit, directory.path)
 }, TEST.timeout)
 afterAll(directory.remove)
 
@@ -132,7 +133,7 @@ function topologyOf({ defineTopic, serializers, StreamsBuilder, windows }) {
   return builder.build()
 }
 
-it.each(RELEASES_WITH_SERVICES)('continues a Streams application of %s', TEST, async (commit) => {
+it.each(RELEASES)('continues a Streams application of %s', TEST, async (commit) => {
   const release = join(directory.path, commit)
   const shop = await startShop()
   const libraries = {
@@ -162,7 +163,7 @@ const SQL = `
   CREATE TABLE hourly WITH (KAFKA_TOPIC='hourly') AS SELECT shop, COUNT(*) AS n FROM orders WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY shop;
   CREATE STREAM paid WITH (KAFKA_TOPIC='paid') AS SELECT id, o.shop FROM orders o JOIN payments WITHIN 1 HOUR ON id = order_id;`
 
-it.each(RELEASES_WITH_SERVICES)('continues the SQL queries of %s', TEST, async (commit) => {
+it.each(RELEASES)('continues the SQL queries of %s', TEST, async (commit) => {
   const release = join(directory.path, commit)
   const shop = await startShop()
   let api: ReturnType<typeof sqlClient>

@@ -13,6 +13,8 @@ import {
   buildRelease,
   FIRST_RELEASE,
   FOURTH_RELEASE,
+  releasesOfSuite,
+  releasesSince,
   SECOND_RELEASE,
   THIRD_RELEASE,
 } from '../support/releases.ts'
@@ -28,8 +30,7 @@ const SEND_PAUSE_MS = 25
 const releasesDirectory = mkdtempSync(join(tmpdir(), 'sluice-releases-'))
 
 beforeAll(() => {
-  for (const release of [FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE])
-    buildRelease(release, releasesDirectory)
+  for (const release of releasesSince(FIRST_RELEASE)) buildRelease(release, releasesDirectory)
 }, TEST_MS)
 
 afterAll(() => rmSync(releasesDirectory, { recursive: true, force: true }))
@@ -192,10 +193,10 @@ async function loadedRelease(release: string, options: ClusterOptions = {}) {
   return { cluster, kafka, load, restart, expectEverything }
 }
 
-it(
+it.each(releasesOfSuite(FIRST_RELEASE))(
   'upgrades three nodes of the first release under load, rolls one back, finalizes and commits a transaction',
-  async () => {
-    const { cluster, kafka, restart, expectEverything } = await loadedRelease(FIRST_RELEASE)
+  async (release) => {
+    const { cluster, kafka, restart, expectEverything } = await loadedRelease(release)
     for (const node of [1, 2, 3]) await restart(node, 'checkout')
     await expect(commitTransaction(kafka, 'refused')).rejects.toThrow()
     expect(logsOf(cluster)).toContain('sluice cluster upgrade')
@@ -216,7 +217,7 @@ it(
   TEST_MS,
 )
 
-it.each([SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE])(
+it.each(releasesSince(SECOND_RELEASE))(
   'upgrades three nodes of %s under load, and rolls them back after an impairment',
   async (release) => {
     let isFull = false
@@ -248,13 +249,13 @@ it.each([SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE])(
   TEST_MS,
 )
 
-it(
+it.each(releasesOfSuite(FIRST_RELEASE))(
   'keeps the old levels until a dedicated controller is upgraded, and then refuses its rollback',
-  async () => {
+  async (release) => {
     // A majority of the voters includes the release, so it takes part in the first start.
     const onRelease = new Set([2, 3])
     const roles = ['controller', 'controller', 'controller', 'broker'] as const
-    const cluster = await startNodes(FIRST_RELEASE, onRelease, { nodes: 4, roles })
+    const cluster = await startNodes(release, onRelease, { nodes: 4, roles })
     expect(await transactionVersion(cluster)).toBe(0)
     await cluster.kill(2, 'SIGTERM')
     onRelease.delete(2)
@@ -283,10 +284,10 @@ it(
   TEST_MS,
 )
 
-it(
-  `serves with two nodes after a crash of all, and stores synced epochs only once no node can run ${FOURTH_RELEASE}`,
-  async () => {
-    const { cluster, kafka, load, restart, expectEverything } = await loadedRelease(FOURTH_RELEASE)
+it.each(releasesOfSuite(FOURTH_RELEASE))(
+  'serves with two nodes after a crash of all, and stores synced epochs only once no node can run %s',
+  async (release) => {
+    const { cluster, kafka, load, restart, expectEverything } = await loadedRelease(release)
     const storesEpochs = () =>
       [1, 2, 3].some((node) => readdirSync(cluster.dataDirectory(node)).includes('synced-epoch-checkpoint'))
     for (const node of [1, 2, 3]) await restart(node, 'checkout')
@@ -338,7 +339,7 @@ async function untilTiered(cluster: BrokerCluster): Promise<void> {
   })
 }
 
-it.each([FIRST_RELEASE, SECOND_RELEASE])(
+it.each(releasesOfSuite(FIRST_RELEASE, SECOND_RELEASE))(
   'tiers the records of %s, but only once its last node is upgraded',
   async (release) => {
     const upgraded = new Set<number>()
@@ -361,10 +362,10 @@ it.each([FIRST_RELEASE, SECOND_RELEASE])(
   TEST_MS,
 )
 
-it(
-  `continues the tiered topic of ${THIRD_RELEASE}, and rolls one node back`,
-  async () => {
-    const { cluster, restart, expectEverything } = await loadedRelease(THIRD_RELEASE, {
+it.each(releasesSince(THIRD_RELEASE))(
+  'continues the tiered topic of %s, and rolls one node back',
+  async (release) => {
+    const { cluster, restart, expectEverything } = await loadedRelease(release, {
       settings: tieringToNewBucket(),
     })
     expect(await tierTopic(cluster)).toMatchObject({ failed: false })
@@ -378,7 +379,7 @@ it(
   TEST_MS,
 )
 
-it.each([FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE])(
+it.each(releasesSince(FIRST_RELEASE))(
   'shares a directory that records its security with %s',
   async (release) => {
     const dataDirectory = mkdtempSync(join(releasesDirectory, 'data-'))
@@ -398,7 +399,7 @@ it.each([FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE])(
   TEST_MS,
 )
 
-it.each([FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE])(
+it.each(releasesOfSuite(FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE))(
   'uses the journal after %s only once it is finalized, and keeps that release away from it',
   async (release) => {
     const onRelease = new Set([1])

@@ -10,8 +10,22 @@ export const SECOND_RELEASE = '0710a407'
 export const THIRD_RELEASE = 'd4dd6d76'
 /** 0.3.0, which added the journal. */
 export const FOURTH_RELEASE = '2801d8fb'
+/** 0.4.0, which added synced epochs. */
+const FIFTH_RELEASE = 'd6dd32f4'
 
-export const RELEASES_WITH_SERVICES = [SECOND_RELEASE, THIRD_RELEASE]
+const RELEASES = [FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE, FIFTH_RELEASE]
+export const LAST_RELEASE = RELEASES.at(-1)
+
+/** Those of `releases` that the running suite tests: `nightly` has the releases before the last, and `integration` the last. */
+export function releasesOfSuite(...releases: string[]): string[] {
+  const isNightly = process.env.TEST_SUITE === 'nightly'
+  return releases.filter((release) => (release === LAST_RELEASE) !== isNightly)
+}
+
+/** The running suite's share of `first` and all later releases. */
+export function releasesSince(first: string): string[] {
+  return releasesOfSuite(...RELEASES.slice(RELEASES.indexOf(first)))
+}
 
 const ROOT = resolve(import.meta.dirname, '../..')
 /** `npm ci` empties it, and so no build outlives the packages that it was made with. */

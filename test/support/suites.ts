@@ -2,9 +2,26 @@
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { matchesGlob, posix, resolve } from 'node:path'
 
-export type Suite = 'unit' | 'cluster' | 'processes' | 'simulation' | 'integration'
+export type Suite = 'unit' | 'cluster' | 'processes' | 'simulation' | 'integration' | 'nightly'
 
 const ROOT = resolve(import.meta.dirname, '../..')
+
+/** The files of `nightly`, each with the other files that belong to it. `.ci/run` runs one if any of these has changed. */
+const NIGHTLY_TESTS: Record<string, string[]> = {
+  'test/cluster/verification-upgrade.long.test.ts': [],
+  'test/integration/capture/upgrade.nightly.test.ts': ['test/integration/capture/upgrade.ts'],
+  'test/integration/connectors/upgrade.nightly.test.ts': ['test/integration/connectors/upgrade.ts'],
+  'test/integration/platforms.test.ts': ['.ci/platforms', 'test/interop/support/platforms/**'],
+  'test/year/year.long.test.ts': ['test/year/**'],
+}
+
+/** These run in two suites: in `integration` with the last release, and in `nightly` with the earlier ones (`releases.ts`). */
+const UPGRADE_TESTS = [
+  'test/integration/docker/compose-page.test.ts',
+  'test/integration/restore.test.ts',
+  'test/integration/streams-upgrade.test.ts',
+  'test/integration/upgrade.test.ts',
+]
 
 /** The first match decides. The imports of the remaining files put them into `unit` or `cluster`. */
 const PATTERNS: [Suite, string][] = [
@@ -55,11 +72,21 @@ function importsBroker(file: string): boolean {
 
 /** `file` is relative to the checkout. */
 export function suiteOf(file: string): Suite {
+  if (file in NIGHTLY_TESTS) return 'nightly'
   const [suite] = PATTERNS.find(([, pattern]) => matchesGlob(file, pattern)) ?? []
   return suite ?? (importsBroker(file) ? 'cluster' : 'unit')
 }
 
 export function filesBySuite(): Partial<Record<Suite, string[]>> {
   const files = globSync('{test,examples}/**/*.test.ts', { cwd: ROOT, exclude: ['**/node_modules'] })
-  return Object.groupBy(files, suiteOf)
+  const suites = Object.groupBy(files, suiteOf)
+  return { ...suites, nightly: [...suites.nightly, ...UPGRADE_TESTS] }
+}
+
+/** The files of `nightly` to which one of the `changed` files belongs. */
+export function nightlyTestsOf(changed: string[]): string[] {
+  return [...Object.keys(NIGHTLY_TESTS), ...UPGRADE_TESTS].filter((test) => {
+    const patterns = [test, ...(NIGHTLY_TESTS[test] ?? [])]
+    return changed.some((file) => patterns.some((pattern) => matchesGlob(file, pattern)))
+  })
 }

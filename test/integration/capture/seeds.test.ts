@@ -5,17 +5,15 @@
  *
  * `CAPTURE_SEEDS=1,2` and `CAPTURE_ROUNDS` select other runs, and `CAPTURE_ENGINES=duckdb,spark` adds Spark.
  */
-import { join } from 'node:path'
 import { expect, it, vi } from 'vitest'
 import { read } from '../../docs/pages.ts'
 import { IS_FULL } from '../../support/counts.ts'
-import { buildRelease, THIRD_RELEASE } from '../../support/releases.ts'
-import { testDirectory } from '../../support/test-directory.ts'
 import { readTopics } from '../connectors/cdc-support.ts'
 import { PASSWORD } from '../connectors/servers.ts'
 import { TABLES, WAIT } from './capture.ts'
 import * as disturbances from './disturbances.ts'
 import { MAIN, servers, startStage } from './stage.ts'
+import { upgradeCases } from './upgrade.ts'
 import { startViews } from './views.ts'
 
 const SEEDS = (process.env.CAPTURE_SEEDS ?? (IS_FULL ? '1,2,3,4' : '1')).split(',').map(Number)
@@ -346,26 +344,4 @@ it("repairs through the table's snapshot query", async () => {
   })
 }, 240_000)
 
-it('continues the captures of 0.2.0 with the same keys, and without a snapshot or a warning', async () => {
-  const directory = testDirectory()
-  const { stage, each } = await startStage(0, join(buildRelease(THIRD_RELEASE, directory), 'bin/sluice.js'))
-  const countReads = async (capture) =>
-    (await capture.records('t1')).filter(({ value }) => JSON.parse(value)?.payload.op === 'r').length
-  const reads = await each(countReads)
-  await each((capture) => capture.write('t1'))
-  await stage.killWorker()
-  await each((capture) => capture.write('t1'))
-  await stage.startWorker()
-
-  await each(async (capture) => {
-    await capture.catchUp()
-    expect([await capture.status(), await capture.differences(), await capture.verify()]).toEqual([
-      '',
-      [],
-      [],
-    ])
-    const keys = (await capture.records('t1')).map(({ key }) => String(key).replace(/\d+}}$/, ''))
-    expect(new Set(keys).size).toBe(1)
-  })
-  expect(await each(countReads)).toEqual(reads)
-}, 300_000)
+upgradeCases()

@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, describe, it } from 'vitest'
 import { Authority } from '../../cluster/support/certificates.ts'
-import { RELEASES_WITH_SERVICES } from '../../support/releases.ts'
+import { LAST_RELEASE } from '../../support/releases.ts'
 import { postgresCaptureCases } from './cdc-postgres.ts'
 import { changedTopicCases } from './changed-topics.ts'
 import { changeEventCases } from './jdbc-changes.ts'
@@ -113,9 +113,9 @@ describe('changed topics', () => {
 
 describe('an upgrade', () => {
   needs('mysql', 'postgres', 'search', 's3')
-  it.each(RELEASES_WITH_SERVICES)(
-    'continues the connectors and the mirror of %s without loss or repetition',
-    (commit) => runUpgrade(servers, commit),
+  it(
+    `continues the connectors and the mirror of ${LAST_RELEASE} without loss or repetition`,
+    () => runUpgrade(servers, LAST_RELEASE),
     240_000,
   )
 })

@@ -1,0 +1,30 @@
+/** Prints the files of the nightly suite that `.ci/run` adds because their own files have changed, one per line. */
+import { resolve } from 'node:path'
+import { executeSync } from './processes.ts'
+import { LAST_RELEASE } from './releases.ts'
+import { nightlyTestsOf } from './suites.ts'
+
+const DAY_S = 86_400
+
+/**
+ * The uncommitted changes, and those of the day up to the last commit. A nightly run has covered older changes, and a release
+ * has covered its own. The day ends at the commit's time, so that a commit always selects the same files.
+ */
+export function recentChanges(checkout: string, release: string): string[] {
+  const git = (...args: string[]) =>
+    executeSync(['git', ...args], { cwd: checkout })
+      .split('\n')
+      .filter(Boolean)
+  const since = Number(git('log', '-1', '--format=%ct')[0]) - DAY_S
+  return [
+    // A merge counts with all the changes of its branch, however old they are.
+    ...git('log', '--first-parent', `--max-age=${since}`, '--name-only', '--format=', `${release}..HEAD`),
+    ...git('diff', '--name-only', 'HEAD'),
+    ...git('ls-files', '--others', '--exclude-standard'),
+  ]
+}
+
+if (import.meta.main) {
+  const changes = recentChanges(resolve(import.meta.dirname, '../..'), LAST_RELEASE)
+  for (const file of nightlyTestsOf(changes)) console.log(file)
+}
