@@ -23,6 +23,8 @@ export const coordinationLimits = {
   pendingMembersPerGroupMax: 1_000,
   /** How long a new member may wait for its JoinGroup response. It cannot send heartbeats yet. */
   newMemberJoinTimeoutMs: 300_000,
+  /** How often a group's record is written while the group waits for members that have not found its new coordinator. */
+  absenceIntervalMs: 3_000,
   /** Bounds on the heartbeats of a group with server-side assignment while it rebalances. */
   fastHeartbeatIntervalMsMin: 200,
   fastHeartbeatsPerSecondMax: 500,

@@ -478,6 +478,15 @@ export const limits = {
   clientPatternCharactersMax: 4_096,
   clientPatternInstructionsMax: 10_000,
   topicPatternsCachedMax: 1_000,
+  /** How often a group coordinator sends its absent members to the other brokers, and how long they keep the list. */
+  absentMembersIntervalMs: 200,
+  absentMembersLeaseMs: 2_000,
+  /** Further members are listed once others have returned or expired. */
+  absentMembersListedMax: 2_000,
+  /** A shorter time between a fetch response and the next fetch is no back-off. kafkajs backs off for at least 240 ms by default. */
+  memberRedirectPauseMsMin: 100,
+  /** Per connection and absent member. The lookup after a redirect can fail, but the member may also be dead. */
+  memberRedirectsMax: 3,
   /** Health checks count a voter or a controller as gone after this silence. */
   quorumSilenceMs: 2_000,
   quorumCheckMs: 1_500,

@@ -1,5 +1,6 @@
 /** The handlers of all APIs that the broker serves. ApiVersions is derived from this list. */
 
+import { absentMembersHandler } from './absent-members.ts'
 import { addOffsetsToTxnHandler } from './add-offsets-to-txn.ts'
 import { addPartitionsToTxnHandler } from './add-partitions-to-txn.ts'
 import { alterConfigsHandler } from './alter-configs.ts'
@@ -124,6 +125,7 @@ export const handlers: readonly Handler[] = [
   drainProducersHandler,
   readReplicaHandler,
   replicaPushHandler,
+  absentMembersHandler,
   ...saslHandlers,
   ...verificationHandlers,
   ...scramHandlers,

@@ -8,6 +8,7 @@ import { joinGroup } from '../../protocol/messages/join-group.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { needsGroup } from './common/access.ts'
 import { type AccessTo, serve } from './common/handler.ts'
+import { isKafkajsRequest } from './kafkajs/consumer-requests.ts'
 
 /** Formats a version 4 UUID, the suffix of a member id (KIP-394). */
 function dashedUuid(bytes: Buffer): string {
@@ -33,6 +34,7 @@ export const joinGroupHandler = serve(joinGroup, access, (request, call) => {
       clientId: call.clientId ?? '',
       clientHost: `/${call.connection.socket.remoteAddress}`,
       newMemberUuid: dashedUuid(broker.world.random.bytes(16)),
+      mayBeKafkajs: isKafkajsRequest('JoinGroup', call),
     }),
     (reply) => call.reply(replyBody(reply, 'join-group')),
   )

@@ -8,13 +8,20 @@ import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { needsGroup } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, serve } from './common/handler.ts'
+import { isKafkajsRequest } from './kafkajs/consumer-requests.ts'
 
 const access: AccessTo<typeof syncGroup> = needsGroup('READ', errorResponses.SyncGroup)
 
 export const syncGroupHandler = serve(syncGroup, access, (request, call) => {
   call.broker.groups.request(
     request.groupId,
-    (token) => ({ type: 'sync-group', token, apiVersion: call.apiVersion, request }),
+    (token) => ({
+      type: 'sync-group',
+      token,
+      apiVersion: call.apiVersion,
+      request,
+      mayBeKafkajs: isKafkajsRequest('SyncGroup', call),
+    }),
     (reply) => call.reply(replyBody(reply, 'sync-group')),
   )
 })

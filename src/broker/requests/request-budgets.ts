@@ -46,6 +46,7 @@ const BUDGETS: Readonly<Record<string, DecodeBudget>> = {
   DrainProducers: everyId,
   JoinGroup: { ...shortLists, copiedBytes: everyPartition.copiedBytes },
   SyncGroup: everyPartition,
+  AbsentMembers: everyPartition,
   LeaveGroup: everyId,
   OffsetCommit: everyPartition,
   OffsetFetch: everyPartition,

@@ -3,6 +3,7 @@
  * time, and its connection is muted for that long (KIP-219).
  */
 
+import { absentMembers } from '../../protocol/extensions/absent-members.ts'
 import { drainProducers } from '../../protocol/extensions/drain-producers.ts'
 import { readForwardedClient, type Tagged } from '../../protocol/extensions/forwarding-tags.ts'
 import { readReplica } from '../../protocol/extensions/read-replica.ts'
@@ -48,6 +49,7 @@ function claimsToBeBroker({ api, apiVersion, request }: RequestContext): boolean
       return readForwardedClient(request as Tagged) !== null
     case drainProducers.key:
     case readReplica.key:
+    case absentMembers.key:
     case replicaPush.key:
       return true
     case addPartitionsToTxn.key:

@@ -214,6 +214,7 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'remote.log.cache.bytes': { type: 'LONG', default: '134217728', valid: '[4194304,...]' },
   'observability.names.enable': { type: 'BOOLEAN', default: 'true' },
   'observability.series.max': { type: 'INT', default: '10000', valid: '[1,...,100000]' },
+  'group.member.redirect.enable': { type: 'BOOLEAN', default: 'true' },
   'log.read.verify.enable': { type: 'BOOLEAN', default: 'true' },
   'produce.forwarding.enable': { type: 'BOOLEAN', default: 'true' },
   'producer.retry.window.ms': { type: 'INT', default: '300000', valid: '[1,...]', update: 'read-only' },

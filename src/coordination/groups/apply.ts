@@ -211,6 +211,7 @@ function storedGroup(groupId: string, value: GroupMetadataValue): ClassicGroup {
     protocolName: value.protocol,
     leaderId: value.leader,
     stateChangedMs: value.currentStateTimestamp < 0n ? null : Number(value.currentStateTimestamp),
+    absentMembers: OrderedMap.of(value.members.map(({ memberId }) => [memberId, true])),
     stored: value,
   }
   for (const stored of value.members) {

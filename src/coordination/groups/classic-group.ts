@@ -62,6 +62,8 @@ export interface ClassicGroup {
   readonly instances: OrderedMap<string, string>
   /** Member ids that were assigned but have not joined yet. */
   readonly pendingMembers: OrderedMap<string, true>
+  /** The members that have sent no JoinGroup or Heartbeat since the coordinator loaded the group. */
+  readonly absentMembers: OrderedMap<string, true>
   /** The number of members with a parked JoinGroup. */
   readonly joiningCount: number
   /** When the group's state was last persisted, or null if unknown. */
@@ -85,6 +87,7 @@ export function newGroup(id: string): ClassicGroup {
     members: OrderedMap.empty(),
     instances: OrderedMap.empty(),
     pendingMembers: OrderedMap.empty(),
+    absentMembers: OrderedMap.empty(),
     joiningCount: 0,
     stateChangedMs: null,
     stored: null,
@@ -118,6 +121,7 @@ export function withoutMember(group: ClassicGroup, member: Member): ClassicGroup
       ownsInstance && member.instanceId !== null
         ? group.instances.without(member.instanceId)
         : group.instances,
+    absentMembers: group.absentMembers.without(member.id),
     leaderId: group.leaderId === member.id ? (nextLeader ?? null) : group.leaderId,
     joiningCount: group.joiningCount - joiningCountOf(member),
   }

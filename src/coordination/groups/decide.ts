@@ -18,6 +18,7 @@ import {
 } from './decide/timers.ts'
 import { decideTopicsDeleted } from './decide/topics-deleted.ts'
 import type { GroupCommand, GroupsContext, GroupsDecision } from './decision.ts'
+import { decideAbsenceIntervalEnded } from './kafkajs/absent-members.ts'
 import { decideShareGroupHeartbeat } from './share/heartbeat.ts'
 import {
   decideDeleteShareState,
@@ -70,6 +71,8 @@ export function decide(state: GroupsState, command: GroupCommand, context: Group
       return decideJoinPhaseEnded(state, command, context)
     case 'sync-phase-ended':
       return decideSyncPhaseEnded(state, command, context)
+    case 'absence-interval-ended':
+      return decideAbsenceIntervalEnded(state, command.groupId, context)
     case 'expire-offsets':
       return decideExpireOffsets(state, context, command.from)
     case 'topics-deleted':

@@ -50,11 +50,13 @@ export interface JoinGroupCommand extends ClientRequest {
   readonly clientHost: string
   /** A random UUID for the id of a new member. */
   readonly newMemberUuid: string
+  readonly mayBeKafkajs: boolean
 }
 
 export interface SyncGroupCommand extends ClientRequest {
   readonly type: 'sync-group'
   readonly request: SyncGroupRequest
+  readonly mayBeKafkajs: boolean
 }
 
 export interface HeartbeatCommand extends ClientRequest {
@@ -164,6 +166,7 @@ export type GroupEvent =
   | { readonly type: 'join-phase-ended'; readonly groupId: string }
   /** The rebalance timeout elapsed while waiting for SyncGroup requests. */
   | { readonly type: 'sync-phase-ended'; readonly groupId: string; readonly generation: number }
+  | { readonly type: 'absence-interval-ended'; readonly groupId: string }
   /** Every `offsets.retention.check.interval.ms`. With `from`, it continues a check at that group. */
   | { readonly type: 'expire-offsets'; readonly from?: ExpiryPosition }
   | { readonly type: 'topics-deleted'; readonly topics: readonly string[] }
@@ -283,6 +286,8 @@ export interface GroupsConfig {
   readonly offsetMetadataBytesMax: number
   /** `offsets.retention.minutes`, in milliseconds. */
   readonly offsetsRetentionMs: number
+  /** `group.member.redirect.enable` */
+  readonly redirectsMembers: boolean
 }
 
 /**
@@ -329,6 +334,7 @@ export const timerKey = {
   rebalance: (groupId: string, memberId: string) => `rebalance/${groupId.length}/${groupId}/${memberId}`,
   join: (groupId: string) => `join/${groupId}`,
   sync: (groupId: string) => `sync/${groupId}`,
+  absence: (groupId: string) => `absence/${groupId}`,
   shareState: (groupId: string) => `share-state/${groupId}`,
   expiry: 'expiry',
 } as const

@@ -103,7 +103,7 @@ export function persistStaticMemberId(draft: GroupDraft, { instanceId, id }: Mem
   store(draft, { ...stored, members, leader: stored.leader === former.memberId ? id : stored.leader })
 }
 
-function store(draft: GroupDraft, stored: GroupMetadataValue): void {
+export function store(draft: GroupDraft, stored: GroupMetadataValue): void {
   draft.group = { ...draft.group, stored }
   draft.records.push({ type: 'GroupMetadata', key: { group: draft.group.id }, value: stored })
 }

@@ -1,7 +1,7 @@
 /**
  * The record types of `__consumer_offsets`, and the version at which each is written.
  *
- * The versions are those that Kafka writes, so that Kafka's brokers and tools can read the topic.
+ * Kafka's brokers and tools can read all of these versions.
  */
 import type { GroupRecord } from '../../protocol/stored/groups.ts'
 
@@ -14,6 +14,7 @@ export type {
 const OFFSET_WITH_EXPIRY = 1
 const OFFSET_WITH_TOPIC_ID = 4
 const GROUP_METADATA = 3
+const GROUP_METADATA_WITH_TAGS = 4
 
 /** Undefined means the latest version. */
 export function storedValueVersion(record: GroupRecord): number | undefined {
@@ -22,7 +23,9 @@ export function storedValueVersion(record: GroupRecord): number | undefined {
       // Only version 1 has an expiry timestamp, which only old clients request.
       return (record.value?.expireTimestamp ?? -1n) >= 0n ? OFFSET_WITH_EXPIRY : OFFSET_WITH_TOPIC_ID
     case 'GroupMetadata':
-      return GROUP_METADATA
+      return record.value?.members.some((member) => member._unknownTaggedFields !== undefined)
+        ? GROUP_METADATA_WITH_TAGS
+        : GROUP_METADATA
     default:
       return undefined
   }

@@ -2,19 +2,25 @@
 
 import { sessionTimer } from './consumer/draft.ts'
 import { type GroupsContext, type TimerChange, timerKey } from './decision.ts'
+import { absenceTimer, storedAbsences } from './kafkajs/absent-members.ts'
 import { rebalanceTimer, sessionTimeout } from './record-draft.ts'
 import { hasUnfinishedChange, resumeTimer } from './share/share-state.ts'
 import type { GroupsState } from './state.ts'
 
-/** Gives every member a full session timeout, because members could not heartbeat during the load. */
+/**
+ * Gives every member a full session timeout, because members could not heartbeat during the load. Only the time for
+ * which earlier coordinators have waited for a member is deducted.
+ */
 export function timersAfterLoad(state: GroupsState, context: GroupsContext): TimerChange[] {
   const timers: TimerChange[] = []
   for (const group of state.groups.values()) {
+    const absences = storedAbsences(group)
+    if (absences.size > 0) timers.push(absenceTimer(group.id))
     for (const member of group.members.values()) {
       timers.push({
         type: 'set',
         key: timerKey.session(group.id, member.id),
-        delayMs: member.sessionTimeoutMs,
+        delayMs: member.sessionTimeoutMs - (absences.get(member.id) ?? 0),
         command: { type: 'session-expired', groupId: group.id, memberId: member.id },
       })
     }

@@ -1,5 +1,6 @@
 /** The error response that a fault injects, for each API that the broker serves. A test fails if a handler has no entry. */
 
+import { absentMembersError } from '../../broker/handlers/absent-members.ts'
 import { backupError } from '../../broker/handlers/backup.ts'
 import { errorResponses } from '../../broker/handlers/common/error-responses.ts'
 import { describeHealthError } from '../../broker/handlers/describe-health.ts'
@@ -11,6 +12,7 @@ import { usageError } from '../../broker/handlers/usage.ts'
 import { verificationError } from '../../broker/handlers/verification.ts'
 import { describeAclsError } from '../../coordination/acls/describe-acls.ts'
 import { describeScramError } from '../../coordination/scram/describe-credentials.ts'
+import { absentMembers } from '../../protocol/extensions/absent-members.ts'
 import { backup, backupStep } from '../../protocol/extensions/backup.ts'
 import { balance } from '../../protocol/extensions/balance.ts'
 import { manageBucket } from '../../protocol/extensions/bucket.ts'
@@ -162,6 +164,7 @@ export const errorResponders = {
   BackupStep: responder(backupStep, backupError),
   DrainProducers: responder(drainProducers, drainProducersError),
   ReplicaPush: responder(replicaPush, replicaPushError),
+  AbsentMembers: responder(absentMembers, absentMembersError),
   ReadReplica: responder(readReplica, readReplicaError),
   Explain: responder(explain, explainError),
   VerifyReplica: responder(verifyReplica, verificationError),

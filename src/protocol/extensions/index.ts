@@ -5,6 +5,7 @@
 
 import type { UnknownTaggedField } from '../schema/field.ts'
 import type { Api } from '../schema/message.ts'
+import { absentMembers } from './absent-members.ts'
 import { backup, backupStep, updateBackup } from './backup.ts'
 import { balance } from './balance.ts'
 import { manageBucket, updateBucket } from './bucket.ts'
@@ -40,6 +41,7 @@ export const extensionApis = [
   checkNode,
   replicaPush,
   completeReassignment,
+  absentMembers,
 ] as unknown as readonly Api[]
 
 export const SLUICE_SOFTWARE_NAME = 'sluice'

@@ -6,6 +6,7 @@
 import { everyAcl } from '../../../src/coordination/acls/acl-filter.ts'
 import { encodeToBuffer } from '../../../src/protocol/codec/compile.ts'
 import { consumerProtocolSubscription } from '../../../src/protocol/consumer-protocol.ts'
+import { absentMembers } from '../../../src/protocol/extensions/absent-members.ts'
 import { backup, backupAction, backupStep, stepAction } from '../../../src/protocol/extensions/backup.ts'
 import { balance, balanceAction } from '../../../src/protocol/extensions/balance.ts'
 import { bucketAction, manageBucket } from '../../../src/protocol/extensions/bucket.ts'
@@ -232,6 +233,7 @@ const adminRequests: readonly TypicalRequest[] = [
   typical(checkNode, () => ({})),
   typical(describeHealth, () => ({})),
   typical(usage, () => ({ action: usageAction.describe, toMs: 1 })),
+  typical(absentMembers, () => ({ brokerId: 1, members: [] })),
   typical(backup, () => ({ action: backupAction.status })),
   typical(drainProducers, () => ({ brokerId: 1, producers: [], clientIds: [] })),
   typical(replicaPush, (_, { topicId }) => ({

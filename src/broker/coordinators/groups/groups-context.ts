@@ -13,7 +13,7 @@ import type { CoordinatorServices } from '../runtime/coordinator-registry.ts'
 import type { TopicPatterns } from './topic-patterns.ts'
 
 export type GroupServices = CoordinatorServices & {
-  readonly settings: Pick<Settings, 'number' | 'text' | 'list' | 'layers'>
+  readonly settings: Pick<Settings, 'boolean' | 'number' | 'text' | 'list' | 'layers'>
 }
 
 const SIZE_CONFIGS = {
@@ -53,6 +53,7 @@ export function groupsContext(
       initialRebalanceDelayMs: settings.number('group.initial.rebalance.delay.ms'),
       offsetMetadataBytesMax: settings.number('offset.metadata.max.bytes'),
       offsetsRetentionMs: settings.number('offsets.retention.minutes') * 60_000,
+      redirectsMembers: settings.boolean('group.member.redirect.enable'),
     },
     consumer: consumerGroupsConfig(settings, image),
     share: membershipConfig('share', settings, image),

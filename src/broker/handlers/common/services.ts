@@ -14,6 +14,7 @@ import type { IsrChangeLog } from '../../controller/broker-side/isr-change-log.t
 import type { ProducerIdManager } from '../../controller/broker-side/producer-id-manager.ts'
 import type { ClusterHealth } from '../../controller/cluster-health.ts'
 import type { Controller } from '../../controller/controller.ts'
+import type { AbsentMembers } from '../../coordinators/groups/absent-members.ts'
 import type { GroupCoordinators } from '../../coordinators/groups/group-coordinators.ts'
 import type { ShareCoordinators } from '../../coordinators/share/share-coordinators.ts'
 import type { TransactionCoordinators } from '../../coordinators/transactions/transaction-coordinators.ts'
@@ -62,6 +63,7 @@ export interface BrokerServices {
   readonly legacyProducers: LegacyProducers
   readonly repairs: LogRepairs
   readonly groups: GroupCoordinators
+  readonly absentMembers: AbsentMembers
   readonly transactions: TransactionCoordinators
   readonly shares: ShareCoordinators
   readonly shareLeaders: ShareLeaders

@@ -14,6 +14,7 @@ import { IsrChangeLog } from '../../controller/broker-side/isr-change-log.ts'
 import { LoadReporter } from '../../controller/broker-side/load-reporter.ts'
 import { ProducerIdManager } from '../../controller/broker-side/producer-id-manager.ts'
 import { Controller } from '../../controller/controller.ts'
+import { AbsentMembers } from '../../coordinators/groups/absent-members.ts'
 import { GroupCoordinators } from '../../coordinators/groups/group-coordinators.ts'
 import { ShareCoordinators } from '../../coordinators/share/share-coordinators.ts'
 import { TransactionCoordinators } from '../../coordinators/transactions/transaction-coordinators.ts'
@@ -103,7 +104,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     connectToBroker: peerConnector(context),
     legacyProducers,
     repairs: new LogRepairs(() => services, metrics),
-    groups: new GroupCoordinators(() => services),
+    ...createGroupServices(() => services),
     transactions: new TransactionCoordinators(() => services, metrics),
     ...createShareServices(context, () => services),
     schemas: new SchemaValidation(() => services),
@@ -154,8 +155,10 @@ function closeServices({
   shares,
   transactions,
   groups,
+  absentMembers,
   health,
 }: BrokerServices): void {
+  absentMembers.close()
   for (const part of [legacyProducers, shareLeaders, shares, transactions, groups, health]) part.close()
 }
 
@@ -163,6 +166,12 @@ function closeServices({
 function peerConnector({ world, security }: NodeContext): BrokerServices['connectToBroker'] {
   const slabs = new SlabPool()
   return (host, port, options) => PeerConnection.open(world, slabs, host, port, options, security.interBroker)
+}
+
+function createGroupServices(
+  services: () => BrokerServices,
+): Pick<BrokerServices, 'groups' | 'absentMembers'> {
+  return { groups: new GroupCoordinators(services), absentMembers: new AbsentMembers(services) }
 }
 
 function createShareServices(

@@ -7,6 +7,7 @@ import { anyErrorResponse } from '../../handlers/any-error-response.ts'
 import { endpointView } from '../../handlers/common/client-view.ts'
 import type { Handler } from '../../handlers/common/handler.ts'
 import type { BrokerServices } from '../../handlers/common/services.ts'
+import { memberRedirect } from '../../handlers/kafkajs/member-redirect.ts'
 import type { ListenerSecurity } from '../../network/acceptor.ts'
 import { type ConnectionLimits, Listeners } from '../../network/listeners.ts'
 import { ClientQuotas } from '../../quotas/client-quotas.ts'
@@ -36,7 +37,7 @@ export function createListeners(
   const dispatcher = new Dispatcher(
     services,
     handlers,
-    [guard, throttling, changeAudit(audit), steering],
+    [guard, throttling, changeAudit(audit), memberRedirect(services), steering],
     anyErrorResponse,
   )
   return new Listeners(

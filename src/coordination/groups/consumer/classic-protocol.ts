@@ -56,6 +56,14 @@ export function decodeAssignment(bytes: Buffer, topics: TopicLookup): PartitionS
   return byTopicId(decoded.value.assignedPartitions, topics)
 }
 
+/** By topic name. Empty if the assignment is malformed. */
+export function assignedPartitions(bytes: Buffer): ReadonlyMap<string, ReadonlySet<number>> {
+  if (bytes.length < VERSION_BYTES) return new Map()
+  const decoded = compile(consumerProtocolAssignment, 0).decode(bytes, VERSION_BYTES)
+  const topics = decoded.ok ? decoded.value.assignedPartitions : []
+  return new Map(topics.map(({ topic, partitions }) => [topic, new Set(partitions)]))
+}
+
 /** All versions have the same fields, and every client reads version 0. */
 export function encodeAssignment(assigned: PartitionSet, topics: TopicLookup): Buffer {
   const assignedPartitions = toList(assigned).flatMap(({ topicId, partitions }) => {

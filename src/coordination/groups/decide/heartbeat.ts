@@ -4,6 +4,7 @@ import { errorCode } from '../../../protocol/errors.ts'
 import { classicHeartbeat } from '../consumer/classic-members.ts'
 import type { GroupsContext, GroupsDecision, HeartbeatCommand } from '../decision.ts'
 import { draftOf, renewSession, replyOnly, toDecision } from '../draft.ts'
+import { markPresent } from '../kafkajs/absent-members.ts'
 import { memberOf } from '../membership.ts'
 import { heartbeatResponse } from '../responses.ts'
 import type { GroupsState } from '../state.ts'
@@ -27,6 +28,7 @@ export function decideHeartbeat(
   if (group.phase === 'Empty') return reject(errorCode.UNKNOWN_MEMBER_ID)
 
   const draft = draftOf(group, context)
+  markPresent(draft, member.id)
   // The session is suspended while the member has a parked request.
   if (member.joining === null && member.syncing === null) renewSession(draft, member)
   const code = group.phase === 'PreparingRebalance' ? errorCode.REBALANCE_IN_PROGRESS : 0

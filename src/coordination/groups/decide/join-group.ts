@@ -40,6 +40,8 @@ import {
   suspendSession,
   toDecision,
 } from '../draft.ts'
+import { absenceTimer, markPresent } from '../kafkajs/absent-members.ts'
+import { rejoinsInPlace } from '../kafkajs/leader-rejoin.ts'
 import { memberOf } from '../membership.ts'
 import { completeJoinIfAllJoined, failParkedRequests, prepareRebalance } from '../rebalance.ts'
 import { joinGroupError, joinGroupResponse, memberList } from '../responses.ts'
@@ -85,6 +87,10 @@ export function decideJoinGroup(
   const draft = draftOf(group, context)
   const code = request.memberId === '' ? joinNew(draft, command) : joinKnown(draft, command)
   if (code !== 0) return reject(command, code)
+
+  markPresent(draft, request.memberId)
+  if (config.redirectsMembers && command.mayBeKafkajs && draft.group.absentMembers.size > 0)
+    draft.timers.push(absenceTimer(group.id))
   return toDecision(draft, existing)
 }
 
@@ -225,7 +231,10 @@ function joinKnown(draft: GroupDraft, command: JoinGroupCommand): number {
       break
     case 'Stable':
       // A leader rejoins to trigger a new assignment.
-      if (isUnchanged && draft.group.leaderId !== member.id)
+      if (
+        isUnchanged &&
+        (draft.group.leaderId !== member.id || rejoinsInPlace(member, command, draft.context))
+      )
         return replyWithCurrentGeneration(draft, command, member)
       break
     case 'Empty':

@@ -19,7 +19,9 @@ import {
   suspendSession,
   toDecision,
 } from '../draft.ts'
+import { changesAssignment, rejoinsInPlace } from '../kafkajs/leader-rejoin.ts'
 import { memberOf } from '../membership.ts'
+import { prepareRebalance } from '../rebalance.ts'
 import { syncGroupError, syncGroupResponse } from '../responses.ts'
 import type { GroupsState } from '../state.ts'
 
@@ -58,6 +60,12 @@ export function decideSyncGroup(
     case 'CompletingRebalance':
       return parkSync(group, member, command, context)
     case 'Stable':
+      if (
+        group.leaderId === member.id &&
+        rejoinsInPlace(member, command, context) &&
+        changesAssignment(group, command)
+      )
+        return rebalanceForLeader(group, member, command, context)
       return replyWithCurrentAssignment(group, member, command, context)
   }
 }
@@ -108,6 +116,19 @@ function assign(draft: GroupDraft, { request }: SyncGroupCommand): void {
     draft.group = withMember(draft.group, assigned)
   }
   persistGroup(draft)
+}
+
+function rebalanceForLeader(
+  group: ClassicGroup,
+  leader: Member,
+  { token }: SyncGroupCommand,
+  context: GroupsContext,
+): GroupsDecision {
+  const draft = draftOf(group, context)
+  renewSession(draft, leader)
+  prepareRebalance(draft)
+  draft.replies.push({ token, api: 'sync-group', body: syncGroupError(errorCode.REBALANCE_IN_PROGRESS) })
+  return toDecision(draft, group)
 }
 
 function replyWithCurrentAssignment(

@@ -1,0 +1,135 @@
+/**
+ * Lets every broker know which members have not found their new coordinator, because they may fetch from any broker.
+ *
+ * A coordinator lists its absent members only while a replica of its partition is out of the ISR. Otherwise the former
+ * coordinator is running, and responds with NOT_COORDINATOR itself.
+ */
+import { type ClassicGroup, usesConsumerProtocolType } from '../../../coordination/groups/classic-group.ts'
+import { topicByName } from '../../../coordination/metadata/image/image.ts'
+import {
+  type AbsentMember,
+  type AbsentMembersRequest,
+  absentMembers,
+} from '../../../protocol/extensions/absent-members.ts'
+import type { Timer } from '../../../runtime/clock.ts'
+import { limits } from '../../../runtime/limits.ts'
+import type { Settings } from '../../config/settings.ts'
+import { BrokerChannel, type ChannelServices } from '../../peers/broker-channel.ts'
+import type { Coordinator } from '../runtime/coordinator.ts'
+import { type GroupCoordinators, OFFSETS_TOPIC } from './group-coordinators.ts'
+import type { GroupTypes } from './group-state-machine.ts'
+
+type GroupCoordinator = Coordinator<GroupTypes>
+
+interface Services extends ChannelServices {
+  readonly settings: Pick<Settings, 'boolean'>
+  readonly groups: Pick<GroupCoordinators, 'at'>
+}
+
+export class AbsentMembers {
+  readonly #services: () => Services
+  readonly #channel: BrokerChannel<AbsentMembersRequest, number>
+  /** The latest list of each broker, including this one. */
+  readonly #lists = new Map<number, { readonly members: readonly AbsentMember[]; readonly expiry: Timer }>()
+  /** Only a load makes members absent, so a coordinator's groups are searched once. */
+  readonly #groupIds = new WeakMap<GroupCoordinator, readonly string[]>()
+  readonly #requestsInFlight = new Set<number>()
+  #timer: Timer | null = null
+  #isClosed = false
+
+  constructor(services: () => Services) {
+    this.#services = services
+    this.#channel = new BrokerChannel(services, 'absent-members', (connection, requests) =>
+      Promise.all(
+        requests.map((request) => connection.request(absentMembers, request, ({ errorCode }) => errorCode)),
+      ),
+    )
+  }
+
+  /** The absent members of all coordinators that have this client id and host. */
+  ofClient(clientId: string, clientHost: string): AbsentMember[] {
+    return [...this.#lists.values()].flatMap(({ members }) =>
+      members.filter((member) => member.clientId === clientId && member.clientHost === clientHost),
+    )
+  }
+
+  onList({ brokerId, members }: AbsentMembersRequest): void {
+    this.#lists.get(brokerId)?.expiry.cancel()
+    const { clock } = this.#services().world
+    const expiry = clock.schedule(limits.absentMembersLeaseMs, () => this.#lists.delete(brokerId))
+    this.#lists.set(brokerId, { members, expiry })
+  }
+
+  /** Call after the coordinators have followed a metadata update. */
+  onMetadataChanged(): void {
+    this.#channel.follow(this.#services().quorum.image)
+    if (this.#timer === null && !this.#isClosed) this.#announce()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#timer?.cancel()
+    for (const { expiry } of this.#lists.values()) expiry.cancel()
+    this.#channel.close()
+  }
+
+  /** Repeats until no member is absent and every coordinator has loaded its groups. */
+  #announce(): void {
+    const { world, config, quorum } = this.#services()
+    const successors = this.#successors()
+    const members = successors
+      .flatMap((one) => (one === null ? [] : this.#absentFrom(one)))
+      .slice(0, limits.absentMembersListedMax)
+
+    const wasListing = (this.#lists.get(config.nodeId)?.members.length ?? 0) > 0
+    if (members.length > 0 || wasListing) {
+      const request = { brokerId: config.nodeId, members }
+      this.onList(request)
+      for (const { id, fenced } of quorum.image.brokers.values())
+        if (id !== config.nodeId && !fenced) void this.#send(id, request)
+    }
+
+    const isDone = members.length === 0 && !successors.includes(null)
+    this.#timer = isDone ? null : world.clock.schedule(limits.absentMembersIntervalMs, () => this.#announce())
+  }
+
+  /** The coordinators that the metadata assigns to this broker, where a replica is missing. Null for one that is not serving yet. */
+  #successors(): (GroupCoordinator | null)[] {
+    const { config, quorum, settings, groups } = this.#services()
+    if (!settings.boolean('group.member.redirect.enable')) return []
+    return [...(topicByName(quorum.image, OFFSETS_TOPIC)?.partitions ?? [])]
+      .filter(([, { leader, isr, replicas }]) => leader === config.nodeId && isr.length < replicas.length)
+      .map(([index]) => groups.at(index))
+      .map((one) => (typeof one !== 'number' && one.phase === 'serving' ? one : null))
+  }
+
+  #absentFrom(coordinator: GroupCoordinator): AbsentMember[] {
+    const { groups } = coordinator.state
+    const waiting = [...(this.#groupIds.get(coordinator) ?? groups.keys())]
+      .flatMap((id) => groups.get(id) ?? [])
+      .filter((group) => group.absentMembers.size > 0 && usesConsumerProtocolType(group))
+    const groupIds = waiting.map(({ id }) => id)
+    this.#groupIds.set(coordinator, groupIds)
+    return waiting.flatMap((group) => describeAbsent(group, coordinator.partition.leaderEpoch))
+  }
+
+  /** A slow broker misses lists instead of queuing them. A failed request needs no retry, because the next list follows. */
+  async #send(brokerId: number, request: AbsentMembersRequest): Promise<void> {
+    if (this.#requestsInFlight.has(brokerId)) return
+    this.#requestsInFlight.add(brokerId)
+    await this.#channel.send(brokerId, request)
+    this.#requestsInFlight.delete(brokerId)
+  }
+}
+
+function describeAbsent(group: ClassicGroup, coordinatorEpoch: number): AbsentMember[] {
+  return [...group.members.values()]
+    .filter(({ id }) => group.absentMembers.has(id))
+    .map(({ id, clientId, clientHost, assignment }) => ({
+      memberId: id,
+      coordinatorEpoch,
+      clientId,
+      clientHost,
+      assignment,
+    }))
+}

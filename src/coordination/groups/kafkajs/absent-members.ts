@@ -1,0 +1,61 @@
+/**
+ * Tracks the members that have not contacted the coordinator since it loaded their group.
+ *
+ * A load starts every session again. A kafkajs consumer that crashes during an outage returns with a new member id, so
+ * each further move of the coordinator would make its group wait a whole session for the old id. Therefore the
+ * coordinator stores how long a member has been absent, and its successor waits only for the rest of the session.
+ */
+import { absentMsTag } from '../../../protocol/extensions/group-tags.ts'
+import { coordinationLimits } from '../../limits.ts'
+import type { ClassicGroup } from '../classic-group.ts'
+import { type GroupsContext, type GroupsDecision, type TimerChange, timerKey } from '../decision.ts'
+import { draftOf, type GroupDraft, noChange, store, toDecision } from '../draft.ts'
+import type { GroupsState } from '../state.ts'
+
+export function markPresent(draft: GroupDraft, memberId: string): void {
+  const { group } = draft
+  if (group.absentMembers.has(memberId))
+    draft.group = { ...group, absentMembers: group.absentMembers.without(memberId) }
+}
+
+/** For how long earlier coordinators have waited, by member id. Omits the members that were present. */
+export function storedAbsences({ stored }: ClassicGroup): ReadonlyMap<string, number> {
+  const absences = stored?.members.map((member) => [member.memberId, absentMsTag.read(member)] as const)
+  return new Map(absences?.filter(([, absentMs]) => absentMs > 0))
+}
+
+export function absenceTimer(groupId: string): TimerChange {
+  return {
+    type: 'set',
+    key: timerKey.absence(groupId),
+    delayMs: coordinationLimits.absenceIntervalMs,
+    command: { type: 'absence-interval-ended', groupId },
+    keepsExisting: true,
+  }
+}
+
+/** Adds the interval to the stored absence of each absent member, and clears that of the members that have returned. */
+export function decideAbsenceIntervalEnded(
+  state: GroupsState,
+  groupId: string,
+  context: GroupsContext,
+): GroupsDecision {
+  const group = state.groups.get(groupId)
+  if (group === undefined || group.stored === null) return noChange
+
+  const members = group.stored.members.map((stored) => {
+    const { _unknownTaggedFields, ...member } = stored
+    // A removed member stays in the record until the rebalance completes.
+    const isAbsent = group.absentMembers.has(member.memberId) || !group.members.has(member.memberId)
+    const absentMs = isAbsent ? absentMsTag.read(stored) + coordinationLimits.absenceIntervalMs : 0
+    return { ...member, ...absentMsTag.write(Math.min(absentMs, member.sessionTimeout)) }
+  })
+  const before = storedAbsences(group)
+  if (members.every((member) => absentMsTag.read(member) === (before.get(member.memberId) ?? 0)))
+    return noChange
+
+  const draft = draftOf(group, context)
+  store(draft, { ...group.stored, members })
+  draft.timers.push(absenceTimer(groupId))
+  return toDecision(draft, group)
+}

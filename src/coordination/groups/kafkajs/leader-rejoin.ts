@@ -1,0 +1,24 @@
+/**
+ * Lets a kafkajs leader rejoin without a rebalance, unless it then computes another assignment.
+ *
+ * Kafka takes a leader's JoinGroup for a request to rebalance. kafkajs also sends one to find its coordinator, and after
+ * every fetch from a former partition leader. With its defaults, a rebalance stops the group for up to 8 s.
+ */
+import { type ClassicGroup, type Member, noBytes } from '../classic-group.ts'
+import type { GroupsContext, JoinGroupCommand, SyncGroupCommand } from '../decision.ts'
+
+export function rejoinsInPlace(
+  member: Member,
+  command: JoinGroupCommand | SyncGroupCommand,
+  { config }: GroupsContext,
+): boolean {
+  // kafkajs has no static members, and a static leader that restarts sends no assignment.
+  return config.redirectsMembers && command.mayBeKafkajs && member.instanceId === null
+}
+
+export function changesAssignment(group: ClassicGroup, { request }: SyncGroupCommand): boolean {
+  const assignments = new Map(request.assignments.map((part) => [part.memberId, part.assignment]))
+  return [...group.members.values()].some(
+    ({ id, assignment }) => !assignment.equals(assignments.get(id) ?? noBytes),
+  )
+}

@@ -1,0 +1,64 @@
+/** Stock kafkajs consumers, all with the default client id and one host, lose their coordinator for good. */
+import { expect, it } from 'vitest'
+import { startCluster } from '../../../../src/embedded/testing.ts'
+import {
+  groupAt,
+  SHORT_WAITS,
+  send,
+  startStockConsumer,
+  stockKafka,
+  withAdmin,
+} from '../../../support/stock-consumer.ts'
+import { eventually } from '../../../support/wait.ts'
+
+const configs = { 'offsets.topic.num.partitions': 3, 'group.initial.rebalance.delay.ms': 0 }
+const topics = [{ name: 't', partitions: 6 }]
+const each = (prefix: string) => [0, 1, 2, 3, 4, 5].map((partition) => `${prefix}${partition}`)
+
+it('leads both members to the new coordinator, without a crash or a rebalance', async () => {
+  await using cluster = await startCluster({ nodes: 3, topics, configs })
+  const kafka = stockKafka(cluster.bootstrap)
+  const options = { ...SHORT_WAITS, topic: 't', groupId: await groupAt(kafka, 2, 'g'), fromBeginning: true }
+  await using first = await startStockConsumer(kafka, options)
+  await using second = await startStockConsumer(kafka, options)
+  await eventually(() => first.memberIds.length === 2)
+  await send(kafka, 't', ...each('before'))
+  await Promise.all([first.committed(3), second.committed(3)])
+  let rebalances = 0
+  for (const { consumer } of [first, second]) consumer.on('consumer.rebalancing', () => void rebalances++)
+  const commits = [first.commits, second.commits]
+
+  await cluster.kill(2)
+  await send(kafka, 't', ...each('after'))
+  await eventually(() => each('after').every((value) => [...first.values, ...second.values].includes(value)))
+  await Promise.all([first.committed(commits[0] + 1), second.committed(commits[1] + 1)])
+
+  expect({
+    crashes: [...first.crashes, ...second.crashes],
+    memberIds: new Set([...first.memberIds, ...second.memberIds]).size,
+    rebalances,
+  }).toEqual({ crashes: [], memberIds: 2, rebalances: 0 })
+}, 120_000)
+
+it('does not disturb another group that reads other partitions', async () => {
+  await using cluster = await startCluster({ nodes: 3, configs })
+  const kafka = stockKafka(cluster.bootstrap)
+  const replicaAssignment = [{ partition: 0, replicas: [1, 3] }]
+  await withAdmin(kafka, (admin) =>
+    admin.createTopics({ topics: ['t', 'u'].map((topic) => ({ topic, replicaAssignment })) }),
+  )
+  const start = async (topic: string, node: number) =>
+    startStockConsumer(kafka, { ...SHORT_WAITS, topic, groupId: await groupAt(kafka, node, topic) })
+  await using moved = await start('t', 2)
+  await using other = await start('u', 3)
+
+  await cluster.kill(2)
+  await eventually(() => moved.memberIds.length > 1)
+  await send(kafka, 'u', 'after0')
+  await other.committed()
+
+  expect({ crashes: [...moved.crashes, ...other.crashes], joins: other.memberIds.length }).toEqual({
+    crashes: [],
+    joins: 1,
+  })
+}, 120_000)

@@ -1,0 +1,202 @@
+/** Which members a coordinator lists as absent, and which fetches are attributed to them. */
+import { describe, expect, it } from 'vitest'
+import { AbsentMembers } from '../../../../src/broker/coordinators/groups/absent-members.ts'
+import { memberRedirect } from '../../../../src/broker/handlers/kafkajs/member-redirect.ts'
+import { errorCode } from '../../../../src/protocol/errors.ts'
+import { fetch } from '../../../../src/protocol/messages/fetch.ts'
+import { limits } from '../../../../src/runtime/limits.ts'
+import { assignmentOf, KafkajsGroup } from '../../../coordination/groups/kafkajs/kafkajs-group.ts'
+
+class TestClock {
+  nowMs = 0
+  readonly timers = new Set<{ dueMs: number; callback: () => void }>()
+  monotonicMs = () => this.nowMs
+
+  schedule(delayMs: number, callback: () => void) {
+    const timer = { dueMs: this.nowMs + delayMs, callback }
+    this.timers.add(timer)
+    return { cancel: () => this.timers.delete(timer) }
+  }
+
+  async pass(ms: number): Promise<void> {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
+      await new Promise(setImmediate)
+      this.nowMs += 100
+      for (const timer of [...this.timers])
+        if (timer.dueMs <= this.nowMs && this.timers.delete(timer)) timer.callback()
+    }
+    await new Promise(setImmediate)
+  }
+}
+
+describe('the list of absent members', () => {
+  /** Broker 1 has loaded a group. Broker 2 is running, and broker 3 is fenced. */
+  function successor({ isr = [1, 2], leader = 1, isEnabled = true } = {}) {
+    const clock = new TestClock()
+    const group = new KafkajsGroup({ t: 2 }).stabilize({ a: [0], b: [1] })
+    group.reload()
+    const coordinator = {
+      phase: 'serving',
+      partition: { leaderEpoch: 7 },
+      get state() {
+        return group.state
+      },
+    }
+    const brokers = [1, 2, 3].map((id) => [
+      id,
+      { id, epoch: 1n, fenced: id === 3, endPoints: [{ name: 'L', host: `node${id}`, port: 1 }] },
+    ])
+    const image = {
+      brokers: new Map(brokers),
+      topicIds: new Map([['__consumer_offsets', 'id']]),
+      topics: new Map([['id', { partitions: new Map([[0, { leader, isr, replicas: [1, 2, 3] }]]) }]]),
+    }
+    const sent = []
+    const peer = { response: Promise.resolve(0) }
+    const list = new AbsentMembers(() => ({
+      world: { clock },
+      config: { nodeId: 1, interBrokerListener: 'L' },
+      quorum: { image },
+      settings: { boolean: () => isEnabled },
+      groups: { at: () => coordinator },
+      connectToBroker: async (host) => ({
+        request(_api, { members }) {
+          sent.push(`${host}: ${members.map(({ memberId }) => memberId)}`)
+          return peer.response
+        },
+        close() {},
+      }),
+    }))
+    const listed = () => list.ofClient('c', '/::1').map(({ memberId }) => memberId)
+    return { clock, group, coordinator, list, listed, sent, peer }
+  }
+
+  it('reaches the running brokers after the load, and ends when the last member has returned', async () => {
+    const { clock, group, coordinator, list, listed, sent } = successor()
+    coordinator.phase = 'loading'
+    list.onMetadataChanged()
+    list.onMetadataChanged()
+    expect(listed()).toEqual([])
+
+    coordinator.phase = 'serving'
+    await clock.pass(limits.absentMembersIntervalMs)
+    expect(listed()).toEqual(['c-a', 'c-b'])
+    expect([...list.ofClient('c', '/::2'), ...list.ofClient('d', '/::1')]).toEqual([])
+    for (const name of ['a', 'b']) {
+      group.beat(name)
+      await clock.pass(limits.absentMembersIntervalMs)
+    }
+    await clock.pass(limits.absentMembersLeaseMs)
+    expect(sent).toEqual(['node2: c-a,c-b', 'node2: c-b', 'node2: '])
+    expect(clock.timers.size).toBe(0)
+  })
+
+  it.each([{ isr: [1, 2, 3] }, { leader: 2 }, { isEnabled: false }])(
+    'is not sent with %j',
+    async (options) => {
+      const { clock, list, listed, sent } = successor(options)
+      list.onMetadataChanged()
+      await clock.pass(100)
+      expect({ listed: listed(), sent, timers: clock.timers.size }).toEqual({
+        listed: [],
+        sent: [],
+        timers: 0,
+      })
+    },
+  )
+
+  it('does not queue up for a broker that does not respond, and stops with the broker', async () => {
+    const { clock, list, sent, peer } = successor()
+    peer.response = new Promise(() => {})
+    list.onMetadataChanged()
+    await clock.pass(1_000)
+    list.close()
+    list.onMetadataChanged()
+    expect({ sent: sent.length, timers: clock.timers.size }).toEqual({ sent: 1, timers: 0 })
+  })
+
+  it("expires when another broker's coordinator stops sending it", async () => {
+    const { clock, list, listed } = successor()
+    const request = { brokerId: 2, members: [{ memberId: 'm', clientId: 'c', clientHost: '/::1' }] }
+    for (let i = 0; i < 2; i++) {
+      list.onList(request)
+      await clock.pass(limits.absentMembersLeaseMs - 100)
+    }
+    expect(listed()).toEqual(['m'])
+    await clock.pass(100)
+    expect(listed()).toEqual([])
+  })
+})
+
+describe('a fetch', () => {
+  function broker() {
+    const clock = new TestClock()
+    const member = { memberId: 'm', coordinatorEpoch: 1, assignment: assignmentOf({ t: [0, 1] }) }
+    const absent = [member]
+    const ofClient = (clientId, host) => (clientId === 'c' && host === '/::1' ? absent : [])
+    const interceptor = memberRedirect({ world: { clock }, absentMembers: { ofClient } })
+    const connection = { softwareName: 'unknown' }
+
+    /** Returns the error code of the first partition, or 0 if the fetch reaches its handler. */
+    function send({ afterMs = 300, partitions = { t: [1] }, fields = {}, ...context } = {}): number {
+      clock.nowMs += afterMs
+      const topics = Object.entries(partitions).map(([topic, indexes]) => ({
+        topic,
+        partitions: indexes.map((partition) => ({ partition })),
+      }))
+      const request = { replicaId: -1, sessionEpoch: -1, topics, ...fields }
+      const codes = []
+      const call = {
+        ...{ api: fetch, apiVersion: 11, clientId: 'c', clientAddress: '::1', connection, request },
+        receivedMs: clock.nowMs,
+        reply: ({ responses }) => codes.push(responses[0].partitions[0].errorCode),
+        ...context,
+      }
+      if (interceptor.onRequest(request, call)) codes.push(0)
+      interceptor.onComplete(call)
+      expect(codes).toHaveLength(1)
+      return codes[0]
+    }
+    return { send, absent, member }
+  }
+
+  const REDIRECT = errorCode.NOT_LEADER_OR_FOLLOWER
+
+  it('is redirected three times for each connection and move', () => {
+    const { send, member } = broker()
+    expect([send({ afterMs: 0 }), send(), send(), send()]).toEqual([REDIRECT, REDIRECT, REDIRECT, 0])
+    expect(send({ connection: { softwareName: 'unknown' } })).toBe(REDIRECT)
+    member.coordinatorEpoch++
+    expect(send()).toBe(REDIRECT)
+  })
+
+  it('is redirected again for a further member that it could belong to', () => {
+    const { send, absent, member } = broker()
+    while (send() === REDIRECT);
+    absent.push({ ...member, memberId: 'n' })
+    expect(send()).toBe(REDIRECT)
+  })
+
+  it('is served while the consumer does not back off', () => {
+    const { send, absent, member } = broker()
+    absent.pop()
+    send()
+    absent.push(member)
+    expect([99, 99, 100].map((afterMs) => send({ afterMs }))).toEqual([0, 0, REDIRECT])
+  })
+
+  it.each([
+    { clientId: 'd' },
+    { clientAddress: '::2' },
+    { partitions: { t: [1, 2] } },
+    { partitions: { t: [1], u: [0] } },
+    { apiVersion: 10 },
+    { apiVersion: 12 },
+    { api: { key: 0 } },
+    { connection: { softwareName: 'librdkafka' } },
+    { fields: { sessionEpoch: 0 } },
+    { fields: { replicaId: 0 } },
+  ])('is served with %j', (difference) => {
+    expect(broker().send(difference)).toBe(0)
+  })
+})
