@@ -124,7 +124,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   usage: ['coordinators', 'partitions', 'config'],
   schemas: ['share', 'peers', 'partitions', 'config'],
   share: ['coordinators', 'peers', 'partitions', 'config'],
-  forwarding: ['peers', 'requests', 'network', 'partitions', 'config'],
+  forwarding: ['fetch', 'peers', 'requests', 'network', 'partitions', 'config'],
   repair: ['peers', 'partitions'],
   coordinators: ['controller', 'peers', 'partitions', 'config'],
   replication: ['fetch', 'requests', 'network', 'peers', 'partitions', 'security', 'config'],

@@ -459,6 +459,13 @@ export const limits = {
   /** The writes in one forwarded request. A larger one is sent alone. */
   forwardedRequestBytesMax: MiB,
   forwardedWritesPerRequestMax: 1_000,
+  /** How long a leader may be silent beyond the wait of a forwarded fetch, and the pause after a failure. */
+  forwardedFetchTimeoutMs: 5_000,
+  forwardedFetchBackoff: { initialMs: 5, maxMs: 500 },
+  /** How long a consumer's fetch waits for a leader's response beyond its own wait. */
+  forwardedFetchGraceMs: 1_000,
+  /** How long a gateway keeps a leader's response for the consumer's next fetch. */
+  forwardedFetchHoldMs: 1_000,
   /** How much of its log a leader searches for an earlier attempt of one write, before it leaves the retry to the client. */
   forwardSearchBytesMax: 16 * MiB,
   /** How many forwarded requests a leader remembers whose writes were retried, to refuse them if they still arrive. */

@@ -3,9 +3,11 @@
 /** One call of `send`, which becomes one request per leader. */
 export interface KafkajsSend {
   readonly labels: readonly string[]
-  /** Planned moves must not repeat its records. */
+  /** If the send resolves, its records must be stored, */
+  readonly isKept: boolean
+  /** only once, */
   readonly isExact: boolean
-  /** Its producer awaits each send, and puts a record into the same partition on a retry. */
+  /** and after those of its producer's earlier sends. */
   readonly isOrdered: boolean
   readonly phase: 'planned moves' | 'faults' | 'recovered'
   readonly error: string | null

@@ -12,7 +12,7 @@ export const forwardingMutations = [
     file: 'src/coordination/producer-drain.ts',
     from: 'elsewhere.msSinceProduce < drainLimits.sendSpreadMs',
     to: 'elsewhere.msSinceProduce < 0',
-    invariant: 'planned moves are invisible to kafkajs',
+    invariant: 'resolved sends of kafkajs are kept',
   },
   {
     name: 'a reused sequence is out of order',

@@ -32,6 +32,8 @@ export interface WriteOrigin extends ForwardedClient {
   readonly deadlineMs: number
   /** The client has closed its connection instead of waiting for the response. */
   readonly isAbandoned: boolean
+  /** This broker was the client's gateway, and a metadata refresh would now send the client to another. */
+  readonly hasOtherGateway: boolean
 }
 
 export interface ForwardedWrite {

@@ -149,8 +149,9 @@ export class LeaderRouter {
     const isOngoing = outage !== undefined && nowMs - outage.lastMs < limits.forwardWaitMsMax
     const sinceMs = Math.min(write.failedSinceMs, isOngoing ? outage.sinceMs : nowMs)
     this.#outages.set(partition, { sinceMs, lastMs: nowMs })
-    const waitMs = write.mayBeKafkajs ? this.waitMsMax : Math.min(this.waitMsMax, limits.forwardWaitMsShort)
-    return nowMs - sinceMs < waitMs
+    if (nowMs - sinceMs < Math.min(this.waitMsMax, limits.forwardWaitMsShort)) return true
+    // Another gateway may reach the leader that this one cannot.
+    return write.mayBeKafkajs && nowMs - sinceMs < this.waitMsMax && !write.origin.hasOtherGateway
   }
 
   /** Call when a retried write has succeeded. */

@@ -2,7 +2,8 @@
  * Tracks the connections that send Produce v7 or below. This broker hides leader changes from them.
  *
  * kafkajs splits a send into one request per leader. If one fails, its retry leaves out the brokers that have responded,
- * although they may now lead the failed partitions, and the send resolves. So an error is safe only for stored records.
+ * although they may now lead the failed partitions, and the send resolves. So an error is safe only for stored records, or
+ * for a client that has the gateway view.
  */
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { errorName } from '../../protocol/errors.ts'
@@ -18,6 +19,7 @@ import type { ClientConnection } from '../network/client-connection.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import { ForwardQueue } from './forward-queue.ts'
 import type { ForwardedWrite } from './forwarded-write.ts'
+import { Gateway, type GatewayServices } from './gateway.ts'
 import { LeaderRouter, type RouterServices } from './leader-router.ts'
 import { LeavingBrokers } from './leaving-brokers.ts'
 import { LegacyProducer, mayBeKafkajs } from './legacy-producer.ts'
@@ -26,9 +28,9 @@ export const LAST_LEGACY_PRODUCE_VERSION = 7
 /** Applies to AddPartitionsToTxn, AddOffsetsToTxn, TxnOffsetCommit and EndTxn. */
 export const LAST_LEGACY_TRANSACTION_VERSION = 1
 
-export interface ForwardingServices extends RouterServices {
+export interface ForwardingServices extends RouterServices, Pick<GatewayServices, 'legacyProducers'> {
   readonly config: BrokerConfig
-  readonly settings: Pick<Settings, 'boolean' | 'list'>
+  readonly settings: Pick<Settings, 'boolean' | 'list' | 'text'>
   readonly partitions: Pick<PartitionRegistry, 'appendOrder' | 'byTopicId'>
 }
 
@@ -61,6 +63,7 @@ export function isPlaintextProxied(
 }
 
 export class LegacyProducers {
+  readonly gateway: Gateway
   readonly router: LeaderRouter
   readonly leavingBrokers: LeavingBrokers
   /** A retry that differs from its original in the timestamps. */
@@ -80,6 +83,7 @@ export class LegacyProducers {
     metrics: MetricsRegistry,
   ) {
     this.#services = services
+    this.gateway = new Gateway(services)
     this.router = new LeaderRouter(services, metrics)
     this.leavingBrokers = new LeavingBrokers(clock, () => services().quorum.image)
     this.inexactRetries = new RateLimitedWarning(
@@ -180,7 +184,9 @@ export class LegacyProducers {
     const nowMs = this.#services().world.clock.monotonicMs()
     const requested = new Set(request.producers.map(({ key }) => key))
     const producers = this.all.flatMap((producer) =>
-      producer.keys.filter((key) => requested.has(key)).map((key) => ({ key, ...producer.activity(nowMs) })),
+      producer.reportedKeys
+        .filter((key) => requested.has(key))
+        .map((key) => ({ key, ...producer.activity(nowMs) })),
     )
     return { errorCode: 0, producers }
   }
@@ -203,11 +209,13 @@ export class LegacyProducers {
 
   follow(image: MetadataImage): void {
     this.router.channel.follow(image)
+    this.gateway.channel.follow(image)
   }
 
   close(): void {
     this.router.waitMsMax = 0
     this.router.channel.close()
+    this.gateway.channel.close()
     this.leavingBrokers.close()
   }
 }

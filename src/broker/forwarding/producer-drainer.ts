@@ -1,10 +1,16 @@
-/** Sends a leaving broker's legacy producers to the other brokers, as `coordination/producer-drain.ts` plans it. */
+/**
+ * Sends a leaving broker's legacy producers to the other brokers.
+ *
+ * A producer with the gateway view only needs a request refused. The others are drained, as `coordination/producer-drain.ts`
+ * plans it.
+ */
 import { isActive } from '../../coordination/metadata/partitions/new-partition.ts'
 import {
   type DrainedProducer,
   drainLimits,
   isRunningTransactions,
   mayHaveOlderSend,
+  NO_ACTIVITY,
   planHold,
   planRedirect,
   writesElsewhere,
@@ -29,6 +35,8 @@ export class ProducerDrainer {
   readonly #producers: LegacyProducers
   readonly #listeners: DrainedListeners
   readonly #peers: DrainPeers
+  /** The keys of the producers with the gateway view. */
+  #inView = new Set<string>()
   /** The producers' keys for `hold`, `redirect` and `redirectProxied` in the next request. */
   #held = new Set<string>()
   readonly #closing = new Set<string>()
@@ -52,7 +60,7 @@ export class ProducerDrainer {
   /** `handOver` moves this broker's partitions to other leaders. The drain after it takes at most `drainMsMax`. */
   async run(handOver: () => Promise<void>): Promise<void> {
     let isHandedOver = false
-    await this.#sendRequest()
+    await this.#findProducersInView()
     const handingOver = handOver().finally(() => {
       isHandedOver = true
     })
@@ -63,14 +71,52 @@ export class ProducerDrainer {
     await this.#closeIdleProducers()
     await this.#listeners.stopListening()
     await this.#redirectProducers()
+    await this.#refuseProducersInView()
     await this.#leaveMetadata()
     await this.#closeConnections()
     this.#peers.close()
   }
 
-  /** The open connections that may be kafkajs. Only these need to be drained. */
-  get #open(): LegacyProducer[] {
+  /** The open connections that may be kafkajs. */
+  get #connected(): LegacyProducer[] {
     return this.#producers.all.filter(({ connection }) => mayBeKafkajs(connection) && connection.canRespond)
+  }
+
+  /** The connections to drain. */
+  get #open(): LegacyProducer[] {
+    return this.#connected.filter((producer) => !this.#isInView(producer))
+  }
+
+  #isInView({ keys }: LegacyProducer): boolean {
+    return keys.some((key) => this.#inView.has(key))
+  }
+
+  /** Runs before the hand-over, which gives this broker's clients another gateway. */
+  async #findProducersInView(): Promise<void> {
+    const candidates = this.#producers.gateway.isEnabled ? this.#connected : []
+    await this.#sendRequest(candidates.map(({ directKey }) => directKey))
+    const localKeys = new Set(this.#producers.all.flatMap(({ reportedKeys }) => reportedKeys))
+    const inView = candidates.filter(
+      ({ directKey }) =>
+        !localKeys.has(directKey) &&
+        this.#peers.activity(directKey).msSinceProduce === NO_ACTIVITY.msSinceProduce,
+    )
+    this.#inView = new Set(inView.flatMap(({ keys }) => keys))
+  }
+
+  /**
+   * Refuses one request of each producer, and serves those that are queued behind it. An idempotent producer's next sends
+   * already go to its new gateway, and each further refusal would leave a gap in their sequence numbers.
+   */
+  async #refuseProducersInView(): Promise<void> {
+    const inView = (): LegacyProducer[] => this.#connected.filter((producer) => this.#isInView(producer))
+    for (const producer of inView()) producer.refusals = 1
+    await this.#until(
+      () => inView().every((producer) => producer.idleMs(this.#clock.monotonicMs()) >= drainLimits.settledMs),
+      limits.drainHoldMsMax,
+    )
+    // A request that crosses the close gets no response, so its client sends it again.
+    for (const producer of inView()) producer.refusals = Number.POSITIVE_INFINITY
   }
 
   /** A producer that was only pausing reconnects. By the next round, that producer is waiting for a held response. */
@@ -177,7 +223,7 @@ export class ProducerDrainer {
     this.#isListed = false
     await this.#sendRequest()
     const transacting = (): LegacyProducer[] =>
-      this.#open.filter((producer) => isRunningTransactions(this.#facts(producer)))
+      this.#connected.filter((producer) => isRunningTransactions(this.#facts(producer)))
     for (const producer of transacting()) producer.redirect = 'lookup'
     await this.#until(() => transacting().length === 0)
   }
@@ -249,18 +295,18 @@ export class ProducerDrainer {
     }
   }
 
-  async #sendRequest(): Promise<void> {
-    const open = [...this.#open, ...this.#returning]
+  /** The other brokers also report on `otherKeys`. */
+  async #sendRequest(otherKeys: readonly string[] = []): Promise<void> {
+    const open = [...this.#connected, ...this.#returning]
     const openKeys = new Set(open.map(({ key }) => key))
-    const producers = [...new Set([...openKeys, ...this.#held, ...this.#closing, ...this.#stale])].map(
-      (key) => ({
-        key,
-        hold: this.#held.has(key),
-        list: this.#isListed && openKeys.has(key),
-        redirect: this.#closing.has(key),
-        redirectProxied: this.#stale.has(key),
-      }),
-    )
+    const keys = new Set([...openKeys, ...this.#held, ...this.#closing, ...this.#stale, ...otherKeys])
+    const producers = [...keys].map((key) => ({
+      key,
+      hold: this.#held.has(key),
+      list: this.#isListed && openKeys.has(key),
+      redirect: this.#closing.has(key),
+      redirectProxied: this.#stale.has(key),
+    }))
     if (producers.length === 0 && !this.#hasSentRequest) return
     this.#hasSentRequest = true
 

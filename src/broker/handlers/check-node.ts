@@ -1,5 +1,6 @@
 /** CheckNode (1016): Sluice's API for `sluice doctor`. It needs no controller, so it responds without a quorum too. */
 
+import { GATEWAY_FEATURE } from '../../coordination/metadata/features.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { checkNode, Findings } from '../../protocol/extensions/check-node.ts'
 import { SOFTWARE_VERSION } from '../../protocol/software-version.ts'
@@ -15,13 +16,24 @@ import { describeHealthError } from './describe-health.ts'
 
 const CLIENTS_LISTED_MAX = 5
 
-function checkClients(findings: Findings, { legacyProducers }: BrokerServices): void {
-  const producers = legacyProducers.all.filter(({ connection }) => mayBeKafkajs(connection))
+function gatewayRemedy({ quorum, settings }: BrokerServices): string {
+  if (!quorum.image.features.has(GATEWAY_FEATURE)) return 'Finish the upgrade with: sluice cluster upgrade'
+  if (settings.text('produce.gateway.mode') === 'never') return 'Remove produce.gateway.mode.'
+  return 'Remove allowAutoTopicCreation: false from their options, or set produce.gateway.mode=always. See docs/build/kafkajs.md.'
+}
+
+/** Names the kafkajs producers that write to this broker although it is not their gateway. */
+function checkClients(findings: Findings, broker: BrokerServices): void {
+  const { all, gateway } = broker.legacyProducers
+  const producers = all.filter(
+    (producer) =>
+      producer.isAtGateway === false && mayBeKafkajs(producer.connection) && !gateway.isChosenFor(producer),
+  )
   if (producers.length === 0) return
   findings.warning(
     'clients',
-    `These producers seem to be kafkajs, which can lose acknowledged records when a broker crashes: ${listClientIds(producers, CLIENTS_LISTED_MAX)}.`,
-    'Install the replacement for kafkajs, or wrap send(). See docs/build/kafkajs.md.',
+    `These producers seem to be kafkajs without a gateway, and can lose acknowledged records when a broker crashes: ${listClientIds(producers, CLIENTS_LISTED_MAX)}.`,
+    gatewayRemedy(broker),
   )
 }
 

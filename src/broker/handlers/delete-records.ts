@@ -8,12 +8,18 @@
 
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import { type DeleteRecordsResponseInput, deleteRecords } from '../../protocol/messages/delete-records.ts'
+import {
+  type DeleteRecordsRequest,
+  type DeleteRecordsResponseInput,
+  deleteRecords,
+} from '../../protocol/messages/delete-records.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import type { Partition } from '../partitions/partition.ts'
+import { atMostVersion } from '../peers/broker-channel.ts'
 import { needsEachTopic } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, type Call, serve } from './common/handler.ts'
+import { forwardedToLeaders } from './common/leader-forwarding.ts'
 
 interface PartitionResult {
   readonly partitionIndex: number
@@ -25,6 +31,8 @@ const HIGH_WATERMARK = -1n
 const NO_OFFSET = -1n
 /** How often to check the log start offsets that followers report in their fetches. */
 const POLL_MS = 20
+const FIRST_VERSION_WITH_TAGS = 2
+const forwardedDeleteRecords = atMostVersion(deleteRecords, FIRST_VERSION_WITH_TAGS)
 
 /** Deletes on the leader. Returns the offset that the low watermark must reach, or an error code. */
 function deleteBefore(partition: Partition, requested: bigint): { offset: number } | { errorCode: number } {
@@ -109,8 +117,19 @@ const access: AccessTo<typeof deleteRecords> = needsEachTopic(
   errorResponses.DeleteRecords,
 )
 
-export const deleteRecordsHandler = serve(deleteRecords, access, (request, call) => {
+function respond(request: DeleteRecordsRequest, call: Call<DeleteRecordsResponseInput>): void {
   const deletion = new DelayedDeleteRecords(call, request.timeoutMs)
   for (const { name, partitions } of request.topics) deletion.addTopic(name, partitions)
   deletion.poll()
+}
+
+const respondOrForward = forwardedToLeaders<DeleteRecordsRequest, DeleteRecordsResponseInput>({
+  isForwarded: (_request, version) => version < FIRST_VERSION_WITH_TAGS,
+  handle: respond,
+  forward: (peer, request) =>
+    peer.request(forwardedDeleteRecords, request, (response) => response, Math.max(0, request.timeoutMs)),
+})
+
+export const deleteRecordsHandler = serve(deleteRecords, access, respondOrForward, {
+  forwardingDenial: errorResponses.DeleteRecords,
 })

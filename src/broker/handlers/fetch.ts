@@ -7,11 +7,13 @@
  * size (KIP-74). If there is no memory for that batch, the fetch waits for it as it would for records.
  *
  * A partition whose records are being loaded from tiered storage is empty in this attempt, and wakes the fetch when they arrive.
+ * So is one that a gateway reads from another broker (`forwarding/fetch-forwarder.ts`).
  */
 
 import { assert } from '../../common/assert.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import { readForwardedClient } from '../../protocol/extensions/forwarding-tags.ts'
 import { type FetchRequest, type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
 import { BATCH_HEADER_BYTES, recordCount } from '../../protocol/records/batch.ts'
 import type { Timer } from '../../runtime/clock.ts'
@@ -30,6 +32,8 @@ import {
   fetchPartitions,
 } from '../fetch/partition-fetch.ts'
 import { preferredReplicaFor } from '../fetch/preferred-replica.ts'
+import { type FetchForwarder, fetchForwarderFor } from '../forwarding/fetch-forwarder.ts'
+import type { WaitingFetch } from '../forwarding/leader-fetch.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionWatcher } from '../partitions/partition-watchers.ts'
 import { type Permissions, unrestricted } from '../security/authorizer.ts'
@@ -112,7 +116,9 @@ function withRemoteFailures({ parts }: FetchOutcome): readonly FetchedPartition[
   )
 }
 
-class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
+class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, WaitingFetch {
+  readonly request: FetchRequest
+  deadlineMs: number
   readonly #call: Call<FetchResponseInput>
   readonly #context: OpenContext
   readonly #targets: readonly FetchTarget[]
@@ -121,13 +127,16 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
   readonly #maxBytes: number
   readonly #minBytes: number
   readonly #startMs: number
-  readonly #deadlineMs: number
+  readonly #forwarder: FetchForwarder | null
+  /** The request comes from the consumer's gateway. */
+  readonly #isForwarded: boolean
   readonly #watched = new Map<Partition, WatchedPartition>()
   /** Null until the fetch meets an oversized batch. */
   #claim: BatchClaim | null = null
   #timer: Timer | null = null
   #recheckTimer: Timer | null = null
   #unsubscribeClose: (() => void) | null = null
+  #unsubscribeNextRequest: (() => void) | null = null
   #newBytes = 0
   #isWakeScheduled = false
   #isReading = false
@@ -139,7 +148,10 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
     context: OpenContext,
     permissions: Permissions,
   ) {
+    this.request = request
     this.#call = call
+    this.#forwarder = fetchForwarderFor(call)
+    this.#isForwarded = readForwardedClient(request) !== null
     this.#context = context
     this.#targets = context.targets
     this.#minBytes = request.minBytes
@@ -156,13 +168,13 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
       gate: this,
       reader: {
         kind: 'consumer',
-        acceptsFollowers: call.apiVersion >= FIRST_VERSION_WITH_RACK,
+        acceptsFollowers: call.apiVersion >= FIRST_VERSION_WITH_RACK && !this.#isForwarded,
         preferredReplica: preferredReplicaFor(call.broker, request.rackId),
         topicError: permissions === unrestricted ? null : topicAuthorizer(call, permissions),
       },
     }
     this.#startMs = call.broker.world.clock.monotonicMs()
-    this.#deadlineMs = this.#startMs + Math.max(0, request.maxWaitMs)
+    this.deadlineMs = this.#startMs + Math.max(0, request.maxWaitMs)
   }
 
   read(): void {
@@ -171,35 +183,44 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
     const { connection, broker } = this.#call
     const reservedBytes = connection.reserveMemory(this.#maxBytes)
     this.#bounds.maxBytes = reservedBytes
-    fetchPartitions(broker.partitions, this.#targets, this.#bounds, (outcome) => {
+    const onRead = (outcome: FetchOutcome): void => {
       this.#isReading = false
       connection.releaseMemory(reservedBytes)
-      const nowMs = this.#call.broker.world.clock.monotonicMs()
-      const leftMs = this.#deadlineOf(outcome) - nowMs
-      const hasMinBytes =
-        outcome.parts.some(({ remote, sizeBytes }) => remote === 'read' && sizeBytes > 0) ||
-        (outcome.sizeBytes >= this.#minBytes && !isLoading(outcome) && !hasOnlyEmptyBatches(outcome)) ||
-        (outcome.sizeBytes > 0 && reservedBytes < this.#minBytes)
-      // A fetch that was refused memory for an oversized batch parks even if it has `min_bytes`. Only parked fetches
-      // queue for that memory, so a busy partition would otherwise starve the batch.
-      const enough =
-        outcome.mustRespondNow ||
-        (hasMinBytes && !this.#claim?.isRefused()) ||
-        leftMs <= 0 ||
-        this.#targets.length === 0
-      if (enough || this.#call.connection.closed) this.#respond(outcome)
-      else this.#park(outcome, leftMs)
-    })
+      const waitMs = connection.closed ? 0 : this.#waitMs(outcome, reservedBytes)
+      if (waitMs > 0) this.#park(outcome, waitMs)
+      else this.#respond(outcome)
+    }
+    if (this.#forwarder === null) fetchPartitions(broker.partitions, this.#targets, this.#bounds, onRead)
+    else this.#forwarder.read(this, this.#targets, this.#bounds, onRead)
+  }
+
+  /** How much longer the fetch may wait for a better outcome. */
+  #waitMs(outcome: FetchOutcome, reservedBytes: number): number {
+    const nowMs = this.#call.broker.world.clock.monotonicMs()
+    const overdueMs = this.#forwarder?.isOverdue ? this.#startMs + limits.forwardedFetchGraceMs - nowMs : 0
+    if (overdueMs > 0) return overdueMs
+
+    const hasMinBytes =
+      outcome.parts.some(({ remote, sizeBytes }) => remote === 'read' && sizeBytes > 0) ||
+      (outcome.sizeBytes >= this.#minBytes && !isLoading(outcome) && !hasOnlyEmptyBatches(outcome)) ||
+      (outcome.sizeBytes > 0 && reservedBytes < this.#minBytes)
+    // A fetch that was refused memory for an oversized batch parks even if it has `min_bytes`. Only parked fetches
+    // queue for that memory, so a busy partition would otherwise starve the batch.
+    const isEnough =
+      outcome.mustRespondNow || (hasMinBytes && !this.#claim?.isRefused()) || this.#targets.length === 0
+    return isEnough ? 0 : this.#deadlineOf(outcome, nowMs) - nowMs
   }
 
   /**
-   * Extends the deadline while records are loading. A consumer with a short `max_wait_ms` would otherwise take the
+   * Extends the deadline while records are loading, or a leader has yet to respond. A consumer with a short `max_wait_ms` would otherwise take the
    * empty response for the end of the log.
    */
-  #deadlineOf(outcome: FetchOutcome): number {
-    if (!isLoading(outcome)) return this.#deadlineMs
+  #deadlineOf(outcome: FetchOutcome, nowMs: number): number {
+    if (nowMs >= this.deadlineMs && outcome.sizeBytes === 0 && this.#forwarder?.isPending)
+      return this.deadlineMs + limits.forwardedFetchGraceMs
+    if (!isLoading(outcome)) return this.deadlineMs
     return Math.max(
-      this.#deadlineMs,
+      this.deadlineMs,
       this.#startMs + this.#call.broker.settings.number('remote.fetch.max.wait.ms'),
     )
   }
@@ -218,13 +239,13 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
     // retention or compaction removed as many bytes.
     const isEnough = this.#minBytes <= BATCH_HEADER_BYTES && partition.log.highWatermark > highWatermark
     if (isEnough || sizeBytesNow < sizeBytes || leaderEpoch !== partition.leaderEpoch) {
-      this.#wake()
+      this.wake()
       return
     }
 
     this.#newBytes += sizeBytesNow - sizeBytes
     watched.sizeBytes = sizeBytesNow
-    if (this.#newBytes >= this.#minBytes || partition.replicaError(-1) !== 0) this.#wake()
+    if (this.#newBytes >= this.#minBytes || partition.replicaError(-1) !== 0) this.wake()
     else if (hadUnreadable) this.#scheduleRecheck()
   }
 
@@ -234,7 +255,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
   #scheduleRecheck(): void {
     this.#recheckTimer ??= this.#call.broker.world.clock.schedule(limits.fetchRecheckMs, () => {
       this.#recheckTimer = null
-      this.#wake()
+      this.wake()
     })
   }
 
@@ -242,16 +263,16 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
     this.#newBytes = outcome.sizeBytes
     outcome.release()
     const clock = this.#call.broker.world.clock
-    this.#unsubscribeClose ??= this.#call.connection.onClosed(() => this.#wake())
+    this.#unsubscribeClose ??= this.#call.connection.onClosed(() => this.wake())
     this.#timer ??= clock.schedule(leftMs, () => {
       this.#timer = null
-      this.#wake()
+      this.wake()
     })
 
     let hasAdvanced = false
     for (const part of outcome.parts) {
       if (part.partition === null) continue
-      if (typeof part.remote === 'object') void part.remote.retry.then(() => this.#wake())
+      if (typeof part.remote === 'object') void part.remote.retry.then(() => this.wake())
       const { log } = part.partition
       this.#watched.set(part.partition, {
         sizeBytes: log.sizeBytes,
@@ -265,11 +286,17 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
     }
 
     // Wake only after the loop: waking removes the watchers, and any added afterwards would leak.
-    this.#claim?.waitIfRefused(() => this.#wake())
-    if (hasAdvanced) this.#wake()
+    this.#claim?.waitIfRefused(() => this.wake())
+    if (hasAdvanced) this.wake()
+    // A gateway sends its next request only if it has given up this one.
+    if (this.#isForwarded)
+      this.#unsubscribeNextRequest ??= this.#call.connection.onRequestWaiting(() => {
+        this.deadlineMs = 0
+        this.wake()
+      })
   }
 
-  #wake(): void {
+  wake(): void {
     if (this.#isWakeScheduled || this.#isReading || this.#isDone) return
     this.#isWakeScheduled = true
     this.#unwatch()
@@ -292,6 +319,8 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
     this.#unwatch()
     this.#timer?.cancel()
     this.#unsubscribeClose?.()
+    this.#unsubscribeNextRequest?.()
+    this.#forwarder?.onResponded()
     const { session } = this.#context
     const all = withRemoteFailures(outcome)
     const parts = session === null ? all : this.#partsForSession(session, all)
@@ -324,7 +353,8 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
 
   #count(parts: readonly FetchedPartition[]): void {
     const { broker, connection } = this.#call
-    if (connection.closed) return
+    // The gateway counts what it delivers.
+    if (connection.closed || this.#isForwarded) return
     for (const { partition, target, sizeBytes, errorCode: code } of parts) {
       const topic = partition?.topic ?? target.topic
       broker.traffic.onFetched(topic, target.topicId, sizeBytes, code !== 0)
@@ -445,7 +475,7 @@ const access: AccessTo<typeof fetch> = dependsOn((request) =>
   replicaOf(request) === null ? checkedByHandler() : needsCluster('CLUSTER_ACTION', followerDenial),
 )
 
-export const fetchHandler = serve(fetch, access, (request, call, permissions) => {
+function respond(request: FetchRequest, call: Call<FetchResponseInput>, permissions: Permissions): void {
   const { broker } = call
   const replica = replicaOf(request)
   if (replica !== null) {
@@ -463,4 +493,6 @@ export const fetchHandler = serve(fetch, access, (request, call, permissions) =>
   )
   if (context.kind === 'error') replyError(call, context.errorCode)
   else new ConsumerFetch(call, request, context, permissions).read()
-})
+}
+
+export const fetchHandler = serve(fetch, access, respond, { forwardingDenial: errorResponses.Fetch })

@@ -17,9 +17,12 @@ import {
 } from '../../protocol/messages/list-offsets.ts'
 import type { TimestampedOffset } from '../../storage/log/read/read-outcome.ts'
 import type { Partition } from '../partitions/partition.ts'
+import { atMostVersion } from '../peers/broker-channel.ts'
+import { codeForVersion } from '../requests/legacy-error-codes.ts'
 import { dependsOn, needsEachTopic, publicAccess } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, type Call, serve } from './common/handler.ts'
+import { forwardedToLeaders } from './common/leader-forwarding.ts'
 
 type PartitionRequest = ListOffsetsRequest['topics'][number]['partitions'][number]
 type PartitionResponse = ListOffsetsResponseInput['topics'][number]['partitions'][number]
@@ -34,10 +37,10 @@ const PENDING_UPLOAD = -6n
 const LATEST_TIME = 2n ** 63n - 1n
 const READ_COMMITTED = 1
 const FIRST_VERSION_WITH_EPOCH = 4
-const FIRST_VERSION_WITH_OFFSET_NOT_AVAILABLE = 5
+/** The first version with tagged fields. */
+const forwardedListOffsets = atMostVersion(listOffsets, 6)
 
 interface LookupOptions {
-  readonly version: number
   readonly readCommitted: boolean
   readonly isReplica: boolean
 }
@@ -106,10 +109,7 @@ function lookUp(
   const upperOffset = upperOffsetFor(partition, options)
   // The previous leader may have committed more than this leader's high watermark shows.
   const latestIsUnknown = !options.isReplica && partition.isHighWatermarkBehind
-  const unknown =
-    options.version >= FIRST_VERSION_WITH_OFFSET_NOT_AVAILABLE
-      ? errorCode.OFFSET_NOT_AVAILABLE
-      : errorCode.LEADER_NOT_AVAILABLE
+  const unknown = errorCode.OFFSET_NOT_AVAILABLE
   const onFound = (record: TimestampedOffset | null, error: string | null): void => {
     if (error !== null) done(failure(requested, errorCode.KAFKA_STORAGE_ERROR))
     else if (latestIsUnknown && (record === null || record.offset >= upperOffset))
@@ -141,7 +141,6 @@ function upperOffsetFor({ log }: Partition, { isReplica, readCommitted }: Lookup
 
 function respond(request: ListOffsetsRequest, call: Call<ListOffsetsResponseInput>): void {
   const options: LookupOptions = {
-    version: call.apiVersion,
     readCommitted: request.isolationLevel === READ_COMMITTED,
     isReplica: request.replicaId >= 0,
   }
@@ -163,7 +162,7 @@ function respond(request: ListOffsetsRequest, call: Call<ListOffsetsResponseInpu
         responses[index] = failure(requested, errorCode.INVALID_REQUEST)
         return
       }
-      if (!isSupported(requested.timestamp, options.version)) {
+      if (!isSupported(requested.timestamp, call.apiVersion)) {
         responses[index] = failure(requested, errorCode.UNSUPPORTED_VERSION)
         return
       }
@@ -186,8 +185,25 @@ function respond(request: ListOffsetsRequest, call: Call<ListOffsetsResponseInpu
 
 /** Versions before 4 have no leader epoch, and the codec refuses to drop a non-default value. */
 function forVersion(found: PartitionResponse, version: number): PartitionResponse {
-  return version >= FIRST_VERSION_WITH_EPOCH ? found : { ...found, leaderEpoch: -1 }
+  const code = codeForVersion(listOffsets.key, version, found.errorCode)
+  return {
+    ...found,
+    errorCode: code,
+    leaderEpoch: version >= FIRST_VERSION_WITH_EPOCH ? found.leaderEpoch : -1,
+  }
 }
+
+const respondOrForward = forwardedToLeaders<ListOffsetsRequest, ListOffsetsResponseInput>({
+  isForwarded: ({ replicaId }, version) => replicaId < 0 && version < FIRST_VERSION_WITH_EPOCH,
+  handle: respond,
+  forward: (peer, request, version) =>
+    peer.request(forwardedListOffsets, request, ({ topics }) => ({
+      topics: topics.map(({ name, partitions }) => ({
+        name,
+        partitions: partitions.map((found) => forVersion(found, version)),
+      })),
+    })),
+})
 
 /** Kafka requires DESCRIBE of followers too. Here CLUSTER_ACTION covers all of replication. */
 const access: AccessTo<typeof listOffsets> = dependsOn(({ replicaId }, permissions) =>
@@ -196,4 +212,6 @@ const access: AccessTo<typeof listOffsets> = dependsOn(({ replicaId }, permissio
     : needsEachTopic('DESCRIBE', 'topics', errorResponses.ListOffsets),
 )
 
-export const listOffsetsHandler = serve(listOffsets, access, respond)
+export const listOffsetsHandler = serve(listOffsets, access, respondOrForward, {
+  forwardingDenial: errorResponses.ListOffsets,
+})

@@ -3,7 +3,8 @@
  *
  * A topic that is created automatically is created within the request and returned with its leaders. Kafka
  * returns UNKNOWN_TOPIC_OR_PARTITION instead, which kafkajs does not retry. If the connection to a leader has
- * just broken, the response waits briefly for a new leader (`suspected-leaders.ts`).
+ * just broken, the response waits briefly for a new leader (`suspected-leaders.ts`). kafkajs gets one broker as the leader
+ * of all partitions (`describe/gateway.ts`).
  */
 
 import {
@@ -55,7 +56,8 @@ function describe(
   permissions: Permissions,
 ): MetadataResponseInput {
   const view = clientView(call, permissions, requestsAllTopics(request, call.apiVersion))
-  return describeMetadata(call.broker.quorum.image, request, call.apiVersion, view)
+  const response = describeMetadata(call.broker.quorum.image, request, call.apiVersion, view)
+  return call.broker.legacyProducers.gateway.applyView(request, call, response)
 }
 
 function* leadersIn({ topics }: MetadataResponseInput): Generator<number, void, void> {

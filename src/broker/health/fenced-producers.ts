@@ -22,6 +22,8 @@ import type { Call } from '../requests/call.ts'
 import type { ErrorResponseOf } from '../requests/dispatcher.ts'
 import type { RequestContext } from '../requests/interceptor.ts'
 
+export type MetadataState = 'current' | 'fenced' | 'cut-off'
+
 const LAST_FORWARDED_VERSIONS: ReadonlyMap<number, number> = new Map([
   [produce.key, LAST_LEGACY_PRODUCE_VERSION],
   ...[addPartitionsToTxn, addOffsetsToTxn, txnOffsetCommit, endTxn].map(
@@ -38,8 +40,9 @@ export class FencedProducers {
     this.#errorResponse = errorResponse
   }
 
-  setFenced(isFenced: boolean): void {
-    this.#producers.setMetadataStale(isFenced)
+  setState(state: MetadataState): void {
+    this.#producers.setMetadataStale(state === 'fenced')
+    this.#producers.gateway.isCutOff = state === 'cut-off'
   }
 
   keeps(connection: ClientConnection): boolean {

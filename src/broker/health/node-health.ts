@@ -11,8 +11,9 @@ import { limits } from '../../runtime/limits.ts'
 import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { MetadataQuorum } from '../quorum/metadata-quorum.ts'
 import type { DirectoryAssignments } from './directory-assignments.ts'
+import type { MetadataState } from './fenced-producers.ts'
 import type { SelfCheck } from './self-check.ts'
-import type { GuardedBroker, MetadataState, StaleMetadataGuard } from './stale-metadata-guard.ts'
+import type { GuardedBroker, StaleMetadataGuard } from './stale-metadata-guard.ts'
 
 export interface NodeHealthParts {
   readonly nodeId: number

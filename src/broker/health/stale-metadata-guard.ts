@@ -29,9 +29,7 @@ import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import type { MajorityContact } from '../quorum/voters/majority-contact.ts'
 import type { Call } from '../requests/call.ts'
 import type { RequestContext, RequestInterceptor } from '../requests/interceptor.ts'
-import type { FencedProducers } from './fenced-producers.ts'
-
-export type MetadataState = 'current' | 'fenced' | 'cut-off'
+import type { FencedProducers, MetadataState } from './fenced-producers.ts'
 
 export interface GuardSources {
   readonly nodeId: number
@@ -94,7 +92,7 @@ export class StaleMetadataGuard implements RequestInterceptor {
     const { producers } = this.#sources
     this.#state = found
     this.#firstRequestMs = new WeakMap()
-    producers.setFenced(found === 'fenced')
+    producers.setState(found)
     if (found === 'current') log.info('This broker serves all requests again')
     else {
       log.warn(`Sending clients to other brokers: ${REASONS[found]}`)

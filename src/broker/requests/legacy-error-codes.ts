@@ -10,6 +10,7 @@ import { deleteTopics } from '../../protocol/messages/delete-topics.ts'
 import { endTxn } from '../../protocol/messages/end-txn.ts'
 import { fetch } from '../../protocol/messages/fetch.ts'
 import { initProducerId } from '../../protocol/messages/init-producer-id.ts'
+import { listOffsets } from '../../protocol/messages/list-offsets.ts'
 import { produce } from '../../protocol/messages/produce.ts'
 import { txnOffsetCommit } from '../../protocol/messages/txn-offset-commit.ts'
 
@@ -43,6 +44,13 @@ const mappings: readonly Mapping[] = [
     code: errorCode.TOPIC_DELETION_DISABLED,
     since: 3,
     before: errorCode.INVALID_REQUEST,
+  },
+  // KIP-207
+  {
+    apiKey: listOffsets.key,
+    code: errorCode.OFFSET_NOT_AVAILABLE,
+    since: 5,
+    before: errorCode.LEADER_NOT_AVAILABLE,
   },
   // KIP-588
   { apiKey: initProducerId.key, since: 4, ...fenced },

@@ -10,6 +10,7 @@ import { readReplica } from '../../protocol/extensions/read-replica.ts'
 import { replicaPush } from '../../protocol/extensions/replica-push.ts'
 import { addPartitionsToTxn } from '../../protocol/messages/add-partitions-to-txn.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
+import { deleteRecords } from '../../protocol/messages/delete-records.ts'
 import { type FetchRequest, type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
 import { listOffsets } from '../../protocol/messages/list-offsets.ts'
 import { offsetForLeaderEpoch } from '../../protocol/messages/offset-for-leader-epoch.ts'
@@ -32,21 +33,21 @@ const CONNECTION_SETUP: ReadonlySet<number> = new Set([
 ])
 /** Their requests have the same limits, and their responses hold records in the same place. */
 const FETCHES: ReadonlySet<number> = new Set([fetch.key, shareFetch.key])
+const FORWARDED: ReadonlySet<number> = new Set([produce.key, fetch.key, listOffsets.key, deleteRecords.key])
 /** Those that a partition's leader calls for each acknowledgement, and to load its state. */
 const SHARE_STATE_APIS: ReadonlySet<number> = new Set([readShareGroupState.key, writeShareGroupState.key])
 /** From this version only brokers send AddPartitionsToTxn (KIP-890). */
 const FIRST_BROKER_VERSION = 4
 
 function claimsToBeBroker({ api, apiVersion, request }: RequestContext): boolean {
+  // The forwarding broker has charged the client.
+  if (FORWARDED.has(api.key) && readForwardedClient(request as Tagged) !== null) return true
   switch (api.key) {
     case fetch.key:
       return (request as FetchRequest).replicaId >= 0 || (request as FetchRequest).replicaState.replicaId >= 0
     case listOffsets.key:
     case offsetForLeaderEpoch.key:
       return (request as { readonly replicaId: number }).replicaId >= 0
-    // The forwarding broker has charged the client.
-    case produce.key:
-      return readForwardedClient(request as Tagged) !== null
     case drainProducers.key:
     case readReplica.key:
     case absentMembers.key:

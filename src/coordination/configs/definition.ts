@@ -217,6 +217,7 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'group.member.redirect.enable': { type: 'BOOLEAN', default: 'true' },
   'log.read.verify.enable': { type: 'BOOLEAN', default: 'true' },
   'produce.forwarding.enable': { type: 'BOOLEAN', default: 'true' },
+  'produce.gateway.mode': { type: 'STRING', default: 'auto', valid: '[auto, always, never]' },
   'producer.retry.window.ms': { type: 'INT', default: '300000', valid: '[1,...]', update: 'read-only' },
   'producer.state.entries.max': { type: 'INT', default: '0', valid: '[0,...]', update: 'read-only' },
   'proxied.listeners': { type: 'LIST', default: '' },

@@ -141,6 +141,8 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'process.roles': '`broker`, `controller`, or `broker,controller`.',
   'produce.forwarding.enable':
     'Hides planned changes of leader from [kafkajs](../build/kafkajs.md) and other clients of Produce v7 and below.',
+  'produce.gateway.mode':
+    'Which kafkajs clients send everything through [one broker](../build/kafkajs.md#the-gateway): with `auto` those that allow topic creation, with `always` also the others, and with `never` none.',
   'producer.id.expiration.check.interval.ms': 'Time between checks for expired producer ids.',
   'producer.id.expiration.ms': 'Time a partition remembers an inactive idempotent producer.',
   'producer.retry.window.ms':

@@ -133,6 +133,10 @@ function stopsReplicas(impairment: Impairment): impairment is ReplicaImpairment 
   return replicaCauses.some((cause) => cause === impairment.cause)
 }
 
+export function hasReplicaImpairment(impairments: Impairments, brokerId: number): boolean {
+  return impairments.get(brokerId)?.some(stopsReplicas) === true
+}
+
 /** Whether no replica on the broker can work, in any of its log directories. */
 export function isWhollyImpaired(impairments: Impairments, brokerId: number): boolean {
   const isWhole = (impairment: Impairment): boolean =>

@@ -34,8 +34,11 @@ export const JOURNAL_FEATURE = 'sluice.journal'
 /** 1 ranks the logs of restarted replicas by their synced epochs. */
 export const SYNCED_EPOCHS_FEATURE = 'sluice.synced.epochs'
 
+/** 1 lets brokers give kafkajs the gateway view, and forward its reads. */
+export const GATEWAY_FEATURE = 'sluice.gateway'
+
 /** Kafka refuses a metadata log with a feature that it does not know. So these levels are stored as configs of a private type. */
-export const PRIVATE_FEATURES: readonly string[] = [JOURNAL_FEATURE, SYNCED_EPOCHS_FEATURE]
+export const PRIVATE_FEATURES: readonly string[] = [GATEWAY_FEATURE, JOURNAL_FEATURE, SYNCED_EPOCHS_FEATURE]
 export const PRIVATE_FEATURE_RESOURCE_TYPE = 120
 
 /** The quorum stores this level in control records. It is not in the image. */
@@ -48,6 +51,7 @@ export const supportedFeatures: readonly FeatureRange[] = [
   { name: KRAFT_VERSION, min: 0, max: 1 },
   { name: 'metadata.version', min: 7, max: METADATA_VERSION },
   { name: SHARE_FEATURE, min: 0, max: 1 },
+  { name: GATEWAY_FEATURE, min: 0, max: 1 },
   { name: JOURNAL_FEATURE, min: 0, max: 1 },
   { name: SYNCED_EPOCHS_FEATURE, min: 0, max: 1 },
   { name: STREAMS_FEATURE, min: 0, max: 1 },

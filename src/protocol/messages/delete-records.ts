@@ -1,5 +1,5 @@
 /** DeleteRecords (21): advances the log start offset of partitions (KIP-107). */
-import { array, type Input, int16, int32, int64, string, struct } from '../schema/field.ts'
+import { array, type Input, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const deleteRecords = api({
@@ -25,4 +25,5 @@ export const deleteRecords = api({
   },
 })
 
+export type DeleteRecordsRequest = Value<typeof deleteRecords.request>
 export type DeleteRecordsResponseInput = Input<typeof deleteRecords.response>

@@ -13,7 +13,7 @@ import {
   orderlyHandovers,
   rebalancesComplete,
 } from './groups.ts'
-import { legacyAcksAreTrue, legacyProducersSurvive, plannedMovesAreInvisible } from './kafkajs-sends.ts'
+import { legacyAcksAreTrue, legacyProducersSurvive, legacySendsAreKept } from './kafkajs-sends.ts'
 import { liveness } from './liveness.ts'
 import { noAddedRecords } from './no-added-records.ts'
 import {
@@ -83,7 +83,7 @@ export const invariants: Invariants = {
   'no record is stored more often than its client sent it': noAddedRecords,
   'no aborted reads': noAbortedReads,
   'retrying producers succeed': retryingProducersSucceed,
-  'planned moves are invisible to kafkajs': plannedMovesAreInvisible,
+  'resolved sends of kafkajs are kept': legacySendsAreKept,
   'acks to kafkajs are true': legacyAcksAreTrue,
   'kafkajs producers survive faults': legacyProducersSurvive,
   'reads are monotonic and skip nothing': monotonicReads,

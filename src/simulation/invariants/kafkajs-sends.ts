@@ -1,18 +1,17 @@
 /** What producers with the retry rules of kafkajs can rely on. */
 import type { History } from '../history.ts'
 
-/** Through planned moves no send fails, and no record is lost or reordered. An idempotent producer repeats none. */
-export function plannedMovesAreInvisible({ kafkajs: { sends, logs } }: Pick<History, 'kafkajs'>): string[] {
+/** A send that resolves keeps what `KafkajsSend` says of it, and planned moves fail no send. */
+export function legacySendsAreKept({ kafkajs: { sends, logs } }: Pick<History, 'kafkajs'>): string[] {
   const places = Map.groupBy(
     logs.flatMap((labels, partition) => labels.map((label, offset) => ({ label, partition, offset }))),
     ({ label }) => label,
   )
   const lastOffsets = new Map<string, number>()
   const violations: string[] = []
-  for (const { labels, isExact, isOrdered, error } of sends.filter(
-    ({ phase }) => phase === 'planned moves',
-  )) {
-    if (error !== null) violations.push(`the send of ${labels[0]} failed with ${error}`)
+  for (const { labels, isExact, isOrdered, phase, error } of sends.filter(({ isKept }) => isKept)) {
+    if (error !== null && phase === 'planned moves')
+      violations.push(`the send of ${labels[0]} failed with ${error}`)
     for (const label of error === null ? labels : []) {
       const [first, second] = places.get(label) ?? []
       if (first === undefined) violations.push(`${label} was acknowledged and is lost`)

@@ -1,4 +1,4 @@
-/** A broker that shuts down sends its legacy producers away without costing them a record. */
+/** A broker that shuts down sends the legacy producers without a gateway away without costing them a record. */
 
 import { describe, expect, it } from 'vitest'
 import { isPlaintextProxied } from '../../../src/broker/forwarding/legacy-producers.ts'
@@ -7,19 +7,12 @@ import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
 import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { limits } from '../../../src/runtime/limits.ts'
-import { forwardingCluster, TOPIC } from './support.ts'
+import { forwardingCluster, restartEach } from './support.ts'
 
 const NOT_LEADER = 'NOT_LEADER_OR_FOLLOWER'
 
-async function restartEach({ simulation, run, move, until, partitions }) {
-  for (const id of [1, 2, 3]) {
-    await run(simulation.node(id).stop())
-    await simulation.pass(500)
-    await simulation.start()
-    await until('in sync', 10_000, () => partitions(TOPIC).every(({ isr }) => isr.length === 3))
-    await move(partitions(TOPIC)[id - 1].replicas, id - 1)
-  }
-}
+/** The tests stop node 1, which is not this client's gateway. */
+const drainCluster = (options = {}) => forwardingCluster({ defaultClientId: 'shop', ...options })
 
 async function listedBrokers(connection) {
   const { brokers } = await connection.request(metadata, 6, { topics: [], allowAutoTopicCreation: false })
@@ -45,21 +38,21 @@ it.each([
   { concurrency: 20 },
   { pauseMsMax: 3_000 },
 ])('a rolling restart is invisible to %j', async (kind) => {
-  const cluster = await forwardingCluster()
+  const cluster = await drainCluster()
   const application = await cluster.application(kind)
   await restartEach(cluster)
   expect(await application.stop()).toEqual([])
 })
 
 it('with the config off, the same restart loses records', async () => {
-  const cluster = await forwardingCluster({ settings: { 'produce.forwarding.enable': 'false' } })
+  const cluster = await drainCluster({ settings: { 'produce.forwarding.enable': 'false' } })
   const application = await cluster.application({ concurrency: 20 })
   await restartEach(cluster)
   expect((await application.stop()).join()).toContain('was acknowledged and is lost')
 })
 
 it('refuses a request of a busy producer that writes to no other broker', async () => {
-  const cluster = await forwardingCluster()
+  const cluster = await drainCluster()
   const { count, result, stopping } = await sendUntilRedirected(cluster, cluster.connect(1))
   expect(result).toBe(NOT_LEADER)
   expect((await cluster.timed(stopping)).ms).toBeLessThan(2_000)
@@ -72,7 +65,7 @@ it.each([
 ])(
   'stores the request that it fails for a producer %s an id that never falls idle, and stays in its metadata',
   async (_name, batchOf) => {
-    const cluster = await forwardingCluster()
+    const cluster = await drainCluster()
     const { connect, run, simulation } = cluster
     const [leaving, staying] = [connect(1), connect(2)]
     await run(staying.send('x', { partition: 1, ...batchOf(0) }))
@@ -91,7 +84,7 @@ it.each([
 )
 
 it.each([900, 5_000])('stores a request that crosses the close after %i ms', async (blockedMs) => {
-  const { connect, simulation, run, read } = await forwardingCluster()
+  const { connect, simulation, run, read } = await drainCluster()
   const connection = connect(1)
   await run(connection.send('a'))
   await simulation.pass(500)
@@ -106,7 +99,7 @@ it.each([900, 5_000])('stores a request that crosses the close after %i ms', asy
 })
 
 it('stores the request after all if it is part of the first send to several brokers', async () => {
-  const { connect, simulation, run, read } = await forwardingCluster()
+  const { connect, simulation, run, read } = await drainCluster()
   const [leaving, staying] = [connect(1), connect(2)]
   await run(leaving.send('a'))
   const stopping = simulation.node(1).stop()
@@ -120,7 +113,7 @@ it('stores the request after all if it is part of the first send to several brok
 })
 
 it('closes an idempotent producer again that was only pausing', async () => {
-  const { connect, simulation, run } = await forwardingCluster()
+  const { connect, simulation, run } = await drainCluster()
   const [leaving, staying] = [connect(1), connect(2)]
   const send = (baseSequence) =>
     Promise.all(
@@ -137,7 +130,7 @@ it('closes an idempotent producer again that was only pausing', async () => {
 })
 
 it('waits for a transaction that begins at the close, and fails none of its requests', async () => {
-  const { connect, simulation, run, read, transactional } = await forwardingCluster()
+  const { connect, simulation, run, read, transactional } = await drainCluster()
   const { batch, begin, end } = await transactional()
   const [leaving, staying] = [connect(1), connect(2)]
   const complete = async (baseSequence) => {
@@ -162,7 +155,7 @@ it('waits for a transaction that begins at the close, and fails none of its requ
 })
 
 it('has the other brokers fail a compressed send that begins at the close', async () => {
-  const { connect, simulation, run } = await forwardingCluster()
+  const { connect, simulation, run } = await drainCluster()
   const [leaving, staying] = [connect(1), connect(2)]
   await run(Promise.all([leaving.send('a', { compression: 'gzip' }), staying.send('a', { partition: 1 })]))
   const stopping = simulation.node(1).stop()
@@ -173,8 +166,8 @@ it('has the other brokers fail a compressed send that begins at the close', asyn
 })
 
 it('stops in bounded time under producers that never leave, and names them', async () => {
-  const { connect, simulation, run, timed, log } = await forwardingCluster()
-  const connections = [...'fedcbaf'].map((clientId) => connect(1, clientId))
+  const { connect, simulation, run, timed, log } = await drainCluster()
+  const connections = [...'jidcbaj'].map((clientId) => connect(1, clientId))
   await run(Promise.all(connections.map((connection) => connection.send('x'))))
   const stopping = simulation.node(1).stop()
   const sendOn = async (connection) => {
@@ -186,11 +179,11 @@ it('stops in bounded time under producers that never leave, and names them', asy
   for (const connection of connections) sendOn(connection).catch(() => {})
   expect((await timed(stopping)).ms).toBeLessThan(limits.drainMsMax + 2_000)
   expect(log(1)).toContain('Shutting down while producers that may be kafkajs are still sending')
-  expect(log(1)).toMatch(/are still sending here.* clientIds="a", "b", "c", "d", "e", "f"$/m)
+  expect(log(1)).toMatch(/are still sending here.* clientIds="a", "b", "c", "d", "i", "j"$/m)
 })
 
 it('redirects a transactional producer by its lookup, and stays until the transaction has ended', async () => {
-  const { connect, simulation, run, read, transactional } = await forwardingCluster()
+  const { connect, simulation, run, read, transactional } = await drainCluster()
   const { batch, begin, end } = await transactional()
   const [leaving, staying] = [connect(1), connect(2)]
   const lookUp = async () => {
@@ -223,7 +216,7 @@ describe('behind a proxy', () => {
   const settings = { 'proxied.listeners': 'plaintext' }
 
   it('the others fail one request of a producer that slept through the shutdown, until the broker is back', async () => {
-    const { connect, simulation, run, log } = await forwardingCluster({ settings })
+    const { connect, simulation, run, log } = await drainCluster({ settings })
     await run(connect(1).send('a'))
     await run(simulation.node(1).stop())
     const staying = connect(2)
@@ -234,7 +227,7 @@ describe('behind a proxy', () => {
   })
 
   it('all brokers fail the same send of an idempotent producer, so that its retry is stored once', async () => {
-    const { connect, simulation, run } = await forwardingCluster({ settings })
+    const { connect, simulation, run } = await drainCluster({ settings })
     const [leaving, staying] = [connect(1), connect(2)]
     const send = (baseSequence, brokers) =>
       run(
@@ -256,7 +249,7 @@ describe('behind a proxy', () => {
 })
 
 it('stores what a producer with acks=0 has sent, and sends it away by closing', async () => {
-  const { connect, simulation, run, read } = await forwardingCluster()
+  const { connect, simulation, run, read } = await drainCluster()
   const connection = connect(1)
   await run(connection.send('x'))
   const stopping = simulation.node(1).stop()
@@ -271,7 +264,7 @@ it('stores what a producer with acks=0 has sent, and sends it away by closing', 
 })
 
 it('stays until a client that names its software has its forwarded write', async () => {
-  const { connect, simulation, run } = await forwardingCluster()
+  const { connect, simulation, run } = await drainCluster()
   const connection = connect(1)
   await run(
     connection.request(apiVersions, 3, { clientSoftwareName: 'librdkafka', clientSoftwareVersion: '1' }),
@@ -288,9 +281,9 @@ it('stays until a client that names its software has its forwarded write', async
 
 describe('a held response', () => {
   async function held() {
-    const cluster = await forwardingCluster()
+    const cluster = await drainCluster()
     const producers = [
-      { key: 'client:app', hold: true, list: false, redirect: false, redirectProxied: false },
+      { key: 'client:shop', hold: true, list: false, redirect: false, redirectProxied: false },
     ]
     await cluster.run(
       cluster.connect(1).request(drainProducers, 0, { brokerId: 2, producers, clientIds: [] }),

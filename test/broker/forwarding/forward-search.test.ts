@@ -11,6 +11,7 @@ it('kafkajs loses nothing when the leader behind such a forwarder is killed in a
   const producer = new KafkajsProducer(world, {
     clientId: 'shop',
     topic: TOPIC,
+    allowAutoTopicCreation: false,
     idempotent: false,
     bootstrap: [{ host: 'node-3', port: 9092 }],
   })

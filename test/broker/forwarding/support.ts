@@ -4,15 +4,14 @@ import { Admin, Consumer } from '../../../src/client/internal.ts'
 import { errorName } from '../../../src/protocol/errors.ts'
 import { addPartitionsToTxn } from '../../../src/protocol/messages/add-partitions-to-txn.ts'
 import { endTxn } from '../../../src/protocol/messages/end-txn.ts'
+import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
 import { initProducerId } from '../../../src/protocol/messages/init-producer-id.ts'
+import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
 import { History } from '../../../src/simulation/history.ts'
-import {
-  legacyAcksAreTrue,
-  plannedMovesAreInvisible,
-} from '../../../src/simulation/invariants/kafkajs-sends.ts'
+import { legacyAcksAreTrue, legacySendsAreKept } from '../../../src/simulation/invariants/kafkajs-sends.ts'
 import { noAddedRecords } from '../../../src/simulation/invariants/no-added-records.ts'
 import { KafkajsApplication } from '../../../src/simulation/workload/kafkajs/application.ts'
 import { KafkajsConnection } from '../../../src/simulation/workload/kafkajs/connection.ts'
@@ -20,8 +19,16 @@ import { sickCluster } from '../../simulation/support/sick-cluster.ts'
 
 export const TOPIC = 'legacy'
 
-/** Node N leads partition N - 1. */
-export async function forwardingCluster({ settings = {}, configs = {}, ...options } = {}) {
+/** The tests' values are `<text>`, with optional padding. */
+const valuesOf = (records) => [...String(records ?? '').matchAll(/<(\w+)>/g)].map(([, value]) => value)
+
+/** Node N leads partition N - 1. Node 1 is the gateway of the client id `app`, and node 3 that of `shop`. */
+export async function forwardingCluster({
+  settings = {},
+  configs = {},
+  defaultClientId = 'app',
+  ...options
+} = {}) {
   const base = await sickCluster({
     ...options,
     settings: {
@@ -44,7 +51,7 @@ export async function forwardingCluster({ settings = {}, configs = {}, ...option
   await createTopic()
   const { world } = simulation.client('app')
 
-  function connect(node: number, clientId = 'app') {
+  function connect(node: number, clientId = defaultClientId) {
     const connection = new KafkajsConnection(world, clientId, { host: `node-${node}`, port: 9092 })
     /** Resolves with the base offset, or the name of the error. A value may also be a whole record. */
     async function send(
@@ -69,7 +76,39 @@ export async function forwardingCluster({ settings = {}, configs = {}, ...option
       const { errorCode, baseOffset } = response.responses[0].partitionResponses[0]
       return errorCode === 0 ? Number(baseOffset) : errorName(errorCode)
     }
-    return Object.assign(connection, { send })
+
+    /** Resolves with the leader of each partition, as a kafkajs producer sees it. */
+    async function leaders({ version = 6, ...request } = {}) {
+      const { topics } = await connection.request(metadata, version, {
+        topics: [{ name: TOPIC }],
+        ...request,
+      })
+      const { partitions } = topics.find(({ name }) => name === TOPIC)
+      return partitions.map(({ leaderId, errorCode }) => (errorCode === 0 ? leaderId : errorName(errorCode)))
+    }
+
+    /** `offsets` are by partition. Resolves with the values of each partition, or the name of its error. */
+    async function poll(offsets, { version = 11, currentLeaderEpoch = -1, ...request } = {}) {
+      const partitions = Object.entries(offsets).map(([index, offset]) => ({
+        partition: Number(index),
+        fetchOffset: BigInt(offset),
+        partitionMaxBytes: 2 ** 20,
+        currentLeaderEpoch,
+      }))
+      const defaults = { maxWaitMs: 5_000, minBytes: 1, maxBytes: 10 * 2 ** 20 }
+      const topics = [{ topic: TOPIC, partitions }]
+      const response = await connection.request(fetch, version, { ...defaults, topics, ...request })
+      connection.lastFetch = response
+      return Object.fromEntries(
+        response.responses
+          .flatMap((topic) => topic.partitions)
+          .map(({ partitionIndex, errorCode, records }) => [
+            partitionIndex,
+            errorCode === 0 ? valuesOf(records) : errorName(errorCode),
+          ]),
+      )
+    }
+    return Object.assign(connection, { send, leaders, poll })
   }
 
   async function readCommitted(partition: number) {
@@ -141,26 +180,44 @@ export async function forwardingCluster({ settings = {}, configs = {}, ...option
     },
 
     /** Starts an application with the retry rules of kafkajs. `stop` resolves with what went wrong for it. */
-    async application({ pauseMsMax = 0, ...kind }) {
+    async application({ pauseMsMax = 0, phase = 'planned moves', ...kind }) {
       const history = new History()
       const { kafkajs } = history
-      const defaults = { name: 'shop', topic: TOPIC, idempotent: true, hasKeys: false, concurrency: 1 }
+      const defaults = {
+        name: 'shop',
+        topic: TOPIC,
+        idempotent: true,
+        hasGateway: false,
+        hasKeys: false,
+        concurrency: 1,
+      }
       const application = new KafkajsApplication(simulation, kafkajs, { ...defaults, ...kind })
       await run(application.producer.connect())
       let isOver = false
-      const running = application.run('planned moves', pauseMsMax, () => isOver)
+      const running = application.run(phase, pauseMsMax, () => isOver)
       await simulation.pass(200)
       return {
         producer: application.producer,
+        end() {
+          isOver = true
+        },
         async stop() {
           isOver = true
           await run(running)
           kafkajs.logs = [await read(0), await read(1), await read(2)]
-          return [plannedMovesAreInvisible, legacyAcksAreTrue, noAddedRecords].flatMap((check) =>
-            check(history),
-          )
+          return [legacySendsAreKept, legacyAcksAreTrue, noAddedRecords].flatMap((check) => check(history))
         },
       }
     },
+  }
+}
+
+export async function restartEach({ simulation, run, move, until, partitions }) {
+  for (const id of [1, 2, 3]) {
+    await run(simulation.node(id).stop())
+    await simulation.pass(500)
+    await simulation.start()
+    await until('in sync', 10_000, () => partitions(TOPIC).every(({ isr }) => isr.length === 3))
+    await move(partitions(TOPIC)[id - 1].replicas, id - 1)
   }
 }

@@ -25,7 +25,7 @@ import {
   violated,
 } from './valid-history.ts'
 
-const kafkajsSend = { labels: ['k:0'], isExact: true, isOrdered: true, phase: 'planned moves', error: null }
+const kafkajsSend = { labels: ['k:0'], isKept: true, phase: 'faults', error: null }
 
 const breaks: readonly (readonly [string, (history: History) => void])[] = [
   ['no lost writes', (history) => history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1']))],
@@ -33,7 +33,7 @@ const breaks: readonly (readonly [string, (history: History) => void])[] = [
     'only retention and DeleteRecords move the log start',
     (history) => history.finalLogs.splice(0, 1, { ...logOf(['w:0', 'w:1', 'w:2']), startOffset: 1 }),
   ],
-  ['planned moves are invisible to kafkajs', ({ kafkajs }) => kafkajs.sends.push(kafkajsSend)],
+  ['resolved sends of kafkajs are kept', ({ kafkajs }) => kafkajs.sends.push(kafkajsSend)],
   [
     'acks to kafkajs are true',
     ({ kafkajs }) => kafkajs.batches.push({ partition: 0, baseOffset: 0, labels: ['k:0'] }),

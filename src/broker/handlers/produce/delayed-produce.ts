@@ -1,5 +1,7 @@
 /** A Produce request, until all its partitions have a result. */
 import { assert } from '../../../common/assert.ts'
+import { topicByName } from '../../../coordination/metadata/image/image.ts'
+import { NO_LEADER } from '../../../coordination/metadata/partitions/partition-change.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import {
   readAppendAttempts,
@@ -17,7 +19,7 @@ import type {
   PendingVerification,
   RequestVerification,
 } from '../../coordinators/transactions/partition-verifier.ts'
-import type { LegacyProducer, PendingProduce } from '../../forwarding/legacy-producer.ts'
+import { type LegacyProducer, mayBeKafkajs, type PendingProduce } from '../../forwarding/legacy-producer.ts'
 import { LAST_LEGACY_PRODUCE_VERSION } from '../../forwarding/legacy-producers.ts'
 import type { Partition } from '../../partitions/partition.ts'
 import { type Call, continueAfter } from '../common/handler.ts'
@@ -45,6 +47,8 @@ export class DelayedProduce implements WriteRequest, PendingProduce {
   #verification: RequestVerification | null = null
   /** The response reports NOT_LEADER_OR_FOLLOWER, even if everything was stored. */
   #isRedirected = false
+  /** The same, but nothing is stored. */
+  #isRefused = false
   #pendingSlot = -1
   /** Both counters start at 1. `start` holds that reference until it has started all writes. */
   #unsettled = 1
@@ -77,6 +81,12 @@ export class DelayedProduce implements WriteRequest, PendingProduce {
     return this.acks !== ACKS_NONE && this.call.connection.wasDropped
   }
 
+  get hasOtherGateway(): boolean {
+    return (
+      this.producer?.isAtGateway === true && !this.call.broker.legacyProducers.gateway.isChosenFor(this.call)
+    )
+  }
+
   get address(): string {
     return this.call.connection.socket.remoteAddress
   }
@@ -85,7 +95,7 @@ export class DelayedProduce implements WriteRequest, PendingProduce {
   start(authorize: (topic: TopicData) => number): void {
     try {
       for (const topic of this.#request.topicData) {
-        const code = authorize(topic)
+        const code = authorize(topic) || (this.#isRefused ? errorCode.NOT_LEADER_OR_FOLLOWER : 0)
         for (const data of topic.partitionData) this.#startWrite(topic, data, code)
       }
     } catch (error) {
@@ -174,12 +184,33 @@ export class DelayedProduce implements WriteRequest, PendingProduce {
     const { timeoutMs } = this.#request
     this.deadlineMs = nowMs + Math.max(timeoutMs, this.acks === ACKS_ALL ? 0 : limits.forwardTimeoutMsMin)
 
-    if (producer.redirect === 'refuse' || producer.redirect === 'store') {
+    producer.isAtGateway ??= broker.legacyProducers.gateway.isChosenFor(this.call)
+    if (producer.refusals > 0) {
+      producer.refusals--
+      // With acks=0 the client would not send the records again.
+      this.#isRedirected = this.acks === ACKS_NONE
+      this.#isRefused = this.acks !== ACKS_NONE
+    } else if (producer.redirect === 'refuse' || producer.redirect === 'store') {
       if (producer.redirect === 'refuse' && this.acks !== ACKS_NONE) producer.proposeRefusal(this)
       this.#isRedirected = true
       producer.onRedirected(nowMs)
     } else if (this.acks !== ACKS_NONE && broker.legacyProducers.leavingBrokers.mustRedirect(producer))
       this.#isRedirected = true
+    else this.#isRefused = producer.isAtGateway && this.#needsOfflinePartition()
+  }
+
+  /**
+   * kafkajs would repeat the whole request, and the responses to its later requests would wait behind this one. So a gateway
+   * stores nothing of it. Other clients retry only the partitions that failed.
+   */
+  #needsOfflinePartition(): boolean {
+    const { apiVersion, broker } = this.call
+    const isKafkajs = apiVersion === LAST_LEGACY_PRODUCE_VERSION && mayBeKafkajs(this.call.connection)
+    if (!isKafkajs || this.acks === ACKS_NONE || broker.legacyProducers.router.isMetadataStale) return false
+    return this.#request.topicData.some(({ name, partitionData }) => {
+      const partitions = topicByName(broker.quorum.image, name)?.partitions
+      return partitionData.some(({ index }) => partitions?.get(index)?.leader === NO_LEADER)
+    })
   }
 
   #startWrite(topic: TopicData, data: TopicData['partitionData'][number], code: number): void {

@@ -12,6 +12,8 @@ export interface ApplicationOptions {
   readonly name: string
   readonly topic: string
   readonly idempotent: boolean
+  /** It has the default options of kafkajs, and so the gateway view. */
+  readonly hasGateway: boolean
   readonly hasKeys: boolean
   /** The number of loops that each await a send. */
   readonly concurrency: number
@@ -29,7 +31,7 @@ export class KafkajsApplication {
   #next = 0
 
   constructor(simulation: Simulation, history: KafkajsHistory, options: ApplicationOptions) {
-    const { name, topic, idempotent } = options
+    const { name, topic, idempotent, hasGateway } = options
     const { world } = simulation.client(name)
     this.options = options
     this.#clock = world.clock
@@ -39,6 +41,7 @@ export class KafkajsApplication {
       clientId: name,
       topic,
       idempotent,
+      allowAutoTopicCreation: hasGateway,
       bootstrap: simulation.nodes.map(({ host }) => ({ host, port: CLIENT_PORT })),
       onSent: (batch) => history.sentBatches.push(batch),
       onAcknowledged: (batch) => history.batches.push(batch),
@@ -56,7 +59,7 @@ export class KafkajsApplication {
   }
 
   async send(phase: KafkajsSend['phase']): Promise<void> {
-    const { name, idempotent, hasKeys, concurrency } = this.options
+    const { name, idempotent, hasGateway, hasKeys, concurrency } = this.options
     const labels = Array.from(
       { length: 1 + this.#random.below(RECORDS_MAX) },
       () => `${name}:${this.#next++}`,
@@ -70,10 +73,13 @@ export class KafkajsApplication {
       if (!(thrown instanceof KafkajsError)) throw thrown
       error = thrown.message
     }
+    const isOrdered = hasKeys && concurrency === 1
+    const isPlanned = phase === 'planned moves'
     this.#history.sends.push({
       labels,
-      isExact: idempotent,
-      isOrdered: hasKeys && concurrency === 1,
+      isKept: hasGateway || isPlanned,
+      isExact: isPlanned ? hasGateway || idempotent : hasGateway && idempotent && isOrdered,
+      isOrdered: isOrdered && (isPlanned || (hasGateway && idempotent)),
       phase,
       error,
     })

@@ -22,6 +22,8 @@ export interface KafkajsOptions {
   readonly topic: string
   readonly bootstrap: readonly { readonly host: string; readonly port: number }[]
   readonly idempotent: boolean
+  /** With false, the producer gets the true leaders instead of a gateway. */
+  readonly allowAutoTopicCreation: boolean
   readonly onSent?: (batch: SentBatch) => void
   readonly onAcknowledged?: (batch: AcknowledgedBatch) => void
 }
@@ -189,9 +191,9 @@ export class KafkajsProducer {
   }
 
   async #fetchMetadata(): Promise<void> {
-    const { clientId, topic: name } = this.#options
+    const { clientId, topic: name, allowAutoTopicCreation } = this.#options
     const source = await this.#anyBroker()
-    const request = { topics: [{ name }], allowAutoTopicCreation: false }
+    const request = { topics: [{ name }], allowAutoTopicCreation }
     const { brokers, topics } = await source.request(metadata, VERSIONS.metadata, request)
     if (![...this.#brokers.values()].includes(source)) source.disconnect()
     const partitions = topics.flatMap((topic) => topic.partitions)

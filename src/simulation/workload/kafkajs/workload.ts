@@ -1,7 +1,8 @@
 /**
  * Runs kafkajs applications through planned moves, which must cost them nothing, and then through the faults.
  *
- * A crash can make kafkajs drop records, so the planned moves have a phase of their own, before the first fault.
+ * A crash can make a send fail or repeat records, and without a gateway drop them. So the planned moves have a phase of their
+ * own, before the first fault.
  */
 import { AdminError } from '../../../client/index.ts'
 import { Admin, type Cluster } from '../../../client/internal.ts'
@@ -18,6 +19,12 @@ const MOVES_PER_RUN = 3
 const BETWEEN_MOVES_MS_MAX = 150
 const PLANNED_PAUSE_MS_MAX = [0, 30, 100, 2_000] as const
 const FAULT_PAUSE_MS_MAX = 400
+const KINDS = [
+  { name: 'kafkajs', idempotent: false, hasGateway: true },
+  { name: 'kafkajs-idempotent', idempotent: true, hasGateway: true },
+  { name: 'kafkajs-direct', idempotent: false, hasGateway: false },
+  { name: 'kafkajs-direct-idempotent', idempotent: true, hasGateway: false },
+] as const
 const CONCURRENCY = [1, 1, 4] as const
 /** A smaller cluster cannot take writes while a node restarts. */
 const NODES_MIN = 3
@@ -35,12 +42,11 @@ export class KafkajsWorkload implements Workload {
     this.#simulation = simulation
     this.#random = random
     this.#operator = simulation.client('planner')
-    this.#applications = [false, true].map(
-      (idempotent) =>
+    this.#applications = KINDS.map(
+      (kind) =>
         new KafkajsApplication(simulation, history, {
-          name: idempotent ? 'kafkajs-idempotent' : 'kafkajs',
+          ...kind,
           topic: KAFKAJS.name,
-          idempotent,
           hasKeys: random.chance(0.5),
           concurrency: random.pick(CONCURRENCY),
         }),

@@ -266,6 +266,7 @@ describe('bootstrapRecords', () => {
       ['group.version', 1],
       ['metadata.version', 30],
       ['share.version', 1],
+      ['sluice.gateway', 1],
       ['sluice.journal', 1],
       ['sluice.synced.epochs', 1],
       ['streams.version', 1],

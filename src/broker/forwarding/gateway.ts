@@ -1,0 +1,80 @@
+/** This broker's part in the gateway view, which `coordination/metadata/describe/gateway.ts` defines. */
+import {
+  chooseGateway,
+  type GatewayClient,
+  getsGatewayView,
+  NO_GATEWAY,
+  withGateway,
+} from '../../coordination/metadata/describe/gateway.ts'
+import { GATEWAY_FEATURE } from '../../coordination/metadata/features.ts'
+import type { MetadataRequest, MetadataResponseInput } from '../../protocol/messages/metadata.ts'
+import { limits } from '../../runtime/limits.ts'
+import type { Settings } from '../config/settings.ts'
+import { BrokerChannel, type BrokerConnection, type ChannelServices } from '../peers/broker-channel.ts'
+
+export interface GatewayServices extends ChannelServices {
+  readonly settings: Pick<Settings, 'text'>
+  readonly legacyProducers: { readonly isForwarding: boolean }
+}
+
+/** What the gateway needs of a request. */
+export interface GatewayCall {
+  readonly clientId: string | null
+  readonly connection: Pick<GatewayClient, 'listenerName'>
+}
+
+type PeerRequest = (connection: BrokerConnection) => Promise<unknown>
+
+export class Gateway {
+  /** Carries the clients' requests other than Produce and Fetch to the leaders. */
+  readonly channel: BrokerChannel<PeerRequest, unknown>
+  /** A broker that is cut off does not learn that the others have fenced it, and would keep choosing itself. */
+  isCutOff = false
+  readonly #services: () => GatewayServices
+
+  constructor(services: () => GatewayServices) {
+    this.#services = services
+    this.channel = new BrokerChannel(
+      services,
+      'gateway',
+      (connection, requests) => Promise.all(requests.map((request) => request(connection))),
+      undefined,
+      limits.forwardConnectionsPerBrokerMax,
+    )
+  }
+
+  /**
+   * The feature level keeps the view the same on all brokers during a rolling upgrade. kafkajs drops records if a retry is the
+   * first to see the gateway view, and the gateway has responded to its part of the send.
+   */
+  get isEnabled(): boolean {
+    const { quorum, legacyProducers } = this.#services()
+    return (
+      this.#mode !== 'never' && legacyProducers.isForwarding && quorum.image.features.has(GATEWAY_FEATURE)
+    )
+  }
+
+  /** Returns `response` unchanged if the client gets the true leaders. */
+  applyView(
+    request: MetadataRequest,
+    call: GatewayCall & { readonly apiVersion: number },
+    response: MetadataResponseInput,
+  ): MetadataResponseInput {
+    if (!getsGatewayView(request, call.apiVersion, this.#mode) || !this.isEnabled) return response
+    return withGateway(response, this.#choose(call))
+  }
+
+  /** Whether the client would be sent here again if it refreshed its metadata. */
+  isChosenFor(call: GatewayCall): boolean {
+    return this.isEnabled && this.#choose(call) === this.#services().config.nodeId
+  }
+
+  get #mode(): string | null {
+    return this.#services().settings.text('produce.gateway.mode')
+  }
+
+  #choose({ clientId, connection: { listenerName } }: GatewayCall): number {
+    const { quorum, config } = this.#services()
+    return chooseGateway(quorum.image, { clientId, listenerName }, this.isCutOff ? config.nodeId : NO_GATEWAY)
+  }
+}

@@ -1,0 +1,74 @@
+/**
+ * The gateway view: a Metadata response that names one broker as the leader of every partition.
+ *
+ * kafkajs loses records only if a send has requests for several brokers. In this view a send is one request, so its retry is
+ * complete. That broker, the client's gateway, forwards to the true leaders.
+ */
+import { errorCode } from '../../../protocol/errors.ts'
+import type { MetadataRequest, MetadataResponseInput } from '../../../protocol/messages/metadata.ts'
+import { javaHashCode } from '../../coordinator-partition.ts'
+import { hasReplicaImpairment, impairmentsOf } from '../../health/impairments.ts'
+import type { MetadataImage } from '../image/image.ts'
+import { isActive } from '../partitions/new-partition.ts'
+
+/** The newest version that kafkajs sends. */
+export const KAFKAJS_METADATA_VERSION = 6
+export const NO_GATEWAY = -1
+
+export interface GatewayClient {
+  readonly clientId: string | null
+  readonly listenerName: string
+}
+
+/**
+ * `mode` is `produce.gateway.mode`. By default, kafkajs's producers and consumers allow the creation of topics. Its admin never
+ * does, and programs read the leaders from it.
+ */
+export function getsGatewayView(request: MetadataRequest, apiVersion: number, mode: string | null): boolean {
+  if (apiVersion !== KAFKAJS_METADATA_VERSION || request.topics === null) return false
+  return mode === 'always' || (mode === 'auto' && request.allowAutoTopicCreation)
+}
+
+/** MurmurHash3's finalizer, so that similar client ids get unrelated scores. */
+function score(clientHash: number, brokerId: number): number {
+  let hash = clientHash ^ Math.imul(brokerId, 0x9e3779b1)
+  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b)
+  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35)
+  return (hash ^ (hash >>> 16)) >>> 0
+}
+
+/**
+ * Chooses by rendezvous hashing: all brokers agree, and a broker that leaves moves only its own clients. The client's address is
+ * not part of the hash, because each broker may see another one. An impaired broker, or `avoidedId`, is the last resort.
+ */
+export function chooseGateway(
+  image: MetadataImage,
+  { clientId, listenerName }: GatewayClient,
+  avoidedId = NO_GATEWAY,
+): number {
+  const impairments = impairmentsOf(image)
+  const usable = [...image.brokers.values()]
+    .filter((broker) => isActive(broker) && broker.endPoints.some(({ name }) => name === listenerName))
+    .map(({ id }) => id)
+  const healthy = usable.filter((id) => id !== avoidedId && !hasReplicaImpairment(impairments, id))
+
+  const clientHash = javaHashCode(clientId ?? '')
+  const [best] = (healthy.length > 0 ? healthy : usable).sort(
+    (a, b) => score(clientHash, b) - score(clientHash, a),
+  )
+  return best ?? NO_GATEWAY
+}
+
+/** A partition without a leader has no error either, because kafkajs would discard the whole response. */
+export function withGateway(response: MetadataResponseInput, gatewayId: number): MetadataResponseInput {
+  if (gatewayId === NO_GATEWAY) return response
+  const topics = response.topics.map((topic) => ({
+    ...topic,
+    partitions: topic.partitions?.map((partition) => ({
+      ...partition,
+      errorCode: errorCode.NONE,
+      leaderId: gatewayId,
+    })),
+  }))
+  return { ...response, topics }
+}

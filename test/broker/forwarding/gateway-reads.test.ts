@@ -1,0 +1,266 @@
+/** A gateway serves records and offsets from the true leaders. */
+import { describe, expect, it } from 'vitest'
+import { errorName } from '../../../src/protocol/errors.ts'
+import { writeForwardedClient } from '../../../src/protocol/extensions/forwarding-tags.ts'
+import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
+import { deleteRecords } from '../../../src/protocol/messages/delete-records.ts'
+import { listOffsets } from '../../../src/protocol/messages/list-offsets.ts'
+import { limits } from '../../../src/runtime/limits.ts'
+import { forwardingCluster, TOPIC } from './support.ts'
+
+const NOT_LEADER = 'NOT_LEADER_OR_FOLLOWER'
+const START = { 0: 0, 1: 0, 2: 0 }
+const NOTHING = { 0: [], 1: [], 2: [] }
+
+/** Node 4 has no replica, and is the gateway of `shop`. */
+async function gatewayCluster(options = {}) {
+  const cluster = await forwardingCluster({ extraBrokers: 1, ...options })
+  const write = (partition: number, value: string, sizeBytes = 0) =>
+    cluster.run(cluster.connect(partition + 1).send(`<${value}>`.padEnd(sizeBytes), { partition }))
+  return { ...cluster, write }
+}
+
+async function offsetsOf(connection, timestamp = -1n, { version = 3, ...request } = {}) {
+  const partitions = [0, 1, 2].map((partitionIndex) => ({ partitionIndex, timestamp }))
+  const body = { replicaId: -1, topics: [{ name: TOPIC, partitions }], ...request }
+  const { topics } = await connection.request(listOffsets, version, body)
+  return topics[0].partitions.map(({ errorCode, offset }) =>
+    errorCode === 0 ? Number(offset) : errorName(errorCode),
+  )
+}
+
+async function deleteBefore(connection, offset: bigint, version = 1) {
+  const body = { topics: [{ name: TOPIC, partitions: [{ partitionIndex: 1, offset }] }], timeoutMs: 5_000 }
+  const [{ errorCode, lowWatermark }] = (await connection.request(deleteRecords, version, body)).topics[0]
+    .partitions
+  return errorCode === 0 ? Number(lowWatermark) : errorName(errorCode)
+}
+
+const highWatermarks = ({ lastFetch }) =>
+  lastFetch.responses[0].partitions.map(({ highWatermark }) => Number(highWatermark))
+
+describe.each([
+  ['a follower', 1, 'app'],
+  ['no replica', 4, 'shop'],
+])('with %s', (_name, node, clientId) => {
+  it("reports the leaders' ends, and an offset beyond them", async () => {
+    const { connect, run, write } = await gatewayCluster()
+    const connection = connect(node, clientId)
+    for (const partition of [1, 2, 2]) await write(partition, 'a')
+    expect(await run(offsetsOf(connection))).toEqual([0, 1, 2])
+    expect(await run(connection.poll({ 0: 0, 1: 1, 2: 2 }, { maxWaitMs: 0 }))).toEqual(NOTHING)
+    expect(highWatermarks(connection)).toEqual([0, 1, 2])
+    expect(await run(connection.poll({ 1: 0 }, { maxWaitMs: 0, version: 4 }))).toEqual({ 1: ['a'] })
+    expect(await run(connection.poll({ 1: 9 }))).toEqual({ 1: 'OFFSET_OUT_OF_RANGE' })
+    expect(await run(connection.poll({ 7: 0 }))).toEqual({ 7: 'UNKNOWN_TOPIC_OR_PARTITION' })
+
+    expect(await run(deleteBefore(connection, 1n))).toBe(1)
+    expect(await run(offsetsOf(connection, -2n))).toEqual([0, 1, 0])
+  })
+
+  it('completes a long poll when any leader has a record, and otherwise on time', async () => {
+    const { connect, timed, write, simulation } = await gatewayCluster()
+    const connection = connect(node, clientId)
+    const offsets = { ...START }
+    for (const partition of [1, 0, 2, 2, 1]) {
+      const polling = connection.poll(offsets)
+      await simulation.pass(700)
+      await write(partition, 'a')
+      const { result, ms } = await timed(polling)
+      expect(result).toEqual({ ...NOTHING, [partition]: ['a'] })
+      expect(ms).toBeLessThan(50)
+      offsets[partition]++
+    }
+    const { result, ms } = await timed(connection.poll(offsets))
+    expect(result).toEqual(NOTHING)
+    expect(ms).toBeCloseTo(5_000, -2)
+  })
+
+  it.each(['kill', 'stop'])('hides the %s of a leader', async (fault) => {
+    const { connect, run, timed, simulation } = await gatewayCluster()
+    const connection = connect(node, clientId)
+    const polling = connection.poll(START, { maxWaitMs: 20_000 })
+    await simulation.pass(100)
+    await run(Promise.resolve(simulation.node(2)[fault]()))
+    expect(await run(offsetsOf(connect(node, clientId)))).toEqual([0, 0, 0])
+    await run(connect(3).send('<a>', { partition: 1 }))
+    const { result, ms } = await timed(polling)
+    expect(result).toEqual({ ...NOTHING, 1: ['a'] })
+    expect(ms).toBeLessThan(600)
+  })
+})
+
+it('leaves the requests of newer clients, and all with the config off, to Kafka’s rules', async () => {
+  const { connect, run, admin } = await gatewayCluster()
+  const named = connect(4, 'shop')
+  const poll = (connection, options) => run(connection.poll({ 0: 0 }, { maxWaitMs: 0, ...options }))
+  await run(named.request(apiVersions, 3, { clientSoftwareName: 'sarama', clientSoftwareVersion: '1' }))
+  expect(await poll(named, { version: 8 })).toEqual({ 0: [] })
+  expect(await poll(named, { version: 9 })).toEqual({ 0: NOT_LEADER })
+  expect(await poll(connect(4), { version: 12 })).toEqual({ 0: NOT_LEADER })
+  expect(await poll(connect(4), { currentLeaderEpoch: 0 })).toEqual({ 0: NOT_LEADER })
+  expect(await run(offsetsOf(connect(1), -1n, { version: 4 }))).toEqual([0, NOT_LEADER, NOT_LEADER])
+  expect(await run(offsetsOf(connect(1), -1n, { replicaId: 0 }))).toEqual([0, NOT_LEADER, NOT_LEADER])
+  expect(await run(deleteBefore(connect(1), 0n, 2))).toBe(NOT_LEADER)
+
+  await run(admin.alterConfigs([{ type: 'broker', name: '', set: { 'produce.gateway.mode': 'never' } }]))
+  expect(await poll(connect(4), {})).toEqual({ 0: NOT_LEADER })
+  expect(await run(offsetsOf(connect(1)))).toEqual([0, NOT_LEADER, NOT_LEADER])
+})
+
+it('follows a seek, although the earlier request still waits at the leader', async () => {
+  const { connect, run, timed, write } = await gatewayCluster()
+  const connection = connect(1)
+  await write(1, 'a')
+  for (const value of 'bcd') {
+    await write(0, value)
+    await run(connection.poll({ 0: 0, 1: 1 }))
+    const { result, ms } = await timed(connection.poll({ 1: 0 }))
+    expect(result).toEqual({ 1: ['a'] })
+    expect(ms).toBeLessThan(50)
+  }
+})
+
+it.each([10, 3 * limits.forwardedFetchHoldMs])(
+  'serves every leader to a consumer that has a local backlog and fetches every %i ms',
+  async (pauseMs) => {
+    const { connect, run, timed, write, simulation } = await gatewayCluster()
+    const connection = connect(1)
+    for (const partition of [0, 1, 2]) await write(partition, 'a')
+    expect(await run(connection.poll(START))).toEqual({ ...NOTHING, 0: ['a'] })
+    await simulation.pass(pauseMs + 50)
+    const { result, ms } = await timed(connection.poll(START))
+    expect(result).toEqual({ 0: ['a'], 1: ['a'], 2: ['a'] })
+    expect(ms).toBeLessThan(50)
+  },
+)
+
+it('shares the size limit among the leaders, and honours the minimum', async () => {
+  const { connect, run, timed, write } = await gatewayCluster()
+  for (const partition of [0, 1]) for (const value of 'abc') await write(partition, value, 1_000)
+  const connection = connect(1)
+  const both = () => run(connection.poll({ 0: 0, 1: 0 }, { maxBytes: 4_400 }))
+  await both()
+  await run(connect(1).leaders())
+  await write(2, 'x')
+  expect(await both()).toEqual({ 0: ['a', 'b'], 1: ['a', 'b'] })
+
+  const { result, ms } = await timed(connect(1).poll({ 1: 2 }, { minBytes: 2_000 }))
+  expect(result).toEqual({ 1: ['c'] })
+  expect(ms).toBeCloseTo(5_000, -2)
+})
+
+it('serves an incremental fetch session', async () => {
+  const { connect, run, write } = await gatewayCluster()
+  const connection = connect(4, 'shop')
+  await run(connection.poll(START, { version: 8, maxWaitMs: 0, sessionEpoch: 0 }))
+  const session = { version: 8, sessionId: connection.lastFetch.sessionId }
+  await write(1, 'a')
+  expect((await run(connection.poll({}, { ...session, sessionEpoch: 1 })))[1]).toEqual(['a'])
+  await write(1, 'b')
+  expect((await run(connection.poll({ 1: 1 }, { ...session, sessionEpoch: 2 })))[1]).toEqual(['b'])
+})
+
+it('passes on aborted transactions and the last stable offset', async () => {
+  const { connect, run, transactional } = await gatewayCluster()
+  const { batch, begin, end } = await transactional()
+  const connection = connect(4, 'shop')
+  await run(begin())
+  await run(connection.send('<a>', { ...batch, baseSequence: 0 }))
+  expect(await run(connection.poll({ 0: 0 }, { isolationLevel: 1, maxWaitMs: 0 }))).toEqual({ 0: [] })
+  expect(await run(offsetsOf(connection, -1n, { isolationLevel: 1 }))).toEqual([0, 0, 0])
+  await run(end(false))
+  await run(connection.poll({ 0: 0 }, { isolationLevel: 1 }))
+  expect(connection.lastFetch.responses[0].partitions[0]).toMatchObject({
+    lastStableOffset: 2n,
+    abortedTransactions: [{ producerId: batch.producerId, firstOffset: 0n }],
+  })
+})
+
+it('keeps no records of a deleted topic for its successor', async () => {
+  const { connect, run, write, admin, createTopic, simulation } = await gatewayCluster()
+  const connection = connect(1)
+  for (const partition of [0, 1]) await write(partition, 'old')
+  await run(connection.poll({ 0: 0, 1: 0 }))
+  await simulation.pass(50)
+  await run(admin.deleteTopics([TOPIC]))
+  await createTopic()
+  expect(await run(connection.poll({ 0: 0, 1: 0 }, { maxWaitMs: 100 }))).toEqual({ 0: [], 1: [] })
+})
+
+it('reads on while a partition has no leader, and reports that only where a refresh helps', async () => {
+  const { connect, run, write, move, simulation, timed } = await gatewayCluster()
+  await move([4], 2)
+  await run(connect(4).send('<last>', { partition: 2 }))
+  simulation.node(4).kill()
+  await write(1, 'a')
+  const [atGateway, elsewhere] = [connect(1), connect(2)]
+  expect(await run(atGateway.poll(START))).toEqual({ ...NOTHING, 1: ['a'] })
+  expect(await run(atGateway.poll({ 2: 0 }, { maxWaitMs: 10_000 }))).toEqual({ 2: [] })
+  const { result, ms } = await timed(elsewhere.poll({ 2: 0 }, { maxWaitMs: 10_000 }))
+  expect(result).toEqual({ 2: NOT_LEADER })
+  expect(ms).toBeGreaterThan(limits.forwardWaitMsShort)
+  expect(await run(offsetsOf(elsewhere))).toEqual([0, 1, NOT_LEADER])
+
+  const polling = atGateway.poll({ 2: 0 }, { maxWaitMs: 20_000 })
+  await simulation.start()
+  expect(await run(polling)).toEqual({ 2: ['last'] })
+})
+
+it('reads the other partitions while a leader is silent', async () => {
+  const { connect, run, write, simulation, timed } = await gatewayCluster()
+  const connection = connect(4, 'shop')
+  await write(0, 'a')
+  simulation.links.cut('node-2', 'node-4')
+  const { result, ms } = await timed(connection.poll(START))
+  expect(result).toEqual({ ...NOTHING, 0: ['a'] })
+  expect(ms).toBeLessThan(50)
+  expect(await run(connection.poll({ 1: 0 }, { maxWaitMs: 0 }))).toEqual({ 1: [] })
+})
+
+it("applies the client's ACLs, and lets no client claim to forward", async () => {
+  const settings = { 'authorizer.class.name': 'StandardAuthorizer', 'allow.everyone.if.no.acl.found': 'true' }
+  const { connect, run, admin, write, simulation } = await gatewayCluster({ settings })
+  for (const partition of [0, 1]) await write(partition, 'a')
+  const principal = 'User:ANONYMOUS'
+  const onCluster = { principal, resourceType: 'cluster', resourceName: 'kafka-cluster' }
+  const onTopic = { principal, resourceType: 'topic', resourceName: TOPIC }
+  const read = { ...onTopic, operation: 'READ', host: 'app' }
+  await run(
+    admin.createAcls([
+      ...[1, 2, 3, 4].map((id) => ({ ...onCluster, operation: 'CLUSTER_ACTION', host: `node-${id}` })),
+      { ...onCluster, operation: 'ALTER', host: 'client' },
+      { ...onTopic, operation: 'ALL', host: 'client' },
+      read,
+    ]),
+  )
+  const connection = connect(1)
+  expect(await run(connection.poll({ 1: 0 }))).toEqual({ 1: ['a'] })
+  expect(await run(offsetsOf(connection))).toEqual([1, 1, 0])
+  expect(await run(deleteBefore(connection, 1n))).toBe('TOPIC_AUTHORIZATION_FAILED')
+  const _unknownTaggedFields = writeForwardedClient({ principal, address: 'client' })
+  expect(await run(connection.poll({ 0: 0 }, { version: 12, _unknownTaggedFields }))).toEqual({
+    0: 'CLUSTER_AUTHORIZATION_FAILED',
+  })
+
+  // The gateway holds the leader's response while the right is revoked.
+  await run(connection.poll({ 0: 0, 1: 0 }))
+  await simulation.pass(50)
+  await run(admin.deleteAcls([read]))
+  expect(await run(connection.poll({ 1: 0 }))).toEqual({ 1: 'TOPIC_AUTHORIZATION_FAILED' })
+})
+
+it("charges the client's quota, and not that of the gateway", async () => {
+  const { connect, run, timed, admin, write } = await gatewayCluster()
+  await write(1, 'a', 80_000)
+  const limit = (clientId) =>
+    run(admin.alterQuotas([{ entity: { clientId }, values: { consumer_byte_rate: 5_000 } }]))
+  const pollTwice = async (connection) => {
+    await connection.poll({ 1: 0 })
+    await connection.poll({ 1: 0 })
+  }
+  await limit('broker-1-gateway')
+  expect((await timed(pollTwice(connect(1)))).ms).toBeLessThan(500)
+  await limit('app')
+  expect((await timed(pollTwice(connect(1)))).ms).toBeGreaterThan(2_000)
+})
