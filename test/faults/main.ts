@@ -84,6 +84,11 @@ export const faults: Suite = {
       summary: 'Kills 100 leaders under producers of kafkajs and of its replacement',
       duration: MINUTES,
     },
+    'kafkajs-crashes': {
+      summary: 'Kills, freezes and cuts off nodes under kafkajs producers and a kafkajs group',
+      needs: 'Linux, root and a C compiler for power cuts and link cuts; Maven for Kafka',
+      duration: TENS_OF_MINUTES,
+    },
     'leader-moves': {
       summary: 'Restarts nodes and moves leaders under kafkajs producers',
       duration: TENS_OF_MINUTES,

@@ -70,6 +70,6 @@ try {
 
 console.table(Object.fromEntries(senders.map(({ name, result }) => [name, result])))
 conclude(
-  judged.flatMap((sender) => sender.violations(sender.kind.delivery === 'plain')),
+  judged.flatMap((sender) => sender.violations({ mayRepeat: sender.kind.delivery === 'plain' })),
   `the replacement lost no acknowledged record in ${kills} kills, and no send failed`,
 )

@@ -2,23 +2,21 @@
  * Restarts nodes and moves leaders under stock kafkajs producers, and counts their acknowledged records.
  *
  *   npm run faults -- leader-moves [--restarts 100] [--moves 500] [--network direct|secure|proxy] [--forwarding off]
- *                                    [--only REGEX]
+ *                                    [--no-gateway] [--only REGEX]
  *
  * A move is a preferred election or a reassignment of three partitions. Halfway through the moves a fourth node joins, and
- * the balancer fills it. At the end it is drained and stopped. `secure` is TLS with SASL and ACLs. `proxy` puts a proxy
- * before each node that accepts connections even while its node is down, as Docker's does.
+ * the balancer fills it. At the end it is drained and stopped. With `--no-gateway`, the producers
+ * disallow topic creation, and so write to the true leaders.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Client } from '../../../src/client/index.ts'
-import { createAuthority, issueCertificate } from '../../../src/security/tls/certificates.ts'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
-import { freePort } from '../../cluster/support/free-port.ts'
 import { execute } from '../../support/processes.ts'
 import { sluiceCommand } from '../../support/sluice.ts'
 import { until } from '../../support/wait.ts'
+import { clientNetwork, login, NETWORKS } from '../support/client-network.ts'
 import { untilSettled } from '../support/leaders-of.ts'
 import { conclude, numberArgument, pause, textArgument, wordArgument } from '../support/script.ts'
 import { seededRandom } from '../support/seeded-random.ts'
@@ -51,84 +49,42 @@ const KINDS: Record<string, SenderKind> = {
 
 const restarts = numberArgument('restarts', 100)
 const moves = numberArgument('moves', 500)
-const network = wordArgument('network', ['direct', 'secure', 'proxy']) ?? 'direct'
+const network = wordArgument('network', NETWORKS) ?? 'direct'
 const only = new RegExp(textArgument('only') ?? '')
 const directory = mkdtempSync(join(tmpdir(), 'sluice-leader-moves-'))
-const authority = createAuthority({ name: 'test', nowMs: Date.now() })
+const hasGateway = !process.argv.includes('--no-gateway')
 
-/** These get an error for a stored request when a node stops, as the kafkajs page of the manual explains. */
+/** Without a gateway, these get an error for a stored request when a node stops, as the kafkajs page of the manual explains. */
 function mayRepeat({ delivery, isUnawaited, keys, concurrency }: SenderKind): boolean {
+  if (hasGateway) return false
   if (delivery === 'plain' || isUnawaited) return true
   return network === 'proxy' && delivery === 'idempotent' && (!keys || concurrency !== undefined)
 }
 
-function login(user: string): string {
-  return `org.apache.kafka.common.security.scram.ScramLoginModule required username="${user}" password="secret";`
-}
-
-function secureSettings(): Record<string, string> {
-  const { key, certificate } = issueCertificate(authority, {
-    name: 'node',
-    hosts: ['127.0.0.1'],
-    nowMs: Date.now(),
-  })
-  return {
-    'listener.security.protocol.map': 'PLAINTEXT:SASL_SSL,CONTROLLER:SSL',
-    'inter.broker.listener.name': 'PLAINTEXT',
-    'ssl.keystore.key': key,
-    'ssl.keystore.certificate.chain': certificate,
-    'ssl.truststore.certificates': authority.certificate,
-    'sasl.enabled.mechanisms': 'SCRAM-SHA-256',
-    'listener.name.plaintext.scram-sha-256.sasl.jaas.config': login('node'),
-    'sasl.scram.initial.users':
-      'SCRAM-SHA-256=[name=node,password=secret];SCRAM-SHA-256=[name=app,password=secret]',
-    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-    'super.users': 'User:node;User:CN=node',
-  }
-}
-
-function security(username: string) {
-  if (network !== 'secure') return {}
-  return {
-    ssl: { ca: authority.certificate },
-    sasl: { mechanism: 'scram-sha-256', username, password: 'secret' },
-  }
-}
-
-async function startProxy() {
-  const [port, inside, outside] = [await freePort(), await freePort(), await freePort()]
-  createServer({ allowHalfOpen: true, noDelay: true }, (client) => {
-    const broker = connect({ host: '127.0.0.1', port: outside, allowHalfOpen: true, noDelay: true })
-    client.on('error', () => broker.destroy()).pipe(broker)
-    broker.on('error', () => client.destroy()).pipe(client)
-  }).listen(port, '127.0.0.1')
-  const settings = {
-    listeners: `INSIDE://127.0.0.1:${inside},OUTSIDE://127.0.0.1:${outside}`,
-    'advertised.listeners': `INSIDE://127.0.0.1:${inside},OUTSIDE://127.0.0.1:${port}`,
-    'listener.security.protocol.map': 'INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT',
-    'inter.broker.listener.name': 'INSIDE',
-  }
-  return { address: `127.0.0.1:${port}`, settings }
-}
-
-const proxies = network === 'proxy' ? await Promise.all([1, 2, 3].map(startProxy)) : []
-if (proxies.length > 0 && moves > 0) throw new Error('A proxy matters only in restarts. Pass --moves 0.')
+if (network === 'proxy' && moves > 0) throw new Error('A proxy matters only in restarts. Pass --moves 0.')
+const { authority, settings, settingsOf, bootstrapOf, security, authorizeApp } = await clientNetwork(
+  network,
+  Array(3).fill('127.0.0.1'),
+)
 const cluster = await BrokerCluster.start({
   settings: {
     'leader.imbalance.check.interval.seconds': '1',
-    ...(network === 'secure' && secureSettings()),
+    ...settings,
     ...(textArgument('forwarding') === 'off' && { 'produce.forwarding.enable': 'false' }),
   },
-  settingsOf: (node) => proxies[node - 1]?.settings ?? {},
+  settingsOf,
 })
-const bootstrap = proxies.map(({ address }) => address).join() || cluster.bootstrap
+const bootstrap = bootstrapOf(cluster)
 const client = new Client({ bootstrap, ...security('node') })
 const { admin } = client
 const senders = Object.entries(KINDS)
   .filter(([name]) => only.test(name))
   .map(
     ([name, kind]) =>
-      new StockSender(name, kind, TOPIC, { brokers: bootstrap.split(','), ...security('app') }),
+      new StockSender(name, { ...kind, hasGateway }, TOPIC, {
+        brokers: bootstrap.split(','),
+        ...security('app'),
+      }),
   )
 
 async function sluice(...words: string[]): Promise<void> {
@@ -212,15 +168,7 @@ async function moveLeaders(count: number): Promise<void> {
 
 try {
   await admin.createTopics([{ name: TOPIC, partitions: PARTITIONS, replicationFactor: 3 }])
-  if (network === 'secure')
-    await admin.createAcls(
-      ['topic', 'group', 'transactionalId'].map((resourceType) => ({
-        principal: 'User:app',
-        operation: 'ALL',
-        resourceType,
-        resourceName: '*',
-      })),
-    )
+  await authorizeApp(admin)
   for (const sender of senders) await sender.start()
 
   await restartNodes()
@@ -245,5 +193,5 @@ try {
 }
 
 console.table(Object.fromEntries(senders.map(({ name, result }) => [name, result])))
-const violations = senders.flatMap((sender) => sender.violations(mayRepeat(sender.kind)))
+const violations = senders.flatMap((sender) => sender.violations({ mayRepeat: mayRepeat(sender.kind) }))
 conclude(violations, 'no acknowledged record was lost, and no send failed')

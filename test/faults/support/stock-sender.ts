@@ -2,6 +2,7 @@
 import kafkajs, { type KafkaConfig, type Producer } from 'kafkajs'
 import type { Client } from '../../../src/client/index.ts'
 import { pause } from './script.ts'
+import { disconnected } from './stock-client.ts'
 
 process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1'
 
@@ -20,6 +21,10 @@ export interface SenderKind {
   readonly wakes?: 'down' | 'back'
   readonly partition?: number
   readonly gzip?: boolean
+  /** Gets every second record, in the same call. */
+  readonly otherTopic?: string
+  /** With false, the producer disallows topic creation. */
+  readonly hasGateway?: boolean
 }
 
 export class StockSender {
@@ -28,11 +33,12 @@ export class StockSender {
   readonly failures: string[] = []
   /** When each send began, and how long it took. */
   readonly timings: { startMs: number; durationMs: number }[] = []
-  readonly #producer: Producer
+  readonly #createProducer: () => Producer
+  #producer: Producer
   readonly #topic: string
   readonly #acknowledged: number[] = []
   readonly #copies: number[] = []
-  readonly #lastRead = new Map<number, number>()
+  readonly #lastRead = new Map<string, number>()
   readonly #running: Promise<void>[] = []
   #reordered = 0
   #isStopped = false
@@ -42,10 +48,13 @@ export class StockSender {
     this.kind = kind
     this.#topic = topic
     const kafka = new Kafka({ clientId: name, logLevel: kafkajs.logLevel.NOTHING, ...config })
-    this.#producer = kafka.producer({
-      idempotent: kind.delivery !== 'plain',
-      ...(kind.delivery === 'transactional' && { transactionalId: name, maxInFlightRequests: 1 }),
-    })
+    this.#createProducer = () =>
+      kafka.producer({
+        idempotent: kind.delivery !== 'plain',
+        allowAutoTopicCreation: kind.hasGateway,
+        ...(kind.delivery === 'transactional' && { transactionalId: name, maxInFlightRequests: 1 }),
+      })
+    this.#producer = this.#createProducer()
   }
 
   async start(): Promise<void> {
@@ -65,6 +74,7 @@ export class StockSender {
     } catch (error) {
       this.failures.push(String(error))
       await pause(100)
+      if (this.kind.delivery === 'transactional') await this.#replaceProducer()
     }
   }
 
@@ -74,10 +84,14 @@ export class StockSender {
     await this.#producer.disconnect()
   }
 
-  onRead(partition: number, number: number): void {
+  onRead(partition: string, number: number): void {
     if (this.#copies[number]++ > 0) return
     if (number < (this.#lastRead.get(partition) ?? -1)) this.#reordered++
     this.#lastRead.set(partition, number)
+  }
+
+  get acknowledgedValues(): string[] {
+    return this.#acknowledged.map((number) => `${this.name} ${number}`)
   }
 
   get result() {
@@ -91,14 +105,14 @@ export class StockSender {
     }
   }
 
-  violations(mayRepeat: boolean): string[] {
+  violations({ mayRepeat, mayFail = false }): string[] {
     const { name, failures, result } = this
     return [
       result.acknowledged === 0 && 'had no send acknowledged',
       result.lost > 0 && `lost ${result.lost} acknowledged records`,
       result.repeated > 0 && !mayRepeat && `repeated ${result.repeated} records`,
       result.reordered > 0 && `has ${result.reordered} records out of order`,
-      result.failed > 0 && `had ${result.failed} failed sends, first: ${failures[0]}`,
+      result.failed > 0 && !mayFail && `had ${result.failed} failed sends, first: ${failures[0]}`,
     ].flatMap((text) => (text ? `${name} ${text}` : []))
   }
 
@@ -108,6 +122,13 @@ export class StockSender {
       else await this.wake()
       if (this.kind.pauseMs !== undefined) await pause(this.kind.pauseMs)
     }
+  }
+
+  /** kafkajs cannot begin another transaction after a commit has failed. */
+  async #replaceProducer(): Promise<void> {
+    void disconnected(this.#producer)
+    this.#producer = this.#createProducer()
+    await this.#producer.connect().catch((error) => this.failures.push(String(error)))
   }
 
   async #transact(): Promise<number[]> {
@@ -120,16 +141,19 @@ export class StockSender {
     return numbers
   }
 
-  async #send(sender: Pick<Producer, 'send'>): Promise<number[]> {
-    const { keys, partition, gzip } = this.kind
+  async #send(sender: Pick<Producer, 'sendBatch'>): Promise<number[]> {
+    const { keys, partition, gzip, otherTopic = this.#topic } = this.kind
     const numbers = Array.from({ length: RECORDS_PER_SEND }, () => this.#copies.push(0) - 1)
-    await sender.send({
-      topic: this.#topic,
+    const byTopic = Map.groupBy(numbers, (number) => (number % 2 === 0 ? this.#topic : otherTopic))
+    await sender.sendBatch({
       compression: gzip ? kafkajs.CompressionTypes.GZIP : undefined,
-      messages: numbers.map((number) => ({
-        key: keys ? `${number}` : null,
-        value: `${this.name} ${number}`,
-        partition,
+      topicMessages: [...byTopic].map(([topic, ofTopic]) => ({
+        topic,
+        messages: ofTopic.map((number) => ({
+          key: keys ? `${number}` : null,
+          value: `${this.name} ${number}`,
+          partition,
+        })),
       })),
     })
     return numbers
@@ -150,6 +174,6 @@ export async function readBack(
     for (const { partition, records } of await consumer.poll({ timeoutMs: 200 }))
       for (const { value } of records) {
         const [name, number] = String(value).split(' ')
-        byName.get(name)?.onRead(partition, Number(number))
+        byName.get(name)?.onRead(`${topic}-${partition}`, Number(number))
       }
 }

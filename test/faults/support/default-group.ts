@@ -1,0 +1,34 @@
+/** A kafkajs group with default options, which remembers the values that it has received. */
+import kafkajs, { type Consumer, type KafkaConfig } from 'kafkajs'
+
+export class DefaultGroup {
+  readonly received = new Set<string>()
+  readonly crashes: string[] = []
+  deliveries = 0
+  commits = 0
+  readonly #members: Consumer[] = []
+
+  /** Resolves when the member has joined. */
+  async addMember(groupId: string, config: KafkaConfig, subscription: kafkajs.ConsumerSubscribeTopics) {
+    const consumer = new kafkajs.Kafka({ logLevel: kafkajs.logLevel.NOTHING, ...config }).consumer({
+      groupId,
+    })
+    this.#members.push(consumer)
+    consumer.on(consumer.events.COMMIT_OFFSETS, () => this.commits++)
+    consumer.on(consumer.events.CRASH, ({ payload: { error, restart } }) =>
+      this.crashes.push(`${error.message}${restart ? '' : ' (for good)'}`),
+    )
+    await consumer.connect()
+    await consumer.subscribe(subscription)
+    await consumer.run({
+      eachMessage: async ({ message }) => {
+        this.deliveries++
+        this.received.add(String(message.value))
+      },
+    })
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#members.map((member) => member.disconnect()))
+  }
+}
