@@ -304,9 +304,16 @@ export class Cluster {
     return pool.connect(node.host, node.port)
   }
 
-  /** Fetches metadata for `topics`, or for all topics if null. Creates missing topics if `create` is true. */
-  async refresh(topics: readonly string[] | null, create = false): Promise<MetadataResponse> {
-    const response = await this.request(null, metadata, {
+  /**
+   * Fetches metadata for `topics`, or for all topics if null, from any broker unless `nodeId` names one. Creates missing
+   * topics if `create` is true.
+   */
+  async refresh(
+    topics: readonly string[] | null,
+    create = false,
+    nodeId: number | null = null,
+  ): Promise<MetadataResponse> {
+    const response = await this.request(nodeId, metadata, {
       topics: topics?.map((name) => ({ name })) ?? null,
       allowAutoTopicCreation: create,
     })

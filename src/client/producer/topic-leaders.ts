@@ -1,7 +1,10 @@
 /** Keeps the partition count and the leaders of one topic current, with one metadata lookup at a time. */
 
+import { bestEffort } from '../../common/errors.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import type { MetadataResponse } from '../../protocol/messages/metadata.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
+import { repeat } from '../../runtime/scheduling/waiting.ts'
 import { brokerError, ClientError, noLeaderError } from '../client-error.ts'
 import type { Leadership, TopicMetadata } from '../cluster.ts'
 import { toClientError } from './delivery-error.ts'
@@ -13,6 +16,8 @@ import { nextAttemptMs, type ProducerContext } from './producer-context.ts'
  * Kafka reports a topic as unknown while it creates it, and an isolated broker does not know of new partitions.
  */
 const MISSES_MAX = 8
+/** How long a lookup waits for one broker before it also asks the next. */
+const RESPONSE_WAIT_MS = 250
 
 export class TopicLeaders {
   /** 0 while the topic is unknown. */
@@ -124,7 +129,7 @@ export class TopicLeaders {
   async #fetch(): Promise<TopicMetadata> {
     const { cluster, config } = this.#context
     const mayCreate = config.allowAutoTopicCreation && this.pinnedId === null
-    const { topics } = await cluster.refresh([this.#name], mayCreate)
+    const { topics } = await this.#refresh(mayCreate)
     const code = topics[0]?.errorCode ?? 0
     if (code !== 0 && code !== errorCode.UNKNOWN_TOPIC_OR_PARTITION)
       throw brokerError(code, `topic ${this.#name}`)
@@ -136,6 +141,28 @@ export class TopicLeaders {
       `topic ${this.#name} was deleted and created again`,
       false,
     )
+  }
+
+  /**
+   * Sends wait for the lookup, so it must not depend on one broker. A frozen one keeps its connection open, and would
+   * hold up the sends to all others until the request times out.
+   */
+  async #refresh(mayCreate: boolean): Promise<MetadataResponse> {
+    const { cluster } = this.#context
+    const fromAnother = Promise.withResolvers<MetadataResponse>()
+    let askedCount = 0
+    const timer = repeat(cluster.world.clock, RESPONSE_WAIT_MS, () => {
+      const { nodes } = cluster
+      const next = nodes.length > 1 ? nodes[askedCount++] : undefined
+      if (next === undefined) timer.cancel()
+      // Only the first request decides that the lookup has failed.
+      else void bestEffort(cluster.refresh([this.#name], mayCreate, next.nodeId).then(fromAnother.resolve))
+    })
+    try {
+      return await Promise.race([cluster.refresh([this.#name], mayCreate), fromAnother.promise])
+    } finally {
+      timer.cancel()
+    }
   }
 
   #isOtherTopic({ topicId }: TopicMetadata): boolean {
