@@ -3,7 +3,10 @@
  *
  * An offset above the high watermark is OFFSET_OUT_OF_RANGE. A compact-only topic gets POLICY_VIOLATION,
  * because only the cleaner removes its records. The response carries the new low watermark and waits until
- * every live replica has durably deleted the records (KIP-107), or until the request times out.
+ * every live replica has durably deleted the records (KIP-107).
+ *
+ * As in Kafka, the request's timeout limits only the wait for the followers. The leader's own deletion may outlast it, so
+ * a timeout of 0 succeeds on a partition without followers.
  */
 
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
@@ -33,6 +36,8 @@ const NO_OFFSET = -1n
 const POLL_MS = 20
 const FIRST_VERSION_WITH_TAGS = 2
 const forwardedDeleteRecords = atMostVersion(deleteRecords, FIRST_VERSION_WITH_TAGS)
+/** The least time that the leader gets for its own deletion. Without a limit, a stalled disk would block the connection. */
+const LEADER_TIMEOUT_MS_MIN = 10_000
 
 /** Deletes on the leader. Returns the offset that the low watermark must reach, or an error code. */
 function deleteBefore(partition: Partition, requested: bigint): { offset: number } | { errorCode: number } {
@@ -54,12 +59,15 @@ class DelayedDeleteRecords {
   readonly #call: Call<DeleteRecordsResponseInput>
   readonly #topics: { readonly name: string; readonly partitions: PartitionResult[] }[] = []
   readonly #pending = new Map<PartitionResult, { readonly partition: Partition; readonly offset: number }>()
-  readonly #deadlineMs: number
+  readonly #followersDeadlineMs: number
+  readonly #leaderDeadlineMs: number
   #timer: Timer | null = null
 
   constructor(call: Call<DeleteRecordsResponseInput>, timeoutMs: number) {
     this.#call = call
-    this.#deadlineMs = call.broker.world.clock.monotonicMs() + Math.max(0, timeoutMs)
+    const nowMs = call.broker.world.clock.monotonicMs()
+    this.#followersDeadlineMs = nowMs + timeoutMs
+    this.#leaderDeadlineMs = nowMs + Math.max(timeoutMs, LEADER_TIMEOUT_MS_MIN)
   }
 
   addTopic(
@@ -92,10 +100,12 @@ class DelayedDeleteRecords {
     const brokers = [...(this.#call.broker.partitions.image?.brokers.values() ?? [])]
     const brokerEpochs = new Map(brokers.filter(({ fenced }) => !fenced).map(({ id, epoch }) => [id, epoch]))
     const { clock } = this.#call.broker.world
-    const isExpired = clock.monotonicMs() >= this.#deadlineMs
+    const nowMs = clock.monotonicMs()
     for (const [result, { partition, offset }] of this.#pending) {
       const lowWatermark = partition.lowWatermark(brokerEpochs)
       const code = partition.leaderError(-1)
+      const isLeaderDone = partition.records.durableLogStartOffset >= offset
+      const isExpired = nowMs >= (isLeaderDone ? this.#followersDeadlineMs : this.#leaderDeadlineMs)
       if (code !== 0) result.errorCode = code
       else if (lowWatermark >= offset) result.lowWatermark = BigInt(lowWatermark)
       else if (isExpired) result.errorCode = errorCode.REQUEST_TIMED_OUT
