@@ -4,8 +4,9 @@
  * A reassignment keeps both the old and the new replicas until the new ones are in the ISR.
  * `partition-change.ts` then removes the old ones.
  *
- * A cancellation removes the new replicas once enough original replicas are in the ISR. If no original
- * replica is in the ISR, it is rejected unless the topic allows unclean leader election.
+ * A cancellation is a reassignment to the original replicas, and is rejected while none of them is in the ISR. Kafka
+ * accepts it if the topic allows unclean elections, and deletes the records that only the new replicas have. But that
+ * config gives up records to bring a partition online, and here a working replica would be removed.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
@@ -20,13 +21,7 @@ import { type MetadataImage, type PartitionImage, type TopicImage, topicByName }
 import { automaticElection, topicElection } from '../partitions/election-rules.ts'
 import { assignmentProblem } from '../partitions/new-partition.ts'
 import { changePartition } from '../partitions/partition-change.ts'
-import {
-  isReassigning,
-  originalReplicas,
-  planCancellation,
-  planReassignment,
-  type Reassignment,
-} from '../partitions/reassignment.ts'
+import { isReassigning, originalReplicas, planReassignment } from '../partitions/reassignment.ts'
 import type { MetadataRecord } from '../record.ts'
 
 type Response = AlterPartitionReassignmentsResponseInput
@@ -83,18 +78,15 @@ function alterReassignment(
 ): Problem | null {
   const partition = topic.partitions.get(index)
   if (partition === undefined) return unknown(`Unable to find partition ${topic.name}:${index}.`)
-  const rules = topicElection(image, node, topic.name)
-  const { insyncReplicasMin, hosts } = rules
-  const reassignment =
-    replicas === null
-      ? planCancellation(partition, insyncReplicasMin, hosts)
-      : planReassignment(partition, replicas, insyncReplicasMin, hosts)
   const problem =
     replicas === null
-      ? (cancelProblem(partition) ??
-        (rules.allowsUnclean ? null : uncleanCancelProblem(topic, index, partition, reassignment)))
+      ? cancelProblem(topic, index, partition)
       : targetProblem(image, partition, replicas, allowReplicationFactorChange)
   if (problem !== null) return problem
+
+  const rules = topicElection(image, node, topic.name)
+  const target = replicas ?? originalReplicas(partition)
+  const reassignment = planReassignment(partition, target, rules.insyncReplicasMin, rules.hosts)
   const record = changePartition(topic.id, index, partition, reassignment, {
     ...rules,
     election: automaticElection(rules),
@@ -103,26 +95,18 @@ function alterReassignment(
   return null
 }
 
-function cancelProblem(partition: PartitionImage): Problem | null {
-  if (isReassigning(partition)) return null
-  const errorMessage = 'No partition reassignment is in progress.'
-  return { errorCode: errorCode.NO_REASSIGNMENT_IN_PROGRESS, errorMessage }
-}
-
-/**
- * Rejects a cancellation that leaves no in-sync replica. It would lose the records that only the new replicas
- * have.
- */
-function uncleanCancelProblem(
-  topic: TopicImage,
-  index: number,
-  partition: PartitionImage,
-  reassignment: Reassignment,
-): Problem | null {
-  if (reassignment.isr.some((id) => partition.isr.includes(id))) return null
+function cancelProblem(topic: TopicImage, index: number, partition: PartitionImage): Problem | null {
+  if (!isReassigning(partition)) {
+    const errorMessage = 'No partition reassignment is in progress.'
+    return { errorCode: errorCode.NO_REASSIGNMENT_IN_PROGRESS, errorMessage }
+  }
+  const original = originalReplicas(partition)
+  if (original.some((id) => partition.isr.includes(id))) return null
   return {
     errorCode: errorCode.INVALID_REPLICA_ASSIGNMENT,
-    errorMessage: `Unable to revert partition assignment for ${topic.name}-${index} because it would require an unclean leader election.`,
+    errorMessage:
+      `Unable to revert partition assignment for ${topic.name}-${index} because it would require an unclean leader election. ` +
+      `No original replica (${original.join(', ')}) is in sync. Wait for one, or reassign the partition to other brokers.`,
   }
 }
 

@@ -1,4 +1,4 @@
-/** Plans a partition's replica sets when a reassignment starts or is cancelled (KIP-455). */
+/** Plans a partition's replica sets when a reassignment starts or is superseded (KIP-455). */
 import { countHosts, type Hosts, NO_HOSTS } from '../../../common/hosts.ts'
 import type { PartitionImage } from '../image/image.ts'
 
@@ -69,19 +69,4 @@ export function planReassignment(
   const replicas = [...target, ...removingReplicas]
   const isr = partition.isr.filter((id) => replicas.includes(id))
   return { isr, replicas, addingReplicas, removingReplicas }
-}
-
-/**
- * Reverts to the original assignment. If no original replica is in the ISR, all of them become the ISR, and
- * records that only the adding replicas have are lost.
- */
-export function planCancellation(
-  partition: PartitionImage,
-  insyncReplicasMin: number,
-  hosts: Hosts = NO_HOSTS,
-): Reassignment {
-  const replicas = originalReplicas(partition)
-  if (replicas.some((id) => partition.isr.includes(id)))
-    return planReassignment(partition, replicas, insyncReplicasMin, hosts)
-  return { isr: replicas, replicas, addingReplicas: [], removingReplicas: [] }
 }

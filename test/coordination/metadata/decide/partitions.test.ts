@@ -371,8 +371,9 @@ describe('AlterPartitionReassignments', () => {
     })
   })
 
-  it('rejects a cancellation that would lose data', () => {
-    const single = withTopic(cluster(null, null, null, null), 't', { assignments: [[1]] })
+  it.each(['false', 'true'])('rejects a cancellation that would lose data (unclean: %s)', (unclean) => {
+    const configs = { 'unclean.leader.election.enable': unclean }
+    const single = withTopic(cluster(null, null, null, null), 't', { assignments: [[1]], configs })
     const moving = applied(single, reassign(single, [2]).records)
     const onlyNew = { ...only(moving), isr: [2], leader: 2 }
     const topic = topicByName(moving, 't')
