@@ -137,9 +137,10 @@ describe('BrokerHeartbeat', () => {
     const made = withTopic(image, 't', { partitions: 4 })
     expect(leaders(made, 't')).toEqual(Array(4).fill('1@0 [1]'))
     expect(creation(image, [requestedTopic('pair', { factor: 2 })]).reply.topics[0]?.errorCode).toBe(38)
+    const unset = applied(image, [{ type: 'ConfigRecord', value: { ...setting, value: null } }])
     const lifted = applied(
-      image,
-      decideBrokerHeartbeat(image, { ...beat, cordonedLogDirs: [] }, node).records,
+      unset,
+      decideBrokerHeartbeat(unset, { ...beat, cordonedLogDirs: [] }, node).records,
     )
     expect(leaders(withTopic(lifted, 't', { partitions: 2 }), 't').sort()).toEqual(['1@0 [1]', '2@0 [2]'])
     const gone = applied(image, decideUnregisterBroker(image, { brokerId: 2 }, node).records)
