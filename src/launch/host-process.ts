@@ -1,7 +1,7 @@
 /** Decides whether `sluice start` runs several brokers on this host, and connects their supervisor to the process. */
 import type { BrokerConfig } from '../broker/config/broker-config.ts'
 import { DEFAULT_LISTENER } from '../broker/config/endpoints.ts'
-import { readLayout, writeLayout } from '../broker/config/hosts/host-layout.ts'
+import { isFormatted, readLayout, writeLayout } from '../broker/config/hosts/host-layout.ts'
 import { brokerCountOf, type HostBroker, planHost } from '../broker/config/hosts/host-plan.ts'
 import { brokerRemoval } from '../cli/cluster/broker-removal.ts'
 import type { CliContext } from '../cli/context.ts'
@@ -56,6 +56,7 @@ export async function maybeRunHost(
         ...environment,
         ...(siblings && { SLUICE_HOST_SIBLINGS: JSON.stringify(siblings) }),
       }),
+    hasData: ({ directories }) => directories.some((directory) => isFormatted(disk, directory)),
     store: (layout) => writeLayout(disk, config.logDirectories, layout),
     async startServices() {
       if (!(await services.start(bootstrap, isSecured))) return false

@@ -24,6 +24,8 @@ export interface HostParts {
   readonly removal: BrokerRemoval
   /** Only the first broker gets `siblings`. Its health checks answer for them. */
   spawn(broker: HostBroker, listener: ProcessListener, siblings: HostSiblings | null): StartedProcess
+  /** Whether one of the broker's directories has been in use. */
+  hasData(broker: HostBroker): boolean
   store(layout: HostLayout): void
   /** Called once all brokers are ready. Resolves to false if the host must stop. */
   startServices(): Promise<boolean>
@@ -33,6 +35,7 @@ export interface HostParts {
 interface Member {
   readonly broker: HostBroker
   readonly process: SupervisedBroker
+  /** The broker is cordoned, or is about to be. */
   isDraining: boolean
 }
 
@@ -48,9 +51,12 @@ export class HostSupervisor {
   constructor(plan: HostPlan, stored: HostLayout | null, parts: HostParts) {
     this.#plan = plan
     this.#parts = parts
+    // A broker with data that the layout lacks has been removed, so the controller cordons it when it returns.
+    const isCordoned = (broker: HostBroker, index: number): boolean =>
+      stored !== null && (stored.brokers[index]?.isDraining ?? parts.hasData(broker))
     this.#members = plan.brokers.map((broker, index) => ({
       broker,
-      isDraining: index >= plan.count || stored?.brokers[index]?.isDraining === true,
+      isDraining: index >= plan.count || isCordoned(broker, index),
       process: new SupervisedBroker({
         id: broker.id,
         clock: parts.clock,

@@ -93,6 +93,33 @@ describe('node remove', () => {
     expect(await world.settled(removeNode(client, node))).toBe('removed')
   })
 
+  it.each(['cut off', 'stopped'])(
+    'gives no replicas to a node that was %s and returns, until its cordon is lifted',
+    async (how) => {
+      await using world = await startSimulation({ nodes: 4 })
+      const client = world.client()
+      const holdsReplicasOf = async (topic) => {
+        await sluiceIn(world, `topic create ${topic} -p 8 -r 3`)
+        const partitions = await world.settled(describePartitions(client, topic))
+        return partitions.some(({ replicaNodes }) => replicaNodes.includes(4))
+      }
+      if (how === 'stopped') await world.kill(4)
+      else await world.partition([4], [1, 2, 3])
+      await world.advance('10s')
+      expect(await sluiceIn(world, 'node remove 4')).toMatchObject({ exitCode: 0 })
+
+      if (how === 'stopped') await world.restart(4)
+      else await world.heal()
+      await world.advance('10s')
+      expect(await brokersOf(world)).toEqual([1, 2, 3, 4])
+      expect(await holdsReplicasOf('before')).toBe(false)
+
+      expect(await sluiceIn(world, 'node drain 4 --undo')).toMatchObject({ exitCode: 0 })
+      await world.advance('2s')
+      expect(await holdsReplicasOf('after')).toBe(true)
+    },
+  )
+
   it('lets a host unregister a broker that has died but is not fenced yet', async () => {
     await using world = await startSimulation({ nodes: 3 })
     const client = world.client()

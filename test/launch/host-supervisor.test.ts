@@ -6,7 +6,7 @@ import { manualClock, watch } from '../support/manual-clock.ts'
 const IDS = [1, 1001, 2001]
 
 /** `failing` holds the events that fail, such as `start 1001`. */
-async function startHost({ count = 3, stored = null, failing = new Set<string>() } = {}) {
+async function startHost({ count = 3, stored = null, used = [], failing = new Set<string>() } = {}) {
   const clock = manualClock()
   const events: string[] = []
   const errors: string[] = []
@@ -38,6 +38,7 @@ async function startHost({ count = 3, stored = null, failing = new Set<string>()
       )
       return { signal: () => void step(`stop ${id}`).then(() => exit(id, true, 'exit code 0')) }
     },
+    hasData: ({ id }) => used.includes(id),
     store: (layout) => events.push(`store ${layout.brokers.map(({ id }) => id)}`),
     startServices: async () => true,
     stopServices: async () => {},
@@ -140,6 +141,12 @@ it.each(['drain 2001', 'unregister 2001'])('keeps the broker and retries while %
 it('uncordons a broker that is wanted again before its drain has ended', async () => {
   const stored = { hostId: 'a', count: 2, brokers: IDS.map((id) => ({ id, isDraining: id === 2001 })) }
   const { events } = await startHost({ stored })
+  expect(events.slice(4)).toEqual(['uncordon 2001', 'store 1,1001,2001'])
+})
+
+it('uncordons a removed broker that is wanted again with its old directory', async () => {
+  const stored = { hostId: 'a', count: 1, brokers: [{ id: 1, isDraining: false }] }
+  const { events } = await startHost({ stored, used: [1, 2001] })
   expect(events.slice(4)).toEqual(['uncordon 2001', 'store 1,1001,2001'])
 })
 

@@ -90,6 +90,12 @@ it.runIf(process.platform === 'linux')(
     expect(read('spread')).toEqual(values.toSorted())
     expect(read('old')).toEqual(['kept'])
     expect(await last.end('SIGTERM')).toBe(0)
+
+    // Broker 1001 returns with the directory that it had when it was removed.
+    const regrown = start([...flags, '--brokers', '2'])
+    await regrown.printed(/point any Kafka client/)
+    await expect.poll(nodes, { timeout: 60_000 }).toMatchObject([{}, { nodeId: 1001, isCordoned: false }])
+    expect(await regrown.end('SIGTERM')).toBe(0)
   },
 )
 

@@ -2,7 +2,7 @@
  * `sluice node …`: adds, drains and removes nodes.
  *
  * `drain` cordons a broker and reassigns all its replicas. `remove` takes a drained, stopped node out of the quorum
- * and unregisters it, which also deletes its cordon.
+ * and unregisters it. If that node returns with its old directory, it is cordoned.
  */
 import { type Command, Option } from 'commander'
 import {

@@ -9,6 +9,7 @@ import { type Disk, joinPath } from '../../../runtime/disk.ts'
 import { limits } from '../../../runtime/limits.ts'
 import { replaceFileSync } from '../../../storage/atomic-file.ts'
 import { JSON_TRAILER, jsonWithChecksum, verifiedContent } from '../../../storage/checksums/text-checksum.ts'
+import { META_PROPERTIES_FILE } from '../../../storage/directories/meta-properties.ts'
 import type { ReadFile } from '../sources/config-entry.ts'
 
 /** In each directory of the first broker, this one holds those of the others. No partition can have this name. */
@@ -49,7 +50,8 @@ export function readLayout(
         throw new Error(
           `${path} is invalid: ${messageOf(error)}. Repair it, or delete it and start with the highest --brokers that this host has had`,
         )
-      if (hasBrokers(disk, directory)) unreadable ??= `cannot read ${path}: ${messageOf(error)}`
+      if (hasEntry(disk, directory, BROKERS_DIRECTORY))
+        unreadable ??= `cannot read ${path}: ${messageOf(error)}`
     }
   }
   // Starting without the other brokers would leave their partitions offline.
@@ -57,10 +59,15 @@ export function readLayout(
   return null
 }
 
+/** Whether a broker has used the directory. */
+export function isFormatted(disk: Pick<Disk, 'status'>, directory: string): boolean {
+  return hasEntry(disk, directory, META_PROPERTIES_FILE)
+}
+
 /** False for a directory that has failed as a whole. The broker reports that, and may run without it. */
-function hasBrokers(disk: Pick<Disk, 'status'>, directory: string): boolean {
+function hasEntry(disk: Pick<Disk, 'status'>, directory: string, name: string): boolean {
   try {
-    return disk.status(joinPath(directory, BROKERS_DIRECTORY)) !== null
+    return disk.status(joinPath(directory, name)) !== null
   } catch {
     return false
   }

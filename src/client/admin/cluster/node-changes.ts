@@ -186,7 +186,7 @@ async function awaitStopped(cluster: Cluster, node: number): Promise<boolean> {
 
 /**
  * Removes a stopped node from the quorum and unregisters it. A running node is refused, because it would
- * register again without its cordon.
+ * register again.
  */
 export async function removeNode(
   cluster: Cluster,

@@ -13,6 +13,7 @@ import type {
 } from '../../../protocol/messages/broker-heartbeat.ts'
 import { hasImpairment, impairmentsOf } from '../../health/impairments.ts'
 import type { NodeFacts } from '../config-layers.ts'
+import { isCordonedByConfig } from '../cordons.ts'
 import type { MetadataDecision } from '../decision.ts'
 import type { BrokerImage, MetadataImage } from '../image/image.ts'
 import { electionRecords, nothingLost } from '../partitions/elections.ts'
@@ -44,9 +45,10 @@ export function decideBrokerHeartbeat(
 /** Returns a record if the set of cordoned log directories changed (KIP-1066). */
 function cordonRecords(
   image: MetadataImage,
-  { cordonedLogDirs }: BrokerHeartbeatRequest,
+  request: BrokerHeartbeatRequest,
   broker: BrokerImage,
 ): MetadataRecord[] {
+  const cordonedLogDirs = isCordonedByConfig(image, broker.id) ? broker.directories : request.cordonedLogDirs
   if (cordonedLogDirs === null || !supportsCordoning(image)) return []
   const before = new Set(broker.cordonedDirectories)
   if (cordonedLogDirs.length === before.size && cordonedLogDirs.every((id) => before.has(id))) return []

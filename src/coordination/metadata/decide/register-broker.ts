@@ -11,6 +11,7 @@ import type {
   BrokerRegistrationResponseInput,
 } from '../../../protocol/messages/broker-registration.ts'
 import type { NodeFacts } from '../config-layers.ts'
+import { cordonAtRegistration } from '../cordons.ts'
 import type { MetadataDecision } from '../decision.ts'
 import type { BrokerImage, MetadataImage } from '../image/image.ts'
 import { lossAfterRestart } from '../partitions/data-loss.ts'
@@ -40,9 +41,10 @@ export function decideRegisterBroker(
   const isSameIncarnation = before?.incarnationId === request.incarnationId
   // A retry from the same incarnation keeps its epoch, because the first response may have been lost.
   const brokerEpoch = isSameIncarnation && before !== undefined ? before.epoch : context.nextOffset
-  const registration = registrationRecord(request, brokerEpoch, isSameIncarnation ? before : undefined)
+  const cordon = cordonAtRegistration(image, request.brokerId, request.logDirs)
   const records = [
-    registration,
+    registrationRecord(request, brokerEpoch, isSameIncarnation ? before : undefined, cordon.isCordoned),
+    ...cordon.records,
     ...(isSameIncarnation ? [] : electionsAfterRestart(image, request, before, context)),
   ]
   return { records, reply: { throttleTimeMs: 0, errorCode: 0, brokerEpoch } }
@@ -72,6 +74,7 @@ function registrationRecord(
   request: BrokerRegistrationRequest,
   brokerEpoch: bigint,
   before: BrokerImage | undefined,
+  isCordoned: boolean,
 ): MetadataRecord {
   return {
     type: 'RegisterBrokerRecord',
@@ -95,7 +98,7 @@ function registrationRecord(
       fenced: before?.fenced ?? true,
       inControlledShutdown: before?.inControlledShutdown ?? false,
       logDirs: request.logDirs,
-      cordonedLogDirs: before?.cordonedDirectories ?? null,
+      cordonedLogDirs: isCordoned ? request.logDirs : (before?.cordonedDirectories ?? null),
     },
   }
 }

@@ -147,6 +147,32 @@ describe('BrokerHeartbeat', () => {
     expect(configsOf(gone, { type: 4, name: '2' }).size).toBe(0)
   })
 
+  describe('of a removed broker', () => {
+    const before = cluster(null, null)
+    const gone = applied(before, decideUnregisterBroker(before, { brokerId: 2 }, node).records)
+    const register = (image: MetadataImage, incarnation: number, logDirs = [uuid(1002)]) =>
+      applied(
+        image,
+        decideRegisterBroker(image, { ...registration(2, incarnation), logDirs }, context).records,
+      )
+    const cordonOf = (image: MetadataImage) => image.brokers.get(2)?.cordonedDirectories
+
+    it('cannot lift the cordon that it gets with an old directory, and neither can a restart', () => {
+      const directories = [uuid(1002), uuid(7)]
+      const back = register(gone, 20, directories)
+      expect(cordonOf(back)).toEqual(directories)
+      const stale = { ...heartbeat(2, context.nextOffset, { offset: 0n }), cordonedLogDirs: [] }
+      expect(decideBrokerHeartbeat(back, stale, node).records).toEqual([])
+      expect(cordonOf(register(back, 21, directories))).toEqual(directories)
+    })
+
+    it('leaves nothing behind for a successor with new directories', () => {
+      const successor = register(gone, 20, [uuid(7)])
+      expect(cordonOf(successor)).toEqual([])
+      expect([...successor.configs.values()]).toEqual([...before.configs.values()])
+    })
+  })
+
   it('ignores cordons if metadata.version does not support them', () => {
     const older = applied(cluster(null), [
       { type: 'FeatureLevelRecord', value: { name: 'metadata.version', featureLevel: 29 } },
