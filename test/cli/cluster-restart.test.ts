@@ -184,6 +184,82 @@ it.each([
   expect(await sluice(advisedIn(stopped.errors)[0])).toMatchObject({ exitCode: 0, ran: [second, controller] })
 })
 
+it('stops one node at a time when two run at once', async () => {
+  const { admin, restart, sluice, first, second } = await start()
+  const events = []
+  // The command outlasts a reservation that is not renewed.
+  const slowly = async (id) => {
+    events.push(`begin ${id}`)
+    await admin.pause(40_000)
+    await restart(id)
+    events.push(`end ${id}`)
+  }
+  const results = await Promise.all([first, second].map((id) => sluice(['--only', `${id}`], slowly)))
+  expect(results.map(({ exitCode }) => exitCode)).toEqual([0, 0])
+  expect(events.map((event) => event.split(' ')[0])).toEqual(['begin', 'end', 'begin', 'end'])
+})
+
+it('keeps its reservation when the controller changes', async () => {
+  const { admin, restart, sluice, first, second, controller } = await start()
+  const isReserved = Promise.withResolvers()
+  const holder = sluice(['--only', `${first}`], async (id) => {
+    await restart(controller)
+    isReserved.resolve()
+    await admin.pause(90_000)
+    await restart(id)
+  })
+  await isReserved.promise
+  const other = await sluice(['--only', `${second}`, '--timeout', '60s'])
+  expect(other).toMatchObject({ exitCode: 1, ran: [] })
+  expect(other.errors).toContain(`another rolling restart is at node ${first}`)
+  expect(await holder).toMatchObject({ exitCode: 0 })
+})
+
+it.each(['fails', 'is interrupted'])(
+  'makes others wait for a command that %s but stops its node later',
+  async (how) => {
+    const { admin, restart, sluice, first, second } = await start()
+    const handlers = {}
+    const events = []
+    const delayed = async (id) => {
+      void admin.pause(20_000).then(async () => {
+        await restart(id)
+        events.push(id)
+      })
+      if (how === 'fails') return 'exit code 255'
+      handlers.SIGINT()
+      await admin.pause(60_000)
+    }
+    await sluice(['--only', `${first}`], delayed, { onSignal: (name, handler) => (handlers[name] = handler) })
+    const next = await sluice(['--only', `${second}`], (id) => {
+      events.push(id)
+      return restart(id)
+    })
+    expect({ exitCode: next.exitCode, events }).toEqual({ exitCode: 0, events: [first, second] })
+  },
+)
+
+it('lets another run start the node that it waits for', async () => {
+  const { world, sluice, first, second } = await start()
+  await world.kill(second)
+  await world.advance('3s')
+  const results = await Promise.all(
+    [first, second].map((id) => sluice(['--only', `${id}`, '--timeout', '20s'])),
+  )
+  expect(results.map(({ exitCode }) => exitCode)).toEqual([0, 0])
+})
+
+it.each([
+  ['UNSUPPORTED_VERSION', 'a node runs a release that cannot reserve restarts'],
+  ['CLUSTER_AUTHORIZATION_FAILED', 'reserving a restart needs ALTER on the cluster'],
+])('warns once, and goes on, if a reservation fails with %s', async (code, reason) => {
+  const { world, sluice } = await start()
+  world.fail('ReserveRestart', { code })
+  const { exitCode, errors } = await sluice([])
+  expect(exitCode).toBe(0)
+  expect(errors.match(/^Warning.*/gm)).toEqual([`Warning: Run no other rolling restart meanwhile: ${reason}`])
+})
+
 it('shows what it waits for at a terminal', async () => {
   const { world, sluice, first, second } = await start()
   await world.kill(second)

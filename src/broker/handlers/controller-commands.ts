@@ -26,6 +26,7 @@ import { describeQuorumCommand } from './describe-quorum.ts'
 import { electLeadersCommand } from './elect-leaders.ts'
 import { incrementalAlterConfigsCommand } from './incremental-alter-configs.ts'
 import { addRaftVoterCommand, removeRaftVoterCommand, updateRaftVoterCommand } from './raft-voters.ts'
+import { reserveRestartCommand } from './reserve-restart.ts'
 import { aclCommands } from './security/acls.ts'
 import { quotaCommands } from './security/client-quotas.ts'
 import { tokenCommands } from './security/delegation-tokens.ts'
@@ -56,6 +57,7 @@ export const controllerCommands: readonly ControllerCommand[] = [
   untyped(describeHealthCommand),
   untyped(reportLoadCommand),
   untyped(balanceCommand),
+  untyped(reserveRestartCommand),
   untyped(updateBackupCommand),
   untyped(updateTiersCommand),
   untyped(updateBucketCommand),

@@ -52,6 +52,7 @@ import { produceHandler } from './produce.ts'
 import { addRaftVoterHandler, removeRaftVoterHandler } from './raft-voters.ts'
 import { readReplicaHandler } from './read-replica.ts'
 import { replicaPushHandler } from './replica-push.ts'
+import { reserveRestartHandler } from './reserve-restart.ts'
 import { aclHandlers } from './security/acls.ts'
 import { quotaHandlers } from './security/client-quotas.ts'
 import { tokenHandlers } from './security/delegation-tokens.ts'
@@ -115,6 +116,7 @@ export const handlers: readonly Handler[] = [
   describeTransactionsHandler,
   listTransactionsHandler,
   balanceHandler,
+  reserveRestartHandler,
   describeHealthHandler,
   checkNodeHandler,
   explainHandler,

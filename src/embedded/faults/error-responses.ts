@@ -22,6 +22,7 @@ import { drainProducers } from '../../protocol/extensions/drain-producers.ts'
 import { explain } from '../../protocol/extensions/explain.ts'
 import { readReplica } from '../../protocol/extensions/read-replica.ts'
 import { replicaPush } from '../../protocol/extensions/replica-push.ts'
+import { reserveRestart } from '../../protocol/extensions/reserve-restart.ts'
 import { usage } from '../../protocol/extensions/usage.ts'
 import { digestReplica, discardCorrupt, verifyReplica } from '../../protocol/extensions/verification.ts'
 import { addOffsetsToTxn } from '../../protocol/messages/add-offsets-to-txn.ts'
@@ -156,6 +157,7 @@ export const errorResponders = {
   ListTransactions: responder(listTransactions, errorResponses.ListTransactions),
   DescribeAcls: responder(describeAcls, describeAclsError),
   Balance: commandResponder(balance),
+  ReserveRestart: commandResponder(reserveRestart),
   CheckNode: responder(checkNode, describeHealthError),
   DescribeHealth: responder(describeHealth, describeHealthError),
   Usage: responder(usage, usageError),

@@ -17,6 +17,7 @@ import { explain } from './explain.ts'
 import { readReplica } from './read-replica.ts'
 import { replicaPush } from './replica-push.ts'
 import { reportLoad } from './report-load.ts'
+import { reserveRestart } from './reserve-restart.ts'
 import { updateTiers } from './tier.ts'
 import { usage } from './usage.ts'
 import { digestReplica, discardCorrupt, verifyReplica } from './verification.ts'
@@ -42,6 +43,7 @@ export const extensionApis = [
   replicaPush,
   completeReassignment,
   absentMembers,
+  reserveRestart,
 ] as unknown as readonly Api[]
 
 export const SLUICE_SOFTWARE_NAME = 'sluice'

@@ -16,6 +16,7 @@ import { drainProducers } from '../../../src/protocol/extensions/drain-producers
 import { explain } from '../../../src/protocol/extensions/explain.ts'
 import { readReplica } from '../../../src/protocol/extensions/read-replica.ts'
 import { replicaPush } from '../../../src/protocol/extensions/replica-push.ts'
+import { reserveRestart } from '../../../src/protocol/extensions/reserve-restart.ts'
 import { usage, usageAction } from '../../../src/protocol/extensions/usage.ts'
 import {
   digestReplica,
@@ -266,6 +267,7 @@ const adminRequests: readonly TypicalRequest[] = [
     ignoresUnreachable: false,
   })),
   typical(balance, () => ({ action: balanceAction.describe, topics: [] })),
+  typical(reserveRestart, () => ({ reservationId: ZERO_UUID, nodeId: -1, isRelease: true })),
   typical(apiVersions, () => ({ clientSoftwareName: 'raw', clientSoftwareVersion: '1.0' })),
   typical(metadata, (version, { topic }) => ({
     topics: [{ name: topic }],

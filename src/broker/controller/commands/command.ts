@@ -19,6 +19,7 @@ import type { MutationQuotas } from '../../quotas/mutation-quotas.ts'
 import type { AbsentBrokers } from '../active/absent-brokers.ts'
 import type { Balancer } from '../active/balancer.ts'
 import type { DelegationTokenManager } from '../active/delegation-token-manager.ts'
+import type { RestartReservations } from '../active/restart-reservations.ts'
 import type { HealthReport } from '../cluster-health.ts'
 import type { Requester } from './envelope.ts'
 
@@ -33,6 +34,7 @@ export interface ControllerContext {
   readonly mutationQuotas: MutationQuotas
   readonly balancer: Balancer
   readonly tokens: DelegationTokenManager
+  readonly restarts: RestartReservations
   readonly random: Random
   /** Unset on a dedicated controller, which cannot know how many brokers will register. */
   readonly absentBrokers?: AbsentBrokers | undefined

@@ -7,6 +7,7 @@ import { AbsentBrokers } from '../../controller/active/absent-brokers.ts'
 import { Balancer } from '../../controller/active/balancer.ts'
 import { ControllerDuties } from '../../controller/active/controller-duties.ts'
 import { DelegationTokenManager } from '../../controller/active/delegation-token-manager.ts'
+import { RestartReservations } from '../../controller/active/restart-reservations.ts'
 import { VoterRepairer } from '../../controller/active/voter-repairer.ts'
 import { AlterPartitionManager } from '../../controller/broker-side/alter-partition-manager.ts'
 import { ControllerLease, ownControllerLeaseMs } from '../../controller/broker-side/controller-lease.ts'
@@ -302,6 +303,7 @@ function createController(
       random: world.random,
       balancer: new Balancer(quorum, node, world, settings),
       tokens: new DelegationTokenManager(quorum, node, world),
+      restarts: new RestartReservations(quorum, world.clock),
       mutationQuotas: new MutationQuotas(world.clock, metrics, settings),
       absentBrokers: config.quorum.roles.includes('broker')
         ? new AbsentBrokers(quorum, world.clock)

@@ -1,5 +1,6 @@
-/** Executes the steps of a rolling restart one at a time: wait until it is safe, run the command, wait until it is in sync. */
+/** Executes the steps of a rolling restart one at a time: reserve a safe node, run the command, wait until it is in sync. */
 import { abortable, type Cluster, clusterHealth, type Lane, quorumOf } from '../../../client/internal.ts'
+import { bestEffort } from '../../../common/errors.ts'
 import { listTopics } from '../../../common/reports/restart-impact.ts'
 import type { Shell } from '../../../runtime/shell.ts'
 import { type CliContext, describeError } from '../../context.ts'
@@ -7,11 +8,14 @@ import { escapeControls, warn } from '../../output.ts'
 import { withProgress } from '../../progress.ts'
 import { HEALTH_TIMEOUT_MS, NodeWatch } from './node-watch.ts'
 import { inRestartOrder, type NodeHealth, type RestartStep } from './plan.ts'
+import { RestartReservation } from './reservation.ts'
 
 /** Shorter than the start of a process, so that a dedicated controller is seen while it is down. */
 const POLL_MS = 200
 /** A command may only signal the node. Its controlled shutdown then takes up to 25 s. */
 const STOP_WAIT_MS = 30_000
+/** How long the report of a failure or an interruption waits for the release of the reservation. */
+const RELEASE_WAIT_MS = 2_000
 
 export interface RestartOptions {
   readonly shell: Shell
@@ -26,13 +30,21 @@ interface Candidate {
   readonly nodes: readonly NodeHealth[]
 }
 
+interface Restarted {
+  readonly step: RestartStep
+  readonly wasDown: boolean
+}
+
 export class RollingRestart {
   readonly #context: CliContext
   readonly #cluster: Cluster
   readonly #lane: Lane
   readonly #options: RestartOptions
+  readonly #reservation: RestartReservation
   #pending: readonly RestartStep[]
   #hasRunCommand = false
+  /** From the start of a command until its effect is known. One that has failed or was interrupted may still stop its node. */
+  #mayStopNode = false
 
   constructor(context: CliContext, cluster: Cluster, steps: readonly RestartStep[], options: RestartOptions) {
     this.#context = context
@@ -40,6 +52,7 @@ export class RollingRestart {
     this.#lane = cluster.lane()
     this.#pending = steps
     this.#options = options
+    this.#reservation = new RestartReservation(cluster, context.terminal)
   }
 
   /** The ids of the unfinished steps, starting with the current one. */
@@ -53,7 +66,28 @@ export class RollingRestart {
   }
 
   /** Rejects at the first trouble, and leaves the step pending. */
-  async restartNext(): Promise<{ readonly step: RestartStep; readonly wasDown: boolean }> {
+  async restartNext(): Promise<Restarted> {
+    try {
+      const restarted = await this.#restart()
+      await this.#reservation.release()
+      return restarted
+    } catch (error) {
+      this.#reservation.abandon()
+      await Promise.race([bestEffort(this.#releaseIfSafe()), this.#cluster.pause(RELEASE_WAIT_MS)])
+      throw error
+    }
+  }
+
+  /** Once the cluster reports the node as down, the health check alone keeps other restarts from stopping a second one. */
+  async #releaseIfSafe(): Promise<void> {
+    if (this.#mayStopNode) {
+      const { nodes } = await clusterHealth(this.#cluster, RELEASE_WAIT_MS)
+      if (nodes.some(({ nodeId, isUp }) => isUp && nodeId === this.pendingIds[0])) return
+    }
+    await this.#reservation.release()
+  }
+
+  async #restart(): Promise<Restarted> {
     const { terminal } = this.#context
     const { step, watches, nodes } = await this.#awaitSafeCandidate()
     const topics = new Set(nodes.flatMap(({ interruptedTopics }) => interruptedTopics ?? []))
@@ -85,9 +119,18 @@ export class RollingRestart {
 
       const step = this.#pending[0] as RestartStep
       const watches = step.nodeIds.map((id) => new NodeWatch(this.#cluster, this.#lane, id))
-      const nodes = await Promise.all(watches.map((watch) => watch.fetchBeforeRestart()))
-      candidate = { step, watches, nodes }
-      return nodes.find(({ restartObstacle }) => restartObstacle !== null)?.restartObstacle ?? null
+      const fetchObstacle = async (): Promise<string | null> => {
+        const nodes = await Promise.all(watches.map((watch) => watch.fetchBeforeRestart()))
+        candidate = { step, watches, nodes }
+        return nodes.find(({ restartObstacle }) => restartObstacle !== null)?.restartObstacle ?? null
+      }
+      // Only the check under the reservation counts. The one before it keeps a restart that must wait from blocking the
+      // restart of the node that it waits for.
+      const obstacle = (await fetchObstacle()) ?? (await this.#reservation.take(step.id))
+      if (obstacle !== null) return obstacle
+      const lateObstacle = await fetchObstacle().catch(describeError)
+      if (lateObstacle !== null) await this.#reservation.release()
+      return lateObstacle
     })
     return candidate as Candidate
   }
@@ -112,6 +155,7 @@ export class RollingRestart {
       }
     }
     void pollUntilExit()
+    this.#mayStopNode = true
     const failure = await abortable(shell.run(command), signal).finally(() => {
       hasExited = true
     })
@@ -122,6 +166,8 @@ export class RollingRestart {
       return running.size === 0
         ? null
         : 'the command succeeded, but the node kept running. Compose\'s "up" leaves an unchanged service alone.'
+    }).finally(() => {
+      this.#mayStopNode = signal.aborted
     })
   }
 
