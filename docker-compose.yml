@@ -9,8 +9,8 @@
 # Docker Engine before 28 lets other machines of the local network reach such ports.
 x-node: &node
   image: sluice
-  build: .
-  pull_policy: build
+  # Only sluice-1 builds the image. Parallel builds under one name can fail with "already exists".
+  pull_policy: never
   restart: unless-stopped
   # A graceful shutdown syncs every log, which can take longer than the default of 10 s.
   stop_grace_period: 1m
@@ -26,7 +26,6 @@ x-node: &node
 
 x-service: &service
   image: sluice
-  # The nodes build the image.
   pull_policy: never
   restart: unless-stopped
   depends_on:
@@ -37,6 +36,8 @@ x-service: &service
 services:
   sluice-1:
     <<: *node
+    build: .
+    pull_policy: build
     hostname: sluice-1
     environment:
       <<: *settings

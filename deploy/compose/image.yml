@@ -5,8 +5,8 @@ x-image: &image
 
 services:
   sluice-1: { <<: *image, build: !reset null }
-  sluice-2: { <<: *image, build: !reset null }
-  sluice-3: { <<: *image, build: !reset null }
+  sluice-2: *image
+  sluice-3: *image
   registry: *image
   rest: *image
   connect: *image

@@ -22,7 +22,7 @@ function composeProject(firstPort: number): ComposeProject {
   const file = join(directory.path, 'docker-compose.yml')
   const text = readFileSync(join(ROOT, 'docker-compose.yml'), 'utf8')
     .replaceAll('image: sluice\n', `image: ${IMAGE}\n`)
-    .replace('  build: .\n  pull_policy: build\n', '')
+    .replace('    build: .\n    pull_policy: build\n', '')
     .replaceAll(/, '[\d.:]+:9644'/g, '')
     .replaceAll(/\b909[234]\b/g, (port) => String(firstPort + Number(port) - 9092))
   writeFileSync(file, text)
