@@ -66,7 +66,7 @@ it.each(cases)('reports a lost quorum after a %s, on node %i', async (fault, sur
   await using world = await startSimulation({ nodes: 3 })
   const others = world.nodes.filter((id) => id !== survivor)
   if (fault === 'kill') for (const id of others) await world.kill(id)
-  else await world.partition([survivor], others)
+  else await world.partition([1], [2], [3])
   await world.advance(fault === 'kill' ? 100 : 2_100)
   const health = await healthOf(world, ` --bootstrap node-${survivor}:9092`)
   expect(health).toMatchObject({ exitCode: 1, reportingNodeId: survivor })
