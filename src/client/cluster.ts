@@ -94,6 +94,8 @@ export interface Leadership {
  */
 export interface Lane {
   connection(nodeId: number): Promise<BrokerConnection>
+  /** For a broker that the metadata may not list, such as a fenced one. */
+  connectionTo(address: Pick<Node, 'host' | 'port'>): Promise<BrokerConnection>
   /** Pending requests fail with CLOSED. */
   close(): Promise<void>
 }
@@ -278,6 +280,7 @@ export class Cluster {
     else this.#lanePools.add(pool)
     return {
       connection: (nodeId) => this.#connectTo(nodeId, pool),
+      connectionTo: ({ host, port }) => pool.connect(host, port),
       close: () => {
         this.#lanePools.delete(pool)
         return pool.close()

@@ -1,5 +1,5 @@
 /** `sluice cluster health` in a simulated cluster. */
-import { expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { quorumOf } from '../../src/client/admin/cluster/cluster.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { openSimulation } from '../../src/embedded/virtual/open-simulation.ts'
@@ -74,6 +74,62 @@ it.each(cases)('reports a lost quorum after a %s, on node %i', async (fault, sur
     fault === 'kill' ? `reaches 1 of 3 voters (down: ${others.join(', ')})` : 'No controller quorum',
   )
   expect(obstaclesOf(health)).not.toContain(null)
+})
+
+describe('with a broken link', () => {
+  async function start() {
+    const { cluster: world, simulation } = await openSimulation({ nodes: 3, topics: ['orders'] }, hostTurn)
+    onTestFinished(() => world.close())
+    const controller = (await world.settled(quorumOf(world.client()))).quorum.leaderId
+    const [one, other] = world.nodes.filter((id) => id !== controller)
+    const cut = (a, b) => {
+      simulation.links.cut(a, b)
+      simulation.links.cut(b, a)
+    }
+    return { world, controller, one, other, cut }
+  }
+
+  it.each(['the controller', 'both others'])(
+    'names a node that is cut off from %s, whichever node it asks first',
+    async (peers) => {
+      const { world, controller, one, other, cut } = await start()
+      const lost = peers === 'the controller' ? [controller] : [controller, other]
+      for (const peer of lost) cut(`node-${one}`, `node-${peer}`)
+      await world.advance('20s')
+
+      for (const asked of world.nodes) {
+        const health = await healthOf(world, ` --bootstrap node-${asked}:9092`)
+        expect(health).toMatchObject({ exitCode: 1, quorumProblem: null })
+        expect(health.problems.filter((problem) => problem.startsWith('Node'))).toEqual([
+          `Node ${one} is running, but cut off from the controller.`,
+        ])
+        expect(health.nodes.map(({ isUp }) => isUp)).toEqual(world.nodes.map((id) => id !== one))
+      }
+    },
+  )
+
+  it('warns of a node that only the CLI cannot reach', async () => {
+    const { world, one, cut } = await start()
+    const client = world.client('cli')
+    cut('cli', `node-${one}`)
+    world.client = () => client
+    const health = await healthOf(world)
+    expect(health).toMatchObject({
+      exitCode: 0,
+      warnings: [
+        `Cannot reach node ${one} from here at its advertised address node-${one}:9092: no response`,
+      ],
+    })
+    expect(health.nodes.map(({ isReachable }) => isReachable)).toEqual(world.nodes.map((id) => id !== one))
+  })
+})
+
+it('warns of nodes whose advertised address leads to another node', async () => {
+  const configs = { 'advertised.listeners': 'PLAINTEXT://node-1:9092' }
+  await using world = await startSimulation({ nodes: 2, configs })
+  expect((await healthOf(world)).warnings).toContain(
+    'Cannot reach node 2 from here at its advertised address node-1:9092: node 1 responds there',
+  )
 })
 
 it.each([1, 2, 3])('protects the other voters until node %i can vote with its new disk', async (wiped) => {

@@ -1,10 +1,11 @@
 /** `sluice cluster health`: a verdict, the affected nodes and partitions, and exit code 1 unless all is well. */
 import type { Command } from 'commander'
 import { clusterHealth, healthProblems, numberOrNull, restartVerdict } from '../../client/internal.ts'
-import type { DescribeHealthResponse } from '../../protocol/extensions/describe-health.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { countOf, escapeControls, jsonText, table } from '../output.ts'
+
+type Health = Awaited<ReturnType<typeof clusterHealth>>
 
 /** With the start of the process, the verdict comes within 5 s. */
 const TIMEOUT_MS = 4_000
@@ -13,7 +14,7 @@ const TIMEOUT_MS = 4_000
 const PARTITIONS_LISTED_MAX = 10
 
 /** Keeps the controller's order of states, which starts with the worst. Within each, internal topics come last. */
-function sortedPartitions({ partitions }: DescribeHealthResponse): DescribeHealthResponse['partitions'] {
+function sortedPartitions({ partitions }: Health): Health['partitions'] {
   return [...Map.groupBy(partitions, ({ state }) => state).values()].flatMap((ofState) =>
     ofState.sort(
       (a, b) =>
@@ -24,7 +25,7 @@ function sortedPartitions({ partitions }: DescribeHealthResponse): DescribeHealt
   )
 }
 
-function healthText(health: DescribeHealthResponse, problems: readonly string[]): string {
+function healthText(health: Health, problems: readonly string[]): string {
   const byHost = Map.groupBy(health.nodes, ({ nodeId, hostId }) => hostId ?? nodeId)
   const hasHosts = health.nodes.some(({ hostId }) => hostId !== null)
   const nodes = [...byHost.values()].flat().map((node) => ({
@@ -33,6 +34,8 @@ function healthText(health: DescribeHealthResponse, problems: readonly string[])
     roles: [node.isBroker && 'broker', node.isVoter && 'voter'].filter(Boolean).join(),
     state: [
       node.isUp ? 'up' : 'down',
+      ...(!node.isUp && node.isReachable === true ? ['responding'] : []),
+      ...(node.isUp && node.isReachable === false ? ['unreachable'] : []),
       ...(node.isRejoining ? ['rejoining'] : []),
       ...(node.isCordoned ? ['cordoned'] : []),
       ...node.impairments.map(({ cause }) => cause),
@@ -76,7 +79,7 @@ export function addHealthCommand(parent: Command, context: CliContext, name = 'h
     context,
   ).action((flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
-      const health = await clusterHealth(cluster, TIMEOUT_MS)
+      const health = await clusterHealth(cluster, TIMEOUT_MS, 'always')
       const problems = healthProblems(health)
       const { throttleTimeMs: _, errorCode: __, errorMessage: ___, ...fields } = health
       const ageMs = health.newestRestorePointAgeMs

@@ -6,20 +6,27 @@ import { type DescribeHealthResponse, describeHealth } from '../../../protocol/e
 import { withTimeout } from '../../../runtime/scheduling/waiting.ts'
 import { brokerError, ClientError } from '../../client-error.ts'
 import type { Cluster } from '../../cluster.ts'
+import { type Survey, type SurveyedHealth, surveyHealth } from './health-survey.ts'
 
 /** Each broker's impairment has the full count. */
 const LISTED_MAX = 10
 
-/** Asks the first broker that responds. Rejects if there is no answer within `timeoutMs`. */
-export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promise<DescribeHealthResponse> {
+/** Asks the first broker that responds, and the others as `survey` says. Rejects if none responds within `timeoutMs`. */
+export async function clusterHealth(
+  cluster: Cluster,
+  timeoutMs: number,
+  survey: Survey = 'never',
+): Promise<SurveyedHealth> {
+  const { clock } = cluster.world
+  const deadlineMs = clock.monotonicMs() + timeoutMs
   const response = await withTimeout(
-    cluster.world.clock,
+    clock,
     timeoutMs,
     cluster.request(null, describeHealth, {}),
     () => new ClientError('REQUEST_TIMED_OUT', `no broker answered within ${timeoutMs} ms`, true),
   )
   if (response.errorCode !== 0) throw brokerError(response.errorCode, 'the cluster', response.errorMessage)
-  return response
+  return surveyHealth(cluster, response, survey, deadlineMs - clock.monotonicMs())
 }
 
 /** Whether the node is safe to restart, and which writes that would stop. */
@@ -44,6 +51,8 @@ export interface HealthFacts
     readonly hostId?: string | null
     readonly isUp: boolean
     readonly isRejoining?: boolean
+    /** Set only for a node that responds, which is then not reported as down. */
+    readonly linkProblem?: string | null
     readonly impairments?: readonly { readonly cause?: string; readonly message: string }[]
   }[]
 }
@@ -51,7 +60,7 @@ export interface HealthFacts
 /** The nodes of a host that is down as a whole are one problem. */
 function downProblems(nodes: HealthFacts['nodes']): string[] {
   return [...Map.groupBy(nodes, ({ nodeId, hostId }) => hostId ?? nodeId)].flatMap(([host, members]) => {
-    const down = members.filter(({ isUp }) => !isUp).map(({ nodeId }) => nodeId)
+    const down = members.filter(({ isUp, linkProblem }) => !isUp && !linkProblem).map(({ nodeId }) => nodeId)
     return down.length > 1 && down.length === members.length
       ? [`Host ${host} is down, with nodes ${down.join(', ')}.`]
       : down.map((nodeId) => `Node ${nodeId} is down.`)
@@ -78,6 +87,9 @@ export function healthProblems(health: HealthFacts): string[] {
   return [
     ...(health.quorumProblem === null ? [] : [health.quorumProblem]),
     ...downProblems(health.nodes),
+    ...health.nodes.flatMap(({ nodeId, linkProblem }) =>
+      linkProblem ? [`Node ${nodeId} is running, but ${linkProblem}.`] : [],
+    ),
     ...health.nodes
       .filter(({ isRejoining }) => isRejoining)
       .map(({ nodeId }) => `Node ${nodeId} has a new disk, and cannot vote yet.`),

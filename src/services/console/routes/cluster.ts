@@ -59,7 +59,7 @@ function visibleProblems({ brokers, topics }: TopicsSnapshot): string[] {
 async function clusterView({ session }: Call): Promise<ClusterView> {
   const [snapshot, health] = await Promise.all([
     session.monitor.topics.get(),
-    clusterHealth(session.cluster, consoleLimits.healthTimeoutMs).catch(orNull),
+    clusterHealth(session.cluster, consoleLimits.healthTimeoutMs, 'on-trouble').catch(orNull),
   ])
   const brokers = snapshot.brokers.map((broker) => {
     const node = health?.nodes.find(({ nodeId }) => nodeId === broker.id)
@@ -86,7 +86,11 @@ async function clusterView({ session }: Call): Promise<ClusterView> {
 
 async function outageView({ session }: Call): Promise<OutageView> {
   try {
-    const { quorumProblem } = await clusterHealth(session.cluster, consoleLimits.healthTimeoutMs)
+    const { quorumProblem } = await clusterHealth(
+      session.cluster,
+      consoleLimits.healthTimeoutMs,
+      'on-trouble',
+    )
     return { isKnown: true, problem: quorumProblem }
   } catch (error) {
     if (error instanceof ClientError && error.retriable)
