@@ -5,26 +5,29 @@ import { LAST_RELEASE } from './releases.ts'
 import { nightlyTestsOf } from './suites.ts'
 
 const DAY_S = 86_400
+/** The last commit that moved tests between the suites. It touches so many files that they would not fit into CI's time limit. */
+const LAST_MOVE = '8083ef9d'
 
 /**
- * The uncommitted changes, and those of the day up to the last commit. A nightly run has covered older changes, and a release
- * has covered its own. The day ends at the commit's time, so that a commit always selects the same files.
+ * The uncommitted changes, and those of the day up to the last commit. A nightly run has covered older changes. The day ends
+ * at the commit's time, so that a commit always selects the same files. The changes up to each commit of `bases` do not count.
  */
-export function recentChanges(checkout: string, release: string): string[] {
+export function recentChanges(checkout: string, ...bases: string[]): string[] {
   const git = (...args: string[]) =>
     executeSync(['git', ...args], { cwd: checkout })
       .split('\n')
       .filter(Boolean)
   const since = Number(git('log', '-1', '--format=%ct')[0]) - DAY_S
+  const commits = ['--ignore-missing', `--max-age=${since}`, 'HEAD', '--not', ...bases]
   return [
     // A merge counts with all the changes of its branch, however old they are.
-    ...git('log', '--first-parent', `--max-age=${since}`, '--name-only', '--format=', `${release}..HEAD`),
+    ...git('log', '--first-parent', '--name-only', '--format=', ...commits, '--'),
     ...git('diff', '--name-only', 'HEAD'),
     ...git('ls-files', '--others', '--exclude-standard'),
   ]
 }
 
 if (import.meta.main) {
-  const changes = recentChanges(resolve(import.meta.dirname, '../..'), LAST_RELEASE)
+  const changes = recentChanges(resolve(import.meta.dirname, '../..'), LAST_RELEASE, LAST_MOVE)
   for (const file of nightlyTestsOf(changes)) console.log(file)
 }
