@@ -18,6 +18,7 @@ it.each([
   ['test/cli/program.process.test.ts', 'processes'],
   ['test/cluster/three-brokers.test.ts', 'processes'],
   ['test/simulation/seeds.long.test.ts', 'simulation'],
+  ['test/coordination/raft/simulation.test.ts', 'simulation'],
   ['test/faults/chaos.long.test.ts', 'integration'],
   ['test/integration/install.test.ts', 'integration'],
   ['test/integration/upgrade.test.ts', 'integration'],
@@ -79,7 +80,7 @@ it('counts a change as recent for a day, unless a release has it', () => {
     git(`commit -q -m ${name}`, { GIT_COMMITTER_DATE: `2020-01-${time}:00:00Z` })
   }
   expect(recentChanges(cwd, 'HEAD~3')).toEqual(['last', 'recent'])
-  expect(recentChanges(cwd, 'HEAD~1')).toEqual(['last'])
+  expect(recentChanges(cwd, 'HEAD~3', 'HEAD~1')).toEqual(['last'])
 
   for (const name of ['first', 'untracked']) writeFileSync(join(cwd, name), 'changed')
   expect(recentChanges(cwd, 'HEAD')).toEqual(['first', 'untracked'])

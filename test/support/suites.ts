@@ -11,6 +11,10 @@ const NIGHTLY_TESTS: Record<string, string[]> = {
   'test/cluster/verification-upgrade.long.test.ts': [],
   'test/integration/capture/upgrade.nightly.test.ts': ['test/integration/capture/upgrade.ts'],
   'test/integration/connectors/upgrade.nightly.test.ts': ['test/integration/connectors/upgrade.ts'],
+  'test/integration/iceberg/spark.nightly.test.ts': [
+    'test/integration/iceberg/spark.ts',
+    'test/interop/scenarios/iceberg.ts',
+  ],
   'test/integration/platforms.test.ts': ['.ci/platforms', 'test/interop/support/platforms/**'],
   'test/year/year.long.test.ts': ['test/year/**'],
 }
@@ -29,6 +33,14 @@ const PATTERNS: [Suite, string][] = [
   ['unit', 'test/{smoke,simulation/seeds}.test.ts'],
   // These only compute. CI runs them at a low priority beside the others, so they must not depend on real time or on `dist`.
   ['simulation', 'test/{backup,broker,client,coordination,simulation}/**/*.long.test.ts'],
+  // These searches of random or all histories would be a quarter of `npm test`.
+  ['simulation', 'test/broker/quorum/{leader-lost,quorum-chaos,raft-quorum-faults}.test.ts'],
+  [
+    'simulation',
+    'test/coordination/{raft/simulation,*/random-histories,groups/consumer/random-members}.test.ts',
+  ],
+  ['simulation', 'test/storage/{checksums/indexes,recovery/recovery-point,scrub/flipped-bytes}.test.ts'],
+  ['simulation', 'test/{simulation/crash-points/crash-points,streams/scan-caches}.test.ts'],
   ['integration', 'test/{integration/**/*,**/*.long}.test.ts'],
   ['processes', '{test,examples}/**/*.process.test.ts'],
   ['processes', 'test/{cluster,docs,faults}/**/*.test.ts'],

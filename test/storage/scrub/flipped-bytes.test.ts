@@ -83,7 +83,7 @@ it('does the same above the recovery point', async () => {
       continue
     await expectRepair(batches, CONFIG, 'crashed', flip, peer)
   }
-}, 60_000)
+})
 
 it.each(['running', 'clean'])(
   'does the same in a compacted log: %s',
