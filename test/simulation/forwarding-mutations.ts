@@ -2,7 +2,7 @@
 export const forwardingMutations = [
   {
     name: 'a forwarded write is acknowledged at a position that its new leader lacks',
-    file: 'src/broker/handlers/produce/partition-write.ts',
+    file: 'src/broker/handlers/produce/legacy-write.ts',
     from: '    const isStored =\n',
     to: '    const isStored = endOffset >= 0 ||\n',
     invariant: 'acks to kafkajs are true',

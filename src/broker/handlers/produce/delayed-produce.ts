@@ -3,12 +3,7 @@ import { assert } from '../../../common/assert.ts'
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { NO_LEADER } from '../../../coordination/metadata/partitions/partition-change.ts'
 import { errorCode } from '../../../protocol/errors.ts'
-import {
-  readAppendAttempts,
-  readAppendPosition,
-  readForwardContext,
-  readForwardedClient,
-} from '../../../protocol/extensions/forwarding-tags.ts'
+import { readForwardedClient } from '../../../protocol/extensions/forwarding-tags.ts'
 import type { ProduceRequest, ProduceResponseInput } from '../../../protocol/messages/produce.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
@@ -23,14 +18,15 @@ import { type LegacyProducer, mayBeKafkajs, type PendingProduce } from '../../fo
 import { LAST_LEGACY_PRODUCE_VERSION } from '../../forwarding/legacy-producers.ts'
 import type { Partition } from '../../partitions/partition.ts'
 import { type Call, continueAfter } from '../common/handler.ts'
-import { ACKS_ALL, ACKS_NONE, PartitionWrite, type TopicData, type WriteRequest } from './partition-write.ts'
+import { type LegacyRequest, LegacyWrite } from './legacy-write.ts'
+import { ACKS_ALL, ACKS_NONE, PartitionWrite, type TopicData } from './partition-write.ts'
 import { produceResponse } from './response.ts'
 
 /** From this version a write adds its partition to the transaction (KIP-890). */
 const FIRST_VERSION_THAT_ADDS_PARTITIONS = 12
 const NO_RECORDS = Buffer.alloc(0)
 
-export class DelayedProduce implements WriteRequest, PendingProduce {
+export class DelayedProduce implements LegacyRequest, PendingProduce {
   readonly call: Call<ProduceResponseInput>
   readonly acks: number
   readonly transactionalId: string | null
@@ -214,23 +210,20 @@ export class DelayedProduce implements WriteRequest, PendingProduce {
   }
 
   #startWrite(topic: TopicData, data: TopicData['partitionData'][number], code: number): void {
-    const write = new PartitionWrite(this, topic, data.index, data.records ?? NO_RECORDS)
+    const write = this.#createWrite(topic, data)
     this.#writes.push(write)
     this.#unsettled++
-    if (this.#isForwarded) {
-      const context = readForwardContext(topic)
-      write.topicId = context?.topicId ?? ''
-      write.mayBeKafkajs = context?.mayBeKafkajs === true
-      write.arrivedMs = this.call.broker.world.clock.monotonicMs() - (context?.waitedMs ?? 0)
-      write.position = readAppendPosition(data)
-      const attempts = readAppendAttempts(data) ?? []
-      write.attempts = attempts.slice(0, -1)
-      write.forwardedAttempt = attempts.at(-1) ?? null
-      this.call.broker.legacyProducers.supersede(write.attempts)
-    }
-
     if (code === 0) write.append()
     else write.failWithoutRetry(code)
+  }
+
+  #createWrite(topic: TopicData, data: TopicData['partitionData'][number]): PartitionWrite {
+    const records = data.records ?? NO_RECORDS
+    if (this.producer === null && !this.mayReuseSequences)
+      return new PartitionWrite(this, topic, data.index, records)
+    const write = new LegacyWrite(this, topic, data.index, records)
+    if (this.#isForwarded) write.readForwardingTags(data)
+    return write
   }
 
   /**

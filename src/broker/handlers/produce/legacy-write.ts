@@ -1,0 +1,338 @@
+/**
+ * A write of a legacy producer, at the broker that received it or at the leader to which that broker forwarded it.
+ *
+ * After a retriable failure, it enters its connection's forward queue. The leader does not append it again if an earlier attempt
+ * has stored it, or if it reuses the sequence numbers of a batch with the same records.
+ */
+import { assert } from '../../../common/assert.ts'
+import { errorCode } from '../../../protocol/errors.ts'
+import {
+  type AppendAttempt,
+  type AppendPosition,
+  readAppendAttempts,
+  readAppendPosition,
+  readForwardContext,
+} from '../../../protocol/extensions/forwarding-tags.ts'
+import { BATCH_HEADER_BYTES, hasProducerId, withoutLeaderFields } from '../../../protocol/records/batch.ts'
+import { appendFailure, type InspectedBatches } from '../../../storage/log/append/append-outcome.ts'
+import type { Validation } from '../../../storage/log/append/append-validation.ts'
+import { attemptRange, type EarlierAppend, findEarlierAppend } from '../../../storage/log/earlier-appends.ts'
+import type { ProducerEntry } from '../../../storage/producers/producer-entry.ts'
+import {
+  classifyReusedSequence,
+  reusesSequence,
+  type SequenceReuse,
+} from '../../../storage/producers/sequence-reuse.ts'
+import type { VerificationGuard } from '../../../storage/producers/transaction-verification.ts'
+import type { BatchInfo } from '../../../storage/segment/batch-info.ts'
+import { wholeBatch } from '../../../storage/segment/batch-records.ts'
+import type { PendingVerification } from '../../coordinators/transactions/partition-verifier.ts'
+import type { ForwardedWrite, WriteResult } from '../../forwarding/forwarded-write.ts'
+import { isRetriable } from '../../forwarding/leader-router.ts'
+import { type LegacyProducer, mayBeKafkajs, mayBeKafkajsBatch } from '../../forwarding/legacy-producer.ts'
+import type { Partition } from '../../partitions/partition.ts'
+import { PartitionWrite, type StoredRange, type TopicData, type WriteRequest } from './partition-write.ts'
+
+const NO_ATTEMPTS: readonly AppendAttempt[] = []
+/** Between brokers: an earlier attempt may have stored the write, so only its client may send it again. */
+const MAY_BE_STORED = errorCode.DUPLICATE_SEQUENCE_NUMBER
+
+export interface LegacyRequest extends WriteRequest {
+  /** Null unless failed writes are forwarded. */
+  readonly producer: LegacyProducer | null
+  /**
+   * The partitions in which a write has failed with a retriable error. The forwarding broker will retry that write, so
+   * the request's later writes must not overtake it. Null unless the request was forwarded.
+   */
+  readonly partitionsAwaitingRetry: Set<Partition> | null
+  /** The client sent the records with Produce v7 or below, to this broker or to the forwarding broker. */
+  readonly mayReuseSequences: boolean
+  onQueued(): void
+}
+
+export class LegacyWrite extends PartitionWrite<LegacyRequest> implements ForwardedWrite {
+  readonly order: number
+  readonly isIdempotent: boolean
+  mayBeKafkajs: boolean
+  position: AppendPosition | null = null
+  attempts = NO_ATTEMPTS
+  failedSinceMs: number | null = null
+  outOfOrderSinceMs: number | null = null
+  /** If another broker forwarded this write, the attempt that it recorded for this request. */
+  #forwardedAttempt: AppendAttempt | null = null
+  /** How the records that are being appended reuse sequence numbers. */
+  #reuse: SequenceReuse | null = null
+
+  constructor(origin: LegacyRequest, topic: TopicData, index: number, records: Buffer) {
+    super(origin, topic, index, records)
+    this.order = origin.producer === null ? 0 : origin.producer.writeCount++
+    this.isIdempotent = records.length >= BATCH_HEADER_BYTES && hasProducerId(records, 0)
+    this.mayBeKafkajs =
+      origin.mayReuseSequences && mayBeKafkajs(origin.call.connection) && mayBeKafkajsBatch(records)
+    this.arrivedMs = origin.producer?.producedMs ?? Number.POSITIVE_INFINITY
+  }
+
+  /** Takes over what the forwarding broker knows of the write. */
+  readForwardingTags(data: TopicData['partitionData'][number]): void {
+    const { world, legacyProducers } = this.origin.call.broker
+    const context = readForwardContext(this.topic)
+    this.topicId = context?.topicId ?? ''
+    this.mayBeKafkajs = context?.mayBeKafkajs === true
+    this.arrivedMs = world.clock.monotonicMs() - (context?.waitedMs ?? 0)
+    this.position = readAppendPosition(data)
+
+    const attempts = readAppendAttempts(data) ?? []
+    this.attempts = attempts.slice(0, -1)
+    this.#forwardedAttempt = attempts.at(-1) ?? null
+    legacyProducers.supersede(this.attempts)
+  }
+
+  copyRecords(): Buffer {
+    assert(!this.isSettled, 'the frame of a settled write may have been reused')
+    return this.isPatched ? withoutLeaderFields(this.records) : Buffer.from(this.records)
+  }
+
+  retryLocally(): void {
+    // The log may still be writing the first attempt from this memory.
+    if (this.isPatched) this.records = this.copyRecords()
+    this.isPatched = false
+    this.isRetry = true
+    try {
+      this.append()
+    } catch (error) {
+      this.origin.defer(Promise.reject(error))
+    }
+  }
+
+  override settle(result?: WriteResult): void {
+    if (result !== undefined) {
+      this.errorCode = result.errorCode
+      this.message = result.message
+      this.baseOffset = result.baseOffset
+      this.logAppendTimeMs = result.logAppendTimeMs
+      this.logStartOffset = result.logStartOffset
+    }
+    // A client takes NOT_ENOUGH_REPLICAS for proof that nothing was written.
+    if (
+      this.errorCode === errorCode.NOT_ENOUGH_REPLICAS &&
+      (this.position !== null || this.attempts.length > 0)
+    )
+      this.errorCode = errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
+
+    const { producer, call } = this.origin
+    if (producer !== null && this.errorCode === MAY_BE_STORED) this.errorCode = errorCode.REQUEST_TIMED_OUT
+    if (producer !== null && isRetriable(this.errorCode))
+      call.broker.legacyProducers.onGivenUp(producer, this)
+    super.settle()
+  }
+
+  protected override retryLater(partition: Partition | null): boolean {
+    const { producer, partitionsAwaitingRetry } = this.origin
+    if (partition !== null && isRetriable(this.errorCode)) partitionsAwaitingRetry?.add(partition)
+    if (producer === null || !this.#mayBeForwarded()) return false
+    this.origin.onQueued()
+    producer.queue.add(this)
+    return true
+  }
+
+  #mayBeForwarded(): boolean {
+    const { image } = this.origin.call.broker.quorum
+    this.topicId ||= image.topicIds.get(this.topicName) ?? ''
+    if (image.topics.get(this.topicId)?.partitions.has(this.index) !== true) return false
+    return this.errorCode === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
+      ? this.mayBeKafkajs
+      : isRetriable(this.errorCode)
+  }
+
+  protected override writeError(partition: Partition): number {
+    const mustWait = this.#mustDeferAppend(partition) || this.#isStaleAttempt(partition)
+    return mustWait ? errorCode.NOT_LEADER_OR_FOLLOWER : super.writeError(partition)
+  }
+
+  /**
+   * Whether an earlier write awaits its retry, or this broker's metadata is stale. In both cases even a leader must not
+   * append this write yet.
+   */
+  #mustDeferAppend(partition: Partition): boolean {
+    const { producer, partitionsAwaitingRetry, call } = this.origin
+    if (producer === null) return partitionsAwaitingRetry?.has(partition) === true
+    return producer.queue.precedes(this) || call.broker.legacyProducers.router.isMetadataStale
+  }
+
+  /**
+   * Whether a forwarded attempt is for another leader epoch, or has already been retried. A retry searches only the leader epoch
+   * of each earlier attempt and cannot find a later append, so appending now could store the records twice.
+   */
+  #isStaleAttempt({ leaderEpoch }: Partition): boolean {
+    const attempt = this.#forwardedAttempt
+    if (attempt === null) return false
+    return (
+      attempt.leaderEpoch !== leaderEpoch || this.origin.call.broker.legacyProducers.isSuperseded(attempt)
+    )
+  }
+
+  /**
+   * If this log already has the records from an earlier attempt, awaits their ack and returns true. Comparing epochs is
+   * enough: two logs with the same leader epoch at an offset have the same record there.
+   */
+  #resumeAtPosition(partition: Partition): boolean {
+    const { position } = this
+    if (position === null) return false
+    const { leaderEpoch, endOffset } = partition.log.endOffsetForLeaderEpoch(position.leaderEpoch)
+    const isStored =
+      leaderEpoch === position.leaderEpoch &&
+      endOffset > position.lastOffset &&
+      partition.log.leaderEpochOf(position.lastOffset) === leaderEpoch
+    if (isStored) this.#awaitStored(partition, position)
+    return isStored
+  }
+
+  protected override validate(partition: Partition): void {
+    if (!this.#resumeAtPosition(partition)) super.validate(partition)
+  }
+
+  protected override mayBeStored(partition: Partition, headers: InspectedBatches): boolean {
+    return this.attempts.length > 0 || this.#producerIfSequenceReused(partition, headers) !== null
+  }
+
+  protected override async appendInTurn(
+    partition: Partition,
+    validated: Validation,
+    verification: PendingVerification | null,
+  ): Promise<void> {
+    if (validated.ok && this.attempts.length > 0) return await this.#appendUnlessStored(partition, validated)
+
+    let verdict: SequenceReuse | null = null
+    let compared: ProducerEntry | null = null
+    // A transaction marker or a failed write may change the producer's entry during the comparison, which is then
+    // repeated. Other Produce requests cannot change it, because their appends wait for this one.
+    while (validated.ok && partition.isLeader) {
+      const entry = this.#producerIfSequenceReused(partition, validated)
+      if (entry === compared) break
+      compared = entry
+      verdict = entry === null ? null : await this.#compareWithStoredBatches(partition, entry, validated)
+    }
+    if (verdict === null) return await super.appendInTurn(partition, validated, verification)
+
+    if (!this.checkWritable(partition) || !this.checkVerified(partition, verification)) return
+    const guard = verification?.guard ?? null
+    if (verdict.kind === 'retry') this.#completeRetry(partition, verdict, guard)
+    else if (verdict.kind === 'delayed') {
+      const reason = 'The batch is older than a stored batch with its sequence number and other records'
+      this.reject(partition, appendFailure(errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, reason))
+    } else this.#appendReused(partition, validated, guard, verdict)
+  }
+
+  /** Appends a retried write without a producer id only if the log is proven to lack it. */
+  async #appendUnlessStored(partition: Partition, validated: InspectedBatches): Promise<void> {
+    const { log, leaderEpoch } = partition
+    const { attempts } = this
+    await this.#awaitWritten(partition, Math.max(...attempts.map((one) => attemptRange(log, one).to)))
+    const earlier = await findEarlierAppend(log, attempts, wholeBatch(validated.records, 0))
+
+    if (!this.checkWritable(partition)) return
+    // The log may have been truncated during the search.
+    if (partition.leaderEpoch !== leaderEpoch) this.failAttempt(partition, errorCode.NOT_LEADER_OR_FOLLOWER)
+    else if (earlier.kind === 'absent') this.appendValidated(partition, validated, null)
+    else this.#settleWithEarlier(partition, earlier, validated.batches.length === 1)
+  }
+
+  /**
+   * Acknowledges only if the stored batch is proven to be this write, because the write could otherwise be lost. The error waits
+   * until the batch has committed, because kafkajs may leave out the retry.
+   */
+  #settleWithEarlier(partition: Partition, earlier: EarlierAppend, isWholeWrite: boolean): void {
+    if (earlier.kind === 'found')
+      this.#awaitStored(partition, earlier, earlier.isCertain && isWholeWrite ? 0 : MAY_BE_STORED)
+    else {
+      this.errorCode = MAY_BE_STORED
+      this.settle()
+    }
+  }
+
+  async #awaitWritten(partition: Partition, endOffset: number): Promise<void> {
+    if (partition.log.writtenOffset < endOffset)
+      await new Promise((settle) => partition.whenWritten({ endOffset, settle }))
+  }
+
+  /** The producer's state if the records must be compared with its recent batches. kafkajs sends one batch per partition. */
+  #producerIfSequenceReused({ log }: Partition, { batches }: InspectedBatches): ProducerEntry | null {
+    const batch = batches[0] as BatchInfo
+    if (!this.origin.mayReuseSequences || !batch.hasProducer || batches.length > 1) return null
+    const entry = log.producerEntry(batch.producerId)
+    return entry !== undefined && reusesSequence(entry, batch) ? entry : null
+  }
+
+  async #compareWithStoredBatches(
+    partition: Partition,
+    entry: ProducerEntry,
+    validated: InspectedBatches,
+  ): Promise<SequenceReuse> {
+    await this.#awaitWritten(partition, (entry.batches.at(-1)?.lastOffset ?? -1) + 1)
+    return await classifyReusedSequence(partition.log, entry, validated, this.mayBeKafkajs)
+  }
+
+  /** Appends the records that the log lacks, if any, and acknowledges them together with the stored ones. */
+  #completeRetry(
+    partition: Partition,
+    retry: SequenceReuse & { kind: 'retry' },
+    guard: VerificationGuard | null,
+  ): void {
+    const { baseOffset, lastOffset, timestampMs, isIdentical } = retry.stored
+    const { inexactRetries } = this.origin.call.broker.legacyProducers
+    if (!isIdentical)
+      inexactRetries.warn({ topic: this.topicName, partition: this.index, offset: baseOffset })
+
+    const logAppendTimeMs = partition.log.config.timestampType === 'LogAppendTime' ? timestampMs : -1
+    if (retry.rest === null) this.#awaitStored(partition, { baseOffset, lastOffset, logAppendTimeMs })
+    else this.#appendReused(partition, retry.rest, guard, retry)
+  }
+
+  #appendReused(
+    partition: Partition,
+    validated: Validation,
+    guard: VerificationGuard | null,
+    reuse: SequenceReuse,
+  ): void {
+    this.#reuse = reuse
+    this.appendValidated(partition, validated, guard, true)
+    this.#reuse = null
+  }
+
+  protected override onAppended(partition: Partition, appended: StoredRange, isNew: boolean): void {
+    const reuse = this.#reuse
+    if (reuse?.kind === 'new') this.origin.call.broker.legacyProducers.reusedSequences.add()
+    const stored = reuse?.kind === 'retry' ? { ...appended, baseOffset: reuse.stored.baseOffset } : appended
+    if (!isNew) {
+      this.#awaitStored(partition, stored)
+      return
+    }
+
+    const { leaderEpoch } = partition
+    const { baseOffset, lastOffset, logAppendTimeMs } = stored
+    this.awaitAck(partition, stored, (code) => {
+      if (code === 0) {
+        this.#onAcknowledged(0)
+        return
+      }
+      if (!this.isIdempotent)
+        this.attempts = [...this.attempts, { leaderEpoch, offset: baseOffset, isExact: true, requestId: 0 }]
+      // A position spares the retry a search, but only if the records have reached the file. Otherwise the log may roll
+      // them back, and assign their offsets to other records in the same leader epoch.
+      if (partition.log.writtenOffset > lastOffset)
+        this.position = { leaderEpoch, baseOffset, lastOffset, logAppendTimeMs }
+    })
+  }
+
+  /** Awaits the ack of records that an earlier append stored. `result` is the code with which it settles the write. */
+  #awaitStored(partition: Partition, stored: StoredRange, result = 0): void {
+    this.awaitAck(partition, stored, (code) => {
+      if (code === 0) this.#onAcknowledged(result)
+    })
+  }
+
+  #onAcknowledged(result: number): void {
+    if (this.isRetry) this.origin.call.broker.legacyProducers.router.onRecovered(this)
+    this.errorCode = result
+  }
+}
