@@ -20,6 +20,7 @@ const FAILED_LOG = /\.failed-\d+\.log$/
 
 const faultScenarios = (seed: number): string[] => [
   'leader-moves',
+  `kafkajs-crashes --freezes 20 --power-cuts 20 --link-cuts 8 --restarts 6 --seed ${seed}`,
   `majority-restart --rounds 50 --seed ${seed}`,
   'cluster-power-cut --rounds 20',
   `chaos --seed ${seed}`,

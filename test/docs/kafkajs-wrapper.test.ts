@@ -1,4 +1,4 @@
-/** The wrapper on the kafkajs page keeps the records that kafkajs alone drops when a leader crashes. */
+/** The wrapper on the kafkajs page keeps the records that kafkajs without a gateway drops when a leader crashes. */
 
 import { connect } from 'node:net'
 import kafkajs from 'kafkajs'
@@ -9,12 +9,16 @@ import { connectTo } from '../faults/support/test-client.ts'
 import { read } from './pages.ts'
 
 const PARTITIONS = 6
-const [, WRAPPER] = /## Crashes.*?```js\n(.*?)```/s.exec(read('docs/build/kafkajs.md'))
+const [, WRAPPER] = /## The wrapper.*?```js\n(.*?)```/s.exec(read('docs/build/kafkajs.md'))
 const STOCK = 'const producer = kafka.producer(); const send = (record) => producer.send(record)'
 
 /** Kills a node while its request is in flight, after the other two have responded. Resolves with the number of lost records. */
 async function lostInCrash(code: string): Promise<number> {
-  await using cluster = await startCluster({ nodes: 3, topics: [{ name: 'orders', partitions: PARTITIONS }] })
+  await using cluster = await startCluster({
+    nodes: 3,
+    topics: [{ name: 'orders', partitions: PARTITIONS }],
+    configs: { 'produce.gateway.mode': 'never' },
+  })
   const bootstrap = cluster.bootstrap.join()
   const sockets = []
   const socketFactory = ({ host, port, onConnect }) => {
@@ -55,7 +59,7 @@ async function lostInCrash(code: string): Promise<number> {
   return 2 * PARTITIONS - stored.size
 }
 
-it('kafkajs alone resolves a send without the records of the crashed leader', async () => {
+it('without a gateway, kafkajs resolves a send without the records of the crashed leader', async () => {
   expect(await lostInCrash(STOCK)).toBe(2)
 })
 

@@ -12,13 +12,14 @@ function run(options: string): Promise<string> {
   return tryExecute([process.execPath, SCRIPT, ...options.split(' ')], { env }).then(({ output }) => output)
 }
 
-test.each(['--network secure --restarts 3 --moves 4', '--network proxy --restarts 3 --moves 0'])(
-  'stock kafkajs loses nothing with %s',
-  { timeout: 300_000 },
-  async (options) => {
-    expect(await run(`${options} --only ${PRODUCERS}`)).toContain('OK: no acknowledged record was lost')
-  },
-)
+test.each([
+  '--network secure --restarts 3 --moves 4',
+  '--network proxy --restarts 3 --moves 0',
+  '--no-gateway --network secure --restarts 3 --moves 0',
+  '--no-gateway --network proxy --restarts 3 --moves 0',
+])('stock kafkajs loses nothing with %s', { timeout: 300_000 }, async (options) => {
+  expect(await run(`${options} --only ${PRODUCERS}`)).toContain('OK: no acknowledged record was lost')
+})
 
 test('it loses records with the config off', { timeout: 300_000 }, async () => {
   expect(await run('--forwarding off --restarts 3 --moves 0 --only ^(concurrent|no-keys)$')).toMatch(

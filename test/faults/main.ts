@@ -20,6 +20,11 @@ export const faults: Suite = {
       needs: 'Linux, root, a C compiler',
       duration: MINUTES,
     },
+    'compose-kills': {
+      summary: 'Sends a file with kafkajs to docker compose, while each node is killed and the topic grows',
+      needs: 'Docker Compose, ports 9092 to 9094, --file FILE',
+      duration: MINUTES,
+    },
     'compose-restarts': {
       summary: 'Sends a file while each Compose node restarts and a fourth joins',
       needs: 'Docker Compose, ports 9092 to 9095, --file FILE',

@@ -10,6 +10,7 @@ const read = (file) => readFileSync(file, 'utf8').trim()
 const kafka = new kafkajs.Kafka({
   clientId: 'app',
   brokers: KAFKA_BROKERS.split(','),
+  // The default gives up after about ten seconds without a cluster.
   retry: { initialRetryTime: 50, maxRetryTime: 500, retries: 100 },
   ...(KAFKA_USER && {
     ssl: { ca: read(KAFKA_CA_FILE) },
@@ -22,8 +23,8 @@ process.on('SIGTERM', () => {
   isStopping = true
 })
 
-// kafkajs loses and repeats nothing in a crash if it is idempotent, each call goes to one partition, and each call is awaited.
-const producer = kafka.producer({ idempotent: true, maxInFlightRequests: 1 })
+// A crash repeats nothing if the producer is idempotent, its records have keys, and each call is awaited.
+const producer = kafka.producer({ idempotent: true })
 await producer.connect()
 while (!isStopping) {
   const id = randomUUID()

@@ -1,7 +1,6 @@
 /** The findings of doctor that need TLS, logins, real files or a real kafkajs. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import kafkajs from 'kafkajs'
-import { Kafka } from '../../../src/kafkajs/index.ts'
 import { createAuthority, issueCertificate } from '../../../src/security/tls/certificates.ts'
 import type { Case } from '../follow.ts'
 
@@ -43,10 +42,11 @@ function offline(covers: string, config: string, finding: RegExp, remedy: RegExp
   }
 }
 
-async function sendWith(stage, KafkaClass) {
-  const producer = new KafkaClass(stage.kafkajsConfig).producer()
+/** Sends to every partition. */
+async function sendWith(stage, options = {}) {
+  const producer = new kafkajs.Kafka(stage.kafkajsConfig).producer(options)
   await producer.connect()
-  await producer.send({ topic: stage.topic, messages: [{ value: 'record' }] })
+  await producer.send({ topic: stage.topic, messages: Array(12).fill({ value: 'record' }) })
   return producer
 }
 
@@ -121,20 +121,20 @@ export const composeCases: Record<string, Case> = {
     follow: (stage, [command]) => stage.run(command),
   },
 
-  'stock kafkajs': {
+  'kafkajs without a gateway': {
     covers: ['seem to be kafkajs'],
     on: ['compose', 'secured'],
     async cause(stage) {
-      await stage.createTopic()
-      return sendWith(stage, kafkajs.Kafka)
+      await stage.createTopic('-p 6')
+      return sendWith(stage, { allowAutoTopicCreation: false })
     },
     report: 'doctor',
     finding: /seem to be kafkajs/,
-    remedy: /^Install the replacement for kafkajs/,
-    async follow(stage, _, stock) {
-      await stock.disconnect()
-      const replacement = await sendWith(stage, Kafka)
-      stage.cleanUps.push(() => replacement.disconnect())
+    remedy: /^Remove allowAutoTopicCreation: false/,
+    async follow(stage, _, direct) {
+      await direct.disconnect()
+      const producer = await sendWith(stage)
+      stage.cleanUps.push(() => producer.disconnect())
     },
   },
 

@@ -1,0 +1,87 @@
+/**
+ * Sends a text file with stock kafkajs to the cluster of `docker-compose.yml`, while each container is killed and the topic grows.
+ *
+ *   npm run faults -- compose-kills --file FILE
+ *
+ * It needs the ports 9092 to 9094. Both clients have their default options, so the consumer starts at the end of the topic. Once
+ * it has committed, the file is sent again and again, and the consumer must get every line of every pass.
+ */
+import { readFileSync } from 'node:fs'
+import { resolve } from 'node:path'
+import kafkajs from 'kafkajs'
+import { ComposeProject } from '../../integration/docker/docker-cli.ts'
+import { until } from '../../support/wait.ts'
+import { DefaultGroup } from '../support/default-group.ts'
+import { conclude, pause, textArgument } from '../support/script.ts'
+
+const TOPIC = 'lines'
+const LINES_PER_SEND = 20
+const STEP_MS_MAX = 300_000
+const NODES = ['sluice-1', 'sluice-2', 'sluice-3']
+/** Longer than the retries of a kafkajs consumer. */
+const DOWN_MS = 15_000
+
+const file = textArgument('file')
+if (file === null) throw new Error('Pass --file FILE')
+const lines = readFileSync(file, 'utf8').split('\n')
+const project = new ComposeProject(resolve(import.meta.dirname, '../../../docker-compose.yml'))
+const config = { brokers: ['localhost:9092', 'localhost:9093', 'localhost:9094'] }
+const producer = new kafkajs.Kafka({ ...config, logLevel: kafkajs.logLevel.NOTHING }).producer()
+const group = new DefaultGroup()
+const sent: string[] = []
+const partitions = new Set<number>()
+const sluice = (node: string, ...words: string[]) => project.run('exec', '-T', node, 'sluice', ...words)
+
+async function killEach(): Promise<void> {
+  for (const [at, node] of NODES.entries()) {
+    await sluice(node, 'topic', 'add-partitions', TOPIC, '--partitions', String(8 + 2 * at))
+    await project.run('kill', node)
+    await pause(DOWN_MS)
+    await project.run('start', node)
+    await until('The cluster is healthy', STEP_MS_MAX, () =>
+      sluice(node, 'cluster', 'health').catch(() => null),
+    )
+    console.log(`Killed ${node}; ${sent.length} lines sent to ${partitions.size} partitions`)
+  }
+}
+
+async function send(isDone: () => boolean): Promise<void> {
+  while (!isDone())
+    for (let at = 0; at < lines.length; at += LINES_PER_SEND) {
+      const values = lines
+        .slice(at, at + LINES_PER_SEND)
+        .map((line, index) => `${sent.length + index} ${line}`)
+      const results = await producer.send({ topic: TOPIC, messages: values.map((value) => ({ value })) })
+      sent.push(...values)
+      for (const { partition } of results) partitions.add(partition)
+      await pause(50)
+    }
+}
+
+const unread = () => sent.filter((value) => !group.received.has(value)).length
+
+try {
+  await project.up('--build', ...NODES)
+  await sluice(NODES[0], 'topic', 'create', TOPIC, '--partitions', '6')
+  await producer.connect()
+  await group.addMember('readers', config, { topics: [TOPIC] })
+  await until('The consumer has committed', STEP_MS_MAX, async () => {
+    await producer.send({ topic: TOPIC, messages: [{ value: 'first', partition: 0 }] })
+    return group.commits > 0
+  })
+
+  let isDone = false
+  await Promise.all([send(() => isDone), killEach().finally(() => (isDone = true))])
+  await until('The consumer has every line', STEP_MS_MAX, () => unread() === 0).catch(console.log)
+  await Promise.all([producer.disconnect(), group.close()])
+} finally {
+  await project.remove()
+}
+
+const copies = group.deliveries - group.received.size
+console.log(`${sent.length / lines.length} passes of ${lines.length} lines to ${partitions.size} partitions`)
+console.log(
+  `The consumer received ${copies} copies, and crashed ${group.crashes.length} times`,
+  group.crashes,
+)
+conclude(unread() === 0 ? [] : [`${unread()} lines were not received`], 'the consumer got every line')
