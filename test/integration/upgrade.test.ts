@@ -5,12 +5,15 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import kafkajs, { type Admin, type Kafka } from 'kafkajs'
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
+import { metadata } from '../../src/protocol/messages/metadata.ts'
 import { BrokerCluster, type ClusterOptions } from '../cluster/support/broker-cluster.ts'
 import { startBroker } from '../cluster/support/broker-process.ts'
 import { kafkaOf, startConsumer } from '../cluster/support/kafkajs-client.ts'
+import { RawConnection } from '../cluster/support/raw-connection.ts'
 import { tryExecute } from '../support/processes.ts'
 import {
   buildRelease,
+  FIFTH_RELEASE,
   FIRST_RELEASE,
   FOURTH_RELEASE,
   releasesOfSuite,
@@ -71,19 +74,22 @@ class Load {
   readonly #finished: Promise<void>
   #isStopped = false
 
-  constructor(kafka: Kafka) {
-    this.#finished = this.#run(kafka)
+  constructor(kafka: Kafka, partitionsPerSend: number) {
+    this.#finished = this.#run(kafka, partitionsPerSend)
   }
 
-  async #run(kafka: Kafka): Promise<void> {
-    const producer = kafka.producer({ retry: { initialRetryTime: 50, maxRetryTime: 500, retries: 60 } })
+  async #run(kafka: Kafka, partitionsPerSend: number): Promise<void> {
+    const retry = { initialRetryTime: 50, maxRetryTime: 500, retries: 60 }
+    const producer = kafka.producer({ retry })
     await producer.connect()
-    for (let round = 0; !this.#isStopped; round++) {
-      // One partition per send. When kafkajs retries, it skips the brokers that have responded, and so drops
-      // the records of a partition whose leader has moved to one of them.
-      const message = { partition: round % PARTITIONS.length, value: String(round) }
-      await producer.send({ topic: TOPIC, acks: -1, messages: [message] })
-      this.acknowledged.push(message.value)
+    for (let next = 0; !this.#isStopped; ) {
+      const numbers = Array.from({ length: partitionsPerSend }, () => next++)
+      const messages = numbers.map((number) => ({
+        partition: number % PARTITIONS.length,
+        value: String(number),
+      }))
+      await producer.send({ topic: TOPIC, acks: -1, messages })
+      this.acknowledged.push(...numbers.map(String))
       await sleep(SEND_PAUSE_MS)
     }
     await producer.disconnect()
@@ -157,7 +163,8 @@ async function loadedRelease(release: string, options: ClusterOptions = {}) {
   expect(
     await sluice(cluster, `config alter ${allBrokers} -t broker --set message.max.bytes=777777`),
   ).toMatchObject({ failed: false })
-  const load = new Load(kafka)
+  // Older releases can cost kafkajs a part of a send to several brokers when they stop.
+  const load = new Load(kafka, release === FIFTH_RELEASE ? PARTITIONS.length : 1)
   onTestFinished(() => load.stop())
   await load.advance()
   const partitions = PARTITIONS.map((partition) => ({ partition, offset: String(5 + partition) }))
@@ -316,6 +323,31 @@ it.each(releasesOfSuite(FOURTH_RELEASE))(
   TEST_MS,
 )
 
+it.each(releasesOfSuite(FIFTH_RELEASE))(
+  'gives kafkajs a gateway only once no node can run %s',
+  async (release) => {
+    const { cluster, restart, expectEverything } = await loadedRelease(release)
+    const countLeaders = async () => {
+      const connection = await RawConnection.open(cluster.portOf(1))
+      const { topics } = await connection.request(metadata, 6, { topics: [{ name: TOPIC }] })
+      connection.close()
+      return new Set(topics[0].partitions.map(({ leaderId }) => leaderId)).size
+    }
+    for (const node of [1, 2, 3]) await restart(node, 'checkout')
+    expect(await countLeaders()).toBeGreaterThan(1)
+
+    await vi.waitFor(
+      async () => expect(await sluice(cluster, 'cluster upgrade')).toMatchObject({ failed: false }),
+      WAIT,
+    )
+    expect(await countLeaders()).toBe(1)
+    // The running producer first sees its gateway when a shutdown makes it refresh its metadata.
+    for (const node of [1, 2, 3]) await restart(node, 'checkout')
+    await expectEverything([])
+  },
+  TEST_MS,
+)
+
 function tieringToNewBucket() {
   const bucket = mkdtempSync(join(releasesDirectory, 'bucket-'))
   return { 'object.store.url': `file://${bucket}`, 'remote.log.storage.system.enable': 'true' }
@@ -411,7 +443,7 @@ it.each(releasesOfSuite(FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE))(
     onRelease.clear()
     await cluster.startNode(1)
 
-    const load = new Load(kafkaOf(cluster))
+    const load = new Load(kafkaOf(cluster), 1)
     await load.advance()
     expect(files()).not.toContain('sluice-journal')
     expect(await sluice(cluster, 'cluster upgrade')).toMatchObject({ failed: false })

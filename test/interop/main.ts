@@ -36,6 +36,11 @@ export const interop: Suite = {
       needs: 'Java, Maven',
       duration: MINUTES,
     },
+    gateway: {
+      summary: "Compares the results of sarama, kafka-go and kafkajs's admin with and without gateways",
+      needs: 'Go',
+      duration: MINUTES,
+    },
     hadoop: {
       summary: "Reads the S3 sink's files with MapReduce",
       needs: 'Java, Maven, the connector servers',

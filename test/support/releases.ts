@@ -11,7 +11,7 @@ export const THIRD_RELEASE = 'd4dd6d76'
 /** 0.3.0, which added the journal. */
 export const FOURTH_RELEASE = '2801d8fb'
 /** 0.4.0, which added synced epochs. */
-const FIFTH_RELEASE = 'd6dd32f4'
+export const FIFTH_RELEASE = 'd6dd32f4'
 
 const RELEASES = [FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE, FIFTH_RELEASE]
 export const LAST_RELEASE = RELEASES.at(-1)

@@ -42,3 +42,7 @@ export function franzGo(program = '.'): string[] {
 export function sarama(): string[] {
   return go('sarama', '.')
 }
+
+export function kafka20Clients(): string[] {
+  return go('kafka-2-0', '.')
+}
