@@ -433,6 +433,8 @@ export const limits = {
   /** How long it then takes at most to send its legacy producers away, and for how much of that they may be held. */
   drainMsMax: 20_000,
   drainHoldMsMax: 8_000,
+  /** How much of that time it waits for producers with the gateway view. */
+  refusalMsMax: 15_000,
   /** How often it closes idle producers that connect again, and how long it waits for a client to close in return. */
   drainRoundsMax: 6,
   drainBlockedMsMax: 10_000,

@@ -105,15 +105,15 @@ export class ProducerDrainer {
   }
 
   /**
-   * Refuses one request of each producer, and serves those that are queued behind it. An idempotent producer's next sends
-   * already go to its new gateway, and each further refusal would leave a gap in their sequence numbers.
+   * An idempotent producer gets only one refusal, and the sends in its queue are served. Its next sends already go to its new
+   * gateway, and each further refusal would leave a gap in their sequence numbers.
    */
   async #refuseProducersInView(): Promise<void> {
     const inView = (): LegacyProducer[] => this.#connected.filter((producer) => this.#isInView(producer))
-    for (const producer of inView()) producer.refusals = 1
+    for (const producer of inView()) producer.refusals = producer.isIdempotent ? 1 : Number.POSITIVE_INFINITY
     await this.#until(
       () => inView().every((producer) => producer.idleMs(this.#clock.monotonicMs()) >= drainLimits.settledMs),
-      limits.drainHoldMsMax,
+      limits.refusalMsMax,
     )
     // A request that crosses the close gets no response, so its client sends it again.
     for (const producer of inView()) producer.refusals = Number.POSITIVE_INFINITY

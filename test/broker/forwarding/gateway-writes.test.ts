@@ -94,32 +94,44 @@ describe('a graceful shutdown', () => {
     expect(cluster.simulation.transcript.lines.join('\n')).not.toContain('can drop records')
   })
 
-  it('refuses one request without storing it, and serves those behind it', async () => {
+  it.each([
+    ['every request of a producer without an id', () => ({}), 0],
+    [
+      'one request of an idempotent producer',
+      (baseSequence) => ({ producerId: 7_000n, producerEpoch: 0, baseSequence }),
+      1,
+    ],
+  ])('refuses %s, and does not store it', async (_name, batchOf, queuedCount) => {
     const { connect, simulation, run, read, timed } = await forwardingCluster()
     const connection = connect(1)
-    let count = 0
-    let result = await run(connection.send(`${count++}`))
-    const stopping = simulation.node(1).stop()
-    while (typeof result === 'number') {
-      await simulation.pass(20)
-      result = await run(connection.send(`${count++}`))
+    let stored = 0
+    const send = async () => {
+      const result = await run(connection.send('x', batchOf(stored)))
+      if (result !== NOT_LEADER) expect(result).toBe(stored++)
+      return result
     }
-    expect(result).toBe(NOT_LEADER)
+    await send()
+    const stopping = simulation.node(1).stop()
+    while ((await send()) !== NOT_LEADER) await simulation.pass(20)
+
+    const expectedCount = stored + queuedCount
     await simulation.pass(700)
-    expect(await run(connection.send('queued'))).toBe(count - 1)
+    await send()
     expect((await timed(stopping)).ms).toBeLessThan(2_000)
-    expect(await read()).toHaveLength(count)
+    expect(await read()).toHaveLength(expectedCount)
   })
 
   it('does not store a request that crosses the close', async () => {
     const { connect, simulation, run, read } = await forwardingCluster()
     const connection = connect(1)
-    await run(connection.send('a'))
+    const send = (value, baseSequence) =>
+      connection.send(value, { producerId: 7_000n, producerEpoch: 0, baseSequence })
+    await run(send('a', 0))
     await simulation.pass(1_500)
     simulation.links.cut('node-1', 'app')
     const stopping = simulation.node(1).stop()
     await simulation.pass(300)
-    const crossing = ['b', 'c'].map((value) => connection.send(value).catch(({ kind }) => kind))
+    const crossing = ['b', 'c'].map((value) => send(value, 1).catch(({ kind }) => kind))
     await run(stopping)
     simulation.links.heal()
     expect(await run(Promise.all(crossing))).toEqual(['closed', 'closed'])
