@@ -5,6 +5,7 @@
  * same offsets for this leader, and takes over the request or its response.
  */
 import { backoffMs } from '../../common/backoff.ts'
+import { totalBytes } from '../../common/collections/total-bytes.ts'
 import { reportedElsewhere } from '../../common/errors.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { writeForwardedClient } from '../../protocol/extensions/forwarding-tags.ts'
@@ -245,8 +246,15 @@ export class LeaderFetch {
       _unknownTaggedFields: writeForwardedClient({ principal, address: socket.remoteAddress }),
     }
     const take = (response: FetchResponse): ReadonlyMap<string, ForwardedResult> | null =>
-      this.#attempt !== attempt || this.#client.isMemoryExhausted ? null : resultsOf(peer, response)
+      this.#attempt === attempt && this.#hasMemoryFor(response) ? resultsOf(peer, response) : null
     return await peer.request(forwardedFetch, request, take, maxWaitMs)
+  }
+
+  /** A small response always passes, as it would from a local log. */
+  #hasMemoryFor({ responses }: FetchResponse): boolean {
+    if (!this.#client.isMemoryExhausted) return true
+    const records = responses.flatMap(({ partitions }) => partitions.flatMap((one) => one.records ?? []))
+    return totalBytes(records) <= limits.memoryShareBytesMin
   }
 
   #onResponse(attempt: Attempt, results: ReadonlyMap<string, ForwardedResult>, expectedCount: number): void {
