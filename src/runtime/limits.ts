@@ -496,6 +496,10 @@ export const limits = {
   memberRedirectPauseMsMin: 100,
   /** Per connection and absent member. The lookup after a redirect can fail, but the member may also be dead. */
   memberRedirectsMax: 3,
+  /** How long a group's request waits for the leaders of its partitions to report which are empty. It covers an election. */
+  emptyPartitionsWaitMsMax: 3_000,
+  emptyPartitionsTimeoutMs: 1_000,
+  emptyPartitionsRetryMs: 100,
   /** Health checks count a voter or a controller as gone after this silence. */
   quorumSilenceMs: 2_000,
   quorumCheckMs: 1_500,

@@ -5,13 +5,16 @@ import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { needsGroup } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, serve } from './common/handler.ts'
+import { afterObservingPartitions } from './kafkajs/observe-partitions.ts'
 
 const access: AccessTo<typeof heartbeat> = needsGroup('READ', errorResponses.Heartbeat)
 
-export const heartbeatHandler = serve(heartbeat, access, (request, call) => {
-  call.broker.groups.request(
-    request.groupId,
-    (token) => ({ type: 'heartbeat', token, apiVersion: call.apiVersion, request }),
-    (reply) => call.reply(replyBody(reply, 'heartbeat')),
+export const heartbeatHandler = serve(heartbeat, access, (request, call, permissions) => {
+  afterObservingPartitions('Heartbeat', request, call, permissions, () =>
+    call.broker.groups.request(
+      request.groupId,
+      (token) => ({ type: 'heartbeat', token, apiVersion: call.apiVersion, request }),
+      (reply) => call.reply(replyBody(reply, 'heartbeat')),
+    ),
   )
 })

@@ -8,6 +8,7 @@ import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { allOf, needsEach, needsGroup, topicDenialCode } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, serve } from './common/handler.ts'
+import { afterObservingPartitions } from './kafkajs/observe-partitions.ts'
 
 const access: AccessTo<typeof offsetCommit> = allOf(
   needsGroup('READ', errorResponses.OffsetCommit),
@@ -20,10 +21,12 @@ const access: AccessTo<typeof offsetCommit> = allOf(
   }),
 )
 
-export const offsetCommitHandler = serve(offsetCommit, access, (request, call) => {
-  call.broker.groups.request(
-    request.groupId,
-    (token) => ({ type: 'offset-commit', token, apiVersion: call.apiVersion, request }),
-    (reply) => call.reply(replyBody(reply, 'offset-commit')),
+export const offsetCommitHandler = serve(offsetCommit, access, (request, call, permissions) => {
+  afterObservingPartitions('OffsetCommit', request, call, permissions, () =>
+    call.broker.groups.request(
+      request.groupId,
+      (token) => ({ type: 'offset-commit', token, apiVersion: call.apiVersion, request }),
+      (reply) => call.reply(replyBody(reply, 'offset-commit')),
+    ),
   )
 })

@@ -9,19 +9,22 @@ import { needsGroup } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, serve } from './common/handler.ts'
 import { isKafkajsRequest } from './kafkajs/consumer-requests.ts'
+import { afterObservingPartitions } from './kafkajs/observe-partitions.ts'
 
 const access: AccessTo<typeof syncGroup> = needsGroup('READ', errorResponses.SyncGroup)
 
-export const syncGroupHandler = serve(syncGroup, access, (request, call) => {
-  call.broker.groups.request(
-    request.groupId,
-    (token) => ({
-      type: 'sync-group',
-      token,
-      apiVersion: call.apiVersion,
-      request,
-      mayBeKafkajs: isKafkajsRequest('SyncGroup', call),
-    }),
-    (reply) => call.reply(replyBody(reply, 'sync-group')),
+export const syncGroupHandler = serve(syncGroup, access, (request, call, permissions) => {
+  afterObservingPartitions('SyncGroup', request, call, permissions, () =>
+    call.broker.groups.request(
+      request.groupId,
+      (token) => ({
+        type: 'sync-group',
+        token,
+        apiVersion: call.apiVersion,
+        request,
+        mayBeKafkajs: isKafkajsRequest('SyncGroup', call),
+      }),
+      (reply) => call.reply(replyBody(reply, 'sync-group')),
+    ),
   )
 })

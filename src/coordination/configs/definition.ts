@@ -215,6 +215,7 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'observability.names.enable': { type: 'BOOLEAN', default: 'true' },
   'observability.series.max': { type: 'INT', default: '10000', valid: '[1,...,100000]' },
   'group.member.redirect.enable': { type: 'BOOLEAN', default: 'true' },
+  'group.start.offsets.enable': { type: 'BOOLEAN', default: 'true' },
   'log.read.verify.enable': { type: 'BOOLEAN', default: 'true' },
   'produce.forwarding.enable': { type: 'BOOLEAN', default: 'true' },
   'produce.gateway.mode': { type: 'STRING', default: 'auto', valid: '[auto, always, never]' },

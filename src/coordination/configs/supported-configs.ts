@@ -76,6 +76,8 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
     'Time an empty group waits for more members before it rebalances. With 0, it waits up to 50 ms for clients that already have a member id.',
   'group.max.session.timeout.ms': 'Longest session timeout that a member may request.',
   'group.max.size': 'Most members in one group.',
+  'group.start.offsets.enable':
+    'Starts [kafkajs groups](compatibility.md#kafkajs-consumers) that commit at the beginning of empty and added partitions.',
   'group.member.redirect.enable':
     'Leads [kafkajs consumers](compatibility.md#kafkajs-consumers) to their new coordinator when the old one is gone.',
   'group.min.session.timeout.ms': 'Shortest session timeout that a member may request.',

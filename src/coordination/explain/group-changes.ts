@@ -166,7 +166,7 @@ function explainUpdate(before: AnyMember, after: AnyMember, command: GroupComman
     return ['subscription-changed', 'changed its assignor']
   if (command.type === 'share-group-heartbeat')
     return ['topics-changed', 'found that partitions were added, deleted or initialized for the group']
-  if ('regex' in before && 'regex' in after)
+  if (command.type === 'heartbeat' || ('regex' in before && 'regex' in after))
     return ['topics-changed', 'subscribes to topics that were created, deleted or given more partitions']
   return ['member-rejoined', withReason('requested a new assignment', reasonOf(command, after))]
 }

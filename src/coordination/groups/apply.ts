@@ -6,6 +6,7 @@
  * partition, the one at the higher log offset wins.
  */
 
+import { partitionCountTag } from '../../protocol/extensions/group-tags.ts'
 import { OrderedMap } from '../ordered-map.ts'
 import { isProblem, type Problem } from '../problem.ts'
 import { type ClassicGroup, type Member, newGroup, withMember } from './classic-group.ts'
@@ -111,7 +112,7 @@ export function andThen<Outcome extends GroupsDecision | Problem>(
 }
 
 type StoredOffset = Pick<OffsetCommitValue, 'offset' | 'metadata' | 'commitTimestamp'> &
-  Partial<Pick<OffsetCommitValue, 'leaderEpoch' | 'expireTimestamp' | 'topicId'>>
+  Partial<Pick<OffsetCommitValue, 'leaderEpoch' | 'expireTimestamp' | 'topicId' | '_unknownTaggedFields'>>
 
 const NO_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAA'
 
@@ -123,6 +124,7 @@ function committedOf(value: StoredOffset, logOffset: bigint): CommittedOffset {
     commitTimestampMs: Number(value.commitTimestamp),
     expireTimestampMs: Number(value.expireTimestamp ?? -1n),
     topicId: value.topicId ?? NO_TOPIC_ID,
+    partitionCount: partitionCountTag.read(value),
     logOffset,
   }
 }

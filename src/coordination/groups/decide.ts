@@ -19,6 +19,7 @@ import {
 import { decideTopicsDeleted } from './decide/topics-deleted.ts'
 import type { GroupCommand, GroupsContext, GroupsDecision } from './decision.ts'
 import { decideAbsenceIntervalEnded } from './kafkajs/absent-members.ts'
+import { decidePartitionsAdded, decidePartitionsObserved } from './kafkajs/start-offsets.ts'
 import { decideShareGroupHeartbeat } from './share/heartbeat.ts'
 import {
   decideDeleteShareState,
@@ -75,6 +76,10 @@ export function decide(state: GroupsState, command: GroupCommand, context: Group
       return decideAbsenceIntervalEnded(state, command.groupId, context)
     case 'expire-offsets':
       return decideExpireOffsets(state, context, command.from)
+    case 'partitions-added':
+      return decidePartitionsAdded(state, command.topics, context)
+    case 'partitions-observed':
+      return decidePartitionsObserved(state, command, context)
     case 'topics-deleted':
       return decideTopicsDeleted(state, command.topics, context)
   }

@@ -30,7 +30,7 @@ import type {
   TxnOffsetCommitResponseInput,
 } from '../../protocol/messages/txn-offset-commit.ts'
 import type { Problem } from '../problem.ts'
-import type { ClassicGroup } from './classic-group.ts'
+import type { ClassicGroup, TopicStart } from './classic-group.ts'
 import type { TopicIdPartition } from './consumer/partitions.ts'
 import type { GroupRecord } from './record.ts'
 import type { InternalTopic } from './streams/streams-group.ts'
@@ -170,6 +170,13 @@ export type GroupEvent =
   /** Every `offsets.retention.check.interval.ms`. With `from`, it continues a check at that group. */
   | { readonly type: 'expire-offsets'; readonly from?: ExpiryPosition }
   | { readonly type: 'topics-deleted'; readonly topics: readonly string[] }
+  | { readonly type: 'partitions-added'; readonly topics: readonly string[] }
+  /** The present state of the topics that a kafkajs group subscribes to. */
+  | {
+      readonly type: 'partitions-observed'
+      readonly groupId: string
+      readonly starts: ReadonlyMap<string, TopicStart>
+    }
   /** The parts of a `ShareStateChange` that succeeded. */
   | {
       readonly type: 'share-state-changed'
@@ -288,6 +295,8 @@ export interface GroupsConfig {
   readonly offsetsRetentionMs: number
   /** `group.member.redirect.enable` */
   readonly redirectsMembers: boolean
+  /** `group.start.offsets.enable` */
+  readonly commitsStartOffsets: boolean
 }
 
 /**

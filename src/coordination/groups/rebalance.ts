@@ -136,6 +136,7 @@ function becomeEmpty(draft: GroupDraft): void {
     generation: draft.group.generation + 1,
     protocolName: null,
     leaderId: null,
+    starts: null,
   }
   persistGroup(draft)
 }

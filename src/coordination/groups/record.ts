@@ -3,13 +3,18 @@
  *
  * Kafka's brokers and tools can read all of these versions.
  */
-import type { GroupRecord } from '../../protocol/stored/groups.ts'
+import type { GroupRecord, OffsetCommitValue } from '../../protocol/stored/groups.ts'
 
 export type {
   GroupMetadataValue,
   GroupRecord,
   OffsetCommitValue,
 } from '../../protocol/stored/groups.ts'
+
+/** A commit, as opposed to a tombstone. */
+export type OffsetRecord = Extract<GroupRecord, { readonly type: 'OffsetCommit' }> & {
+  readonly value: OffsetCommitValue
+}
 
 const OFFSET_WITH_EXPIRY = 1
 const OFFSET_WITH_TOPIC_ID = 4

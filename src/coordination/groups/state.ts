@@ -22,6 +22,8 @@ export interface CommittedOffset {
   /** Set if the client requested its own retention time. -1 means that the broker's retention applies. */
   readonly expireTimestampMs: number
   readonly topicId: string
+  /** The partitions from this index on were added after a kafkajs group's commit. 0 for other commits. */
+  readonly partitionCount: number
   /** Offset of the commit record in `__consumer_offsets`. It orders commits for the same partition. */
   readonly logOffset: bigint
 }

@@ -30,3 +30,6 @@ function countTag(tag: number): CountTag {
 
 /** Of a member in GroupMetadata: for how long coordinators have waited for it in vain. */
 export const absentMsTag: CountTag = countTag(10_001)
+
+/** Of an OffsetCommit: the partitions from this index on did not exist when the group was reading the topic. */
+export const partitionCountTag: CountTag = countTag(10_001)

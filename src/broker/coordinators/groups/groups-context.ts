@@ -54,6 +54,7 @@ export function groupsContext(
       offsetMetadataBytesMax: settings.number('offset.metadata.max.bytes'),
       offsetsRetentionMs: settings.number('offsets.retention.minutes') * 60_000,
       redirectsMembers: settings.boolean('group.member.redirect.enable'),
+      commitsStartOffsets: settings.boolean('group.start.offsets.enable'),
     },
     consumer: consumerGroupsConfig(settings, image),
     share: membershipConfig('share', settings, image),

@@ -5,6 +5,7 @@ import { classicHeartbeat } from '../consumer/classic-members.ts'
 import type { GroupsContext, GroupsDecision, HeartbeatCommand } from '../decision.ts'
 import { draftOf, renewSession, replyOnly, toDecision } from '../draft.ts'
 import { markPresent } from '../kafkajs/absent-members.ts'
+import { onLeaderHeartbeat } from '../kafkajs/start-offsets.ts'
 import { memberOf } from '../membership.ts'
 import { heartbeatResponse } from '../responses.ts'
 import type { GroupsState } from '../state.ts'
@@ -31,7 +32,8 @@ export function decideHeartbeat(
   markPresent(draft, member.id)
   // The session is suspended while the member has a parked request.
   if (member.joining === null && member.syncing === null) renewSession(draft, member)
-  const code = group.phase === 'PreparingRebalance' ? errorCode.REBALANCE_IN_PROGRESS : 0
+  if (member.id === group.leaderId) onLeaderHeartbeat(state, draft)
+  const code = draft.group.phase === 'PreparingRebalance' ? errorCode.REBALANCE_IN_PROGRESS : 0
   draft.replies.push({ token, api: 'heartbeat', body: heartbeatResponse(code) })
   return toDecision(draft, group)
 }

@@ -21,8 +21,9 @@ import type {
   TxnOffsetCommitCommand,
 } from '../decision.ts'
 import { draftOf, renewSession } from '../draft.ts'
+import { withStartOffsets } from '../kafkajs/start-offsets.ts'
 import { memberOf } from '../membership.ts'
-import type { GroupRecord } from '../record.ts'
+import type { GroupRecord, OffsetRecord } from '../record.ts'
 import type { GroupsState } from '../state.ts'
 import { inputTopicsOf } from '../streams/streams-group.ts'
 
@@ -38,7 +39,7 @@ const LONG_GROUP_ID_CHARACTERS_MAX = 64 * 1024 * 1024
 type RequestedTopic = OffsetCommitRequest['topics'][number]
 type RequestedPartition = RequestedTopic['partitions'][number]
 /** By topic and partition. */
-type OffsetRecords = Map<string, Map<number, GroupRecord>>
+type OffsetRecords = Map<string, Map<number, OffsetRecord>>
 
 export function decideOffsetCommit(
   state: GroupsState,
@@ -61,7 +62,7 @@ export function decideOffsetCommit(
     renewSession(draft, member)
   }
   return {
-    records: flatten(records),
+    records: recordsToWrite(state, command, records, context),
     changes: [],
     replies: [{ token, api: 'offset-commit', body: { throttleTimeMs: 0, topics } }],
     timers: draft?.timers ?? [],
@@ -74,7 +75,7 @@ export function decideOffsetCommit(
  */
 export function decideTxnOffsetCommit(
   state: GroupsState,
-  { request, token, apiVersion }: TxnOffsetCommitCommand,
+  { type, request, token, apiVersion }: TxnOffsetCommitCommand,
   context: GroupsContext,
 ): GroupsDecision {
   const groupError =
@@ -84,7 +85,7 @@ export function decideTxnOffsetCommit(
   const command = { apiVersion, request: { ...request, retentionTimeMs: -1n } }
   const topics = request.topics.map((topic) => committedTopic(topic, groupError, command, context, records))
   return {
-    records: flatten(records),
+    records: recordsToWrite(state, { type, request }, records, context),
     producerId: request.producerId,
     changes: [],
     replies: [{ token, api: 'txn-offset-commit', body: { throttleTimeMs: 0, topics } }],
@@ -92,8 +93,16 @@ export function decideTxnOffsetCommit(
   }
 }
 
-function flatten(records: OffsetRecords): GroupRecord[] {
-  return [...records.values()].flatMap((byPartition) => [...byPartition.values()])
+function recordsToWrite(
+  state: GroupsState,
+  { type, request: { groupId } }: Pick<OffsetCommitCommand | TxnOffsetCommitCommand, 'type' | 'request'>,
+  records: OffsetRecords,
+  context: GroupsContext,
+): GroupRecord[] {
+  const isTransactional = type === 'txn-offset-commit'
+  return [...records].flatMap(([topic, commits]) =>
+    withStartOffsets(state, { groupId, topic, isTransactional }, commits, context),
+  )
 }
 
 /**
@@ -229,7 +238,7 @@ function offsetRecord(
   topicId: string,
   partition: RequestedPartition,
   nowMs: number,
-): GroupRecord {
+): OffsetRecord {
   const commitTimestamp = BigInt(nowMs)
   const { retentionTimeMs } = request
   // The record version with an expiry timestamp has no leader epoch or topic id.
