@@ -52,7 +52,7 @@ describe('the list of absent members', () => {
       topics: new Map([['id', { partitions: new Map([[0, { leader, isr, replicas: [1, 2, 3] }]]) }]]),
     }
     const sent = []
-    const peer = { response: Promise.resolve(0) }
+    const peer = { response: Promise.resolve(0), isClosed: false }
     const list = new AbsentMembers(() => ({
       world: { clock },
       config: { nodeId: 1, interBrokerListener: 'L' },
@@ -64,11 +64,11 @@ describe('the list of absent members', () => {
           sent.push(`${host}: ${members.map(({ memberId }) => memberId)}`)
           return peer.response
         },
-        close() {},
+        close: () => Object.assign(peer, { isClosed: true }),
       }),
     }))
     const listed = () => list.ofClient('c', '/::1').map(({ memberId }) => memberId)
-    return { clock, group, coordinator, list, listed, sent, peer }
+    return { clock, group, coordinator, list, listed, sent, peer, image }
   }
 
   it('reaches the running brokers after the load, and ends when the last member has returned', async () => {
@@ -113,6 +113,24 @@ describe('the list of absent members', () => {
     list.close()
     list.onMetadataChanged()
     expect({ sent: sent.length, timers: clock.timers.size }).toEqual({ sent: 1, timers: 0 })
+  })
+
+  it('is sent once per interval, however often the metadata changes', async () => {
+    const { clock, list, sent } = successor()
+    for (let i = 0; i < 3; i++) {
+      list.onMetadataChanged()
+      await clock.pass(0)
+    }
+    expect(sent).toHaveLength(1)
+  })
+
+  it('closes its connection to a broker that was fenced', async () => {
+    const { clock, list, image, peer } = successor()
+    list.onMetadataChanged()
+    await clock.pass(0)
+    image.brokers.get(2).fenced = true
+    list.onMetadataChanged()
+    expect(peer.isClosed).toBe(true)
   })
 
   it("expires when another broker's coordinator stops sending it", async () => {
