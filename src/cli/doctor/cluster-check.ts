@@ -118,7 +118,7 @@ export function mergeFindings(findings: readonly PlacedFinding[]): PlacedFinding
 }
 
 export async function checkCluster(cluster: Cluster): Promise<Checkup> {
-  const health = await clusterHealth(cluster, TIMEOUT_MS)
+  const health = await clusterHealth(cluster, TIMEOUT_MS, 'on-trouble')
   const findings = new Findings()
   for (const problem of healthProblems(health))
     findings.error('health', problem, 'See sluice cluster health, and docs/operate/troubleshooting.md.')

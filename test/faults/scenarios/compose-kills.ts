@@ -34,7 +34,7 @@ const sluice = (node: string, ...words: string[]) => project.run('exec', '-T', n
 
 async function killEach(): Promise<void> {
   for (const [at, node] of NODES.entries()) {
-    await sluice(node, 'topic', 'add-partitions', TOPIC, '--partitions', String(8 + 2 * at))
+    await sluice(node, 'topic', 'add-partitions', TOPIC, String(8 + 2 * at))
     await project.run('kill', node)
     await pause(DOWN_MS)
     await project.run('start', node)
