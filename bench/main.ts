@@ -49,6 +49,11 @@ export const bench: Suite = {
       duration: MINUTES,
     },
     embedded: { summary: 'The start time and memory of startCluster', duration: MINUTES },
+    gateway: {
+      summary: 'What its gateway costs stock kafkajs, in single sends and in bulk',
+      needs: 'Linux',
+      duration: MINUTES,
+    },
     'group-settle': {
       summary: 'The time in which a KIP-848 group of ten members settles',
       duration: UNDER_A_MINUTE,
