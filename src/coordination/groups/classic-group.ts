@@ -47,6 +47,8 @@ export interface TopicStart {
   readonly partitionCount: number
   /** The offset at which each of these partitions was found empty. */
   readonly emptyPartitions: ReadonlyMap<number, bigint>
+  /** Those of them whose offset had been reset, each with the log offset of that commit. */
+  readonly resets?: ReadonlyMap<number, bigint>
 }
 
 /** Kafka's group states. A Dead group is simply absent. */

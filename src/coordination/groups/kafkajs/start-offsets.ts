@@ -30,11 +30,11 @@ import {
 interface Baseline {
   /** For the next commit to store. */
   readonly partitionCount: number
-  /** Undefined for a partition that may have records from before the group's time. */
-  startOf(partition: number): bigint | undefined
+  /** Undefined for a partition that may have records from before the group's time, or from before `reset`. */
+  startOf(partition: number, reset: CommittedOffset | undefined): bigint | undefined
 }
 
-/** The partitions without a committed offset, in ascending order. */
+/** The partitions without a committed offset, in ascending order. kafkajs resets an offset by committing a negative one. */
 export function uncommittedPartitions(
   state: GroupsState,
   groupId: string,
@@ -45,12 +45,24 @@ export function uncommittedPartitions(
   return Array.from({ length: topics.partitionCount(topic) }, (_, partition) => partition).filter(
     (partition) => {
       const committed = committedOffset(state, groupId, topic, partition)
-      return committed === undefined || isOfDeletedTopic(committed, topicId)
+      return committed === undefined || committed.offset < 0n || isOfDeletedTopic(committed, topicId)
     },
   )
 }
 
-/** Undefined also if that commit is negative, which is how kafkajs resets an offset. */
+function resetOf(
+  state: GroupsState,
+  groupId: string,
+  topic: string,
+  partition: number,
+  topics: TopicLookup,
+): CommittedOffset | undefined {
+  const committed = committedOffset(state, groupId, topic, partition)
+  if (committed === undefined || isOfDeletedTopic(committed, topics.idOf(topic))) return undefined
+  return committed.offset < 0n ? committed : undefined
+}
+
+/** Resets do not count. */
 function latestCommit(
   state: GroupsState,
   groupId: string,
@@ -62,11 +74,9 @@ function latestCommit(
     .get(groupId)
     ?.get(topic)
     ?.forEach((committed) => {
-      if (latest === undefined || committed.logOffset > latest.logOffset) latest = committed
+      if (committed.offset >= 0n && committed.logOffset > (latest?.logOffset ?? -1n)) latest = committed
     })
-  const isPosition =
-    latest !== undefined && latest.offset >= 0n && !isOfDeletedTopic(latest, topics.idOf(topic))
-  return isPosition ? latest : undefined
+  return latest === undefined || isOfDeletedTopic(latest, topics.idOf(topic)) ? undefined : latest
 }
 
 function observedStart(group: ClassicGroup, topic: string, topics: TopicLookup): TopicStart | undefined {
@@ -79,7 +89,10 @@ function baselineOf(start: TopicStart | undefined, latest: CommittedOffset | und
   const firstAdded = Math.min(partitionCount, start?.partitionCount ?? partitionCount)
   return {
     partitionCount,
-    startOf: (partition) => (partition >= firstAdded ? 0n : start?.emptyPartitions.get(partition)),
+    startOf(partition, reset) {
+      if (reset !== undefined && reset.logOffset !== start?.resets?.get(partition)) return undefined
+      return reset === undefined && partition >= firstAdded ? 0n : start?.emptyPartitions.get(partition)
+    },
   }
 }
 
@@ -92,7 +105,7 @@ function startRecords(
 ): Map<number, GroupRecord> {
   const records = new Map<number, GroupRecord>()
   for (const partition of uncommittedPartitions(state, group, topic, topics)) {
-    const offset = baseline.startOf(partition)
+    const offset = baseline.startOf(partition, resetOf(state, group, topic, partition, topics))
     // A later record would override the offset of the open transaction.
     if (offset === undefined || hasPendingOffset(state, group, topic, partition)) continue
     const value = {
@@ -150,7 +163,10 @@ export function withStartOffsets(
 
   // Nearly all commits end here, without a visit to every partition.
   const partitionCount = topics.partitionCount(topic)
-  if (state.offsets.get(groupId)?.get(topic)?.size === partitionCount)
+  const hasReset = [...(start.resets?.keys() ?? [])].some((one) =>
+    resetOf(state, groupId, topic, one, topics),
+  )
+  if (!hasReset && state.offsets.get(groupId)?.get(topic)?.size === partitionCount)
     return withPartitionCount(records, partitionCount)
 
   const baseline = baselineOf(start, latestCommit(state, groupId, topic, topics))
@@ -177,7 +193,11 @@ export function decidePartitionsObserved(
 
   const starts = new Map<string, TopicStart>()
   for (const [topic, start] of observed) {
-    const earlier = observedStart(group, topic, context.topics) ?? start
+    const resets = [...start.emptyPartitions.keys()].flatMap((partition) => {
+      const reset = resetOf(state, groupId, topic, partition, context.topics)
+      return reset === undefined ? [] : [[partition, reset.logOffset] as const]
+    })
+    const earlier = observedStart(group, topic, context.topics) ?? { ...start, resets: new Map(resets) }
     starts.set(topic, {
       ...earlier,
       emptyPartitions: new Map([...start.emptyPartitions, ...earlier.emptyPartitions]),

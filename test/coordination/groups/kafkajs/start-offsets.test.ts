@@ -94,6 +94,13 @@ describe('an empty partition', () => {
     expect(group.commit({ 0: 0 }).offsets).toEqual({ 0: 0, 1: -1, 2: 0 })
   })
 
+  it('gets its offset in place of a reset from before the observation, but not of a later one', () => {
+    const group = new Reader().commit({ 0: -1, 1: -2, 2: -1, 3: -1 }).observe({ 1: 0, 2: 40 })
+    group.beat('a')
+    expect(group.offsets).toEqual({ 0: -1, 1: -2, 2: -1, 3: -1 })
+    expect(group.commit({ 2: -1 }).commit({ 0: 5 }).offsets).toEqual({ 0: 5, 1: 0, 2: -1, 3: -1 })
+  })
+
   it("gets its offset after a transaction's commit, unless another transaction has one for it", () => {
     const group = new Reader().observe({ 1: 0, 2: 0 })
     group.commit({ 0: 5 }, { type: 'txn-offset-commit' })
@@ -110,6 +117,11 @@ describe('an empty partition', () => {
 })
 
 describe('an added partition', () => {
+  it('gets its offset although the latest commit is a seek to the end', () => {
+    const group = new Reader().observe({}).commit({ 0: 5 }).commit({ 1: -1 }).grow(5)
+    expect(group.offsets).toEqual({ 0: 5, 1: -1, 4: 0 })
+  })
+
   const committed = (configs = {}) => new Reader(configs).observe({}).commit({ 0: 5 })
 
   it('starts at 0 in a group that has stopped, after a move of the coordinator', () => {
