@@ -3,9 +3,13 @@
  *
  * A coordinator lists its absent members only while a replica of its partition is out of the ISR. Otherwise the former
  * coordinator is running, and responds with NOT_COORDINATOR itself.
+ *
+ * A fetch names no group, and a needless rejoin can make a consumer skip records. So each broker responds with the listed members
+ * that none of its present members resembles, and a member counts only once all brokers have named it.
  */
 import { type ClassicGroup, usesConsumerProtocolType } from '../../../coordination/groups/classic-group.ts'
-import { topicByName } from '../../../coordination/metadata/image/image.ts'
+import { withoutLookalikes } from '../../../coordination/groups/kafkajs/absent-members.ts'
+import { type PartitionImage, topicByName } from '../../../coordination/metadata/image/image.ts'
 import {
   type AbsentMember,
   type AbsentMembersRequest,
@@ -20,6 +24,7 @@ import { type GroupCoordinators, OFFSETS_TOPIC } from './group-coordinators.ts'
 import type { GroupTypes } from './group-state-machine.ts'
 
 type GroupCoordinator = Coordinator<GroupTypes>
+type Absence = Omit<AbsentMember, 'isUnique'>
 
 interface Services extends ChannelServices {
   readonly settings: Pick<Settings, 'boolean'>
@@ -28,11 +33,13 @@ interface Services extends ChannelServices {
 
 export class AbsentMembers {
   readonly #services: () => Services
-  readonly #channel: BrokerChannel<AbsentMembersRequest, number>
+  readonly #channel: BrokerChannel<AbsentMembersRequest, readonly string[]>
   /** The latest list of each broker, including this one. */
   readonly #lists = new Map<number, { readonly members: readonly AbsentMember[]; readonly expiry: Timer }>()
   /** Only a load makes members absent, so a coordinator's groups are searched once. */
   readonly #groupIds = new WeakMap<GroupCoordinator, readonly string[]>()
+  /** Each broker's latest response to this broker's list. */
+  readonly #uniqueIds = new Map<number, ReadonlySet<string>>()
   readonly #requestsInFlight = new Set<number>()
   #timer: Timer | null = null
   #isClosed = false
@@ -41,7 +48,9 @@ export class AbsentMembers {
     this.#services = services
     this.#channel = new BrokerChannel(services, 'absent-members', (connection, requests) =>
       Promise.all(
-        requests.map((request) => connection.request(absentMembers, request, ({ errorCode }) => errorCode)),
+        requests.map((request) =>
+          connection.request(absentMembers, request, ({ uniqueMemberIds }) => uniqueMemberIds),
+        ),
       ),
     )
   }
@@ -49,15 +58,21 @@ export class AbsentMembers {
   /** The absent members of all coordinators that have this client id and host. */
   ofClient(clientId: string, clientHost: string): AbsentMember[] {
     return [...this.#lists.values()].flatMap(({ members }) =>
-      members.filter((member) => member.clientId === clientId && member.clientHost === clientHost),
+      members.filter(
+        (member) => member.isUnique && member.clientId === clientId && member.clientHost === clientHost,
+      ),
     )
   }
 
-  onList({ brokerId, members }: AbsentMembersRequest): void {
+  /** Returns the ids of the members that no present member of this broker's groups resembles. */
+  onList({ brokerId, members }: AbsentMembersRequest): string[] {
     this.#lists.get(brokerId)?.expiry.cancel()
     const { clock } = this.#services().world
     const expiry = clock.schedule(limits.absentMembersLeaseMs, () => this.#lists.delete(brokerId))
     this.#lists.set(brokerId, { members, expiry })
+
+    const groups = this.#coordinators(() => true).flatMap((one) => [...(one?.state.groups.values() ?? [])])
+    return withoutLookalikes(members, groups).map(({ memberId }) => memberId)
   }
 
   /** Call after the coordinators have followed a metadata update. */
@@ -76,34 +91,38 @@ export class AbsentMembers {
   /** Repeats until no member is absent and every coordinator has loaded its groups. */
   #announce(): void {
     const { world, config, quorum } = this.#services()
-    const successors = this.#successors()
+    const successors = this.#coordinators(({ isr, replicas }) => isr.length < replicas.length)
+    const running = [...quorum.image.brokers.values()].filter(({ fenced }) => !fenced).map(({ id }) => id)
     const members = successors
       .flatMap((one) => (one === null ? [] : this.#absentFrom(one)))
       .slice(0, limits.absentMembersListedMax)
+      .map((member) => ({
+        ...member,
+        isUnique: running.every((id) => this.#uniqueIds.get(id)?.has(member.memberId)),
+      }))
 
     const wasListing = (this.#lists.get(config.nodeId)?.members.length ?? 0) > 0
     if (members.length > 0 || wasListing) {
       const request = { brokerId: config.nodeId, members }
-      this.onList(request)
-      for (const { id, fenced } of quorum.image.brokers.values())
-        if (id !== config.nodeId && !fenced) void this.#send(id, request)
+      this.#uniqueIds.set(config.nodeId, new Set(this.onList(request)))
+      for (const id of running) if (id !== config.nodeId) void this.#send(id, request)
     }
 
     const isDone = members.length === 0 && !successors.includes(null)
     this.#timer = isDone ? null : world.clock.schedule(limits.absentMembersIntervalMs, () => this.#announce())
   }
 
-  /** The coordinators that the metadata assigns to this broker, where a replica is missing. Null for one that is not serving yet. */
-  #successors(): (GroupCoordinator | null)[] {
+  /** The coordinators that the metadata assigns to this broker. Null for one that is not serving yet. */
+  #coordinators(isWanted: (partition: PartitionImage) => boolean): (GroupCoordinator | null)[] {
     const { config, quorum, settings, groups } = this.#services()
     if (!settings.boolean('group.member.redirect.enable')) return []
     return [...(topicByName(quorum.image, OFFSETS_TOPIC)?.partitions ?? [])]
-      .filter(([, { leader, isr, replicas }]) => leader === config.nodeId && isr.length < replicas.length)
+      .filter(([, partition]) => partition.leader === config.nodeId && isWanted(partition))
       .map(([index]) => groups.at(index))
       .map((one) => (typeof one !== 'number' && one.phase === 'serving' ? one : null))
   }
 
-  #absentFrom(coordinator: GroupCoordinator): AbsentMember[] {
+  #absentFrom(coordinator: GroupCoordinator): Absence[] {
     const { groups } = coordinator.state
     const waiting = [...(this.#groupIds.get(coordinator) ?? groups.keys())]
       .flatMap((id) => groups.get(id) ?? [])
@@ -117,12 +136,12 @@ export class AbsentMembers {
   async #send(brokerId: number, request: AbsentMembersRequest): Promise<void> {
     if (this.#requestsInFlight.has(brokerId)) return
     this.#requestsInFlight.add(brokerId)
-    await this.#channel.send(brokerId, request)
+    this.#uniqueIds.set(brokerId, new Set(await this.#channel.send(brokerId, request)))
     this.#requestsInFlight.delete(brokerId)
   }
 }
 
-function describeAbsent(group: ClassicGroup, coordinatorEpoch: number): AbsentMember[] {
+function describeAbsent(group: ClassicGroup, coordinatorEpoch: number): Absence[] {
   return [...group.members.values()]
     .filter(({ id }) => group.absentMembers.has(id))
     .map(({ id, clientId, clientHost, assignment }) => ({

@@ -6,7 +6,7 @@
  *
  * A fetch names no group. It is attributed to an absent member if it has that member's client id and host, reads only
  * that member's partitions, and follows a pause: a consumer that cannot reach its coordinator backs off, while
- * the others fetch again at once. A consumer that is mistaken for the member rejoins its own group without a rebalance.
+ * the others fetch again at once. `AbsentMembers` omits a member that a present one resembles.
  */
 import { assignedPartitions } from '../../../coordination/groups/consumer/classic-protocol.ts'
 import { errorCode } from '../../../protocol/errors.ts'

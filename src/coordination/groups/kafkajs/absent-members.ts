@@ -7,7 +7,8 @@
  */
 import { absentMsTag } from '../../../protocol/extensions/group-tags.ts'
 import { coordinationLimits } from '../../limits.ts'
-import type { ClassicGroup } from '../classic-group.ts'
+import { type ClassicGroup, usesConsumerProtocolType } from '../classic-group.ts'
+import { assignedPartitions } from '../consumer/classic-protocol.ts'
 import { type GroupsContext, type GroupsDecision, type TimerChange, timerKey } from '../decision.ts'
 import { draftOf, type GroupDraft, noChange, store, toDecision } from '../draft.ts'
 import type { GroupsState } from '../state.ts'
@@ -16,6 +17,34 @@ export function markPresent(draft: GroupDraft, memberId: string): void {
   const { group } = draft
   if (group.absentMembers.has(memberId))
     draft.group = { ...group, absentMembers: group.absentMembers.without(memberId) }
+}
+
+interface Fetcher {
+  readonly clientId: string
+  readonly clientHost: string
+  readonly assignment: Buffer
+}
+
+function sharePartition(one: Fetcher, other: Fetcher): boolean {
+  const assigned = assignedPartitions(other.assignment)
+  return [...assignedPartitions(one.assignment)].some(([topic, partitions]) =>
+    [...partitions].some((partition) => assigned.get(topic)?.has(partition)),
+  )
+}
+
+/** Omits each member that shares its client id, its host and a partition with a present member of `groups`. */
+export function withoutLookalikes<Member extends Fetcher>(
+  absent: readonly Member[],
+  groups: readonly ClassicGroup[],
+): Member[] {
+  const clientOf = ({ clientId, clientHost }: Fetcher): string => `${clientHost} ${clientId}`
+  const present = groups
+    .filter(usesConsumerProtocolType)
+    .flatMap(({ members, absentMembers }) => [...members.values()].filter(({ id }) => !absentMembers.has(id)))
+  const byClient = Map.groupBy(present, clientOf)
+  return absent.filter(
+    (member) => !byClient.get(clientOf(member))?.some((one) => sharePartition(member, one)),
+  )
 }
 
 /** For how long earlier coordinators have waited, by member id. Omits the members that were present. */

@@ -52,7 +52,7 @@ describe('the list of absent members', () => {
       topics: new Map([['id', { partitions: new Map([[0, { leader, isr, replicas: [1, 2, 3] }]]) }]]),
     }
     const sent = []
-    const peer = { response: Promise.resolve(0), isClosed: false }
+    const peer = { response: Promise.resolve(['c-a', 'c-b']), isClosed: false }
     const list = new AbsentMembers(() => ({
       world: { clock },
       config: { nodeId: 1, interBrokerListener: 'L' },
@@ -80,6 +80,8 @@ describe('the list of absent members', () => {
 
     coordinator.phase = 'serving'
     await clock.pass(limits.absentMembersIntervalMs)
+    expect(listed()).toEqual([])
+    await clock.pass(limits.absentMembersIntervalMs)
     expect(listed()).toEqual(['c-a', 'c-b'])
     expect([...list.ofClient('c', '/::2'), ...list.ofClient('d', '/::1')]).toEqual([])
     for (const name of ['a', 'b']) {
@@ -87,8 +89,31 @@ describe('the list of absent members', () => {
       await clock.pass(limits.absentMembersIntervalMs)
     }
     await clock.pass(limits.absentMembersLeaseMs)
-    expect(sent).toEqual(['node2: c-a,c-b', 'node2: c-b', 'node2: '])
+    expect(sent).toEqual(['node2: c-a,c-b', 'node2: c-a,c-b', 'node2: c-b', 'node2: '])
     expect(clock.timers.size).toBe(0)
+  })
+
+  it('omits a member for which another broker has a lookalike', async () => {
+    const { clock, list, listed, peer } = successor()
+    peer.response = Promise.resolve(['c-b'])
+    list.onMetadataChanged()
+    await clock.pass(limits.absentMembersIntervalMs)
+    expect(listed()).toEqual(['c-b'])
+  })
+
+  it('gets a response without the members that share client id, host and a partition with a present one', () => {
+    const { group, list } = successor()
+    group.beat('a')
+    const lookalike = { clientId: 'c', clientHost: '/::1', assignment: assignmentOf({ t: [0, 1] }) }
+    const differences = {
+      same: {},
+      id: { clientId: 'd' },
+      host: { clientHost: '/::2' },
+      topic: { assignment: assignmentOf({ u: [0] }) },
+      absent: { assignment: assignmentOf({ t: [1] }) },
+    }
+    const members = Object.entries(differences).map(([memberId, one]) => ({ memberId, ...lookalike, ...one }))
+    expect(list.onList({ brokerId: 2, members })).toEqual(['id', 'host', 'topic', 'absent'])
   })
 
   it.each([{ isr: [1, 2, 3] }, { leader: 2 }, { isEnabled: false }])(
@@ -135,7 +160,10 @@ describe('the list of absent members', () => {
 
   it("expires when another broker's coordinator stops sending it", async () => {
     const { clock, list, listed } = successor()
-    const request = { brokerId: 2, members: [{ memberId: 'm', clientId: 'c', clientHost: '/::1' }] }
+    const request = {
+      brokerId: 2,
+      members: [{ memberId: 'm', clientId: 'c', clientHost: '/::1', isUnique: true }],
+    }
     for (let i = 0; i < 2; i++) {
       list.onList(request)
       await clock.pass(limits.absentMembersLeaseMs - 100)
