@@ -141,7 +141,8 @@ export class FetchForwarder {
     if (rackId !== quorum.image.brokers.get(config.nodeId)?.rack || !isFollowerFetchingEnabled(settings))
       return false
     const replica = partitions.byName(topic, index)
-    return typeof replica !== 'number' && fetchOffset <= replica.log.logEndOffset
+    if (typeof replica === 'number' || !replica.assigned.isr.includes(config.nodeId)) return false
+    return replica.log.logStartOffset <= fetchOffset && fetchOffset <= replica.log.logEndOffset
   }
 
   #merge(

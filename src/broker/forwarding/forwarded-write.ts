@@ -151,7 +151,7 @@ export async function sendWrites(
         mayBeKafkajs: write.mayBeKafkajs,
       }),
     })),
-    _unknownTaggedFields: writeForwardedClient(origin),
+    _unknownTaggedFields: writeForwardedClient('Produce', origin),
   }
   return await connection.request(
     forwardedProduce,

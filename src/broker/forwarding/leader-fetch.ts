@@ -5,7 +5,6 @@
  * same offsets for this leader, and takes over the request or its response.
  */
 import { backoffMs } from '../../common/backoff.ts'
-import { totalBytes } from '../../common/collections/total-bytes.ts'
 import { reportedElsewhere } from '../../common/errors.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { writeForwardedClient } from '../../protocol/extensions/forwarding-tags.ts'
@@ -215,7 +214,7 @@ export class LeaderFetch {
     if (this.#attempt === attempt || this.#attempt === null) this.#waiting?.wake()
   }
 
-  /** Resolves with null if the response is no longer wanted, or there is no memory for it. */
+  /** Resolves with null if the response is no longer wanted. */
   async #exchange(
     attempt: Attempt,
     { request: { minBytes, isolationLevel, rackId }, deadlineMs }: WaitingFetch,
@@ -243,18 +242,11 @@ export class LeaderFetch {
       isolationLevel,
       topics,
       rackId,
-      _unknownTaggedFields: writeForwardedClient({ principal, address: socket.remoteAddress }),
+      _unknownTaggedFields: writeForwardedClient('Fetch', { principal, address: socket.remoteAddress }),
     }
     const take = (response: FetchResponse): ReadonlyMap<string, ForwardedResult> | null =>
-      this.#attempt === attempt && this.#hasMemoryFor(response) ? resultsOf(peer, response) : null
+      this.#attempt === attempt ? resultsOf(peer, response) : null
     return await peer.request(forwardedFetch, request, take, maxWaitMs)
-  }
-
-  /** A small response always passes, as it would from a local log. */
-  #hasMemoryFor({ responses }: FetchResponse): boolean {
-    if (!this.#client.isMemoryExhausted) return true
-    const records = responses.flatMap(({ partitions }) => partitions.flatMap((one) => one.records ?? []))
-    return totalBytes(records) <= limits.memoryShareBytesMin
   }
 
   #onResponse(attempt: Attempt, results: ReadonlyMap<string, ForwardedResult>, expectedCount: number): void {
@@ -268,6 +260,7 @@ export class LeaderFetch {
     if (attempt.hasNews) {
       const sizeBytes = [...results.values()].reduce((sum, result) => sum + result.sizeBytes, 0)
       attempt.reservedBytes = this.#client.reserveMemory(sizeBytes)
+      // A waiting fetch gets the response even without memory, or bulk sends at this broker would starve its consumers.
       const holdMs = attempt.reservedBytes < sizeBytes ? 0 : limits.forwardedFetchHoldMs
       this.#timer = clock.schedule(holdMs, () => {
         if (this.#waiting === null) this.discard()

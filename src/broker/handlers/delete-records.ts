@@ -134,6 +134,7 @@ function respond(request: DeleteRecordsRequest, call: Call<DeleteRecordsResponse
 }
 
 const respondOrForward = forwardedToLeaders<DeleteRecordsRequest, DeleteRecordsResponseInput>({
+  name: deleteRecords.name,
   isForwarded: (_request, version) => version < FIRST_VERSION_WITH_TAGS,
   handle: respond,
   forward: (peer, request) =>

@@ -151,7 +151,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     this.request = request
     this.#call = call
     this.#forwarder = fetchForwarderFor(call)
-    this.#isForwarded = readForwardedClient(request) !== null
+    this.#isForwarded = readForwardedClient('Fetch', request) !== null
     this.#context = context
     this.#targets = context.targets
     this.#minBytes = request.minBytes

@@ -194,6 +194,7 @@ function forVersion(found: PartitionResponse, version: number): PartitionRespons
 }
 
 const respondOrForward = forwardedToLeaders<ListOffsetsRequest, ListOffsetsResponseInput>({
+  name: listOffsets.name,
   isForwarded: ({ replicaId }, version) => replicaId < 0 && version < FIRST_VERSION_WITH_EPOCH,
   handle: respond,
   forward: (peer, request, version) =>

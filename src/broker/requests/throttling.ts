@@ -41,7 +41,7 @@ const FIRST_BROKER_VERSION = 4
 
 function claimsToBeBroker({ api, apiVersion, request }: RequestContext): boolean {
   // The forwarding broker has charged the client.
-  if (FORWARDED.has(api.key) && readForwardedClient(request as Tagged) !== null) return true
+  if (FORWARDED.has(api.key) && readForwardedClient(api.name, request as Tagged) !== null) return true
   switch (api.key) {
     case fetch.key:
       return (request as FetchRequest).replicaId >= 0 || (request as FetchRequest).replicaState.replicaId >= 0

@@ -25,6 +25,8 @@ export interface ForwardedClient {
 
 const TAG = 10_001
 const ATTEMPTS_TAG = 10_002
+/** A follower's Fetch uses the lower tags for other things. */
+const FETCH_CLIENT_TAG = 10_004
 
 const forwardContext = message({
   name: 'ForwardContext',
@@ -69,13 +71,17 @@ function tagData({ _unknownTaggedFields: fields }: Tagged, wanted = TAG): Buffer
   return fields?.find(({ tag }) => tag === wanted)?.data
 }
 
-/** In the request. */
-export function writeForwardedClient({ address, principal }: ForwardedClient): Tags {
-  return [{ tag: TAG, data: Buffer.from(`${address} ${principal}`) }]
+function clientTagOf(apiName: string): number {
+  return apiName === 'Fetch' ? FETCH_CLIENT_TAG : TAG
 }
 
-export function readForwardedClient(request: Tagged): ForwardedClient | null {
-  const text = tagData(request)?.toString()
+/** In the request. */
+export function writeForwardedClient(apiName: string, { address, principal }: ForwardedClient): Tags {
+  return [{ tag: clientTagOf(apiName), data: Buffer.from(`${address} ${principal}`) }]
+}
+
+export function readForwardedClient(apiName: string, request: Tagged): ForwardedClient | null {
+  const text = tagData(request, clientTagOf(apiName))?.toString()
   if (text === undefined) return null
   const [address = ''] = text.split(' ', 1)
   return { address, principal: text.slice(address.length + 1) }

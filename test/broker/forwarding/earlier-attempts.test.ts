@@ -90,7 +90,10 @@ describe('a leader', () => {
       const partitionData = [{ index: 0, records, _unknownTaggedFields: writeAppendAttempts(attempts) }]
       const request = {
         topicData: [{ name: TOPIC, partitionData }],
-        _unknownTaggedFields: writeForwardedClient({ principal: 'User:ANONYMOUS', address: 'app' }),
+        _unknownTaggedFields: writeForwardedClient('Produce', {
+          principal: 'User:ANONYMOUS',
+          address: 'app',
+        }),
       }
       return cluster.run(cluster.connect(node).send([value], { version: 11, request }))
     }

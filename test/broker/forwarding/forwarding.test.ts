@@ -228,7 +228,7 @@ it("applies the client's ACLs, needs only CLUSTER_ACTION of the broker, and lets
   expect(await run(connect(2).send('a'))).toBe('TOPIC_AUTHORIZATION_FAILED')
   expect(log(2)).toMatch(/denied.*legacy/i)
   const request = {
-    _unknownTaggedFields: writeForwardedClient({ principal: 'User:ANONYMOUS', address: 'client' }),
+    _unknownTaggedFields: writeForwardedClient('Produce', { principal: 'User:ANONYMOUS', address: 'client' }),
   }
   expect(await run(connect(1).send('b', { version: 11, request }))).toBe('CLUSTER_AUTHORIZATION_FAILED')
 

@@ -231,14 +231,17 @@ it("applies the client's ACLs, and lets no client claim to forward", async () =>
       ...[1, 2, 3, 4].map((id) => ({ ...onCluster, operation: 'CLUSTER_ACTION', host: `node-${id}` })),
       { ...onCluster, operation: 'ALTER', host: 'client' },
       { ...onTopic, operation: 'ALL', host: 'client' },
+      { ...onTopic, operation: 'WRITE', host: 'app' },
       read,
     ]),
   )
   const connection = connect(1)
   expect(await run(connection.poll({ 1: 0 }))).toEqual({ 1: ['a'] })
   expect(await run(offsetsOf(connection))).toEqual([1, 1, 0])
+  // A follower's fetch has tags too, and must not be taken for a forwarded one.
+  for (const offset of [0, 1]) expect(await run(connect(3).send('b', { partition: 2 }))).toBe(offset)
   expect(await run(deleteBefore(connection, 1n))).toBe('TOPIC_AUTHORIZATION_FAILED')
-  const _unknownTaggedFields = writeForwardedClient({ principal, address: 'client' })
+  const _unknownTaggedFields = writeForwardedClient('Fetch', { principal, address: 'client' })
   expect(await run(connection.poll({ 0: 0 }, { version: 12, _unknownTaggedFields }))).toEqual({
     0: 'CLUSTER_AUTHORIZATION_FAILED',
   })
@@ -248,6 +251,21 @@ it("applies the client's ACLs, and lets no client claim to forward", async () =>
   await simulation.pass(50)
   await run(admin.deleteAcls([read]))
   expect(await run(connection.poll({ 1: 0 }))).toEqual({ 1: 'TOPIC_AUTHORIZATION_FAILED' })
+})
+
+it("reads a leader's backlog while bulk sends exhaust the gateway's memory", async () => {
+  const { connect, run, write, simulation } = await gatewayCluster()
+  for (let count = 0; count < 3; count++) await write(1, 'a', 100_000)
+  for (const node of simulation.nodes) node.disk.capacityBytes = 2 ** 32
+  simulation.links.delays = { ...simulation.links.delays, minMs: 2, maxMs: 4 }
+  const bulk = connect(1)
+  await run(bulk.connect())
+  const value = 'x'.repeat(900_000)
+  let ackCount = 0
+  for (let count = 0; count < 250; count++) bulk.send(value, { partition: 2 }).then(() => ackCount++, String)
+  while (ackCount < 30) await simulation.pass(20)
+  expect((await run(connect(1).poll({ 1: 0 }, { maxWaitMs: 100 })))[1]).not.toEqual([])
+  expect(ackCount).toBeLessThan(150)
 })
 
 it("charges the client's quota, and not that of the gateway", async () => {

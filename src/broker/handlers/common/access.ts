@@ -133,7 +133,7 @@ export function asForwardedClient<Request, Response>(
 ): (request: Request, call: Call<Response, BrokerServices>, permissions: Permissions) => void {
   const fromBroker = needsCluster<Request, Response>('CLUSTER_ACTION', errorResponse)
   return (request, call, permissions) => {
-    const client = readForwardedClient(request as Tagged)
+    const client = readForwardedClient(apiName, request as Tagged)
     if (client === null) proceed(request, call, permissions)
     else
       fromBroker(request, call, permissions, () =>

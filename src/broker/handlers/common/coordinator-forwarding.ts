@@ -139,7 +139,10 @@ class CoordinatorRequest<Q extends Fields, R extends Fields> {
     ).catch(() => null)
     if (connection === null) return fail(errorCode.NOT_COORDINATOR)
 
-    const tags = writeForwardedClient({ principal: client.principal, address: client.socket.remoteAddress })
+    const tags = writeForwardedClient(api.name, {
+      principal: client.principal,
+      address: client.socket.remoteAddress,
+    })
     const request: Tagged = { ...this.#request, _unknownTaggedFields: tags }
     try {
       if (!broker.legacyProducers.router.mayForwardTo(connection)) return fail(errorCode.NOT_COORDINATOR)

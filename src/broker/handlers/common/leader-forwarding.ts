@@ -25,6 +25,7 @@ type Results = ByPartition<{ readonly errorCode: number }>
 type Result = Results['topics'][number]['partitions'][number]
 
 export interface LeaderApi<Request extends ByPartition, Response extends Results> {
+  readonly name: string
   /** Whether a client with the gateway view can have sent the request. */
   readonly isForwarded: (request: Request, apiVersion: number) => boolean
   readonly handle: (request: Request, call: Call<Response>) => void
@@ -104,7 +105,7 @@ async function serveAt<Request extends ByPartition, Response extends Results>(
     return await new Promise<Response>((reply) => api.handle(request, withOverrides(call, { reply })))
 
   const client = { principal: connection.principal, address: connection.socket.remoteAddress }
-  const tagged = { ...request, _unknownTaggedFields: writeForwardedClient(client) }
+  const tagged = { ...request, _unknownTaggedFields: writeForwardedClient(api.name, client) }
   const send = async (peer: BrokerConnection): Promise<Response | null> => {
     const response = await api.forward(peer, tagged, apiVersion)
     const isDenied = partitionsOf(response as Results).some(({ item }) => isPeerDenial(peer, item.errorCode))

@@ -58,7 +58,7 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
 
   constructor(call: Call<ProduceResponseInput>, request: ProduceRequest) {
     const { legacyProducers } = call.broker
-    const forwardedFor = readForwardedClient(request)
+    const forwardedFor = readForwardedClient('Produce', request)
     const isLegacy = call.apiVersion <= LAST_LEGACY_PRODUCE_VERSION
     this.call = call
     this.acks = request.acks
