@@ -2,7 +2,6 @@
 import { describe, expect, it } from 'vitest'
 import { recover } from '../../src/broker/node/offline/recover.ts'
 import { topicByName } from '../../src/coordination/metadata/image/image.ts'
-import { errorName } from '../../src/protocol/errors.ts'
 import { deleteRecords } from '../../src/protocol/messages/delete-records.ts'
 import { DATA } from '../../src/simulation/simulated-node.ts'
 import { URL } from '../backup/support/stage.ts'
@@ -183,8 +182,9 @@ describe('a DeleteRecords request that was never committed', () => {
       simulation.links.cut(simulation.node(id).host, simulation.node(1).host)
     }
     const topics = [{ name: 't', partitions: [{ partitionIndex: 0, offset: 6n }] }]
-    const response = await run(archive.cluster.request(1, deleteRecords, { topics, timeoutMs: 100 }))
-    expect(errorName(response.topics[0].partitions[0].errorCode)).toBe('REQUEST_TIMED_OUT')
+    // The leader cannot commit its own deletion, and sends its clients away before it would give up.
+    const deletion = archive.cluster.request(1, deleteRecords, { topics, timeoutMs: 100 })
+    await expect(run(deletion)).rejects.toThrow('closed the connection')
     await run(simulation.node(2).start())
     await archive.until(() => topicByName(archive.imageOf(2), 't').partitions.get(0).leader === 2)
     // Until the former leader has fenced itself, it would take the records.
