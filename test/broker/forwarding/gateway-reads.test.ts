@@ -218,6 +218,42 @@ it('reads the other partitions while a leader is silent', async () => {
   expect(await run(connection.poll({ 1: 0 }, { maxWaitMs: 0 }))).toEqual({ 1: [] })
 })
 
+it("reads its own replica only for a consumer in its rack, and only at that replica's offsets", async () => {
+  const settings = { 'broker.rack': 'a', 'replica.selector.class': 'RackAwareReplicaSelector' }
+  const { connect, run, write, simulation } = await gatewayCluster({ settings })
+  for (const value of 'ab') await write(1, value)
+  await run(deleteBefore(connect(2), 1n))
+  await simulation.pass(1_000)
+  simulation.links.cut('node-2', 'node-1')
+  const poll = (rackId, offset) => run(connect(1).poll({ 1: offset }, { rackId, maxWaitMs: 100 }))
+  expect(await poll('a', 1)).toEqual({ 1: ['b'] })
+  expect(await poll('b', 1)).toEqual({ 1: [] })
+  for (const offset of [0, 3]) expect(await poll('a', offset)).toEqual({ 1: [] })
+})
+
+it('does not serve a response that the consumer has left uncollected for too long', async () => {
+  const { connect, run, write, simulation } = await gatewayCluster()
+  const connection = connect(1)
+  for (const partition of [0, 1]) await write(partition, 'a')
+  await run(connection.poll({ 0: 0, 1: 0 }))
+  await write(1, 'b')
+  await simulation.pass(limits.forwardedFetchHoldMs + 50)
+  expect(await run(connection.poll({ 1: 0 }))).toEqual({ 1: ['a', 'b'] })
+})
+
+it('sends the request that had to wait as soon as an earlier one has ended', async () => {
+  const { connect, run, timed, write, simulation } = await gatewayCluster()
+  const connection = connect(1)
+  for (const value of 'abc') await write(1, value)
+  await write(0, 'a')
+  await run(connection.poll({ 1: 0 }))
+  simulation.node(2).freeze(simulation.queue.nowMs + 300)
+  for (const offset of [0, 1]) await run(connection.poll({ 0: 0, 1: offset }))
+  const { result, ms } = await timed(connection.poll({ 1: 2 }))
+  expect(result).toEqual({ 1: ['c'] })
+  expect(ms).toBeLessThan(400)
+})
+
 it("applies the client's ACLs, and lets no client claim to forward", async () => {
   const settings = { 'authorizer.class.name': 'StandardAuthorizer', 'allow.everyone.if.no.acl.found': 'true' }
   const { connect, run, admin, write, simulation } = await gatewayCluster({ settings })
