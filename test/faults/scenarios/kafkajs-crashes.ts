@@ -23,6 +23,7 @@ import { readBack, type SenderKind, StockSender } from '../support/stock-sender.
 const TOPICS = ['first', 'second']
 const PARTITIONS = 12
 const STEP_MS_MAX = 300_000
+const STALL_MS = 90_000
 const DISK_MIB = 2_048
 const BOTH = ['in', 'out'] as const
 
@@ -124,6 +125,8 @@ const faults: Record<keyof typeof rounds, (node: number, round: number) => Promi
   },
 }
 
+const stalled = new Set<string>()
+
 /** Waits for full ISRs, and until every producer has had another send acknowledged. */
 async function untilRecovered(): Promise<void> {
   await until('All replicas are in sync', STEP_MS_MAX, async () => {
@@ -131,8 +134,14 @@ async function untilRecovered(): Promise<void> {
     return topics?.every(({ partitions }) => partitions.every(({ isr }) => isr.length === 3))
   })
   const sinceMs = performance.now()
-  for (const { name, timings } of senders)
-    await until(`${name} sends again`, STEP_MS_MAX, () => timings.at(-1)?.startMs > sinceMs)
+  const waits = senders
+    .filter(({ name }) => !stalled.has(name))
+    .map(({ name, timings }) =>
+      until(`${name} sends again`, STALL_MS, () => timings.at(-1)?.startMs > sinceMs).catch(() =>
+        stalled.add(name),
+      ),
+    )
+  await Promise.all(waits)
 }
 
 const unread = () =>
@@ -183,6 +192,7 @@ const isExact = ({ delivery, keys, isUnawaited }: SenderKind) => delivery !== 'p
 conclude(
   [
     ...senders.flatMap((sender) => sender.violations({ mayRepeat: !isExact(sender.kind), mayFail: true })),
+    ...[...stalled].map((name) => `${name} had no send acknowledged for ${STALL_MS} ms after a recovery`),
     ...(unread().length > 0 ? [`the group missed ${unread().length} acknowledged records`] : []),
   ],
   'the group got every acknowledged record',

@@ -82,7 +82,9 @@ describe('unlike kafkajs', () => {
     const results = await runOnBoth(
       async (stage) => {
         const { cluster, client } = stage
-        const { producer } = await setUp(stage, { client: { retry: { retries: 30 } } })
+        // With a gateway, kafkajs would store them too.
+        const options = { client: { retry: { retries: 30 } }, allowAutoTopicCreation: false }
+        const { producer } = await setUp(stage, options)
         const topic = 'replicated'
         await client.admin.createTopics([
           {

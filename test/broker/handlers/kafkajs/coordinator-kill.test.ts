@@ -1,4 +1,5 @@
 /** Stock kafkajs consumers, all with the default client id and one host, lose their coordinator for good. */
+import { setTimeout } from 'node:timers/promises'
 import { expect, it } from 'vitest'
 import { startCluster } from '../../../../src/embedded/testing.ts'
 import {
@@ -20,7 +21,8 @@ it('leads both members to the new coordinator, without a crash or a rebalance', 
   const kafka = stockKafka(cluster.bootstrap)
   const options = { ...SHORT_WAITS, topic: 't', groupId: await groupAt(kafka, 2, 'g'), fromBeginning: true }
   await using first = await startStockConsumer(kafka, options)
-  await using second = await startStockConsumer(kafka, options)
+  // Members of one `Kafka` object share their offsets, so the rejoin of one would keep the other from fetching.
+  await using second = await startStockConsumer(stockKafka(cluster.bootstrap), options)
   await eventually(() => first.memberIds.length === 2)
   await send(kafka, 't', ...each('before'))
   await Promise.all([first.committed(3), second.committed(3)])
@@ -61,4 +63,27 @@ it('does not disturb another group that reads other partitions', async () => {
     crashes: [],
     joins: 1,
   })
+}, 120_000)
+
+it('does not disturb another group that reads the same partitions slowly', async () => {
+  await using cluster = await startCluster({ nodes: 3, topics, configs })
+  const kafka = stockKafka(cluster.bootstrap)
+  const options = { ...SHORT_WAITS, topic: 't', autoCommit: false }
+  await using moved = await startStockConsumer(kafka, { ...options, groupId: await groupAt(kafka, 2, 'x') })
+  await using other = await startStockConsumer(kafka, {
+    ...options,
+    groupId: await groupAt(kafka, 3, 'y'),
+    onMessage: () => setTimeout(150),
+  })
+
+  await cluster.kill(2)
+  const sent = []
+  while (moved.crashes.length === 0 && moved.memberIds.length === 1) {
+    const values = [0, 1].map((partition) => `${sent.length}-${partition}`)
+    sent.push(...values)
+    await send(kafka, 't', ...values)
+    await other.received(values[0])
+  }
+  expect(other.memberIds).toHaveLength(1)
+  await other.received(...sent)
 }, 120_000)
