@@ -127,7 +127,8 @@ describe('metrics', () => {
     expect(await of('bytesout')).toBe(await of('bytesin'))
     expect([await of('totalproducerequests'), await of('failedproducerequests')]).toEqual([4, 1])
     const errors = 'kafka_network_requestmetrics_errors_total{request="Produce",error="MESSAGE_TOO_LARGE"}'
-    expect(await valuesOf(errors)).toEqual([1])
+    // Unless the gateway is the leader, both have responded with the error.
+    expect([[1], [1, 1]]).toContainEqual(await valuesOf(errors))
   })
 
   test('one node reports the lag of a group, whichever brokers lead its partitions', async () => {

@@ -16,7 +16,7 @@ it('lists every check', () => {
   expect([...page.matchAll(/^\| `([\w-]+)` \|/gm)].map(([, check]) => check)).toEqual(CHECKS)
 })
 
-it('has no findings, until a kafkajs producer connects and a certificate runs out', async () => {
+it('has no findings, until a kafkajs producer without a gateway connects and a certificate runs out', async () => {
   // The checklist refuses data in /tmp.
   const root = mkdtempSync('/var/tmp/sluice-production-')
   onTestFinished(() => rmSync(root, { recursive: true }))
@@ -71,17 +71,26 @@ it('has no findings, until a kafkajs producer connects and a certificate runs ou
   const [, password] = /password="(\w+)"/.exec(
     readFileSync(`${root}/sluice-security/admin.properties`, 'utf8'),
   )
-  const producer = new kafkajs.Kafka({
+  const kafka = new kafkajs.Kafka({
     clientId: 'shop',
     brokers: [`127.0.0.1:${port}`],
     ssl: { ca: readFileSync(`${root}/sluice-security/ca.pem`) },
     sasl: { mechanism: 'scram-sha-512', username: 'admin', password },
     logLevel: kafkajs.logLevel.NOTHING,
-  }).producer()
-  onTestFinished(() => producer.disconnect())
-  await producer.connect()
-  await producer.send({ topic: 'orders', messages: [{ value: 'a' }] })
-  expect(await shell('sluice doctor --profile prod')).toMatchObject({
+  })
+  await shell('sluice topic create sales --partitions 3 --profile prod')
+  const doctorAfterSend = async (options) => {
+    const producer = kafka.producer(options)
+    onTestFinished(() => producer.disconnect())
+    await producer.connect()
+    await producer.send({
+      topic: 'sales',
+      messages: [0, 1, 2].map((partition) => ({ partition, value: 'a' })),
+    })
+    return await shell('sluice doctor --profile prod')
+  }
+  expect(await doctorAfterSend({})).toMatchObject({ code: 0 })
+  expect(await doctorAfterSend({ allowAutoTopicCreation: false })).toMatchObject({
     code: 2,
     stdout: expect.stringMatching(/WARNING clients.*kafkajs.*"shop"/),
   })

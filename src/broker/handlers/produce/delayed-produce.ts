@@ -253,8 +253,10 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
 
   #complete(): void {
     const { traffic, legacyProducers } = this.call.broker
-    for (const write of this.#writes)
-      traffic.onProduceCompleted(write.topicName, write.topic.topicId, write.errorCode !== 0)
+    // The forwarding broker counts the client's request.
+    if (!this.#isForwarded)
+      for (const write of this.#writes)
+        traffic.onProduceCompleted(write.topicName, write.topic.topicId, write.errorCode !== 0)
 
     const { producer } = this
     if (producer === null) {
