@@ -8,7 +8,8 @@ import { awaitCoordinators, scenarios, settings, transcriptOf } from './scenario
 let broker: BrokerProcess
 let raw: RawConnection
 beforeAll(async () => {
-  broker = await startBroker({ settings })
+  // The classic members send kafkajs's versions, for which Sluice differs on purpose.
+  broker = await startBroker({ settings: { ...settings, 'group.start.offsets.enable': 'false' } })
   raw = await RawConnection.open(broker.port)
   await awaitCoordinators(raw)
 })
