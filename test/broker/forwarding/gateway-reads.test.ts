@@ -304,6 +304,14 @@ it("reads a leader's backlog while bulk sends exhaust the gateway's memory", asy
   expect(ackCount).toBeLessThan(150)
 })
 
+it('releases the memory of the responses that it has passed on', async () => {
+  const { connect, run, write } = await gatewayCluster()
+  for (const value of 'ab') await write(1, value, 500_000)
+  const connection = connect(1)
+  for (let count = 0; count < 120; count++)
+    expect(await run(connection.poll({ 1: 0 }))).toEqual({ 1: ['a', 'b'] })
+})
+
 it("charges the client's quota, and not that of the gateway", async () => {
   const { connect, run, timed, admin, write } = await gatewayCluster()
   await write(1, 'a', 80_000)
