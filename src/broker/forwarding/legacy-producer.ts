@@ -58,6 +58,7 @@ export class LegacyProducer {
    * the gateway view writes to no other broker, so false reveals one that has the true leaders.
    */
   isAtGateway: boolean | null = null
+  firstProducedMs: number | null = null
   /** How many of the next Produce requests fail before anything is stored. That is safe only in the gateway view. */
   refusals = 0
   /** The client's latest request belongs to a transaction. */
@@ -104,6 +105,7 @@ export class LegacyProducer {
     if (this.pending.count === 0)
       this.pausedMs += Math.min(nowMs - this.respondedMs, drainLimits.countedPauseMsMax)
     this.producedMs = nowMs
+    this.firstProducedMs ??= nowMs
     return this.pending.add(request)
   }
 

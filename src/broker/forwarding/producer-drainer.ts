@@ -91,13 +91,18 @@ export class ProducerDrainer {
     return keys.some((key) => this.#inView.has(key))
   }
 
-  /** Runs before the hand-over, which gives this broker's clients another gateway. */
+  /**
+   * Runs before the hand-over, which gives this broker's clients another gateway. In a rolling restart, each connection of a
+   * producer with the true leaders can have begun at its gateway of that time. But only such a producer keeps using an older one.
+   */
   async #findProducersInView(): Promise<void> {
     const candidates = this.#producers.gateway.isEnabled ? this.#connected : []
+    const askedMs = this.#clock.monotonicMs()
     await this.#sendRequest(candidates.map(({ directKey }) => directKey))
     const localKeys = new Set(this.#producers.all.flatMap(({ reportedKeys }) => reportedKeys))
     const inView = candidates.filter(
-      ({ directKey }) =>
+      ({ key, directKey, firstProducedMs }) =>
+        this.#peers.activity(key).msSinceProduce >= askedMs - (firstProducedMs ?? askedMs) &&
         !localKeys.has(directKey) &&
         this.#peers.activity(directKey).msSinceProduce === NO_ACTIVITY.msSinceProduce,
     )

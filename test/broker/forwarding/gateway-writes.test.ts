@@ -167,6 +167,28 @@ describe('a graceful shutdown', () => {
     await run(stopping)
     expect(await read()).toHaveLength(count)
   })
+
+  it('still drains one that keeps writing to the gateway that it had during a restart', async () => {
+    const { connect, simulation, run, read } = await forwardingCluster()
+    await run(simulation.node(1).stop())
+    const [substitute] = await run(connect(2).leaders())
+    const staying = connect(substitute)
+    await run(staying.send('x', { partition: 1 }))
+    await run(simulation.node(1).start())
+    await simulation.pass(5_000)
+
+    const leaving = connect(1)
+    let result = await run(leaving.send('x'))
+    await run(staying.send('x', { partition: 1 }))
+    const stopping = simulation.node(1).stop()
+    let count = 1
+    for (; typeof result === 'number'; count++) {
+      await simulation.pass(20)
+      result = await run(leaving.send('x'))
+    }
+    await run(stopping)
+    expect(await read()).toHaveLength(count)
+  })
 })
 
 describe('a partition without a leader', () => {
