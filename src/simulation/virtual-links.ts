@@ -1,5 +1,5 @@
 /**
- * The links between hosts: latency, and partitions in each direction.
+ * The links between hosts: latency, partitions in each direction, and blocked ports.
  *
  * Each direction of a connection is a pipe that delivers packets in order. A packet on a cut link is held
  * until the link heals, as with TCP retransmission; timeouts are up to the endpoints. A stalled packet delays
@@ -16,6 +16,23 @@ export interface LinkDelays {
   readonly slowShare: number
 }
 
+/** The connections that one host opens to a port of another. */
+export interface Route {
+  readonly from: string
+  readonly to: string
+  readonly port: number
+}
+
+/** One connection on a route. */
+export interface Dial extends Route {
+  /** Rises with each connection. */
+  readonly sequence: number
+}
+
+function routeKey({ from, to, port }: Route): string {
+  return `${from}>${to}:${port}`
+}
+
 const SLOW_TIMES = 10
 /** Roughly TCP's delay before the fourth or fifth retransmission. */
 const STALL_MS_MAX = 4_000
@@ -28,6 +45,9 @@ export class VirtualLinks {
   readonly #cut = new Set<string>()
   readonly #pipes = new Set<Pipe>()
   readonly #stallShares = new Map<string, number>()
+  /** For each blocked route, the sequence of the first connection that it drops. */
+  readonly #blocks = new Map<string, number>()
+  #dialCount = 0
   delays = HEALTHY_DELAYS
 
   constructor(time: { readonly nowMs: number }, random: SeededRandom) {
@@ -44,6 +64,20 @@ export class VirtualLinks {
     return this.#cut.has(`${from}>${to}`)
   }
 
+  /** Drops the packets of a route's connections in both directions, as a firewall does. */
+  block(route: Route, { sparesEstablished = false } = {}): void {
+    this.#blocks.set(routeKey(route), sparesEstablished ? this.#dialCount : 0)
+  }
+
+  dial(from: string, to: string, port: number): Dial {
+    return { from, to, port, sequence: this.#dialCount++ }
+  }
+
+  isBlocked(dial: Dial | null): boolean {
+    if (dial === null || this.#blocks.size === 0) return false
+    return dial.sequence >= (this.#blocks.get(routeKey(dial)) ?? Number.POSITIVE_INFINITY)
+  }
+
   /** Delays this fraction of packets by up to several seconds. 0 turns it off. */
   stall(from: string, to: string, share: number): void {
     this.#stallShares.set(`${from}>${to}`, share)
@@ -52,12 +86,13 @@ export class VirtualLinks {
   /** Restores all links and delivers the held packets. */
   heal(): void {
     this.#cut.clear()
+    this.#blocks.clear()
     for (const pipe of [...this.#pipes]) pipe.resume()
   }
 
   /** Deliveries are events of `source`, so they stop when it ends. */
-  pipe(from: string, to: string, source: Events): Pipe {
-    return new Pipe(from, to, source, this)
+  pipe(from: string, to: string, source: Events, dial: Dial | null = null): Pipe {
+    return new Pipe(from, to, source, this, dial)
   }
 
   get nowMs(): number {
@@ -86,16 +121,26 @@ export class VirtualLinks {
 export class Pipe {
   readonly from: string
   readonly to: string
+  readonly #dial: Dial | null
   readonly #source: Events
   readonly #links: VirtualLinks
   #lastMs = 0
   #held: (() => void)[] = []
 
-  constructor(from: string, to: string, source: Events, links: VirtualLinks) {
+  constructor(from: string, to: string, source: Events, links: VirtualLinks, dial: Dial | null) {
+    this.#dial = dial
     this.from = from
     this.to = to
     this.#source = source
     this.#links = links
+  }
+
+  get nowMs(): number {
+    return this.#links.nowMs
+  }
+
+  get isBlocked(): boolean {
+    return this.#links.isBlocked(this.#dial)
   }
 
   send(arrive: () => void): void {
@@ -109,8 +154,12 @@ export class Pipe {
     this.#source.schedule(this.#links.nowMs + this.#links.delayMs(this.from, this.to), () => this.#release())
   }
 
+  get #isDown(): boolean {
+    return this.#links.isCut(this.from, this.to) || this.isBlocked
+  }
+
   #release(): void {
-    if (this.#links.isCut(this.from, this.to)) {
+    if (this.#isDown) {
       this.#links.hold(this)
       return
     }
@@ -119,7 +168,7 @@ export class Pipe {
 
   #onArrival(arrive: () => void): void {
     // A packet must not overtake a held one.
-    if (this.#held.length === 0 && !this.#links.isCut(this.from, this.to)) {
+    if (this.#held.length === 0 && !this.#isDown) {
       arrive()
       return
     }

@@ -8,7 +8,7 @@
 import type { Connection, Listener, Network, Receiver } from '../runtime/network.ts'
 import type { SeededRandom } from '../runtime/seeded-random.ts'
 import type { Events } from './event-queue.ts'
-import type { Pipe, VirtualLinks } from './virtual-links.ts'
+import type { Dial, Pipe, VirtualLinks } from './virtual-links.ts'
 
 /** The receive window: bytes that the peer's kernel accepts before the process reads them. */
 const WINDOW_BYTES = 256 * 1024
@@ -321,13 +321,14 @@ export class VirtualNetwork implements NetworkContext {
         isTimedOut = true
         reject(systemError('ETIMEDOUT', `Connecting to ${host}:${port} timed out after ${timeoutMs} ms`))
       })
-      const there = this.#links.pipe(incarnation.host, host, source)
-      const back = this.#links.pipe(host, incarnation.host, source)
+      const dial = this.#links.dial(incarnation.host, host, port)
+      const there = this.#links.pipe(incarnation.host, host, source, dial)
+      const back = this.#links.pipe(host, incarnation.host, source, dial)
       there.send(() => {
         // The kernel accepts the connection, even if the process is frozen.
         const listening = this.#listening.get(`${host}:${port}`)
         const pair =
-          listening === undefined || isTimedOut ? null : this.#pair(incarnation, listening.incarnation, port)
+          listening === undefined || isTimedOut ? null : this.#pair(incarnation, listening.incarnation, dial)
         back.send(() => {
           timer.cancel()
           if (isTimedOut) pair?.client.destroy()
@@ -337,14 +338,14 @@ export class VirtualNetwork implements NetworkContext {
         if (listening === undefined || pair === null) return
         listening.incarnation.source.schedule(0, () => listening.accept(pair.server))
         if (this.ghostShare > 0 && this.random.chance(this.ghostShare))
-          this.#ghost(incarnation, listening, port)
+          this.#ghost(incarnation, listening, dial)
       })
     })
   }
 
   /** Opens a duplicate connection that sends nothing and closes after a random delay. */
-  #ghost(incarnation: HostIncarnation, listening: Listening, port: number): void {
-    const { client, server } = this.#pair(incarnation, listening.incarnation, port)
+  #ghost(incarnation: HostIncarnation, listening: Listening, dial: Dial): void {
+    const { client, server } = this.#pair(incarnation, listening.incarnation, dial)
     listening.incarnation.source.schedule(0, () => listening.accept(server))
     incarnation.source.schedule(this.#links.nowMs + this.random.between(0, GHOST_MS_MAX), () =>
       client.destroy(),
@@ -354,13 +355,14 @@ export class VirtualNetwork implements NetworkContext {
   #pair(
     one: HostIncarnation,
     other: HostIncarnation,
-    port: number,
+    dial: Dial,
   ): { readonly client: VirtualConnection; readonly server: VirtualConnection } {
+    const { port } = dial
     const local = this.#nextPort++
     const client = new VirtualConnection(one, { local, remoteHost: other.host, remote: port }, this)
     const server = new VirtualConnection(other, { local: port, remoteHost: one.host, remote: local }, this)
-    client.attach(server, this.#links.pipe(one.host, other.host, other.source))
-    server.attach(client, this.#links.pipe(other.host, one.host, one.source))
+    client.attach(server, this.#links.pipe(one.host, other.host, other.source, dial))
+    server.attach(client, this.#links.pipe(other.host, one.host, one.source, dial))
     this.#open.get(one)?.add(client)
     this.#open.get(other)?.add(server)
     return { client, server }

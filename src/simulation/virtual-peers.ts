@@ -19,6 +19,10 @@ import type { ProbeResult } from '../runtime/probe.ts'
 import type { Pipe, VirtualLinks } from './virtual-links.ts'
 import type { HostIncarnation } from './virtual-network.ts'
 
+function keepaliveDeadlineMs(nowMs: number): number {
+  return nowMs + limits.peerKeepaliveMs + limits.peerKeepaliveTimeoutMs
+}
+
 class VirtualStream implements PeerStream {
   readonly incarnation: HostIncarnation
   readonly #onClosed: (stream: VirtualStream) => void
@@ -81,18 +85,20 @@ class VirtualStream implements PeerStream {
     this.#out?.send(() => this.#other?.onBroken(new Error('Connection reset by peer')))
   }
 
-  /** The machine lost power. The peer's keepalive times out at `keepaliveDeadlineMs`. */
-  vanish(keepaliveDeadlineMs: number): void {
+  /** The machine lost power. The peer's keepalive times out at `deadlineMs`. */
+  vanish(deadlineMs: number): void {
     this.#isOpen = false
     this.isVanished = true
     const other = this.#other
-    other?.incarnation.source.schedule(keepaliveDeadlineMs, () =>
-      other.onBroken(new Error('Keepalive timed out')),
-    )
+    other?.incarnation.source.schedule(deadlineMs, () => other.onBroken(new Error('Keepalive timed out')))
   }
 
   #transmit(frame: Buffer, out: Pipe): void {
     const other = this.#other
+    if (out.isBlocked)
+      this.incarnation.source.schedule(keepaliveDeadlineMs(out.nowMs), () => {
+        if (out.isBlocked) this.onBroken(new Error('Keepalive timed out'))
+      })
     if (other?.isVanished === true)
       this.#roundTrip(other.incarnation.host, () => this.onBroken(new Error('Connection reset by peer')))
     out.send(() => {
@@ -139,7 +145,7 @@ export class VirtualPeers {
       if (serving.incarnation === incarnation) this.#serving.delete(key)
     for (const stream of [...(this.#streams.get(incarnation) ?? [])])
       if (how === 'reset') stream.reset()
-      else stream.vanish(this.#links.nowMs + limits.peerKeepaliveMs + limits.peerKeepaliveTimeoutMs)
+      else stream.vanish(keepaliveDeadlineMs(this.#links.nowMs))
     this.#streams.delete(incarnation)
   }
 
@@ -148,6 +154,14 @@ export class VirtualPeers {
     this.#links.pipe(incarnation.host, host, incarnation.source).send(() => {
       if ([...this.#streams.keys()].some((there) => there.host === host)) back.send(onResponse)
     })
+  }
+
+  #connect({ host, source }: HostIncarnation, address: PeerAddress): { there: Pipe; back: Pipe } {
+    const dial = this.#links.dial(host, address.host, address.port)
+    return {
+      there: this.#links.pipe(host, address.host, source, dial),
+      back: this.#links.pipe(address.host, host, source, dial),
+    }
   }
 
   #serve(incarnation: HostIncarnation, port: number, handlers: PeerHandlers): PeerServer {
@@ -174,7 +188,8 @@ export class VirtualPeers {
     const client = new VirtualStream(incarnation, onClosed, roundTrip(incarnation))
     client.setReceiver(receiver)
     this.#streams.get(incarnation)?.add(client)
-    const there = this.#links.pipe(incarnation.host, address.host, incarnation.source)
+    const dial = this.#links.dial(incarnation.host, address.host, address.port)
+    const there = this.#links.pipe(incarnation.host, address.host, incarnation.source, dial)
     there.send(() => {
       const serving = this.#serving.get(keyOf(address))
       if (serving === undefined) {
@@ -185,8 +200,11 @@ export class VirtualPeers {
       const accepted = new VirtualStream(serving.incarnation, onClosed, roundTrip(serving.incarnation))
       // Schedule the accept first, so that it precedes the frames already sent.
       serving.incarnation.source.schedule(0, () => accepted.setReceiver(serving.handlers.accept(accepted)))
-      client.attach(accepted, this.#links.pipe(incarnation.host, address.host, serving.incarnation.source))
-      accepted.attach(client, this.#links.pipe(address.host, incarnation.host, incarnation.source))
+      client.attach(
+        accepted,
+        this.#links.pipe(incarnation.host, address.host, serving.incarnation.source, dial),
+      )
+      accepted.attach(client, this.#links.pipe(address.host, incarnation.host, incarnation.source, dial))
       this.#streams.get(serving.incarnation)?.add(accepted)
     })
     return client
@@ -202,8 +220,7 @@ export class VirtualPeers {
       const timer = incarnation.source.schedule(this.#links.nowMs + deadlineMs, () =>
         reject(new PeerCallError('Deadline exceeded', true)),
       )
-      const there = this.#links.pipe(incarnation.host, address.host, incarnation.source)
-      const back = this.#links.pipe(address.host, incarnation.host, incarnation.source)
+      const { there, back } = this.#connect(incarnation, address)
       const fail = (mayHaveArrived: boolean): void =>
         back.send(() => {
           timer.cancel()
@@ -233,8 +250,7 @@ export class VirtualPeers {
   #probe(incarnation: HostIncarnation, address: PeerAddress, limitMs: number): Promise<ProbeResult> {
     return new Promise((resolve) => {
       const timer = incarnation.source.schedule(this.#links.nowMs + limitMs, () => resolve('unreachable'))
-      const there = this.#links.pipe(incarnation.host, address.host, incarnation.source)
-      const back = this.#links.pipe(address.host, incarnation.host, incarnation.source)
+      const { there, back } = this.#connect(incarnation, address)
       there.send(() => {
         const isServed = this.#serving.has(keyOf(address))
         back.send(() => {
