@@ -4,18 +4,29 @@
  * Two nodes may have one stream in each direction. Messages use the oldest open stream, which keeps them in
  * order. When it ends, the next takes over and Raft learns that messages in flight may be lost. Outbound
  * streams reconnect indefinitely with a short back-off.
+ *
+ * Heartbeats and commands need a connection to the controller's own port. So a node neither follows nor votes for a peer that it
+ * cannot dial, although Raft could use that peer's stream. Such a controller would keep its majority and fence every other broker.
  */
 import { backoffMs, withJitter } from '../../../common/backoff.ts'
 import type { RaftMessage, ReplicaKey } from '../../../coordination/raft/message.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
 import type { PeerAddress, PeerReceiver, PeerStream } from '../../../runtime/peers.ts'
+import { RateLimitedWarning } from '../../../runtime/rate-limited-warning.ts'
 import type { QuorumWorld } from '../raft-quorum-options.ts'
 import type { PeerContext } from './peer-frames.ts'
 import { PeerSession, type SessionOwner } from './peer-session.ts'
 import type { NodeVersions } from './peer-versions.ts'
 
 const WARN_INTERVAL_MS = 1_000
+const ONE_WAY_WARN_INTERVAL_MS = 30_000
+/** The messages of a leader or a candidate. */
+const CLAIMS_TO_LEAD: ReadonlySet<RaftMessage['type']> = new Set([
+  'vote-request',
+  'append-request',
+  'snapshot-chunk',
+])
 
 export interface PeerLinksOwner {
   received(from: ReplicaKey, message: RaftMessage): void
@@ -31,6 +42,8 @@ interface Dial {
   failures: number
   /** The last failure, so that a repeated one is logged once. */
   lastReason: string | null
+  /** Since when the peer has claimed to lead while this dial was not connected, or null. */
+  oneWaySinceMs: number | null
 }
 
 export class PeerLinks implements SessionOwner {
@@ -41,6 +54,7 @@ export class PeerLinks implements SessionOwner {
   /** The sessions of each identified peer, oldest first. */
   readonly #streams = new Map<number, PeerSession[]>()
   readonly #handshaking = new Set<PeerSession>()
+  readonly #oneWayWarning: RateLimitedWarning
   #warnedMs = Number.NEGATIVE_INFINITY
   #isClosed = false
 
@@ -48,6 +62,12 @@ export class PeerLinks implements SessionOwner {
     this.#world = world
     this.#context = context
     this.#owner = owner
+    this.#oneWayWarning = new RateLimitedWarning(
+      world.clock,
+      world.log,
+      'Not accepting a node as the controller: its quorum port cannot be reached from here',
+      { linesMax: 1, windowMs: ONE_WAY_WARN_INTERVAL_MS },
+    )
   }
 
   /** Keeps an outbound stream to exactly these nodes. */
@@ -61,7 +81,14 @@ export class PeerLinks implements SessionOwner {
     }
     for (const [id, address] of addresses) {
       if (id === this.#context.hello.sender.id || this.#dials.has(id)) continue
-      const dial: Dial = { address, session: null, redial: null, failures: 0, lastReason: null }
+      const dial: Dial = {
+        address,
+        session: null,
+        redial: null,
+        failures: 0,
+        lastReason: null,
+        oneWaySinceMs: null,
+      }
       this.#dials.set(id, dial)
       this.#dial(id, dial)
     }
@@ -119,6 +146,7 @@ export class PeerLinks implements SessionOwner {
   identified(session: PeerSession, peer: ReplicaKey): void {
     this.#handshaking.delete(session)
     const dial = this.#dials.get(peer.id)
+    if (dial !== undefined) dial.oneWaySinceMs = null
     if (dial?.session === session) {
       dial.failures = 0
       dial.lastReason = null
@@ -134,7 +162,19 @@ export class PeerLinks implements SessionOwner {
   }
 
   received(_session: PeerSession, peer: ReplicaKey, message: RaftMessage): void {
-    if (!this.#isClosed) this.#owner.received(peer, message)
+    if (this.#isClosed || (CLAIMS_TO_LEAD.has(message.type) && this.#cannotDial(peer.id))) return
+    this.#owner.received(peer, message)
+  }
+
+  /** A peer that has just started connects to this node before the next redial, so the dial gets some time. */
+  #cannotDial(id: number): boolean {
+    const dial = this.#dials.get(id)
+    if (dial === undefined || (dial.session?.peer ?? null) !== null) return false
+    const nowMs = this.#world.clock.monotonicMs()
+    dial.oneWaySinceMs ??= nowMs
+    if (nowMs - dial.oneWaySinceMs < limits.peerConnectMs) return false
+    this.#oneWayWarning.warn({ peer: id, ...dial.address })
+    return true
   }
 
   closed(session: PeerSession, reason: string | null): void {
