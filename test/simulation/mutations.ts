@@ -25,8 +25,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'a longer follower makes a restarted leader wait without limit',
     file: 'src/coordination/replication/leader-candidacy.ts',
-    from: 'const mayGoOn = !hasLoss || acceptsLoss',
-    to: 'const mayGoOn = (!hasLoss && ahead.length === 0) || acceptsLoss',
+    from: 'const mayGoOn = !isInDoubt || acceptsLoss',
+    to: 'const mayGoOn = (!isInDoubt && ahead.length === 0) || acceptsLoss',
     invariant: 'liveness',
     faults: ['absent node'],
   },

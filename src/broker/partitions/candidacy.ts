@@ -2,8 +2,10 @@
 import { LEADER_WAIT_REMEDY, type LeaderWait, nodesText, waitText } from '../../common/reports/leader-wait.ts'
 import { RECOVERING } from '../../coordination/metadata/partitions/partition-change.ts'
 import {
+  type CandidacyFacts,
   decideCandidacy,
   type LogReport,
+  seemsToLackRecords,
   type Verdict,
 } from '../../coordination/replication/leader-candidacy.ts'
 import { isAhead, type LogPosition } from '../../coordination/replication/log-position.ts'
@@ -83,14 +85,12 @@ export class Candidacy {
     this.#waitedMs += Math.min(nowMs - (this.#decidedMs ?? nowMs), STEP_MS_MAX)
     this.#decidedMs = nowMs
 
-    const hasLoss =
-      this.#loss === 'proven' || validEndOffset(log) < log.logEndOffset || isAhead(this.#committed, position)
     const acceptsLoss = settings.allowsUnclean === true || partition.leaderRecoveryState === RECOVERING
     const fallbackMs = acceptsLoss ? limits.uncleanLeaderWaitMs : Number.POSITIVE_INFINITY
     const waitMs = settings.restartWaitMs < 0 ? fallbackMs : settings.restartWaitMs
     const hasHandedBack = (id: number): boolean =>
       this.#formerSuccessors.has(id) && this.#formerSuccessors.get(id) === brokerEpochs.get(id)
-    const verdict = decideCandidacy({
+    const facts: CandidacyFacts = {
       nodeId: this.#nodeId,
       partition,
       position,
@@ -98,10 +98,13 @@ export class Candidacy {
         [...this.#reports].filter(([id]) => mayBeElected(partition, id) || !hasHandedBack(id)),
       ),
       isActive: (broker) => brokerEpochs.has(broker),
-      hasLoss,
+      hasLoss: this.#loss === 'proven' || validEndOffset(log) < log.logEndOffset,
+      claimed: this.#committed,
       acceptsLoss,
       isWaitOver: this.#waitedMs >= waitMs,
-    })
+    }
+    const verdict = decideCandidacy(facts)
+    const hasLoss = seemsToLackRecords(facts)
 
     if (verdict.kind === 'hand-over')
       this.#proposedSuccessor = { id: verdict.successor, brokerEpoch: brokerEpochs.get(verdict.successor) }

@@ -5,8 +5,12 @@
  * So it compares positions (`log-position.ts`) with one other electable replica, and the one that is ahead leads. If only one
  * disk lies, one of the two has every committed record, and so has any log that is not behind that one.
  *
- * The other electable replicas may never return. So the wait ends, and the best running replica leads, unless the candidate is
- * known to have lost records.
+ * The other electable replicas may never return. So the wait ends, and the best running replica leads, unless the candidate
+ * lacks records by its own files or by a follower's claim.
+ *
+ * That follower may be the one whose disk lies. So its claim never decides between two electable replicas. Both would give up
+ * their electability in turn, and the follower would lead without their records. Only a candidate without an electable peer, or one
+ * that accepts a loss, hands over to a follower for its claim.
  */
 import { isAhead, type LogPosition } from './log-position.ts'
 import { type LeaderPartition, mayBeElected } from './partition-leader.ts'
@@ -25,8 +29,10 @@ export interface CandidacyFacts {
   /** The positions that followers have reported in this leader epoch. */
   readonly reports: ReadonlyMap<number, LogPosition>
   readonly isActive: (broker: number) => boolean
-  /** The candidate's files, or a follower's committed position, prove that it lacks records. A longer follower does not. */
+  /** The candidate's own files prove that it has lost records. */
   readonly hasLoss: boolean
+  /** The furthest position that any follower has reported as committed. A longer log alone is no such claim. */
+  readonly claimed: LogPosition
   /** The operator prefers a loss to a wait. */
   readonly acceptsLoss: boolean
   readonly isWaitOver: boolean
@@ -37,8 +43,13 @@ export type Verdict =
   | { readonly kind: 'hand-over'; readonly successor: number; readonly staysElectable: boolean }
   | { readonly kind: 'wait'; readonly awaited: readonly number[] }
 
+export function seemsToLackRecords({ hasLoss, claimed, position }: CandidacyFacts): boolean {
+  return hasLoss || isAhead(claimed, position)
+}
+
 export function decideCandidacy(facts: CandidacyFacts): Verdict {
   const { nodeId, partition, position, reports, isActive, hasLoss, acceptsLoss, isWaitOver } = facts
+  const isInDoubt = seemsToLackRecords(facts)
   const others = partition.replicas.filter((id) => id !== nodeId)
   const electable = others.filter((id) => mayBeElected(partition, id))
   const handOver = (successor: number): Verdict => ({
@@ -56,7 +67,7 @@ export function decideCandidacy(facts: CandidacyFacts): Verdict {
   // A replica that is not electable may have diverged, and then lacks committed records that an intact candidate has. So its
   // log must extend this one: this one is empty, or both end in the same epoch.
   const outsiders = ahead
-    .filter(([, { epoch }]) => hasLoss || position.offset === 0 || epoch === position.epoch)
+    .filter(([, { epoch }]) => isInDoubt || position.offset === 0 || epoch === position.epoch)
     .map(([id]) => id)
   const successors = electable.length > 0 ? betterPeers : outsiders
   const successor = successors.find(isActive)
@@ -69,9 +80,9 @@ export function decideCandidacy(facts: CandidacyFacts): Verdict {
   if (awaited.length === 0) return { kind: 'lead' }
   if (!isWaitOver) return { kind: 'wait', awaited }
 
-  // After a loss, a running electable replica is the better choice even if its report cannot get through.
-  const mayGoOn = !hasLoss || acceptsLoss
-  const fallback = [...(hasLoss ? electable : []), ...(mayGoOn ? outsiders : [])].find(isActive)
+  // In doubt, a running electable replica is the better choice even if its report cannot get through.
+  const mayGoOn = !isInDoubt || acceptsLoss
+  const fallback = [...(isInDoubt ? electable : []), ...(mayGoOn ? outsiders : [])].find(isActive)
   if (fallback !== undefined) return handOver(fallback)
   return mayGoOn ? { kind: 'lead' } : { kind: 'wait', awaited }
 }

@@ -1,6 +1,9 @@
 /** An exhaustive search of the elections after restarts. `election-search.ts` says what it covers. */
 import { expect, it } from 'vitest'
-import { decideCandidacy } from '../../../src/coordination/replication/leader-candidacy.ts'
+import {
+  decideCandidacy,
+  seemsToLackRecords,
+} from '../../../src/coordination/replication/leader-candidacy.ts'
 import { logPosition } from '../../../src/coordination/replication/log-position.ts'
 import { mayBeElected } from '../../../src/coordination/replication/partition-leader.ts'
 import { IS_FULL } from '../../support/counts.ts'
@@ -44,6 +47,12 @@ it.each([
     'none',
     { unsyncedOffset: (offset) => offset },
     LOW_RANK,
+  ],
+  [
+    "a follower's claim counts as a proven loss",
+    'none',
+    { decideCandidacy: (facts) => decideCandidacy({ ...facts, hasLoss: seemsToLackRecords(facts) }) },
+    /is chosen without a committed record|neither of brokers/,
   ],
   ['a truncation stores nothing', 'none', { syncedEpochBelow: (_, synced) => synced }, LOW_RANK],
   ['logs rank by their length', 'older disk', { decideCandidacy: byLength }, LOSS],

@@ -65,6 +65,9 @@ type Step = readonly [name: string, next: State]
 const BROKERS = [0, 1, 2]
 const FAULTY = 0
 const SETTINGS = { insyncReplicasMin: 2, lagMsMax: 30_000, restartWaitMs: 5_000 }
+const NO_CLAIM = { epoch: -1, offset: 0 }
+/** Ahead of every log. */
+const FALSE_CLAIM = { epoch: 99, offset: 1 }
 const BROKER_EPOCHS = new Map(BROKERS.map((id) => [id, 1n]))
 
 class Violation extends Error {}
@@ -272,7 +275,7 @@ class Search {
   }
 
   /** `reporting` are also the only active followers. */
-  #decide(state: State, reporting: readonly number[], isWaitOver: boolean, hasLoss = false): State {
+  #decide(state: State, reporting: readonly number[], isWaitOver: boolean, doubts = {}): State {
     const { leader, disks } = state
     const verdict = this.#rule.decideCandidacy({
       nodeId: leader,
@@ -280,9 +283,11 @@ class Search {
       position: this.#position(disks[leader]),
       reports: new Map(reporting.map((id) => [id, this.#position(disks[id])])),
       isActive: (id) => reporting.includes(id),
-      hasLoss,
+      hasLoss: false,
+      claimed: NO_CLAIM,
       acceptsLoss: false,
       isWaitOver,
+      ...doubts,
     })
     if (verdict.kind === 'wait') return state
     const chosen = verdict.kind === 'hand-over' ? verdict.successor : leader
@@ -322,6 +327,16 @@ class Search {
         yield [`0 is shortened to ${length}`, withDisk(lying, FAULTY, { log: disk.log.slice(0, length) })]
   }
 
+  /** The candidate has lost records and knows it, or it is intact and a follower's claim is false. */
+  *#decisionsInDoubt(state: State, reporting: readonly number[], name: string): Generator<Step> {
+    if (!startsWith(state.disks[state.leader].log, state.committed)) {
+      const claimed = { epoch: state.commitEpoch, offset: state.committed.length }
+      yield [`${name}, knowing of its loss`, this.#decide(state, reporting, true, { hasLoss: true })]
+      yield [`${name} and a true claim`, this.#decide(state, reporting, true, { claimed })]
+    } else if (state.faulty === 'not yet')
+      yield [`${name} and a false claim`, this.#decide(state, reporting, true, { claimed: FALSE_CLAIM })]
+  }
+
   *#steps(state: State): Generator<Step> {
     const { leader, leading } = state
     const followers = BROKERS.filter((id) => id !== leader)
@@ -341,8 +356,7 @@ class Search {
       for (const reporting of [[], [followers[0]], [followers[1]], followers]) {
         const name = `${leader} decides with the reports of [${reporting}]`
         yield [name, this.#decide(state, reporting, !isLying(state, leader))]
-        if (!startsWith(state.disks[leader].log, state.committed))
-          yield [`${name}, knowing of its loss`, this.#decide(state, reporting, true, true)]
+        yield* this.#decisionsInDoubt(state, reporting, name)
       }
       return
     }

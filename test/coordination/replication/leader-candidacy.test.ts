@@ -30,6 +30,7 @@ function decide(
     reports: new Map(Object.entries(reports).map(([id, position]) => [Number(id), position])),
     isActive: (id) => active.includes(id),
     hasLoss: false,
+    claimed: at(-1, 0),
     acceptsLoss: false,
     isWaitOver: false,
     ...facts,
@@ -69,6 +70,20 @@ describe('with an electable peer', () => {
   it('waits for one that is ahead to become active, but not for ever', () => {
     expect(decide({ 3: at(2, 11) }, { active: [2] })).toEqual(waitFor(3))
     expect(decide({ 3: at(2, 11) }, { active: [2], isWaitOver: true })).toEqual(LEAD)
+  })
+
+  describe('after a claim that it lacks committed records', () => {
+    const claimed = at(4, 1)
+
+    it('still goes by the comparison with the peer, and stays electable', () => {
+      expect(decide({ 2: claimed, 3: OWN }, { claimed })).toEqual(LEAD)
+      expect(decide({ 2: claimed, 3: at(2, 11) }, { claimed })).toEqual(handOver(3))
+    })
+
+    it('waits for the peer without a limit, or hands over to it if it runs', () => {
+      expect(decide({ 2: claimed }, { claimed, isWaitOver: true, active: [2] })).toEqual(waitFor(3))
+      expect(decide({ 2: claimed }, { claimed, isWaitOver: true })).toEqual(handOver(3))
+    })
   })
 
   describe('after a proven loss', () => {

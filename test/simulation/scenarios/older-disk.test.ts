@@ -5,6 +5,8 @@ import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
 import { createTopic } from '../../client/admin-calls.ts'
 import { replicaCluster } from './replica-cluster.ts'
 
+const LEADER_EPOCH_LAST_BYTE = 15
+
 it('a voter that returns with an older disk gets the metadata again from the same leader', async () => {
   const { simulation, client, write } = await replicaCluster({ replicas: [1, 2, 3] })
   const { leaderId } = (await simulation.settled(quorumOf(client))).quorum
@@ -190,4 +192,36 @@ it('keeps the records of a replica that returns too late, and reports them until
   node.disk.removeDirectory(stray)
   await simulation.pass(2_000)
   expect((await healthOf(cluster, 4)).problems).toEqual([])
+})
+
+it("does not yield to a stale replica's claim of a later epoch, when two electable replicas agree", async () => {
+  const { simulation, write, until, partition } = await replicaCluster({ replicas: [1, 2, 3] })
+  const [stale, second, third] = simulation.nodes
+  await write('key', 'first')
+  await simulation.pass(6_000)
+  // This batch bypasses the journal, and lies above the recovery point.
+  const batchAt = stale.segmentBytes('t', 0).length
+  await write('key', 'large'.padEnd(40_000))
+  for (const node of simulation.nodes) node.kill()
+
+  const path = `/data/t-0/${'0'.repeat(20)}.log`
+  const bytes = Buffer.from(contentOf(stale.disk, path))
+  bytes[batchAt + LEADER_EPOCH_LAST_BYTE] ^= 4
+  const file = stale.disk.open(path, 'read-write')
+  file.writeSync([bytes], 0)
+  file.syncSync()
+  file.close()
+  await simulation.start()
+  await simulation.pass(8_000)
+
+  await simulation.settled(stale.stop())
+  await write('key', 'acknowledged')
+  await simulation.settled(Promise.all([second.stop(), third.stop()]))
+  const starting = [stale.start(), second.start()]
+  await simulation.pass(1_500)
+  await simulation.settled(Promise.all([...starting, third.start()]))
+  await until(async () => (await partition()).isrNodes.length >= 2)
+  await write('key', 'later')
+  for (const node of [second, third])
+    expect(node.segmentBytes('t', 0).toString()).toMatch(/acknowledged.*later/s)
 })
