@@ -373,8 +373,6 @@ export const limits = {
   isrTickMs: 500,
   /** A restarted leader reports its wait for another replica after this time. An ordinary start takes less. */
   leaderWaitReportMs: 1_000,
-  /** Ends that wait for a topic that accepts a loss, if `restarted.leader.wait.ms` sets no limit. */
-  uncleanLeaderWaitMs: 5_000,
   /** Back-off of a leader with a corrupt log between attempts to resign. */
   resignRetryMs: 5_000,
   /** How long a follower waits for its own sync before it fetches ahead of it. */

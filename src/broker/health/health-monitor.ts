@@ -1,7 +1,7 @@
 /**
  * Runs the diagnosis on the active controller, and commits the impairments and hand-overs that follow from it.
  *
- * A controller whose own disk is stalled transfers its leadership, because it could commit nothing.
+ * The controller gives way to another voter if its own disk is stalled, or if broken links leave it too few brokers.
  */
 import { assert } from '../../common/assert.ts'
 import type { BrokerReport } from '../../coordination/health/broker-report.ts'
@@ -82,8 +82,19 @@ export class HealthMonitor {
     })
 
     const stallMs = metadataStallMs()
+    const self = { id: node.nodeId, callers: quorum.callerIds }
+    const successor = diagnosis.betterController(
+      image,
+      self,
+      status.voters.map(({ id }) => id),
+    )
     if (stallMs > 0 && diagnosis.hasSettled && diagnosis.isOutlier(node.nodeId, stallMs))
-      void this.#transfer()
+      void this.#transfer(null, 'the metadata log is on a stalled disk')
+    else if (successor !== null)
+      void this.#transfer(
+        successor,
+        `node ${successor} is in contact with a voter that cannot reach this node`,
+      )
 
     const wanted = this.#isSupported(image) ? found : NO_IMPAIRMENTS
     const mayHaveWork = wanted.size > 0 && image !== this.#relieved
@@ -98,14 +109,13 @@ export class HealthMonitor {
     return supportsImpairments(image) && status.voters.every(({ id }) => supports(id))
   }
 
-  async #transfer(): Promise<void> {
+  async #transfer(to: number | null, reason: string): Promise<void> {
     if (this.#isTransferring) return
     const { quorum, world } = this.#options
     this.#isTransferring = true
-    await quorum.transferLeadership()
+    await quorum.transferLeadership(to)
     this.#isTransferring = false
-    if (!quorum.isActive)
-      world.log.warn('Handed over the role of active controller: the metadata log is on a stalled disk')
+    if (!quorum.isActive) world.log.warn(`Handed over the role of active controller: ${reason}`)
   }
 
   async #commit(checked: MetadataImage, wanted: Impairments): Promise<void> {

@@ -12,6 +12,7 @@ import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { MetadataQuorum } from '../quorum/metadata-quorum.ts'
 import type { DirectoryAssignments } from './directory-assignments.ts'
 import type { MetadataState } from './fenced-producers.ts'
+import type { LinkProbes } from './link-probes.ts'
 import type { SelfCheck } from './self-check.ts'
 import type { GuardedBroker, StaleMetadataGuard } from './stale-metadata-guard.ts'
 
@@ -21,6 +22,7 @@ export interface NodeHealthParts {
   readonly metrics: MetricsRegistry
   readonly quorum: Pick<MetadataQuorum, 'image'>
   readonly selfCheck: SelfCheck
+  readonly probes: LinkProbes
   readonly guard: StaleMetadataGuard
   readonly assignments: DirectoryAssignments
   readonly hurryRetention: () => void
@@ -79,7 +81,7 @@ export class NodeHealth {
 
   /** `serving` returns null on a dedicated controller, and while the broker is starting or stopping. */
   start(serving: () => ServingBroker | null): void {
-    const { nodeId, clock, quorum, selfCheck, guard, assignments } = this.#parts
+    const { nodeId, clock, quorum, selfCheck, probes, guard, assignments } = this.#parts
     this.#timer = clock.schedule(limits.volumeTickMs, () => this.start(serving))
     const hasChanged = selfCheck.refresh()
     this.#maybeHurryRetention()
@@ -88,6 +90,7 @@ export class NodeHealth {
 
     if (hasChanged) broker.heartbeatNow()
     guard.check(broker)
+    probes.check()
     void assignments.send(quorum.image, broker.epoch, impairmentsOf(quorum.image).get(nodeId) ?? [])
   }
 

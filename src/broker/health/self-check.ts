@@ -4,7 +4,6 @@ import type { PartitionWait } from '../../common/reports/leader-wait.ts'
 import type { BrokerReport } from '../../coordination/health/broker-report.ts'
 import { corruptionImpairment } from '../../coordination/health/corrupt-replicas.ts'
 import type { Impairment, ImpairmentCause } from '../../coordination/health/impairments.ts'
-import { healthLimits } from '../../coordination/health/limits.ts'
 import {
   keptRecordsImpairment,
   leaderWaitImpairment,
@@ -18,8 +17,7 @@ import type { Volumes } from '../../storage/volumes/volumes.ts'
 export interface SelfCheckSources {
   readonly logs: Pick<LogManager, 'directories' | 'allDirectories' | 'log' | 'strays'>
   readonly volumes: Volumes
-  /** The leaders that this broker has been failing to fetch from for at least `forMs`. */
-  readonly failingLeaders: (forMs: number) => readonly number[]
+  readonly links: () => Pick<BrokerReport, 'unreachableBrokers' | 'quorumCallers'>
   readonly clockProblem: () => string | null
   readonly corruptions: () => readonly Corruption[]
   readonly leaderWaits: () => readonly PartitionWait[]
@@ -56,12 +54,12 @@ export class SelfCheck {
   }
 
   get report(): BrokerReport {
-    const { volumes, failingLeaders } = this.#sources
+    const { volumes, links } = this.#sources
     return {
       problems: this.#problems,
       diskStalledMs: Math.max(...volumes.all.map(({ stalls }) => stalls.stalledMs)),
       diskDelayMs: Math.max(...volumes.all.map(({ stalls }) => stalls.recentDelayMs)),
-      unreachableBrokers: failingLeaders(healthLimits.unreachableMs),
+      ...links(),
     }
   }
 

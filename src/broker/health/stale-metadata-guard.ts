@@ -6,8 +6,8 @@
  *
  * - `fenced`: the controller has said that this broker's metadata is stale. It serves only logins and diagnostics, and
  *   forwards the records of kafkajs (`fenced-producers.ts`).
- * - `cut-off`: neither the controller nor any follower is in contact. The others may have moved on or may be down, so the
- *   broker keeps serving reads, on short-lived connections. It refuses the writes that a successor would discard.
+ * - `cut-off`: neither the controller nor enough followers are in contact. The others may have moved on or may be down, so
+ *   the broker keeps serving reads, on short-lived connections. It refuses the writes that a successor would discard.
  */
 
 import { mayBeElected } from '../../coordination/replication/partition-leader.ts'
@@ -126,7 +126,7 @@ export class StaleMetadataGuard implements RequestInterceptor {
     return (request as ProduceRequest).topicData.every(({ name, topicId, partitionData }) =>
       partitionData.every(({ index }) => {
         const partition = name === '' ? partitions.byTopicId(topicId, index) : partitions.byName(name, index)
-        return typeof partition === 'number' || !mayHaveSuccessor(partition)
+        return typeof partition === 'number' || !this.#mayHaveSuccessor(partition)
       }),
     )
   }
@@ -137,14 +137,28 @@ export class StaleMetadataGuard implements RequestInterceptor {
     const contactMs = settings.number('broker.session.timeout.ms') + limits.cutOffMs
     // The controller's own lease also lapses while it applies a large change.
     if (lease.holds(nowMs, contactMs) || majority.wasFollowed(nowMs, contactMs)) return false
-    // Followers stop fetching from a broker that leads nothing. While they fetch, only the controller is missing.
-    const silenceMs = settings.number('replica.fetch.wait.max.ms') + limits.cutOffMs
-    if (nowMs - partitions.replication.contact.lastFetchMs < silenceMs) return false
     // A broker that is alone has nowhere to send its clients.
-    return [...partitions.brokerEpochs.keys()].some((id) => id !== nodeId)
-  }
-}
+    const others = [...partitions.brokerEpochs.keys()].filter((id) => id !== nodeId)
+    if (others.length === 0) return false
 
-function mayHaveSuccessor({ isLeader, assigned }: Partition): boolean {
-  return isLeader && assigned.replicas.some((id) => id !== assigned.leader && mayBeElected(assigned, id))
+    // If this broker and the followers that still fetch outnumber the silent ISR members, only the controller is missing.
+    // A few fetches do not show that: brokers that are cut off together fetch from each other.
+    const fetchingCount = others.filter((id) => this.#isFetching(id)).length
+    if (fetchingCount === 0) return true
+    const members = new Set(
+      [...partitions.all()].flatMap(({ isLeader, assigned }) => (isLeader ? assigned.isr : [])),
+    )
+    return others.filter((id) => members.has(id) && !this.#isFetching(id)).length > fetchingCount
+  }
+
+  #isFetching(brokerId: number): boolean {
+    const { world, settings, partitions } = this.#sources
+    const silentMs = world.clock.monotonicMs() - partitions.replication.contact.lastFetchMsOf(brokerId)
+    return silentMs < settings.number('replica.fetch.wait.max.ms') + limits.cutOffMs
+  }
+
+  #mayHaveSuccessor({ isLeader, assigned }: Partition): boolean {
+    const mayLead = (id: number): boolean => id !== assigned.leader && mayBeElected(assigned, id)
+    return isLeader && assigned.replicas.some((id) => mayLead(id) && !this.#isFetching(id))
+  }
 }

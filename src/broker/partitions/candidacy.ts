@@ -1,11 +1,12 @@
 /** Collects the facts for `decideCandidacy` about one replica, from its restart until it has led or caught up. */
 import { LEADER_WAIT_REMEDY, type LeaderWait, nodesText, waitText } from '../../common/reports/leader-wait.ts'
-import { RECOVERING } from '../../coordination/metadata/partitions/partition-change.ts'
+import { isCutOff } from '../../coordination/health/broken-links.ts'
+import type { Impairments } from '../../coordination/health/impairments.ts'
 import {
   type CandidacyFacts,
   decideCandidacy,
+  isInDoubt,
   type LogReport,
-  seemsToLackRecords,
   type Verdict,
 } from '../../coordination/replication/leader-candidacy.ts'
 import { isAhead, type LogPosition } from '../../coordination/replication/log-position.ts'
@@ -30,6 +31,7 @@ export interface Election {
   readonly settings: LeaderSettings
   readonly position: LogPosition
   readonly brokerEpochs: ReadonlyMap<number, bigint>
+  readonly impairments: Impairments
   readonly nowMs: number
 }
 
@@ -42,12 +44,8 @@ export class Candidacy {
   readonly #loss: LogLoss
   readonly #events: Log
   readonly #reports = new Map<number, LogPosition>()
-  /** The furthest that any follower has reported, in any leader epoch. */
-  #committed: LogPosition = { epoch: -1, offset: 0 }
-  /**
-   * The broker epochs of the successors that have led. One that hands back without a restart has a loss of its own, so this replica
-   * does not hand over to it again.
-   */
+  readonly #claims = new Map<number, LogPosition>()
+  /** The broker epochs of the successors that have led. */
   readonly #formerSuccessors = new Map<number, bigint | undefined>()
   #proposedSuccessor: { readonly id: number; readonly brokerEpoch: bigint | undefined } | null = null
   #decidedMs: number | null = null
@@ -77,41 +75,39 @@ export class Candidacy {
 
   onReport(replica: number, { position, committed }: LogReport): void {
     this.#reports.set(replica, position)
-    if (isAhead(committed, this.#committed)) this.#committed = committed
+    this.#claims.set(replica, committed)
   }
 
   /** Call only while this broker is the elected leader, and at least once per tick. */
-  decide(log: PartitionLog, { partition, settings, position, brokerEpochs, nowMs }: Election): Verdict {
+  decide(log: PartitionLog, election: Election): Verdict {
+    const { partition, settings, position, brokerEpochs, impairments, nowMs } = election
     this.#waitedMs += Math.min(nowMs - (this.#decidedMs ?? nowMs), STEP_MS_MAX)
     this.#decidedMs = nowMs
 
-    const acceptsLoss = settings.allowsUnclean === true || partition.leaderRecoveryState === RECOVERING
-    const fallbackMs = acceptsLoss ? limits.uncleanLeaderWaitMs : Number.POSITIVE_INFINITY
-    const waitMs = settings.restartWaitMs < 0 ? fallbackMs : settings.restartWaitMs
-    const hasHandedBack = (id: number): boolean =>
-      this.#formerSuccessors.has(id) && this.#formerSuccessors.get(id) === brokerEpochs.get(id)
+    const isActive = (id: number): boolean => brokerEpochs.has(id)
     const facts: CandidacyFacts = {
       nodeId: this.#nodeId,
       partition,
+      settings,
       position,
-      reports: new Map(
-        [...this.#reports].filter(([id]) => mayBeElected(partition, id) || !hasHandedBack(id)),
-      ),
-      isActive: (broker) => brokerEpochs.has(broker),
       hasLoss: this.#loss === 'proven' || validEndOffset(log) < log.logEndOffset,
-      claimed: this.#committed,
-      acceptsLoss,
-      isWaitOver: this.#waitedMs >= waitMs,
+      reports: this.#reports,
+      claims: [...this.#claims.values()],
+      formerSuccessors: [...this.#formerSuccessors]
+        .filter(([id, brokerEpoch]) => brokerEpoch === brokerEpochs.get(id))
+        .map(([id]) => id),
+      canLead: (id) => isActive(id) && !isCutOff(impairments, partition.replicas, id, isActive),
+      waitedMs: this.#waitedMs,
     }
     const verdict = decideCandidacy(facts)
-    const hasLoss = seemsToLackRecords(facts)
+    const hasLoss = isInDoubt(facts)
 
     if (verdict.kind === 'hand-over')
       this.#proposedSuccessor = { id: verdict.successor, brokerEpoch: brokerEpochs.get(verdict.successor) }
 
-    const isLimited = Number.isFinite(waitMs) && (acceptsLoss || !hasLoss)
-    if (verdict.kind === 'wait') this.#onWaiting(log, { awaited: verdict.awaited, hasLoss, isLimited })
-    else this.#onDecided(log, verdict, hasLoss, partition)
+    if (verdict.kind === 'wait')
+      this.#onWaiting(log, { awaited: verdict.awaited, hasLoss, isLimited: verdict.isLimited })
+    else this.#onDecided(log, verdict, hasLoss, election)
     return verdict
   }
 
@@ -126,11 +122,20 @@ export class Candidacy {
     else this.#events.warn(`${message}. ${LEADER_WAIT_REMEDY}`, fields)
   }
 
-  #onDecided(log: PartitionLog, verdict: Verdict, hasLoss: boolean, assigned: LeaderPartition): void {
+  #onDecided(
+    log: PartitionLog,
+    verdict: Verdict,
+    hasLoss: boolean,
+    { partition: assigned, position }: Election,
+  ): void {
     const { topic, partition, logEndOffset } = log
     const name = `Partition ${topic}-${partition}`
     const fields = { topic, partition, logEndOffset }
     const awaited = this.#wait?.awaited ?? []
+    const [unreachable] = awaited.flatMap((id) => {
+      const report = this.#reports.get(id)
+      return report !== undefined && isAhead(report, position) ? { id, offset: report.offset } : []
+    })
     this.#wait = null
 
     if (
@@ -145,12 +150,17 @@ export class Candidacy {
       )
     else if (verdict.kind === 'hand-over')
       this.#events.info(
-        `${name}: handing leadership to broker ${verdict.successor}, ${hasLoss ? 'because this log has lost records' : 'whose log is ahead'}`,
+        `${name}: handing leadership to broker ${verdict.successor}, ${hasLoss ? 'because this log may lack records' : 'whose log is ahead'}`,
         fields,
       )
     else if (this.#loss !== 'none' && assigned.replicas.length === 1)
       this.#events.error(
         `${name} lost data on its only replica and continues at offset ${logEndOffset}`,
+        fields,
+      )
+    else if (unreachable !== undefined)
+      this.#events.warn(
+        `${name} continues at offset ${logEndOffset} without the records up to offset ${unreachable.offset} on node ${unreachable.id}, from which no replica can fetch`,
         fields,
       )
     else if (awaited.length > 0 && !awaited.some((id) => this.#reports.has(id))) {

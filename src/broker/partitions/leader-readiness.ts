@@ -1,4 +1,5 @@
 /** Decides whether a replica that the metadata names as leader may start to lead, and whether a leader must resign. */
+import { NO_IMPAIRMENTS } from '../../coordination/health/impairments.ts'
 import { RECOVERING } from '../../coordination/metadata/partitions/partition-change.ts'
 import type { Candidacy } from './candidacy.ts'
 import type { ControllerRequests } from './controller-requests.ts'
@@ -15,12 +16,13 @@ interface ElectedReplica extends Replica {
   ): void
 }
 
-type ReadinessOptions = Pick<PartitionOptions<unknown>, 'candidacy' | 'tier'>
+type ReadinessOptions = Pick<PartitionOptions<unknown>, 'candidacy' | 'tier' | 'impairments'>
 
 export class LeaderReadiness {
   readonly #replica: ElectedReplica
   readonly #requests: ControllerRequests
   readonly #tier: ReadinessOptions['tier']
+  readonly #impairments: ReadinessOptions['impairments']
   #candidacy: Candidacy | null
   /** The last leader epoch in which the log was restarted at the end of tiered storage. */
   #restartedEpoch = -1
@@ -29,6 +31,7 @@ export class LeaderReadiness {
     this.#replica = replica
     this.#requests = requests
     this.#tier = options.tier
+    this.#impairments = options.impairments
     this.#candidacy = options.candidacy ?? null
   }
 
@@ -82,6 +85,7 @@ export class LeaderReadiness {
       settings,
       position,
       brokerEpochs,
+      impairments: this.#impairments?.() ?? NO_IMPAIRMENTS,
       nowMs,
     })
     if (verdict.kind === 'lead') this.endCandidacy()

@@ -22,9 +22,8 @@ export class FollowerContact {
   /** One entry per broker that is or was registered. */
   readonly #fetchTimes = new Map<number, FetchTimes>()
 
-  /** The time of the last fetch by any follower. */
-  get lastFetchMs(): number {
-    return Math.max(...[...this.#fetchTimes.values()].map(({ lastMs }) => lastMs))
+  lastFetchMsOf(replica: number): number {
+    return this.#fetchTimes.get(replica)?.lastMs ?? Number.NEGATIVE_INFINITY
   }
 
   /** Records a fetch from a registered broker, for any partition. */

@@ -6,6 +6,7 @@
  * its own, because an AddPartitionsToTxn request may wait for markers that would otherwise be queued behind it.
  */
 
+import { impairmentsOf, isLinkBroken } from '../../coordination/health/impairments.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { Fields, StructInput, StructValue } from '../../protocol/schema/field.ts'
 import type { Api } from '../../protocol/schema/message.ts'
@@ -104,12 +105,17 @@ export class BrokerChannel<Item, Result> {
     })
   }
 
-  /** Fails the requests to brokers that were fenced or have restarted, so that they need not time out. */
+  /** Fails the requests to brokers that were fenced, have restarted or cannot be reached, so that they need not time out. */
   follow(image: MetadataImage): void {
     for (const destination of this.#destinations.values()) {
       const broker = image.brokers.get(destination.brokerId)
-      if (broker?.epoch !== destination.brokerEpoch || broker.fenced) this.#remove(destination)
+      if (broker?.epoch !== destination.brokerEpoch || broker.fenced || this.#cannotReach(image, broker.id))
+        this.#remove(destination)
     }
+  }
+
+  #cannotReach(image: MetadataImage, brokerId: number): boolean {
+    return isLinkBroken(impairmentsOf(image), this.#services().config.nodeId, brokerId)
   }
 
   close(): void {
@@ -120,7 +126,7 @@ export class BrokerChannel<Item, Result> {
   #addDestination(brokerId: number): Destination<Item, Result> | null {
     const { quorum, config } = this.#services()
     const broker = quorum.image.brokers.get(brokerId)
-    if (this.#isClosed || broker === undefined) return null
+    if (this.#isClosed || broker === undefined || this.#cannotReach(quorum.image, brokerId)) return null
     const endpoint = interBrokerEndpoint(broker.endPoints, config.interBrokerListener)
     if (endpoint === undefined) return null
     const destination: Destination<Item, Result> = {

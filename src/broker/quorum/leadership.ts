@@ -140,10 +140,10 @@ export class Leadership {
   }
 
   /** Resolves when this node has resigned or the transfer has failed. */
-  transferLeadership(): Promise<void> {
+  transferLeadership(to: number | null = null): Promise<void> {
     return this.transfer.wait(
       () => this.proposals.areCommitted(this.#host.applier().highWatermark),
-      () => this.#host.receive({ type: 'transfer-leadership', to: null }),
+      () => this.#host.receive({ type: 'transfer-leadership', to }),
     )
   }
 

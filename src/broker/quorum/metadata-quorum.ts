@@ -108,6 +108,8 @@ export interface ClusterQuorum extends MetadataQuorum {
   onLeaderKnown(listener: (leaderId: number, leaderEpoch: number) => void): void
   /** Called with the Raft node's status after each batch of events. */
   onStatus(listener: (status: RaftStatus) => void): void
+  /** The nodes that are connected to this node's quorum port. */
+  readonly callerIds: readonly number[]
   /** Why this node has left the quorum, or null. */
   readonly failure: Error | null
   /** Called when the last stream to a node ends. The node may still be alive. */
@@ -130,8 +132,8 @@ export interface ClusterQuorum extends MetadataQuorum {
    * `NotController`.
    */
   changeVoters(voters: readonly Voter[]): Promise<void>
-  /** As the leader: resolves when another voter has taken over, or after a short time if none has. */
-  transferLeadership(): Promise<void>
+  /** As the leader: resolves when another voter has taken over, or after a short time if none has. Raft chooses it by default. */
+  transferLeadership(to?: number | null): Promise<void>
   /** Resolves when this node has applied everything that was committed before it started. */
   whenCaughtUp(): Promise<void>
   /** Called once if this node leaves the quorum. Its image no longer advances. */

@@ -205,6 +205,7 @@ export class RaftQuorum implements ClusterQuorum {
       },
       addressOf: (nodeId: number): PeerAddress | null => this.#links.addressOf(nodeId),
       versionsOf: (nodeId: number): NodeVersions | null => this.#links.versionsOf(nodeId),
+      onCallFailed: (nodeId: number): void => void this.#links.verifyDial(nodeId),
     }
   }
 
@@ -291,6 +292,10 @@ export class RaftQuorum implements ClusterQuorum {
     return this.#leadership.submit(command)
   }
 
+  get callerIds(): readonly number[] {
+    return this.#links.callerIds
+  }
+
   listen(listener: MetadataListener): void {
     this.#applier.listen(listener)
   }
@@ -349,8 +354,8 @@ export class RaftQuorum implements ClusterQuorum {
     return this.#stopped
   }
 
-  async transferLeadership(): Promise<void> {
-    if (this.#canTransfer()) await this.#leadership.transferLeadership()
+  async transferLeadership(to: number | null = null): Promise<void> {
+    if (this.#canTransfer()) await this.#leadership.transferLeadership(to)
   }
 
   #canTransfer(): boolean {

@@ -11,6 +11,8 @@ export interface BrokerReport {
   readonly diskStalledMs: number
   /** The highest such age in the last half minute, without the stalls that the disk has recovered from, or `IDLE_DISK`. */
   readonly diskDelayMs: number
-  /** The leaders that it has been failing to fetch from. */
+  /** The brokers that it has been failing to fetch from or to connect to. */
   readonly unreachableBrokers: readonly number[]
+  /** The nodes that are connected to its quorum port. */
+  readonly quorumCallers: readonly number[]
 }

@@ -9,9 +9,16 @@
  */
 import type { BrokerImage, MetadataImage } from '../metadata/image/image.ts'
 import { isActive } from '../metadata/partitions/new-partition.ts'
-import { type BrokenLink, brokersToDemote } from './broken-links.ts'
+import {
+  betterController,
+  brokersToDemote,
+  unreachableImpairment,
+  type VoterContact,
+  withoutLinks,
+} from './broken-links.ts'
 import { type BrokerReport, IDLE_DISK } from './broker-report.ts'
 import {
+  type BrokenLink,
   hasImpairment,
   type Impairment,
   type ImpairmentCause,
@@ -120,23 +127,50 @@ export class Diagnosis {
     this.#nowMs += healthLimits.checkIntervalMs
     const recorded = impairmentsOf(image)
     if (!this.hasSettled) return recorded
-    const unreachable = brokersToDemote(this.#brokenLinks(image), (id) => isWhollyImpaired(recorded, id))
+    const isDemoted = (id: number): boolean => hasImpairment(recorded, id, 'broker-unreachable')
+    const isIdle = (id: number): boolean => isWhollyImpaired(recorded, id, 'broker-unreachable')
+    const demoted = brokersToDemote(this.#brokenLinks(image), { isIdle, isDemoted })
 
     const wanted = new Map<number, readonly Impairment[]>()
     for (const broker of image.brokers.values()) {
       const watched = this.#reporting(broker)
       let impairments = recorded.get(broker.id) ?? []
       if (watched !== undefined) {
+        const links = demoted.get(broker.id)
         const seen = [
           ...this.#ownProblems(broker.id, watched),
           ...(this.#isMetadataStalled(broker.id, watched, image, quorum) ? [METADATA_STALLED] : []),
-          ...unreachableImpairment(unreachable.get(broker.id)),
+          ...(links === undefined ? [] : [unreachableImpairment(broker.id, links)]),
         ]
-        impairments = this.#debounce(watched, seen, impairments)
+        // Further broken links have shown that the other end was the cause. A hold would leave both ends without work.
+        const isRefuted = ({ peers }: Impairment): boolean =>
+          links === undefined && peers?.every((id) => demoted.has(id) && isDemoted(id)) === true
+        impairments = this.#debounce(
+          watched,
+          seen,
+          impairments.filter((one) => !isRefuted(one)),
+        )
       }
       if (impairments.length > 0) wanted.set(broker.id, impairments)
     }
     return wanted
+  }
+
+  /** The voter that could keep more brokers usable than this controller, if broken links leave it too few. */
+  betterController(
+    image: MetadataImage,
+    self: Pick<VoterContact, 'id' | 'callers'>,
+    voterIds: readonly number[],
+  ): number | null {
+    const recorded = impairmentsOf(image)
+    if (!voterIds.some((id) => recorded.get(id)?.some(({ links }) => links !== undefined))) return null
+    const contactOf = (id: number): VoterContact => ({
+      id,
+      isUsable: isActive(image.brokers.get(id)) && !isWhollyImpaired(recorded, id),
+      callers: this.#reporting(image.brokers.get(id))?.report.quorumCallers ?? [],
+    })
+    const others = voterIds.filter((id) => id !== self.id).map(contactOf)
+    return betterController({ ...contactOf(self.id), ...self }, others)
   }
 
   #isCurrent({ reportedMs }: WatchedBroker): boolean {
@@ -183,10 +217,10 @@ export class Diagnosis {
       const broker = image.brokers.get(id)
       return isActive(broker) ? this.#reporting(broker) : undefined
     }
-    return [...image.brokers.keys()].flatMap((follower) =>
-      (liveOne(follower)?.report.unreachableBrokers ?? [])
-        .filter((leader) => liveOne(leader) !== undefined)
-        .map((leader) => ({ follower, leader })),
+    return [...image.brokers.keys()].flatMap((from) =>
+      (liveOne(from)?.report.unreachableBrokers ?? [])
+        .filter((to) => liveOne(to) !== undefined)
+        .map((to) => ({ from, to })),
     )
   }
 
@@ -206,14 +240,15 @@ export class Diagnosis {
       if (now === undefined) {
         episode.seenSinceMs = null
         if (before === undefined) return []
-        if (nowMs - episode.lastSeenMs < episode.holdMs) return [before]
+        if (nowMs - episode.lastSeenMs < episode.holdMs)
+          return [before.links === undefined ? before : withoutLinks(before)]
         episode.clearedMs = nowMs
         return []
       }
 
       episode.seenSinceMs ??= nowMs
       episode.lastSeenMs = nowMs
-      if (before !== undefined) return [cause === 'broker-unreachable' ? before : now]
+      if (before !== undefined) return [now]
       const settleMs = cause === 'broker-unreachable' ? healthLimits.unreachableMs : healthLimits.settleMs
       if (nowMs - episode.seenSinceMs < settleMs) return []
       countRelapse(episode, rule, nowMs)
@@ -232,17 +267,4 @@ function countRelapse(episode: Episode, { holdMs, relapseMs }: HoldRule, nowMs: 
   const isRelapse = nowMs - episode.clearedMs < relapseMs
   episode.holdMs = isRelapse ? Math.min(2 * episode.holdMs, healthLimits.holdMsMax) : holdMs
   episode.clearedMs = null
-}
-
-function unreachableImpairment(peers: readonly number[] | undefined): Impairment[] {
-  if (peers === undefined) return []
-  const others = `${peers.length === 1 ? 'broker' : 'brokers'} ${peers.join(', ')}`
-  return [
-    {
-      cause: 'broker-unreachable',
-      message: `its connections with ${others} fail`,
-      directoryIds: null,
-      peers,
-    },
-  ]
 }

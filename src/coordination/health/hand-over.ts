@@ -18,6 +18,7 @@ import { changePartition, NO_LEADER } from '../metadata/partitions/partition-cha
 import { Successors } from '../metadata/partitions/successors.ts'
 import type { MetadataRecord } from '../metadata/record.ts'
 import { isrSurplus } from '../replication/insync-replicas.ts'
+import { isCutOff } from './broken-links.ts'
 import {
   hasImpairment,
   type Impairments,
@@ -87,7 +88,6 @@ function relievedIsr(
   if (healthy.length > 0) return impairmentOf(leader)?.cause === 'disk-full' ? null : isr
 
   // The followers cannot catch up with a leader that they cannot reach. An eligible one has every committed record.
-  const isCutOff = impairmentOf(leader)?.cause === 'broker-unreachable'
   const canRecover = eligibleLeaderReplicas.some(isHealthy) && isEnough(replicas.filter(isHealthy))
-  return isCutOff && canRecover ? [] : null
+  return canRecover && isCutOff(impairments, replicas, leader, rules.isActive) ? [] : null
 }

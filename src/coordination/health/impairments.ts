@@ -39,6 +39,12 @@ export interface ImpairedPartition {
   readonly partition: number
 }
 
+/** Broker `from` cannot connect to the Kafka port of broker `to`. */
+export interface BrokenLink {
+  readonly from: number
+  readonly to: number
+}
+
 export interface Impairment {
   readonly cause: ImpairmentCause
   /** A clause about the broker, such as "log directory /data is full". Each change of it is a metadata record. */
@@ -47,6 +53,8 @@ export interface Impairment {
   readonly directoryIds: readonly string[] | null
   /** For `broker-unreachable`: the brokers at the other end of the broken links. */
   readonly peers?: readonly number[]
+  /** For `broker-unreachable`: the links that are broken now. The impairment outlasts them. */
+  readonly links?: readonly BrokenLink[]
   /** For `log-corrupt`: the first of its ranges. */
   readonly corruptions?: readonly Corruption[]
   /** For `leader-waiting` and `records-kept-aside`: the first of its partitions. */
@@ -115,6 +123,12 @@ export function hasImpairment(impairments: Impairments, brokerId: number, cause:
   return impairments.get(brokerId)?.some((impairment) => impairment.cause === cause) === true
 }
 
+export function isLinkBroken(impairments: Impairments, from: number, to: number): boolean {
+  const isListed = ({ links = [] }: Impairment): boolean =>
+    links.some((link) => link.from === from && link.to === to)
+  return [from, to].some((id) => impairments.get(id)?.some(isListed))
+}
+
 /**
  * The other causes move nothing. `disk-slow` is a stall that the other brokers share, a skewed clock delays only expiry, and
  * the rest concern single logs.
@@ -138,9 +152,13 @@ export function hasReplicaImpairment(impairments: Impairments, brokerId: number)
 }
 
 /** Whether no replica on the broker can work, in any of its log directories. */
-export function isWhollyImpaired(impairments: Impairments, brokerId: number): boolean {
+export function isWhollyImpaired(
+  impairments: Impairments,
+  brokerId: number,
+  ignored?: ImpairmentCause,
+): boolean {
   const isWhole = (impairment: Impairment): boolean =>
-    stopsReplicas(impairment) && impairment.directoryIds === null
+    stopsReplicas(impairment) && impairment.directoryIds === null && impairment.cause !== ignored
   return impairments.get(brokerId)?.some(isWhole) === true
 }
 

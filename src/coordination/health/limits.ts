@@ -14,8 +14,12 @@ export const healthLimits = {
   outlierFactor: 4,
   /** How long the metadata log of a broker whose disk is known to be stalled may stand still. */
   stalledDiskMetadataMs: 1_000,
-  /** How long a follower fails to reach its leader before it reports that, and how long the report must then last. */
+  /** How long a broker fails to reach another before it reports that, and how long the report must then last. */
   unreachableMs: 2_000,
+  /** Time between the probes of a link that is in doubt. */
+  probeIntervalMs: 500,
+  /** The kernel of a busy broker accepts a probe at once, but its handshake may take this long. */
+  probeResponseMs: 10_000,
   /**
    * How long an impairment outlasts its evidence, which an idle broker cannot give. The hold doubles each time the
    * impairment returns within `relapseMs`.

@@ -4,4 +4,6 @@ export const replicationLimits = {
   joinWaitMs: 200,
   /** A follower's initial back-off after an error. It doubles up to `replica.fetch.backoff.ms`. */
   followerBackOffMsMin: 20,
+  /** Ends a candidate's wait for a topic that accepts a loss, if `restarted.leader.wait.ms` sets no limit. */
+  uncleanLeaderWaitMs: 5_000,
 } as const

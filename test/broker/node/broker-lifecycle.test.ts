@@ -54,7 +54,13 @@ function lifecycleOf(controller: OwnController, overrides: readonly (readonly [s
     directoryIds: [],
     previousBrokerEpoch: -1n,
     cordonedDirectoryIds: () => [],
-    report: () => ({ problems: [], diskStalledMs: 0, diskDelayMs: 0, unreachableBrokers: [] }),
+    report: () => ({
+      problems: [],
+      diskStalledMs: 0,
+      diskDelayMs: 0,
+      unreachableBrokers: [],
+      quorumCallers: [],
+    }),
     heartbeatIntervalMs: () => 2_000,
   })
 }

@@ -8,7 +8,13 @@ import { healthLimits } from '../../../src/coordination/health/limits.ts'
 import { applied, node } from '../metadata/support.ts'
 import { impairment, threeBrokers } from './support.ts'
 
-const WELL: BrokerReport = { problems: [], diskStalledMs: 0, diskDelayMs: 0, unreachableBrokers: [] }
+const WELL: BrokerReport = {
+  problems: [],
+  diskStalledMs: 0,
+  diskDelayMs: 0,
+  unreachableBrokers: [],
+  quorumCallers: [],
+}
 const stalled = (ms: number) => ({
   problems: [impairment('disk-stalled')],
   diskStalledMs: ms,
@@ -116,8 +122,11 @@ it.each([
   ['a leader that no follower reaches', ['2>1', '3>1'], [], [1]],
   ['one end of a link that fails both ways', ['1>2', '2>1'], [], [2]],
   ['the end that is already relieved', ['1>2', '2>1'], [1], [1]],
+  ['the common end of two links, although another is relieved', ['1>3', '2>3'], [1], [3]],
+  ['a broker that has no work in any case', ['9>1'], [1], [9]],
   ['one end of each unrelated link', ['1>2', '3>4'], [], [4, 2]],
 ])('relieves %s', (_name, texts, relieved, expected) => {
-  const links = texts.map((text) => ({ follower: Number(text[0]), leader: Number(text[2]) }))
-  expect([...brokersToDemote(links, (id) => relieved.includes(id)).keys()]).toEqual(expected)
+  const links = texts.map((text) => ({ from: Number(text[0]), to: Number(text[2]) }))
+  const demotions = { isIdle: (id) => id === 9, isDemoted: (id) => relieved.includes(id) }
+  expect([...brokersToDemote(links, demotions).keys()]).toEqual(expected)
 })

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { unreachableImpairment, withoutLinks } from '../../../src/coordination/health/broken-links.ts'
 import { handOverRecords } from '../../../src/coordination/health/hand-over.ts'
 import { impairmentsOf } from '../../../src/coordination/health/impairments.ts'
 import { decideAlterPartition } from '../../../src/coordination/metadata/decide/alter-partition.ts'
@@ -9,6 +10,11 @@ import { applied, heartbeat, node, uuid, withTopic } from '../metadata/support.t
 import { impaired, impairment, threeBrokers, withMarker } from './support.ts'
 
 const partitionOf = (image: MetadataImage, topic = 't') => topicByName(image, topic)?.partitions.get(0)
+const unreachableFrom = (...ids: number[]) =>
+  unreachableImpairment(
+    1,
+    ids.map((from) => ({ from, to: 1 })),
+  )
 
 function withIsr(image: MetadataImage, newIsr: number[]): MetadataImage {
   const { leader, leaderEpoch, partitionEpoch } = partitionOf(image)
@@ -49,10 +55,15 @@ it('leaves a single healthy replica alone in the ISR if the topic allows that', 
 it('elects an eligible replica only if the followers cannot reach a leader that is alone in the ISR', () => {
   const alone = withIsr(threeBrokers(), [1])
   expect(partitionOf(impaired(alone, { 1: 'disk-full' }))).toMatchObject({ leader: 1, isr: [1] })
-  expect(partitionOf(impaired(alone, { 1: 'broker-unreachable', 2: 'disk-full' }))).toMatchObject({
+  expect(partitionOf(impaired(alone, { 1: unreachableFrom(2, 3), 2: 'disk-full' }))).toMatchObject({
     leader: 1,
   })
-  expect(partitionOf(impaired(alone, { 1: 'broker-unreachable' }))).toMatchObject({
+  // Broker 3 can catch up, and then takes over with every record.
+  expect(partitionOf(impaired(alone, { 1: unreachableFrom(2) }))).toMatchObject({ leader: 1 })
+  expect(partitionOf(impaired(alone, { 1: withoutLinks(unreachableFrom(2, 3)) }))).toMatchObject({
+    leader: 1,
+  })
+  expect(partitionOf(impaired(alone, { 1: unreachableFrom(2, 3) }))).toMatchObject({
     leader: 2,
     isr: [2],
     leaderRecoveryState: 0,

@@ -1,9 +1,6 @@
 /** An exhaustive search of the elections after restarts. `election-search.ts` says what it covers. */
 import { expect, it } from 'vitest'
-import {
-  decideCandidacy,
-  seemsToLackRecords,
-} from '../../../src/coordination/replication/leader-candidacy.ts'
+import { decideCandidacy, isInDoubt } from '../../../src/coordination/replication/leader-candidacy.ts'
 import { logPosition } from '../../../src/coordination/replication/log-position.ts'
 import { mayBeElected } from '../../../src/coordination/replication/partition-leader.ts'
 import { IS_FULL } from '../../support/counts.ts'
@@ -51,7 +48,7 @@ it.each([
   [
     "a follower's claim counts as a proven loss",
     'none',
-    { decideCandidacy: (facts) => decideCandidacy({ ...facts, hasLoss: seemsToLackRecords(facts) }) },
+    { decideCandidacy: (facts) => decideCandidacy({ ...facts, hasLoss: isInDoubt(facts) }) },
     /is chosen without a committed record|neither of brokers/,
   ],
   ['a truncation stores nothing', 'none', { syncedEpochBelow: (_, synced) => synced }, LOW_RANK],

@@ -65,7 +65,6 @@ type Step = readonly [name: string, next: State]
 const BROKERS = [0, 1, 2]
 const FAULTY = 0
 const SETTINGS = { insyncReplicasMin: 2, lagMsMax: 30_000, restartWaitMs: 5_000 }
-const NO_CLAIM = { epoch: -1, offset: 0 }
 /** Ahead of every log. */
 const FALSE_CLAIM = { epoch: 99, offset: 1 }
 const BROKER_EPOCHS = new Map(BROKERS.map((id) => [id, 1n]))
@@ -282,11 +281,12 @@ class Search {
       partition: partitionOf(state),
       position: this.#position(disks[leader]),
       reports: new Map(reporting.map((id) => [id, this.#position(disks[id])])),
-      isActive: (id) => reporting.includes(id),
+      settings: SETTINGS,
+      canLead: (id) => reporting.includes(id),
       hasLoss: false,
-      claimed: NO_CLAIM,
-      acceptsLoss: false,
-      isWaitOver,
+      claims: [],
+      formerSuccessors: [],
+      waitedMs: isWaitOver ? SETTINGS.restartWaitMs : 0,
       ...doubts,
     })
     if (verdict.kind === 'wait') return state
@@ -332,9 +332,27 @@ class Search {
     if (!startsWith(state.disks[state.leader].log, state.committed)) {
       const claimed = { epoch: state.commitEpoch, offset: state.committed.length }
       yield [`${name}, knowing of its loss`, this.#decide(state, reporting, true, { hasLoss: true })]
-      yield [`${name} and a true claim`, this.#decide(state, reporting, true, { claimed })]
-    } else if (state.faulty === 'not yet')
-      yield [`${name} and a false claim`, this.#decide(state, reporting, true, { claimed: FALSE_CLAIM })]
+      yield [`${name} and a true claim`, this.#decide(state, reporting, true, { claims: [claimed] })]
+    } else if (state.faulty === 'not yet') {
+      yield [`${name} and a false claim`, this.#decide(state, reporting, true, { claims: [FALSE_CLAIM] })]
+      yield* this.#decisionsWithFalsePosition(state, reporting, name)
+    }
+  }
+
+  /** A follower that is not electable reports any position, also as committed. The others reach it within the wait. */
+  *#decisionsWithFalsePosition(state: State, reporting: readonly number[], name: string): Generator<Step> {
+    const liar = reporting.find((id) => !mayBeElected(partitionOf(state), id))
+    if (liar === undefined) return
+    const own = this.#position(state.disks[state.leader])
+    for (const position of [{ epoch: -1, offset: 0 }, { ...own, offset: own.offset + 1 }, FALSE_CLAIM]) {
+      const reports = new Map(
+        reporting.map((id) => [id, id === liar ? position : this.#position(state.disks[id])]),
+      )
+      yield [
+        `${name} and a false position`,
+        this.#decide(state, reporting, false, { reports, claims: [position] }),
+      ]
+    }
   }
 
   *#steps(state: State): Generator<Step> {

@@ -9,12 +9,21 @@ const handOver = (successor: number, staysElectable = true) => ({
   successor,
   staysElectable,
 })
-const waitFor = (...awaited: number[]) => ({ kind: 'wait', awaited })
+const waitFor = (...awaited: number[]) => expect.objectContaining({ kind: 'wait', awaited })
 
 /** Broker 1 is elected. By default 3 is electable and 2 is not, and both are active. */
 function decide(
   reports: Record<number, typeof OWN>,
-  { eligible = [3], active = [2, 3], replicas = [1, 2, 3], ...facts } = {},
+  {
+    eligible = [3],
+    active = [2, 3],
+    replicas = [1, 2, 3],
+    claimed = at(-1, 0),
+    acceptsLoss = false,
+    isWaitOver = false,
+    restartWaitMs = 5_000,
+    ...facts
+  } = {},
 ) {
   return decideCandidacy({
     nodeId: 1,
@@ -28,11 +37,12 @@ function decide(
     },
     position: OWN,
     reports: new Map(Object.entries(reports).map(([id, position]) => [Number(id), position])),
-    isActive: (id) => active.includes(id),
+    settings: { allowsUnclean: acceptsLoss, restartWaitMs },
+    canLead: (id) => active.includes(id),
     hasLoss: false,
-    claimed: at(-1, 0),
-    acceptsLoss: false,
-    isWaitOver: false,
+    claims: [claimed],
+    formerSuccessors: [],
+    waitedMs: isWaitOver ? 5_000 : 4_999,
     ...facts,
   })
 }
@@ -70,6 +80,14 @@ describe('with an electable peer', () => {
   it('waits for one that is ahead to become active, but not for ever', () => {
     expect(decide({ 3: at(2, 11) }, { active: [2] })).toEqual(waitFor(3))
     expect(decide({ 3: at(2, 11) }, { active: [2], isWaitOver: true })).toEqual(LEAD)
+  })
+
+  it('says whether its wait ends, which a topic that accepts a loss ensures', () => {
+    const unlimited = { restartWaitMs: -1, isWaitOver: true, active: [] }
+    expect(decide({})).toMatchObject({ isLimited: true })
+    expect(decide({}, { hasLoss: true })).toMatchObject({ isLimited: false })
+    expect(decide({}, unlimited)).toMatchObject({ isLimited: false })
+    expect(decide({}, { ...unlimited, acceptsLoss: true })).toEqual(LEAD)
   })
 
   describe('after a claim that it lacks committed records', () => {
@@ -129,6 +147,10 @@ describe('without an electable peer', () => {
     expect(decide({ 2: at(2, 11) }, alone)).toEqual(handOver(2))
     expect(decide({ 2: at(4, 3) }, { ...alone, position: at(-1, 0) })).toEqual(handOver(2))
     expect(decide({ 2: at(2, 11), 3: OWN }, { ...alone, active: [] })).toEqual(waitFor(2))
+  })
+
+  it('does not hand over again to a follower that has handed back', () => {
+    expect(decide({ 2: at(2, 11), 3: OWN }, { ...alone, formerSuccessors: [2] })).toEqual(waitFor(2))
   })
 
   it('hands over to one that may have diverged only after a proven loss', () => {

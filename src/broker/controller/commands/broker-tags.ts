@@ -36,6 +36,7 @@ const brokerReport = message({
     diskStalledMs: int32(),
     diskDelayMs: int32(),
     unreachableBrokers: array(int32()),
+    quorumCallers: array(int32(), { tag: 0, default: [] }),
   },
 })
 

@@ -29,6 +29,7 @@ import { handlers } from '../../handlers/index.ts'
 import type { NodeHealth } from '../../health/node-health.ts'
 import { burstLimitedLog } from '../../monitoring/burst-limited-log.ts'
 import { TopicTraffic } from '../../monitoring/topic-traffic.ts'
+import { LinkProbes } from '../../health/link-probes.ts'
 import { SlabPool } from '../../network/slab-pool.ts'
 import { LogDirectoryMoves } from '../../partitions/log-directory-moves.ts'
 import { PartitionRegistry, type PartitionReplication } from '../../partitions/partition-registry.ts'
@@ -79,7 +80,9 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
   const majority = new MajorityContact(config.nodeId, quorum, world.clock)
   const lease = createControllerLease(quorum, majority)
   const legacyProducers = new LegacyProducers(() => services, world, metrics)
-  const watched = { controller, lease, majority, partitions, fetchers, legacyProducers }
+  const connectToBroker = peerConnector(context, (host, port) => probes.onConnectFailed(host, port))
+  const probes: LinkProbes = new LinkProbes({ world, config, quorum, connectToBroker })
+  const watched = { controller, lease, majority, partitions, fetchers, legacyProducers, probes }
   const health: HealthParts = assembleHealth(context, watched, () => services.repairs.corruptions)
 
   const services: BrokerServices = {
@@ -102,7 +105,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     logDirectoryMoves: new LogDirectoryMoves(storage.manager, partitions, world),
     producerIds: new ProducerIdManager(config.nodeId, controller, quorum),
     producerAdmission: new ProducerAdmission(storage.manager.producerBudget, world.clock, metrics),
-    connectToBroker: peerConnector(context),
+    connectToBroker,
     legacyProducers,
     repairs: new LogRepairs(() => services, metrics),
     ...createGroupServices(() => services),
@@ -164,9 +167,16 @@ function closeServices({
 }
 
 /** Connects to other brokers. The connections share their receive buffers. */
-function peerConnector({ world, security }: NodeContext): BrokerServices['connectToBroker'] {
+function peerConnector(
+  { world, security }: NodeContext,
+  onFailed: (host: string, port: number) => void,
+): BrokerServices['connectToBroker'] {
   const slabs = new SlabPool()
-  return (host, port, options) => PeerConnection.open(world, slabs, host, port, options, security.interBroker)
+  return (host, port, options) => {
+    const opening = PeerConnection.open(world, slabs, host, port, options, security.interBroker)
+    opening.catch(() => onFailed(host, port))
+    return opening
+  }
 }
 
 function createGroupServices(

@@ -1,6 +1,7 @@
 /** Constructs the parts that watch the health of this node and of the cluster. */
 
 import type { Corruption } from '../../../common/reports/corruption.ts'
+import { healthLimits } from '../../../coordination/health/limits.ts'
 import type { ControllerLease } from '../../controller/broker-side/controller-lease.ts'
 import { ClusterHealth } from '../../controller/cluster-health.ts'
 import type { Controller } from '../../controller/controller.ts'
@@ -9,6 +10,7 @@ import { anyErrorResponse } from '../../handlers/any-error-response.ts'
 import { DirectoryAssignments } from '../../health/directory-assignments.ts'
 import { FencedProducers } from '../../health/fenced-producers.ts'
 import { HealthMonitor } from '../../health/health-monitor.ts'
+import type { LinkProbes } from '../../health/link-probes.ts'
 import { NodeHealth } from '../../health/node-health.ts'
 import { SelfCheck } from '../../health/self-check.ts'
 import { StaleMetadataGuard } from '../../health/stale-metadata-guard.ts'
@@ -30,18 +32,25 @@ export interface WatchedParts {
   readonly partitions: PartitionRegistry
   readonly fetchers: ReplicaFetchers
   readonly legacyProducers: LegacyProducers
+  readonly probes: LinkProbes
 }
 
 export function assembleHealth(
   { config, world, metrics, settings, storage, volumes, quorum, clusterClock }: NodeContext,
-  { controller, lease, majority, partitions, fetchers, legacyProducers }: WatchedParts,
+  { controller, lease, majority, partitions, fetchers, legacyProducers, probes }: WatchedParts,
   corruptions: () => readonly Corruption[],
 ): HealthParts {
   const { nodeId } = config
   const selfCheck = new SelfCheck({
     logs: storage.manager,
     volumes,
-    failingLeaders: (forMs) => fetchers.failingLeaders(forMs),
+    links: () => {
+      const probed = probes.unreachable.map((port) => port.nodeId)
+      const unreachableBrokers = [
+        ...new Set([...fetchers.failingLeaders(healthLimits.unreachableMs), ...probed]),
+      ]
+      return { unreachableBrokers, quorumCallers: quorum.callerIds }
+    },
     clockProblem: () => clusterClock.problem,
     corruptions,
     leaderWaits: () => partitions.leaderWaits,
@@ -54,6 +63,7 @@ export function assembleHealth(
     metrics,
     quorum,
     selfCheck,
+    probes,
     hurryRetention: () => storage.hurryRetention(),
     guard: new StaleMetadataGuard({ nodeId, world, settings, partitions, lease, majority, producers }),
     assignments: new DirectoryAssignments(nodeId, storage.manager, controller),

@@ -23,6 +23,7 @@ export interface ControllerView {
   addressOf(nodeId: number): PeerAddress | null
   /** Null unless the node is connected. */
   versionsOf(nodeId: number): NodeVersions | null
+  onCallFailed(nodeId: number): void
 }
 
 type Attempt = { readonly response: Buffer } | { readonly retry: true }
@@ -101,7 +102,7 @@ export class ControllerCalls {
     const versions = this.#view.versionsOf(leaderId)
     // The stream is reconnecting, and the leader may have restarted with another version.
     if (versions === null) return this.#wait(limits.controllerRetryMs, leftMs)
-    const reply = await this.#send(address, payloadFor(versions), leftMs)
+    const reply = await this.#send(leaderId, address, payloadFor(versions), leftMs)
     switch (reply?.type) {
       case 'response':
         return { response: reply.payload }
@@ -113,7 +114,12 @@ export class ControllerCalls {
   }
 
   /** Resolves with null if the command cannot have reached the node. */
-  async #send(address: PeerAddress, payload: Buffer, leftMs: number): Promise<CommandReply | null> {
+  async #send(
+    leaderId: number,
+    address: PeerAddress,
+    payload: Buffer,
+    leftMs: number,
+  ): Promise<CommandReply | null> {
     const { clusterId, sender } = this.#context.hello
     const request = this.#context.codec.encodeCommandRequest({ sender: { clusterId, sender }, payload })
     try {
@@ -122,6 +128,7 @@ export class ControllerCalls {
       return this.#context.codec.decodeCommandReply(bytes) ?? { type: 'failed', reason: 'malformed response' }
     } catch (error) {
       if (!(error instanceof PeerCallError)) throw error
+      this.#view.onCallFailed(leaderId)
       if (error.mayHaveArrived) throw this.#noController(error.message)
       return null
     }

@@ -7,6 +7,7 @@
  *
  * Heartbeats and commands need a connection to the controller's own port. So a node neither follows nor votes for a peer that it
  * cannot dial, although Raft could use that peer's stream. Such a controller would keep its majority and fence every other broker.
+ * A node that can dial no majority has no better choice, and follows any peer.
  */
 import { backoffMs, withJitter } from '../../../common/backoff.ts'
 import type { RaftMessage, ReplicaKey } from '../../../coordination/raft/message.ts'
@@ -44,7 +45,10 @@ interface Dial {
   lastReason: string | null
   /** Since when the peer has claimed to lead while this dial was not connected, or null. */
   oneWaySinceMs: number | null
+  isVerifying: boolean
 }
+
+const isOpen = ({ session }: Dial): boolean => (session?.peer ?? null) !== null
 
 export class PeerLinks implements SessionOwner {
   readonly #world: QuorumWorld
@@ -88,6 +92,7 @@ export class PeerLinks implements SessionOwner {
         failures: 0,
         lastReason: null,
         oneWaySinceMs: null,
+        isVerifying: false,
       }
       this.#dials.set(id, dial)
       this.#dial(id, dial)
@@ -121,6 +126,24 @@ export class PeerLinks implements SessionOwner {
       if (announced !== null) versions.set(id, announced)
     }
     return versions
+  }
+
+  /** The nodes that have an inbound stream. */
+  get callerIds(): number[] {
+    return [...this.#streams]
+      .filter(([, sessions]) => sessions.some(({ expectedId }) => expectedId === null))
+      .map(([id]) => id)
+  }
+
+  /** Ends the outbound stream if the node's port takes no new connection. A firewall rule may spare the established ones. */
+  async verifyDial(id: number): Promise<void> {
+    const dial = this.#dials.get(id)
+    if (dial === undefined || dial.isVerifying || !isOpen(dial)) return
+    const { session } = dial
+    dial.isVerifying = true
+    const result = await this.#world.peers.probe(dial.address, limits.peerConnectMs)
+    dial.isVerifying = false
+    if (result !== 'listening') session?.close('its quorum port takes no new connection')
   }
 
   /** Accepts an inbound stream. */
@@ -169,7 +192,9 @@ export class PeerLinks implements SessionOwner {
   /** A peer that has just started connects to this node before the next redial, so the dial gets some time. */
   #cannotDial(id: number): boolean {
     const dial = this.#dials.get(id)
-    if (dial === undefined || (dial.session?.peer ?? null) !== null) return false
+    if (dial === undefined || isOpen(dial)) return false
+    const dials = [...this.#dials.values()]
+    if (2 * (dials.filter(isOpen).length + 1) <= dials.length + 1) return false
     const nowMs = this.#world.clock.monotonicMs()
     dial.oneWaySinceMs ??= nowMs
     if (nowMs - dial.oneWaySinceMs < limits.peerConnectMs) return false
@@ -226,7 +251,7 @@ export class PeerLinks implements SessionOwner {
     dial.lastReason = reason ?? dial.lastReason
     // A peer that has just gone down will not be back at once, and the remaining nodes are busy with the
     // failover.
-    const wasConnected = (dial.session?.peer ?? null) !== null
+    const wasConnected = isOpen(dial)
     const backoff = { initialMs: limits.peerRedialMsMin, maxMs: limits.peerRedialMsMax }
     const fullMs = wasConnected ? backoff.maxMs : backoffMs(backoff, dial.failures)
     dial.failures++

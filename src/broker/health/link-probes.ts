@@ -1,0 +1,110 @@
+/**
+ * Finds the brokers to whose Kafka port this one cannot connect.
+ *
+ * A broker is probed after it starts and after a connection to it has failed, until a probe succeeds. The ends of a broken link are
+ * probed as long as its impairment lasts. A demoted broker leads nothing, so no fetch would show that the link is still broken, and
+ * it would take back its partitions and stall them again and again.
+ */
+import { messageOf } from '../../common/errors.ts'
+import { impairmentsOf } from '../../coordination/health/impairments.ts'
+import { healthLimits } from '../../coordination/health/limits.ts'
+import type { BrokerImage } from '../../coordination/metadata/image/image.ts'
+import { isActive } from '../../coordination/metadata/partitions/new-partition.ts'
+import type { ChannelServices } from '../peers/broker-channel.ts'
+import { interBrokerEndpoint } from '../peers/inter-broker-endpoint.ts'
+
+interface Link {
+  readonly brokerEpoch: bigint
+  readonly host: string
+  readonly port: number
+  isSuspect: boolean
+  /** Null if the last probe succeeded. */
+  failure: { readonly sinceMs: number; readonly reason: string } | null
+  /** Infinity while a probe is in flight. */
+  nextProbeMs: number
+}
+
+export interface UnreachablePort {
+  readonly nodeId: number
+  readonly host: string
+  readonly port: number
+  readonly reason: string
+}
+
+export class LinkProbes {
+  readonly #services: ChannelServices
+  /** By the active broker at the other end. */
+  readonly #links = new Map<number, Link>()
+
+  constructor(services: ChannelServices) {
+    this.#services = services
+  }
+
+  /** The brokers whose probes have failed for `unreachableMs`. */
+  get unreachable(): UnreachablePort[] {
+    const limitMs = this.#services.world.clock.monotonicMs() - healthLimits.unreachableMs
+    return [...this.#links].flatMap(([nodeId, { host, port, failure }]) =>
+      failure !== null && failure.sinceMs <= limitMs ? { nodeId, host, port, reason: failure.reason } : [],
+    )
+  }
+
+  /** A firewall rule may spare the connections that replication has, and block only new ones. */
+  onConnectFailed(host: string, port: number): void {
+    for (const link of this.#links.values())
+      if (link.host === host && link.port === port) link.isSuspect = true
+  }
+
+  /** Call regularly. Starts the probes that are due. */
+  check(): void {
+    const { quorum, config, world } = this.#services
+    const { brokers } = quorum.image
+    for (const [id, { brokerEpoch }] of this.#links)
+      if (!isActive(brokers.get(id)) || brokers.get(id)?.epoch !== brokerEpoch) this.#links.delete(id)
+
+    const ends = this.#endsOfBrokenLinks()
+    for (const broker of brokers.values()) {
+      if (broker.id === config.nodeId || !isActive(broker)) continue
+      const link = this.#links.get(broker.id) ?? this.#addLink(broker)
+      const isInDoubt = link?.isSuspect === true || ends.includes(broker.id) || ends.includes(config.nodeId)
+      if (link !== null && isInDoubt && link.nextProbeMs <= world.clock.monotonicMs()) void this.#probe(link)
+    }
+  }
+
+  /** If only one link is known to be broken, either end may be the one with more. */
+  #endsOfBrokenLinks(): number[] {
+    const { image } = this.#services.quorum
+    return [...impairmentsOf(image)].flatMap(([id, impairments]) => {
+      const peers = impairments.flatMap((impairment) => impairment.peers ?? [])
+      if (peers.length === 0 || !isActive(image.brokers.get(id))) return []
+      return peers.length === 1 ? [id, ...peers] : id
+    })
+  }
+
+  #addLink({ id, epoch, endPoints }: BrokerImage): Link | null {
+    const endpoint = interBrokerEndpoint(endPoints, this.#services.config.interBrokerListener)
+    if (endpoint === undefined) return null
+    const { host, port } = endpoint
+    const link = { brokerEpoch: epoch, host, port, isSuspect: true, failure: null, nextProbeMs: 0 }
+    this.#links.set(id, link)
+    return link
+  }
+
+  async #probe(link: Link): Promise<void> {
+    const { connectToBroker, config, world } = this.#services
+    const startMs = world.clock.monotonicMs()
+    link.nextProbeMs = Number.POSITIVE_INFINITY
+    try {
+      const connection = await connectToBroker(link.host, link.port, {
+        clientId: `broker-${config.nodeId}-probe`,
+        connectTimeoutMs: healthLimits.unreachableMs,
+        responseTimeoutMs: healthLimits.probeResponseMs,
+      })
+      connection.close()
+      link.failure = null
+    } catch (error) {
+      link.failure = { sinceMs: link.failure?.sinceMs ?? startMs, reason: messageOf(error) }
+    }
+    link.isSuspect = link.failure !== null
+    link.nextProbeMs = world.clock.monotonicMs() + healthLimits.probeIntervalMs
+  }
+}
