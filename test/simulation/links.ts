@@ -1,7 +1,7 @@
 /**
  * Runs three simulated nodes through the states of their links, which `support/link-states.ts` defines.
  *
- *   npm run simulate:links                                         every state, with every onset
+ *   npm run simulate:links [-- --skip N]                           every state, with every onset; first those that must serve
  *   npm run simulate:links -- --sample 50 [--seed N]               some of the states in which two nodes reach each other
  *   npm run simulate:links -- --onset restart '1>0:kafka' '2>0:kafka'    one state, with its transcript
  */
@@ -18,16 +18,24 @@ import {
 
 const { values: options, positionals: names } = parseArgs({
   allowPositionals: true,
-  options: { onset: { type: 'string' }, sample: { type: 'string' }, seed: { type: 'string', default: '1' } },
+  options: {
+    onset: { type: 'string' },
+    sample: { type: 'string' },
+    seed: { type: 'string', default: '1' },
+    skip: { type: 'string', default: '0' },
+  },
 })
 const onsets = ONSETS.filter((onset) => onset === (options.onset ?? onset))
 if (onsets.length === 0) throw new Error(`--onset must be one of ${ONSETS.join(', ')}`)
 
 function selectStates(): number[] {
   if (names.length > 0) return [stateOf(names)]
-  if (options.sample === undefined) return DISTINCT_STATES
-  const random = new SeededRandom(Number(options.seed))
   const promised = DISTINCT_STATES.filter(hasConnectedPair)
+  if (options.sample === undefined)
+    return [...promised, ...DISTINCT_STATES.filter((state) => !hasConnectedPair(state))].slice(
+      Number(options.skip),
+    )
+  const random = new SeededRandom(Number(options.seed))
   return Array.from({ length: Number(options.sample) }, () => random.pick(promised))
 }
 
@@ -36,7 +44,8 @@ const states = selectStates()
 let failedCount = 0
 for (const state of states)
   for (const onset of onsets) {
-    const problems = await tryLinkState(state, onset, { seed: Number(options.seed), onEnd: printTranscript })
+    const run = { seed: Number(options.seed), onEnd: printTranscript }
+    const problems = await tryLinkState(state, onset, run).catch((error) => [String(error)])
     if (problems.length > 0) failedCount++
     console.log(`${onset}, ${describeState(state)}: ${problems.join('; ') || 'OK'}`)
   }

@@ -58,6 +58,11 @@ export class LinkProbes {
   check(): void {
     const { quorum, config, world } = this.#services
     const { brokers } = quorum.image
+    // What has fenced this broker may have broken its links too, so all are probed when it returns.
+    if (!isActive(brokers.get(config.nodeId))) {
+      this.#links.clear()
+      return
+    }
     for (const [id, { brokerEpoch }] of this.#links)
       if (!isActive(brokers.get(id)) || brokers.get(id)?.epoch !== brokerEpoch) this.#links.delete(id)
 

@@ -6,6 +6,7 @@
  */
 import { commitOffsets } from '../../../src/client/group/offsets.ts'
 import { Producer } from '../../../src/client/internal.ts'
+import { topicByName } from '../../../src/coordination/metadata/image/image.ts'
 import { CLIENT_PORT, CONTROLLER_PORT } from '../../../src/simulation/simulated-node.ts'
 import { PARTITIONS, sickCluster, TOPIC } from './sick-cluster.ts'
 
@@ -20,10 +21,9 @@ const LINKS = ROLES.flatMap((from) =>
 )
 const NO_MEMBER = { groupId: 'group', generation: -1, memberId: '', instanceId: null }
 const SERVE_MS_MAX = 20_000
-/** A node that serves again takes back its partitions within this time. */
-const PREFERRED_ELECTION_MS = 10_000
-/** Longer than the hold of an impairment. */
-const STEADY_MS = 30_000
+const WORK_INTERVAL_MS = 5_000
+/** Time for an impairment to expire, for its broker to take back its partitions, and for it to lose them again. */
+const STEADY_MS = 40_000
 const HEAL_MS_MAX = 120_000
 
 const everyPartition = (value: string) =>
@@ -64,7 +64,7 @@ export async function tryLinkState(
   { seed = 1, onEnd = (_lines: readonly string[]) => {} } = {},
 ) {
   const cluster = await sickCluster({ seed, settings: { 'transaction.state.log.num.partitions': '3' } })
-  const { simulation, run, changes } = cluster
+  const { simulation, run } = cluster
   const controller = await cluster.controller()
   const nodes = ROLES.map((role) => simulation.node(((controller - 1 + role) % 3) + 1))
   const client = simulation.client('application', { requestTimeoutMs: 2_000 })
@@ -93,6 +93,19 @@ export async function tryLinkState(
     return hasServed
   }
 
+  /** The highest that any node knows, each with how far it may still rise: a replica may join its ISR, and then lead. */
+  function epochs() {
+    const highest = (index: number, field: string) =>
+      Math.max(...nodes.map(({ image }) => topicByName(image, TOPIC)?.partitions.get(index)?.[field] ?? 0))
+    return [
+      { name: 'the controller', epoch: cluster.quorumEpoch(), riseMax: 0 },
+      ...everyPartition('').flatMap(({ partition }) => [
+        { name: `the leader of ${partition}`, epoch: highest(partition, 'leaderEpoch'), riseMax: 1 },
+        { name: `the ISR of ${partition}`, epoch: highest(partition, 'partitionEpoch'), riseMax: 2 },
+      ]),
+    ]
+  }
+
   await run(work())
   if (onset === 'restart') {
     await run(nodes[2].stop())
@@ -110,13 +123,18 @@ export async function tryLinkState(
   if (onset === 'restart') for (const node of nodes) void node.start()
 
   const problems: string[] = []
-  await simulation.pass(SERVE_MS_MAX - 5_000)
+  for (let ms = WORK_INTERVAL_MS; ms < SERVE_MS_MAX; ms += WORK_INTERVAL_MS) {
+    // This work may fail. It makes the brokers open the connections that a transaction needs.
+    work().catch(() => {})
+    await simulation.pass(WORK_INTERVAL_MS)
+  }
   if (hasConnectedPair(state)) {
-    if (!(await servesWithin(5_000))) problems.push(`it does not serve after ${SERVE_MS_MAX} ms`)
-    await simulation.pass(PREFERRED_ELECTION_MS)
-    changes.length = 0
+    if (!(await servesWithin(WORK_INTERVAL_MS))) problems.push(`it does not serve after ${SERVE_MS_MAX} ms`)
+    const before = epochs()
     await simulation.pass(STEADY_MS)
-    if (changes.length > 0) problems.push(`roles still move: ${[...new Set(changes)].join(', ')}`)
+    const moved = epochs().filter(({ epoch, riseMax }, index) => epoch > before[index].epoch + riseMax)
+    if (moved.length > 0) problems.push(`these still change: ${moved.map(({ name }) => name).join(', ')}`)
+    if (!(await servesWithin(WORK_INTERVAL_MS))) problems.push('it has stopped serving again')
   }
 
   simulation.links.heal()
