@@ -25,6 +25,18 @@ export interface PartitionOffset {
   readonly offset: number
 }
 
+export interface NamedBatch {
+  readonly baseOffset: number
+  readonly crc: number
+}
+
+/** The log that a recovery point belongs to. */
+export interface DescribedLog {
+  readonly topicId: string
+  /** The last batch below the recovery point, or one shortly before it. */
+  readonly lastBatch: NamedBatch | null
+}
+
 export interface EpochStart {
   readonly epoch: number
   readonly startOffset: number
@@ -77,6 +89,30 @@ export function decodePartitionOffsets(content: Buffer): PartitionOffset[] | nul
     if (topic !== CHECKSUM_TOPIC) entries.push({ topic, partition, offset })
   }
   return entries
+}
+
+/**
+ * A description is stored as an entry of its own at offset 0, with a topic name that is not a legal one. Kafka and earlier
+ * releases ignore it, and drop it when they rewrite the file.
+ */
+export function descriptionEntry(
+  topic: string,
+  partition: number,
+  { topicId, lastBatch }: DescribedLog,
+): PartitionOffset {
+  const batch = lastBatch === null ? '' : `:${lastBatch.baseOffset}:${lastBatch.crc}`
+  return { topic: `#${topic}:${topicId}${batch}`, partition, offset: 0 }
+}
+
+/** Returns null for an ordinary entry. */
+export function parseDescription(entry: PartitionOffset): (DescribedLog & { readonly topic: string }) | null {
+  const [, topic, topicId, baseOffset, crc] = /^#([^:]+):([^:]+)(?::(\d+):(\d+))?$/.exec(entry.topic) ?? []
+  if (topic === undefined || topicId === undefined) return null
+  return {
+    topic,
+    topicId,
+    lastBatch: crc === undefined ? null : { baseOffset: Number(baseOffset), crc: Number(crc) },
+  }
 }
 
 export function encodeSyncedEpochs(entries: readonly SyncedEpochEntry[]): Buffer {

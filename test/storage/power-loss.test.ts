@@ -7,6 +7,7 @@ import type { Log } from '../../src/storage/log/log.ts'
 import { markerBatch, sizedBatch, testBatch } from './support/batches.ts'
 import { batchesIn } from './support/golden.ts'
 import { dice, ManagedWorld } from './support/managed-world.ts'
+import { withoutTailMark } from './support/world.ts'
 
 interface Appended {
   readonly offset: number
@@ -264,7 +265,7 @@ it('a timestamp lookup works after a power loss if the segment was sealed during
 it('a partition survives if its creator was killed before syncing anything', async () => {
   const own = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
   const world = await ManagedWorld.started({}, ['/data', '/other'])
-  for (const partition of [0, 1]) world.create(partition).append(testBatch(), own)
+  for (const partition of [0, 1]) withoutTailMark(world.create(partition)).append(testBatch(), own)
   world.clock.turn()
   world.kill()
   await world.start()

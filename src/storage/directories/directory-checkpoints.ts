@@ -10,10 +10,12 @@ import type { Disk, DiskError } from '../../runtime/disk.ts'
 import { joinPath } from '../../runtime/disk.ts'
 import { AtomicFile, readSmallFile, replaceFileSync } from '../atomic-file.ts'
 import {
+  type DescribedLog,
   decodePartitionOffsets,
   encodePartitionOffsets,
   OFFSETS_TRAILER,
   type PartitionOffset,
+  parseDescription,
 } from '../checkpoint-format.ts'
 import { verifiedContent } from '../checksums/text-checksum.ts'
 import { partitionDirName } from './partition-dir-names.ts'
@@ -54,10 +56,10 @@ export class DirectoryCheckpoints {
     }
   }
 
-  /** Throws `DiskError`. */
-  read(): CheckpointedOffsets {
+  /** Adds the logs that the recovery points describe to `described`, by directory name. Throws `DiskError`. */
+  read(described?: Map<string, DescribedLog>): CheckpointedOffsets {
     return {
-      recoveryPoint: this.#read('recoveryPoint'),
+      recoveryPoint: this.#read('recoveryPoint', described),
       highWatermark: this.#read('highWatermark'),
       logStart: this.#read('logStart'),
       cleaner: this.#read('cleaner'),
@@ -69,11 +71,17 @@ export class DirectoryCheckpoints {
     return readSmallFile(this.#disk, this.#files.logStart.path)?.includes(OFFSETS_TRAILER.before) === false
   }
 
-  #read(kind: CheckpointKind): Map<string, number> | null {
+  #read(kind: CheckpointKind, described?: Map<string, DescribedLog>): Map<string, number> | null {
     const content = readSmallFile(this.#disk, this.#files[kind].path)
     const entries = content === null ? null : decodePartitionOffsets(content)
     if (entries === null) return null
-    return new Map(entries.map((entry) => [partitionDirName(entry.topic, entry.partition), entry.offset]))
+    const offsets = new Map<string, number>()
+    for (const entry of entries) {
+      const description = parseDescription(entry)
+      if (description === null) offsets.set(partitionDirName(entry.topic, entry.partition), entry.offset)
+      else described?.set(partitionDirName(description.topic, entry.partition), description)
+    }
+    return offsets
   }
 
   /** Creates an empty checkpoint unless the file exists. Throws `DiskError`. */

@@ -10,7 +10,7 @@ import { limits } from '../../runtime/limits.ts'
 import { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
 import type { World } from '../../runtime/world.ts'
 import { parentOf, readSmallFile, replaceFileSync } from '../atomic-file.ts'
-import type { PartitionOffset } from '../checkpoint-format.ts'
+import { type DescribedLog, descriptionEntry, type PartitionOffset } from '../checkpoint-format.ts'
 import { catchDiskError, isTransient, toDiskError } from '../disk-errors.ts'
 import { forEachLimited } from '../for-each-limited.ts'
 import { Journal } from '../journal/journal.ts'
@@ -63,6 +63,7 @@ export class LogDirectory {
   #syncHadFailed = false
   #hasCurrentMarks = false
   #offsets: CheckpointedOffsets | null = null
+  readonly #described = new Map<string, DescribedLog>()
   #failure: DiskError | null = null
   #isDirty = false
   #isCheckpointing = false
@@ -239,7 +240,7 @@ export class LogDirectory {
     const marker = readSmallFile(disk, markerPath)
     this.#wasClean = marker !== null
     this.#brokerEpochAtStop = marker === null ? -1 : decodeCleanShutdown(marker)
-    this.#offsets = this.#checkpoints.read()
+    this.#offsets = this.#checkpoints.read(this.#described)
     this.lostLogs.beginLoading(this.#offsets.recoveryPoint)
     this.syncedEpochs.load()
     this.#hasCurrentMarks = !this.#checkpoints.lacksChecksum()
@@ -262,6 +263,7 @@ export class LogDirectory {
     return {
       wasClean: this.#wasClean,
       recoveryPoint: recoveryPoints === null ? null : (recoveryPoints.get(name) ?? 0),
+      described: this.#described.get(name),
       cleanedOffset: offsets?.cleaner?.get(name) ?? -1,
       logStartOffset: offsets?.logStart?.get(name) ?? null,
       highWatermark: offsets?.highWatermark?.get(name) ?? null,
@@ -282,19 +284,13 @@ export class LogDirectory {
     const isOutdated = ([name, offset]: readonly [string, number]): boolean =>
       (this.logs.get(name)?.logStartOffset ?? offset) < offset
     if ([...(this.#offsets?.logStart ?? [])].some(isOutdated)) this.#writeWithRetry('logStart', () => {})
-    // A shortened log writes new records below its old recovery point. After a crash, recovery would assume that they were
-    // synced.
-    const isTooHigh = ([name, offset]: readonly [string, number]): boolean =>
-      (this.logs.get(name)?.recoveryTracker.recoveryPoint ?? offset) < offset
-    if ([...(this.#offsets?.recoveryPoint ?? [])].some(isTooHigh))
-      this.#writeWithRetry('recoveryPoint', () => {})
-    // A shortened log may be an older copy, from before a compaction. If its records counted as cleaned, a tombstone would be
-    // purged without the values that it deletes.
-    const shortened = [...(this.#offsets?.recoveryPoint ?? [])].filter(
-      (entry) => isTooHigh(entry) || this.logs.get(entry[0])?.corruption?.isEndUnknown,
-    )
-    if (shortened.filter(([name]) => this.cleanerOffsets.delete(name)).length > 0)
-      this.#writeWithRetry('cleaner', () => {})
+    // The checkpoints of these logs describe records that they lack. After a crash, recovery would take new records below the old
+    // recovery point for synced ones. And if an older copy counted as cleaned, a tombstone would be purged without its values.
+    const undescribed = [...this.logs].filter(([, log]) => log.hasLoss || log.corruption?.isEndUnknown)
+    for (const [name] of undescribed) this.cleanerOffsets.delete(name)
+    if (undescribed.length > 0)
+      for (const kind of ['recoveryPoint', 'highWatermark', 'cleaner'] as const)
+        this.#writeWithRetry(kind, () => {})
     // These logs were removed after the last checkpoint.
     for (const entries of Object.values(this.#offsets ?? {}))
       for (const name of entries?.keys() ?? []) {
@@ -304,6 +300,7 @@ export class LogDirectory {
       }
     for (const name of this.cleanerOffsets.keys()) if (!this.logs.has(name)) this.cleanerOffsets.delete(name)
     this.#offsets = null
+    this.#described.clear()
     if (this.#syncHadFailed && !this.isOffline) this.#world.disk.remove(this.#syncFailedPath)
   }
 
@@ -358,7 +355,13 @@ export class LogDirectory {
   #entriesOf(kind: CheckpointKind): PartitionOffset[] {
     switch (kind) {
       case 'recoveryPoint':
-        return this.#entries((log) => log.recoveryTracker.recoveryPoint)
+        return [...this.logs.values()].flatMap(({ topic, partition, topicId, recoveryTracker }) => {
+          const { recoveryPoint: offset, lastBatch } = recoveryTracker
+          const entry = { topic, partition, offset }
+          return topicId === null || offset === 0
+            ? entry
+            : [entry, descriptionEntry(topic, partition, { topicId, lastBatch })]
+        })
       case 'highWatermark':
         return this.#entries((log) => log.highWatermark)
       case 'logStart':

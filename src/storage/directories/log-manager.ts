@@ -216,9 +216,7 @@ export class LogManager {
     const checkpoints = directory.checkpointsOf(name)
     const log = openLog(environment, identity, this.#options.configOf(topic), checkpoints)
     if (log === null) return
-    // Only the recovery point proves a loss. A follower's checkpointed high watermark can be above its synced records.
-    const areOwn = checkpoints.wasClean || !log.state.hasNewMarker
-    if (areOwn && log.logEndOffset < (checkpoints.recoveryPoint ?? 0)) directory.lostLogs.add(name)
+    if (log.hasLoss) directory.lostLogs.add(name)
     if (kind === 'live' && this.#logs.has(key)) {
       duplicates.push(identity.folder)
       this.#world.log.error(`Found a duplicate of partition ${key}`, { directory: path, folder: name })

@@ -1,8 +1,8 @@
 /**
  * The leader epoch cache: the start offset of each leader epoch, in increasing order.
  *
- * It determines where a follower diverges from its leader (KIP-101, KIP-279, KIP-320). Recovery rebuilds it
- * from the batches, so its checkpoint file may lag. It is truncated with the log, so it never contradicts the
+ * It determines where a follower diverges from its leader (KIP-101, KIP-279, KIP-320). Recovery can rebuild
+ * it from the batches, so the checkpoint file of an earlier release may lag. It is truncated with the log, so it never contradicts the
  * batches (KAFKA-10706).
  */
 import type { EpochStart } from '../checkpoint-format.ts'
@@ -22,6 +22,10 @@ export class LeaderEpochCache {
   #hasUnsavedRemoval = false
   /** The lowest offset at which `begin` added an epoch that the checkpoint file lacks. */
   #firstUnsavedEpochOffset = Number.POSITIVE_INFINITY
+
+  /** Rises when an epoch is added or removed. */
+  #version = 0
+  #durableVersion = 0
 
   constructor(entries: readonly EpochStart[] = []) {
     this.#entries = [...entries]
@@ -50,6 +54,25 @@ export class LeaderEpochCache {
     return this.#hasUnsavedRemoval
   }
 
+  /** The checkpoint file gives the right epoch for each offset, also for the next append. */
+  get isDurable(): boolean {
+    return this.#durableVersion === this.#version
+  }
+
+  /** The loaded file may be only in the page cache. */
+  markNotDurable(): void {
+    this.#version++
+  }
+
+  /** Call before a write of the checkpoint file. Returns the function to call when that write is durable. */
+  beginSave(): () => void {
+    const version = this.#version
+    return () => {
+      this.#durableVersion = Math.max(this.#durableVersion, version)
+    }
+  }
+
+  /** Call when the entries are encoded for a write. */
   markSaved(): void {
     this.#isDirty = false
     this.#hasUnsavedEpoch = false
@@ -64,6 +87,7 @@ export class LeaderEpochCache {
   }
 
   #markAdded(): void {
+    this.#version++
     this.#isDirty = true
     this.#hasUnsavedEpoch = true
   }
@@ -72,6 +96,7 @@ export class LeaderEpochCache {
     const kept = this.#entries.filter(isKept)
     if (kept.length === this.#entries.length) return
     this.#entries = kept
+    this.#version++
     this.#isDirty = true
     this.#hasUnsavedRemoval = true
   }
@@ -80,6 +105,7 @@ export class LeaderEpochCache {
   load(entries: readonly EpochStart[]): void {
     this.#entries = [...entries]
     this.markSaved()
+    this.#durableVersion = this.#version
   }
 
   /**
@@ -121,6 +147,7 @@ export class LeaderEpochCache {
     const kept = this.#entries.filter((entry) => entry.startOffset < logEndOffset)
     this.#hasUnsavedRemoval ||= kept.length < this.#entries.length
     this.#entries = [...kept, { epoch, startOffset: logEndOffset }]
+    this.#version++
     this.#firstUnsavedEpochOffset = Math.min(this.#firstUnsavedEpochOffset, logEndOffset)
   }
 

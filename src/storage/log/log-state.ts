@@ -37,6 +37,9 @@ export interface LogState {
   hasNewMarker: boolean
   /** See `segment/first-segment-mark.ts`. */
   markedFirstOffset: number | null
+  /** See `recovery/tail-mark.ts`. */
+  tailMark: number | null
+  allowsGaps: boolean
   /** A reader recently reached the log end, so new appends are worth caching. */
   hasTailReader: boolean
   /** Counts truncations, so that asynchronous work can detect that its view is stale. */

@@ -53,10 +53,13 @@ export interface OpenedState extends SyncedState {
   readonly state: LogState
   readonly corruption: LogCorruption | null
   readonly topicId: string | null
+  readonly hasLoss?: boolean
 }
 
 export class Log implements PartitionLog {
   readonly state: LogState
+  /** When it was opened, the log lacked batches that its checkpoint describes. */
+  readonly hasLoss: boolean
   #topicId: string | null
   #listener: LogListener = noopListener
   #corruption: LogCorruption | null
@@ -78,6 +81,7 @@ export class Log implements PartitionLog {
   constructor(opened: OpenedState) {
     const { state } = opened
     this.state = state
+    this.hasLoss = opened.hasLoss === true
     this.#topicId = opened.topicId
     this.#corruption = opened.corruption
 

@@ -69,8 +69,10 @@ export function saveEpochs(state: LogState, done: (error: DiskError | null) => v
     state.epochs.markSaved()
     return encodeEpochStarts(state.epochs.entries)
   }
+  const onDurable = state.epochs.beginSave()
   state.epochFile.replace(content, (error) => {
-    if (error !== null) state.epochs.markUnsaved()
+    if (error === null) onDurable()
+    else state.epochs.markUnsaved()
     done(error)
   })
 }
@@ -82,8 +84,10 @@ export function saveEpochs(state: LogState, done: (error: DiskError | null) => v
 export function syncEpochs({ epochs, epochFile, environment, logEndOffset }: LogState): boolean {
   if (epochFile.isWriting) return false
   if (!epochs.hasUnsavedEpoch(logEndOffset)) return true
+  const onDurable = epochs.beginSave()
   replaceFileSync(environment.disk, epochFile.path, encodeEpochStarts(epochs.entries))
   epochs.markSaved()
+  onDurable()
   return true
 }
 

@@ -18,6 +18,8 @@ export interface ShutdownState {
   /** Null if the checkpoint file is missing, which must not be treated as 0. */
   readonly recoveryPoint: number | null
   readonly synced: SyncedOffset
+  /** The cleaner checkpoint, which Kafka may have written, or -1 if there is none. */
+  readonly cleanedOffset: number
 }
 
 export class CorruptionSearch {
@@ -35,9 +37,23 @@ export class CorruptionSearch {
     this.#shutdown = shutdown
     this.#recoveryPoint = shutdown.recoveryPoint ?? -1
     const epochOf = state.epochs.lookup()
-    // An epoch is checkpointed before the recovery point passes its first batch.
+    // Without a tail mark, an epoch is checkpointed only before the recovery point passes its first batch.
+    const checkpointedEnd = state.tailMark === null ? this.#recoveryPoint : Number.POSITIVE_INFINITY
     this.savedEpochOf = (offset) =>
-      offset < this.#recoveryPoint && !this.#isCheckpointWrong ? epochOf(offset) : -1
+      offset < checkpointedEnd && !this.#isCheckpointWrong ? epochOf(offset) : -1
+  }
+
+  distrustEpochs(): void {
+    this.#isCheckpointWrong = true
+  }
+
+  /** The offset from which each batch of the segment must continue the previous one. Compaction leaves gaps anywhere else. */
+  gaplessFrom(segment: Segment): number {
+    const { tailMark, segments } = this.#state
+    const { wasClean, recoveryPoint, cleanedOffset } = this.#shutdown
+    if (wasClean || tailMark === null || recoveryPoint === null || segment !== segments.active)
+      return Number.POSITIVE_INFINITY
+    return Math.max(tailMark, recoveryPoint, cleanedOffset)
   }
 
   /** Returns true if the search found new ranges, or found that the epoch checkpoint is wrong. Throws `DiskError`. */
@@ -73,6 +89,7 @@ export class CorruptionSearch {
       endOffset: segments.nextBaseOffset(segment) ?? Number.POSITIVE_INFINITY,
       isTailMissing: () => false,
       recoveryPoint: this.#recoveryPoint,
+      gaplessFrom: this.gaplessFrom(segment),
       isCompacted: config.compacts,
       epochOf: this.savedEpochOf,
     })

@@ -8,6 +8,7 @@
 import { parseSegmentFileName, type SegmentFileRole, segmentFileName } from '../segment/segment-names.ts'
 import { unusedName } from '../unused-name.ts'
 import { isSyncedOffsetFile } from './synced-offset.ts'
+import { isTailMark } from './tail-mark.ts'
 
 export interface FileInfo {
   readonly name: string
@@ -130,7 +131,8 @@ export function planLeftoverFiles(files: readonly FileInfo[], swapEnds: readonly
   }
 
   // Match on the suffix alone, because a `.swap` file can be deleted too.
+  const isMark = (name: string): boolean => isSyncedOffsetFile(name) || isTailMark(name)
   for (const { name } of files)
-    if ((name.endsWith('.deleted') && !isSyncedOffsetFile(name)) || name.endsWith('.tmp')) remove(name)
+    if ((name.endsWith('.deleted') && !isMark(name)) || name.endsWith('.tmp')) remove(name)
   return { steps, keptAside }
 }

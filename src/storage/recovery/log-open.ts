@@ -8,6 +8,7 @@ import { joinPath } from '../../runtime/disk.ts'
 import { AtomicFile } from '../atomic-file.ts'
 import { loadPurgeMark, NEVER_PURGED, PURGED_OFFSET_FILE } from '../cleanup/purge-mark.ts'
 import { DELETED_TOPIC_ID, removeMarkedDir } from '../directories/deletion-marker.ts'
+import { METADATA_TOPIC } from '../directories/partition-dir-names.ts'
 import { markAsNew, NEW_LOG_FILE } from '../directories/stale-checkpoints.ts'
 import { isTransient, toDiskError } from '../disk-errors.ts'
 import { LeaderEpochCache } from '../log/leader-epoch-cache.ts'
@@ -57,6 +58,7 @@ import {
   syncedBelow,
   syncedOffsetIn,
 } from './synced-offset.ts'
+import { markTail, tailMarkIn } from './tail-mark.ts'
 import { rewriteTail } from './tail-rewrite.ts'
 
 export interface LogIdentity {
@@ -67,7 +69,7 @@ export interface LogIdentity {
 }
 
 /** The log's entries in the checkpoint files. */
-export interface LogCheckpoints extends Omit<RecoveryInput, 'synced' | 'swappedSegments'> {
+export interface LogCheckpoints extends Omit<RecoveryInput, 'synced' | 'swappedSegments' | 'topicId'> {
   /** Null means the base offset of the first segment. */
   readonly logStartOffset: number | null
   /** Null means the log start offset. The value is only a hint, because the checkpoint may lag. */
@@ -104,6 +106,7 @@ export function createLog(
   state.highWatermark = startOffset
   state.hasNewMarker = hasStaleCheckpoints
   if (topicId !== null) writeTopicId(state, topicId, true)
+  maybeMarkTail(state)
   return new Log({
     state,
     wasClean: true,
@@ -120,6 +123,7 @@ const NO_CHECKPOINTS = {
   cleanedOffset: -1,
   logStartOffset: null,
   highWatermark: null,
+  described: undefined,
 } as const
 
 /**
@@ -165,7 +169,7 @@ export function openLog(
   state.hasNewMarker = isMarked
   const epochs = has(LEADER_EPOCH_FILE) ? readEpochs(state) : null
   if (epochs !== null) state.epochs.load(epochs)
-  const savedEpochOf = state.epochs.lookup()
+  state.tailMark = tailMarkIn(files)
   state.logStartOffset = Math.max(checkpoints.logStartOffset ?? 0, state.segments.first.baseOffset)
 
   // After a clean shutdown, the recovery point is at the log end.
@@ -173,12 +177,13 @@ export function openLog(
     lowerSyncedOffset(environment.disk, identity.folder, 0)
   const shutdown = {
     ...checkpoints,
+    topicId,
     synced: syncedOffsetOf(checkpoints, files, state.segments.active),
     swappedSegments: swaps.map(({ baseOffset }) => baseOffset),
   }
   const snapshots = snapshotOffsets(state, files)
   const recovered = recoverLog(state, shutdown, epochs !== null, snapshots)
-  const { corruption } = recovered
+  const { corruption, mismatch } = recovered
   // Each clean shutdown adds a snapshot. The one just loaded counts as the newest, because later ones may be torn.
   const upToLoaded = snapshots.filter((offset) => offset <= state.snapshotOffset)
   if (corruption === null) pruneSnapshots(state, upToLoaded)
@@ -192,13 +197,15 @@ export function openLog(
   const durableOffset = checkpoints.wasClean
     ? recovered.endOffset
     : Math.min(checkpoints.recoveryPoint ?? 0, recovered.endOffset)
-  // The next recovery trusts the epoch checkpoint below the recovery point, so bring that checkpoint up to date. It can lag if
-  // the files were copied from a running node.
-  const isCheckpointBehind = savedEpochOf(durableOffset - 1) < state.epochs.epochOf(durableOffset - 1)
-  if (epochs !== null && isCheckpointBehind && corruption === null) syncOrDropEpochs(state)
+  // The next recovery trusts the epoch checkpoint, so it must first have what this one found.
+  if (corruption === null) {
+    syncOrDropEpochs(state)
+    maybeMarkTail(state)
+  }
   if (checkpoints.rewritesTail) rewriteTail(state, durableOffset)
   if (checkpoints.rewritesTail) rewriteSmallFiles(state)
-  const highWatermark = checkpoints.highWatermark ?? state.logStartOffset
+  const isOtherLog = mismatch === 'other log'
+  const highWatermark = (isOtherLog ? null : checkpoints.highWatermark) ?? state.logStartOffset
   state.highWatermark = Math.min(Math.max(highWatermark, state.logStartOffset), recovered.endOffset)
   state.producers.stabilizeBelow(state.highWatermark)
   assert(state.logStartOffset <= state.highWatermark, 'the high watermark is within the log')
@@ -213,11 +220,19 @@ export function openLog(
     isDirNew: segmentFiles.length === 0,
     corruption,
     topicId,
+    // Only the recovery point proves a loss. A follower's checkpointed high watermark can be above its synced records.
+    hasLoss: isOtherLog || recovered.endOffset < (checkpoints.recoveryPoint ?? 0),
+    lastBatch: isOtherLog ? null : checkpoints.described?.lastBatch,
   })
   const hint = has(CORRUPT_SEGMENTS_FILE) ? readCorruptionHint(environment.disk, identity.folder) : NO_HINT
   const corruptSwaps = swaps.filter(({ isCorrupt }) => isCorrupt).map(({ baseOffset }) => baseOffset)
   log.integrity.onOpened({ ...hint, baseOffsets: [...hint.baseOffsets, ...corruptSwaps] })
   return log
+}
+
+/** The metadata log checks its epochs against its own records, and must take a new epoch on a full disk. */
+function maybeMarkTail(state: LogState): void {
+  if (state.topic !== METADATA_TOPIC) markTail(state)
 }
 
 function syncedOffsetOf(
@@ -283,6 +298,8 @@ function newState(
     snapshotOffset: -1,
     hasNewMarker: false,
     markedFirstOffset: null,
+    tailMark: null,
+    allowsGaps: false,
     hasTailReader: false,
     truncationCount: 0,
   }

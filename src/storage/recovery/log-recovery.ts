@@ -25,19 +25,27 @@ import {
   type SegmentScanResult,
   scanBatches,
 } from '../segment/segment-scan.ts'
+import { type Checkpointed, findMismatch, MISMATCH_REASONS, type Mismatch } from './checkpoint-match.ts'
 import { CorruptionSearch, type ShutdownState } from './corruption-search.ts'
-import { wasSynced } from './synced-offset.ts'
+import { sealedBelow, wasSynced } from './synced-offset.ts'
+import { isShiftedOffset } from './tail-mark.ts'
 
-export interface RecoveryInput extends ShutdownState {
+export interface RecoveryInput extends ShutdownState, Checkpointed {
+  readonly topicId: string | null
   /** The base offsets of the segments whose swap this startup has completed. */
   readonly swappedSegments: readonly number[]
-  /** The cleaner checkpoint, which Kafka may have written, or -1 if there is none. */
-  readonly cleanedOffset: number
 }
 
 export interface RecoveredLog {
   readonly endOffset: number
   readonly corruption: LogCorruption | null
+  readonly mismatch: Mismatch | null
+}
+
+/** For the scan after a mismatch. A torn tail is gone by then, and the cleaner offset may be another log's. */
+const KEEPS_EVERYTHING = {
+  synced: sealedBelow(Number.POSITIVE_INFINITY),
+  cleanedOffset: Number.POSITIVE_INFINITY,
 }
 
 /** Returns the corruption with the lower offset, because nothing after it is served. */
@@ -58,33 +66,37 @@ export function recoverLog(
   epochsKnown: boolean,
   snapshots: readonly number[],
 ): RecoveredLog {
-  const { wasClean, recoveryPoint, synced } = shutdown
-  const checkedFrom = wasClean ? null : Math.max(state.segments.first.baseOffset, recoveryPoint ?? 0)
+  const { wasClean, recoveryPoint, synced, topicId } = shutdown
   const search = new CorruptionSearch(state, shutdown)
-  const savedEpochOf = state.epochs.lookup()
-  const tail =
-    checkedFrom === null
-      ? null
-      : (runStep(state, search, () => recoverTail(state, shutdown, checkedFrom, search)) ??
-        firstSkipped(state, checkedFrom))
+  const savedEpochOf = epochsKnown ? state.epochs.lookup() : null
+  const checkFrom = (offset: number, input: RecoveryInput): ScanFault | null =>
+    runStep(state, search, () => recoverTail(state, input, offset, search)) ?? firstSkipped(state, offset)
+
+  let checkedFrom = wasClean ? null : Math.max(state.segments.first.baseOffset, recoveryPoint ?? 0)
+  let tail = checkedFrom === null ? null : checkFrom(checkedFrom, shutdown)
   rebuildMissingIndexes(state, search)
   const end = recoverEnd(state, shutdown, search)
   state.logEndOffset = end.offset
   state.writtenOffset = end.offset
 
-  // If the epoch checkpoint lags below the recovery point, the scan of the tail has not seen where its first epoch began.
-  const lastTrusted = Math.min(recoveryPoint ?? 0, end.offset) - 1
-  const isLagging =
-    lastTrusted >= state.logStartOffset && savedEpochOf(lastTrusted) < state.epochs.epochOf(lastTrusted)
-  const epochs = runStep(state, search, () => recoverEpochs(state, end, epochsKnown && !isLagging))
+  // An unusable log is recovered again after its repair.
+  const found = { ...end, endOffset: end.offset, topicId, savedEpochOf }
+  const mismatch = end.corruption === null ? findMismatch(state, shutdown, found) : null
+  if (mismatch !== null) {
+    const { topic, partition, environment } = state
+    environment.logger.warn(
+      `Rebuilding the indexes, epochs and producer state of ${topic}-${partition}: ${MISMATCH_REASONS[mismatch]}`,
+      { topic, partition },
+    )
+    if (mismatch === 'epochs' || mismatch === 'other log') search.distrustEpochs()
+    checkedFrom = state.segments.first.baseOffset
+    tail = checkFrom(checkedFrom, { ...shutdown, ...KEEPS_EVERYTHING })
+  }
+
+  const epochs = runStep(state, search, () => recoverEpochs(state, end, epochsKnown))
   // Keep an epoch that starts at the log end offset and has no records yet.
   state.epochs.truncateFromEnd(end.offset + 1)
   removeSnapshotsAbove(state, snapshots, end.offset)
-  // A log that was shortened would index the aborts of its lost batches a second time. Verify first, because the truncation
-  // would also remove the checksums that show missing entries.
-  const { transactionIndex } = state.segments.active
-  if (wasClean && end.corruption === null && transactionIndex.verify())
-    transactionIndex.truncateTo(end.offset)
   const producers = runStep(state, search, () => recoverProducers(state, snapshots, end.offset, checkedFrom))
   state.logStartOffset = Math.min(state.logStartOffset, end.offset)
   const firstEpoch = runStep(state, search, () => repairFirstEpoch(state))
@@ -98,7 +110,7 @@ export function recoverLog(
     state.epochs.entries.every(({ startOffset }) => startOffset <= end.offset),
     'no epoch starts above the log end offset',
   )
-  return { endOffset: end.offset, corruption }
+  return { endOffset: end.offset, corruption, mismatch }
 }
 
 /** Repeats `step` for as long as it meets corruption whose ranges were not known. */
@@ -240,7 +252,7 @@ function recoverTail(
     const follows = segment.baseOffset === nextOffset || segment.baseOffset <= gapsUpTo || mayEndEarly
     const scanned: RecoveredSegment =
       follows && segment.baseOffset >= nextOffset
-        ? recoverSegment(state, segment, checkedFrom, shutdown, search.savedEpochOf)
+        ? recoverSegment(state, segment, checkedFrom, shutdown, search)
         : {
             endPosition: 0,
             nextOffset,
@@ -252,7 +264,8 @@ function recoverTail(
       continue
     }
 
-    if (wasSynced(synced, scanned.nextOffset, nextBaseOffset)) return corruptionFoundBy(scanned, segment)
+    if (scanned.isHeaderWrong || wasSynced(synced, scanned.nextOffset, nextBaseOffset))
+      return corruptionFoundBy(scanned, segment)
     // A misdirected write can insert batches with offsets above the synced offset. The synced data that it destroyed would then
     // look like a torn tail.
     if (scanned.hasDurableGap && search.search(segment)) return 'again'
@@ -268,6 +281,8 @@ function recoverTail(
 interface RecoveredSegment extends SegmentScanResult {
   /** Offsets are missing below the synced offset. */
   readonly hasDurableGap?: boolean
+  /** The batch has a valid checksum, so it was written whole. */
+  readonly isHeaderWrong?: boolean
 }
 
 /** Validates and reindexes a segment from its last trusted index entry on. */
@@ -276,7 +291,7 @@ function recoverSegment(
   segment: Segment,
   checkedFrom: number,
   { synced, cleanedOffset }: RecoveryInput,
-  savedEpochOf: EpochLookup,
+  search: CorruptionSearch,
 ): RecoveredSegment {
   const startPosition = trustedPosition(state, segment, checkedFrom)
   if (startPosition === 0) segment.resetIndexes()
@@ -285,7 +300,8 @@ function recoverSegment(
 
   let missingFrom = -1
   let hasDurableGap = false
-  let epochFault: string | null = null
+  let headerFault: string | null = null
+  const gaplessFrom = search.gaplessFrom(segment)
   // Compaction leaves gaps, and the topic config may not be known yet. So a gap proves loss only in an active
   // segment that was never cleaned. Truncation can make a cleaned segment active again, hence the offset
   // check.
@@ -299,8 +315,10 @@ function recoverSegment(
     // The recovery point was once the log end offset, so some batch must end there.
     if (expected < checkedFrom && checkedFrom <= info.baseOffset) missingFrom = expected
     if (gapMeansLoss && missingFrom >= 0) return false
-    epochFault = epochFaultOf(savedEpochOf, info)
-    if (epochFault !== null) return false
+    headerFault = isShiftedOffset(info.baseOffset, expected, gaplessFrom)
+      ? `base offset ${info.baseOffset}, not ${expected}`
+      : epochFaultOf(search.savedEpochOf, info)
+    if (headerFault !== null) return false
     expected = nextOffsetOf(info)
     segment.indexBatch(info, info.position, state.config.indexIntervalBytes)
     recoverEpoch(state, info)
@@ -308,10 +326,11 @@ function recoverSegment(
   })
 
   segment.verifiedBytes = startPosition === 0 ? scanned.endPosition : 0
-  const fault = scanned.fault ?? epochFault
+  const fault = scanned.fault ?? headerFault
   // If a corrupt batch follows a gap, the batch after the gap may be a misdirected write over durable data.
   // Report the fault at the gap, so that it is not mistaken for a torn tail.
-  if (missingFrom < 0 || (!gapMeansLoss && fault === null)) return { ...scanned, fault, hasDurableGap }
+  if (missingFrom < 0 || (!gapMeansLoss && fault === null))
+    return { ...scanned, fault, hasDurableGap, isHeaderWrong: headerFault !== null }
   return { ...scanned, nextOffset: missingFrom, fault: fault ?? `offsets from ${missingFrom} on are missing` }
 }
 
@@ -387,6 +406,7 @@ interface LogEnd {
   /** The epoch of the last batch, or -1 if that is corrupt or the active segment is empty. */
   readonly lastEpoch: number
   readonly lastBaseOffset: number
+  readonly areIndexesCurrent: boolean
   readonly corruption: LogCorruption | null
 }
 
@@ -409,7 +429,7 @@ function findEnd(state: LogState): LogEnd {
   if (active.writtenBytes === 0) {
     // The indexes of an emptied file would describe other batches once it is filled again.
     if (active.lastIndexedOffset >= 0) active.resetIndexes()
-    return { offset: active.baseOffset, lastEpoch, lastBaseOffset, corruption: null }
+    return { offset: active.baseOffset, lastEpoch, lastBaseOffset, areIndexesCurrent: true, corruption: null }
   }
 
   const { position } = verifiedFloor(state, active, Number.POSITIVE_INFINITY)
@@ -421,11 +441,11 @@ function findEnd(state: LogState): LogEnd {
     return true
   })
   const fault = corruptionFoundBy(scanned, active)
-  // A copy of a running node's files lacks the index entries that were still buffered, even beside a clean shutdown marker.
-  const isIndexWrong =
-    position !== (active.offsetIndex.last?.position ?? 0) || maxTimestampMs > active.maxTimestampMs
-  if (fault === null && isIndexWrong) rebuildIndexes(state, active)
+  // The last index entry may point at a batch that is known to be corrupt.
+  const isLastEntryValid =
+    position === (active.offsetIndex.last?.position ?? 0) || active.findings.ranges.length > 0
   return {
+    areIndexesCurrent: isLastEntryValid && maxTimestampMs <= active.maxTimestampMs,
     offset: scanned.nextOffset,
     lastEpoch,
     lastBaseOffset,

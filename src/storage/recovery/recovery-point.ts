@@ -6,8 +6,10 @@
  * This class also seals segments and writes a producer snapshot at each roll.
  */
 
+import { storedCrc } from '../../protocol/records/batch.ts'
 import { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
+import type { NamedBatch } from '../checkpoint-format.ts'
 import { awaitAll, catchDiskError, isTransient, toDiskError, worseError } from '../disk-errors.ts'
 import { forEachLimited } from '../for-each-limited.ts'
 import type { RollListener } from '../log/append/log-appender.ts'
@@ -46,6 +48,12 @@ export class RecoveryPointTracker implements RollListener {
   /** Rolled segments that are not sealed yet, in order. The recovery point cannot pass them. */
   #unsealed: Segment[] = []
   #dueSnapshots: DueSnapshot[] = []
+  #lastBatch: NamedBatch | null
+  /** The last written batch, and the last one that is known to be durable. */
+  #writtenBatch: NamedBatch | null = null
+  #durableBatch: NamedBatch | null = null
+  /** The batch that was the last written one at the previous sync. Under load, the newest is never durable. */
+  #syncingBatch: NamedBatch | null = null
 
   readonly #diskFailed: (error: DiskError) => void
 
@@ -54,7 +62,9 @@ export class RecoveryPointTracker implements RollListener {
     syncer: LogSyncer,
     recoveryPoint: number,
     diskFailed: (error: DiskError) => void,
+    lastBatch: NamedBatch | null = null,
   ) {
+    this.#lastBatch = lastBatch
     this.#state = state
     this.#diskFailed = diskFailed
     this.#syncer = syncer
@@ -64,6 +74,13 @@ export class RecoveryPointTracker implements RollListener {
   /** The value to write to the checkpoint file. */
   get recoveryPoint(): number {
     return Math.min(this.#recoveryPoint, this.#unsealed[0]?.baseOffset ?? Number.POSITIVE_INFINITY)
+  }
+
+  /** The batch that the checkpoint names, so that the next start can recognize this log. */
+  get lastBatch(): NamedBatch | null {
+    return this.#lastBatch !== null && this.#lastBatch.baseOffset < this.recoveryPoint
+      ? this.#lastBatch
+      : null
   }
 
   /** The recovery point has reached the log end, so the next startup may skip recovery. */
@@ -83,6 +100,10 @@ export class RecoveryPointTracker implements RollListener {
     let { position } = append
     for (const batch of append.batches) {
       this.#indexBatch(append.segment, batch, position)
+      this.#writtenBatch = {
+        baseOffset: batch.baseOffset,
+        crc: storedCrc(append.bytes, position - append.position),
+      }
       position += batch.sizeBytes
     }
     // Index aborts even if the other indexes failed: readers have no other source for them.
@@ -157,6 +178,12 @@ export class RecoveryPointTracker implements RollListener {
   }
 
   onDurable(): void {
+    const { durableOffset } = this.#syncer
+    if ((this.#writtenBatch?.baseOffset ?? durableOffset) < durableOffset)
+      this.#durableBatch = this.#writtenBatch
+    else if ((this.#syncingBatch?.baseOffset ?? durableOffset) < durableOffset)
+      this.#durableBatch = this.#syncingBatch
+    this.#syncingBatch = this.#writtenBatch
     this.#state.environment.checkpointsChanged()
   }
 
@@ -172,6 +199,7 @@ export class RecoveryPointTracker implements RollListener {
 
     this.#tryIndexWrite(() => this.#snapshotIfDue())
     const target = this.#syncer.durableOffset
+    const lastBatch = this.#durableBatch
     const { truncationCount, epochs, epochFile, logEndOffset } = this.#state
     const unsealed = this.#sealRolled()
     const unsynced = this.#state.segments.all.filter((segment) => {
@@ -193,6 +221,7 @@ export class RecoveryPointTracker implements RollListener {
         const incompleteOffset = this.#unsealed[0]?.baseOffset ?? target
         // A later call may have finished first.
         this.#recoveryPoint = Math.max(this.#recoveryPoint, Math.min(target, incompleteOffset))
+        this.#lastBatch = lastBatch ?? this.#lastBatch
       } else this.#state.environment.checkpointsChanged()
       done()
     })
@@ -282,6 +311,8 @@ export class RecoveryPointTracker implements RollListener {
     const mayBeCheckpointed = this.#isTruncating || recoveryPoint < this.#recoveryPoint
     this.#isTruncating = true
     this.#recoveryPoint = Math.min(this.#recoveryPoint, recoveryPoint)
+    this.#lastBatch = this.lastBatch
+    this.#writtenBatch = this.#syncingBatch = this.#durableBatch = null
     if (mayBeCheckpointed) environment.lowerRecoveryPoint(topic, partition, recoveryPoint, done)
     else environment.lowerCleanedOffset(topic, partition, recoveryPoint, done)
   }

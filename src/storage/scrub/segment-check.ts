@@ -25,6 +25,7 @@ import { limits } from '../../runtime/limits.ts'
 import { catchDiskError } from '../disk-errors.ts'
 import { type EpochLookup, NO_EPOCHS } from '../log/leader-epoch-cache.ts'
 import { isBatchAt } from '../log/read/batch-selection.ts'
+import { isShiftedOffset } from '../recovery/tail-mark.ts'
 import type { OffsetPosition } from '../segment/offset-index.ts'
 import type { Segment } from '../segment/segment.ts'
 import { type BatchRun, BatchRuns, boundary } from './batch-runs.ts'
@@ -42,6 +43,8 @@ export interface CheckBounds {
   readonly isTailMissing: (offset: number, hasGaps: boolean) => boolean
   /** An offset at which some batch ends, or -1. */
   readonly recoveryPoint: number
+  /** From this offset on, each batch continues the previous one. */
+  readonly gaplessFrom?: number
   readonly isCompacted: boolean
   readonly epochOf: EpochLookup
 }
@@ -163,6 +166,12 @@ class SegmentCheck {
     this.#contradictsEpochs ||= isUnexpected && this.#unexpectedEpoch === batch.firstEpoch
     this.#unexpectedEpoch = isUnexpected ? batch.firstEpoch : null
     if (isUnexpected) return
+    const { gaplessFrom = Number.POSITIVE_INFINITY } = this.#bounds
+    if (
+      last.endPosition === batch.startPosition &&
+      isShiftedOffset(batch.baseOffset, last.nextOffset, gaplessFrom)
+    )
+      return
 
     const skippedOffsets = batch.baseOffset - last.nextOffset
     const invalid = last.endPosition < batch.startPosition ? yield* this.#headerAt(last.endPosition) : null

@@ -6,6 +6,7 @@ import type { Log } from '../../../src/storage/log/log.ts'
 import { type TestRecord, testBatch } from '../support/batches.ts'
 import { consume } from '../support/compacted-model.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
+import { withoutTailMark } from '../support/world.ts'
 
 /** Each record in a segment of its own. */
 function append(world: ManagedWorld, log: Log, records: readonly TestRecord[]): void {
@@ -140,7 +141,7 @@ it('records lost after a truncation are not mistaken for a compaction gap', asyn
 
 it('lost records are not mistaken for a compaction gap when the default policy is compact', async () => {
   const world = await ManagedWorld.started({ compacts: true, deletes: false })
-  const log = world.create()
+  const log = withoutTailMark(world.create())
   for (const key of ['a', 'b', 'c']) {
     log.append(testBatch({ records: [{ key }] }), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
     log.roll(world.clock.nowMs)
@@ -155,7 +156,7 @@ it('lost records are not mistaken for a compaction gap when the default policy i
 
 it('a truncation above the recovery point lowers the cleaner checkpoint', async () => {
   const world = await ManagedWorld.started({ compacts: true })
-  const log = world.create()
+  const log = withoutTailMark(world.create())
   for (let count = 0; count < 4; count++)
     log.append(testBatch(), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
   log.whenDurable(() => {})

@@ -7,7 +7,7 @@ import {
 import type { Log } from '../../../src/storage/log/log.ts'
 import { sizedBatch } from '../support/batches.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
-import { TestWorld } from '../support/world.ts'
+import { TestWorld, withoutTailMark } from '../support/world.ts'
 
 const OPTIONS = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
 const EPOCH_FILE = 'leader-epoch-checkpoint'
@@ -288,7 +288,7 @@ it('leaves no index of a deleted segment that could not be sealed on a full disk
 /** A log with epochs 3 and 7, of which only 3 is checkpointed. All batches are durable and expired. */
 function logWithUnsavedEpoch(role = 'follower'): { readonly world: TestWorld; readonly log: Log } {
   const world = new TestWorld()
-  const log = world.create({ segmentBytes: 1_000, retentionMs: -1, retentionBytes: 0 })
+  const log = withoutTailMark(world.create({ segmentBytes: 1_000, retentionMs: -1, retentionBytes: 0 }))
   const append = (leaderEpoch: number): void => {
     if (role === 'leader') log.assignLeaderEpoch(leaderEpoch)
     for (let i = 0; i < 4; i++) world.append(log, sizedBatch(400), { leaderEpoch })

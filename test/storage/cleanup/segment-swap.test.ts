@@ -189,7 +189,7 @@ it('removes all files of a deleted segment with an unfinished swap', async () =>
   world.kill()
   await world.start()
   const names = world.disk.list('/data/t-0').map(({ name }) => name)
-  expect(names.filter((name) => name.endsWith('.deleted'))).toEqual([])
+  expect(names.filter((name) => /^\d.*\.deleted$/.test(name))).toEqual([])
 })
 
 it('removes no record that a pending truncation relies on', async () => {

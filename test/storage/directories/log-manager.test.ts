@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { limits } from '../../../src/runtime/limits.ts'
 import { sizedBatch, testBatch } from '../support/batches.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
-import { corruptOffsets } from '../support/world.ts'
+import { corruptOffsets, withoutTailMark } from '../support/world.ts'
 
 const OPTIONS = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
 
@@ -147,7 +147,7 @@ describe('the log manager', () => {
 
   it('retries the leader epoch checkpoint once disk space is available', async () => {
     const world = await ManagedWorld.started()
-    world.create().append(testBatch(), OPTIONS)
+    withoutTailMark(world.create()).append(testBatch(), OPTIONS)
     world.log().whenDurable(() => {})
     world.settle()
     world.disk.fault = (operation) => (operation === 'write' ? 'ENOSPC' : null)
@@ -160,7 +160,7 @@ describe('the log manager', () => {
 
   it('rate-limits rollback warnings on a full disk', async () => {
     const world = await ManagedWorld.started()
-    world.create()
+    withoutTailMark(world.create())
     world.disk.fault = (operation) => (operation === 'write' ? 'ENOSPC' : null)
     for (let i = 0; i < 100; i++) {
       world.append(testBatch())

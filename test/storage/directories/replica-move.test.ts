@@ -369,7 +369,7 @@ describe('a move between log directories', () => {
     world.clock.advance(2_000)
     expect(world.log().directoryPath).toBe('/b')
     const names = world.disk.list('/b/t-0').map(({ name }) => name)
-    expect(names.filter((name) => name.endsWith('.deleted'))).toEqual([])
+    expect(names.filter((name) => /^\d.*\.deleted$/.test(name))).toEqual([])
   })
 
   it('deletes the future log of a stray partition', async () => {

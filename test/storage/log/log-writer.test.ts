@@ -4,7 +4,7 @@ import { firstSteps } from '../../../src/runtime/memory/crash-survival.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
 import { markerBatch, sizedBatch, testBatch } from '../support/batches.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
-import { DIRECTORY, TestWorld } from '../support/world.ts'
+import { DIRECTORY, TestWorld, withoutTailMark } from '../support/world.ts'
 
 function listen(log: Log): string[] {
   const events: string[] = []
@@ -140,7 +140,7 @@ describe('writing to a log', () => {
 
   it('writes large appends asynchronously, one at a time, and batches those that arrive meanwhile', () => {
     const world = new TestWorld()
-    const log = world.create()
+    const log = withoutTailMark(world.create())
     const events = listen(log)
     world.append(log, sizedBatch(limits.syncWriteBytesMax + 1))
     world.clock.turn()
@@ -265,7 +265,7 @@ describe('writing to a log', () => {
 
   it('holds the buffer until it is written', () => {
     const world = new TestWorld()
-    const log = world.create()
+    const log = withoutTailMark(world.create())
     let released = 0
     world.append(log, testBatch(), { released: () => released++ })
     expect(released).toBe(0)
@@ -279,7 +279,7 @@ describe('writing to a log', () => {
 describe('syncing a log', () => {
   it('a sync covers only earlier writes, and all waiters share one sync', () => {
     const world = new TestWorld()
-    const log = world.create()
+    const log = withoutTailMark(world.create())
     const events = listen(log)
     world.append(log, testBatch())
     log.requestDurable()
@@ -307,7 +307,7 @@ describe('syncing a log', () => {
 
   it('never retries a failed sync, and takes the directory offline', () => {
     const world = new TestWorld()
-    const log = world.create()
+    const log = withoutTailMark(world.create())
     const events = listen(log)
     world.disk.fault = (operation) => (operation === 'sync' ? 'EIO' : null)
     world.append(log, testBatch())
@@ -323,7 +323,7 @@ describe('syncing a log', () => {
 
   it('waits for a file descriptor and then syncs', () => {
     const world = new TestWorld()
-    const log = world.create()
+    const log = withoutTailMark(world.create())
     world.append(log, testBatch())
     world.clock.turn()
     log.closeFiles()
@@ -365,7 +365,9 @@ describe('syncing a log', () => {
 
   it('with flush.messages, counts written offsets as persisted and syncs at the threshold', () => {
     const world = new TestWorld()
-    const log = world.create({ durability: { kind: 'operating-system', flushMessages: 3, flushMs: 1_000 } })
+    const log = withoutTailMark(
+      world.create({ durability: { kind: 'operating-system', flushMessages: 3, flushMs: 1_000 } }),
+    )
     world.append(log, testBatch())
     world.clock.turn()
     expect([log.persistedOffset, log.durableOffset]).toEqual([1, 0])

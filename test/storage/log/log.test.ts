@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import { sizedBatch, testBatch } from '../support/batches.ts'
-import { TestWorld } from '../support/world.ts'
+import { TestWorld, withoutTailMark } from '../support/world.ts'
 
 describe('a partition log', () => {
   it('assigns offsets at once, writes at the end of the turn and syncs on request', () => {
     const world = new TestWorld()
-    const log = world.create()
+    const log = withoutTailMark(world.create())
     const events: string[] = []
     log.setListener({
       onWritten: (end) => events.push(`written ${end}`),

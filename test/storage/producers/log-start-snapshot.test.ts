@@ -7,6 +7,7 @@ import type { Log } from '../../../src/storage/log/log.ts'
 import { frozenCopy } from '../../simulation/crash-points/scene.ts'
 import { markerBatch, testBatch } from '../support/batches.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
+import { withoutTailMark } from '../support/world.ts'
 
 const isSnapshot = (path: string): boolean => path.endsWith('.snapshot')
 const OWN = { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 } as const
@@ -202,7 +203,7 @@ it('a snapshot does not restore truncated producer state when the epoch checkpoi
   await world.start()
   world.disk.fault = (operation, path) =>
     operation === 'write' && path.includes('leader-epoch') ? 'ENOSPC' : null
-  world.log().truncateTo(2, () => {})
+  withoutTailMark(world.log()).truncateTo(2, () => {})
   world.settle()
   world.append(testBatch())
   world.clock.turn()

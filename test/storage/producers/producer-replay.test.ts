@@ -7,6 +7,7 @@ import type { MemoryDisk } from '../../../src/runtime/memory/memory-disk.ts'
 import { frozenCopy } from '../../simulation/crash-points/scene.ts'
 import { markerBatch, testBatch } from '../support/batches.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
+import { withoutTailMark } from '../support/world.ts'
 
 const OWN = { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 } as const
 const marker = (commits: boolean) => markerBatch({ producerId: 9n, producerEpoch: 0, commits })
@@ -18,12 +19,12 @@ const isAbort = (step: ContentStep): boolean => step.kind === 'write' && step.by
 async function withTransaction(...then: readonly Buffer[]): Promise<ManagedWorld> {
   const world = await ManagedWorld.started({ verifiesTransactions: false, retentionMs: -1 })
   const producer = { producerId: 9n, producerEpoch: 0, attributes: 0x10 }
-  world.create().append(testBatch({ ...producer, baseSequence: 0 }), OWN)
+  withoutTailMark(world.create()).append(testBatch({ ...producer, baseSequence: 0 }), OWN)
   world.log().roll(world.clock.nowMs)
   for (const batch of [testBatch({ ...producer, baseSequence: 1 }), ...then]) world.log().append(batch, OWN)
   world.clock.turn()
   await world.restartWithoutSnapshots()
-  world.log().setHighWatermark(world.log().logEndOffset)
+  withoutTailMark(world.log()).setHighWatermark(world.log().logEndOffset)
   world.log().deleteRecordsBefore(1)
   return world
 }

@@ -3,6 +3,7 @@ import type { DiskErrorCode } from '../../../src/runtime/disk.ts'
 import { SYNC_FAILED_FILE } from '../../../src/storage/recovery/tail-rewrite.ts'
 import { markerBatch, testBatch } from '../support/batches.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
+import { withoutTailMark } from '../support/world.ts'
 
 const OWN = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
 
@@ -39,7 +40,7 @@ it('ENOSPC from the sync of a truncation fails the directory, because the batche
 
 it('a topic id whose sync failed survives the next power loss', async () => {
   const world = await ManagedWorld.started()
-  const log = world.create()
+  const log = withoutTailMark(world.create())
   log.append(testBatch(), OWN)
   world.disk.fault = (operation, path) =>
     operation === 'sync' && path.endsWith('partition.metadata') ? 'EIO' : null
@@ -124,7 +125,7 @@ it('a failed sync is recorded for the next process even without a free descripto
 
 it('a failed sync writes its marker while related syncs are in flight', async () => {
   const world = await ManagedWorld.started()
-  const log = world.create()
+  const log = withoutTailMark(world.create())
   world.later = (callback, operation) =>
     world.clock.schedule(operation === 'syncDirectory' ? 50 : 1, callback)
   world.disk.fault = (operation, path) => (operation === 'sync' && path.endsWith('.log') ? 'EIO' : null)

@@ -3,7 +3,7 @@ import { setBaseOffset } from '../../../src/protocol/records/batch.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
 import type { LogConfig } from '../../../src/storage/log/log-config.ts'
 import { sizedBatch, testBatch } from '../support/batches.ts'
-import { corruptOffsets, DIRECTORY, TestWorld } from '../support/world.ts'
+import { corruptOffsets, DIRECTORY, TestWorld, withoutTailMark } from '../support/world.ts'
 
 const FOLDER = `${DIRECTORY}/t-0`
 const FIRST = '00000000000000000000'
@@ -19,7 +19,7 @@ function overwrite(world: TestWorld, name: string, content: Buffer): void {
 /** A log with `count` batches, killed. */
 function killed(count: number, config = {}): TestWorld {
   const world = new TestWorld()
-  const log = world.create(config)
+  const log = withoutTailMark(world.create(config))
   for (let i = 0; i < count; i++)
     world.append(log, sizedBatch(300 + i), { leaderEpoch: i < count / 2 ? 1 : 2 })
   log.requestDurable()
@@ -47,7 +47,7 @@ function copyDurably(world: TestWorld, log: Log, offsets: readonly number[], lea
 function withCorruptOldSegment(): { readonly world: TestWorld; readonly config: Partial<LogConfig> } {
   const config = { segmentBytes: 1_000 }
   const world = new TestWorld()
-  const log = world.create(config)
+  const log = withoutTailMark(world.create(config))
   for (let i = 0; i < 10; i++) world.append(log, sizedBatch(300), { leaderEpoch: i < 2 ? 1 : i < 9 ? 2 : 3 })
   log.requestDurable()
   world.settle()

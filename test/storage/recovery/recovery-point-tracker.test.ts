@@ -53,6 +53,7 @@ it.each([
 ])('stays after %s on the %s of the %s file', (code, failing, part, failureCount) => {
   const replica = new Replica(BATCHES, CONFIG)
   const { world } = replica
+  replica.log.state.epochs.markUnsaved()
   world.disk.fault = (operation, path) => (operation === failing && path.includes(part) ? code : null)
   expect([advance(replica), pointOf(replica), Math.min(1, world.failures.length)]).toEqual([
     1,

@@ -6,6 +6,7 @@
 import { expect, it } from 'vitest'
 import { markerBatch, testBatch } from '../support/batches.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
+import { withoutTailMark } from '../support/world.ts'
 
 const STEPS = 3
 const OPTIONS = { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 } as const
@@ -166,7 +167,7 @@ it('no checkpoint covers data that a power loss can remove', async () => {
 
 it('the recovery point waits for a concurrent epoch checkpoint, which may fail on a full disk', async () => {
   const world = await ManagedWorld.started()
-  const log = world.create()
+  const log = withoutTailMark(world.create())
   log.append(testBatch(), { ...OPTIONS, leaderEpoch: 1 })
   log.whenDurable(() => {})
   world.clock.advance(10)

@@ -236,6 +236,14 @@ export class TestWorld {
   }
 }
 
+/** Makes the log write as earlier releases did: a batch does not wait for its epoch's checkpoint, which may then lag. */
+export function withoutTailMark(log: Log): Log {
+  const { environment, dir, tailMark } = log.state
+  environment.disk.remove(`${dir}/gapless-from-${tailMark}.deleted`)
+  log.state.tailMark = null
+  return log
+}
+
 export function batchOffsets(slice: LogSlice): number[] {
   const bytes = Buffer.concat(slice.buffers)
   slice.release()

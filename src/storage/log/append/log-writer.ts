@@ -33,6 +33,8 @@ export interface QueuedAppend {
 }
 
 export interface WriterOwner {
+  /** Returns true if `appends` must wait for another file. `done` then runs later. Throws `DiskError`. */
+  prepare(appends: readonly QueuedAppend[], done: (error: DiskError | null) => void): boolean
   /** `appends` were written, in order. */
   written(appends: readonly QueuedAppend[]): void
   /** `appends`, oldest first, will never be written. */
@@ -108,7 +110,20 @@ export class LogWriter {
     return this.#queue.splice(0, count)
   }
 
+  readonly #onPrepared = (error: DiskError | null): void => {
+    this.#isWriting = false
+    if (error !== null) this.#fail([], error)
+    this.#drain()
+  }
+
   #writeNext(): void {
+    try {
+      this.#isWriting = this.#owner.prepare(this.#queue, this.#onPrepared)
+      if (this.#isWriting) return
+    } catch (error) {
+      this.#fail([], toDiskError(error))
+    }
+
     const run = this.#nextRun()
     const first = run[0]
     if (first === undefined) return
@@ -154,12 +169,12 @@ export class LogWriter {
   #fail(run: QueuedAppend[], error: DiskError): void {
     const segment = run[0]?.segment
     let cause = error
-    if (isTransient(error) && segment !== undefined) {
+    if (isTransient(error)) {
       try {
         // Remove what a short write left, or it would corrupt the segment. If the file could not be opened,
         // nothing was written, and there is no descriptor to check with.
         const wasOpen = error.code !== 'EMFILE' && error.code !== 'ENFILE'
-        if (wasOpen && segment.hasLog && segment.writtenBytes < segment.log.use().sizeBytes()) {
+        if (wasOpen && segment?.hasLog && segment.writtenBytes < segment.log.use().sizeBytes()) {
           segment.log.use().truncateSync(segment.writtenBytes)
         }
         this.#rollBackAll(run, error)

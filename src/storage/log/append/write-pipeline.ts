@@ -6,9 +6,13 @@
 import { assert } from '../../../common/assert.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { DiskError } from '../../../runtime/disk.ts'
+import type { NamedBatch } from '../../checkpoint-format.ts'
 import { RecoveryPointTracker } from '../../recovery/recovery-point.ts'
+import { allowGaps } from '../../recovery/tail-mark.ts'
+import { nextOffsetOf } from '../../segment/batch-info.ts'
 import type { LogListener } from '../log-listener.ts'
 import { advanceLastStableOffset, type LogState, setHighWatermark } from '../log-state.ts'
+import { saveEpochs } from '../metadata-files.ts'
 import { LogSyncer } from './log-syncer.ts'
 import { LogWriter, type QueuedAppend } from './log-writer.ts'
 
@@ -21,11 +25,22 @@ export interface SyncedState {
   /** The value to keep in the checkpoint file. */
   readonly recoveryPoint: number
   readonly isDirNew: boolean
+  /** The batch that the checkpoint names, if the log has it. */
+  readonly lastBatch?: NamedBatch | null | undefined
 }
 
 interface PipelineOwner {
   listener(): LogListener
   readonly diskFailed: (error: DiskError) => void
+}
+
+function hasGap({ endOffsetBefore, batches }: QueuedAppend): boolean {
+  let expected = endOffsetBefore
+  for (const batch of batches) {
+    if (batch.baseOffset !== expected) return true
+    expected = nextOffsetOf(batch)
+  }
+  return false
 }
 
 export class WritePipeline {
@@ -43,6 +58,7 @@ export class WritePipeline {
     this.#state = state
     this.#owner = owner
     this.writer = new LogWriter(state.environment, {
+      prepare: (appends, done) => this.#prepareWrite(appends, done),
       written: (appends) => this.#onWritten(appends),
       rolledBack: (appends, error) => this.#onRolledBack(appends, error),
       diskFailed,
@@ -55,8 +71,15 @@ export class WritePipeline {
       // After an unclean shutdown, the last writes or a truncation may exist only in the page cache.
       for (const segment of state.segments.from(opened.durableOffset - 1)) this.syncer.onChanged(segment)
       this.syncer.markDirChanged()
+      state.epochs.markNotDurable()
     }
-    this.recoveryTracker = new RecoveryPointTracker(state, this.syncer, opened.recoveryPoint, diskFailed)
+    this.recoveryTracker = new RecoveryPointTracker(
+      state,
+      this.syncer,
+      opened.recoveryPoint,
+      diskFailed,
+      opened.lastBatch,
+    )
   }
 
   /** See `PartitionLog.persistedOffset`. */
@@ -88,6 +111,19 @@ export class WritePipeline {
     this.syncer.stop()
     this.writer.abandon(error)
     this.#failDurableWaiters(-1)
+  }
+
+  /** Keeps the promises of the log's tail mark. */
+  #prepareWrite(appends: readonly QueuedAppend[], done: (error: DiskError | null) => void): boolean {
+    const state = this.#state
+    if (state.tailMark === null) return false
+    if (appends.some(hasGap)) allowGaps(state)
+    if (state.epochs.isDurable) return false
+    // A write that fails at once calls back before the writer has begun to wait.
+    saveEpochs(state, (error) =>
+      error === null ? done(null) : state.environment.clock.endOfTurn(() => done(error)),
+    )
+    return true
   }
 
   #onWritten(appends: readonly QueuedAppend[]): void {
