@@ -48,7 +48,7 @@ export type {
   TransactionFilter,
   TransactionListing,
 } from './admin/transactions.ts'
-export type { ReplicaDifference } from './admin/verification/batch-comparison.ts'
+export type { ReplicaDifference } from '../protocol/records/batch-comparison.ts'
 export type {
   PartitionVerification,
   ReplicaVerification,

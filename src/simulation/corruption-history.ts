@@ -26,14 +26,28 @@ export interface CorruptionReport {
   readonly node: number
   readonly topicPartition: string
   readonly reason: string
+  /** The replica had an altered batch at that time. */
+  readonly isAltered?: boolean
+}
+
+/** A flipped bit in a file other than a segment. */
+export interface AlteredFile {
+  readonly node: number
+  readonly path: string
+  readonly position: number
+  /** Its value after the flip. */
+  readonly byte: number | undefined
+  /** When the file was first seen without the flip, or Infinity. */
+  untilMs: number
 }
 
 export class CorruptionHistory {
   readonly alterations: Alteration[] = []
   readonly reports: CorruptionReport[] = []
   readonly metadataAlterations: Alteration[] = []
-  /** The files other than segments that have had a bit flipped. */
-  readonly alteredFiles: { readonly node: number; readonly path: string }[] = []
+  readonly alteredFiles: AlteredFile[] = []
+  /** The partitions whose replicas the background check has reported as different. */
+  readonly differences: string[] = []
   /** Reads that missed the page cache, and so the bytes that only the journal has synced. */
   readonly staleReads: Omit<CorruptionReport, 'reason'>[] = []
   /**

@@ -174,6 +174,7 @@ async function runAndCheck(
 ): Promise<readonly string[]> {
   const hasRecovered =
     (await seedRun.injectAndHeal(nemesis, faultPhaseMs)) && (await seedRun.recordFinalState())
+  nemesis.noteRewrittenFiles()
   const selected = Object.entries(hasRecovered ? invariants : invariantsWithoutFinalState)
   return selected.flatMap(([name, invariant]) =>
     invariant(history).map((violation) => `${name}: ${violation}`),

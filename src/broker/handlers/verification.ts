@@ -1,9 +1,10 @@
 /**
  * VerifyReplica (1011), DigestReplica (1012) and DiscardCorrupt (1013).
  *
- * All need ALTER on the cluster, because a check reads the disk outside the fetch quotas and starts repairs.
+ * All need ALTER on the cluster, because a check reads the disk outside the fetch quotas and starts repairs. A broker that compares
+ * its replica has CLUSTER_ACTION instead.
  */
-import type { Operation } from '../../coordination/acls/acl.ts'
+import { CLUSTER_NAME, type Operation } from '../../coordination/acls/acl.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
   digestReplica,
@@ -12,11 +13,17 @@ import {
   verifyReplica,
 } from '../../protocol/extensions/verification.ts'
 import type { Input } from '../../protocol/schema/field.ts'
-import { partitionDirName } from '../../storage/directories/partition-dir-names.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { scrubLimits } from '../scrub/limits.ts'
-import { digestLog } from '../scrub/log-digest.ts'
-import { type Access, allOf, needsAllTopics, needsNamedRight } from './common/access.ts'
+import { digestLog, mayBeCompacted } from '../scrub/log-digest.ts'
+import {
+  type Access,
+  allOf,
+  dependsOn,
+  needsAllTopics,
+  needsNamedRight,
+  publicAccess,
+} from './common/access.ts'
 import { type Call, replyAsync, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 
@@ -52,6 +59,14 @@ function needsOperator<Request extends ReplicaRequest>(onTopic: Operation): Acce
   )
 }
 
+function needsOperatorOrBroker<Request extends ReplicaRequest>(): Access<Request, Result> {
+  return dependsOn((_request, permissions) =>
+    permissions.allows('CLUSTER_ACTION', 'Cluster', CLUSTER_NAME)
+      ? publicAccess()
+      : needsOperator('DESCRIBE'),
+  )
+}
+
 async function withReplica<Response>(
   { partitions }: BrokerServices,
   request: ReplicaRequest,
@@ -79,21 +94,19 @@ function describeReplica(
   { repairs, logs }: BrokerServices,
   { topic, index, log }: Partition,
 ): Input<typeof verifyReplica.response> {
-  const name = partitionDirName(topic, index)
   return {
     ...OK,
     logStartOffset: log.logStartOffset,
     highWatermark: log.highWatermark,
     logEndOffset: log.logEndOffset,
-    isCompacted:
-      log.config.compacts || logs.directories.some(({ cleanerOffsets }) => cleanerOffsets.has(name)),
+    isCompacted: mayBeCompacted(logs, log),
     corruptions: repairs.corruptions
       .filter((one) => one.topic === topic && one.partition === index)
       .slice(0, scrubLimits.listedRangesMax),
   }
 }
 
-const verifyReplicaHandler = serve(verifyReplica, needsOperator('DESCRIBE'), (request, call) => {
+const verifyReplicaHandler = serve(verifyReplica, needsOperatorOrBroker(), (request, call) => {
   const { broker, connection } = call
   const check = async (partition: Partition): Promise<Input<typeof verifyReplica.response>> => {
     const checked = await partition.log.integrity.checkSegment(request.offset, async () => !connection.closed)
@@ -115,7 +128,7 @@ const verifyReplicaHandler = serve(verifyReplica, needsOperator('DESCRIBE'), (re
     )
 })
 
-const digestReplicaHandler = serve(digestReplica, needsOperator('DESCRIBE'), (request, call) => {
+const digestReplicaHandler = serve(digestReplica, needsOperatorOrBroker(), (request, call) => {
   const digest = async ({ log }: Partition): Promise<Input<typeof digestReplica.response>> => {
     const found = await digestLog(log, request)
     if (!found.ok) return verificationError(request, found.errorCode, found.message)

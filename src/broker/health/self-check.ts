@@ -3,8 +3,9 @@ import type { Corruption } from '../../common/reports/corruption.ts'
 import type { PartitionWait } from '../../common/reports/leader-wait.ts'
 import type { BrokerReport } from '../../coordination/health/broker-report.ts'
 import { corruptionImpairment } from '../../coordination/health/corrupt-replicas.ts'
-import type { Impairment, ImpairmentCause } from '../../coordination/health/impairments.ts'
+import type { ImpairedPartition, Impairment, ImpairmentCause } from '../../coordination/health/impairments.ts'
 import {
+  differenceImpairment,
   keptRecordsImpairment,
   leaderWaitImpairment,
 } from '../../coordination/health/partition-impairments.ts'
@@ -20,6 +21,7 @@ export interface SelfCheckSources {
   readonly links: () => Pick<BrokerReport, 'unreachableBrokers' | 'quorumCallers'>
   readonly clockProblem: () => string | null
   readonly corruptions: () => readonly Corruption[]
+  readonly differingPartitions: () => readonly ImpairedPartition[]
   readonly leaderWaits: () => readonly PartitionWait[]
   readonly log: Log
 }
@@ -72,7 +74,7 @@ export class SelfCheck {
 
   /** Returns whether the problems have changed. */
   refresh(): boolean {
-    const { logs, volumes, corruptions, leaderWaits, log } = this.#sources
+    const { logs, volumes, corruptions, differingPartitions, leaderWaits, log } = this.#sources
     const before = this.#problems
     this.#problems = [
       ...this.#diskProblem('disk-failed', ({ isOffline }) => isOffline),
@@ -80,6 +82,7 @@ export class SelfCheck {
       ...this.#diskProblem('disk-full', ({ path }) => volumes.of(path)?.isFull === true),
       ...this.#clockProblem(),
       ...corruptionImpairment(corruptions()),
+      ...differenceImpairment(differingPartitions()),
       ...leaderWaitImpairment(leaderWaits()),
       ...keptRecordsImpairment(logs.strays.keptRecords()),
     ]

@@ -443,7 +443,13 @@ export class Node {
     services.usage.start()
     remote?.start()
     this.#resources.add(
-      startBackgroundCheck(storage.manager.directories, this.#world, this.#settings, this.#metrics),
+      startBackgroundCheck(
+        storage.manager.directories,
+        this.#world,
+        this.#settings,
+        this.#metrics,
+        services.comparison,
+      ),
     )
     this.#resources.add(new ReassignmentScrubber(services))
     listeners.admit()

@@ -54,3 +54,10 @@ export class MetadataCorruption extends Error {
     this.isFoundAtStartup = isFoundAtStartup
   }
 }
+
+/** This node stops, because it may have the last copy of the metadata and of records. */
+export function lostMetadataError(offset: number): Error {
+  return new Error(
+    `The controller lacks metadata that this node knows to be committed, from offset ${offset} on. Another voter has probably started from an older copy of its disk. Nothing was changed here. To keep this node's topics and records, stop all nodes and run \`sluice recover\` on this one. To keep those of the others, move this node's log directories away and start it again.`,
+  )
+}

@@ -60,6 +60,7 @@ export async function openRaftQuorum(
     spans,
     snapshot: snapshot !== null && snapshot.id.endOffset > 0 ? snapshot.id : null,
     logStartOffset: log.logStartOffset,
+    commitOffset: log.highWatermark,
     voters: voters.sets,
   }
 

@@ -7,6 +7,8 @@
 import { toError } from '../../common/errors.ts'
 import type { ClusterHistory } from '../../coordination/cluster-history.ts'
 import type { RaftEffect } from '../../coordination/raft/effect.ts'
+import { CommittedEntryConflict } from '../../coordination/raft/node-state.ts'
+import { lostMetadataError } from './errors.ts'
 import type { RaftEvent } from '../../coordination/raft/event.ts'
 import type { EntrySpan, ReplicaKey } from '../../coordination/raft/message.ts'
 import type { RaftMachine, RaftStatus } from '../../coordination/raft/raft-node.ts'
@@ -127,7 +129,9 @@ export class RaftDriver {
 
   #fail(error: unknown): void {
     this.stop()
-    this.#parts.owner.onFailed(toError(error))
+    this.#parts.owner.onFailed(
+      error instanceof CommittedEntryConflict ? lostMetadataError(error.offset) : toError(error),
+    )
   }
 
   #execute(effect: RaftEffect): void {

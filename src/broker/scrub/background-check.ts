@@ -1,16 +1,19 @@
 /** Starts the background check. The log directories share its rate, but a disk that hangs delays only its own pass. */
 import { stackOf } from '../../common/errors.ts'
 import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
-import { Pacer } from '../../runtime/scheduling/waiting.ts'
+import { Pacer, pause } from '../../runtime/scheduling/waiting.ts'
 import type { LogDirectory } from '../../storage/directories/log-directory.ts'
 import type { Settings } from '../config/settings.ts'
 import { DirectoryScrubber, type ScrubberEnvironment } from './directory-scrubber.ts'
+import type { LeaderComparison } from './leader-comparison.ts'
+import { scrubLimits } from './limits.ts'
 
 export function startBackgroundCheck(
   directories: readonly LogDirectory[],
   world: ScrubberEnvironment['world'],
   settings: Pick<Settings, 'number'>,
   metrics: MetricsRegistry,
+  comparison: Pick<LeaderComparison, 'compare' | 'recheck'>,
 ): { close(): void } {
   const stop = new AbortController()
   const env: ScrubberEnvironment = {
@@ -20,6 +23,7 @@ export function startBackgroundCheck(
       return intervalMs > 0 ? intervalMs : Number.POSITIVE_INFINITY
     },
     pacer: new Pacer(world.clock, () => settings.number('log.verification.bytes.per.second')),
+    comparison,
     signal: stop.signal,
     checkedBytes: metrics.counter(
       'sluice_log_verification_bytes_total',
@@ -52,5 +56,20 @@ export function startBackgroundCheck(
       }),
     )
   }
+  void recheckDifferences(comparison, env)
   return { close: () => stop.abort() }
+}
+
+async function recheckDifferences(
+  comparison: Pick<LeaderComparison, 'recheck'>,
+  { world, pacer, signal }: ScrubberEnvironment,
+): Promise<void> {
+  const pace = async (sizeBytes: number): Promise<boolean> => {
+    await pacer.wait(sizeBytes, signal)
+    return !signal.aborted
+  }
+  while (!signal.aborted) {
+    await comparison.recheck(pace)
+    await pause(world.clock, scrubLimits.recheckIntervalMs, signal)
+  }
 }

@@ -5,6 +5,7 @@ import type { World } from '../../runtime/world.ts'
 import type { LogDirectory } from '../../storage/directories/log-directory.ts'
 import { METADATA_LOG_NAME } from '../../storage/directories/partition-dir-names.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
+import type { LeaderComparison } from './leader-comparison.ts'
 import { scrubLimits } from './limits.ts'
 import { type Cursor, readProgress, writeProgress } from './progress-file.ts'
 
@@ -13,6 +14,7 @@ export interface ScrubberEnvironment {
   /** The time between the starts of two passes. Infinite while the check is off. */
   readonly intervalMs: () => number
   readonly pacer: Pacer
+  readonly comparison: Pick<LeaderComparison, 'compare'>
   readonly signal: AbortSignal
   readonly checkedBytes: Counter
   readonly skippedSegments: Counter
@@ -113,6 +115,10 @@ export class DirectoryScrubber {
       this.#doneBytes += sizeBytes
       this.#env.checkedBytes.add(sizeBytes)
       const mayContinue = await this.#pace(Math.max(0, scrubLimits.segmentCostBytesMin - sizeBytes))
+      if (mayContinue && checked !== null) {
+        const range = { fromOffset: offset, toOffset: checked.isLast ? endOffset : checked.nextOffset }
+        await this.#env.comparison.compare(log.topic, log.partition, range, (bytes) => this.#pace(bytes))
+      }
       if (!mayContinue || checked?.isLast) return
       if (checked === null && ++attempts < scrubLimits.attemptsMax) continue
 

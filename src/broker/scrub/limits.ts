@@ -16,6 +16,9 @@ export const scrubLimits = {
   /** Replicas that are scrubbed at the same time for reassignments, at the disk's full speed. */
   reassignmentsAtOnce: 2,
   reassignmentPollMs: 500,
+  comparisonTimeoutMs: 60_000,
+  /** Time between the comparisons of a range that is known to differ. */
+  recheckIntervalMs: 600_000,
   listedRangesMax: 1_000,
   digestBatchesMax: 4_096,
   digestBytesMax: 16 * 1024 * 1024,

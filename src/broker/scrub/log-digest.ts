@@ -3,6 +3,8 @@ import type { OffsetRange } from '../../common/reports/corruption.ts'
 import { BATCH_HEADER_BYTES, batchSizeBytes, lastOffset } from '../../protocol/records/batch.ts'
 import { type BatchDigest, digestBatch } from '../../protocol/records/batch-digest.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
+import type { LogManager } from '../../storage/directories/log-manager.ts'
+import { partitionDirName } from '../../storage/directories/partition-dir-names.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type { ReadFailure, ReadOutcome } from '../../storage/log/read/read-outcome.ts'
 import { scrubLimits } from './limits.ts'
@@ -36,6 +38,12 @@ export class LogDigest {
       this.batches.push(digestBatch(buffer, at))
     }
   }
+}
+
+/** A topic may have been compacted under an earlier config. */
+export function mayBeCompacted({ directories }: Pick<LogManager, 'directories'>, log: PartitionLog): boolean {
+  const name = partitionDirName(log.topic, log.partition)
+  return log.config.compacts || directories.some(({ cleanerOffsets }) => cleanerOffsets.has(name))
 }
 
 /** Null if the log can be compared at `fromOffset`. */

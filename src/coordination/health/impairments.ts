@@ -31,6 +31,7 @@ export const impairmentCauses = [
   'log-corrupt',
   'leader-waiting',
   'records-kept-aside',
+  'replicas-differ',
 ] as const
 export type ImpairmentCause = (typeof impairmentCauses)[number]
 
@@ -57,7 +58,7 @@ export interface Impairment {
   readonly links?: readonly BrokenLink[]
   /** For `log-corrupt`: the first of its ranges. */
   readonly corruptions?: readonly Corruption[]
-  /** For `leader-waiting` and `records-kept-aside`: the first of its partitions. */
+  /** For `leader-waiting`, `records-kept-aside` and `replicas-differ`: the first of its partitions. */
   readonly partitions?: readonly ImpairedPartition[]
 }
 

@@ -39,3 +39,14 @@ export function keptRecordsImpairment(kept: readonly ImpairedPartition[]): Impai
   const message = messageOf(problem, KEPT_RECORDS_REMEDY)
   return [{ cause: 'records-kept-aside', message, directoryIds: [], partitions: listed(kept) }]
 }
+
+export function differenceImpairment(differing: readonly ImpairedPartition[]): Impairment[] {
+  if (differing.length === 0) return []
+  const count =
+    differing.length === 1 ? '1 of its replicas differs' : `${differing.length} of its replicas differ`
+  const message = messageOf(
+    `${count} from the leader's`,
+    'Its log names the partition. `sluice partition verify` shows which replica to replace.',
+  )
+  return [{ cause: 'replicas-differ', message, directoryIds: [], partitions: listed(differing) }]
+}

@@ -67,6 +67,7 @@ export class LogReceiver {
       return
     }
     if (snapshot.endOffset <= node.highWatermark) return
+    node.checkReplaceable(snapshot.endOffset - 1)
     const nextPosition = node.receivedBytes(snapshot)
     if (message.position !== nextPosition) {
       this.#respondToChunk(snapshot, nextPosition, false)

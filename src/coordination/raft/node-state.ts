@@ -38,6 +38,15 @@ export function isSameSnapshot(a: SnapshotId, b: SnapshotId): boolean {
   return a.endOffset === b.endOffset && a.epoch === b.epoch
 }
 
+export class CommittedEntryConflict extends Error {
+  readonly offset: number
+
+  constructor(offset: number) {
+    super(`committed entries are never truncated, but the leader lacks the one at offset ${offset}`)
+    this.offset = offset
+  }
+}
+
 export class NodeState {
   readonly self: ReplicaKey
   readonly log: EpochLog
@@ -51,6 +60,7 @@ export class NodeState {
   #leaderId: number | null = null
   #persistedOffset: number
   #highWatermark: number
+  readonly #initialCommitOffset: number
   #appliedOffset: number
   #snapshot: SnapshotId | null
   /** The partly received snapshot. It is tied to the epoch, because another leader's file may differ. */
@@ -78,6 +88,7 @@ export class NodeState {
     this.#persistedOffset = endOffset
     this.#highWatermark = Math.max(initial.snapshot?.endOffset ?? 0, this.log.startOffset)
     this.#appliedOffset = this.#highWatermark
+    this.#initialCommitOffset = initial.commitOffset ?? 0
     this.#snapshot = initial.snapshot
     for (const { offset } of initial.voters) assert(offset < endOffset, 'every voter set is within the log')
   }
@@ -220,9 +231,14 @@ export class NodeState {
     this.emit({ type: 'append', batches, endOffset: this.log.endOffset })
   }
 
-  /** Throws below the high watermark, where committed entries would be lost. */
+  /** Throws if the entry at `offset` is known to be committed. The leader's disk, or a voter's, must then have lost it. */
+  checkReplaceable(offset: number): void {
+    if (offset < Math.max(this.#highWatermark, this.#initialCommitOffset))
+      throw new CommittedEntryConflict(offset)
+  }
+
   truncate(offset: number): void {
-    assert(offset >= this.#highWatermark, 'committed entries are never truncated')
+    this.checkReplaceable(offset)
     this.log.truncate(offset)
     this.voters.truncate(offset)
     this.#persistedOffset = Math.min(this.#persistedOffset, offset)

@@ -11,6 +11,8 @@ export interface RaftInitialState {
   readonly spans: readonly EntrySpan[]
   readonly snapshot: SnapshotId | null
   readonly logStartOffset: number
+  /** The checkpointed high watermark. It only guards the entries below it: the node applies none before a leader confirms it. */
+  readonly commitOffset?: number
   /**
    * The voter sets from static config (offset -1), the snapshot and the log, oldest first. The last is
    * current.

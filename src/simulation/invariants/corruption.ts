@@ -1,6 +1,6 @@
 /** What holds while faults alter stored bytes. */
 
-import type { ServedBatch } from '../corruption-history.ts'
+import type { CorruptionReport, ServedBatch } from '../corruption-history.ts'
 import type { History, ReplicaObservation } from '../history.ts'
 import { parseTopicPartition } from '../nemesis/partition-copies.ts'
 import { isSameBatch } from '../observers/replica-tracker.ts'
@@ -72,11 +72,15 @@ function noAlteredReads({ corruption, finalLogs }: History): string[] {
     )
 }
 
+/** A broker may report damage that it read this long ago, on a slow disk or before a pause. */
+const REPORT_DELAY_MS_MAX = 10_000
+
 /**
- * A broker reports no corrupt range in a replica whose bytes no fault has changed. A torn write is not corruption.
+ * A broker reports a corrupt range only while a fault has left its replica damaged. A torn write is not corruption. Replicas are
+ * reported as different only after a fault has altered one.
  */
 function noFalseReports(history: History): string[] {
-  const { corruption } = history
+  const { corruption, observations } = history
   const hasLoss = afterLoss(history)
   const faults = [
     ...corruption.alterations,
@@ -84,18 +88,36 @@ function noFalseReports(history: History): string[] {
     ...corruption.staleReads,
     ...corruption.shortenedLogs,
   ]
-  return corruption.reports
-    .filter(
-      ({ atMs, node, topicPartition }) =>
-        !hasLoss({ ...parseTopicPartition(topicPartition), node }, atMs) &&
-        !faults.some(
-          (fault) => fault.node === node && fault.topicPartition === topicPartition && fault.atMs <= atMs,
-        ),
+  const isExplained = ({ atMs, node, topicPartition, isAltered }: CorruptionReport): boolean => {
+    const replica = { ...parseTopicPartition(topicPartition), node }
+    if (isAltered === true || hasLoss(replica, atMs)) return true
+
+    const earlier = faults.filter(
+      (one) => one.node === node && one.topicPartition === topicPartition && one.atMs <= atMs,
     )
-    .map(
-      ({ atMs, node, topicPartition, reason }) =>
-        `node ${node} reported ${topicPartition} as corrupt at ${atMs} ms: ${reason}`,
+    const isRecent = (event: { atMs: number }): boolean =>
+      event.atMs <= atMs && atMs - event.atMs <= REPORT_DELAY_MS_MAX
+    const isDamaged = (seen: ReplicaObservation): boolean =>
+      seen.node === node &&
+      `${seen.topic}-${seen.partition}` === topicPartition &&
+      (!seen.isIntact || (seen.altered ?? []).length > 0)
+    return (
+      earlier.some(isRecent) ||
+      (earlier.length > 0 && observations.some((one) => isRecent(one) && one.replicas.some(isDamaged)))
     )
+  }
+
+  return [
+    ...corruption.reports
+      .filter((report) => !isExplained(report))
+      .map(
+        ({ atMs, node, topicPartition, reason }) =>
+          `node ${node} reported ${topicPartition} as corrupt at ${atMs} ms: ${reason}`,
+      ),
+    ...corruption.differences
+      .filter((name) => !corruption.alterations.some(({ topicPartition }) => topicPartition === name))
+      .map((name) => `the replicas of ${name} were reported as different`),
+  ]
 }
 
 export const corruptionInvariants = {

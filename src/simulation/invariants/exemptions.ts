@@ -1,5 +1,6 @@
 /** When a replica is excused from holding committed records. Each exemption ends when the replica is back in the ISR. */
 import { type MetadataImage, topicByName } from '../../coordination/metadata/image/image.ts'
+import type { Alteration } from '../corruption-history.ts'
 import type { History, ReplicaLoss, ReplicaObservation } from '../history.ts'
 import { parseTopicPartition } from '../nemesis/partition-copies.ts'
 
@@ -69,9 +70,12 @@ export function afterRemoval({ metadataStates }: History): Exemption {
 }
 
 /** From a fault that altered a batch, until the replica has no altered batch and is in the ISR. */
-export function afterAlteration({ corruption, observations, metadataStates }: History): Exemption {
+export function afterAlteration(
+  { observations, metadataStates }: History,
+  alterations: readonly Alteration[],
+): Exemption {
   return during(
-    corruption.alterations.map(({ node, topicPartition, atMs }) => {
+    alterations.map(({ node, topicPartition, atMs }) => {
       const { topic, partition } = parseTopicPartition(topicPartition)
       const isRepaired = (replica: ReplicaObservation): boolean =>
         replica.node === node &&

@@ -13,22 +13,22 @@ import type { History, MetadataChange, ObservedBatch } from '../history.ts'
  * A quorum leader advances the high watermark only to an entry of its own epoch (Raft, §5.4.2). An entry of an earlier
  * epoch can still be overwritten even if a majority has it.
  *
- * A node that led before is exempt: it may have committed more than it announced.
+ * The first high watermark of a node that led before is exempt: it may have committed more than it announced then.
  */
 export function commitInOwnEpoch(history: History): string[] {
   const longest = longestLog(history)
-  const firstLed = new Map<number, number>()
+  const lastLed = new Map<number, number>()
   let committed = 0
   return history.leaders.flatMap(({ epoch, leader, highWatermark }) => {
-    const ledFrom = firstLed.get(leader) ?? epoch
-    firstLed.set(leader, ledFrom)
+    const isCarriedOver = (lastLed.get(leader) ?? epoch) < epoch
+    lastLed.set(leader, epoch)
     if (highWatermark <= committed) return []
     committed = highWatermark
     // Undefined for entries written during the final shutdown, after the logs were recorded.
     const last = longest.findLast(
       ({ baseOffset, lastOffset }) => baseOffset < highWatermark && highWatermark <= lastOffset + 1,
     )
-    if (ledFrom < epoch || last === undefined || last.leaderEpoch === epoch) return []
+    if (isCarriedOver || last === undefined || last.leaderEpoch === epoch) return []
     return [
       `leader ${leader} of epoch ${epoch} advanced the high watermark to ${highWatermark}, an entry of epoch ${last.leaderEpoch}`,
     ]

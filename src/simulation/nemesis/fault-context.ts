@@ -3,8 +3,10 @@
 import type { SeededRandom } from '../../runtime/seeded-random.ts'
 import { CorruptionHistory } from '../corruption-history.ts'
 import type { ReplicaLoss } from '../history.ts'
+import { contentOf } from '../observers/replica-tracker.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 import type { Simulation } from '../simulation.ts'
+import { withoutFaults } from '../without-faults.ts'
 import type { FaultAtlas } from './fault-atlas.ts'
 
 const DOWN_MS_MAX = 3_000
@@ -23,6 +25,9 @@ export class FaultContext {
   readonly keptDown = new Set<SimulatedNode>()
   /** The nodes whose wait as a restarted leader is extended. */
   readonly waitingNodes = new Set<SimulatedNode>()
+  faultsInFlight = 0
+  /** No fault begins before this resolves. */
+  calm: Promise<void> = Promise.resolve()
 
   constructor(simulation: Simulation, random: SeededRandom, atlas: FaultAtlas) {
     this.simulation = simulation
@@ -64,6 +69,18 @@ export class FaultContext {
   extendWait(node: SimulatedNode): void {
     node.ownSettings = UNLIMITED_WAIT
     this.waitingNodes.add(node)
+  }
+
+  /** Ends the records of the flipped bits that their files no longer have. */
+  noteRewrittenFiles(): void {
+    const { machines, queue } = this.simulation
+    for (const file of this.corruption.alteredFiles) {
+      const { node, path, position, byte } = file
+      const disk = machines.find(({ id }) => id === node)?.disk
+      if (disk === undefined || Number.isFinite(file.untilMs)) continue
+      if (withoutFaults(disk, () => contentOf(disk, path, position, position + 1))?.[0] !== byte)
+        file.untilMs = queue.nowMs
+    }
   }
 
   /** Takes effect at each node's next start. */

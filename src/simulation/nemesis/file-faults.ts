@@ -18,7 +18,7 @@ import { withoutFaults } from '../without-faults.ts'
 import type { FaultContext } from './fault-context.ts'
 import { recoveryPointOf } from './flushed-segments.ts'
 import { emptyMetadataLog } from './operator-faults.ts'
-import { isUndetectable, storedBatches } from './segment-faults.ts'
+import { storedBatches } from './segment-faults.ts'
 
 export const FILE_FAULTS = [
   'bit rot in files',
@@ -78,7 +78,8 @@ export class FileFaults {
       const position = random.below(disk.status(path)?.sizeBytes ?? 0)
       const bit = random.below(8)
       disk.flipBit(path, position, bit)
-      corruption.alteredFiles.push({ node: id, path })
+      const byte = contentOf(disk, path, position, position + 1)?.[0]
+      corruption.alteredFiles.push({ node: id, path, position, byte, untilMs: Number.POSITIVE_INFINITY })
       simulation.transcript.note('nemesis', `flips bit ${bit} of byte ${position} of ${path} on ${host}`)
     }
     return true
@@ -99,10 +100,7 @@ export class FileFaults {
       if (batch.lastOffset >= recoveryPointOf(node.disk, METADATA_LOG_NAME) || !atlas.tryWipe(node.id))
         return false
       random.bytes(GARBLED_BYTES).copy(altered, at)
-    } else {
-      if (isUndetectable(at, false, batch === batches.at(-1))) return false
-      altered.writeUInt8(altered.readUInt8(at) ^ (1 << random.below(8)), at)
-    }
+    } else altered.writeUInt8(altered.readUInt8(at) ^ (1 << random.below(8)), at)
 
     node.disk.corrupt(path, position, altered)
     node.alterations.push({ ...batch, altered })

@@ -92,6 +92,11 @@ export class Nemesis {
     return this.#context.corruption
   }
 
+  /** Call after the last observation of the disks. */
+  noteRewrittenFiles(): void {
+    this.#context.noteRewrittenFiles()
+  }
+
   /** Resolves when the brokers have repaired every batch that a fault altered. */
   awaitRepaired(): Promise<void> {
     return this.#segments.awaitRepaired()
@@ -175,10 +180,13 @@ export class Nemesis {
   }
 
   async #injectAndCount(kind: LiveFaultKind): Promise<void> {
+    await this.#context.calm
     const { nodes, transcript } = this.#simulation
     const node = this.#random.pick(nodes)
     transcript.note('nemesis', `${kind} ${node.host}`)
+    this.#context.faultsInFlight++
     const isInjected = await this.#inject(kind, node)
+    this.#context.faultsInFlight--
     if (isInjected !== false) this.#count(kind)
   }
 

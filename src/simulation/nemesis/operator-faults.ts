@@ -16,12 +16,15 @@ export const OPERATOR_FAULTS = [
   'shortened log',
   'removed metadata log',
   'older disk',
+  'older disk beside running nodes',
   'older partitions',
 ] as const
 
 export type OperatorFaultKind = (typeof OPERATOR_FAULTS)[number]
 
 const STOP_MS_MAX = 10_000
+const POLL_MS = 100
+const CALM_MS_MAX = 10_000
 
 /** Resolves when the nodes were started again. Returns false if there was nothing to remove. */
 export async function injectOperatorFault(
@@ -29,6 +32,7 @@ export async function injectOperatorFault(
   kind: OperatorFaultKind,
   node: SimulatedNode,
 ): Promise<boolean> {
+  if (kind === 'older disk beside running nodes') return await restoreBesideRunning(context, node)
   const { simulation, random } = context
   const damage = await prepareDamage(context, kind, node)
 
@@ -43,10 +47,46 @@ export async function injectOperatorFault(
   return isInjected
 }
 
+/** The copy may be from before any vote or commit. No other fault overlaps the node's start, as the promise requires. */
+async function restoreBesideRunning(context: FaultContext, node: SimulatedNode): Promise<boolean> {
+  const { simulation, atlas } = context
+  const { disk } = node
+  const older = node.copyDisk()
+  // The copy then lacks a vote, and metadata that only one other node had when it was committed.
+  for (const one of simulation.nodes) {
+    if (context.random.chance(0.5)) continue
+    one.kill()
+    await context.restart([one])
+  }
+
+  const isCalm = (): boolean =>
+    context.faultsInFlight === 1 && simulation.nodes.every(({ hasRecovered }) => hasRecovered)
+  await waitUntil(context, isCalm)
+  if (!isCalm() || node.disk !== disk || !atlas.tryWipe(node.id)) return false
+
+  node.kill()
+  withoutFaults(disk, () => replaceDisk(context, node, older))
+  context.extendWait(node)
+  context.start(node)
+  context.calm = waitUntil(context, () => node.hasRecovered)
+  await context.calm
+  return true
+}
+
+async function waitUntil(context: FaultContext, holds: () => boolean): Promise<void> {
+  for (let ms = 0; ms < CALM_MS_MAX && !holds(); ms += POLL_MS) await context.pause(POLL_MS)
+}
+
+function replaceDisk(context: FaultContext, node: SimulatedNode, older: MemoryDisk): void {
+  for (const topicPartition of inspectDirectory(node.disk, DATA).partitions)
+    context.recordLoss(node, topicPartition)
+  node.disk = older
+}
+
 /** Takes the copy that the fault needs, and lets it age. The result damages the disk of the stopped node. */
 async function prepareDamage(
   context: FaultContext,
-  kind: OperatorFaultKind,
+  kind: Exclude<OperatorFaultKind, 'older disk beside running nodes'>,
   node: SimulatedNode,
 ): Promise<() => boolean> {
   switch (kind) {
@@ -76,7 +116,7 @@ async function prepareDamage(
 
 /**
  * Nothing on an older disk shows that it is old, and Raft is unsafe if a voter forgets a promise that still matters. So
- * the node must not have voted since the copy, and the other nodes must have all its metadata.
+ * unless the others keep running, the node must not have voted since the copy, and the other nodes must have all its metadata.
  */
 function restoreDisk(
   context: FaultContext,
@@ -91,9 +131,7 @@ function restoreDisk(
   const hasVoted = quorum.voteOf(node.id)?.candidate !== oldVote?.candidate
   if (hasVoted || !simulation.nodes.every(keepsPromises) || !atlas.tryWipe(node.id)) return false
 
-  for (const topicPartition of inspectDirectory(node.disk, DATA).partitions)
-    context.recordLoss(node, topicPartition)
-  node.disk = older
+  replaceDisk(context, node, older)
   return true
 }
 

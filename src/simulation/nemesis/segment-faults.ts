@@ -3,12 +3,12 @@
  * background check, and repair it from each other.
  *
  * A bit may flip in any committed batch, also while its node runs. Larger damage stays below the recovery point,
- * because above it a broker cannot tell it from a torn write.
+ * because above it a broker cannot tell it from a torn write. The promise covers it only as a shortened log.
  */
 
 import { assert } from '../../common/assert.ts'
 import { topicByName } from '../../coordination/metadata/image/image.ts'
-import { BATCH_HEADER_BYTES, BatchField, batchSizeBytes, leaderEpoch } from '../../protocol/records/batch.ts'
+import { BATCH_HEADER_BYTES, baseOffset, batchSizeBytes } from '../../protocol/records/batch.ts'
 import { joinPath } from '../../runtime/disk.ts'
 import type { LogFields } from '../../runtime/log.ts'
 import { inspectDirectory } from '../../storage/directories/directory-inspection.ts'
@@ -19,7 +19,7 @@ import { contentOf, isSameBatch, originalContentOf, validBatches } from '../obse
 import { DATA, type SimulatedNode } from '../simulated-node.ts'
 import { readingSynced, withoutFaults } from '../without-faults.ts'
 import type { FaultContext } from './fault-context.ts'
-import { flushedSegments, recoveryPointOf } from './flushed-segments.ts'
+import { flushedSegments } from './flushed-segments.ts'
 import { PartitionCopies, parseTopicPartition } from './partition-copies.ts'
 import { patrolRead } from './patrol-read.ts'
 
@@ -47,9 +47,9 @@ const FLIPS_MAX = 3
 const HEADER_SHARE = 0.5
 const PAGE_BYTES = 4_096
 const SECTOR_BYTES = 512
-const LEADER_EPOCH = { start: 12, end: 16 }
 const DETECTION_MS_MAX = 3_000
 const CORRUPTION_REPORT = /^The log of (\S+) is corrupt/
+const DIFFERENCE_REPORT = /^The replicas of (\S+) on brokers/
 /** A repair takes a few round trips and syncs. */
 const REPAIR_MS_MAX = 10
 
@@ -105,6 +105,8 @@ export class SegmentFaults {
   /** A repair may end between two observations, so the reports come from the brokers' logs. */
   #onError(host: string, event: string, { reason }: LogFields): void {
     const { simulation, corruption } = this.#context
+    const differing = DIFFERENCE_REPORT.exec(event)?.[1]
+    if (differing !== undefined) corruption.differences.push(differing)
     const topicPartition = CORRUPTION_REPORT.exec(event)?.[1]
     const node = simulation.machines.find((one) => one.host === host)
     if (topicPartition === undefined || node === undefined) return
@@ -113,6 +115,7 @@ export class SegmentFaults {
       node: node.id,
       topicPartition,
       reason: String(reason),
+      isAltered: alterationsInPlace(node, topicPartition).length > 0,
     })
     this.#onNextReport.get(node)?.()
   }
@@ -149,19 +152,9 @@ export class SegmentFaults {
     const batch = random.pick(batches)
     const at = random.below(random.chance(HEADER_SHARE) ? BATCH_HEADER_BYTES : batch.original.length)
     const copies = new PartitionCopies(simulation.nodes, partition)
-    // An election may truncate the uncommitted batches, and leave this one as the last.
-    const next = batches[batches.indexOf(batch) + 1]
-    if (isUndetectable(at, copies.isCompacted, next === undefined || !copies.isCommitted(next))) return false
-
     const altered = Buffer.from(batch.original)
     altered.writeUInt8(altered.readUInt8(at) ^ (1 << random.below(8)), at)
-    // Above the recovery point the epochs may not be checkpointed, so recovery can check only their order.
-    if (
-      movesEpochStart(batches, batch, leaderEpoch(altered, 0)) &&
-      batch.baseOffset >= readingSynced(node.disk, () => recoveryPointOf(node.disk, partition))
-    )
-      return false
-
+    if (copies.isCompacted && movesWithinGap(batches, batch, baseOffset(altered, 0), copies)) return false
     return this.#alter(node, copies, [{ ...batch, altered }])
   }
 
@@ -207,6 +200,7 @@ export class SegmentFaults {
       contentOf(node.disk, path, position, position + original.length)?.equals(original) === true
     if (!withoutFaults(node.disk, () => batches.every(isUntouched))) return false
     if (!atlas.tryAlter(node.id, copies, batches)) return false
+    this.#context.noteRewrittenFiles()
 
     for (const batch of batches) {
       const { path, position, original, altered, ...fields } = batch
@@ -237,11 +231,11 @@ export class SegmentFaults {
     do {
       await this.#context.pause(PATROL_PAUSE_MS)
       for (const [batch, node] of this.#patrolled) {
-        const { topicPartition, baseOffset } = batch
+        const { topicPartition } = batch
         if (!alterationsInPlace(node, topicPartition).some((one) => isSameBatch(one, batch)))
           this.#patrolled.delete(batch)
         const topic = topicByName(node.image, parseTopicPartition(topicPartition).topic)
-        const offset = Math.max(0, baseOffset - random.below(PATROL_LEAD_MAX))
+        const offset = Math.max(0, batch.baseOffset - random.below(PATROL_LEAD_MAX))
         if (topic !== undefined)
           corruption.served.push(...(await patrolRead(client, topicPartition, topic.id, offset)))
       }
@@ -252,20 +246,21 @@ export class SegmentFaults {
 }
 
 /**
- * The CRC covers neither the base offset nor the leader epoch, so a broker judges them by the neighbouring batches. It
- * cannot notice a base offset that moves within a gap of a compacted log, or either field of the last batch after a crash.
+ * Whether `offset` is wrong for `batch`, but in order with its neighbours. No broker can notice that in a compacted log, and the
+ * guarantees list it. Uncommitted batches are no neighbours, because an election may truncate them.
  */
-export function isUndetectable(at: number, isCompacted: boolean, mayBeLast: boolean): boolean {
-  if (at < BatchField.LENGTH) return isCompacted || mayBeLast
-  return mayBeLast && at >= LEADER_EPOCH.start && at < LEADER_EPOCH.end
-}
-
-/** Whether `epoch` is wrong for `batch`, but in order with the epochs of its neighbours. */
-function movesEpochStart(batches: readonly StoredBatch[], batch: StoredBatch, epoch: number): boolean {
+function movesWithinGap(
+  batches: readonly StoredBatch[],
+  batch: StoredBatch,
+  offset: number,
+  copies: PartitionCopies,
+): boolean {
   const index = batches.indexOf(batch)
-  const previousEpoch = batches[index - 1]?.leaderEpoch ?? 0
-  const nextEpoch = batches[index + 1]?.leaderEpoch ?? epoch
-  return epoch !== batch.leaderEpoch && previousEpoch <= epoch && epoch <= nextEpoch
+  const next = batches[index + 1]
+  const limit = next !== undefined && copies.isCommitted(next) ? next.baseOffset : Number.POSITIVE_INFINITY
+  const fits =
+    offset > (batches[index - 1]?.lastOffset ?? -1) && offset + batch.lastOffset - batch.baseOffset < limit
+  return offset !== batch.baseOffset && fits
 }
 
 /** The synced batches of the node's replica, in their original form. */

@@ -8,7 +8,6 @@ import { joinPath } from '../../runtime/disk.ts'
 import { AtomicFile } from '../atomic-file.ts'
 import { loadPurgeMark, NEVER_PURGED, PURGED_OFFSET_FILE } from '../cleanup/purge-mark.ts'
 import { DELETED_TOPIC_ID, removeMarkedDir } from '../directories/deletion-marker.ts'
-import { METADATA_TOPIC } from '../directories/partition-dir-names.ts'
 import { markAsNew, NEW_LOG_FILE } from '../directories/stale-checkpoints.ts'
 import { isTransient, toDiskError } from '../disk-errors.ts'
 import { LeaderEpochCache } from '../log/leader-epoch-cache.ts'
@@ -106,7 +105,7 @@ export function createLog(
   state.highWatermark = startOffset
   state.hasNewMarker = hasStaleCheckpoints
   if (topicId !== null) writeTopicId(state, topicId, true)
-  maybeMarkTail(state)
+  markTail(state)
   return new Log({
     state,
     wasClean: true,
@@ -200,7 +199,7 @@ export function openLog(
   // The next recovery trusts the epoch checkpoint, so it must first have what this one found.
   if (corruption === null) {
     syncOrDropEpochs(state)
-    maybeMarkTail(state)
+    markTail(state)
   }
   if (checkpoints.rewritesTail) rewriteTail(state, durableOffset)
   if (checkpoints.rewritesTail) rewriteSmallFiles(state)
@@ -228,11 +227,6 @@ export function openLog(
   const corruptSwaps = swaps.filter(({ isCorrupt }) => isCorrupt).map(({ baseOffset }) => baseOffset)
   log.integrity.onOpened({ ...hint, baseOffsets: [...hint.baseOffsets, ...corruptSwaps] })
   return log
-}
-
-/** The metadata log checks its epochs against its own records, and must take a new epoch on a full disk. */
-function maybeMarkTail(state: LogState): void {
-  if (state.topic !== METADATA_TOPIC) markTail(state)
 }
 
 function syncedOffsetOf(

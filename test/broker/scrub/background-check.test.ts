@@ -59,7 +59,10 @@ function stage(segmentCounts, segmentBytes = MiB) {
     metrics = new MetricsRegistry()
     const world = { clock: { ...clock, wallMs }, disk, log: { warn() {} } }
     const directory = { path: '/data', logs, environment: { volume: {} } }
-    running = startBackgroundCheck([directory], world, { number: (name) => configs[name] }, metrics)
+    running = startBackgroundCheck([directory], world, { number: (name) => configs[name] }, metrics, {
+      compare: async () => {},
+      recheck: async () => {},
+    })
   }
   restart()
   const metric = (suffix) =>

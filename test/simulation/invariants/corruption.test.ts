@@ -64,6 +64,18 @@ it.each([{ node: 3 }, { atMs: 40 }, { topicPartition: 't-1' }])('rejects a repor
   expect(violated(history)).toEqual(['no false reports of corruption'])
 })
 
+it('rejects a report long after the repair, and a difference without a fault', () => {
+  const history = altered()
+  history.corruption.reports.push({ atMs: 20_000, node: 1, topicPartition: 't-0', reason: 'wrong checksum' })
+  expect(violated(history)).toEqual(['no false reports of corruption'])
+
+  const other = altered()
+  other.corruption.differences.push('t-0')
+  expect(violated(other)).toEqual([])
+  other.corruption.differences.push('t-1')
+  expect(violated(other)).toEqual(['no false reports of corruption'])
+})
+
 it('accepts a report about a shortened log only from that replica', () => {
   const history = validHistory()
   const report = { atMs: 50, node: 1, topicPartition: 't-0', reason: '145 invalid bytes' }

@@ -65,7 +65,7 @@ it('an alteration excuses its replica until it is repaired and in the ISR', () =
   history.observations.push({ atMs: 55, replicas: replicas.map((one) => ({ ...one, altered: [batch(2)] })) })
   history.observations.push(observationOf(60, BATCHES))
   appendMetadata(history, 70, partitionChange({ isr: [1, 2, 3] }))
-  const isAltered = afterAlteration(history)
+  const isAltered = afterAlteration(history, history.corruption.alterations)
   expect([49, 55, 65, 70].map((atMs) => isAltered(THIRD, atMs))).toEqual([false, true, true, false])
 })
 

@@ -24,6 +24,7 @@ import type { TopicTraffic } from '../../monitoring/topic-traffic.ts'
 import type { LogDirectoryMoves } from '../../partitions/log-directory-moves.ts'
 import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
 import type { ProducerAdmission } from '../../partitions/producer-admission.ts'
+import type { LeaderComparison } from '../../scrub/leader-comparison.ts'
 import type { ChannelServices } from '../../peers/broker-channel.ts'
 import type { ClusterClock } from '../../quorum/cluster-clock.ts'
 import type { MetadataQuorum } from '../../quorum/metadata-quorum.ts'
@@ -76,6 +77,7 @@ export interface BrokerServices {
   readonly traffic: TopicTraffic
   readonly rejectedBatches: RateLimitedWarning
   readonly loopbackHint: LoopbackHint
+  readonly comparison: LeaderComparison
   readonly verificationSlots: Semaphore
   readonly fetchSessions: FetchSessions
   readonly suspectedLeaders: SuspectedLeaders

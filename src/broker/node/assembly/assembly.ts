@@ -42,6 +42,7 @@ import { LogRepairs } from '../../repair/log-repairs.ts'
 import { ReplicaFetchers } from '../../replication/replica-fetchers.ts'
 import { SuspectedLeaders } from '../../replication/suspected-leaders.ts'
 import { SchemaValidation } from '../../schemas/schema-validation.ts'
+import { LeaderComparison } from '../../scrub/leader-comparison.ts'
 import { scrubLimits } from '../../scrub/limits.ts'
 import { ShareLeaders } from '../../share/share-leaders.ts'
 import { ShareSessions } from '../../share/share-sessions.ts'
@@ -82,7 +83,8 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
   const legacyProducers = new LegacyProducers(() => services, world, metrics)
   const connectToBroker = peerConnector(context, (host, port) => probes.onConnectFailed(host, port))
   const probes: LinkProbes = new LinkProbes({ world, config, quorum, connectToBroker })
-  const watched = { controller, lease, majority, partitions, fetchers, legacyProducers, probes }
+  const comparison: LeaderComparison = new LeaderComparison(() => services)
+  const watched = { controller, lease, majority, partitions, fetchers, legacyProducers, probes, comparison }
   const health: HealthParts = assembleHealth(context, watched, () => services.repairs.corruptions)
 
   const services: BrokerServices = {
@@ -117,6 +119,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     usage: createMetering(context, partitions, () => services),
     backups: null,
     bucketAdmin: null,
+    comparison,
     verificationSlots: new Semaphore(scrubLimits.requestsAtOnce),
     traffic: new TopicTraffic(metrics, () => quorum.image),
     loopbackHint: new LoopbackHint(config, world),

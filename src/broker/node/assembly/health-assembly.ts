@@ -17,6 +17,7 @@ import { StaleMetadataGuard } from '../../health/stale-metadata-guard.ts'
 import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
 import type { MajorityContact } from '../../quorum/voters/majority-contact.ts'
 import type { ReplicaFetchers } from '../../replication/replica-fetchers.ts'
+import type { LeaderComparison } from '../../scrub/leader-comparison.ts'
 import type { NodeContext } from './node-context.ts'
 
 export interface HealthParts {
@@ -33,11 +34,12 @@ export interface WatchedParts {
   readonly fetchers: ReplicaFetchers
   readonly legacyProducers: LegacyProducers
   readonly probes: LinkProbes
+  readonly comparison: LeaderComparison
 }
 
 export function assembleHealth(
   { config, world, metrics, settings, storage, volumes, quorum, clusterClock }: NodeContext,
-  { controller, lease, majority, partitions, fetchers, legacyProducers, probes }: WatchedParts,
+  { controller, lease, majority, partitions, fetchers, legacyProducers, probes, comparison }: WatchedParts,
   corruptions: () => readonly Corruption[],
 ): HealthParts {
   const { nodeId } = config
@@ -53,6 +55,7 @@ export function assembleHealth(
     },
     clockProblem: () => clusterClock.problem,
     corruptions,
+    differingPartitions: () => comparison.differing,
     leaderWaits: () => partitions.leaderWaits,
     log: world.log,
   })

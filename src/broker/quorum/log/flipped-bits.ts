@@ -10,19 +10,22 @@ import { decodeEpochStarts, type EpochStart } from '../../../storage/checkpoint-
 import { differInOneBit } from '../../../storage/checksums/bit-correction.ts'
 import { LEADER_EPOCH_FILE } from '../../../storage/log/metadata-files.ts'
 import { parseSnapshotFileName } from '../../../storage/log/metadata-snapshots.ts'
+import { tailMarkIn } from '../../../storage/recovery/tail-mark.ts'
 import { isLeaderChange } from './metadata-batches.ts'
 import { batchesOfFile, batchesOfLog, type StoredBatch } from './stored-batches.ts'
 
 /**
  * The batches from one LeaderChange record to the next, which all have the same epoch. No checksum covers the epoch, so two
- * other batches, or one and the epoch checkpoint, outvote a batch that differs.
+ * other batches, or one and the epoch checkpoint, outvote a batch that differs. A checkpoint that cannot lag does so alone.
  */
 class EpochRun {
   readonly #checkpointed: readonly EpochStart[]
+  readonly #isCurrent: boolean
   readonly #byEpoch = new Map<number, { readonly first: StoredBatch; votes: number }>()
 
-  constructor(checkpointed: readonly EpochStart[]) {
+  constructor(checkpointed: readonly EpochStart[], isCurrent: boolean) {
     this.#checkpointed = checkpointed
+    this.#isCurrent = isCurrent
   }
 
   add(batch: StoredBatch): void {
@@ -36,14 +39,14 @@ class EpochRun {
   end(): StoredBatch[] {
     const groups = [...this.#byEpoch]
     this.#byEpoch.clear()
-    if (groups.length < 2) return []
-    for (const [epoch, group] of groups) {
-      const offset = baseOffset(group.first.bytes, 0)
-      if (this.#checkpointed.findLast(({ startOffset }) => startOffset <= offset)?.epoch === epoch)
-        group.votes++
-    }
+    const [opening] = groups
+    if (opening === undefined) return []
+    const offset = baseOffset(opening[1].first.bytes, 0)
+    const saved = this.#checkpointed.findLast(({ startOffset }) => startOffset <= offset)?.epoch
+    const votes = new Map(groups.map(([epoch, group]) => [epoch, group.votes]))
+    if (saved !== undefined) votes.set(saved, (votes.get(saved) ?? 0) + (this.#isCurrent ? 2 : 1))
 
-    const [agreed, ...rivals] = groups.flatMap(([epoch, { votes }]) => (votes > 1 ? [epoch] : []))
+    const [agreed, ...rivals] = [...votes].flatMap(([epoch, count]) => (count > 1 ? [epoch] : []))
     if (agreed === undefined || rivals.length > 0) return []
     return groups.flatMap(([epoch, { first }]) => {
       if (!differInOneBit(epoch, agreed)) return []
@@ -59,18 +62,15 @@ function* corrections(disk: Disk, dir: string): Generator<StoredBatch> {
     const id = parseSnapshotFileName(name)
     if (id === null) continue
     const batches = batchesOfFile(disk, joinPath(dir, name), 0)
-    yield* correctionsAmong(batches, [{ epoch: id.epoch, startOffset: 0 }])
+    yield* correctionsAmong(batches, new EpochRun([{ epoch: id.epoch, startOffset: 0 }], false))
   }
 
   const checkpoint = readSmallFile(disk, joinPath(dir, LEADER_EPOCH_FILE))
-  yield* correctionsAmong(batchesOfLog(disk, dir), (checkpoint && decodeEpochStarts(checkpoint)) ?? [])
+  const epochs = (checkpoint && decodeEpochStarts(checkpoint)) ?? []
+  yield* correctionsAmong(batchesOfLog(disk, dir), new EpochRun(epochs, tailMarkIn(disk.list(dir)) !== null))
 }
 
-function* correctionsAmong(
-  batches: Iterable<StoredBatch>,
-  epochs: readonly EpochStart[],
-): Generator<StoredBatch> {
-  const run = new EpochRun(epochs)
+function* correctionsAmong(batches: Iterable<StoredBatch>, run: EpochRun): Generator<StoredBatch> {
   let nextOffset = -1
   for (const batch of batches) {
     if (batch.isCorrected) yield batch

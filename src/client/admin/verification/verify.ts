@@ -8,13 +8,13 @@ import {
   type VerifyReplicaResponse,
   verifyReplica,
 } from '../../../protocol/extensions/verification.ts'
+import { compareReplicas, type ReplicaDifference } from '../../../protocol/records/batch-comparison.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { pause } from '../../../runtime/scheduling/waiting.ts'
 import type { CallOptions } from '../../abort.ts'
 import type { Cluster } from '../../cluster.ts'
 import type { TopicPartition } from '../../types.ts'
 import type { PlacedPartition } from '../reassignment/plan.ts'
-import { BatchComparison, type ReplicaDifference } from './batch-comparison.ts'
 import { fetchPlaces, ReplicaRequests } from './replica-requests.ts'
 
 /** What the check of one replica found. */
@@ -142,41 +142,16 @@ class Replica {
   }
 }
 
-/** Compares each pair of replicas wherever both have committed records. Batches are listed only where digests differ. */
-async function compareReplicas(replicas: readonly Replica[]): Promise<ReplicaDifference[]> {
+/** Compares each pair of replicas wherever both have committed records. */
+function findDifferences(replicas: readonly Replica[]): Promise<ReplicaDifference[]> {
   const logs = replicas.flatMap(({ latest, error }) => (latest === null || error !== null ? [] : [latest]))
-  const isCompacted = logs.some((log) => log.isCompacted)
-  const pairs = replicas.flatMap((first, index) =>
-    replicas
-      .slice(index + 1)
-      .map((second) => new BatchComparison([first.brokerId, second.brokerId], isCompacted)),
-  )
   const toOffset = logs.map((log) => log.highWatermark).sort((a, b) => b - a)[1] ?? 0
-  let fromOffset = logs.map((log) => log.logStartOffset).sort((a, b) => a - b)[1] ?? 0
-  let listsBatches = false
-
-  while (fromOffset < toOffset) {
-    const responses = await Promise.all(
-      replicas.map((replica) => replica.digest({ fromOffset, toOffset }, listsBatches)),
-    )
-    const nextOffset = Math.min(...responses.map((response) => response?.nextOffset ?? toOffset))
-    const readable = new Map(
-      replicas.flatMap(({ brokerId }, index) =>
-        responses[index]?.isReadable ? [[brokerId, responses[index]] as const] : [],
-      ),
-    )
-    const areEqual = new Set([...readable.values()].map((one) => `${one.digest} ${one.nextOffset}`)).size <= 1
-
-    for (const pair of pairs) {
-      const [first, second] = pair.brokerIds.map((id) =>
-        readable.get(id)?.batches.filter((batch) => batch.fromOffset < nextOffset),
-      )
-      if (first !== undefined && second !== undefined) pair.compare(first, second)
-    }
-    if (areEqual || listsBatches) fromOffset = nextOffset
-    listsBatches = !areEqual
-  }
-  return pairs.flatMap(({ differences }) => differences)
+  const fromOffset = logs.map((log) => log.logStartOffset).sort((a, b) => a - b)[1] ?? 0
+  return compareReplicas(
+    replicas,
+    { fromOffset, toOffset },
+    logs.some((log) => log.isCompacted),
+  )
 }
 
 function statusOf(
@@ -194,7 +169,7 @@ async function verifyPartition(place: PlacedPartition, run: Run): Promise<Partit
   const replicas = place.replicas.toSorted((a, b) => a - b).map((brokerId) => new Replica(brokerId, run))
   await Promise.all(replicas.map((replica) => replica.checkSegments()))
   await Promise.all(replicas.map((replica) => replica.awaitRepairs()))
-  const differences = await compareReplicas(replicas)
+  const differences = await findDifferences(replicas)
   const results = replicas.map(({ result }) => result)
   return { ...run.id, status: statusOf(results, differences), replicas: results, differences }
 }

@@ -12,12 +12,18 @@ const WAIT_MS_MIN = 2_500
 
 export function cleanElections({ metadataStates }: History): string[] {
   const electedMs = new Map<string, number>()
+  /** The incarnations that have been in an ISR with another replica, and so are no candidates. */
+  const caughtUp = new Set<string>()
   return metadataStates.flatMap(({ image, endOffset, seenMs }, index) => {
     const before = metadataStates[index - 1]?.image
     return partitionsOf(image).flatMap(([place, partition, topicId, number]) => {
       const was = before?.topics.get(topicId)?.partitions.get(number)
       if (was === partition && before?.brokers === image.brokers) return []
-      const hasWaited = seenMs - (electedMs.get(place) ?? seenMs) >= WAIT_MS_MIN
+      const incarnationOf = (node: number): string => `${place} ${node} ${image.brokers.get(node)?.epoch}`
+      const isCandidate = !caughtUp.has(incarnationOf(was?.leader ?? -1))
+      const hasWaited = isCandidate && seenMs - (electedMs.get(place) ?? seenMs) >= WAIT_MS_MIN
+      if (was !== undefined && partition.isr.length > 1)
+        for (const node of partition.isr) caughtUp.add(incarnationOf(node))
       if (partition.leaderEpoch !== was?.leaderEpoch) electedMs.set(place, seenMs)
       const wrong = unclean(image, partition, was, hasWaited)
       return wrong === null ? [] : [`${place} at metadata offset ${endOffset - 1}: ${wrong}`]

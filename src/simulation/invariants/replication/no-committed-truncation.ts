@@ -7,6 +7,7 @@
  */
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { LEADER_EPOCH_FILE } from '../../../storage/log/metadata-files.ts'
+import type { Alteration } from '../../corruption-history.ts'
 import { endOf, type History, type MetadataState, type ReplicaObservation } from '../../history.ts'
 import { committedAt, committedByPartition } from '../committed.ts'
 import { afterAlteration, afterLoss, afterRemoval } from '../exemptions.ts'
@@ -23,7 +24,12 @@ export function noCommittedTruncation(history: History): string[] {
   )
   const epochs = new EpochStarts(history)
   const isRemoved = afterRemoval(history)
-  const isAltered = afterAlteration(history)
+  const { alterations } = history.corruption
+  const isAltered = afterAlteration(history, alterations)
+  const hasLostEpochs = afterAlteration(
+    history,
+    alterations.filter((one) => overlapsEpochFlip(history, one)),
+  )
 
   /** The committed end offset that each disk has held. */
   const kept = new Map<string, number>()
@@ -56,7 +62,8 @@ export function noCommittedTruncation(history: History): string[] {
       const isNewCopy =
         endOffset < before &&
         (before < (purged.get(key) ?? 0) ||
-          (isAltered(replica, atMs) && mayNeedFullCopy(history, replica))) &&
+          (isAltered(replica, atMs) && replica.purgedOffset !== undefined) ||
+          hasLostEpochs(replica, atMs)) &&
         (replica.count === 0 || replica.firstFileId !== last?.replica.firstFileId) &&
         !(isInIsr(state, replica) && isInIsr(last?.state, replica))
       if (endOffset < before && !isNewCopy)
@@ -69,14 +76,16 @@ export function noCommittedTruncation(history: History): string[] {
 }
 
 /**
- * A compacted log with an altered batch is set aside if the other replicas' batches do not fit into it. So is a log that has lost its
- * epoch checkpoint too, if an epoch began in the destroyed batches: nothing then shows that the others' are the same.
+ * Like a compacted log with an altered batch, a log that has lost its epoch checkpoint too may be set aside. If an epoch began in the
+ * destroyed batches, nothing shows that the other replicas' are the same.
  */
-function mayNeedFullCopy({ corruption }: History, replica: ReplicaObservation): boolean {
-  const hasLostEpochs = corruption.alteredFiles.some(
-    ({ node, path }) => node === replica.node && path.endsWith(`/${keyOf(replica)}/${LEADER_EPOCH_FILE}`),
+function overlapsEpochFlip({ corruption }: History, { node, topicPartition, atMs }: Alteration): boolean {
+  return corruption.alteredFiles.some(
+    (file) =>
+      file.node === node &&
+      file.untilMs > atMs &&
+      file.path.endsWith(`/${topicPartition}/${LEADER_EPOCH_FILE}`),
   )
-  return replica.purgedOffset !== undefined || hasLostEpochs
 }
 
 function isInIsr(state: MetadataState | undefined, { topic, partition, node }: ReplicaObservation): boolean {

@@ -2,7 +2,7 @@
  * After a graceful shutdown, each segment's indexes match a scan of the segment.
  *
  * An offset index entry holds a batch's last offset and position. A time index entry refers to a batch with a
- * new maximum timestamp, and the last entry holds the segment's maximum. An index with a flipped bit is exempt,
+ * new maximum timestamp, and the last entry holds the segment's maximum. An index that still has a flipped bit is exempt,
  * since it is rebuilt only if it misleads a read.
  */
 
@@ -16,6 +16,7 @@ export function indexesMatchSegments(history: History): string[] {
       history.corruption.alteredFiles.some(
         (file) =>
           file.node === node &&
+          !Number.isFinite(file.untilMs) &&
           file.path.endsWith(`/${topic}-${partition}/${segmentFileName(baseOffset, role)}`),
       )
     return [

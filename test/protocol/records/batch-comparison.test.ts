@@ -1,6 +1,6 @@
 /** Which differences between two replicas compaction explains. */
 import { expect, it } from 'vitest'
-import { BatchComparison } from '../../../src/client/admin/verification/batch-comparison.ts'
+import { BatchComparison } from '../../../src/protocol/records/batch-comparison.ts'
 
 function batch(fromOffset, toOffset, fields = {}) {
   const recordCount = toOffset - fromOffset

@@ -3,8 +3,8 @@
  *
  * Each replica compacts on its own. That removes batches and records, but never changes a batch's offsets or origin.
  */
-import { type OffsetRange, overlaps } from '../../../common/reports/corruption.ts'
-import { type BatchDigest, mayHaveSameContent } from '../../../protocol/records/batch-digest.ts'
+import { type OffsetRange, overlaps } from '../../common/reports/corruption.ts'
+import { type BatchDigest, mayHaveSameContent } from './batch-digest.ts'
 
 /** Committed offsets at which two replicas disagree, although their checksums are valid. */
 export interface ReplicaDifference {
@@ -93,4 +93,55 @@ export class BatchComparison {
 
 function spanOf(a: OffsetRange, b: OffsetRange): OffsetRange {
   return { fromOffset: Math.min(a.fromOffset, b.fromOffset), toOffset: Math.max(a.toOffset, b.toOffset) }
+}
+
+/** A run of one replica's batches, from the requested offset up to `nextOffset`. */
+interface RunDigest {
+  readonly nextOffset: number
+  readonly isReadable: boolean
+  readonly digest: number
+  readonly batches: readonly BatchDigest[]
+}
+
+export interface DigestSource {
+  readonly brokerId: number
+  /** Null if the replica takes no further part. */
+  digest(range: OffsetRange, listsBatches: boolean): Promise<RunDigest | null>
+}
+
+/** Compares each pair of replicas. Batches are listed only where digests differ. */
+export async function compareReplicas(
+  replicas: readonly DigestSource[],
+  { fromOffset, toOffset }: OffsetRange,
+  isCompacted: boolean,
+): Promise<ReplicaDifference[]> {
+  const pairs = replicas.flatMap((first, index) =>
+    replicas
+      .slice(index + 1)
+      .map((second) => new BatchComparison([first.brokerId, second.brokerId], isCompacted)),
+  )
+  let listsBatches = false
+
+  while (fromOffset < toOffset) {
+    const responses = await Promise.all(
+      replicas.map((replica) => replica.digest({ fromOffset, toOffset }, listsBatches)),
+    )
+    const nextOffset = Math.min(...responses.map((response) => response?.nextOffset ?? toOffset))
+    const readable = new Map(
+      replicas.flatMap(({ brokerId }, index) =>
+        responses[index]?.isReadable ? [[brokerId, responses[index]] as const] : [],
+      ),
+    )
+    const areEqual = new Set([...readable.values()].map((one) => `${one.digest} ${one.nextOffset}`)).size <= 1
+
+    for (const pair of listsBatches ? pairs : []) {
+      const [first, second] = pair.brokerIds.map((id) =>
+        readable.get(id)?.batches.filter((batch) => batch.fromOffset < nextOffset),
+      )
+      if (first !== undefined && second !== undefined) pair.compare(first, second)
+    }
+    if (areEqual || listsBatches) fromOffset = nextOffset
+    listsBatches = !areEqual
+  }
+  return pairs.flatMap(({ differences }) => differences)
 }
