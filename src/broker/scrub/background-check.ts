@@ -62,7 +62,7 @@ export function startBackgroundCheck(
 
 async function recheckDifferences(
   comparison: Pick<LeaderComparison, 'recheck'>,
-  { world, pacer, signal }: ScrubberEnvironment,
+  { world, pacer, signal, intervalMs }: ScrubberEnvironment,
 ): Promise<void> {
   const pace = async (sizeBytes: number): Promise<boolean> => {
     await pacer.wait(sizeBytes, signal)
@@ -70,6 +70,6 @@ async function recheckDifferences(
   }
   while (!signal.aborted) {
     await comparison.recheck(pace)
-    await pause(world.clock, scrubLimits.recheckIntervalMs, signal)
+    await pause(world.clock, Math.min(intervalMs(), scrubLimits.recheckIntervalMs), signal)
   }
 }

@@ -193,11 +193,20 @@ export async function forwardingCluster({
       }
       const application = new KafkajsApplication(simulation, kafkajs, { ...defaults, ...kind })
       await run(application.producer.connect())
+      let longestSendMs = 0
+      const send = application.producer.send.bind(application.producer)
+      application.producer.send = (...args) => {
+        const startMs = simulation.queue.nowMs
+        return send(...args).finally(() => {
+          longestSendMs = Math.max(longestSendMs, simulation.queue.nowMs - startMs)
+        })
+      }
       let isOver = false
       const running = application.run(phase, pauseMsMax, () => isOver)
       await simulation.pass(200)
       return {
         producer: application.producer,
+        longestSendMs: () => longestSendMs,
         end() {
           isOver = true
         },

@@ -1,11 +1,40 @@
-/** Two nodes that reach each other serve. `npm run simulate:links` tries the other states of the links. */
+/** Two nodes that reach each other serve. `npm run simulate:links` tries every state of the links. */
 import { expect, it } from 'vitest'
-import { DISTINCT_STATES, hasConnectedPair, stateOf, tryLinkState } from '../support/link-states.ts'
+import { SeededRandom } from '../../../src/runtime/seeded-random.ts'
+import { forwardingCluster } from '../../broker/forwarding/support.ts'
+import { derivedSeed } from '../../support/counts.ts'
+import {
+  DISTINCT_STATES,
+  describeState,
+  hasConnectedPair,
+  ONSETS,
+  stateOf,
+  tryLinkState,
+} from '../support/link-states.ts'
+import { sickCluster, TOPIC } from '../support/sick-cluster.ts'
 
-it("elects another controller if the controller's quorum port is blocked", async () => {
+it.each([
   // With this seed, the controller keeps its majority over the streams that it has opened.
-  const problems = await tryLinkState(stateOf(['1>0:quorum', '2>0:quorum']), 'running', { seed: 2 })
-  expect(problems).toEqual([])
+  ["the controller's quorum port is blocked", 'running', ['1>0:quorum', '2>0:quorum']],
+  ["the controller's quorum port takes no new connection", 'new', ['1>0:quorum', '2>0:quorum']],
+  ['the node with the longest logs returns with a blocked Kafka port', 'restart', ['1>0:kafka', '2>0:kafka']],
+  [
+    'the controller loses one node, and cannot fetch from the other',
+    'running',
+    ['0>1:quorum', '1>0:quorum', '0>2:kafka'],
+  ],
+  [
+    'the first broken link is blamed on the wrong end',
+    'restart',
+    ['0>1:quorum', '0>1:kafka', '1>2:quorum', '1>2:kafka'],
+  ],
+] as const)('serves with constant epochs if %s', async (_, onset, links) => {
+  expect(await tryLinkState(stateOf(links), onset, { seed: 2 })).toEqual([])
+})
+
+it.each(ONSETS)('serves in a state that the commit chooses, with the onset "%s"', async (onset) => {
+  const state = new SeededRandom(derivedSeed()).stream(onset).pick(DISTINCT_STATES.filter(hasConnectedPair))
+  expect(await tryLinkState(state, onset), describeState(state)).toEqual([])
 })
 
 it('lists each state or its mirror image, and knows those that must serve', () => {
@@ -13,3 +42,62 @@ it('lists each state or its mirror image, and knows those that must serve', () =
   expect(hasConnectedPair(stateOf(['0>1:kafka', '2>0:quorum']))).toBe(true)
   expect(hasConnectedPair(stateOf(['0>1:kafka', '2>0:quorum', '1>2:kafka']))).toBe(false)
 })
+
+it('keeps a controller with one node down and a one-way link between the others', async () => {
+  const { simulation, controller, log } = await sickCluster()
+  const leader = await controller()
+  const [down, follower] = [1, 2, 3].filter((id) => id !== leader)
+  simulation.node(down).kill()
+  simulation.links.block({ from: `node-${follower}`, to: `node-${leader}`, port: 9093 })
+  await simulation.pass(20_000)
+  expect(log(leader)).toContain(`Fenced broker ${follower}`)
+  expect(log(leader)).not.toContain('no longer the active controller')
+})
+
+it('sends the clients of two nodes away that are cut off together', async () => {
+  const cluster = await sickCluster({ nodes: 5 })
+  const { simulation } = cluster
+  await cluster.create('spread', 20)
+  await simulation.pass(1_000)
+  for (const inside of ['node-4', 'node-5'])
+    for (const outside of ['node-1', 'node-2', 'node-3']) {
+      simulation.links.cut(inside, outside)
+      simulation.links.cut(outside, inside)
+    }
+  await simulation.pass(8_000)
+  for (const id of [4, 5]) expect(cluster.log(id)).toContain('Sending clients to other brokers')
+  for (const id of [1, 2, 3]) expect(cluster.log(id)).not.toContain('Sending clients to other brokers')
+})
+
+it('keeps the clients of brokers that lack only the controller', async () => {
+  const cluster = await sickCluster({ settings: { 'broker.session.timeout.ms': '2500' } })
+  const hosts = ['node-1', 'node-2', 'node-3']
+  for (const from of hosts) for (const to of hosts) cluster.simulation.links.block({ from, to, port: 9093 })
+  expect(await cluster.load(15_000)).toBeLessThan(100)
+  expect(cluster.partitions(TOPIC).every(({ isr }) => isr.length === 3)).toBe(true)
+})
+
+it.each([true, false])(
+  'kafkajs continues when a leader that it reaches has moved (gateway: %s)',
+  async (hasGateway) => {
+    const cluster = await forwardingCluster()
+    const { simulation } = cluster
+    const application = await cluster.application({
+      name: 'app',
+      hasGateway,
+      phase: 'faults',
+      pauseMsMax: 40,
+    })
+    await simulation.pass(1_000)
+    for (const other of ['node-2', 'node-3']) {
+      simulation.links.block({ from: 'node-1', to: other, port: 9092 })
+      simulation.links.block({ from: other, to: 'node-1', port: 9092 })
+    }
+    await simulation.pass(25_000)
+    simulation.links.heal()
+
+    const violations = await application.stop()
+    if (hasGateway) expect(violations).toEqual([])
+    expect(application.longestSendMs()).toBeLessThan(11_000)
+  },
+)

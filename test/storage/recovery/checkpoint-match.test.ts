@@ -1,0 +1,125 @@
+/** A log that its checkpoint or its derived files do not describe gets all derived files rebuilt. */
+import { expect, it } from 'vitest'
+import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
+import { decodePartitionOffsets } from '../../../src/storage/checkpoint-format.ts'
+import { writeInPlace } from '../../../src/storage/log/metadata-files.ts'
+import { markerBatch, testBatch } from '../support/batches.ts'
+import { ManagedWorld } from '../support/managed-world.ts'
+
+const FIRST = `/data/t-0/${'0'.repeat(20)}`
+const OWN = { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 } as const
+const PRODUCER = { producerId: 9n, producerEpoch: 0 }
+
+/** An aborted transaction, and then a record in epoch 1. Returns the files of an earlier moment too. */
+async function stoppedLog(lastValue = 'a') {
+  const world = await ManagedWorld.started({ verifiesTransactions: false, indexIntervalBytes: 1 })
+  world.create().append(testBatch({ ...PRODUCER, baseSequence: 0, attributes: 0x10, baseTimestamp: 1 }), OWN)
+  world.settle()
+  await world.stop()
+  const names = world.disk.list('/data/t-0').map(({ name }) => `/data/t-0/${name}`)
+  const earlier = new Map(names.map((path) => [path, contentOf(world.disk, path)]))
+
+  await world.start()
+  world.log().append(markerBatch({ ...PRODUCER, commits: false }), OWN)
+  world.log().append(testBatch({ records: [{ value: lastValue }] }), { ...OWN, leaderEpoch: 1 })
+  world.settle()
+  world.log().setHighWatermark(3)
+  world.manager.directoryOf(world.log()).setCleanerOffset('t-0', 1)
+  await world.stop()
+  return { world, earlier }
+}
+
+async function opened(world: ManagedWorld) {
+  await world.start()
+  const log = world.log()
+  const directory = world.manager.directoryOf(log)
+  return {
+    reason: world.warnings.find((text) => text.startsWith('Rebuilding'))?.split(': ')[1] ?? null,
+    hasLoss: directory.lostLogs.has('t-0'),
+    isCleaned: directory.cleanerOffsets.has('t-0'),
+    highWatermark: log.highWatermark,
+    epoch: log.latestLeaderEpoch,
+    abortCount: log.abortedTransactions(0, log.logEndOffset).length,
+  }
+}
+
+const INTACT = { reason: null, hasLoss: false, isCleaned: true, highWatermark: 3, epoch: 1, abortCount: 1 }
+const OTHER_LOG = {
+  ...INTACT,
+  reason: 'the checkpoint describes another log',
+  hasLoss: true,
+  isCleaned: false,
+  highWatermark: 0,
+}
+
+it('names the log and its last batch in an entry at offset 0, also after a start without a write', async () => {
+  const { world } = await stoppedLog()
+  expect(await opened(world)).toEqual(INTACT)
+  await world.stop()
+  expect(decodePartitionOffsets(contentOf(world.disk, '/data/recovery-point-offset-checkpoint'))).toEqual([
+    { topic: 't', partition: 0, offset: 3 },
+    { topic: expect.stringMatching(/^#t:A{21}Q:2:\d+$/), partition: 0, offset: 0 },
+  ])
+})
+
+it.each([
+  ['the indexes do not describe the last batches', `${FIRST}.timeindex`],
+  ['the leader epoch checkpoint lacks an epoch', '/data/t-0/leader-epoch-checkpoint'],
+])('rebuilds the transaction index too if %s', async (reason, path) => {
+  const { world, earlier } = await stoppedLog()
+  await world.start()
+  // One batch alone cannot overrule the epoch checkpoint.
+  world.log().append(testBatch(), { ...OWN, leaderEpoch: 1 })
+  world.settle()
+  await world.stop()
+  writeInPlace(world.disk, path, earlier.get(path))
+  for (const role of ['txnindex', 'txncrc']) world.disk.remove(`${FIRST}.${role}`)
+  expect(await opened(world)).toEqual({ ...INTACT, reason })
+})
+
+it('counts a shortened log as having a loss, and forgets the aborts of its lost batches', async () => {
+  const { world, earlier } = await stoppedLog()
+  writeInPlace(world.disk, `${FIRST}.log`, earlier.get(`${FIRST}.log`))
+  expect(await opened(world)).toMatchObject({
+    reason: 'the log ends below its recovery point',
+    hasLoss: true,
+    isCleaned: false,
+    highWatermark: 1,
+    abortCount: 0,
+  })
+})
+
+it('drops the high watermark of a log with another last batch', async () => {
+  const { world } = await stoppedLog()
+  const other = await stoppedLog('b')
+  writeInPlace(world.disk, `${FIRST}.log`, contentOf(other.world.disk, `${FIRST}.log`))
+  expect(await opened(world)).toEqual(OTHER_LOG)
+
+  // The checkpoints describe the new log at once.
+  world.settle()
+  world.kill()
+  world.warnings.length = 0
+  expect(await opened(world)).toMatchObject({ reason: null, highWatermark: 0, isCleaned: false })
+})
+
+it('drops the high watermark of a log with another topic id', async () => {
+  const { world } = await stoppedLog()
+  writeInPlace(
+    world.disk,
+    '/data/t-0/partition.metadata',
+    Buffer.from(`version: 0\ntopic_id: ${'B'.repeat(21)}Q`),
+  )
+  expect(await opened(world)).toEqual(OTHER_LOG)
+})
+
+it('does not name a batch that a truncation has replaced', async () => {
+  const { world } = await stoppedLog()
+  await world.start()
+  world.log().truncateTo(2, () => {})
+  world.settle()
+  world.log().append(testBatch({ records: [{ value: 'c' }] }), { ...OWN, leaderEpoch: 2 })
+  world.log().requestDurable()
+  world.settle()
+  world.kill()
+  expect(await opened(world)).toMatchObject({ reason: null, hasLoss: false, epoch: 2 })
+})
