@@ -2,7 +2,15 @@
 import { describe, expect, it } from 'vitest'
 import { DATA } from '../../src/simulation/simulated-node.ts'
 import { createArchive, range, SWEPT_MS, startArchive } from '../tiering/support/archive.ts'
-import { json, RESTORE, send, successorOf, valuesOf, warningsOf } from './support/shop.ts'
+import {
+  json,
+  RESTORE,
+  send,
+  successorOf,
+  valuesOf,
+  warningsOf,
+  withoutWriterWarning,
+} from './support/shop.ts'
 import { startStage } from './support/stage.ts'
 
 const logLines = ({ simulation }, text: string) =>
@@ -65,7 +73,7 @@ describe('an offline partition', () => {
     await json(stage, 'backup status')
 
     using restored = await restore(stage)
-    expect(restored.errors).toBe('')
+    expect(withoutWriterWarning(restored.errors)).toBe('')
     expect(await restored.read('lone')).toEqual([{ startOffset: 2, endOffset: 2, records: [] }])
     expect(await committed(restored, 'lone')).toBe(2)
   })

@@ -10,9 +10,13 @@ export const valuesOf = (partitions) => partitions.map(({ records }) => records.
 export const keysIn = ({ store }, part: string) =>
   [...store.objects.keys()].filter((key) => key.includes(part))
 
+/** Most tests restore right after their source has written to the bucket. */
+export const withoutWriterWarning = (errors: string) =>
+  errors.replace(/^.*A cluster wrote to this bucket.*\n/m, '')
+
 export async function json(stage, words: string) {
   const { output, errors, exitCode } = await stage.sluice(`${words} --json`)
-  expect({ errors, exitCode }).toEqual({ errors: '', exitCode: 0 })
+  expect({ errors: withoutWriterWarning(errors), exitCode }).toEqual({ errors: '', exitCode: 0 })
   return JSON.parse(output)
 }
 
