@@ -145,6 +145,7 @@ it.each([
   [{ 'backup.enable': 'true' }, 'backup.enable=true needs object.store.url'],
   [{ 'object.store.url': 's3://user:hunter2@bucket' }, 'object.store.url: expected s3://BUCKET'],
   [{ 'object.store.url': 's3://bucket/a/../b' }, 'object.store.url: expected s3://BUCKET'],
+  [{ 'object.store.url': 's3://my.bucket/team a/prod+1/' }, 'The prefix has a character other than'],
   [{ 'object.store.url': 'file://relative' }, 'object.store.url: expected s3://BUCKET'],
   [{ 'object.store.endpoint': 'minio:9000' }, 'object.store.endpoint: expected an http or https URL'],
   [{ 'object.store.access.key.id': 'id' }, 'must be set together'],

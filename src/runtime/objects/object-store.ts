@@ -75,7 +75,12 @@ export function parseStoreUrl(url: string): StoreLocation {
   if (/^file:\/\/\/[^/]/.test(url)) return { kind: 'directory', path: url.slice('file://'.length) }
 
   const [, bucket, path = ''] = S3_URL.exec(url) ?? []
-  if (bucket === undefined || /\/\.\.?(\/|$)/.test(path))
-    throw new Error('expected s3://BUCKET, s3://BUCKET/PREFIX or file:///DIRECTORY')
+  if (bucket === undefined || /\/\.\.?(\/|$)/.test(path)) {
+    const hasBadPrefix = /^s3:\/\/[^/]+\/.*[^\w!*'()=./-]/i.test(url)
+    const cause = hasBadPrefix
+      ? ". The prefix has a character other than ASCII letters, digits and / ! * ' ( ) = . _ -"
+      : ''
+    throw new Error(`expected s3://BUCKET, s3://BUCKET/PREFIX or file:///DIRECTORY${cause}`)
+  }
   return { kind: 's3', bucket, prefix: path === '' ? '' : `${path.slice(1)}/` }
 }
