@@ -41,10 +41,64 @@ export function continues(history: ClusterHistory, earlier: ClusterHistory): boo
   return history.id === earlier.id || history.recovery?.previousId === earlier.id
 }
 
-/** Whether a node must give up `own` for a peer's history. Only an operator's recovery has that authority. */
-export function supersedes({ history, hasLeader }: HistoryClaim, own: ClusterHistory): boolean {
-  if (!hasLeader || history === null || history.recovery === null) return false
-  return own.recovery === null || history.recovery.previousId === own.id
+/** The records on one node. */
+export interface StoredRecords {
+  /** Counts the logs that have ever held a record. */
+  readonly partitionCount: number
+  /** Counts offsets, so it includes markers and compacted records. */
+  readonly recordCount: number
+  /** -1 without records. */
+  readonly newestRecordMs: number
+  /** The node has a replica of every partition of its cluster. */
+  readonly isComplete: boolean
+}
+
+/** What a node reports in its Hello. Releases before 0.5.0 do not. */
+export interface Holdings extends StoredRecords {
+  /** Its history was restored or recovered, and takes no writes until a majority of the configured voters has joined. */
+  readonly awaitsVoters: boolean
+}
+
+/** Whether the node's cluster may have records. A dedicated controller, for example, cannot tell. */
+export function mayHoldRecords({ partitionCount, isComplete }: StoredRecords): boolean {
+  return partitionCount > 0 || !isComplete
+}
+
+export function takesWrites({ hasLeader }: HistoryClaim, holdings: Holdings | undefined): boolean {
+  return hasLeader && holdings?.awaitsVoters !== true
+}
+
+export interface MeetingNode {
+  readonly nodeId: number
+  readonly history: ClusterHistory
+  readonly holdings: StoredRecords
+  readonly isVoter: boolean
+  /** Until then, its metadata is that of the last snapshot, and may lack topics. */
+  readonly isCaughtUp: boolean
+  readonly hasController: boolean
+}
+
+/**
+ * Whether a node gives up its history for a peer's: now, possibly later, or never.
+ *
+ * Only an operator's restore or recovery replaces a history, and never at the cost of a record on this node. A cluster without
+ * records joins at once. Any other must have stopped working, and its nodes do not help the new history to its majority, apart
+ * from the voters that the operator kept.
+ */
+export function meetHistory(
+  claim: HistoryClaim,
+  holdings: Holdings | undefined,
+  own: MeetingNode,
+): 'join' | 'wait' | 'refuse' {
+  const { history, hasLeader } = claim
+  if (!history?.recovery) return 'refuse'
+  const isReplaced = own.history.recovery === null || continues(history, own.history)
+  const isKept = keepsRecords(history, own.history, own.nodeId)
+  if (!isReplaced || (own.holdings.partitionCount > 0 && !isKept)) return 'refuse'
+
+  const isEmpty = own.isCaughtUp && !mayHoldRecords(own.holdings)
+  const isAbandoned = !own.hasController && (takesWrites(claim, holdings) || (isKept && own.isVoter))
+  return hasLeader && (isEmpty || isAbandoned) ? 'join' : 'wait'
 }
 
 /** Whether a node that holds records of `own` may bring them into the recovered `history`. */

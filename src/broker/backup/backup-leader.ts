@@ -146,11 +146,16 @@ export class BackupLeader {
     return done.promise
   }
 
+  /** The points of a history that may never take writes would look like the cluster's newest. */
+  get #takesPoints(): boolean {
+    const { quorum, settings } = this.#services
+    return settings.boolean('backup.enable') && !quorum.awaitsVoters
+  }
+
   #shouldLead(): boolean {
-    const { quorum, config, settings } = this.#services
+    const { quorum, config } = this.#services
     const hasWork = this.#tasks.length > 0 || backupStateOf(quorum.image).restores.length > 0
-    if (!(settings.boolean('backup.enable') || hasWork) || backupLeaderOf(quorum.image) !== config.nodeId)
-      return false
+    if (!(this.#takesPoints || hasWork) || backupLeaderOf(quorum.image) !== config.nodeId) return false
     return setupProblem(quorum.image, config) === null
   }
 
@@ -178,7 +183,7 @@ export class BackupLeader {
 
   /** Returns how long to wait before the next step. */
   async #advance(): Promise<number> {
-    const isEnabled = this.#services.settings.boolean('backup.enable')
+    const isEnabled = this.#takesPoints
     if (this.#term?.isOver || (!isEnabled && this.#session !== null)) this.#resign()
     this.#term ??= await LeaderTerm.begin(this.#services)
     const env = { services: this.#services, store: this.#store, term: this.#term, guard: this.#guard }

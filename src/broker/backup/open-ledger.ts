@@ -10,6 +10,7 @@ import { Ledger, type LedgerEnvironment, nameOfCatalog } from './ledger.ts'
 
 /** The state is one config value. */
 const EARLIER_IDS_MAX = 100
+const UNENCRYPTED = 'unencrypted'
 
 export interface ClusterIdentity {
   readonly clusterId: string
@@ -33,7 +34,8 @@ export async function openLedger(
       `${store.objects.url} holds the backup of another cluster. Restore that with \`sluice restore\`, or set object.store.url to another prefix`,
     )
 
-  const identity = `${history.id}/${store.cipher?.keyId.toString('hex') ?? 'unencrypted'}`
+  const key = store.cipher?.keyId.toString('hex') ?? UNENCRYPTED
+  const identity = `${history.id}/${key}`
   const start = (backupId: string): Ledger => {
     const { isSuccessor = false } = term.state
     const empty = { sequence: 0, manifestId: ZERO_UUID, points: [], topicIds: [], packs: [] }
@@ -48,7 +50,10 @@ export async function openLedger(
   }
 
   const backupId = randomUuid(random)
+  const earlierKey = term.state.identity.split('/')[1]
+  const hasNewKey = earlierKey !== undefined && earlierKey !== UNENCRYPTED && earlierKey !== key
   await term.commit({
+    ...(hasNewKey && { keyChangedMs: clock.wallMs() }),
     backupId,
     identity,
     earlierIds: ownIds.slice(-EARLIER_IDS_MAX),
@@ -58,6 +63,8 @@ export async function openLedger(
     newestPointMs: null,
   })
   log.info(`Starting the backup ${backupId} in ${store.objects.url}`, { backupId })
+  if (hasNewKey)
+    log.warn('The backup key was replaced. Keep the old key: the earlier restore points need it.')
   return start(backupId)
 }
 

@@ -13,6 +13,7 @@ import {
   offlinePartitions,
 } from '../../coordination/backup/cut.ts'
 import { pointRecords } from '../../coordination/backup/point-metadata.ts'
+import { savedRetentionRecords } from '../../coordination/backup/saved-retention.ts'
 import { isStale, staleCopy, stalenessOf } from '../../coordination/backup/stale-copies.ts'
 import { isComplete } from '../../coordination/backup/upload-plan.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
@@ -120,7 +121,8 @@ export class PointTaker {
       const partitions = all.map((led) => staleCopies.get(partitionKey(led)) ?? this.#copyAt(led, cut))
       this.#logStale(partitions, image)
       const { records, omitsCredentials } = pointRecords(image, store.cipher !== null)
-      const metadata = records.map((record) => encodeAtLevel(record, image.features))
+      const retention = savedRetentionRecords(image, this.#env.services.config)
+      const metadata = [...records, ...retention].map((record) => encodeAtLevel(record, image.features))
       return {
         id: `${new Date(timeMs).toISOString().replace(/[:-]|\.\d+/g, '')}-${world.random.bytes(3).toString('hex')}`,
         timeMs,

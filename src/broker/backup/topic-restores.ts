@@ -4,6 +4,7 @@ import { messageOf } from '../../common/errors.ts'
 import { offsetsText } from '../../common/reports/corruption.ts'
 import { type Loss, UNDECIDED } from '../../common/reports/restore-losses.ts'
 import type { TopicRestore } from '../../coordination/backup/backup-state.ts'
+import { retentionToKeep } from '../../coordination/backup/saved-retention.ts'
 import { sizeOf } from '../../coordination/backup/upload-plan.ts'
 import { configResourceType } from '../../coordination/configs/definition.ts'
 import { replicaTargetOf } from '../../coordination/metadata/decide/grow-topics.ts'
@@ -81,7 +82,10 @@ export async function beginRestore(
     )
 
   const topicId = randomUuid(world.random)
-  const configs = new Map(configsOf(saved, { type: configResourceType.topic, name: source.name }))
+  const configs = new Map([
+    ...retentionToKeep(saved, quorum.image, services.config),
+    ...configsOf(saved, { type: configResourceType.topic, name: source.name }),
+  ])
   for (const override of request.configs) configs.set(override.name, override.value)
   const topic = {
     id: topicId,

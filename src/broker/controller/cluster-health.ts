@@ -4,7 +4,7 @@
  * It asks no other node, so it answers at once, also without a quorum. The metadata may then be stale.
  */
 
-import { backupStatus, backupWarnings } from '../../coordination/backup/backup-status.ts'
+import { backupStatus, backupWarnings, keyChangeWarnings } from '../../coordination/backup/backup-status.ts'
 import {
   type BrokerCorruption,
   corruptionsOf,
@@ -12,6 +12,7 @@ import {
 } from '../../coordination/health/corrupt-replicas.ts'
 import { type Impairment, type Impairments, impairmentsOf } from '../../coordination/health/impairments.ts'
 import type { NodeFacts } from '../../coordination/metadata/config-layers.ts'
+import { countTopicsBelowTarget } from '../../coordination/metadata/decide/grow-topics.ts'
 import { hostWarnings } from '../../coordination/metadata/describe/host-warnings.ts'
 import {
   type PartitionHealth,
@@ -51,6 +52,8 @@ export interface NodeHealth {
 export interface HealthReport {
   /** Null while there is a quorum. */
   readonly quorumProblem: string | null
+  /** What is left of a restore or recovery, and conflicts with nodes of another history. */
+  readonly historyProblems: readonly string[]
   readonly nodes: readonly NodeHealth[]
   readonly partitions: PartitionHealth['unhealthy']
   readonly corruptions: readonly BrokerCorruption[]
@@ -69,6 +72,25 @@ const isMajority = (count: number, of: number): boolean => 2 * count > of
 
 /** A node with a skewed clock still does all its work, so it does not make the cluster unhealthy. */
 const isWarning = ({ cause }: Impairment): boolean => cause === 'clock-skewed'
+
+/** A cluster may be restored on fewer hosts than it had. A single voter is, in a rehearsal, and needs no warning of it. */
+function restoredReplicaReport(
+  image: MetadataImage,
+  voterCount: number,
+): { problems: string[]; warnings: string[] } {
+  const brokers = [...image.brokers.values()].filter((broker) => !isCordoned(broker))
+  const hosts = new Set(brokers.map(({ id }) => hostsOf(image).get(id) ?? id))
+  const copying = countTopicsBelowTarget(image, hosts.size)
+  if (copying > 0)
+    return {
+      problems: [`Restored topics that do not have their saved replicas yet: ${copying}.`],
+      warnings: [],
+    }
+
+  const limited = voterCount > 1 ? countTopicsBelowTarget(image, Number.POSITIVE_INFINITY) : 0
+  const warning = `Restored topics that need more brokers for their saved replicas: ${limited}.`
+  return { problems: [], warnings: limited > 0 ? [warning] : [] }
+}
 
 export class ClusterHealth {
   readonly #quorum: ClusterQuorum
@@ -169,15 +191,19 @@ export class ClusterHealth {
     })
 
     const backup = backupStatus(image, this.#node, this.#world.clock.wallMs())
+    const replicas = restoredReplicaReport(image, voters.length)
     return {
       quorumProblem,
+      historyProblems: [...this.#quorum.historyProblems(), ...replicas.problems],
       nodes,
       partitions: unhealthy,
       corruptions,
       warnings: [
         ...this.#warnings(image, impairments),
         ...hostWarnings(image, voters),
+        ...replicas.warnings,
         ...backupWarnings(image, backup),
+        ...keyChangeWarnings(image, this.#node, this.#world.clock.wallMs()),
         ...tierWarnings(image),
         ...bucketWarnings(image),
       ],

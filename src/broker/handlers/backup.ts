@@ -1,7 +1,7 @@
 /** Backup (1005) for `sluice backup` and `sluice topic restore`, and BackupStep (1006) for the backup leader. */
 
 import { backupLeaderOf, backupStateOf } from '../../coordination/backup/backup-state.ts'
-import { backupStatus, setupProblem } from '../../coordination/backup/backup-status.ts'
+import { backupStatus, keyChangeWarnings, setupProblem } from '../../coordination/backup/backup-status.ts'
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
@@ -38,6 +38,7 @@ function statusOf(
   const { newestPointAgeMs, ...status } = backupStatus(image, config, world.clock.wallMs())
   return {
     ...status,
+    warnings: keyChangeWarnings(image, config, world.clock.wallMs()),
     url: config.objectStore?.url ?? null,
     isEncrypted: config.backupKey !== null,
     leaderId: backupLeaderOf(image),
@@ -75,6 +76,12 @@ function refusalOf(
   const isOff = request.action === backupAction.create && !settings.boolean('backup.enable')
   const problem = isOff ? 'backup.enable is false' : setupProblem(quorum.image, config)
   if (problem !== null) return backupError(null, errorCode.INVALID_CONFIG, problem)
+  if (quorum.awaitsVoters)
+    return backupError(
+      null,
+      errorCode.INVALID_CONFIG,
+      'The cluster waits for its voters. See `sluice cluster health`',
+    )
   if (backupLeaderOf(quorum.image) === config.nodeId) return null
   return backupError(null, errorCode.NOT_LEADER_OR_FOLLOWER, 'Another broker leads backups')
 }

@@ -58,6 +58,7 @@ import { repairMetadataLog, resumeMetadataRepair } from './rejoin/metadata-repai
 import { checkRejoin } from './rejoin/rejoin-check.ts'
 import { checkDirectories } from './startup-checks/directory-check.ts'
 import { reportMissingPackages } from './startup-checks/native-packages.ts'
+import { keepSavedRetention } from './startup-checks/retention-check.ts'
 import { checkRole } from './startup-checks/role-check.ts'
 import {
   checkRegisteredSecurity,
@@ -272,6 +273,7 @@ export class Node {
     checkRegisteredSecurity(quorum.image, config)
     for (const warning of unenforcedSecurityWarnings(quorum.image, config)) this.#world.log.warn(warning)
     if (quorum.history !== null) storage.bindTo(quorum.history)
+    await keepSavedRetention(quorum, config, this.#world.log)
     this.#registerClusterMetrics(quorum, () => raftMetrics.lagMs)
     const deleted = await findDeletedTopics(storage.manager, storage.metadata.log, quorum, this.#world.log)
     this.#throwIfStopped()

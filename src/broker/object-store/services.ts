@@ -12,7 +12,7 @@ import type { MetadataQuorum } from '../quorum/metadata-quorum.ts'
 
 export interface StoreServices extends ChannelServices {
   readonly world: World
-  readonly quorum: Pick<MetadataQuorum, 'image' | 'appliedOffset'>
+  readonly quorum: Pick<MetadataQuorum, 'image' | 'appliedOffset' | 'awaitsVoters'>
   readonly config: BrokerConfig
   readonly settings: Settings
   readonly controller: Controller

@@ -34,3 +34,14 @@ export async function readNewestMark(store: BlockStore, marks: readonly Mark[]):
   }
   return null
 }
+
+/** The age of the newest mark of any writer that does not count as stopped yet, or null. */
+export async function fetchWriterAgeMs(store: BlockStore, nowMs: number): Promise<number | null> {
+  const ages: number[] = []
+  for (const marks of Map.groupBy(await listMarks(store), ({ termId }) => termId).values()) {
+    const mark = await readNewestMark(store, marks)
+    if (mark !== null && nowMs - mark.timeMs < SILENT_INTERVALS * mark.intervalMs)
+      ages.push(Math.max(0, nowMs - mark.timeMs))
+  }
+  return ages.length === 0 ? null : Math.min(...ages)
+}

@@ -31,6 +31,8 @@ export interface PartitionOptions<Self> {
   readonly hosts?: () => Hosts
   /** Whether the topic is being filled from a restore point. */
   readonly isRestoring?: () => boolean
+  /** Whether the cluster was restored or recovered, and takes no writes yet. */
+  readonly awaitsVoters?: () => boolean
   /** Without it, the partition is never tiered. */
   readonly tier?: {
     readonly state: TierState | null

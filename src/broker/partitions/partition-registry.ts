@@ -98,6 +98,7 @@ export class PartitionRegistry {
   /** Set on a broker with tiered storage. */
   remote: RemoteRecords | null = null
   onOpened: (partition: Partition) => void = () => {}
+  awaitsVoters: () => boolean = () => false
   readonly #byName = new Map<string, HostedTopic>()
   readonly #byId = new Map<string, HostedTopic>()
   readonly #store: LogStore
@@ -425,6 +426,7 @@ export class PartitionRegistry {
       moveToStray: (replaced, hasCommitted) => this.#moveToStray(replaced, hasCommitted),
       hosts: () => this.#hosts,
       impairments: () => this.#impairments,
+      awaitsVoters: () => this.awaitsVoters(),
       isRestoring: () => this.#restores.some((restore) => restore.topicId === topicId),
       tier: {
         state: this.#image && tierStateOf(this.#image, topicId, index),

@@ -92,6 +92,7 @@ export class Partition implements LogListener {
   #isTruncating = false
   readonly #impairments: () => Impairments
   readonly #isRestoring: (() => boolean) | undefined
+  readonly #awaitsVoters: (() => boolean) | undefined
   #follower: FollowerListener | null = null
   readonly #followerLogStarts = new FollowerLogStarts()
   readonly #writtenAcks = new PendingAcks()
@@ -120,6 +121,7 @@ export class Partition implements LogListener {
     this.#impairments = options.impairments ?? (() => NO_IMPAIRMENTS)
     this.#hosts = options.hosts
     this.#isRestoring = options.isRestoring
+    this.#awaitsVoters = options.awaitsVoters
 
     this.records = new TieredLog(this, () => options.tier?.remote() ?? null)
     this.records.follow(options.tier?.state ?? null)
@@ -229,7 +231,9 @@ export class Partition implements LogListener {
   #appendRejectionReason(origin: AppendOptions['origin']): string | null {
     // An append would take offsets that belong to the records being restored.
     if (this.isRestoring) return 'the topic is being restored from a backup'
-    return origin === 'client' ? fullReplicaRefusal(this.#impairments(), this.#assigned) : null
+    if (origin !== 'client') return null
+    if (this.#awaitsVoters?.()) return 'the cluster waits for its voters after a restore or recovery'
+    return fullReplicaRefusal(this.#impairments(), this.#assigned)
   }
 
   /**

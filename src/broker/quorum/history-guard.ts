@@ -7,15 +7,25 @@ import {
   admitsMessage,
   type ClusterHistory,
   type HistoryClaim,
+  type Holdings,
   LEGACY_HISTORY,
-  supersedes,
+  mayHoldRecords,
+  meetHistory,
+  takesWrites,
 } from '../../coordination/cluster-history.ts'
+import { type ConflictSide, conflictLines, holdingsText } from '../../coordination/history-conflict.ts'
 import type { RaftMessage } from '../../coordination/raft/message.ts'
 import type { RaftStatus } from '../../coordination/raft/raft-node.ts'
 import { randomUuid } from '../../runtime/random.ts'
-import type { QuorumWorld, RaftQuorumOptions } from './raft-quorum-options.ts'
+import { configuredVoterCount, type QuorumWorld, type RaftQuorumOptions } from './raft-quorum-options.ts'
 import type { Hello, PeerGate } from './transport/peer-frames.ts'
 import type { VoterLog } from './voters/voter-log.ts'
+
+/** A running peer redials several times in this interval. */
+const RUNNING_MS = 1_000
+/** The health report waits longer, so that it does not flap. */
+const RECENT_MS = 10_000
+const STRANGERS_MAX = 64
 
 /** The node must restart with an empty metadata log, as a member of a peer's cluster. */
 export class RejoinRequired extends Error {
@@ -35,35 +45,51 @@ export class RejoinRequired extends Error {
 /** The node cannot take part in the configured quorum. The message names the remedy. */
 export class HistoryConflict extends Error {}
 
+/** The guard's view of its own node. */
+export interface GuardedNode {
+  status(): RaftStatus
+  holdings(): Holdings
+  isCaughtUp(): boolean
+  /** Whether it leads, or has recently had a message from a leader. */
+  hasController(): boolean
+  leave(reason: RejoinRequired | HistoryConflict): void
+}
+
+/** A peer of another history, as of its last Hello. */
+interface Stranger extends Omit<ConflictSide, 'nodeIds'> {
+  readonly history: ClusterHistory | null
+  readonly hasLeader: boolean
+  readonly seenMs: number
+}
+
 export class HistoryGuard implements PeerGate {
   readonly #options: RaftQuorumOptions
-  readonly #world: Pick<QuorumWorld, 'random' | 'log'>
+  readonly #world: Pick<QuorumWorld, 'clock' | 'random' | 'log'>
   readonly #voters: VoterLog
-  readonly #status: () => RaftStatus
-  readonly #leave: (reason: RejoinRequired | HistoryConflict) => void
+  readonly #node: GuardedNode
   readonly #stored: ClusterHistory | null
   /** A peer's committed history, which binds this node until it has one of its own. */
   #expected: ClusterHistory | null = null
-  /** Cluster ids of the dialled peers that belong elsewhere. */
-  readonly #foreign = new Map<number, string>()
+  /** The dialled peers whose history this node will not join. Only they can outvote it. */
+  readonly #refused = new Map<number, Stranger>()
+  /** All peers of another history, for the health report. */
+  readonly #strangers = new Map<number, Stranger>()
 
   constructor(
     options: RaftQuorumOptions,
-    world: Pick<QuorumWorld, 'random' | 'log'>,
+    world: Pick<QuorumWorld, 'clock' | 'random' | 'log'>,
     voters: VoterLog,
-    status: () => RaftStatus,
-    leave: (reason: RejoinRequired | HistoryConflict) => void,
+    node: GuardedNode,
   ) {
     this.#options = options
     this.#world = world
     this.#voters = voters
-    this.#status = status
-    this.#leave = leave
+    this.#node = node
     this.#stored = options.storedHistory ?? null
   }
 
   get claim(): HistoryClaim {
-    const { log, highWatermark, leaderId } = this.#status()
+    const { log, highWatermark, leaderId } = this.#node.status()
     const logged = this.#voters.history
     const history = logged ?? (log.endOffset > 0 ? (this.#stored ?? LEGACY_HISTORY) : null)
     const isCommitted = history !== null && (logged === null || this.#stored !== null || highWatermark > 0)
@@ -87,22 +113,54 @@ export class HistoryGuard implements PeerGate {
   review(hello: Hello, claim: HistoryClaim | null, isDialled: boolean): string | null {
     const own = this.claim
     const bound = this.#bound(own)
+    const peerId = hello.sender.id
     const peerHistory = claim?.isCommitted ? claim.history : null
     const isSameCluster = hello.clusterId === this.#options.clusterId
     const ownHistory = bound ?? own.history
     if (isSameCluster && (peerHistory === null || ownHistory === null || peerHistory.id === ownHistory.id)) {
-      this.#foreign.delete(hello.sender.id)
+      this.#refused.delete(peerId)
+      this.#strangers.delete(peerId)
       if (peerHistory !== null && (this.#expected === null || claim?.hasLeader)) this.#expected = peerHistory
       return null
     }
+
     // A peer that has committed nothing yet will adopt this node's cluster.
-    if (isDialled && (claim === null || peerHistory !== null)) {
-      this.#expected ??= peerHistory
-      if (this.#mustRejoin(hello, claim, bound))
-        this.#leave(new RejoinRequired(hello.sender.id, hello.clusterId, peerHistory))
-      else this.#onForeignPeer(hello, bound)
+    if (claim === null || peerHistory !== null) {
+      const stranger = this.#remember(hello, claim, isDialled || isSameCluster)
+      if (isDialled) this.#meet(hello, claim, stranger, bound)
     }
     return isSameCluster ? 'its metadata log has another history' : `it belongs to cluster ${hello.clusterId}`
+  }
+
+  /** Whether a configured voter is running with records of another history. */
+  get hasRival(): boolean {
+    const sinceMs = this.#world.clock.monotonicMs() - RUNNING_MS
+    return this.#options.voters.some(({ id }) => {
+      const stranger = this.#strangers.get(id)
+      return (
+        stranger !== undefined && stranger.seenMs >= sinceMs && (stranger.holdings?.partitionCount ?? 0) > 0
+      )
+    })
+  }
+
+  /**
+   * For the health report. A peer that is outvoted exits, so a conflict with a member of the cluster, or with a voter
+   * that it awaits, counts until that node returns with this history.
+   */
+  conflictProblem(memberIds: readonly number[], awaitedIds: readonly number[]): string | null {
+    const sinceMs = this.#world.clock.monotonicMs() - RECENT_MS
+    const strangers = [...this.#strangers.values()].filter(
+      ({ nodeId, seenMs }) => memberIds.includes(nodeId) || awaitedIds.includes(nodeId) || seenMs >= sinceMs,
+    )
+    if (strangers.length === 0) return null
+
+    const theirs = sideOf(strangers)
+    const own = this.#ownSide(memberIds.filter((id) => !theirs.nodeIds.includes(id)))
+    const subject = `${strangers.length === 1 ? 'node' : 'nodes'} ${theirs.nodeIds.join(', ')}`
+    return [
+      `The data on ${subject} has another history than this cluster's.`,
+      ...conflictLines(own, theirs),
+    ].join(' ')
   }
 
   /** The history that this node's data belongs to, or null if it has nothing to protect. */
@@ -110,49 +168,116 @@ export class HistoryGuard implements PeerGate {
     return isCommitted ? history : this.#stored
   }
 
-  #mustRejoin({ clusterId }: Hello, claim: HistoryClaim | null, bound: ClusterHistory | null): boolean {
-    const { clusterIdSource = 'configured', clusterId: ownClusterId } = this.#options
-    if (clusterId !== ownClusterId && clusterIdSource === 'configured') return false
-    if (bound !== null) return claim !== null && supersedes(claim, bound)
-    // Without a leader to prefer, a node between two clusters would switch back and forth.
-    return clusterIdSource !== 'peer' || claim?.hasLeader === true
+  #remember({ sender, holdings }: Hello, claim: HistoryClaim | null, isReported: boolean): Stranger {
+    const stranger = {
+      nodeId: sender.id,
+      history: claim?.history ?? null,
+      hasLeader: claim?.hasLeader ?? false,
+      holdings: holdings ?? null,
+      takesWrites: claim !== null && takesWrites(claim, holdings),
+      seenMs: this.#world.clock.monotonicMs(),
+    }
+    if (isReported && (this.#strangers.size < STRANGERS_MAX || this.#strangers.has(sender.id)))
+      this.#strangers.set(sender.id, stranger)
+    return stranger
   }
 
-  #onForeignPeer({ sender, clusterId }: Hello, bound: ClusterHistory | null): void {
-    if (!this.#foreign.has(sender.id))
-      this.#world.log.error(`Refusing node ${sender.id}: its data belongs to another cluster`, {
-        peer: sender.id,
+  #meet(hello: Hello, claim: HistoryClaim | null, peer: Stranger, bound: ClusterHistory | null): void {
+    this.#expected ??= peer.history
+    const verdict = this.#verdict(hello, claim, bound)
+    if (verdict === 'join') this.#node.leave(new RejoinRequired(peer.nodeId, hello.clusterId, peer.history))
+    else if (verdict === 'wait') this.#refused.delete(peer.nodeId)
+    else this.#refuse(peer, hello.clusterId, bound)
+  }
+
+  #verdict(
+    { clusterId, holdings }: Hello,
+    claim: HistoryClaim | null,
+    bound: ClusterHistory | null,
+  ): ReturnType<typeof meetHistory> {
+    const { clusterIdSource = 'configured', clusterId: ownClusterId, nodeId } = this.#options
+    if (clusterId !== ownClusterId && clusterIdSource === 'configured') return 'refuse'
+    // Without a leader to prefer, a node between two clusters would switch back and forth.
+    if (bound === null) return clusterIdSource !== 'peer' || claim?.hasLeader ? 'join' : 'refuse'
+    if (claim === null) return 'refuse'
+
+    return meetHistory(claim, holdings, {
+      nodeId,
+      history: bound,
+      holdings: this.#node.holdings(),
+      isVoter: this.#voters.current.some(({ id }) => id === nodeId),
+      isCaughtUp: this.#node.isCaughtUp(),
+      hasController: this.#node.hasController(),
+    })
+  }
+
+  #refuse(peer: Stranger, clusterId: string, bound: ClusterHistory | null): void {
+    if (!this.#refused.has(peer.nodeId))
+      this.#world.log.error(`Refusing node ${peer.nodeId}: its data belongs to another cluster`, {
+        peer: peer.nodeId,
         clusterId,
+        reason: holdingsText(peer),
       })
-    this.#foreign.set(sender.id, clusterId)
+    this.#refused.set(peer.nodeId, peer)
+
     const stored = this.#voters.current.map(({ id }) => id)
     // After a recovery, the other configured voters are expected to hold something else at first.
     const configured = bound?.recovery ? [] : this.#options.voters.map(({ id }) => id)
-    const voters = [...new Set([...stored, ...configured])].sort((a, b) => a - b)
-    const foreign = voters.filter((id) => this.#foreign.has(id))
-    if (foreign.length * 2 < voters.length) return
-    this.#leave(new HistoryConflict(this.#explain(foreign, clusterId, bound !== null, stored, voters)))
+    const voters = [...new Set([...stored, ...configured])]
+    const foreign = voters.flatMap((id) => this.#refused.get(id) ?? [])
+    if (foreign.length * 2 >= voters.length) {
+      const isGrowing = stored.length < voters.length
+      this.#halt(foreign, clusterId, bound, isGrowing ? stored : null)
+      return
+    }
+
+    // A running majority with records will never join, and clients must not mistake this node for its cluster.
+    const running = [...this.#refused.values()].filter(
+      ({ history, hasLeader, holdings }) =>
+        history?.id === peer.history?.id && hasLeader && holdings !== null && mayHoldRecords(holdings),
+    )
+    if (running.length * 2 > Math.max(voters.length, configuredVoterCount(this.#options)))
+      this.#halt(running, clusterId, bound, null)
   }
 
-  #explain(
-    foreign: readonly number[],
+  /** `storedVoters` is set if the config names further ones. */
+  #halt(
+    foreign: readonly Stranger[],
     clusterId: string,
-    hasData: boolean,
-    stored: readonly number[],
-    voters: readonly number[],
-  ): string {
-    const peers = `${foreign.length === 1 ? 'voter' : 'voters'} ${foreign.join(', ')}`
-    if (!hasData)
-      return `cluster.id is ${this.#options.clusterId}, but the cluster of ${peers} is ${clusterId}. Set cluster.id=${clusterId}, or remove the config.`
+    bound: ClusterHistory | null,
+    storedVoters: readonly number[] | null,
+  ): void {
+    const { nodeId, clusterId: ownClusterId } = this.#options
+    const theirs = sideOf(foreign)
+    const peers = `${foreign.length === 1 ? 'voter' : 'voters'} ${theirs.nodeIds.join(', ')}`
+    if (bound === null) {
+      const problem = `cluster.id is ${ownClusterId}, but the cluster of ${peers} is ${clusterId}. Set cluster.id=${clusterId}, or remove the config.`
+      this.#node.leave(new HistoryConflict(problem))
+      return
+    }
+
+    const isLost = foreign.some(({ history }) => history?.recovery?.previousId === bound.id)
+    const cause = isLost ? `, because the recovery counted node ${nodeId} as lost` : ''
     const lines = [
-      `The data on node ${this.#options.nodeId} does not share its history with ${peers}, which belong to another cluster or lost their data and formed a new one. No data was changed.`,
-      "To continue with this node's data, stop all nodes and run `sluice recover --data-dir DIR` here.",
-      "To continue with theirs, move this node's data directories away and start it again.",
+      `The data on node ${nodeId} does not share its history with ${peers}${cause}. No data was changed.`,
+      ...conflictLines(theirs, this.#ownSide([nodeId])),
     ]
-    if (stored.length < voters.length)
+    if (storedVoters !== null)
       lines.push(
-        `The configured voters differ from the stored ones (${stored.join(', ')}). To grow a cluster, start the new nodes with empty directories while it runs, or use \`sluice node add\`.`,
+        `The configured voters differ from the stored ones (${storedVoters.join(', ')}). To grow a cluster, start the new nodes with empty directories while it runs, or use \`sluice node add\`.`,
       )
-    return lines.join('\n')
+    this.#node.leave(new HistoryConflict(lines.join('\n')))
   }
+
+  #ownSide(nodeIds: readonly number[]): ConflictSide {
+    const holdings = this.#node.holdings()
+    return { nodeIds, nodeId: this.#options.nodeId, holdings, takesWrites: takesWrites(this.claim, holdings) }
+  }
+}
+
+/** The node with the newest record stands for all. */
+function sideOf(strangers: readonly Stranger[]): ConflictSide {
+  const newestMs = ({ holdings }: Stranger): number => holdings?.newestRecordMs ?? -1
+  const newest = strangers.reduce((best, one) => (newestMs(one) > newestMs(best) ? one : best))
+  return { ...newest, nodeIds: strangers.map(({ nodeId }) => nodeId).sort((a, b) => a - b) }
 }

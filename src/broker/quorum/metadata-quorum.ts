@@ -6,11 +6,13 @@
  * lifecycle use `ClusterQuorum`.
  */
 import type { ClusterHistory } from '../../coordination/cluster-history.ts'
+import type { VoterCounts } from '../../coordination/metadata/awaited-voters.ts'
 import type { MetadataDecision } from '../../coordination/metadata/decision.ts'
 import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { ReplicaKey, Voter, VoterEndpoint } from '../../coordination/raft/message.ts'
 import type { RaftRole, RaftStatus } from '../../coordination/raft/raft-machine.ts'
+import type { ConfiguredVoter } from './raft-quorum-options.ts'
 import type { ApiRange, NodeVersions } from './transport/peer-versions.ts'
 
 /** `nextOffset` is the offset that the command's first record will get. */
@@ -60,6 +62,8 @@ export interface MetadataQuorum {
   /** One past the last applied offset of the metadata log. */
   readonly appliedOffset: number
   readonly status: QuorumStatus
+  /** The history was restored or recovered, and takes no writes until a majority of the configured voters has joined. */
+  readonly awaitsVoters: boolean
   /**
    * Rejects with `NotController` if another node leads, or if this node loses leadership and does not see the
    * records commit soon after. Rejects with `MetadataUnavailable` if the disk is full. Any other error means
@@ -93,6 +97,11 @@ export interface ClusterQuorum extends MetadataQuorum {
   readonly activeEpoch: number
   /** The committed history of this node's metadata log. Not null once the node has caught up. */
   readonly history: ClusterHistory | null
+  readonly voterCounts: VoterCounts
+  /** For the health report: voters that have not joined after a restore or recovery, and peers of another history. */
+  historyProblems(): string[]
+  /** The nodes at those bootstrap servers that are not voters yet. */
+  discoverVoters(): Promise<ConfiguredVoter[]>
   /** Monotonic time of the last message from another node as quorum leader; negative infinity before the first. */
   readonly leaderContactMs: number
   /** What each connected node announced in its handshake, by node id. */

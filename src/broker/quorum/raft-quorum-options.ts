@@ -1,5 +1,6 @@
 /** The options and dependencies of a metadata quorum node. */
-import type { ClusterHistory } from '../../coordination/cluster-history.ts'
+import type { ClusterHistory, StoredRecords } from '../../coordination/cluster-history.ts'
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { PeerAddress, PeerTls } from '../../runtime/peers.ts'
 import type { World } from '../../runtime/world.ts'
 import type { MetadataSnapshots } from '../../storage/log/metadata-snapshots.ts'
@@ -31,11 +32,15 @@ export interface RaftQuorumOptions {
   readonly clusterIdSource?: 'configured' | 'local' | 'peer'
   /** The history that the log directories belong to, if they have one. */
   readonly storedHistory?: ClusterHistory | null
+  /** Sums up the partition logs. Without it, the node has none. */
+  readonly storedRecords?: (image: MetadataImage) => StoredRecords
   readonly nodeId: number
   /** The id of the log directory that holds the metadata log. */
   readonly directoryId: string
   /** The initial voters, until the log holds a voter set. A node outside the set is an observer. */
   readonly voters: readonly ConfiguredVoter[]
+  /** `controller.quorum.bootstrap.servers`. `voters` then has only those that responded at the start. */
+  readonly bootstrapServers?: readonly PeerAddress[]
   /** Null if the node only makes outbound connections. */
   readonly listener: PeerAddress | null
   /** From `controller.listener.names`. */
@@ -50,6 +55,10 @@ export interface RaftQuorumOptions {
   readonly bytesBetweenSnapshots: () => number
   /** `metadata.log.max.snapshot.interval.ms`. 0 disables snapshots by age. */
   readonly snapshotIntervalMs: () => number
+}
+
+export function configuredVoterCount({ voters, bootstrapServers = [] }: RaftQuorumOptions): number {
+  return Math.max(voters.length, bootstrapServers.length)
 }
 
 export interface QuorumStorage {

@@ -6,14 +6,20 @@
  */
 import { toError } from '../../common/errors.ts'
 import type { ClusterHistory } from '../../coordination/cluster-history.ts'
+import {
+  awaitedVotersProblem,
+  hasAwaitedVotersMark,
+  type VoterCounts,
+} from '../../coordination/metadata/awaited-voters.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { RaftMessage, ReplicaKey, Voter } from '../../coordination/raft/message.ts'
 import { createRaftNode, type RaftInitialState, type RaftStatus } from '../../coordination/raft/raft-node.ts'
+import { limits } from '../../runtime/limits.ts'
 import type { PeerAddress, PeerServer } from '../../runtime/peers.ts'
 import { CatchUp, type CatchUpView } from './catch-up.ts'
 import { MetadataCorruption, NotController, UnsupportedFeatureLevel } from './errors.ts'
 import { FeatureGuard } from './feature-guard.ts'
-import { HistoryConflict, HistoryGuard, RejoinRequired } from './history-guard.ts'
+import { type GuardedNode, HistoryConflict, HistoryGuard, RejoinRequired } from './history-guard.ts'
 import { Leadership, type LeadershipHost } from './leadership.ts'
 import { ImageApplier } from './log/image-applier.ts'
 import { QuorumStateFile } from './log/quorum-state-file.ts'
@@ -28,13 +34,14 @@ import type {
   MetadataListener,
   QuorumStatus,
 } from './metadata-quorum.ts'
+import { OwnHoldings } from './own-holdings.ts'
 import { describeQuorum } from './quorum-status.ts'
 import { RaftDriver, type RaftDriverOwner } from './raft-driver.ts'
-import type { QuorumStorage, QuorumWorld, RaftQuorumOptions } from './raft-quorum-options.ts'
+import type { ConfiguredVoter, QuorumStorage, QuorumWorld, RaftQuorumOptions } from './raft-quorum-options.ts'
 import { RaftTimers } from './raft-timers.ts'
 import { ControllerCalls } from './transport/controller-calls.ts'
 import { DialTargets } from './transport/dial-targets.ts'
-import { discoverPeer } from './transport/peer-discovery.ts'
+import { discoverPeer, greetPeer } from './transport/peer-discovery.ts'
 import type { PeerCodec, PeerContext } from './transport/peer-frames.ts'
 import { PeerLinks, type PeerLinksOwner } from './transport/peer-links.ts'
 import { type NodeVersions, ownVersions } from './transport/peer-versions.ts'
@@ -58,6 +65,7 @@ export class RaftQuorum implements ClusterQuorum {
   readonly #world: QuorumWorld
   readonly #self: ReplicaKey
   readonly #voters: VoterLog
+  readonly #holdings: OwnHoldings
   readonly #guard: HistoryGuard
   readonly #features: FeatureGuard
   readonly #peerContext: PeerContext
@@ -88,18 +96,24 @@ export class RaftQuorum implements ClusterQuorum {
     this.#world = world
     this.#self = opened.initialState.self
     this.#voters = opened.voters
-    this.#guard = new HistoryGuard(
-      options,
-      world,
-      opened.voters,
-      () => this.#driver.status,
-      (reason) => this.#fail(reason),
-    )
+    this.#holdings = new OwnHoldings(options, world.clock, opened.voters, {
+      image: () => this.image,
+      hasRival: () => this.#guard.hasRival,
+    })
+    this.#guard = new HistoryGuard(options, world, opened.voters, this.#guardedNode())
 
     const { clusterId, tls, clocks, versions = ownVersions() } = options
     this.#features = new FeatureGuard(versions.features, (reason) => this.#fail(reason))
     const hello = { clusterId, sender: this.#self, versions }
-    this.#peerContext = { hello, codec: opened.codec, gate: this.#features.around(this.#guard), tls, clocks }
+    const gate = this.#features.around(this.#guard)
+    this.#peerContext = {
+      hello,
+      codec: opened.codec,
+      gate,
+      tls,
+      clocks,
+      holdings: () => this.#holdings.forHello(),
+    }
 
     this.#log = new RaftLog(storage.log, world, {
       written: () => this.#applier.wake(),
@@ -148,6 +162,18 @@ export class RaftQuorum implements ClusterQuorum {
     })
     this.#calls = new ControllerCalls(world, this.#peerContext, this.#controllerView())
     this.#catchUp = new CatchUp(() => this.#catchUpView())
+  }
+
+  #guardedNode(): GuardedNode {
+    return {
+      status: () => this.#driver.status,
+      holdings: () => this.#holdings.current(),
+      isCaughtUp: () => this.#catchUp.isDone,
+      hasController: () =>
+        this.#leadership.isLeader ||
+        this.#world.clock.monotonicMs() - this.leaderContactMs <= limits.quorumSilenceMs,
+      leave: (reason) => this.#fail(reason),
+    }
   }
 
   #linksOwner(): PeerLinksOwner {
@@ -235,6 +261,47 @@ export class RaftQuorum implements ClusterQuorum {
       others.map((voter) => discoverPeer(this.#world, this.#peerContext, voter)),
     ))
       if (peer !== null) this.#guard.review(peer.hello, peer.claim, true)
+    if (!(this.#failure instanceof HistoryConflict)) return
+
+    const { codec, hello, tls } = this.#peerContext
+    const greeting = codec.encodeHello({ ...hello, holdings: this.#holdings.current() }, this.#guard.claim)
+    await Promise.all(others.map((voter) => greetPeer(this.#world, tls, voter, greeting)))
+  }
+
+  async discoverVoters(): Promise<ConfiguredVoter[]> {
+    const known = [...this.#options.voters, ...this.#voters.current.flatMap(({ endpoints }) => endpoints)]
+    const addresses = (this.#options.bootstrapServers ?? []).filter(
+      ({ host, port }) => !known.some((one) => one.host === host && one.port === port),
+    )
+    const found = await Promise.all(
+      addresses.map(async (address) => {
+        const peer = await discoverPeer(this.#world, this.#peerContext, address)
+        const isRefused = peer === null || this.#guard.review(peer.hello, peer.claim, true) !== null
+        return isRefused ? [] : [{ id: peer.hello.sender.id, ...address }]
+      }),
+    )
+    return found.flat()
+  }
+
+  get awaitsVoters(): boolean {
+    return this.#holdings.awaitsVoters
+  }
+
+  get voterCounts(): VoterCounts {
+    return this.#holdings.voterCounts
+  }
+
+  historyProblems(): string[] {
+    const isMarked = hasAwaitedVotersMark(this.image)
+    const joinedIds = this.#voters.current.map(({ id }) => id)
+    const absentIds = isMarked
+      ? this.#options.voters.map(({ id }) => id).filter((id) => !joinedIds.includes(id))
+      : []
+    const memberIds = [...new Set([...joinedIds, ...this.image.brokers.keys()])].sort((a, b) => a - b)
+    return [
+      isMarked ? awaitedVotersProblem(this.voterCounts, absentIds, this.awaitsVoters) : null,
+      this.#guard.conflictProblem(memberIds, absentIds),
+    ].filter((problem) => problem !== null)
   }
 
   get image(): MetadataImage {

@@ -59,6 +59,7 @@ function statusLines(status: BackupResponse): string[] {
     `Stored: ${sizeText(status.storedBytes)}`,
     ...(pendingBytes > 0 ? [`To upload: about ${sizeText(pendingBytes)}`] : []),
     ...(problem === null ? [] : [`Problem: ${problem}`]),
+    ...status.warnings.map((warning) => `Warning: ${warning}`),
     ...status.restores.map(({ topic, restoredBytes, sizeBytes, failure }) =>
       failure === null
         ? `Restoring ${topic}: ${sizeText(restoredBytes)} of ${sizeText(sizeBytes)}`
@@ -82,6 +83,7 @@ async function printStatus(
     storedBytes: status.storedBytes,
     pendingBytes: Math.round(status.pendingBytes),
     restores: status.restores,
+    warnings: status.warnings,
   })
   if (isOverdue || problem !== null) terminal.setExitCode(1)
 }

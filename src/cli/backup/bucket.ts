@@ -55,6 +55,10 @@ export interface RestoreResult {
 export interface RestorePlan {
   readonly point: RestorePointListing
   readonly omitsCredentials: boolean
+  /** The point is older than release 0.5.0, and a topic has no retention of its own. */
+  readonly lacksRetention: boolean
+  /** How long ago a cluster that may still run wrote to the bucket. Null if none did. */
+  readonly writerAgeMs: number | null
   readonly stalePartitions: readonly StalePartition[]
   readonly topics: readonly {
     readonly topic: string

@@ -9,6 +9,7 @@ import { collectEach, collectText } from '../grammar/repetition.ts'
 import { parseWholeNumber } from '../grammar/values.ts'
 import { countOf, type OutputFormat, printResult, sizeText, table, warn } from '../output.ts'
 import { perSecond, withProgress } from '../progress.ts'
+import { askToContinue } from '../safeguards.ts'
 import { Stopped, withAccount } from '../unfinished-work.ts'
 import {
   type BucketFlags,
@@ -83,7 +84,7 @@ function totalOf({ topics }: RestorePlan, field: 'sizeBytes' | 'tieredBytes'): n
 }
 
 function printWarnings({ terminal }: CliContext, plan: RestorePlan, flags: Flags): void {
-  const { warnings, omitsCredentials } = plan
+  const { warnings, omitsCredentials, lacksRetention, writerAgeMs } = plan
   for (const warning of warnings) warn(terminal, `${warning}.`)
   for (const warning of restoreWarnings(plan.stalePartitions)) warn(terminal, warning)
   if (flags.acceptLoss && !flags.execute)
@@ -96,11 +97,21 @@ function printWarnings({ terminal }: CliContext, plan: RestorePlan, flags: Flags
       terminal,
       'The backup is not encrypted, so it has no SCRAM users, delegation tokens or secret configs. Create them again.',
     )
+  if (lacksRetention)
+    warn(
+      terminal,
+      "This point lacks the retention and cleanup policy that topics had from the brokers' config files. Start the nodes with the same log.retention.* and log.cleanup.policy, or add --config retention.ms=-1.",
+    )
   const tieredBytes = totalOf(plan, 'tieredBytes')
   if (tieredBytes > 0)
     warn(
       terminal,
       `${sizeText(tieredBytes)} stay in tiered storage. Start the nodes with the same object.store.url and key, and keep its objects.`,
+    )
+  if (writerAgeMs !== null)
+    warn(
+      terminal,
+      `A cluster wrote to this bucket ${Math.round(writerAgeMs / 1_000)} s ago, and may still run with newer records. If one node has lost its disk, do not restore: start it on an empty directory, and it copies from the others.`,
     )
 }
 
@@ -147,6 +158,7 @@ async function restore(context: CliContext, open: OpenBucket, flags: Flags): Pro
   const { point, topics, omittedTopics, omitsCredentials, warnings, isResumed } = plan
   if (output === 'table') await terminal.write(planText(plan))
   printWarnings(context, plan, flags)
+  if (execute && plan.writerAgeMs !== null) await askToContinue(terminal, 'Restore anyway?')
 
   const { losses, reportFile } = execute
     ? await executePlan(context, plan, flags)
@@ -159,12 +171,15 @@ async function restore(context: CliContext, open: OpenBucket, flags: Flags): Pro
         `Restored ${amount} into ${directory}.`,
         ...(losses.length > 0 ? [`Lost ${lossAmount(losses)}. The list is in ${reportFile}.`] : []),
         `Start node ${nodeId} on it with its usual options, and the other nodes on empty directories. They copy from node ${nodeId}.`,
+        'Writes begin when a majority of the voters has joined. The restore is complete when `sluice cluster health` passes.',
       ]
     : `Nothing was changed. To restore ${amount} into ${directory} for node ${nodeId}, repeat the command with --execute.`
   const fields = {
     point: pointRow(point),
     topics,
     omitsCredentials,
+    lacksRetention: plan.lacksRetention,
+    writerAgeMs: plan.writerAgeMs,
     stalePartitions: plan.stalePartitions.map(({ asOfMs, ...rest }) => ({ ...rest, asOf: copyTime(asOfMs) })),
     dataDir: directory,
     nodeId,

@@ -64,6 +64,7 @@ function summaryOf({
     'If the other nodes ran on after this one stopped, everything they accepted since then is missing too.',
     'New records will reuse the offsets of the missing ones, and a consumer that keeps running can skip them without an error.',
     'Stop all consumers before you start the nodes. Before producers resume, reset any group whose committed offset is above an end offset listed here (`sluice group reset`).',
+    'The cluster takes no writes until a majority of the configured voters has joined this node. If a majority still has its data, do not recover: start this node as it is, or on an empty directory.',
     ...(usesTiering ? [TIERING_ADVICE] : []),
     isRecovered
       ? `Recovered. Start all nodes with their usual options; the others copy from node ${nodeId}.`

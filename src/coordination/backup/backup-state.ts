@@ -61,6 +61,8 @@ export interface BackupState {
   readonly identity: string
   /** The backups that this cluster wrote earlier, or was restored from. */
   readonly earlierIds: readonly string[]
+  /** When a backup began because the key had changed. */
+  readonly keyChangedMs?: number
   /** See the catalog's field. */
   readonly isSuccessor?: boolean
   readonly hasCatalog: boolean

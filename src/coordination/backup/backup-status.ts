@@ -102,6 +102,16 @@ export function setupProblem(image: MetadataImage, { nodeId, statics }: NodeFact
   return `These brokers run a version without backups: ${outdated.join(', ')}. Upgrade or unregister them`
 }
 
+/** Lasts until the new backup reaches as far back as `backup.retention.ms` promises. */
+export function keyChangeWarnings(image: MetadataImage, node: NodeFacts, nowMs: number): string[] {
+  const { keyChangedMs } = backupStateOf(image)
+  const retentionMs = numberValue(brokerConfig(image, node, 'backup.retention.ms'))
+  if (keyChangedMs === undefined || nowMs - keyChangedMs > retentionMs) return []
+  return [
+    `The backup key was replaced at ${new Date(keyChangedMs).toISOString()}. Keep the old key: the earlier restore points need it.`,
+  ]
+}
+
 /** For a health report. It names no topic. */
 export function backupWarnings(image: MetadataImage, status: BackupStatus): string[] {
   const { restores, pendingBytes } = backupStateOf(image)

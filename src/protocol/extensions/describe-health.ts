@@ -74,6 +74,8 @@ export const describeHealth = api({
         default: [],
       },
     ),
+    /** What is left of a restore or recovery, and conflicts with nodes of another history. */
+    historyProblems: array(string(), { tag: 10, default: [] }),
   },
 })
 

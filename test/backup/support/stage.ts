@@ -83,12 +83,12 @@ export function createStage({
     imageOf: (nodeId = 1) => images.get(nodeId) ?? emptyImage,
 
     /** `--from` needs a stopped node, on whose machine the command runs. */
-    async sluice(words: string, nodeId = 1, input = '') {
+    async sluice(words: string, nodeId = 1, input = '', overrides = {}) {
       const bootstrap = simulation.nodes.map(({ host }) => `${host}:9092`).join(',')
       const { terminal, result } = capturingTerminal(
         words,
         { SLUICE_BOOTSTRAP: bootstrap },
-        { readInput: () => streamOf(input) },
+        { readInput: () => streamOf(input), ...overrides },
       )
       const world = { ...simulation.client(`cli-${commandCount++}`).world, readFile: () => null }
       await run(

@@ -4,29 +4,39 @@
  * It periodically applies the next change that `voter-repair.ts` plans. An operator must stop a node before
  * removing it from the voters, or it is added again.
  */
+import { bestEffort } from '../../../common/errors.ts'
+import {
+  awaitedVotersRecord,
+  hasAwaitedVotersMark,
+  mayRemoveMark,
+} from '../../../coordination/metadata/awaited-voters.ts'
 import type { VoterEndpoint } from '../../../coordination/raft/message.ts'
 import { planVoterRepair } from '../../../coordination/raft/voter-repair.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import type { World } from '../../../runtime/world.ts'
 import type { ClusterQuorum } from '../../quorum/metadata-quorum.ts'
+import type { ConfiguredVoter } from '../../quorum/raft-quorum-options.ts'
 
 const CHECK_INTERVAL_MS = 250
 
 export class VoterRepairer {
   readonly #quorum: ClusterQuorum
   readonly #world: Pick<World, 'clock' | 'log'>
-  readonly #configured: ReadonlyMap<number, readonly VoterEndpoint[]>
+  readonly #configured: readonly ConfiguredVoter[]
+  readonly #listenerName: string
   #timer: Timer | null = null
 
   /** `configured` holds the voters from static config. */
   constructor(
     quorum: ClusterQuorum,
     world: Pick<World, 'clock' | 'log'>,
-    configured: ReadonlyMap<number, readonly VoterEndpoint[]>,
+    configured: readonly ConfiguredVoter[],
+    listenerName: string,
   ) {
     this.#quorum = quorum
     this.#world = world
     this.#configured = configured
+    this.#listenerName = listenerName
   }
 
   start(): void {
@@ -39,11 +49,16 @@ export class VoterRepairer {
   }
 
   async #check(): Promise<void> {
+    const discovered = hasAwaitedVotersMark(this.#quorum.image) ? await this.#followAwaitedVoters() : []
+    const configured = [...discovered, ...this.#configured].map(
+      ({ id, host, port }) => [id, [{ name: this.#listenerName, host, port }]] as const,
+    )
+
     const { voters, returningVoters, observers, highWatermark } = this.#quorum.status
     // The log records the voters removed for a lost disk. An earlier leader may have left the repair
     // unfinished, and a voter that an operator added is not in the static config.
     const returning = returningVoters.map(({ id, endpoints }) => [id, endpoints] as const)
-    const wanted = new Map([...returning, ...this.#configured])
+    const wanted = new Map<number, readonly VoterEndpoint[]>([...returning, ...configured])
     const next = planVoterRepair({ voters, observers, highWatermark, wanted })
     if (next !== null) {
       try {
@@ -58,5 +73,13 @@ export class VoterRepairer {
       }
     }
     if (this.#quorum.isActive) this.#scheduleCheck()
+  }
+
+  /** A restored or recovered node starts before its peers, so it must look for those that only a bootstrap server names. */
+  async #followAwaitedVoters(): Promise<ConfiguredVoter[]> {
+    if (!mayRemoveMark(this.#quorum.voterCounts)) return await this.#quorum.discoverVoters()
+    // The next check tries again, here or on the next controller.
+    await bestEffort(this.#quorum.submit(() => ({ records: [awaitedVotersRecord(false)], reply: null })))
+    return []
   }
 }

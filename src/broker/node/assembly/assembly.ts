@@ -136,10 +136,10 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
 }
 
 function createPartitions(
-  { config, storage, settings, world, metrics }: NodeContext,
+  { config, storage, settings, world, metrics, quorum }: NodeContext,
   replication: PartitionReplication,
 ): PartitionRegistry {
-  return new PartitionRegistry(
+  const partitions = new PartitionRegistry(
     config.nodeId,
     storage.logs,
     settings,
@@ -148,6 +148,8 @@ function createPartitions(
     replication,
     world.log,
   )
+  partitions.awaitsVoters = () => quorum.awaitsVoters
+  return partitions
 }
 
 function closeServices({
@@ -291,10 +293,7 @@ function createController(
   })
   const { voters, listener, listenerName } = config.quorum
   // A quorum that started with one voter may have grown since.
-  if (listener !== null) {
-    const configured = voters.map(({ id, host, port }) => [id, [{ name: listenerName, host, port }]] as const)
-    new VoterRepairer(quorum, world, new Map(configured)).start()
-  }
+  if (listener !== null) new VoterRepairer(quorum, world, voters, listenerName).start()
   quorum.onPeerLost((nodeId) => duties.onDisconnected(nodeId))
   return new Controller(
     {

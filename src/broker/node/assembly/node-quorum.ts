@@ -11,6 +11,7 @@ import type { RaftQuorumOptions } from '../../quorum/raft-quorum-options.ts'
 import type { ClockExchange } from '../../quorum/transport/peer-frames.ts'
 import { ownVersions } from '../../quorum/transport/peer-versions.ts'
 import type { BrokerStorage } from '../broker-storage.ts'
+import { storedRecordsOf } from '../rejoin/holdings.ts'
 
 /** Resolves when the node takes part in the quorum, which may have no leader yet. */
 export async function openNodeQuorum(
@@ -22,15 +23,17 @@ export async function openNodeQuorum(
   isRejoining: boolean,
   clocks: ClockExchange,
 ): Promise<ClusterQuorum> {
-  const { voters, listener, listenerName } = config.quorum
+  const { voters, bootstrapServers, listener, listenerName } = config.quorum
   const unconfiguredSource = isRejoining ? 'peer' : 'local'
   const options: RaftQuorumOptions = {
     clusterId: storage.clusterId,
     clusterIdSource: config.clusterId === null ? unconfiguredSource : 'configured',
     storedHistory: storage.history,
+    storedRecords: (image) => storedRecordsOf(storage.manager, image),
     nodeId: config.nodeId,
     directoryId: storage.metadataDirectoryId,
     voters,
+    bootstrapServers,
     listener: listener === null ? null : { host: listener.host, port: listener.port },
     listenerName,
     tls,

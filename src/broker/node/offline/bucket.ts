@@ -3,6 +3,7 @@
 import { messageOf } from '../../../common/errors.ts'
 import type { Loss } from '../../../common/reports/restore-losses.ts'
 import { selectTopics, type TopicSelection } from '../../../coordination/backup/restore-selection.ts'
+import { lacksRetention } from '../../../coordination/backup/saved-retention.ts'
 import { sizeOf } from '../../../coordination/backup/upload-plan.ts'
 import { replicaTargetOf } from '../../../coordination/metadata/decide/grow-topics.ts'
 import { savedTierOf } from '../../../coordination/tiering/tier-records.ts'
@@ -26,6 +27,7 @@ import {
 import { NO_PROGRESS, type RestoreProgress } from '../../backup/restore/progress.ts'
 import { type Retry, type RetryOptions, withRetries } from '../../backup/restore/store-retries.ts'
 import { lossesOf, Verification, type VerifiedStep } from '../../backup/restore/verification.ts'
+import { fetchWriterAgeMs } from '../../object-store/stored-marks.ts'
 import { checkTarget, type RestoreJob, type RestoreResult, restoreNode } from './restore.ts'
 
 type BucketWorld = Pick<World, 'clock' | 'disk' | 'random' | 'log' | 'objects'>
@@ -60,6 +62,9 @@ interface SavedTopic {
 interface RestorePlan {
   readonly point: ListedPoint
   readonly omitsCredentials: boolean
+  readonly lacksRetention: boolean
+  /** How long ago a cluster that may still run wrote to the bucket. Null if none did. */
+  readonly writerAgeMs: number | null
   readonly stalePartitions: readonly StalePartition[]
   readonly topics: readonly SavedTopic[]
   readonly omittedTopics: readonly string[]
@@ -188,6 +193,9 @@ async function planRestore(
   return {
     point,
     omitsCredentials: manifest.omitsCredentials,
+    lacksRetention: lacksRetention(image),
+    // A restore needs no marks, and its credentials may not cover them.
+    writerAgeMs: await fetchWriterAgeMs(store, world.clock.wallMs()).catch(() => null),
     stalePartitions: stalePartitionsOf(opened),
     topics: savedTopics(opened),
     omittedTopics,

@@ -7,6 +7,7 @@
 
 import { sharesHost } from '../../../common/hosts.ts'
 import { type ClusterHistory, decodeHistory, LEGACY_HISTORY } from '../../../coordination/cluster-history.ts'
+import { awaitedVotersRecord } from '../../../coordination/metadata/awaited-voters.ts'
 import { unsupportedLevelProblem } from '../../../coordination/metadata/feature-support.ts'
 import { hostsOf } from '../../../coordination/metadata/hosts.ts'
 import { apply } from '../../../coordination/metadata/image/apply.ts'
@@ -169,7 +170,7 @@ async function recoverNode(
     await new MetadataSnapshots(disk, replacement, () => clock.wallMs()).write(
       knownEndOffset + 1,
       readQuorumState(disk, path, stored.epoch, true).epoch + 1,
-      recoveryRecords(stored.image, nodeId, lostNodes).map((record) =>
+      [...recoveryRecords(stored.image, nodeId, lostNodes), awaitedVotersRecord(true)].map((record) =>
         encodeAtLevel(record, stored.image.features),
       ),
       clock.wallMs(),

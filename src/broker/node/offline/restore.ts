@@ -12,6 +12,7 @@ import {
   restoredRecords,
 } from '../../../coordination/backup/point-metadata.ts'
 import { encodeHistory } from '../../../coordination/cluster-history.ts'
+import { awaitedVotersRecord } from '../../../coordination/metadata/awaited-voters.ts'
 import { apply } from '../../../coordination/metadata/image/apply.ts'
 import { emptyImage, type MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import { encodeAtLevel } from '../../../coordination/metadata/record-versions.ts'
@@ -255,6 +256,7 @@ async function writeMetadata(
   const { nodeId, directoryId } = node
   const records = [
     ...restoredRecords(saved, node),
+    awaitedVotersRecord(true),
     ...restoredTierRecords(manifest.partitions.map((copy) => withLosses(saved, copy, tieredLosses))),
   ]
   const applied = apply(emptyImage, records)

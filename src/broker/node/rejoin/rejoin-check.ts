@@ -1,10 +1,11 @@
-/** Decides whether a node may give up its own metadata log to join a peer's cluster. */
+/** Checks on disk that a node may give up its metadata log. A record can arrive between the guard's decision and the shutdown. */
 import { listFirst } from '../../../common/list-first.ts'
-import { type ClusterHistory, keepsRecords, LEGACY_HISTORY } from '../../../coordination/cluster-history.ts'
+import { keepsRecords, LEGACY_HISTORY } from '../../../coordination/cluster-history.ts'
 import { type Disk, joinPath } from '../../../runtime/disk.ts'
 import { hasRecords } from '../../../storage/directories/directory-inspection.ts'
 import type { RejoinRequired } from '../../quorum/history-guard.ts'
 import type { StoredNode } from '../startup-checks/directory-check.ts'
+import { isWorthKeeping } from './holdings.ts'
 
 const LISTED_PARTITIONS_MAX = 5
 
@@ -15,23 +16,14 @@ export function checkRejoin(
   nodeId: number,
   { history, peerId }: RejoinRequired,
 ): void {
-  const own: ClusterHistory = stored.history ?? LEGACY_HISTORY
-  if (history !== null && keepsRecords(history, own, nodeId)) return
-  // Consumers that reconnect to an empty cluster write to its offsets topic. That alone is not worth keeping.
+  if (history !== null && keepsRecords(history, stored.history ?? LEGACY_HISTORY, nodeId)) return
   const partitions = stored.directories.flatMap(({ path, partitions: names }) =>
-    names.filter((name) => !name.startsWith('__consumer_offsets-') && hasRecords(disk, joinPath(path, name))),
+    names.filter(
+      (name) => isWorthKeeping(name.replace(/-\d+$/, '')) && hasRecords(disk, joinPath(path, name)),
+    ),
   )
   if (partitions.length === 0) return
-  const listed = listFirst(partitions, LISTED_PARTITIONS_MAX)
-  const cause =
-    history?.recovery?.previousId === own.id
-      ? `the recovery counted node ${nodeId} as lost, and it may hold newer records`
-      : `node ${nodeId} has accepted other records`
   throw new Error(
-    [
-      `Node ${peerId} runs a recovered cluster, but ${cause}: ${listed}. No data was changed.`,
-      `To join that cluster, move ${stored.directories.map(({ path }) => path).join(', ')} away and start this node again.`,
-      'To read these records first, stop the recovered node and start this one with its former peers.',
-    ].join('\n'),
+    `Node ${nodeId} cannot join the cluster of node ${peerId}, because it has accepted other records: ${listFirst(partitions, LISTED_PARTITIONS_MAX)}. No data was changed. Start it again to see what each side holds, and how to continue.`,
   )
 }

@@ -6,7 +6,12 @@
  */
 import protobuf from 'protobufjs/light.js'
 import { totalBytes } from '../../../common/collections/total-bytes.ts'
-import { decodeHistory, encodeHistory, type HistoryClaim } from '../../../coordination/cluster-history.ts'
+import {
+  decodeHistory,
+  encodeHistory,
+  type HistoryClaim,
+  type Holdings,
+} from '../../../coordination/cluster-history.ts'
 import type { LogEnd, RaftMessage, ReplicaKey } from '../../../coordination/raft/message.ts'
 import type { PeerAddress } from '../../../runtime/peers.ts'
 import { checkedSpans } from '../log/metadata-batches.ts'
@@ -154,6 +159,17 @@ function helloOf(fields: PeerFields): Hello {
     sender: keyOf(fields.message('sender')),
     ...versions,
     ...clock,
+    ...(fields.has('holdings') && { holdings: holdingsOf(fields.message('holdings')) }),
+  }
+}
+
+function holdingsOf(fields: PeerFields): Holdings {
+  return {
+    partitionCount: fields.count('partitionCount'),
+    recordCount: fields.count('recordCount'),
+    newestRecordMs: fields.int('newestRecordMs'),
+    isComplete: fields.flag('isComplete'),
+    awaitsVoters: fields.flag('awaitsVoters'),
   }
 }
 

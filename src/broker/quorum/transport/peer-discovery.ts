@@ -37,6 +37,26 @@ export function discoverPeer(
   })
 }
 
+/** Sends a Hello to a peer that will refuse it, so that the peer can report the conflict. Resolves when the stream has ended. */
+export function greetPeer(
+  { clock, peers }: DiscoveryWorld,
+  tls: PeerTls | null,
+  address: PeerAddress,
+  hello: Buffer,
+): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = clock.schedule(HELLO_TIMEOUT_MS, () => stream.close())
+    const stream = peers.openStream(address, tls, {
+      received() {},
+      closed() {
+        timer.cancel()
+        resolve()
+      },
+    })
+    stream.send(hello)
+  })
+}
+
 /** Lets other nodes discover this one while it has no metadata log yet. */
 export function serveDiscovery(
   { clock, peers }: DiscoveryWorld,

@@ -1,7 +1,7 @@
 /**
  * The frames that quorum nodes exchange, and the codec's interface. A standalone node never loads the codec.
  */
-import type { HistoryClaim } from '../../../coordination/cluster-history.ts'
+import type { HistoryClaim, Holdings } from '../../../coordination/cluster-history.ts'
 import type { RaftMessage, ReplicaKey } from '../../../coordination/raft/message.ts'
 import type { PeerTls } from '../../../runtime/peers.ts'
 import type { NodeVersions } from './peer-versions.ts'
@@ -14,6 +14,8 @@ export interface Hello {
   readonly versions?: NodeVersions
   /** Absent like `versions`. A peer that sends it accepts clock frames. */
   readonly clock?: ClockReading
+  /** Absent in a command, and before Sluice 0.5.0. */
+  readonly holdings?: Holdings
 }
 
 /** A node's wall clock at the time of sending. */
@@ -63,6 +65,7 @@ export interface PeerContext {
   readonly gate: PeerGate
   readonly tls: PeerTls | null
   readonly clocks?: ClockExchange | undefined
+  readonly holdings?: () => Holdings
 }
 
 /** Malformed or invalid input decodes to null. */

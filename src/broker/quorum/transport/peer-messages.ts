@@ -74,6 +74,16 @@ const messages = {
       sender: message('ReplicaKey', 2),
       versions: message('NodeVersions', 3),
       clock: message('ClockReading', 4),
+      holdings: message('Holdings', 5),
+    },
+  },
+  Holdings: {
+    fields: {
+      partitionCount: int32(1),
+      recordCount: int64(2),
+      newestRecordMs: int64(3),
+      isComplete: bool(4),
+      awaitsVoters: bool(5),
     },
   },
   ClockReading: { fields: { wallMs: int64(1), isConfirmed: bool(2), jumpMs: int64(3) } },

@@ -55,8 +55,9 @@ export class PeerSession implements PeerReceiver {
   start(stream: PeerStream): void {
     this.#stream = stream
     if (this.#isClosed) return
-    const { codec, hello, gate, clocks } = this.#context
-    stream.send(codec.encodeHello({ ...hello, ...(clocks && { clock: clocks.read() }) }, gate.claim))
+    const { codec, hello, gate, clocks, holdings } = this.#context
+    const current = { ...(clocks && { clock: clocks.read() }), ...(holdings && { holdings: holdings() }) }
+    stream.send(codec.encodeHello({ ...hello, ...current }, gate.claim))
     this.#helloTimer = this.#clock.schedule(limits.peerHelloMs, () => this.close('it sent no Hello in time'))
   }
 

@@ -44,6 +44,7 @@ export interface HealthFacts
     'quorumProblem' | 'offlineCount' | 'underMinIsrCount' | 'underReplicatedCount'
   > {
   readonly unwritableCount?: number
+  readonly historyProblems?: readonly string[]
   readonly corruptions?: DescribeHealthResponse['corruptions']
   readonly impairedPartitions?: DescribeHealthResponse['impairedPartitions']
   readonly nodes: readonly {
@@ -86,6 +87,7 @@ export function healthProblems(health: HealthFacts): string[] {
     count === 0 ? [] : [`${count} ${count === 1 ? 'partition is' : 'partitions are'} ${text}.`]
   return [
     ...(health.quorumProblem === null ? [] : [health.quorumProblem]),
+    ...(health.historyProblems ?? []),
     ...downProblems(health.nodes),
     ...health.nodes.flatMap(({ nodeId, linkProblem }) =>
       linkProblem ? [`Node ${nodeId} is running, but ${linkProblem}.`] : [],

@@ -52,6 +52,16 @@ export function replicaTargetOf(image: MetadataImage, topicId: string): number {
   return Number(configsOf(image, TARGETS).get(topicId) ?? 0)
 }
 
+/** Counts the restored topics that have fewer than their saved replicas, with a limit of `replicasMax`. */
+export function countTopicsBelowTarget(image: MetadataImage, replicasMax: number): number {
+  return [...configsOf(image, TARGETS)].filter(([topicId, target]) =>
+    [...(image.topics.get(topicId)?.partitions.values() ?? [])].some(
+      ({ replicas, addingReplicas }) =>
+        replicas.length - addingReplicas.length < Math.min(Number(target), replicasMax),
+    ),
+  ).length
+}
+
 /** The response counts the partitions that get more replicas. */
 export function decideGrowTopics(
   image: MetadataImage,
