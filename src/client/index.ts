@@ -1,5 +1,6 @@
 /** `sluice/client`: a producer, a consumer and an admin client for Sluice and Apache Kafka. */
 
+export type { ReplicaDifference } from '../protocol/records/batch-comparison.ts'
 export type { CustomSaslOptions, SaslLogin, SaslOptions } from '../security/sasl/sasl-options.ts'
 export type { CallOptions } from './abort.ts'
 export type { Admin, PartitionSelector } from './admin/admin.ts'
@@ -48,7 +49,6 @@ export type {
   TransactionFilter,
   TransactionListing,
 } from './admin/transactions.ts'
-export type { ReplicaDifference } from '../protocol/records/batch-comparison.ts'
 export type {
   PartitionVerification,
   ReplicaVerification,

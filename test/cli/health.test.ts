@@ -86,7 +86,7 @@ describe('with a broken link', () => {
       simulation.links.cut(a, b)
       simulation.links.cut(b, a)
     }
-    return { world, controller, one, other, cut }
+    return { world, controller, one, other, cut, simulation }
   }
 
   it.each(['the controller', 'both others'])(
@@ -107,6 +107,39 @@ describe('with a broken link', () => {
       }
     },
   )
+
+  it.each([
+    ['quorum', 9093],
+    ['Kafka', 9092],
+  ])('names the direction of a blocked %s port, whichever node it asks first', async (name, port) => {
+    const { world, controller, one, other, simulation } = await start()
+    for (const from of [one, other])
+      simulation.links.block({ from: `node-${from}`, to: `node-${controller}`, port })
+    await world.advance('25s')
+
+    for (const asked of world.nodes) {
+      const { warnings, problems, brokenLinks } = await healthOf(world, ` --bootstrap node-${asked}:9092`)
+      const address = `node-${controller}:${port}`
+      expect(brokenLinks).toMatchObject(
+        [one, other].map((fromNodeId) => ({ fromNodeId, toNodeId: controller, port: name, address })),
+      )
+      expect(warnings.join()).toContain(
+        `Node ${one} cannot connect to the ${name} port of node ${controller} at ${address}: `,
+      )
+      expect(problems.join()).not.toMatch(/is down|No controller quorum/)
+    }
+  })
+
+  it('does not call the port of a dead node a broken link', async () => {
+    const { world, one, simulation } = await start()
+    simulation.node(one).kill()
+    await world.advance('10s')
+    const { problems, brokenLinks } = await healthOf(world)
+    expect({ problem: problems[0], brokenLinks }).toEqual({
+      problem: `Node ${one} is down.`,
+      brokenLinks: [],
+    })
+  })
 
   it('warns of a node that only the CLI cannot reach', async () => {
     const { world, one, cut } = await start()

@@ -4,6 +4,7 @@
  * It asks no other node, so it answers at once, also without a quorum. The metadata may then be stale.
  */
 
+import type { BrokenLinkReport } from '../../common/reports/broken-link.ts'
 import { backupStatus, backupWarnings, keyChangeWarnings } from '../../coordination/backup/backup-status.ts'
 import {
   type BrokerCorruption,
@@ -54,6 +55,7 @@ export interface HealthReport {
   readonly quorumProblem: string | null
   /** What is left of a restore or recovery, and conflicts with nodes of another history. */
   readonly historyProblems: readonly string[]
+  readonly brokenLinks: readonly BrokenLinkReport[]
   readonly nodes: readonly NodeHealth[]
   readonly partitions: PartitionHealth['unhealthy']
   readonly corruptions: readonly BrokerCorruption[]
@@ -65,6 +67,7 @@ export interface HealthReport {
 export interface LocalFacts {
   /** This node's impairments, including those that the controller could not record. */
   readonly impairments: () => readonly Impairment[]
+  readonly brokenLinks: () => readonly BrokenLinkReport[]
   readonly leaderRebalancing: () => LeaderRebalancing
 }
 
@@ -195,6 +198,7 @@ export class ClusterHealth {
     return {
       quorumProblem,
       historyProblems: [...this.#quorum.historyProblems(), ...replicas.problems],
+      brokenLinks: this.#local.brokenLinks(),
       nodes,
       partitions: unhealthy,
       corruptions,

@@ -5,7 +5,9 @@
  * probed as long as its impairment lasts. A demoted broker leads nothing, so no fetch would show that the link is still broken, and
  * it would take back its partitions and stall them again and again.
  */
+import { formatAddress } from '../../common/address.ts'
 import { messageOf } from '../../common/errors.ts'
+import type { BrokenLinkReport } from '../../common/reports/broken-link.ts'
 import { impairmentsOf } from '../../coordination/health/impairments.ts'
 import { healthLimits } from '../../coordination/health/limits.ts'
 import type { BrokerImage } from '../../coordination/metadata/image/image.ts'
@@ -24,13 +26,6 @@ interface Link {
   nextProbeMs: number
 }
 
-export interface UnreachablePort {
-  readonly nodeId: number
-  readonly host: string
-  readonly port: number
-  readonly reason: string
-}
-
 export class LinkProbes {
   readonly #services: ChannelServices
   /** By the active broker at the other end. */
@@ -41,11 +36,19 @@ export class LinkProbes {
   }
 
   /** The brokers whose probes have failed for `unreachableMs`. */
-  get unreachable(): UnreachablePort[] {
-    const limitMs = this.#services.world.clock.monotonicMs() - healthLimits.unreachableMs
-    return [...this.#links].flatMap(([nodeId, { host, port, failure }]) =>
-      failure !== null && failure.sinceMs <= limitMs ? { nodeId, host, port, reason: failure.reason } : [],
-    )
+  get unreachable(): BrokenLinkReport[] {
+    const { world, config } = this.#services
+    const limitMs = world.clock.monotonicMs() - healthLimits.unreachableMs
+    return [...this.#links].flatMap(([toNodeId, { failure, ...endpoint }]) => {
+      if (failure === null || failure.sinceMs > limitMs) return []
+      return {
+        fromNodeId: config.nodeId,
+        toNodeId,
+        port: 'Kafka',
+        address: formatAddress(endpoint),
+        reason: failure.reason,
+      }
+    })
   }
 
   /** A firewall rule may spare the connections that replication has, and block only new ones. */

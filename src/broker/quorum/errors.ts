@@ -58,6 +58,6 @@ export class MetadataCorruption extends Error {
 /** This node stops, because it may have the last copy of the metadata and of records. */
 export function lostMetadataError(offset: number): Error {
   return new Error(
-    `The controller lacks metadata that this node knows to be committed, from offset ${offset} on. Another voter has probably started from an older copy of its disk. Nothing was changed here. To keep this node's topics and records, stop all nodes and run \`sluice recover\` on this one. To keep those of the others, move this node's log directories away and start it again.`,
+    `The controller lacks metadata that this node knows to be committed, from offset ${offset} on. Another voter has probably started from an older copy of its disk. Nothing was changed here. To keep this node's topics and records, stop all nodes, move the data directories of the others away, run \`sluice recover --data-dir DIR\` on this one, and start all nodes. To keep those of the others, move this node's data directories away and start it again.`,
   )
 }

@@ -5,6 +5,7 @@
  * durable on a majority and applied on this node. Handlers use `MetadataQuorum`. The controller and the node
  * lifecycle use `ClusterQuorum`.
  */
+import type { BrokenLinkReport } from '../../common/reports/broken-link.ts'
 import type { ClusterHistory } from '../../coordination/cluster-history.ts'
 import type { VoterCounts } from '../../coordination/metadata/awaited-voters.ts'
 import type { MetadataDecision } from '../../coordination/metadata/decision.ts'
@@ -119,6 +120,8 @@ export interface ClusterQuorum extends MetadataQuorum {
   onStatus(listener: (status: RaftStatus) => void): void
   /** The nodes that are connected to this node's quorum port. */
   readonly callerIds: readonly number[]
+  /** The quorum ports that this node cannot connect to. */
+  readonly brokenLinks: readonly BrokenLinkReport[]
   /** Why this node has left the quorum, or null. */
   readonly failure: Error | null
   /** Called when the last stream to a node ends. The node may still be alive. */

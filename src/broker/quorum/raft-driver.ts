@@ -7,13 +7,13 @@
 import { toError } from '../../common/errors.ts'
 import type { ClusterHistory } from '../../coordination/cluster-history.ts'
 import type { RaftEffect } from '../../coordination/raft/effect.ts'
-import { CommittedEntryConflict } from '../../coordination/raft/node-state.ts'
-import { lostMetadataError } from './errors.ts'
 import type { RaftEvent } from '../../coordination/raft/event.ts'
 import type { EntrySpan, ReplicaKey } from '../../coordination/raft/message.ts'
+import { CommittedEntryConflict } from '../../coordination/raft/node-state.ts'
 import type { RaftMachine, RaftStatus } from '../../coordination/raft/raft-node.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { LogSlice } from '../../storage/log/read/read-outcome.ts'
+import { lostMetadataError } from './errors.ts'
 import {
   checkedSpans,
   endOffsetOf,

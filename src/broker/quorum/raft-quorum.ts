@@ -5,6 +5,7 @@
  * (`Leadership`).
  */
 import { toError } from '../../common/errors.ts'
+import type { BrokenLinkReport } from '../../common/reports/broken-link.ts'
 import type { ClusterHistory } from '../../coordination/cluster-history.ts'
 import {
   awaitedVotersProblem,
@@ -357,6 +358,10 @@ export class RaftQuorum implements ClusterQuorum {
     if (this.#failure !== null) return Promise.reject(this.#failure)
     if (!this.#leadership.isLeader || this.#stopped !== null) return Promise.reject(this.#notController())
     return this.#leadership.submit(command)
+  }
+
+  get brokenLinks(): readonly BrokenLinkReport[] {
+    return this.#links.brokenLinks
   }
 
   get callerIds(): readonly number[] {

@@ -75,7 +75,12 @@ export const describeHealth = api({
       },
     ),
     /** What is left of a restore or recovery, and conflicts with nodes of another history. */
-    historyProblems: array(string(), { tag: 10, default: [] }),
+    historyProblems: array(string(), { tag: 2, default: [] }),
+    /** The ports that the reporting node has been failing to connect to, whether or not their nodes run. */
+    brokenLinks: array(
+      struct({ fromNodeId: int32(), toNodeId: int32(), port: string(), address: string(), reason: string() }),
+      { tag: 3, default: [] },
+    ),
   },
 })
 

@@ -1,5 +1,6 @@
 /** Changes of one disk that leave every checksum valid. */
 import { expect, it } from 'vitest'
+import { recover } from '../../../src/broker/node/offline/recover.ts'
 import { quorumOf } from '../../../src/client/internal.ts'
 import { setLeaderEpoch } from '../../../src/protocol/records/batch.ts'
 import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
@@ -60,7 +61,7 @@ async function olderVoter() {
 }
 
 it('a voter stops before it overwrites committed metadata, and keeps its records', async () => {
-  const { simulation, intact, older, lagging, log } = await olderVoter()
+  const { simulation, intact, older, lagging, log, until } = await olderVoter()
   const metadata = contentOf(intact.disk, `/data/__cluster_metadata-0/${'0'.repeat(20)}.log`)
   await simulation.settled(Promise.all([older.start(), lagging.start()]))
   void intact.start()
@@ -68,11 +69,19 @@ it('a voter stops before it overwrites committed metadata, and keeps its records
 
   expect(intact.isRunning).toBe(false)
   expect(log()).toMatch(
-    /lacks metadata that this node knows to be committed.*run `sluice recover` on this one/,
+    /lacks metadata that this node knows to be committed.*run `sluice recover --data-dir DIR` on this one/,
   )
   expect(contentOf(intact.disk, `/data/__cluster_metadata-0/${'0'.repeat(20)}.log`)).toEqual(metadata)
   expect(intact.segmentBytes('t', 0).includes('second')).toBe(true)
   expect(intact.disk.list('/data').map(({ name }) => name)).toContain('later-0')
+
+  // The first remedy.
+  for (const node of [older, lagging]) node.wipe()
+  await simulation.settled(
+    intact.offline((world) => recover(world, { directories: ['/data'], keep: [], execute: true })),
+  )
+  await simulation.start()
+  await until(() => simulation.nodes.every((node) => node.segmentBytes('t', 0).includes('second')))
 })
 
 it('an older disk loses nothing if the other two nodes are running when it starts', async () => {

@@ -47,7 +47,7 @@ export function assembleHealth(
     logs: storage.manager,
     volumes,
     links: () => {
-      const probed = probes.unreachable.map((port) => port.nodeId)
+      const probed = probes.unreachable.map(({ toNodeId }) => toNodeId)
       const unreachableBrokers = [
         ...new Set([...fetchers.failingLeaders(healthLimits.unreachableMs), ...probed]),
       ]
@@ -73,6 +73,7 @@ export function assembleHealth(
   })
   const cluster = new ClusterHealth(quorum, config, world, {
     impairments: () => node.impairments,
+    brokenLinks: () => [...quorum.brokenLinks, ...probes.unreachable],
     leaderRebalancing: () => ({
       isEnabled: settings.boolean('auto.leader.rebalance.enable'),
       intervalMs: settings.number('leader.imbalance.check.interval.seconds') * 1_000,

@@ -9,7 +9,9 @@
  * cannot dial, although Raft could use that peer's stream. Such a controller would keep its majority and fence every other broker.
  * A node that can dial no majority has no better choice, and follows any peer.
  */
+import { formatAddress } from '../../../common/address.ts'
 import { backoffMs, withJitter } from '../../../common/backoff.ts'
+import type { BrokenLinkReport } from '../../../common/reports/broken-link.ts'
 import type { RaftMessage, ReplicaKey } from '../../../coordination/raft/message.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
@@ -133,6 +135,16 @@ export class PeerLinks implements SessionOwner {
     return [...this.#streams]
       .filter(([, sessions]) => sessions.some(({ expectedId }) => expectedId === null))
       .map(([id]) => id)
+  }
+
+  /** The outbound streams whose last redial has failed. */
+  get brokenLinks(): BrokenLinkReport[] {
+    const fromNodeId = this.#context.hello.sender.id
+    return [...this.#dials].flatMap(([toNodeId, { address, failures, lastReason }]) =>
+      failures > 1 && lastReason !== null
+        ? { fromNodeId, toNodeId, port: 'quorum', address: formatAddress(address), reason: lastReason }
+        : [],
+    )
   }
 
   /** Ends the outbound stream if the node's port takes no new connection. A firewall rule may spare the established ones. */

@@ -6,6 +6,7 @@
  */
 import { formatAddress } from '../../../common/address.ts'
 import { messageOf } from '../../../common/errors.ts'
+import { brokenLinkText } from '../../../common/reports/broken-link.ts'
 import { type DescribeHealthResponse, describeHealth } from '../../../protocol/extensions/describe-health.ts'
 import { describeCluster } from '../../../protocol/messages/describe-cluster.ts'
 import { withTimeout } from '../../../runtime/scheduling/waiting.ts'
@@ -111,19 +112,27 @@ function combine(first: Report, outcomes: ReadonlyMap<Broker, Outcome>): Surveye
         ]
       : [],
   )
+  // A port of a node that is down is no broken link. A forwarded report has the links of another node.
+  const brokenLinks = [
+    ...new Map([first, ...reports.values()].map((one) => [one.reportingNodeId, one.brokenLinks])).values(),
+  ]
+    .flat()
+    .filter(({ toNodeId }) => reports.has(toNodeId) || !downIds.includes(toNodeId))
+    .sort((a, b) => a.toNodeId - b.toNodeId || a.fromNodeId - b.fromNodeId)
   return {
     ...best,
+    brokenLinks,
     nodes: best.nodes.map((node) => ({
       ...node,
       isReachable: askedIds.includes(node.nodeId) ? reports.has(node.nodeId) : null,
       linkProblem: linkProblemOf(node.nodeId),
     })),
-    warnings: [...best.warnings, ...unreachable],
+    warnings: [...best.warnings, ...brokenLinks.map(brokenLinkText), ...unreachable],
   }
 }
 
 /**
- * When to ask the other brokers too. `on-trouble` does so before it reports a lost quorum or a node that is down, and `always`
+ * When to ask the other brokers too. `on-trouble` does so before it reports a lost quorum, or a node that is down or unreachable, and `always`
  * also finds the brokers that only this client cannot reach.
  */
 export type Survey = 'never' | 'on-trouble' | 'always'
@@ -135,7 +144,10 @@ export async function surveyHealth(
   survey: Survey,
   timeoutMs: number,
 ): Promise<SurveyedHealth> {
-  const hasTrouble = lacksController(first) || downIdsOf(first).length > 0
+  const isUnreachable = first.nodes.some(({ impairments }) =>
+    impairments.some(({ cause }) => cause === 'broker-unreachable'),
+  )
+  const hasTrouble = lacksController(first) || downIdsOf(first).length > 0 || isUnreachable
   const needsOthers = survey === 'always' || (survey === 'on-trouble' && hasTrouble)
   return combine(
     first,

@@ -84,10 +84,11 @@ export const REMEDIES: Readonly<Record<Cause, string | null>> = {
     'Delete topics or records, lower their retention, or grow the disk. Writes resume by themselves.',
   'metadata-stalled': "Check the disk of the broker's metadata log, and its connection to the controller.",
   'broker-unreachable':
-    "Check the brokers' advertised.listeners, and the network, firewall and credentials between them. `sluice doctor` names the address that fails.",
+    "Check the brokers' advertised.listeners, and the network, firewall and credentials between them. `sluice cluster health` names the address that fails.",
   'address-unreachable':
     'If the broker runs, set its advertised.listeners to an address of its own that clients reach, and restart it. In Docker, clients on the host need the published port, and other containers need a listener that advertises the service name.',
-  'broker-fenced': 'Start the broker, or check its connection to the controller. Its log has the reason.',
+  'broker-fenced':
+    'Start the broker, or check its connection to the controller. `sluice cluster health` names a broken link.',
   'broker-shutdown': 'Start the broker again.',
   'replica-removed': "Check the broker's log for a restart or a failed log directory.",
   'follower-lagging':

@@ -11,6 +11,7 @@ import {
   healthProblems,
   restartVerdict,
 } from '../../../client/internal.ts'
+import { type BrokenLinkReport, brokenLinkText } from '../../../common/reports/broken-link.ts'
 import { backup } from '../../../protocol/extensions/backup.ts'
 import { type BalanceResponse, balance } from '../../../protocol/extensions/balance.ts'
 import { describeHealth } from '../../../protocol/extensions/describe-health.ts'
@@ -56,6 +57,11 @@ function visibleProblems({ brokers, topics }: TopicsSnapshot): string[] {
   })
 }
 
+/** As in `cluster health`, a broken link alone is no problem. It explains the others. */
+function withBrokenLinks(problems: string[], links: readonly BrokenLinkReport[]): string[] {
+  return problems.length === 0 ? problems : [...problems, ...links.map((link) => `${brokenLinkText(link)}.`)]
+}
+
 async function clusterView({ session }: Call): Promise<ClusterView> {
   const [snapshot, health] = await Promise.all([
     session.monitor.topics.get(),
@@ -74,7 +80,10 @@ async function clusterView({ session }: Call): Promise<ClusterView> {
   const topics = snapshot.topics.filter(({ isInternal }) => !isInternal)
   return {
     clusterId: snapshot.clusterId,
-    problems: health === null ? visibleProblems(snapshot) : healthProblems(health),
+    problems:
+      health === null
+        ? visibleProblems(snapshot)
+        : withBrokenLinks(healthProblems(health), health.brokenLinks),
     isPartial: health === null && session.user !== null,
     brokers: [...Map.groupBy(brokers, ({ id, hostId }) => hostId ?? id).values()].flat(),
     topicCount: topics.length,
