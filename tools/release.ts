@@ -25,6 +25,7 @@ const faultScenarios = (seed: number): string[] => [
   'cluster-power-cut --rounds 20',
   `chaos --seed ${seed}`,
   `net-split --seed ${seed}`,
+  `broken-links --seed ${seed}`,
   'kill-loop',
   'sick-nodes',
   'transfers',

@@ -11,6 +11,11 @@ export const faults: Suite = {
   command: 'faults',
   directory: import.meta.dirname,
   scenarios: {
+    'broken-links': {
+      summary: 'Blocks the ports between three nodes in 20 ways, and requires that two of them serve',
+      needs: 'Linux, root, nft',
+      duration: MINUTES,
+    },
     chaos: {
       summary: 'Kills, freezes, stops and wipes three brokers under load',
       duration: '5 minutes of faults',

@@ -15,19 +15,16 @@
  */
 import { join } from 'node:path'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
-import { until, WaitTimeout } from '../../support/wait.ts'
 import { FOREIGN_CLIENTS, ForeignProducer } from '../support/foreign-producer.ts'
-import { healed } from '../support/healed-cluster.ts'
 import { KafkaCluster } from '../support/kafka-cluster.ts'
 import { LoopDisk, whyNoDisks } from '../support/loop-disk.ts'
-import { type Activity, ProgressLoad } from '../support/progress-load.ts'
+import { ACTIVITIES, awaitFullHealth, ProgressLoad, timeToProgress } from '../support/progress-load.ts'
 import { conclude, isProgram, numberArgument, pause, textArgument, wordArgument } from '../support/script.ts'
 import { seededRandom } from '../support/seeded-random.ts'
 import { connectTo } from '../support/test-client.ts'
 
 const NODE_IDS = [1, 2, 3] as const
 const FAULTS = ['kill', 'power-cut', 'kill-one'] as const
-const ACTIVITIES: readonly Activity[] = ['writes', 'group', 'transactions']
 const DISK_MIB = 4_096
 const LOAD_MS_MAX = 1_000
 /** Nodes that crash a moment apart have logs that end differently. */
@@ -75,33 +72,6 @@ async function crashAll(nodes: Nodes, disks: readonly LoopDisk[], random: () => 
     disk.unmount()
     disk.mount()
   }
-}
-
-/** Resolves with the time that the activity took to succeed in every partition, or with null. */
-async function timeToProgress(
-  load: ProgressLoad,
-  activity: Activity,
-  sinceMs: number,
-  waitMs: number,
-): Promise<number | null> {
-  try {
-    await until(activity, waitMs, () => load.stalled(activity, sinceMs).length === 0)
-    return performance.now() - sinceMs
-  } catch (error) {
-    if (error instanceof WaitTimeout) return null
-    throw error
-  }
-}
-
-async function awaitFullHealth(nodes: Nodes, load: ProgressLoad): Promise<void> {
-  await healed(nodes)
-  const sinceMs = performance.now()
-  for (const activity of ACTIVITIES)
-    await until(
-      `${activity} on three nodes`,
-      RECOVERY_MS_MAX,
-      () => load.stalled(activity, sinceMs).length === 0,
-    )
 }
 
 function seconds(ms: number | null): string {

@@ -39,6 +39,8 @@ export function whyNoNetworks(): string | null {
 
 export class NodeNetworks {
   readonly #nodes: readonly number[]
+  /** The nodes that have rules of `blockPort`. */
+  readonly #blocking = new Set<number>()
 
   constructor(nodes: number) {
     this.#nodes = Array.from({ length: nodes }, (_, index) => index + 1)
@@ -73,8 +75,21 @@ export class NodeNetworks {
     this.#drop(node, `${SUBNET}.${CLIENTS}`, directions)
   }
 
+  /** Drops what `from` sends to a port of `to`, as a firewall there does. Needs `nft`. */
+  blockPort(from: number, to: number, port: number, { sparesEstablished = false } = {}): void {
+    const match = `ip saddr ${this.hostOf(from)} tcp dport ${port} ${sparesEstablished ? 'tcp flags & (syn | ack) == syn' : ''}`
+    this.#inside(
+      to,
+      'nft',
+      `add table ip links; add chain ip links input { type filter hook input priority 0; }; add rule ip links input ${match} drop`,
+    )
+    this.#blocking.add(to)
+  }
+
   /** Removes all drop rules. */
   heal(): void {
+    for (const node of this.#blocking) this.#inside(node, 'nft', 'delete table ip links')
+    this.#blocking.clear()
     for (const node of this.#nodes) this.#inside(node, 'iptables', '-w', '-F')
   }
 

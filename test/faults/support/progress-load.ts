@@ -7,7 +7,8 @@ import type { Cluster } from '../../../src/client/cluster.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { createTopic } from '../../client/admin-calls.ts'
-import { until } from '../../support/wait.ts'
+import { until, WaitTimeout } from '../../support/wait.ts'
+import { healed } from './healed-cluster.ts'
 import { NumberedWriter, senderTo } from './numbered-writer.ts'
 import { pause } from './script.ts'
 import { outcomeOf } from './test-client.ts'
@@ -21,7 +22,8 @@ const GROUP = 'billing'
 const RETRY_PAUSE_MS = 50
 const CATCH_UP_MS_MAX = 120_000
 
-export type Activity = 'writes' | 'group' | 'transactions'
+export const ACTIVITIES = ['writes', 'group', 'transactions'] as const
+type Activity = (typeof ACTIVITIES)[number]
 
 export class ProgressLoad {
   readonly #cluster: Cluster
@@ -171,4 +173,34 @@ export class ProgressLoad {
     if (stored.size < logs[0].length) violations.push('a transaction is stored twice')
     if (new Set(logs.map(String)).size > 1) violations.push('a transaction is in only some of its partitions')
   }
+}
+
+/** Resolves with the time that the activity took to succeed in every partition, or with null. */
+export async function timeToProgress(
+  load: ProgressLoad,
+  activity: Activity,
+  sinceMs: number,
+  waitMs: number,
+): Promise<number | null> {
+  try {
+    await until(activity, waitMs, () => load.stalled(activity, sinceMs).length === 0)
+    return performance.now() - sinceMs
+  } catch (error) {
+    if (error instanceof WaitTimeout) return null
+    throw error
+  }
+}
+
+export async function awaitFullHealth(
+  nodes: Parameters<typeof healed>[0],
+  load: ProgressLoad,
+): Promise<void> {
+  await healed(nodes)
+  const sinceMs = performance.now()
+  for (const activity of ACTIVITIES)
+    await until(
+      `${activity} on three nodes`,
+      CATCH_UP_MS_MAX,
+      () => load.stalled(activity, sinceMs).length === 0,
+    )
 }

@@ -20,7 +20,7 @@ const LINKS = ROLES.flatMap((from) =>
   ROLES.filter((to) => to !== from).flatMap((to) => Object.keys(PORTS).map((port) => ({ from, to, port }))),
 )
 const NO_MEMBER = { groupId: 'group', generation: -1, memberId: '', instanceId: null }
-const SERVE_MS_MAX = 20_000
+export const SERVE_MS_MAX = 20_000
 const WORK_INTERVAL_MS = 5_000
 /** Time for an impairment to expire, for its broker to take back its partitions, and for it to lose them again. */
 const STEADY_MS = 40_000
@@ -29,7 +29,7 @@ const HEAL_MS_MAX = 120_000
 const everyPartition = (value: string) =>
   Array.from({ length: PARTITIONS }, (_, partition) => ({ partition, value }))
 const nameOf = ({ from, to, port }) => `${from}>${to}:${port}`
-const blockedIn = (state: number) => LINKS.filter((_, bit) => (state >> bit) & 1)
+export const blockedIn = (state: number) => LINKS.filter((_, bit) => (state >> bit) & 1)
 
 /** `names` are like `1>0:quorum`. */
 export function stateOf(names: readonly string[]): number {
