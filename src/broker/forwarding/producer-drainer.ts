@@ -92,8 +92,10 @@ export class ProducerDrainer {
   }
 
   /**
-   * Runs before the hand-over, which gives this broker's clients another gateway. In a rolling restart, each connection of a
-   * producer with the true leaders can have begun at its gateway of that time. But only such a producer keeps using an older one.
+   * Finds the producers that send everything to this broker as their gateway. Runs before the hand-over, which gives them another.
+   *
+   * A connection that began at the client's gateway does not prove that. In a rolling restart the gateway changes, so a producer
+   * that sees the true leaders can have one such connection to each broker. It then still writes to the other brokers too.
    */
   async #findProducersInView(): Promise<void> {
     const candidates = this.#producers.gateway.isEnabled ? this.#connected : []

@@ -1,9 +1,5 @@
 /** Sluice-specific tagged fields in the records of `__consumer_offsets`. Kafka and earlier releases skip them. */
-import type { UnknownTaggedField } from '../schema/field.ts'
-
-interface Tagged {
-  readonly _unknownTaggedFields?: readonly UnknownTaggedField[] | undefined
-}
+import type { Tagged } from './forwarding-tags.ts'
 
 interface CountTag {
   /** Zero is stored as no field. */
@@ -28,7 +24,7 @@ function countTag(tag: number): CountTag {
   }
 }
 
-/** Of a member in GroupMetadata: for how long coordinators have waited for it in vain. */
+/** Of a member in GroupMetadata: how long the member has been absent. */
 export const absentMsTag: CountTag = countTag(10_001)
 
 /** Of an OffsetCommit: the partitions from this index on did not exist when the group was reading the topic. */

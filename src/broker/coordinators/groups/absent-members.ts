@@ -70,6 +70,7 @@ export class AbsentMembers {
     const { clock } = this.#services().world
     const expiry = clock.schedule(limits.absentMembersLeaseMs, () => this.#lists.delete(brokerId))
     this.#lists.set(brokerId, { members, expiry })
+    if (members.length === 0) return []
 
     const groups = this.#coordinators(() => true).flatMap((one) => [...(one?.state.groups.values() ?? [])])
     return withoutLookalikes(members, groups).map(({ memberId }) => memberId)
