@@ -94,7 +94,7 @@ async function outageView({ session }: Call): Promise<OutageView> {
     return { isKnown: true, problem: quorumProblem }
   } catch (error) {
     if (error instanceof ClientError && error.retriable)
-      return { isKnown: true, problem: `No broker responds: ${error.message}` }
+      return { isKnown: true, problem: `No broker responds: ${error.message.replace(/\.$/, '')}.` }
     return { isKnown: false, problem: orNull(error) }
   }
 }
