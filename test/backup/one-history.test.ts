@@ -1,6 +1,12 @@
 /** Restores and recoveries beside nodes that still have their data. */
 import { describe, expect, it } from 'vitest'
-import { hasAwaitedVotersMark } from '../../src/coordination/metadata/awaited-voters.ts'
+import { loadedSnapshot } from '../../src/broker/quorum/log/snapshot-manager.ts'
+import { votersRecords } from '../../src/broker/quorum/voters/voter-records.ts'
+import { awaitedVotersRecord, hasAwaitedVotersMark } from '../../src/coordination/metadata/awaited-voters.ts'
+import { apply } from '../../src/coordination/metadata/image/apply.ts'
+import { snapshotRecords } from '../../src/coordination/metadata/image/snapshot.ts'
+import { encodeAtLevel } from '../../src/coordination/metadata/record-versions.ts'
+import { MetadataSnapshots } from '../../src/storage/log/metadata-snapshots.ts'
 import { untilPasses } from '../support/wait.ts'
 import { operatorOf } from './support/operator.ts'
 import { json, keysIn, RESTORE, send, startShop, successorOf, valuesOf, warningsOf } from './support/shop.ts'
@@ -178,6 +184,25 @@ describe('a restored node', () => {
     }
   })
 
+  it('takes writes alone if an earlier release restored it, which sets no mark', async () => {
+    using shop = await startShop()
+    using next = successorOf(shop, { nodes: 3 })
+    const operator = operatorOf(next)
+    await operator.restore(1)
+    const removeMark = async ({ disk }) => {
+      const snapshots = new MetadataSnapshots(disk, '/data/__cluster_metadata-0', () => 0)
+      const { id, image, voters, history } = loadedSnapshot(snapshots.latest())
+      const records = [...snapshotRecords(apply(image, [awaitedVotersRecord(false)]).image)]
+      const encoded = records.map((record) => encodeAtLevel(record, image.features))
+      await snapshots.write(id.endOffset + 1, id.epoch, encoded, 0, votersRecords(voters, false, history))
+    }
+    await next.run(next.simulation.node(1).offline(removeMark))
+
+    await next.run(next.simulation.node(1).start())
+    await send(next, 'orders', ['fourth'])
+    expect(await operator.problemsAt(1)).toEqual([])
+  })
+
   it('finds the voters that only bootstrap servers name', async () => {
     using next = await startRestoredNode({
       settings: {
@@ -196,6 +221,9 @@ describe('a restored node', () => {
     using next = successorOf(shop, { nodes: 3 })
     const operator = operatorOf(next)
     await next.run(Promise.all([2, 3].map((id) => next.simulation.node(id).start())))
+    // A consumer has found that cluster, and has created its topic and the offsets topic.
+    await next.run(next.admin.createTopics([{ name: 'orders', partitions: 1, replicationFactor: 2 }]))
+    await next.run(next.admin.alterGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 0 }]))
     await operator.restore(1)
     operator.start(1)
     await operator.untilHealthy()

@@ -43,12 +43,10 @@ export class OwnHoldings {
   /** Every append checks this. */
   get awaitsVoters(): boolean {
     const image = this.#node.image()
-    if (this.#mark?.image !== image) {
-      // A node that has just joined knows the history before it has applied the snapshot with the mark.
-      const isUnknown = image.brokers.size === 0 && Boolean(this.#voters.history?.recovery)
-      this.#mark = { image, isSet: isUnknown || hasAwaitedVotersMark(image) }
-    }
-    if (!this.#mark.isSet) return false
+    if (this.#mark?.image !== image) this.#mark = { image, isSet: hasAwaitedVotersMark(image) }
+    // A node that has just joined knows the history before it has applied the snapshot with the mark.
+    const isUnknown = image.brokers.size === 0 && Boolean(this.#voters.history?.recovery)
+    if (!this.#mark.isSet && !isUnknown) return false
 
     // An outvoted node still acknowledges writes to the partitions that it leads, until it notices the majority and exits.
     // If it is started again later, it has no controller and leads none.

@@ -1,14 +1,15 @@
 /** Sums up the records on this node, for a peer or an operator who must choose between two histories. */
 import type { StoredRecords } from '../../../coordination/cluster-history.ts'
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
+import { isInternalTopic } from '../../../coordination/metadata/topic-name.ts'
 import type { LogManager } from '../../../storage/directories/log-manager.ts'
 import { METADATA_TOPIC } from '../../../storage/directories/partition-dir-names.ts'
 import { catchDiskError } from '../../../storage/disk-errors.ts'
 import type { Log } from '../../../storage/log/log.ts'
 
-/** Consumers that reconnect to an empty cluster write to its offsets topic. That alone is not worth keeping. */
+/** Clients that reconnect to an empty cluster cause writes to its internal topics. Those alone are not worth keeping. */
 export function isWorthKeeping(topic: string): boolean {
-  return topic !== METADATA_TOPIC && topic !== '__consumer_offsets'
+  return topic !== METADATA_TOPIC && !isInternalTopic(topic)
 }
 
 function newestTimestampOf({ state }: Log): number {
