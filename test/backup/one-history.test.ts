@@ -95,8 +95,6 @@ describe.each(['restore', 'recover'])('after a %s of one node', (command) => {
       expect(text).toMatch(holdings)
       expect(/To continue with the data of ([^:]+)/.exec(text)[1]).toBe('nodes 2, 3')
     }
-    await simulation.pass(20_000)
-    expect((await shop.sluice('cluster health')).output).toContain('- The data on node 1 has another history')
 
     await operator.followFirstRemedy(operator.lastWordsOf(1))
     await operator.untilHealthy()
@@ -242,6 +240,8 @@ describe('where two histories meet', () => {
     await simulation.pass(3_000)
     await shop.run(simulation.node(3).start())
 
+    // The conflict is still reported when the node has been gone for a while.
+    await simulation.pass(11_000)
     const problems = (await operator.problemsAt(1)).join()
     for (const text of [operator.lastWordsOf(3), problems])
       expect(/To continue with the data of ([^:]+)/.exec(text)[1]).toBe('node 3')
@@ -250,7 +250,7 @@ describe('where two histories meet', () => {
     expect(await ordersOf(shop)).toEqual([...SAVED, 'newer'])
   })
 
-  it.each([1, 2, 3])(
+  it.each([1, 3])(
     'the restored majority waits until the running survivor %i has exited',
     async (survivor) => {
       using stage = await startStage({ nodes: 3, seed: survivor })

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { meetHistory } from '../../src/coordination/cluster-history.ts'
+import { admitsMessage, meetHistory } from '../../src/coordination/cluster-history.ts'
 import { conflictLines, holdingsText } from '../../src/coordination/history-conflict.ts'
 import {
   awaitedVotersProblem,
@@ -76,6 +76,16 @@ describe('a node that meets another history', () => {
       without: verdict === 'join' ? 'wait' : verdict,
     })
   })
+})
+
+it.each([
+  ['append-request', false],
+  ['snapshot-chunk', false],
+  ['take-over', false],
+  ['append-response', true],
+])('a node with a history admits the %s of an empty node: %s', (type, isAdmitted) => {
+  const empty = { history: null, isCommitted: false, hasLeader: false }
+  expect(admitsMessage({ id: 'a', recovery: null }, false, empty, { type })).toBe(isAdmitted)
 })
 
 describe('the report of a conflict', () => {
