@@ -7,7 +7,6 @@ import { apply } from '../../src/coordination/metadata/image/apply.ts'
 import { snapshotRecords } from '../../src/coordination/metadata/image/snapshot.ts'
 import { encodeAtLevel } from '../../src/coordination/metadata/record-versions.ts'
 import { MetadataSnapshots } from '../../src/storage/log/metadata-snapshots.ts'
-import { untilPasses } from '../support/wait.ts'
 import { operatorOf } from './support/operator.ts'
 import { json, keysIn, RESTORE, send, startShop, successorOf, valuesOf, warningsOf } from './support/shop.ts'
 import { createStage, startStage } from './support/stage.ts'
@@ -250,27 +249,27 @@ describe('where two histories meet', () => {
     expect(await ordersOf(shop)).toEqual([...SAVED, 'newer'])
   })
 
-  it.each([1, 3])(
-    'the restored majority waits until the running survivor %i has exited',
-    async (survivor) => {
-      using stage = await startStage({ nodes: 3, seed: survivor })
-      const { simulation } = stage
-      const operator = operatorOf(stage)
-      await stage.run(stage.admin.createTopics([{ name: 'orders', replicas: [[survivor]] }]))
-      await send(stage, 'orders', ['saved'])
-      await json(stage, 'backup create')
+  it('the restored majority takes no write until the running survivor has exited', async () => {
+    using stage = await startStage({ nodes: 3 })
+    const { simulation } = stage
+    const operator = operatorOf(stage)
+    await stage.run(stage.admin.createTopics([{ name: 'orders', replicas: [[3]] }]))
+    await send(stage, 'orders', ['saved'])
+    await json(stage, 'backup create')
 
-      const [restored, empty] = [1, 2, 3].filter((id) => id !== survivor)
-      simulation.node(empty).wipe()
-      await operator.restore(restored)
-      await stage.run(simulation.node(restored).start())
-      expect(await stage.run(operator.write(survivor, 'old'))).toBe(true)
-      operator.start(empty)
-      const time = { nowMs: () => simulation.queue.nowMs, step: () => simulation.pass(20) }
-      await untilPasses(time, 'a write', 10_000, () => stage.run(operator.write(restored, 'new')))
-      expect(simulation.node(survivor).isRunning).toBe(false)
-    },
-  )
+    simulation.node(2).wipe()
+    await operator.restore(1)
+    // The survivor cannot see that it is outvoted.
+    simulation.links.cut('node-2', 'node-3')
+    await stage.run(Promise.all([1, 2].map((id) => simulation.node(id).start())))
+    await stage.until(async () => (await operator.problemsAt(1))[0].includes('while a voter runs'))
+    const acks = await stage.run(Promise.all([1, 3].map((id) => operator.write(id, 'contested'))))
+    expect(acks).toEqual([false, true])
+
+    simulation.links.heal()
+    await stage.until(() => stage.run(operator.write(1, 'new')))
+    expect(simulation.node(3).isRunning).toBe(false)
+  })
 
   it('two restored nodes both wait, and the third node decides between them', async () => {
     using next = await startRestoredNode()
