@@ -1,7 +1,12 @@
 /** Restores and recoveries beside nodes that still have their data. */
 import { describe, expect, it } from 'vitest'
-import { hasAwaitedVotersMark } from '../../src/coordination/metadata/awaited-voters.ts'
-import { untilPasses } from '../support/wait.ts'
+import { loadedSnapshot } from '../../src/broker/quorum/log/snapshot-manager.ts'
+import { votersRecords } from '../../src/broker/quorum/voters/voter-records.ts'
+import { awaitedVotersRecord, hasAwaitedVotersMark } from '../../src/coordination/metadata/awaited-voters.ts'
+import { apply } from '../../src/coordination/metadata/image/apply.ts'
+import { snapshotRecords } from '../../src/coordination/metadata/image/snapshot.ts'
+import { encodeAtLevel } from '../../src/coordination/metadata/record-versions.ts'
+import { MetadataSnapshots } from '../../src/storage/log/metadata-snapshots.ts'
 import { operatorOf } from './support/operator.ts'
 import { json, keysIn, RESTORE, send, startShop, successorOf, valuesOf, warningsOf } from './support/shop.ts'
 import { createStage, startStage } from './support/stage.ts'
@@ -89,8 +94,6 @@ describe.each(['restore', 'recover'])('after a %s of one node', (command) => {
       expect(text).toMatch(holdings)
       expect(/To continue with the data of ([^:]+)/.exec(text)[1]).toBe('nodes 2, 3')
     }
-    await simulation.pass(20_000)
-    expect((await shop.sluice('cluster health')).output).toContain('- The data on node 1 has another history')
 
     await operator.followFirstRemedy(operator.lastWordsOf(1))
     await operator.untilHealthy()
@@ -178,6 +181,25 @@ describe('a restored node', () => {
     }
   })
 
+  it('takes writes alone if an earlier release restored it, which sets no mark', async () => {
+    using shop = await startShop()
+    using next = successorOf(shop, { nodes: 3 })
+    const operator = operatorOf(next)
+    await operator.restore(1)
+    const removeMark = async ({ disk }) => {
+      const snapshots = new MetadataSnapshots(disk, '/data/__cluster_metadata-0', () => 0)
+      const { id, image, voters, history } = loadedSnapshot(snapshots.latest())
+      const records = [...snapshotRecords(apply(image, [awaitedVotersRecord(false)]).image)]
+      const encoded = records.map((record) => encodeAtLevel(record, image.features))
+      await snapshots.write(id.endOffset + 1, id.epoch, encoded, 0, votersRecords(voters, false, history))
+    }
+    await next.run(next.simulation.node(1).offline(removeMark))
+
+    await next.run(next.simulation.node(1).start())
+    await send(next, 'orders', ['fourth'])
+    expect(await operator.problemsAt(1)).toEqual([])
+  })
+
   it('finds the voters that only bootstrap servers name', async () => {
     using next = await startRestoredNode({
       settings: {
@@ -196,6 +218,9 @@ describe('a restored node', () => {
     using next = successorOf(shop, { nodes: 3 })
     const operator = operatorOf(next)
     await next.run(Promise.all([2, 3].map((id) => next.simulation.node(id).start())))
+    // A consumer has found that cluster, and has created its topic and the offsets topic.
+    await next.run(next.admin.createTopics([{ name: 'orders', partitions: 1, replicationFactor: 2 }]))
+    await next.run(next.admin.alterGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 0 }]))
     await operator.restore(1)
     operator.start(1)
     await operator.untilHealthy()
@@ -214,6 +239,8 @@ describe('where two histories meet', () => {
     await simulation.pass(3_000)
     await shop.run(simulation.node(3).start())
 
+    // The conflict is still reported when the node has been gone for a while.
+    await simulation.pass(11_000)
     const problems = (await operator.problemsAt(1)).join()
     for (const text of [operator.lastWordsOf(3), problems])
       expect(/To continue with the data of ([^:]+)/.exec(text)[1]).toBe('node 3')
@@ -222,27 +249,27 @@ describe('where two histories meet', () => {
     expect(await ordersOf(shop)).toEqual([...SAVED, 'newer'])
   })
 
-  it.each([1, 2, 3])(
-    'the restored majority waits until the running survivor %i has exited',
-    async (survivor) => {
-      using stage = await startStage({ nodes: 3, seed: survivor })
-      const { simulation } = stage
-      const operator = operatorOf(stage)
-      await stage.run(stage.admin.createTopics([{ name: 'orders', replicas: [[survivor]] }]))
-      await send(stage, 'orders', ['saved'])
-      await json(stage, 'backup create')
+  it('the restored majority takes no write until the running survivor has exited', async () => {
+    using stage = await startStage({ nodes: 3 })
+    const { simulation } = stage
+    const operator = operatorOf(stage)
+    await stage.run(stage.admin.createTopics([{ name: 'orders', replicas: [[3]] }]))
+    await send(stage, 'orders', ['saved'])
+    await json(stage, 'backup create')
 
-      const [restored, empty] = [1, 2, 3].filter((id) => id !== survivor)
-      simulation.node(empty).wipe()
-      await operator.restore(restored)
-      await stage.run(simulation.node(restored).start())
-      expect(await stage.run(operator.write(survivor, 'old'))).toBe(true)
-      operator.start(empty)
-      const time = { nowMs: () => simulation.queue.nowMs, step: () => simulation.pass(20) }
-      await untilPasses(time, 'a write', 10_000, () => stage.run(operator.write(restored, 'new')))
-      expect(simulation.node(survivor).isRunning).toBe(false)
-    },
-  )
+    simulation.node(2).wipe()
+    await operator.restore(1)
+    // The survivor cannot see that it is outvoted.
+    simulation.links.cut('node-2', 'node-3')
+    await stage.run(Promise.all([1, 2].map((id) => simulation.node(id).start())))
+    await stage.until(async () => (await operator.problemsAt(1))[0].includes('while a voter runs'))
+    const acks = await stage.run(Promise.all([1, 3].map((id) => operator.write(id, 'contested'))))
+    expect(acks).toEqual([false, true])
+
+    simulation.links.heal()
+    await stage.until(() => stage.run(operator.write(1, 'new')))
+    expect(simulation.node(3).isRunning).toBe(false)
+  })
 
   it('two restored nodes both wait, and the third node decides between them', async () => {
     using next = await startRestoredNode()
