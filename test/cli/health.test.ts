@@ -176,7 +176,8 @@ it.each([1, 2, 3])('protects the other voters until node %i can vote with its ne
   await world.advance('3s')
   const lost = await directoryOfVoter()
   simulation.node(wiped).wipe()
-  await world.advance('5s')
+  // The node is ready between two of the controller's checks of the voters.
+  await world.advance(5_100)
   await world.restart(wiped)
 
   // The voter set first names the lost directory, and then lacks the node.

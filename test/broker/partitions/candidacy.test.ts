@@ -12,6 +12,7 @@ function start() {
       partition: { replicas: [1, 2], isr: [1], eligibleLeaderReplicas: [], leaderRecoveryState: 0 },
       settings: { restartWaitMs: 5_000 },
       position: { epoch: 1, offset: 5 },
+      impairments: new Map(),
       brokerEpochs: new Map([
         [1, 1n],
         [2, brokerEpoch],

@@ -135,7 +135,7 @@ describe('the metadata log of a Raft node', () => {
   it('appends only after a truncation, and ignores syncs of the truncated range', () => {
     const { world, log, raftLog, told, content } = open()
     raftLog.appendReplica(replica(0, 2, ['a', 'b', 'c', 'd']), 4, 2)
-    world.clock.turn()
+    while (log.writtenOffset < 4) world.clock.advance(1)
     raftLog.truncate(2, () => told.push('cut'))
     raftLog.appendReplica(replica(2, 3, ['e', 'f', 'g']), 5, 3)
     expect(told).toEqual([])

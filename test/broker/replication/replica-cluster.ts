@@ -43,7 +43,7 @@ import { MetricsRegistry } from '../../../src/runtime/metrics/metrics.ts'
 import type { World } from '../../../src/runtime/world.ts'
 import { applied, cluster, withTopic } from '../../coordination/metadata/support.ts'
 import { ManagedWorld } from '../../storage/support/managed-world.ts'
-import type { TestClock } from '../../storage/support/world.ts'
+import { type TestClock, withoutTailMark } from '../../storage/support/world.ts'
 import { stepUntilSettled } from '../../support/wait.ts'
 import { metricLines } from '../support/metric-values.ts'
 import { MemoryNetwork } from './memory-network.ts'
@@ -390,6 +390,9 @@ export function append(made: ReplicaCluster, id: number, count = 1, index = 0): 
 /** Holds a node's syncs. Each completes when the test calls its collected callback. */
 export function holdSyncs(made: ReplicaCluster, id: number): (() => void)[] {
   const held: (() => void)[] = []
+  // A log's first write would wait for the sync of its epoch.
+  for (const log of made.node(id).storage.manager.logs())
+    if (log.state.tailMark !== null) withoutTailMark(log)
   const { storage } = made.node(id)
   const { later } = storage
   storage.later = (callback, operation) => {

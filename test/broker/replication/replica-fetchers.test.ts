@@ -282,9 +282,9 @@ describe('returning replicas', () => {
     expect(log.logEndOffset).toBe(10)
 
     log.markReplaceable(made.assigned().leaderEpoch)
-    await made.until(() => made.node(2).partition().log.highWatermark === 12)
-    expect(made.node(2).bytes()).toEqual(made.node(1).bytes())
     await made.until(() => made.assigned().isr.includes(2))
+    expect(made.node(2).partition().log.highWatermark).toBe(12)
+    expect(made.node(2).bytes()).toEqual(made.node(1).bytes())
   })
 
   it('a replica whose directory failed leaves the ISR, even without new records', async () => {

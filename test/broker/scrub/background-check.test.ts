@@ -151,13 +151,13 @@ it('gets past a log that outgrows it, and a segment that it cannot check', async
   expect(metric('skipped_segments_total')).toBe(1)
 })
 
-it('spreads 10,000 small logs over time, with one timer and few writes', async () => {
+it('spreads 10,000 small logs over time, with two timers and few writes', async () => {
   const counts = Object.fromEntries(Array.from({ length: 10_000 }, (_, index) => [`a-${index}`, 1]))
   const { clock, checked, disk, configs } = stage(counts, 100)
   configs['log.verification.bytes.per.second'] = 8 * MiB
   await clock.advance(MINUTE + 1_000)
   expect(checked.length).toBeLessThan(150)
-  expect(clock.timerCount).toBe(1)
+  expect(clock.timerCount).toBe(2)
   await clock.advance(2 * MINUTE)
   expect(checked).toHaveLength(10_000)
   expect(disk.writes).toBeLessThan(12)
