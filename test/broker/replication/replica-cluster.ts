@@ -391,7 +391,7 @@ export function append(made: ReplicaCluster, id: number, count = 1, index = 0): 
 export function holdSyncs(made: ReplicaCluster, id: number): (() => void)[] {
   const held: (() => void)[] = []
   // A log's first write would wait for the sync of its epoch.
-  for (const log of made.node(id).storage.manager.logs())
+  for (const log of [...made.nodes.values()].flatMap(({ storage }) => [...storage.manager.logs()]))
     if (log.state.tailMark !== null) withoutTailMark(log)
   const { storage } = made.node(id)
   const { later } = storage
