@@ -8,6 +8,7 @@ import { silentLog } from '../../../src/runtime/log.ts'
 import { bodyLimits } from '../../../src/services/common/http/bodies.ts'
 import { loginLimits } from '../../../src/services/common/security/logins.ts'
 import { Shares } from '../../../src/services/common/security/shares.ts'
+import { startConnect } from '../../../src/services/connect/connect.ts'
 import { startConsole } from '../../../src/services/console/console.ts'
 import { startRegistry } from '../../../src/services/registry/registry.ts'
 import { startRestProxy } from '../../../src/services/rest/rest.ts'
@@ -333,4 +334,29 @@ describe('Connect', () => {
       { state: 'FAILED', trace: null },
     ])
   })
+})
+
+describe.each([
+  ['connect', startConnect],
+  ['sql', sqlService.start],
+])('the metrics of %s', (name, start) => {
+  const guarded = {
+    'metrics.authorization.enable': 'true',
+    'group.id': 'guarded',
+    'ksql.service.id': 'guarded',
+  }
+
+  it('need a right on the cluster only with metrics.authorization.enable', async () => {
+    await using service = await start({ ...serviceContext(platform.cluster, guarded), usesKafkaLogins: true })
+    const user = await platform.user()
+    const statusOf = async (headers) => (await httpClient(service.url, headers)('GET /metrics')).status
+    expect((await user.call[name]('GET /metrics')).status).toBe(200)
+    expect([await statusOf({}), await statusOf(user.headers)]).toEqual([401, 403])
+
+    await user.grant('DESCRIBE cluster', 'DESCRIBE_CONFIGS cluster')
+    expect(await statusOf(user.headers)).toBe(200)
+  })
+
+  it('are not left open by a service without logins that should guard them', () =>
+    expect(start(serviceContext(platform.cluster, guarded))).rejects.toThrow('authentication.method=KAFKA'))
 })

@@ -3,6 +3,7 @@
 import type { FastifyInstance } from 'fastify'
 import { collectDefaultMetrics, Histogram, Registry } from '../../../runtime/node/metrics/prom-client.ts'
 import { collectOpenApi, UNDOCUMENTED } from './api/openapi.ts'
+import { callerOf } from './caller.ts'
 
 export const HEALTH_PATHS: readonly string[] = ['/livez', '/readyz']
 
@@ -19,8 +20,8 @@ function processRegistry(): Registry {
   return processMetrics
 }
 
-/** Returns the registry for the service's own metrics. */
-export function addOperationsRoutes(app: FastifyInstance, title: string): Registry {
+/** Returns the registry for the service's own metrics. Their labels name connectors and queries, which `guardsMetrics` protects. */
+export function addOperationsRoutes(app: FastifyInstance, title: string, guardsMetrics: boolean): Registry {
   const buildDocument = collectOpenApi(app, title)
   const registry = new Registry()
   const durations = new Histogram({
@@ -40,9 +41,12 @@ export function addOperationsRoutes(app: FastifyInstance, title: string): Regist
   // A service listens only once it can serve, and returns 503 while it shuts down.
   for (const path of HEALTH_PATHS)
     app.get(path, UNDOCUMENTED, async (_request, reply) => reply.type('text/plain').send('ok\n'))
-  app.get('/metrics', UNDOCUMENTED, async (_request, reply) =>
-    reply.type(registry.contentType).send(await Registry.merge([registry, processRegistry()]).metrics()),
-  )
+  app.get('/metrics', UNDOCUMENTED, async (request, reply) => {
+    if (guardsMetrics) await callerOf(request).rights.requireOnCluster('DESCRIBE_CONFIGS', 'read the metrics')
+    return reply
+      .type(registry.contentType)
+      .send(await Registry.merge([registry, processRegistry()]).metrics())
+  })
   app.get('/openapi.json', UNDOCUMENTED, async () => buildDocument())
   return registry
 }

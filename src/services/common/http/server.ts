@@ -200,7 +200,10 @@ export async function createHttpServer(
   ])
   guardBodies(app, world, app.initialConfig.bodyLimit ?? options.bodyBytesMax)
   const http2 = options.servesHttp2 ? serveHttp2(app, listener.tls !== null) : null
-  const metrics = addOperationsRoutes(app, options.title)
+  const guardsMetrics = config.boolean('metrics.authorization.enable', false)
+  if (guardsMetrics && authenticator === null)
+    throw new Error("metrics.authorization.enable needs the callers' logins; set authentication.method=KAFKA")
+  const metrics = addOperationsRoutes(app, options.title, guardsMetrics)
 
   const reloader = new TlsReloader(world.clock, log)
 
