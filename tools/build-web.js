@@ -18,6 +18,8 @@ export async function buildWeb() {
       target: ['chrome123', 'firefox120', 'safari17.5'],
       // The content security policy allows no data: URLs.
       assetsInlineLimit: 0,
+      // In kB. The main chunk has about 500.
+      chunkSizeWarningLimit: 550,
       modulePreload: { polyfill: false },
       reportCompressedSize: false,
       license: { fileName: 'LICENSES.md' },

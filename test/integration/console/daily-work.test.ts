@@ -95,6 +95,24 @@ it('finds a word, decodes keys, and shows fields as columns', async () => {
   await eventually(() => column('Records', 5)).toEqual(['Ada Lovelace', 'Grace Hopper'])
 })
 
+it('colours JSON records, and wraps them between their tokens', async () => {
+  await visit.goTo('/topics/people?keys=int32')
+  const value = visit.rows('Records').first().locator('.two-lines').last()
+  await value.locator('.tok-string').waitFor()
+  const tokens = await value.evaluate((cell) => {
+    cell.style.width = '16ch'
+    return [...cell.querySelectorAll('[class^=tok-]')].map((token) => ({
+      text: token.textContent,
+      colour: getComputedStyle(token).color,
+      lineCount: token.getClientRects().length,
+    }))
+  })
+  expect(tokens).toMatchObject(
+    ['"id"', '299', '"who"', '"name"', '"Someone"'].map((text) => ({ text, lineCount: 1 })),
+  )
+  expect(new Set(tokens.map(({ colour }) => colour)).size).toBe(3)
+})
+
 it('expands records in a long list, and resends their bytes whatever the decoder', async () => {
   await visit.goTo('/topics/people?keys=int32')
   await visit.click('Load older records')

@@ -1,10 +1,11 @@
 /** The state of backups, and their restore points. */
 
-import { Plus } from 'lucide-react'
+import { ArchiveRestore, Plus } from 'lucide-react'
 import type { BackupView, RestorePointView } from '../../../api/views.ts'
 import { command, useApi } from '../../lib/api.ts'
-import { bytes, count, duration, localTime } from '../../lib/format.ts'
-import { Action, FormDialog } from '../../ui/dialogs.tsx'
+import { bytes, count, duration, localTime, visible } from '../../lib/format.ts'
+import { Button } from '../../ui/controls.tsx'
+import { Action, Dialog, FormDialog, openDialog } from '../../ui/dialogs.tsx'
 import { Badge, Card, Figures, Page } from '../../ui/layout.tsx'
 import { Empty, Loaded, Notice } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
@@ -39,6 +40,39 @@ const COLUMNS: readonly Column<RestorePointView>[] = [
     cell: ({ sizeBytes }) => bytes(sizeBytes),
   },
 ]
+
+function shellWord(text: string): string {
+  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${visible(text).replaceAll("'", "'\\''")}'`
+}
+
+function RestoreDialog({
+  point,
+  url,
+  isEncrypted,
+}: {
+  readonly point: string
+  readonly url: string
+  readonly isEncrypted: boolean
+}) {
+  const choice = `--point ${shellWord(point)}`
+  const key = isEncrypted ? ' --key-file backup.key' : ''
+  return (
+    <Dialog title={`Restore ${point}`} shape="wide">
+      <div className="dialog-body">
+        <p>To restore one topic into this cluster, under a new name:</p>
+        <pre className="command">sluice topic restore TOPIC {choice} --as NEW-NAME</pre>
+        <p>
+          To restore the whole cluster, stop all nodes first, and run this on one of them. It shows its plan
+          until you add <code>--execute</code>.
+        </p>
+        <pre className="command">{`sluice restore --from ${shellWord(url)}${key} ${choice} --data-dir DIR`}</pre>
+        <Notice tone="info">
+          One lost disk needs no restore. Start its node on an empty directory, and it copies from the others.
+        </Notice>
+      </div>
+    </Dialog>
+  )
+}
 
 function CreateDialog() {
   return (
@@ -89,8 +123,21 @@ function Status({ backup }: { readonly backup: BackupView }) {
   )
 }
 
-function Points({ url }: { readonly url: string }) {
+function Points({ url, isEncrypted }: { readonly url: string; readonly isEncrypted: boolean }) {
   const query = useApi('backup/points', {}, { refreshMs: 30_000 })
+  const actions: Column<RestorePointView> = {
+    title: 'Actions',
+    kind: 'actions',
+    width: 56,
+    cell: ({ id }) => (
+      <Button
+        label={`How to restore ${id}`}
+        icon={ArchiveRestore}
+        iconOnly
+        onClick={() => openDialog(<RestoreDialog point={id} url={url} isEncrypted={isEncrypted} />)}
+      />
+    ),
+  }
   return (
     <Card title={`Restore points in ${url}`}>
       <Loaded query={query}>
@@ -104,7 +151,7 @@ function Points({ url }: { readonly url: string }) {
             <Table
               label="Restore points"
               rows={points}
-              columns={COLUMNS}
+              columns={[...COLUMNS, actions]}
               keyOf={({ id }) => id}
               empty={<Empty title="No restore points" />}
             />
@@ -132,7 +179,7 @@ export function BackupsPage() {
         {(backup) => (
           <>
             <Status backup={backup} />
-            {backup.url !== null && <Points url={backup.url} />}
+            {backup.url !== null && <Points url={backup.url} isEncrypted={backup.isEncrypted} />}
           </>
         )}
       </Loaded>

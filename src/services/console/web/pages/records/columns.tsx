@@ -5,6 +5,7 @@ import type { Payload, RecordPreview } from '../../../api/records.ts'
 import { bytes, localTime, UNKNOWN, visible } from '../../lib/format.ts'
 import { urlWith, useParameter } from '../../lib/location.ts'
 import { Button, Checkbox } from '../../ui/controls.tsx'
+import { JsonText } from '../../ui/json-text.tsx'
 import { Badge } from '../../ui/layout.tsx'
 import type { Column } from '../../ui/table.tsx'
 import { FORMAT_NAMES } from './record-contents.tsx'
@@ -61,10 +62,12 @@ function isPlain({ format }: Payload): boolean {
 
 function Preview({ payload }: { readonly payload: Payload | null }) {
   if (payload === null) return <i className="muted">null</i>
+  const text = visible(payload.text.replace(/\s+/g, ' '))
+  const isJson = payload.format !== 'text' && payload.format !== 'binary'
   return (
-    <div className="two-lines">
+    <div className="two-lines" data-json={isJson || undefined}>
       {!isPlain(payload) && <Badge>{FORMAT_NAMES[payload.format]}</Badge>}{' '}
-      {visible(payload.text.replace(/\s+/g, ' '))}
+      {isJson ? <JsonText text={text} /> : text}
     </div>
   )
 }
