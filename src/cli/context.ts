@@ -66,6 +66,8 @@ export function describeError(error: unknown): string {
   if (error instanceof UnfinishedWork) return [describeError(error.cause), ...error.account].join('\n')
   if (error instanceof ClientError && !error.message.includes(error.code))
     return `${error.message} (${error.code})`
+  if (/http:\/\/.*socket hang up/.test(messageOf(error)))
+    return `${messageOf(error)}\nA service with TLS closes plain connections. If it has TLS, write its URL with https://.`
   const isUnauthenticated = error instanceof Error && 'status' in error && error.status === 401
   return isUnauthenticated ? `${error.message}\n${LOGIN_HINT}` : messageOf(error)
 }

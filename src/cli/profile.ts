@@ -36,6 +36,12 @@ type Properties = ReadonlyMap<string, string>
 
 /** Lists the registries, Connect workers and SQL servers that may receive the file's password. */
 export const SERVICE_HOSTS_KEY = 'sluice.service.hosts'
+export const SERVICE_URL_KEYS = {
+  registry: 'sluice.registry.url',
+  connect: 'sluice.connect.url',
+  sql: 'sluice.sql.url',
+} as const
+export type UrlService = keyof typeof SERVICE_URL_KEYS
 export const BOOTSTRAP_DEFAULT = 'localhost:9092'
 /** The spellings of an address in Kafka, librdkafka, kafkajs and the flags. Only the first is read. */
 const ADDRESS_KEYS = ['bootstrap.servers', 'metadata.broker.list', 'broker.list', 'brokers', 'bootstrap']
@@ -92,6 +98,19 @@ export async function readServiceHosts(
   return list?.toLowerCase().split(/[\s,]+/)
 }
 
+/** The services' URLs in the client properties, by service. */
+export function readServiceUrls(
+  flags: ConnectionFlags,
+  environment: Environment,
+  world: Pick<LoginWorld, 'readFile'>,
+): Partial<Record<UrlService, string>> {
+  const paths = propertiesFileOf(flags, environment)?.paths ?? []
+  const properties = new Map(paths.flatMap((path) => [...readProperties(world, path)]))
+  return Object.fromEntries(
+    Object.entries(SERVICE_URL_KEYS).map(([service, key]) => [service, properties.get(key) || undefined]),
+  )
+}
+
 function fallbackOf(path: string, properties: Properties, bootstrap: string): Fallback {
   for (const [key, value] of properties) {
     if (value === '' || closestName(key.toLowerCase(), ADDRESS_KEYS) === null) continue
@@ -142,7 +161,7 @@ function fileOf(
   return paths === undefined ? undefined : { paths, baseDirectory: null }
 }
 
-function readProperties(world: LoginWorld, path: string): Properties {
+function readProperties(world: Pick<LoginWorld, 'readFile'>, path: string): Properties {
   try {
     const bytes = world.readFile(path)
     if (bytes === null) throw new Error('no such file')
@@ -150,6 +169,21 @@ function readProperties(world: LoginWorld, path: string): Properties {
   } catch (error) {
     throw new Error(`${path}: ${messageOf(error)}`)
   }
+}
+
+/** Generated files name their stores by absolute paths, as Kafka's tools need. In a moved directory, a store is beside the file. */
+function locateStore(world: LoginWorld, path: string, propertiesPaths: readonly string[]): string {
+  const exists = (candidate: string): boolean => {
+    try {
+      return world.readFile(candidate) !== null
+    } catch {
+      // The reader of the store reports the cause.
+      return true
+    }
+  }
+  if (!/^\/.*\/(ca|client)\.pem$/.test(path) || exists(path)) return path
+  const name = path.slice(path.lastIndexOf('/') + 1)
+  return propertiesPaths.map((file) => file.replace(/[^\\/]*$/, name)).find(exists) ?? path
 }
 
 async function readSettings(
@@ -167,14 +201,18 @@ async function readSettings(
     // An empty profile would select the default address. Scripts for Kafka's tools do pass empty files.
     if (properties.size === 0 && baseDirectory !== null) throw new Error('the profile is empty')
     // With a misspelled list, any service could request the password.
-    for (const key of properties.keys())
-      if (key !== SERVICE_HOSTS_KEY && closestName(key.toLowerCase(), [SERVICE_HOSTS_KEY]) !== null)
-        throw new Error(`${JSON.stringify(key)} is unknown; write ${SERVICE_HOSTS_KEY}`)
+    const ownKeys: readonly string[] = [SERVICE_HOSTS_KEY, ...Object.values(SERVICE_URL_KEYS)]
+    for (const key of properties.keys()) {
+      const meant = ownKeys.includes(key) ? null : closestName(key.toLowerCase(), ownKeys)
+      if (meant !== null && (meant === SERVICE_HOSTS_KEY || /^sluice/i.test(key)))
+        throw new Error(`${JSON.stringify(key)} is unknown; write ${meant}`)
+    }
     const jaasFile = jaasFileIn(environment.KAFKA_OPTS)
     // A service reads the stores again, without knowing the profile's directory.
     const located = new Map(properties)
     for (const [key, name] of properties)
-      if (/^ssl\.\w+\.location$/.test(key) && name.trim()) located.set(key, pathOf(name.trim()))
+      if (/^ssl\.\w+\.location$/.test(key) && name.trim())
+        located.set(key, locateStore(world, pathOf(name.trim()), paths))
     return { ...(await clientSettings(located, { ...world, readFile }, jaasFile)), properties }
   } catch (error) {
     throw new Error(`${paths.join(' with ')}: ${messageOf(error)}`)

@@ -5,7 +5,13 @@ import type { Terminal } from '../runtime/terminal.ts'
 import type { CliContext } from './context.ts'
 import { readConnection } from './context.ts'
 import { warn } from './output.ts'
-import { type ConnectionFlags, readServiceHosts, SERVICE_HOSTS_KEY } from './profile.ts'
+import {
+  type ConnectionFlags,
+  readServiceHosts,
+  readServiceUrls,
+  SERVICE_HOSTS_KEY,
+  type UrlService,
+} from './profile.ts'
 
 export interface ServiceLogin {
   readonly login?: ChallengeLogin
@@ -18,6 +24,8 @@ export interface ServiceLogin {
  *
  * `local`: none. The profile is there for the brokers, and a URL elsewhere may belong to somebody else's service.
  * `named`: one with an https URL, if the profile is named by a flag of the same command.
+ *
+ * In both scopes, so may a service whose https URL is in the profile itself.
  */
 export type LoginScope = 'local' | 'named'
 
@@ -29,7 +37,7 @@ export function isLocalAddress(address: string): boolean {
 }
 
 /** If the cluster is elsewhere, the service on this machine may belong to another one. Throws if flags select that cluster. */
-export async function checkDefaultService(
+async function checkDefaultService(
   context: CliContext,
   flags: ConnectionFlags,
   flag: string,
@@ -42,6 +50,31 @@ export async function checkDefaultService(
   if ((flags.bootstrap ?? flags.commandConfig ?? flags.profile) !== undefined) throw new Error(message)
   // Released versions accept a cluster that only variables select.
   warn(context.terminal, message)
+}
+
+const SERVICE_FLAGS = { registry: '--registry', connect: '--connect', sql: '--server' } as const
+
+export function profileUrls(
+  { terminal, world }: CliContext,
+  flags: ConnectionFlags,
+): ReturnType<typeof readServiceUrls> {
+  return readServiceUrls(flags, terminal.environment, { readFile: () => null, ...world })
+}
+
+/** The URL of a service that no flag and no variable names: the profile's, or else `preset`. */
+export async function defaultServiceUrl(
+  context: CliContext,
+  flags: ConnectionFlags,
+  service: UrlService,
+  preset: string,
+  scope: LoginScope,
+): Promise<string> {
+  const own = profileUrls(context, flags)[service]
+  const url = own ?? preset
+  const overridesBrokers = (flags.bootstrap ?? context.terminal.environment.SLUICE_BOOTSTRAP) !== undefined
+  if (scope === 'named' && isLocalAddress(url) && (own === undefined || overridesBrokers))
+    await checkDefaultService(context, flags, SERVICE_FLAGS[service], url)
+  return url
 }
 
 /** An entry is a host, or a host and a port. `localhost` stands for every loopback address. */
@@ -80,8 +113,10 @@ export async function serviceLogin(
   url: string,
   scope: LoginScope,
 ): Promise<ServiceLogin> {
-  const isNamed = scope === 'named' && (flags.commandConfig ?? flags.profile) !== undefined
-  if (!isLocalAddress(url) && !(isNamed && HTTPS_URL_WITHOUT_LOGIN.test(url))) return {}
+  const isNamed = (): boolean =>
+    (scope === 'named' && (flags.commandConfig ?? flags.profile) !== undefined) ||
+    Object.values(profileUrls(context, flags)).includes(url)
+  if (!isLocalAddress(url) && !(HTTPS_URL_WITHOUT_LOGIN.test(url) && isNamed())) return {}
 
   const { sasl, ssl } = await readConnection(context, flags)
   const ca = url.startsWith('https:') && typeof ssl === 'object' ? ssl.ca : undefined

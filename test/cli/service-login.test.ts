@@ -118,6 +118,36 @@ it.each(COMMANDS)('lets %s log in on this machine or over https', async (command
   })
 })
 
+it.each([
+  ['schema list', 'registry'],
+  ['connector list', 'connect'],
+  ['sql', 'sql'],
+])('lets %s find its service in the profile, unless a variable names another', async (command, service) => {
+  const profile = `bootstrap.servers=far:9092\nsluice.service.hosts=far\nsluice.${service}.url=https://far:1`
+  const lastRequest = async (variables) =>
+    (
+      await run(command, { asks: true, profile, environment: { SLUICE_PROFILE: 'p', ...variables } })
+    ).requests.at(-1)
+  expect(await lastRequest({})).toMatchObject({
+    url: expect.stringMatching('^https://far:1/'),
+    authorization: BASIC,
+  })
+  expect(await lastRequest({ [`SLUICE_${service.toUpperCase()}`]: 'https://far:2' })).toMatchObject({
+    url: expect.stringMatching('^https://far:2/'),
+    authorization: undefined,
+  })
+  const misspelled = await run(`${command} --profile p`, { profile: `sluice.${service}.uri=https://far:1` })
+  expect(misspelled.errors).toContain(`write sluice.${service}.url`)
+})
+
+it.each(COMMANDS)('suggests https if the service of %s closes a plain connection', async (command) => {
+  const host = hostOf(command)
+  const hangUp = () => Promise.reject(new Error('socket hang up'))
+  host.world.http = Object.assign(host.world.http, { request: hangUp, open: hangUp })
+  await runProgram(host)
+  expect(host.result().errors).toContain('write its URL with https://')
+})
+
 it.each(['schema list', 'connector list'])('names the flags after a 401 for %s', async (command) => {
   expect((await run(command, { status: 401 })).errors).toContain('--profile or --command-config')
   expect((await run(command, { status: 403 })).errors).not.toContain('--profile')

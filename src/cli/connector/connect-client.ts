@@ -5,7 +5,7 @@ import { ConnectClient, type ConnectError, parseServerUrl } from '../../admin-to
 import type { HttpRequest } from '../../runtime/http-client.ts'
 import type { CliContext } from '../context.ts'
 import type { ConnectionFlags } from '../profile.ts'
-import { checkDefaultService, type LoginScope, serviceLogin } from '../service-login.ts'
+import { defaultServiceUrl, type LoginScope, serviceLogin } from '../service-login.ts'
 
 export interface ConnectFlags extends ConnectionFlags {
   readonly connect?: string
@@ -23,7 +23,7 @@ export function withConnectFlags(command: Command): Command {
   return command
     .option(
       '--connect <url>',
-      `any worker, with USER:PASSWORD@ if needed (default: $SLUICE_CONNECT or ${CONNECT_DEFAULT})`,
+      `any worker, with USER:PASSWORD@ if needed (default: $SLUICE_CONNECT, the profile's, or ${CONNECT_DEFAULT})`,
     )
     .option('--connect-ca <file>', "PEM file with the authority of the worker's certificate")
 }
@@ -38,9 +38,9 @@ export async function connectOf(
   if (!http) throw new Error('HTTP is not available in a simulation')
 
   const { SLUICE_CONNECT, SLUICE_CONNECT_TOKEN: token } = terminal.environment
-  const url = flags.connect ?? (SLUICE_CONNECT || CONNECT_DEFAULT)
-  if (scope === 'named' && !(flags.connect ?? SLUICE_CONNECT))
-    await checkDefaultService(context, flags, '--connect', url)
+  const url =
+    flags.connect ??
+    (SLUICE_CONNECT || (await defaultServiceUrl(context, flags, 'connect', CONNECT_DEFAULT, scope)))
   const address = parseServerUrl(url)
   if (address === null) throw new Error(`--connect: expected a URL such as ${CONNECT_DEFAULT}`)
   const profile = await serviceLogin(context, flags, url, scope)

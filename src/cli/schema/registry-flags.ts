@@ -6,7 +6,7 @@ import type { RegistryClientOptions } from '../../serde/registry/client-options.
 import type { RegistryWorld } from '../../serde/registry/transport.ts'
 import type { CliContext } from '../context.ts'
 import type { ConnectionFlags } from '../profile.ts'
-import { checkDefaultService, type LoginScope, serviceLogin } from '../service-login.ts'
+import { defaultServiceUrl, type LoginScope, serviceLogin } from '../service-login.ts'
 
 export interface RegistryFlags extends ConnectionFlags {
   readonly registry?: string
@@ -23,7 +23,7 @@ export function withRegistryFlags(command: Command): Command {
   return command
     .option(
       '--registry <url>',
-      `schema registry, with USER:PASSWORD@ if needed (default: $SLUICE_REGISTRY or ${REGISTRY_DEFAULT})`,
+      `schema registry, with USER:PASSWORD@ if needed (default: $SLUICE_REGISTRY, the profile's, or ${REGISTRY_DEFAULT})`,
     )
     .option('--registry-ca <file>', "PEM file with the authority of the registry's certificate")
     .option('--registry-cert <file>', 'PEM file with a client certificate for the registry')
@@ -41,9 +41,9 @@ export async function readRegistryAccess(
   if (!http) throw new Error('HTTP is not available in a simulation')
 
   const { SLUICE_REGISTRY, SLUICE_REGISTRY_TOKEN: token } = terminal.environment
-  const url = flags.registry ?? (SLUICE_REGISTRY || REGISTRY_DEFAULT)
-  if (scope === 'named' && !(flags.registry ?? SLUICE_REGISTRY))
-    await checkDefaultService(context, flags, '--registry', url)
+  const url =
+    flags.registry ??
+    (SLUICE_REGISTRY || (await defaultServiceUrl(context, flags, 'registry', REGISTRY_DEFAULT, scope)))
   const profile = await serviceLogin(context, flags, url, scope)
   const [ca = profile.ca, cert, key] = [flags.registryCa, flags.registryCert, flags.registryKey].map(
     (path) => {

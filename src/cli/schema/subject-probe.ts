@@ -1,7 +1,7 @@
 /** Finds out whether a topic has a schema, for a command that does not otherwise use the registry. */
 import { RegistryClient } from '../../serde/registry/client.ts'
 import type { CliContext } from '../context.ts'
-import { isLocalAddress } from '../service-login.ts'
+import { isLocalAddress, profileUrls } from '../service-login.ts'
 import { REGISTRY_DEFAULT, type RegistryFlags, readRegistryAccess } from './registry-flags.ts'
 
 const TIMEOUT_MS = 1_000
@@ -14,7 +14,9 @@ export async function hasValueSubject(
   topic: string,
 ): Promise<boolean> {
   const { clock, http } = context.world
-  const isNamed = Boolean(flags.registry ?? context.terminal.environment.SLUICE_REGISTRY)
+  const isNamed = Boolean(
+    flags.registry ?? (context.terminal.environment.SLUICE_REGISTRY || profileUrls(context, flags).registry),
+  )
   if (!http || !(isNamed || bootstrap.some(isLocalAddress))) return false
 
   try {

@@ -8,7 +8,7 @@ import { outputOption, withConnectionFlags } from '../grammar/flags.ts'
 import { collector, collectPair } from '../grammar/repetition.ts'
 import type { OutputFormat } from '../output.ts'
 import type { ConnectionFlags } from '../profile.ts'
-import { checkDefaultService, type LoginScope, serviceLogin } from '../service-login.ts'
+import { defaultServiceUrl, type LoginScope, serviceLogin } from '../service-login.ts'
 
 type Input = { readonly sql: string } | { readonly file: string }
 type Variables = Readonly<Record<string, string>>
@@ -52,9 +52,8 @@ export async function serverOf(
 ): Promise<Server> {
   const { terminal, world } = context
   const { SLUICE_SQL, SLUICE_SQL_TOKEN: token } = terminal.environment
-  const address = flags.server ?? (SLUICE_SQL || SERVER_DEFAULT)
-  if (scope === 'named' && !(flags.server ?? SLUICE_SQL))
-    await checkDefaultService(context, flags, '--server', address)
+  const address =
+    flags.server ?? (SLUICE_SQL || (await defaultServiceUrl(context, flags, 'sql', SERVER_DEFAULT, scope)))
   if (!/^https?:\/\//.test(address) || !URL.canParse(address))
     throw new Error(`--server: expected a URL such as ${SERVER_DEFAULT}`)
   const { origin, pathname, username, password, protocol } = new URL(address)
@@ -77,7 +76,10 @@ export function addSqlCommands(sql: Command, context: CliContext, host: SqlHost)
   const inputs: Input[] = []
   withConnectionFlags(sql, context)
     .description('run streaming SQL in a shell, test it, or run a SQL server')
-    .option('--server <url>', `with USER:PASSWORD@ if needed (default: $SLUICE_SQL or ${SERVER_DEFAULT})`)
+    .option(
+      '--server <url>',
+      `with USER:PASSWORD@ if needed (default: $SLUICE_SQL, the profile's, or ${SERVER_DEFAULT})`,
+    )
     .option('--server-ca <file>', "PEM file with the authority of the server's certificate")
     .option(
       '-e, --execute <sql>',
