@@ -27,6 +27,8 @@ import { addCompletionCommand } from './completion.ts'
 import { addConnectorCommands } from './connector/connector.ts'
 import { type CliContext, fail } from './context.ts'
 import { addDemoCommand } from './demo/demo.ts'
+import { addDeployCommands } from './deploy/commands.ts'
+import { addInitCommand } from './deploy/init.ts'
 import { addDoctorCommand, type CheckConfig } from './doctor/doctor.ts'
 import { addExplainCommands } from './explain/explain.ts'
 import { outputOption, withConnectionFlags } from './grammar/flags.ts'
@@ -78,6 +80,8 @@ export function buildProgram(host: ProgramHost): Command {
   program.commandsGroup('Run:')
   addStartCommand(program, host.startBroker)
   addDemoCommand(program, context)
+  addInitCommand(program, context, host.security)
+  addDeployCommands(program, context, host)
 
   program.commandsGroup('Topics and records:')
   addTopicCommands(program, context)

@@ -1,4 +1,4 @@
-/** The interface to the files that `sluice security` keeps. Methods throw errors that name the path. */
+/** The interface to the files that `sluice security` and `sluice deploy` keep. Methods throw errors that name the path. */
 export interface PrivateFiles {
   absolutePath(path: string): string
   /** Null if the file does not exist. */
@@ -11,4 +11,11 @@ export interface PrivateFiles {
   create(path: string, content: string, mode: number): void
   /** Replaces an existing file atomically, and keeps its mode and owner. */
   replace(path: string, content: string): void
+  /** Copies a directory with its modes. Fails if a file exists in `to`. */
+  copy(from: string, to: string): void
+  rename(from: string, to: string): void
+  /** Removes a file, or a directory with its content, if it exists. */
+  remove(path: string): void
+  /** Of the file system that holds the path. */
+  freeBytes(path: string): number
 }

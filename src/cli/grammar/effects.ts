@@ -9,6 +9,10 @@ export type Effect = 'reads' | 'changes' | 'destroys' | 'runs'
 export const COMMANDS_BY_EFFECT: Readonly<Record<Effect, readonly string[]>> = {
   destroys: [
     'demo',
+    'deploy remove-broker',
+    'deploy replace-node',
+    'deploy replace-disk',
+    'deploy change-password',
     'topic delete',
     'topic alter',
     'topic delete-records',
@@ -41,6 +45,11 @@ export const COMMANDS_BY_EFFECT: Readonly<Record<Effect, readonly string[]>> = {
     'streams reset',
   ],
   changes: [
+    'init',
+    'deploy start',
+    'deploy add-broker',
+    'deploy add-login',
+    'deploy rehearse',
     'topic create',
     'topic add-partitions',
     'topic restore',

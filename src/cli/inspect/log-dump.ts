@@ -91,7 +91,7 @@ function recordRows(
 }
 
 /** Splits the stream into batches, without reading the whole file first. */
-async function* batchesOf(
+export async function* batchesOf(
   chunks: AsyncIterable<Buffer>,
 ): AsyncGenerator<{ position: number; bytes: Buffer; isComplete: boolean }> {
   let rest: Buffer = Buffer.alloc(0)

@@ -22,7 +22,15 @@ export const INSTALLED_DIRECTORY = '/etc/sluice'
 /** Distances from a node's client port. The second is the one that `sluice start --nodes` uses. */
 export const REPLICATION_PORT_OFFSET = 100
 export const CONTROLLER_PORT_OFFSET = 1_000
-export const containerPorts = { clients: 29_092, replication: 29_093, controller: 9_192 } as const
+/** From 9092 to 9644. */
+export const METRICS_PORT_OFFSET = 552
+export const CLIENT_PORT_DEFAULT = 9_092
+export const containerPorts = {
+  clients: 29_092,
+  replication: 29_093,
+  controller: 9_192,
+  metrics: 9_644,
+} as const
 
 export const LOOPBACK = ['localhost', '127.0.0.1', '::1']
 const PROTOCOLS = 'CLIENT:SASL_SSL,REPLICATION:SSL,CONTROLLER:SSL'

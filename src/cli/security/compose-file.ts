@@ -1,5 +1,12 @@
 /** The Compose file of a secure cluster: the nodes, and in the profile `platform` the services. */
-import { containerPorts, INSTALLED_DIRECTORY, type NodeLayout } from './cluster-layout.ts'
+import { SERVICE_URL_KEYS, type UrlService } from '../profile.ts'
+import {
+  CLIENT_PORT_DEFAULT,
+  containerPorts,
+  INSTALLED_DIRECTORY,
+  METRICS_PORT_OFFSET,
+  type NodeLayout,
+} from './cluster-layout.ts'
 
 export const SERVICES_DIRECTORY = 'services'
 
@@ -22,28 +29,51 @@ const SERVICES = [
 
 export const SERVICE_HOSTS: readonly string[] = SERVICES.map(({ name }) => name)
 
-function nodeEntry({ name }: NodeLayout, id: number, port: number): string {
+/** `sluice init` names its project. Such a file also has backups, metrics and limits on logs. */
+type Project = string | null
+
+export const BACKUPS_DIRECTORY = 'backups'
+export const CONTAINER_BACKUPS_URL = `file:///${BACKUPS_DIRECTORY}`
+
+const LOG_LIMITS = `
+  logging: { driver: json-file, options: { max-size: 20m, max-file: '5' } }`
+
+function nodeEntry({ name }: NodeLayout, id: number, port: number, project: Project): string {
+  const ports = [`${port}:${port}`]
+  const volumes = [`sluice-${id}:/data`, `./${name}:${INSTALLED_DIRECTORY}:ro,z`]
+  if (project !== null) {
+    ports.push(`${port + METRICS_PORT_OFFSET}:${containerPorts.metrics}`)
+    // Not a named volume, which `down --volumes` would delete.
+    volumes.push(`./${BACKUPS_DIRECTORY}:/${BACKUPS_DIRECTORY}:z`)
+  }
   return `
   sluice-${id}:
     <<: *node
     hostname: sluice-${id}
-    ports: ['127.0.0.1:${port}:${port}']
-    volumes: ['sluice-${id}:/data', './${name}:${INSTALLED_DIRECTORY}:ro,z']
+    ports: [${ports.map((mapping) => `'127.0.0.1:${mapping}'`).join(', ')}]
+    volumes: [${volumes.map((volume) => `'${volume}'`).join(', ')}]
 `
 }
 
 /** A service listens only once it is ready. */
-function serviceEntry({ name, port, tls, flags }: (typeof SERVICES)[number]): string {
+function serviceEntry(
+  { name, port, tls, flags }: (typeof SERVICES)[number],
+  portShift: number,
+  project: Project,
+): string {
   const volumes = [
     `'./${SERVICES_DIRECTORY}:${INSTALLED_DIRECTORY}:ro,z'`,
     ...(name === 'sql' ? ["'sql:/data'"] : []),
   ]
+  // Only these two name the objects of others in their metrics.
+  const guardsMetrics = project !== null && (name === 'connect' || name === 'sql')
+  const options = [...flags, ...(guardsMetrics ? ['--set metrics.authorization.enable=true'] : [])]
   return `
   ${name}:
     <<: *service
     command: >-
       ${name} start --listen 0.0.0.0:${port} --kafka-logins --set host.name=${name} --set allowed.hosts=${name}
-      ${['--command-config', `${INSTALLED_DIRECTORY}/client.properties`, ...flags].join(' ')}
+      ${['--command-config', `${INSTALLED_DIRECTORY}/client.properties`, ...options].join(' ')}
     environment:
       ${tls}SSL_KEYSTORE_TYPE: PEM
       ${tls}SSL_KEYSTORE_LOCATION: ${INSTALLED_DIRECTORY}/service.pem
@@ -51,26 +81,40 @@ function serviceEntry({ name, port, tls, flags }: (typeof SERVICES)[number]): st
       ${tls}SSL_TRUSTSTORE_LOCATION: ${INSTALLED_DIRECTORY}/ca.pem
     healthcheck:
       test: [CMD, nc, -z, 127.0.0.1, '${port}']
-    ports: ['127.0.0.1:${port}:${port}']
+    ports: ['127.0.0.1:${port + portShift}:${port}']
     volumes: [${volumes.join(', ')}]
 `
 }
 
-export function composeFile(nodes: readonly NodeLayout[], port: number): string {
+/** The URLs at which a generated file publishes the services that the CLI calls. */
+export function publishedServiceUrls(file: string): Partial<Record<UrlService, string>> {
+  const urls = SERVICES.filter(({ name }) => name in SERVICE_URL_KEYS).flatMap(({ name, port }) => {
+    const [, published] = new RegExp(`127\\.0\\.0\\.1:(\\d+):${port}\\b`).exec(file) ?? []
+    return published === undefined ? [] : [[name, `https://localhost:${published}`]]
+  })
+  return Object.fromEntries(urls)
+}
+
+export function composeFile(nodes: readonly NodeLayout[], port: number, project: Project = null): string {
   const names = nodes.map((_, index) => `sluice-${index + 1}`)
+  // All ports of a project move together, so that a host can run several.
+  const shift = project === null ? 0 : port - CLIENT_PORT_DEFAULT
   const entries = [
-    ...nodes.map((node, index) => nodeEntry(node, index + 1, port + index)),
-    ...SERVICES.map(serviceEntry),
+    ...nodes.map((node, index) => nodeEntry(node, index + 1, port + index, project)),
+    ...SERVICES.map((service) => serviceEntry(service, shift, project)),
   ]
+  const image = `\${SLUICE_IMAGE:${project === null ? '-sluice' : '?set it in .env'}}`
+  const naming = `# The volumes are named after the project, so the cluster keeps its data if this directory moves.\nname: '${project}'\n\n`
+  const logLimits = project === null ? '' : LOG_LIMITS
   return `# Clients on this machine: see admin.properties. Clients in other containers: sluice-1:${containerPorts.clients}.
 # Each node mounts only its own directory, so no container sees ca.key. The image has a health check.
-# \`--profile platform\` adds the services, with TLS: the console at https://localhost:8080, the Schema Registry at 8081, the REST Proxy at 8082,
-# Connect at 8083 and SQL at 8088. Callers log in with their Kafka credentials.
-x-node: &node
-  image: \${SLUICE_IMAGE:-sluice}
+# \`--profile platform\` adds the services, with TLS: the console at https://localhost:${8080 + shift}, the Schema Registry at ${8081 + shift}, the REST Proxy at ${8082 + shift},
+# Connect at ${8083 + shift} and SQL at ${8088 + shift}. Callers log in with their Kafka credentials.
+${project === null ? '' : naming}x-node: &node
+  image: ${image}
   # Built from a checkout. A registry may hold something else under that name.
   pull_policy: never
-  restart: unless-stopped
+  restart: unless-stopped${logLimits}
   # A graceful shutdown syncs every log, which can take longer than the default of 10 s.
   stop_grace_period: 1m
   environment:
@@ -78,9 +122,9 @@ x-node: &node
     SLUICE_COMMAND_CONFIG: ${INSTALLED_DIRECTORY}/client.properties
 
 x-service: &service
-  image: \${SLUICE_IMAGE:-sluice}
+  image: ${image}
   pull_policy: never
-  restart: unless-stopped
+  restart: unless-stopped${logLimits}
   profiles: [platform]
   depends_on:
 ${names.map((name) => `    ${name}: { condition: service_healthy }\n`).join('')}

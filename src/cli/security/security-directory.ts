@@ -11,19 +11,20 @@ import type { Random } from '../../runtime/random.ts'
 import { randomSalt, saltPassword } from '../../security/sasl/scram-keys.ts'
 import { createAuthority, issueCertificate, type KeyPair } from '../../security/tls/certificates.ts'
 import { type CertificateFacts, describeCertificate } from '../../security/tls/key-stores.ts'
-import { type ClusterLayout, LOOPBACK } from './cluster-layout.ts'
-import { SERVICE_HOSTS, SERVICES_DIRECTORY } from './compose-file.ts'
+import { type ClusterLayout, INSTALLED_DIRECTORY, LOOPBACK } from './cluster-layout.ts'
+import { publishedServiceUrls, SERVICE_HOSTS, SERVICES_DIRECTORY } from './compose-file.ts'
 import {
   ADMIN,
   adminProperties,
   certificateClientProperties,
-  containerClientProperties,
   MECHANISM,
   NODE_NAME,
+  nodeClientProperties,
   SERVICE_NAME,
   SERVICES_USER,
   serverProperties,
   servicesProperties,
+  withProperties,
 } from './templates.ts'
 
 export interface SecurityWorld {
@@ -38,15 +39,23 @@ interface CreateOptions {
   readonly composeFile: string | null
   /** The path of a second copy of admin.properties. */
   readonly profileFile: string | null
+  /** What `sluice init` adds to each node: lines of server.properties, and files. */
+  readonly production?: { readonly properties: string; readonly files: Readonly<Record<string, string>> }
 }
 
-const OWNER_ONLY = { directory: 0o700, file: 0o600 }
+export const OWNER_ONLY = { directory: 0o700, file: 0o600 }
 /**
  * A container may run under any user id, so what it mounts is readable by all. On the host, the owner-only
  * directory above keeps other users out.
  */
-const MOUNTED = { directory: 0o755, file: 0o644 }
+export const MOUNTED = { directory: 0o755, file: 0o644 }
 const PASSWORD_BYTES = 24
+const CONTAINER_HINT =
+  'If "sluice" is an alias for "docker compose exec", run "unalias sluice". From the image, run: docker run --rm -it --user "$(id -u):$(id -g)" -v "$PWD:$PWD" -w "$PWD" IMAGE COMMAND'
+
+export function generatePassword(random: Random): string {
+  return random.bytes(PASSWORD_BYTES).toString('hex')
+}
 
 function keyStoreOf({ key, certificate }: KeyPair): string {
   return key + certificate
@@ -61,10 +70,13 @@ export class SecurityDirectory {
     this.path = world.files.absolutePath(path)
   }
 
-  async create(layout: ClusterLayout, { validDays, composeFile, profileFile }: CreateOptions): Promise<void> {
+  async create(layout: ClusterLayout, options: CreateOptions): Promise<void> {
+    const { validDays, composeFile, profileFile, production } = options
     const { clock, random, files } = this.#world
     if (files.list(this.path)?.length)
-      throw new Error(`${this.path} is not empty, and nothing was changed; choose another --dir`)
+      throw new Error(
+        `${this.path} is not empty, and nothing was changed; choose another ${production ? 'directory' : '--dir'}`,
+      )
     if (profileFile !== null && files.read(profileFile) !== null)
       throw new Error(`${profileFile} exists, and nothing was changed; choose another --profile`)
 
@@ -77,8 +89,8 @@ export class SecurityDirectory {
       keys: issueCertificate(authority, { name: NODE_NAME, hosts: node.hosts, nowMs, validDays }),
     }))
 
-    const password = random.bytes(PASSWORD_BYTES).toString('hex')
-    const servicesPassword = random.bytes(PASSWORD_BYTES).toString('hex')
+    const password = generatePassword(random)
+    const servicesPassword = generatePassword(random)
     const credentials = {
       [ADMIN]: await initialCredential(ADMIN, password, random),
       ...(composeFile !== null && {
@@ -86,7 +98,12 @@ export class SecurityDirectory {
       }),
     }
 
-    const admin = adminProperties(this.path, layout.bootstrap, password)
+    const admin = adminProperties(
+      this.path,
+      layout.bootstrap,
+      password,
+      publishedServiceUrls(composeFile ?? ''),
+    )
     this.#writeAll(this.path, OWNER_ONLY, {
       '.gitignore': '*\n',
       'ca.key': authority.key,
@@ -98,8 +115,11 @@ export class SecurityDirectory {
       this.#writeAll(`${this.path}/${node.name}`, composeFile === null ? OWNER_ONLY : MOUNTED, {
         'ca.pem': authority.certificate,
         'node.pem': keyStoreOf(node.keys),
-        'server.properties': serverProperties(node, credentials),
-        ...(composeFile !== null && { 'client.properties': containerClientProperties() }),
+        'server.properties': serverProperties(node, credentials) + (production?.properties ?? ''),
+        ...(node.runtimeDirectory === INSTALLED_DIRECTORY && {
+          'client.properties': nodeClientProperties(node.configs),
+        }),
+        ...production?.files,
       })
     if (composeFile !== null) {
       const hosts = [...SERVICE_HOSTS, ...LOOPBACK]
@@ -114,7 +134,15 @@ export class SecurityDirectory {
 
     if (profileFile === null) return
     files.makeDirectory(profileFile.slice(0, profileFile.lastIndexOf('/')), OWNER_ONLY.directory)
-    files.create(profileFile, admin, OWNER_ONLY.file)
+    // With the authority in it, the profile still works after the directory has moved.
+    const inline = { 'ssl.truststore.location': null, 'ssl.truststore.certificates': authority.certificate }
+    files.create(profileFile, production ? withProperties(admin, inline) : admin, OWNER_ONLY.file)
+  }
+
+  /** The content of node.pem for a further node. */
+  issueNode(hosts: readonly string[], validDays: number): string {
+    const nowMs = this.#world.clock.wallMs()
+    return keyStoreOf(issueCertificate(this.#authority(), { name: NODE_NAME, hosts, nowMs, validDays }))
   }
 
   /** Gives every node, and the services, a new key and a certificate for the same hosts. */
@@ -159,7 +187,12 @@ export class SecurityDirectory {
 
   #writeAll(directory: string, modes: typeof OWNER_ONLY, contents: Readonly<Record<string, string>>): void {
     const { files } = this.#world
-    files.makeDirectory(directory, modes.directory)
+    try {
+      files.makeDirectory(directory, modes.directory)
+    } catch (cause) {
+      if ((cause as NodeJS.ErrnoException).code !== 'EACCES') throw cause
+      throw new Error(`cannot create ${directory}: permission denied. ${CONTAINER_HINT}`, { cause })
+    }
     for (const [name, content] of Object.entries(contents))
       files.create(`${directory}/${name}`, content, modes.file)
   }
@@ -190,7 +223,7 @@ export class SecurityDirectory {
 }
 
 /** Salted, so that the nodes' files do not hold the password itself. */
-async function initialCredential(user: string, password: string, random: Random): Promise<string> {
+export async function initialCredential(user: string, password: string, random: Random): Promise<string> {
   const mechanism = scramMechanismByName(MECHANISM) as ScramMechanism
   const salt = randomSalt(random)
   const salted = await saltPassword(mechanism, password, salt, SCRAM_ITERATIONS_MIN)

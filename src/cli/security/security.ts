@@ -45,8 +45,9 @@ interface InitFlags extends CommonFlags {
 const COMPOSE_NODES_DEFAULT = 3
 /** The lifetime of the authority. */
 const DAYS_MAX = 3_650
+export const CERTIFICATE_DAYS = 365
 
-function numberUpTo(max: number): (text: string) => number {
+export function numberUpTo(max: number): (text: string) => number {
   return (text) => {
     const value = parseWholeNumber(text)
     if (value < 1 || value > max) throw new InvalidArgumentError(`expected a number from 1 to ${max}.`)
@@ -54,7 +55,7 @@ function numberUpTo(max: number): (text: string) => number {
   }
 }
 
-const collectHosts = collector<string[]>((text, before = []) => {
+export const collectHosts = collector<string[]>((text, before = []) => {
   const hosts = [...before, ...text.split(',').map((host) => host.trim())]
   if (new Set(hosts).size < hosts.length || hosts.some((host) => host.includes('*')))
     throw new InvalidArgumentError('expected a different host name or IP address for each node.')
@@ -64,7 +65,7 @@ const collectHosts = collector<string[]>((text, before = []) => {
 function withCommonFlags(command: Command): Command {
   return command
     .option('--dir <dir>', 'directory of the authority and the generated files', 'sluice-security')
-    .option('--days <n>', 'lifetime of the new certificates', numberUpTo(DAYS_MAX), 365)
+    .option('--days <n>', 'lifetime of the new certificates', numberUpTo(DAYS_MAX), CERTIFICATE_DAYS)
     .addOption(outputOption())
 }
 
@@ -86,6 +87,7 @@ function startHints(
       '  docker build --tag sluice .',
       `  docker compose --file ${quote(`${dir}/docker-compose.yml`)} up --detach`,
       'For the console and the other services, add --profile platform before "up".',
+      'That starts a new, empty cluster in its own volumes. To secure one that has data, use "sluice init --project" instead.',
     ]
   if (hosts === undefined) {
     const count = nodes > 1 ? ['--nodes', String(nodes)] : []

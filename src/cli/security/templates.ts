@@ -1,5 +1,6 @@
 /** The config files that `sluice security` writes. Kafka's tools can read the properties files too. */
-import { SERVICE_HOSTS_KEY } from '../profile.ts'
+import { parseProperties } from '../../common/config/properties.ts'
+import { SERVICE_HOSTS_KEY, SERVICE_URL_KEYS, type UrlService } from '../profile.ts'
 import { containerPorts, INSTALLED_DIRECTORY, type NodeLayout } from './cluster-layout.ts'
 
 export const ADMIN = 'admin'
@@ -11,13 +12,16 @@ export const SERVICES_USER = 'sluice-services'
 export const SERVICE_NAME = 'sluice-service'
 export const MECHANISM = 'SCRAM-SHA-512'
 
-type Configs = Readonly<Record<string, string>>
+export type Configs = Readonly<Record<string, string>>
 
 /** Java reads properties as ISO-8859-1, so other characters are escaped. */
-function section(comment: string, configs: Configs): string {
-  const escaped = (value: string): string =>
-    value.replace(/[^ -~]|\\/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`)
-  const lines = Object.entries(configs).map(([name, value]) => `${name}=${escaped(value)}\n`)
+function propertyLine(name: string, value: string): string {
+  const escaped = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
+  return `${name}=${value.replace(/[^ -~]|\\/g, escaped)}`
+}
+
+export function section(comment: string, configs: Configs): string {
+  const lines = Object.entries(configs).map(([name, value]) => `${propertyLine(name, value)}\n`)
   return `# ${comment}\n${lines.join('')}`
 }
 
@@ -57,24 +61,42 @@ export function serverProperties({ configs, runtimeDirectory }: NodeLayout, cred
   ].join('\n')
 }
 
-function scramLogin(directory: string, bootstrap: string, user: string, password: string): Configs {
+export function jaasLogin(user: string, password: string): string {
+  return `org.apache.kafka.common.security.scram.ScramLoginModule required username="${user}" password="${password}";`
+}
+
+export function scramLogin(directory: string, bootstrap: string, user: string, password: string): Configs {
   return {
     'bootstrap.servers': bootstrap,
     'security.protocol': 'SASL_SSL',
     ...trustStore(directory),
     'sasl.mechanism': MECHANISM,
-    'sasl.jaas.config': `org.apache.kafka.common.security.scram.ScramLoginModule required username="${user}" password="${password}";`,
+    'sasl.jaas.config': jaasLogin(user, password),
   }
 }
 
-export function adminProperties(directory: string, bootstrap: string, password: string): string {
+/** The value of `sluice.service.hosts` for services that run beside these brokers. */
+export function serviceHostsOf(bootstrap: string): string {
+  return [...new Set(bootstrap.split(',').map((address) => address.replace(/:\d+$/, '')))].join()
+}
+
+export function adminProperties(
+  directory: string,
+  bootstrap: string,
+  password: string,
+  serviceUrls: Partial<Record<UrlService, string>> = {},
+): string {
   const login = scramLogin(directory, bootstrap, ADMIN, password)
-  const hosts = new Set(bootstrap.split(',').map((address) => address.replace(/:\d+$/, '')))
+  const urls = Object.entries(serviceUrls).map(([service, url]) => [
+    SERVICE_URL_KEYS[service as UrlService],
+    url,
+  ])
   return [
     section("The administrator's login, for --command-config of sluice and of Kafka's tools.", login),
     section('sluice sends the password to a registry, Connect or SQL only on these hosts.', {
-      [SERVICE_HOSTS_KEY]: [...hosts].join(),
+      [SERVICE_HOSTS_KEY]: serviceHostsOf(bootstrap),
     }),
+    ...(urls.length === 0 ? [] : [section('Where sluice finds the services.', Object.fromEntries(urls))]),
   ].join('\n')
 }
 
@@ -92,11 +114,29 @@ export function certificateClientProperties(directory: string, keyStorePath: str
   })
 }
 
-export function containerClientProperties(): string {
-  return section("For `docker compose exec`: commands in the container use the node's certificate.", {
-    'bootstrap.servers': `localhost:${containerPorts.replication}`,
+/** `configs` are the node's. */
+export function nodeClientProperties(configs: Configs): string {
+  const [, port] = /REPLICATION:\/\/[^,]*:(\d+)/.exec(configs.listeners ?? '') ?? []
+  return section("For commands on the node, or in its container: they log in with the node's certificate.", {
+    'bootstrap.servers': `localhost:${port}`,
     'security.protocol': 'SSL',
     ...keyStore(`${INSTALLED_DIRECTORY}/node.pem`),
     ...trustStore(INSTALLED_DIRECTORY),
   })
+}
+
+/** Keeps the comments and the other lines. A null value removes its key, and a new key is appended. */
+export function withProperties(text: string, changes: Readonly<Record<string, string | null>>): string {
+  const lines: (string | null)[] = text.replace(/[\r\n]+$/, '').split(/\r*\n|\r/)
+  const properties = parseProperties(text)
+  for (const [name, value] of Object.entries(changes)) {
+    const indexes = properties.filter(({ key }) => key === name).map(({ line }) => line - 1)
+    for (let index of indexes) {
+      // An odd number of final backslashes continues the value in the next line.
+      while (/(?<!\\)(\\\\)*\\$/.test(lines[index] ?? '')) lines[index++] = null
+      lines[index] = null
+    }
+    if (value !== null) lines[indexes.at(-1) ?? lines.length] = propertyLine(name, value)
+  }
+  return `${lines.filter((line) => line !== null).join('\n')}\n`
 }

@@ -18,7 +18,7 @@ const PLACEHOLDER = /(?<!\$)\{(id|host)\}/g
  * Quoting cannot protect a value, because ssh passes it through a second shell. These characters mean nothing to any shell,
  * inside or outside quotes. A leading dash would make the value an option.
  */
-const PLAIN_HOST = /^[\w:][\w.:-]*$/
+export const PLAIN_HOST = /^[\w:][\w.:-]*$/
 
 function fillIn(template: string, id: number, host: string | undefined): string {
   return template.replace(PLACEHOLDER, (_placeholder, name: string) => {

@@ -18,7 +18,7 @@ const STOP_WAIT_MS = 30_000
 const RELEASE_WAIT_MS = 2_000
 
 export interface RestartOptions {
-  readonly shell: Shell
+  readonly shell: Pick<Shell, 'run'>
   /** For each wait. The command itself has no limit. */
   readonly timeoutMs: number
   readonly signal: AbortSignal

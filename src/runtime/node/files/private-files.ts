@@ -2,12 +2,14 @@
 import {
   chmodSync,
   chownSync,
+  cpSync,
   existsSync,
   mkdirSync,
   readdirSync,
   realpathSync,
   renameSync,
   rmSync,
+  statfsSync,
   statSync,
   writeFileSync,
 } from 'node:fs'
@@ -38,5 +40,13 @@ export const nodePrivateFiles: PrivateFiles = {
     const created = statSync(temporary)
     if (created.uid !== uid || created.gid !== gid) chownSync(temporary, uid, gid)
     renameSync(temporary, target)
+  },
+  copy: (from, to) =>
+    cpSync(from, to, { recursive: true, dereference: true, force: false, errorOnExist: true }),
+  rename: renameSync,
+  remove: (path) => rmSync(path, { recursive: true, force: true, maxRetries: 3 }),
+  freeBytes(path) {
+    const { bavail, bsize } = statfsSync(path)
+    return bavail * bsize
   },
 }

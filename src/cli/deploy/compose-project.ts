@@ -1,0 +1,134 @@
+/** Nodes that run as the services `sluice-N` of a Compose project. */
+import { type Document, isMap, isScalar, isSeq, type Node, parseDocument, visit } from 'yaml'
+import { messageOf } from '../../common/errors.ts'
+import { SERVICE_HOSTS } from '../security/compose-file.ts'
+import type { DeployedNode, Deployment } from './deployment.ts'
+import { emptyingScript, type Machines, type MachineTools } from './machines.ts'
+
+const DEFAULT_FILES = ['docker-compose.yml', 'docker-compose.override.yml']
+
+/** The files that `COMPOSE_FILE` lists in a directory's .env. */
+function listedFiles(deployment: Deployment, directory: string): string[] | null {
+  const file = `${directory}/.env`
+  const lines = deployment.has(file) ? deployment.readText(file) : ''
+  const [, list] =
+    [...lines.matchAll(/^\s*(?:export\s+)?COMPOSE_FILE\s*=\s*["']?([^"'#\r\n]+)/gm)].at(-1) ?? []
+  return list?.trim().split(':') ?? null
+}
+
+function pathsIn(deployment: Deployment, directory: string, names: readonly string[]): string[] {
+  return names
+    .map((name) => (name.startsWith('/') ? name : `${directory}/${name}`))
+    .filter((path) => deployment.has(path))
+}
+
+/**
+ * The directory in which `docker compose` finds the project. Up to 0.4.0, the manual made the generated file a part of a project
+ * in the parent directory. Compose would take that file alone for another project, with empty volumes.
+ */
+export function projectDirectoryOf(deployment: Deployment): string {
+  const { path } = deployment
+  const parent = path.slice(0, path.lastIndexOf('/')) || '/'
+  const own = `${path.slice(path.lastIndexOf('/') + 1)}/docker-compose.yml`
+  const files = pathsIn(deployment, parent, listedFiles(deployment, parent) ?? [])
+  return files.some((file) => file.endsWith(`/${own}`) || deployment.readText(file).includes(own))
+    ? parent
+    : path
+}
+
+/** A copy of a node's entry in one file, with the names and host ports of another node. */
+function copyEntry(entry: Node, node: DeployedNode, template: DeployedNode): Node {
+  const copy = entry.clone() as Node
+  const names = new RegExp(`\\b(sluice|node)-${template.id}\\b`, 'g')
+  const moved = (port: string): number => Number(port) + node.id - template.id
+  visit(copy, {
+    Scalar(_key, scalar) {
+      if (typeof scalar.value === 'string') scalar.value = scalar.value.replace(names, `$1-${node.id}`)
+    },
+  })
+  const ports = isMap(copy) ? copy.get('ports') : undefined
+  for (const item of isSeq(ports) ? ports.items.filter(isScalar) : [])
+    item.value = String(item.value).replace(
+      /(\d+):(\d+)$/,
+      (_match, outside: string, inside: string) =>
+        `${moved(outside)}:${Number(inside) === template.address.port ? node.address.port : inside}`,
+    )
+  return copy
+}
+
+function addEntry(document: Document, node: DeployedNode, template: DeployedNode): boolean {
+  let isChanged = false
+  for (const key of ['services', 'volumes']) {
+    const map = document.get(key)
+    if (!isMap(map) || !map.has(template.host) || map.has(node.host)) continue
+    const entry = map.get(template.host, true) as Node
+    map.set(document.createNode(node.host), copyEntry(entry, node, template))
+    isChanged = true
+  }
+  return isChanged
+}
+
+function removeEntry(document: Document, { host }: DeployedNode): boolean {
+  let isChanged = false
+  visit(document, {
+    Pair(_key, { key, value }, ancestors) {
+      const names = ancestors.length === 2 ? ['services', 'volumes'] : ['depends_on']
+      if (!isScalar(key) || !names.includes(String(key.value))) return
+      const index = isSeq(value) ? value.items.findIndex((item) => isScalar(item) && item.value === host) : -1
+      if ((isMap(value) && value.delete(host)) || (isSeq(value) && index >= 0 && value.delete(index)))
+        isChanged = true
+    },
+  })
+  return isChanged
+}
+
+export function composeProject(deployment: Deployment, { run, quote }: MachineTools): Machines {
+  const directory = projectDirectoryOf(deployment)
+  const inProject = (script: string): Promise<void> => run(`cd ${quote(directory)} && ${script}`)
+  const compose = (words: string): Promise<void> => inProject(`docker compose ${words}`)
+  const serviceOf = ({ id }: DeployedNode): string => `sluice-${id}`
+
+  /** Edits every file of the project, because a node's backups or limits may be in an override. It keeps the operator's changes. */
+  const editFiles = (edit: (document: Document) => boolean): void => {
+    const listed = pathsIn(deployment, directory, listedFiles(deployment, directory) ?? DEFAULT_FILES)
+    const edited = [...new Set([`${deployment.path}/docker-compose.yml`, ...listed])].flatMap((file) => {
+      try {
+        const document = parseDocument(deployment.readText(file))
+        if (document.errors.length > 0) throw document.errors[0]
+        return edit(document)
+          ? [{ file, text: document.toString({ lineWidth: 0, flowCollectionPadding: false }) }]
+          : []
+      } catch (error) {
+        throw new Error(`cannot edit ${file}: ${messageOf(error)}`)
+      }
+    })
+    for (const { file, text } of edited) deployment.files.replace(file, text)
+  }
+
+  return {
+    check: () =>
+      inProject(`docker compose ps --services | grep -q '^sluice-'`).catch((cause: unknown) => {
+        throw new Error(
+          `Docker Compose finds no running node in ${directory}. If "docker compose ls" shows the cluster, set COMPOSE_PROJECT_NAME to its name`,
+          { cause },
+        )
+      }),
+    startAll: () => compose('up --detach --wait --no-recreate'),
+    define: (node, template) => editFiles((document) => addEntry(document, node, template)),
+    start: (node) => compose(`up --detach --no-deps --no-recreate ${serviceOf(node)}`),
+    stop: (node) => compose(`stop ${serviceOf(node)}`),
+    disable: (node) => compose(`rm --stop --force ${serviceOf(node)}`),
+    forget: (node) => editFiles((document) => removeEntry(document, node)),
+    saveVoters: async () => {},
+    describeData: (node) => `the volume of ${serviceOf(node)}`,
+    emptyData: (node) =>
+      compose(`run --rm --no-deps -T ${serviceOf(node)} sh -ec ${quote(emptyingScript('/data', quote))}`),
+    runAsNode: (node, script, inputFile) =>
+      compose(`exec -T ${serviceOf(node)} sh -ec ${quote(script)} < ${quote(inputFile)}`),
+    restartServices: () =>
+      inProject(
+        `all=$(docker compose --profile platform ps --services) && running=$(echo "$all" | grep -xE ${quote(SERVICE_HOSTS.join('|'))} || true) && ` +
+          'if [ -n "$running" ]; then docker compose --profile platform restart --no-deps $running; fi',
+      ),
+  }
+}
