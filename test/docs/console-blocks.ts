@@ -3,14 +3,7 @@ import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { expect } from 'vitest'
 import { execute } from '../support/processes.ts'
-
-export function outputPattern(documented: string): RegExp {
-  const parts = documented
-    .trim()
-    .split('…')
-    .map((part) => part.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&'))
-  return new RegExp(`^${parts.join('.*')}$`, 's')
-}
+import { outputPattern } from './page-follower.ts'
 
 /** `addresses` maps each documented `host:port` to the real one. Resolves to the number of commands. */
 export async function runConsoleBlocks(page: string, addresses: Record<string, string>): Promise<number> {

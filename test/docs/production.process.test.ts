@@ -1,4 +1,7 @@
-/** Builds the cluster of the production page with its commands. Three loopback addresses stand for the machines. */
+/**
+ * Builds the cluster of the production page with its commands. Three loopback addresses stand for the machines, and the test starts
+ * their nodes. The scenario `day-two` also runs `deploy start`, which needs root.
+ */
 import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import kafkajs from 'kafkajs'
 import { expect, it, onTestFinished } from 'vitest'
@@ -6,10 +9,9 @@ import { CHECKS } from '../../src/protocol/extensions/check-node.ts'
 import { freePortWith } from '../cluster/support/free-port.ts'
 import { launch, tryExecute } from '../support/processes.ts'
 import { PROGRAM, sluiceCommand } from '../support/sluice.ts'
+import { PageFollower } from './page-follower.ts'
 
 const page = readFileSync(new URL('../../docs/operate/production.md', import.meta.url), 'utf8')
-const blocks = (language) =>
-  [...page.matchAll(new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, 'gs'))].map(([, code]) => code)
 const IDS = [1, 2, 3]
 
 it('lists every check', () => {
@@ -20,61 +22,50 @@ it('has no findings, until a kafkajs producer without a gateway connects and a c
   // The checklist refuses data in /tmp.
   const root = mkdtempSync('/var/tmp/sluice-production-')
   onTestFinished(() => rmSync(root, { recursive: true }))
-  const port = await freePortWith([0, 1, 100, 1_000])
-  const options = { cwd: root, env: { HOME: root, PATH: process.env.PATH } }
-  const shell = (script) =>
-    tryExecute(['sh', '-ec', `sluice() { '${process.execPath}' '${PROGRAM}' "$@"; }\n${script}`], options)
-  const directoryOf = (id) => `${root}/sluice-security/node-${id}`
-  const follow = async (block) => {
-    for (const step of block.split(/^\$ /m).slice(1)) {
-      const [command, ...lines] = step.split('\n')
-      // How full this machine's disk is lies outside the test.
-      const { stdout, stderr } = await shell(
-        command.replace('doctor', 'doctor --skip disk').replace('/etc/sluice', directoryOf(1)),
-      )
-      expect(stdout + stderr).toContain(lines.join('\n').trim().replace('…', ''))
-    }
-  }
-
-  mkdirSync(`${root}/bucket`)
-  writeFileSync(
-    `${root}/production.properties`,
-    blocks('properties')[0].replace(/s3:.*/, `file://${root}/bucket`),
-  )
-  await shell(blocks('sh').join('').replaceAll('10.0.0.', '127.0.0.').replace('init', `init --port ${port}`))
-  for (const id of IDS) {
+  const port = await freePortWith([0, 100, 552, 1_000])
+  const options = { cwd: root, env: { HOME: root, PATH: `${root}/bin:${process.env.PATH}` } }
+  const shell = (script) => tryExecute(['sh', '-ec', script], options)
+  const directoryOf = (id) => `${root}/prod/node-${id}`
+  const startNode = async (id) => {
     const file = `${directoryOf(id)}/server.properties`
     const text = readFileSync(file, 'utf8')
       .replaceAll('/etc/sluice', directoryOf(id))
       .replace('/var/lib/sluice', `${root}/${id}`)
       .replaceAll('://:', `://127.0.0.${id}:`)
-      .replace('=:9644', `=127.0.0.${id}:${port + 1}`)
+      .replace('listener=:', `listener=127.0.0.${id}:`)
     writeFileSync(file, text)
+    expect((await shell(`sluice doctor --skip disk --config ${file}`)).stdout).toMatch(
+      /^Ready for production/m,
+    )
+    const node = launch(sluiceCommand(['start', '--config', file]), options)
+    onTestFinished(() => node.kill('SIGKILL'))
+    await node.line(/./)
   }
-  await follow(blocks('console')[0])
 
-  await Promise.all(
-    IDS.map(async (id) => {
-      const node = launch(
-        sluiceCommand(['start', '--config', `${directoryOf(id)}/server.properties`]),
-        options,
-      )
-      onTestFinished(() => node.kill('SIGKILL'))
-      await node.line(/./)
-    }),
-  )
-  await expect
-    .poll(async () => (await shell('sluice status --profile prod')).stdout, { timeout: 60_000 })
-    .toMatch(/^Healthy/)
-  await follow(blocks('console')[1])
+  mkdirSync(`${root}/bucket`)
+  mkdirSync(`${root}/bin`)
+  writeFileSync(`${root}/bin/sluice`, `#!/bin/sh\nexec '${process.execPath}' '${PROGRAM}' "$@"\n`, {
+    mode: 0o755,
+  })
+  const text = page
+    .replaceAll('10.0.0.', '127.0.0.')
+    .replace(/s3:\/\/acme.*/, `file://${root}/bucket --port ${port} --profile prod`)
+    // How full this machine's disk is lies outside the test.
+    .replace(/doctor(\nReady.*)/, 'doctor --skip disk$1…')
+  await new PageFollower([text], options).follow('Set up the cluster', async (command) => {
+    if (!command.endsWith('deploy start')) return false
+    await Promise.all(IDS.map(startNode))
+    await expect
+      .poll(async () => (await shell('prod/sluice status')).stdout, { timeout: 60_000 })
+      .toMatch(/^Healthy/)
+    return true
+  })
 
-  const [, password] = /password="(\w+)"/.exec(
-    readFileSync(`${root}/sluice-security/admin.properties`, 'utf8'),
-  )
+  const [, password] = /password="(\w+)"/.exec(readFileSync(`${root}/prod/admin.properties`, 'utf8'))
   const kafka = new kafkajs.Kafka({
     clientId: 'shop',
     brokers: [`127.0.0.1:${port}`],
-    ssl: { ca: readFileSync(`${root}/sluice-security/ca.pem`) },
+    ssl: { ca: readFileSync(`${root}/prod/ca.pem`) },
     sasl: { mechanism: 'scram-sha-512', username: 'admin', password },
     logLevel: kafkajs.logLevel.NOTHING,
   })
@@ -106,7 +97,7 @@ it('has no findings, until a kafkajs producer without a gateway connects and a c
 
   // A certificate that was issued 360 days ago.
   writeFileSync(`${root}/past.cjs`, 'const now = Date.now; Date.now = () => now() - 360 * 86_400_000')
-  await shell(`export NODE_OPTIONS='--require ${root}/past.cjs'; sluice security renew`)
+  await shell(`export NODE_OPTIONS='--require ${root}/past.cjs'; sluice security renew --dir prod`)
   await expect.poll(report, { timeout: 60_000 }).toMatch(/WARNING certificates \(node/)
   await expect.poll(report, { timeout: 60_000 }).not.toContain('has refused')
 }, 240_000)

@@ -1,18 +1,18 @@
 /**
- * Runs the commands of docs/operate/compose.md, from the image of an earlier release to this one. The page's kafkajs application
- * writes throughout, and must find each acknowledged order exactly once.
- * The test needs the page's ports: 8080, 9092 to 9095 and 9644 to 9647.
+ * Runs the commands of docs/operate/compose.md and day-two.md, from the nodes of an earlier release to this one. No `sluice` is installed
+ * for them. The page's kafkajs application writes throughout, and must find each acknowledged order exactly once.
  */
 import { randomUUID } from 'node:crypto'
-import { appendFileSync, cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { delimiter, join } from 'node:path'
+import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import kafkajs from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { kafkaOf } from '../../cluster/support/kafkajs-client.ts'
+import { freePortWith } from '../../cluster/support/free-port.ts'
 import { NumberedLoad, numbersTo, valuesOf, whole } from '../../cluster/support/numbered-load.ts'
-import { outputPattern } from '../../docs/console-blocks.ts'
+import { PageFollower, printedCommands } from '../../docs/page-follower.ts'
 import { ROOT, read } from '../../docs/pages.ts'
-import { type Launched, launch, tryExecute } from '../../support/processes.ts'
-import { buildRelease, FOURTH_RELEASE, releasesSince } from '../../support/releases.ts'
+import { type Launched, launch } from '../../support/processes.ts'
+import { buildRelease, FOURTH_RELEASE, LAST_RELEASE, releasesSince } from '../../support/releases.ts'
 import { PROGRAM } from '../../support/sluice.ts'
 import { testDirectory } from '../../support/test-directory.ts'
 import { until } from '../../support/wait.ts'
@@ -21,50 +21,36 @@ import { docker } from './docker-cli.ts'
 import { BUILD_TIMEOUT_MS, buildImage, hasDocker, IMAGE } from './docker-engine.ts'
 
 const WAIT_MS = 120_000
-/** Replaces the page's names of the project and the images, so that the test cannot touch a user's. */
+/** Replaces the page's names of the directory and the images, so that the test cannot touch a user's. */
 const NAME = `sluice-test-${randomUUID().slice(0, 8)}`
-const PAGE = read('docs/operate/compose.md')
-  .replaceAll('shop', NAME)
-  .replaceAll('sluice:build-', `${NAME}:build-`)
-const OLD_DOCKERFILE = `FROM ${IMAGE}\nCOPY . /sluice/\n`
+const PROJECT = `${NAME}-plain`
+/** The ports of the console, the registry, five nodes and their metrics. They move together. */
+const PORTS = [8080, 8081, 9092, 9093, 9094, 9095, 9096, 9644, 9645, 9646, 9647, 9648]
+/** Earlier releases have no `init`. So the first image runs the release only for `start`, and this version for all other commands. */
+const OLD_DOCKERFILE = `FROM ${IMAGE}\nCOPY . /sluice/release/\nCMD ["/usr/local/bin/node", "/sluice/release/bin/sluice.js", "start"]\n`
 
-/** The code blocks of each section that has any, in the page's order. */
-const SECTIONS = PAGE.split(/^#+ /m)
-  .map((text) => ({ title: text.split('\n')[0], blocks: [...text.matchAll(/^```(\w+)\n(.*?)^```/gms)] }))
-  .filter(({ blocks }) => blocks.length > 0)
-
-const RELEASES = releasesSince(FOURTH_RELEASE)
-
-describe.skipIf(!hasDocker).each(RELEASES)(
+describe.skipIf(!hasDocker).each(releasesSince(FOURTH_RELEASE))(
   'the Compose page from %s',
   { timeout: BUILD_TIMEOUT_MS },
   (release) => {
-    const sections = [...SECTIONS]
     const root = testDirectory(afterAll)
     const checkout = join(root, 'sluice')
-    const env = {
-      ...Object.fromEntries(
-        Object.entries(process.env).filter(([name]) => !/^(SLUICE|COMPOSE|AWS)_/.test(name)),
-      ),
-      PATH: join(root, 'bin') + delimiter + process.env.PATH,
-    }
-    /** Each command has its own shell, so the `cd` and `export` commands so far are repeated. */
-    const session: string[] = []
+    const directory = join(root, NAME)
+    const env = Object.fromEntries(
+      Object.entries(process.env).filter(([name]) => !/^(SLUICE|COMPOSE|AWS)_/.test(name)),
+    )
     const appLogs = new Map<string, Launched>()
+    let pages: PageFollower
+    let shift: number
     let hasFailed = false
 
-    const attempt = (command: string) =>
-      tryExecute(['sh', '-ec', [...session, command].join('\n')], { cwd: root, env, input: '' })
-
-    async function run(command: string): Promise<string> {
-      const { code, stdout, output } = await attempt(command)
-      const logs = code === 0 ? '' : (await attempt('docker compose logs --tail 20')).stdout
-      expect(code, `${command}\n${output}${logs}`).toBe(0)
-      if (/^(cd|export) /.test(command)) session.push(command)
-      return stdout.trim()
-    }
-
-    const json = async (words: string) => JSON.parse(await run(`sluice ${words} --json`))
+    const run = (command: string) => pages.run(command)
+    /** The checks save the start of a container. */
+    const direct = (words: string) =>
+      `'${process.execPath}' '${PROGRAM}' ${words} --command-config admin.properties`
+    const json = async (words: string) => JSON.parse(await run(direct(`${words} --json`)))
+    const voterIds = async () =>
+      (await json('cluster health')).nodes.filter(({ isVoter }) => isVoter).map(({ nodeId }) => nodeId)
     const acknowledged = () =>
       [...appLogs.values()].flatMap((log) => log.output().match(/(?<=^Stored order )\S+(?=\n)/gm) ?? [])
 
@@ -77,48 +63,51 @@ describe.skipIf(!hasDocker).each(RELEASES)(
       expect(await docker('inspect', '--format', '{{.RestartCount}}', container)).toBe('0')
     }
 
-    /** One step of the story. It follows the next section of the page, and `check` then looks at the result. */
-    function step(title: string, check: () => Promise<void>, prepare = () => {}): void {
+    function step(title: string, work: () => Promise<void>): void {
       it(title, async () => {
         // A later step would run commands such as `down --volumes` in the wrong state.
         expect(hasFailed, 'an earlier step has failed').toBe(false)
         hasFailed = true
-        prepare()
-        const section = sections.shift()
-        expect(section.title).toBe(title)
-        for (const [, language, code] of section.blocks) await follow(language, code)
-        await check()
+        await work()
         hasFailed = false
       })
     }
 
-    async function follow(language: string, code: string): Promise<void> {
-      const [first, ...rest] = code.trim().split('\n')
-      // A later line of .env replaces an earlier one.
-      if (language === 'dotenv') appendFileSync(join(root, NAME, '.env'), code)
-      else if (language === 'console')
-        expect(await run(first.slice(2))).toMatch(outputPattern(rest.join('\n')))
-      else for (const command of [first, ...rest]) await run(command)
+    /** Follows a section while the application writes, and then looks at the result. */
+    function section(title: string, check: (outputs: string[]) => Promise<void> = async () => {}): void {
+      step(title, async () => {
+        await check(await pages.follow(title))
+        await expectAppWriting()
+      })
     }
 
     async function expectVersion(version: string): Promise<void> {
       for (const port of [9644, 9645, 9646])
-        expect(await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()).toContain(
+        expect(await (await fetch(`http://127.0.0.1:${port + shift}/metrics`)).text()).toContain(
           `version="${version}"`,
         )
     }
 
-    async function killEachNode(): Promise<void> {
-      const kafka = kafkaOf({ bootstrap: 'localhost:9092,localhost:9093,localhost:9094' })
-      await run('sluice topic create outside --partitions 1')
+    /** `options` are those that `add-login` has printed. */
+    async function killEachNode(options: string): Promise<void> {
+      const quiet = {
+        logLevel: kafkajs.logLevel.NOTHING,
+        retry: { initialRetryTime: 50, maxRetryTime: 500, retries: 8 },
+      }
+      const kafka = new kafkajs.Kafka({
+        ...new Function('readFileSync', `return ${options}`)(readFileSync),
+        ...quiet,
+      })
+      await run(direct('topic create outside --partitions 1'))
+      await run(direct("acl add billing --producer --consumer --topic outside --group '*'"))
       const load = new NumberedLoad(kafka, 'outside')
       for (const id of [1, 2, 3]) {
         await load.more(20)
         await run(`docker compose kill sluice-${id}`)
         await load.more(20)
-        await docker('start', `${NAME}-sluice-${id}-1`)
+        await docker('start', `${PROJECT}-sluice-${id}-1`)
         await until(`node ${id} is in sync`, WAIT_MS, () =>
-          fetch(`http://127.0.0.1:${9643 + id}/health/in-sync`).then(
+          fetch(`http://127.0.0.1:${9643 + id + shift}/health/in-sync`).then(
             ({ ok }) => ok,
             () => false,
           ),
@@ -131,18 +120,53 @@ describe.skipIf(!hasDocker).each(RELEASES)(
       expect(await valuesOf(kafka, 'outside', count)).toEqual(numbersTo(count))
     }
 
-    async function checkConsole(): Promise<void> {
-      await run('echo one | sluice produce single')
-      await expectWorkingConsole('http://localhost:8080', 'single')
-      const { message } = await (await fetch('http://localhost:8080/api/subjects')).json()
+    /** Starts the README's cluster, and takes it over as the page's last section says. */
+    async function initOnExistingCluster(init: string): Promise<void> {
+      const plain = join(root, PROJECT)
+      const moved = (port: string): string => String(Number(port) + shift)
+      const file = read('docker-compose.yml')
+        .replaceAll(/(?<=127\.0\.0\.1:)\d+/g, moved)
+        .replaceAll(/(?<=:)909[234]\b/g, moved)
+      mkdirSync(plain)
+      writeFileSync(join(plain, 'docker-compose.yml'), file)
+      cpSync(join(ROOT, 'deploy/compose/image.yml'), join(plain, 'image.yml'))
+      writeFileSync(
+        join(plain, '.env'),
+        `SLUICE_IMAGE=${NAME}:build-1\nCOMPOSE_FILE=docker-compose.yml:image.yml\n`,
+      )
+      await run(
+        `(cd ${plain} && docker compose up -d --wait && echo one | docker compose exec -T sluice-1 sluice produce single)`,
+      )
+      // The console is this version's, so one release suffices.
+      if (release === LAST_RELEASE) await checkConsole(`http://localhost:${8080 + shift}`)
+
+      const aliased = await pages.attempt(
+        `cd ${plain} && docker compose exec -T sluice-1 sluice init shop --compose`,
+      )
+      expect(aliased.stderr).toContain('unalias sluice')
+      const [down, ...next] = printedCommands(await run(`${init} --project ${PROJECT}`))
+      expect(read('docs/operate/compose.md').replaceAll('shop', NAME)).toContain(`\n${next.join('\n')}\n`)
+      // `down` would leave the console's anonymous volume behind.
+      await docker('rm', '--force', '--volumes', `${PROJECT}-console-1`)
+      await run(down)
+    }
+
+    async function checkConsole(url: string): Promise<void> {
+      await expectWorkingConsole(url, 'single')
+      const { message } = await (await fetch(`${url}/api/subjects`)).json()
       expect(message).toMatch(/Cannot reach the schema registry/)
     }
 
     beforeAll(async () => {
-      mkdirSync(join(root, 'bin'))
-      writeFileSync(join(root, 'bin/sluice'), `#!/bin/sh\nexec '${process.execPath}' '${PROGRAM}' "$@"\n`, {
-        mode: 0o755,
-      })
+      shift = (await freePortWith(PORTS.map((port) => port - PORTS[0]))) - PORTS[0]
+      const texts = ['compose', 'day-two'].map((page) =>
+        read(`docs/operate/${page}.md`)
+          .replaceAll('shop', NAME)
+          .replaceAll('sluice:build-', `${NAME}:build-`)
+          .replace(' --compose --image', ` --port ${9092 + shift}$&`)
+          .replaceAll(/ --host [\d.]+/g, ''),
+      )
+      pages = new PageFollower(texts, { cwd: root, env })
 
       // The release's program goes on top of the image under test, which saves a second installation of the same packages.
       await buildImage()
@@ -153,86 +177,133 @@ describe.skipIf(!hasDocker).each(RELEASES)(
     }, BUILD_TIMEOUT_MS)
 
     afterAll(async () => {
-      const ofProject = ['--quiet', '--filter', `label=com.docker.compose.project=${NAME}`]
       for (const [kind, list, remove] of [
         ['container', ['--all'], ['--force', '--volumes']],
         ['volume', [], []],
         ['network', [], []],
       ]) {
-        const ids = await docker(kind, 'ls', ...list, ...ofProject)
-        if (ids !== '') await docker(kind, 'rm', ...remove, ...ids.split('\n'))
+        const names = (
+          await docker(kind, 'ls', ...list, '--format', kind === 'container' ? '{{.Names}}' : '{{.Name}}')
+        ).split('\n')
+        const own = names.filter((name) => name.startsWith(NAME))
+        if (own.length > 0) await docker(kind, 'rm', ...remove, ...own)
       }
-      // The backups belong to the containers' user. An earlier failure leaves no backups, and fewer images.
-      await attempt(
-        `docker run --rm -v ${root}/${NAME}/backups:/backups ${NAME}:build-2 find /backups -mindepth 1 -delete`,
+      // The backups belong to the containers' user. An earlier failure leaves fewer images.
+      await docker(
+        'run',
+        '--rm',
+        '--user',
+        '0',
+        '-v',
+        `${root}:/test`,
+        IMAGE,
+        'find',
+        '/test',
+        '-path',
+        '/test/*/backups/*',
+        '-delete',
       )
-      await attempt(`docker image rm --no-prune ${NAME}:build-1 ${NAME}:build-2 ${NAME}-app`)
+      await pages.attempt(`docker image rm --no-prune ${NAME}:build-1 ${NAME}:build-2 ${PROJECT}-app`)
     }, 120_000)
 
-    step('Start the cluster', () =>
-      expectVersion(JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')).version),
+    step('Set up the cluster', async () => {
+      const outputs = await pages.follow('Set up the cluster', async (command) => {
+        // How full this machine's disk is lies outside the test.
+        if (command.includes(' doctor ')) await run(`${command},disk`)
+        else if (command.includes(' init ')) await initOnExistingCluster(command)
+        else return false
+        return true
+      })
+      expect(outputs.at(-1)).toContain('The rehearsal passed')
+      await expectVersion(JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')).version)
+      expect(await run(`${NAME}/sluice consume single`)).toBe('one')
+      const open = `'${process.execPath}' '${PROGRAM}' topic list --bootstrap localhost:${9092 + shift}`
+      expect((await pages.attempt(open)).stderr).toContain('TLS')
+    })
+
+    section('Add your application')
+
+    step('Upgrade', async () => {
+      rmSync(checkout)
+      symlinkSync(ROOT, checkout)
+      await pages.follow('Upgrade')
+      await expectVersion(JSON.parse(read('package.json')).version)
+      await expectAppWriting()
+      const unchanged = await pages.attempt(
+        "./sluice cluster restart --run 'docker compose up -d --wait sluice-{id}' --timeout 2s",
+      )
+      expect(unchanged).toMatchObject({
+        code: 1,
+        stdout: '',
+        stderr: expect.stringContaining('kept running'),
+      })
+    })
+
+    section('Give an application a login', ([output]) =>
+      killEachNode(/(?<=^new Kafka)\(.*^\}\)/ms.exec(output)[0]),
     )
 
-    step('Add your application', expectAppWriting)
-
-    step(
-      'Upgrade',
-      async () => {
-        await expectVersion(JSON.parse(read('package.json')).version)
-        await expectAppWriting()
-        const unchanged = await attempt(
-          "sluice cluster restart --run 'docker compose up -d --wait sluice-{id}' --timeout 2s",
-        )
-        expect(unchanged).toMatchObject({
-          code: 1,
-          stdout: '',
-          stderr: expect.stringContaining('kept running'),
-        })
-        await checkConsole()
-        await killEachNode()
-        await expectAppWriting()
-      },
-      () => {
-        rmSync(checkout)
-        symlinkSync(ROOT, checkout)
-      },
-    )
-
-    step('Add a fourth broker', async () => {
+    section('Add a broker', async () => {
       await until(
         'the fourth broker has replicas',
         WAIT_MS,
         async () => (await json('cluster brokers'))[3].replicas > 0,
       )
-      await run(/`(sluice node add .*?)`/.exec(PAGE)[1])
-      await expectAppWriting()
     })
 
-    step('Remove it', async () => {
+    section('Remove a broker', async () => {
       expect(await json('cluster health')).toMatchObject({
         nodes: [{ nodeId: 1 }, { nodeId: 2 }, { nodeId: 3 }],
       })
+    })
+
+    section('Replace a machine', async () => expect(await voterIds()).toEqual([1, 2, 5]))
+
+    step('Replace a disk', async () => {
+      await run('docker compose exec -T sluice-2 touch /data/marker')
+      await pages.follow('Replace a disk')
+      await run('docker compose exec -T sluice-2 test ! -e /data/marker')
+      await run(direct('cluster health'))
+      await expectAppWriting()
+    })
+
+    step('Change a password', async () => {
+      await run('docker compose up -d --no-deps registry && cp admin.properties old.properties')
+      const services = readFileSync(join(directory, 'services/client.properties'), 'utf8')
+      // The page's first command also regains a lost login.
+      rmSync(join(directory, 'admin.properties'))
+      await pages.follow('Change a password')
+
+      expect(readFileSync(join(directory, 'services/client.properties'), 'utf8')).not.toBe(services)
+      const old = await pages.attempt(direct('topic list').replace('admin.properties', 'old.properties'))
+      expect(old.stderr).toContain('SASL_AUTHENTICATION_FAILED')
+      await until(
+        'the registry serves at the URL of the profile',
+        WAIT_MS,
+        async () => (await pages.attempt(direct('schema list'))).code === 0,
+        1_000,
+      )
+      await run('docker compose rm --stop --force --volumes registry')
       await expectAppWriting()
       expect(appLogs.size, 'the application has run without a break').toBe(1)
     })
 
-    step('Turn on security', async () => {
-      await expectAppWriting()
-      expect((await attempt('SLUICE_COMMAND_CONFIG= sluice topic list')).stderr).toContain('TLS')
-    })
+    section("Change an application's password")
 
-    step('Turn on backups', expectAppWriting)
+    section('Rehearse a restore', async ([output]) => expect(output).toMatch(/^orders +[1-9]\d+ .* 0$/m))
 
     step('Restore', async () => {
+      await pages.follow('Restore')
       await expectAppWriting()
+      expect(await voterIds()).toEqual([1, 2, 5])
       await until('every order has three replicas in sync', WAIT_MS, async () =>
         (await json('topic describe orders')).every(({ isrIds }) => isrIds.length === 3),
       )
       await run('docker compose stop app')
       await Promise.all([...appLogs.values()].map((log) => log.exited))
-      const stored = await run("sluice consume orders --format '%k\\n'")
+      const stored = await run("./sluice consume orders --format '%k\\n'")
       expect(stored.split('\n').sort()).toEqual(acknowledged().sort())
-      expect(sections).toEqual([])
+      expect(pages.remainingTitles).toEqual([])
     })
   },
 )
