@@ -28,6 +28,7 @@ const faultScenarios = (seed: number): string[] => [
   'kill-loop',
   'sick-nodes',
   'transfers',
+  'day-two',
 ]
 
 const PACK = `

@@ -35,6 +35,11 @@ export const faults: Suite = {
       needs: 'the connector servers',
       duration: TENS_OF_MINUTES,
     },
+    'day-two': {
+      summary: 'Follows the manual on three hosts: init, an upgrade, every deploy command and a restore',
+      needs: 'Linux, root',
+      duration: MINUTES,
+    },
     'end-to-end': {
       summary: 'Sends a file through node failures, on a fresh clone of HEAD',
       needs: 'the npm registry, --file FILE, and --mode nodes or (with Docker) --mode compose',
