@@ -39,6 +39,7 @@ import {
   recordOrigins,
   reportTo,
   selectTopics,
+  surplusPartitionProblems,
 } from './topics.ts'
 
 const PAGE_SEGMENT_BYTES = 64 * 1024 * 1024
@@ -145,6 +146,7 @@ async function startInstance(
     // Tasks also get the foreign topics, which they report as halted.
     const ready = selected.filter(isCopied).filter(({ hasOrigin, isForeign }) => hasOrigin || isForeign)
     const own = ready.filter(({ isForeign }) => !isForeign)
+    problems.push(...surplusPartitionProblems(own))
     await syncConfigs(link, own, problems)
     await syncAcls(link, own).catch(reportTo(problems, 'Cannot copy the ACLs'))
     for (const topic of selected)

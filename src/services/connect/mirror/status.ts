@@ -13,7 +13,14 @@ import { inspectGroups, type MirroredGroup, type OffsetState } from './groups.ts
 import { type Link, openClient, readTable } from './link.ts'
 import { inspectPartitions, type PartitionFacts, partitionsOf } from './partitions.ts'
 import { configDifferences } from './topic-configs.ts'
-import { type CopiedTopic, foreignProblem, isCopied, reportTo, selectTopics } from './topics.ts'
+import {
+  type CopiedTopic,
+  foreignProblem,
+  isCopied,
+  reportTo,
+  selectTopics,
+  surplusPartitionProblems,
+} from './topics.ts'
 
 export interface StatusOptions {
   /** Judges only whether these groups can move, while the producers stay. */
@@ -44,10 +51,11 @@ function groupBlockers(group: MirroredGroup): string[] {
 }
 
 async function metadataBlockers(link: Link, topics: readonly CopiedTopic[]): Promise<string[]> {
-  const blockers = (await configDifferences(link, topics)).map(
-    ({ topic, changes }) =>
+  const blockers = surplusPartitionProblems(topics)
+  for (const { topic, changes } of await configDifferences(link, topics))
+    blockers.push(
       `Topic ${topic} differs in ${[...changes.keys()].join(', ')}; if the target refuses a config, add it to config.properties.exclude`,
-  )
+    )
   const acls = await missingAcls(link, topics).catch(reportTo(blockers, 'Cannot compare the ACLs'))
   if (acls?.length)
     blockers.push(
@@ -155,10 +163,11 @@ export async function mirrorStatus(flow: Flow, options: StatusOptions, world: Se
     safe: blockers.length === 0,
     blockers,
     looping,
-    topics: [...Map.groupBy(facts, ({ topic }) => topic)].map(([{ name, targetName }, own]) => ({
+    topics: [...Map.groupBy(facts, ({ topic }) => topic)].map(([{ name, targetName, target }, own]) => ({
       topic: name,
       target: targetName,
       partitions: own.length,
+      targetPartitions: target.partitionCount,
       lag: own.reduce((sum, one) => sum + lagOf(one), 0),
     })),
     groups: groups.map((group) => ({

@@ -53,6 +53,17 @@ export const startOverAdvice = (targetName: string): string =>
 export const foreignProblem = ({ targetName }: MirroredTopic): string =>
   `the target has records of another origin, or of an earlier topic of that name; ${startOverAdvice(targetName)}`
 
+/** The mirror keeps each record's partition, but producers in the target would hash its key over all the partitions there. */
+export function surplusPartitionProblems(topics: readonly CopiedTopic[]): string[] {
+  return topics
+    .filter(({ source, target }) => target.partitionCount > source.partitionCount)
+    .map(
+      ({ targetName, source, target }) =>
+        `Topic ${targetName} has ${target.partitionCount} partitions in the target and ${source.partitionCount} in the source, so keys would change partition; ` +
+        `${startOverAdvice(targetName)}. If the order of its keys does not matter, add the partitions to the source instead`,
+    )
+}
+
 function namingOf({ config, source, target }: Flow) {
   const separator = config['replication.policy.separator']
   const isPrefixed = !keepsNames(config)

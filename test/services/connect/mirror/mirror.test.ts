@@ -375,6 +375,29 @@ it('names the configs, ACLs and foreign topics that keep a cut-over from being s
   )
 })
 
+it('calls no cut-over safe while a copy has more partitions than its source', async () => {
+  await using clusters = await startClusters(
+    { topics: [{ name: 'prices', partitions: 3 }] },
+    { topics: [{ name: 'prices', partitions: 6 }] },
+  )
+  const { a, b } = clusters
+  await a.send('prices', { partition: 2, key: 'k', value: 'v' })
+  await a.commit('g', 'prices', 0)
+  const running = await clusters.mirror()
+  const problem = /prices has 6 partitions in the target and 3 in the source.*delete it/
+  await running.until({
+    safe: false,
+    blockers: matching(problem),
+    topics: [{ partitions: 3, targetPartitions: 6, lag: 0 }],
+  })
+  expect(running.logs.filter((line) => line.startsWith('warn'))).toEqual(matching(problem))
+  await running.until({ safe: true }, ['g'])
+
+  await b.admin.deleteTopics(['prices'])
+  await running.until({ safe: true, topics: [{ partitions: 3, targetPartitions: 3 }] })
+  expect(valuesOf(await b.read('prices', 2))).toEqual(['v'])
+})
+
 it('waits for its first topic, and ends if it may no longer compare the clusters', async () => {
   await using clusters = await startClusters()
   const { virtual, a } = clusters
