@@ -121,6 +121,11 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
     return this.#context.cluster.world.clock.monotonicMs() < endMs
   }
 
+  /** @internal The assignment is changing, or waits for the records in hand to do so. */
+  get isRebalancing(): boolean {
+    return this.#delivery.hasPendingTask
+  }
+
   /**
    * Finishes the previous batches and waits for more: at most one per partition, and `maxPollRecords` in total.
    * Returns none after `timeoutMs`, or if the consumer closes meanwhile.

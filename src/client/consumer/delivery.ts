@@ -52,6 +52,11 @@ export class Delivery {
     return this.#isPolling ? 0 : this.#nowMs() - this.#lastActiveMs
   }
 
+  /** A task of `whenIdle` is waiting or running. */
+  get hasPendingTask(): boolean {
+    return this.#pendingTasks > 0
+  }
+
   notify(): void {
     this.#changed.notify()
   }

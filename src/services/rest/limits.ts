@@ -10,6 +10,8 @@ export const restLimits = {
   pollTimeoutMsMax: 60_000,
   /** How long a new subscription's first poll waits for its partitions. */
   firstAssignmentMs: 15_000,
+  /** The shortest time without a request after which a rebalance continues without an instance. */
+  absenceMsMin: 10_000,
   /** Records of one stream that wait for their acknowledgement. */
   streamedRecordsInFlightMax: 1_000,
   /** Many clients send their whole request before they read, so a stream's results are buffered up to this size. */

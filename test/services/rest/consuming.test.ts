@@ -9,8 +9,7 @@ const t = useProxy()
 const valuesOf = (records) => records.map(({ value }) => value)
 let groupCount = 0
 
-async function instance(options = {}, { call, ok } = t) {
-  const group = `group-${groupCount++}`
+async function instance(options = {}, { call, ok } = t, group = `group-${groupCount++}`) {
   const defaults = { format: 'string', 'auto.offset.reset': 'earliest' }
   const { base_uri } = await ok(`POST /consumers/${group}`, { ...defaults, ...options })
   const at = (request) => request.replace(' ', ` ${new URL(base_uri).pathname}`)
@@ -270,6 +269,85 @@ describe('an instance', () => {
     await t.virtual.pass(11_000)
     expect((await call(`GET ${path}/assignments`)).body.error_code).toBe(40403)
     await ok('POST /consumers/idle', {})
+  })
+
+  it('does not commit the records of its last poll when it expires', async () => {
+    await using own = await t.virtual.start(startRestProxy, { 'consumer.instance.timeout.ms': 5_000 })
+    const { ok } = clientOf(own)
+    const path = '/consumers/expired/instances/i'
+    const topic = await t.topicWith(['a'])
+    await ok('POST /consumers/expired', { name: 'i', format: 'string', 'auto.offset.reset': 'earliest' })
+    await ok(`POST ${path}/subscription`, { topics: [topic] })
+    expect(valuesOf(await ok(`GET ${path}/records`))).toEqual(['a'])
+    await t.virtual.pass(11_000)
+
+    const next = await instance({}, t, 'expired')
+    await next.ok('POST /subscription', { topics: [topic] })
+    expect(await next.poll()).toEqual(['a'])
+  })
+
+  describe('whose client is silent', () => {
+    const inEach = (value) => [0, 1, 2, 3].map((partition) => ({ partition, value }))
+
+    async function subscribed(topic, group?) {
+      const one = await instance({}, t, group)
+      await one.ok('POST /subscription', { topics: [topic] })
+      return one
+    }
+
+    async function take(one, count) {
+      const values = []
+      while (values.length < count) values.push(...(await one.poll()))
+      return values.sort()
+    }
+
+    it.each([
+      ['with records in hand', false, 4],
+      ['after an empty poll', true, 0],
+    ])('leaves its partitions to a new member, %s', async (_, hasFinished, repeatedCount) => {
+      const topic = await t.topicWith(inEach('first'), 4)
+      const gone = await subscribed(topic)
+      expect(await gone.poll()).toHaveLength(4)
+      if (hasFinished) expect(await gone.poll()).toEqual([])
+
+      const next = await subscribed(topic, gone.group)
+      await t.send(topic, inEach('second'))
+      const elapsedMs = await t.elapsedMs(async () =>
+        expect(await take(next, repeatedCount + 4)).toEqual([
+          ...Array(repeatedCount).fill('first'),
+          ...Array(4).fill('second'),
+        ]),
+      )
+      expect(elapsedMs).toBeLessThan(30_000)
+
+      expect(await next.poll()).toEqual([])
+      await gone.ok('POST /offsets')
+      expect(await gone.poll()).toEqual([])
+      expect((await gone.ok('GET /assignments')).partitions).toHaveLength(2)
+    })
+
+    it('stays in a group that does not rebalance', async () => {
+      const slow = await subscribed(await t.topicWith(['a']))
+      expect(await slow.poll()).toEqual(['a'])
+      await t.virtual.pass(60_000)
+      await slow.ok('POST /offsets')
+      expect(await slow.committed()).toEqual([1])
+    })
+
+    it('may take twice its longest pause during a rebalance', async () => {
+      const topic = await t.topicWith(['a'])
+      const slow = await subscribed(topic)
+      await t.virtual.pass(30_000)
+      expect(await slow.poll()).toEqual(['a'])
+
+      const other = await subscribed(topic, slow.group)
+      const elapsedMs = await t.elapsedMs(async () => {
+        for (let count = 0; count < 3; count++) expect(await other.poll('?timeout=10000')).toEqual([])
+      })
+      expect(elapsedMs).toBe(45_000)
+      await slow.ok('POST /offsets')
+      expect(await slow.committed()).toEqual([1])
+    })
   })
 
   it('ends its poll, commits and leaves its group when the proxy stops', async () => {

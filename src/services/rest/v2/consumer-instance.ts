@@ -30,6 +30,10 @@ export class ConsumerInstance {
   readonly owner: string
   /** Null while a request is in progress. */
   #idleSinceMs: number | null
+  /** The longest time between two requests so far. */
+  #longestIdleMs = 0
+  /** The group has assigned partitions since the last request. */
+  #hasMissedRebalance = false
   readonly #clock: Clock
   readonly #calendar: Clock
   readonly #cluster: Cluster
@@ -83,25 +87,42 @@ export class ConsumerInstance {
   run<T>(caller: Caller, work: () => Promise<T> | T): Promise<T> {
     const done = this.#queue.then(async () => {
       this.#caller = caller
+      this.#longestIdleMs = Math.max(this.#longestIdleMs, this.idleMs)
       this.#idleSinceMs = null
       try {
         return await work()
       } finally {
         this.#idleSinceMs = this.#calendar.monotonicMs()
+        this.#hasMissedRebalance = false
       }
     })
     this.#queue = reportedElsewhere(done)
     return done
   }
 
+  /**
+   * The proxy sends heartbeats for a client that may have crashed. A rebalance would wait for that client to finish its records, or
+   * give it partitions that it never reads. So the instance leaves its group, without committing the records of its last poll, and
+   * its next poll joins again.
+   *
+   * That join is another rebalance. Two slow clients would make each other leave for ever, so each may take twice its longest pause.
+   */
+  leaveIfAbsent(): void {
+    const consumer = this.#consumer
+    if (this.#topics === null || consumer === null) return
+    const isAbsent = this.idleMs >= Math.max(restLimits.absenceMsMin, 2 * this.#longestIdleMs)
+    if (!isAbsent || !(consumer.isRebalancing || this.#hasMissedRebalance)) return
+
+    this.#consumer = this.#newSubscriber(this.#topics)
+    this.#hasJoined = false
+    this.#hasMissedRebalance = false
+    this.#queue = this.#queue.then(() => closeQuietly(consumer))
+  }
+
   /** Null ends the subscription or the assignment. */
   async subscribe(topics: readonly string[] | RegExp | null): Promise<void> {
     if (topics !== null && this.#topics === null && this.assignment.length > 0) throw exclusiveError()
-    const onAssigned = (): void => {
-      this.#hasJoined = true
-    }
-    const next =
-      topics && this.#client.consumer({ ...this.options.consumer, topics, waitForTopics: true, onAssigned })
+    const next = topics && this.#newSubscriber(topics)
     await this.#closeConsumer()
     this.#consumer = next
     this.#topics = topics
@@ -157,6 +178,23 @@ export class ConsumerInstance {
   async close(): Promise<void> {
     await closeQuietly({ close: () => this.#closeConsumer() })
     await this.#cluster.close()
+  }
+
+  /** The client may have crashed before it processed the records of its last poll, so they are not committed. */
+  async expire(): Promise<void> {
+    const consumer = this.#consumer
+    this.#consumer = null
+    if (consumer !== null) await closeQuietly(consumer)
+    await this.close()
+  }
+
+  /** It joins its group with its first poll. */
+  #newSubscriber(topics: readonly string[] | RegExp): Consumer {
+    const onAssigned = (): void => {
+      this.#hasJoined = true
+      this.#hasMissedRebalance = true
+    }
+    return this.#client.consumer({ ...this.options.consumer, topics, waitForTopics: true, onAssigned })
   }
 
   /** As in Kafka's consumer, closing commits what has been returned. */

@@ -30,7 +30,7 @@ export class ConsumerInstances {
     this.#limits = limits
     this.#shares = new Shares(limits.countMax)
     this.#timer = repeat(world.clock, Math.min(SWEEP_INTERVAL_MS_MAX, limits.idleTimeoutMs), () =>
-      this.#closeIdle(),
+      this.#sweep(),
     )
   }
 
@@ -86,11 +86,13 @@ export class ConsumerInstances {
     this.#releases.delete(key)
   }
 
-  #closeIdle(): void {
+  #sweep(): void {
     for (const [key, instance] of this.#instances) {
-      if (instance.idleMs < this.#limits.idleTimeoutMs) continue
-      this.#remove(key)
-      void instance.close()
+      if (instance.idleMs < this.#limits.idleTimeoutMs) instance.leaveIfAbsent()
+      else {
+        this.#remove(key)
+        void instance.expire()
+      }
     }
   }
 }
