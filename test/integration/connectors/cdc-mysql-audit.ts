@@ -96,7 +96,12 @@ async function ignoresInheritedSettings(server): Promise<void> {
   const isMariadb = server.flavor === 'mariadb'
   await server.sql(`CREATE TABLE limited (id INT PRIMARY KEY, code CHAR(5)) ${isMariadb ? 'WITH SYSTEM VERSIONING' : ''};
     INSERT INTO limited VALUES (1, 'a'), (2, 'b'), (3, 'c')`)
+  const timeouts = isMariadb
+    ? ['max_statement_time', 'idle_transaction_timeout', 'idle_readonly_transaction_timeout']
+    : ['max_execution_time']
   const settings = Object.entries({
+    ...Object.fromEntries(timeouts.map((name) => [name, 30_000])),
+    wait_timeout: 600,
     sql_select_limit: 1,
     sql_mode: `'PAD_CHAR_TO_FULL_LENGTH${isMariadb ? ',EMPTY_STRING_IS_NULL' : ''}'`,
     completion_type: "'RELEASE'",
@@ -122,6 +127,14 @@ async function ignoresInheritedSettings(server): Promise<void> {
     'topic.prefix': 'db.',
   })
   expect((await source.take(1)).map(({ value }) => value.code)).toEqual(['a', 'b', 'c', 'd'])
+
+  await using session = await testSource(jdbcSource, {
+    ...server.config,
+    mode: 'bulk',
+    query: `SELECT CONCAT_WS(' ', @@wait_timeout, ${timeouts.map((name) => `ROUND(@@${name})`)}) AS timeouts`,
+    'topic.prefix': 'session',
+  })
+  expect((await session.take(1))[0].value.timeouts).toBe([3600, ...timeouts.map(() => 0)].join(' '))
 }
 
 /** Row 2 has whatever Unicode converts to. Row 3 has every character of one or two bytes, also those that nothing converts to. */

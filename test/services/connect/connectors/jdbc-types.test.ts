@@ -154,6 +154,8 @@ describe('a MySQL session', () => {
       tx_isolation: 'READ-UNCOMMITTED',
       sql_auto_is_null: 'OFF',
       system_versioning_asof: '2020-01-01',
+      max_statement_time: '0.500000',
+      idle_transaction_timeout: '0',
     }
     const { connect, statements } = await mockDriver({ settings })
     await connect('disabled')
@@ -161,6 +163,7 @@ describe('a MySQL session', () => {
     expect(statements.slice(2)).toEqual([
       "SET SESSION tx_isolation = 'READ-COMMITTED'",
       'SET SESSION system_versioning_asof = DEFAULT',
+      'SET SESSION max_statement_time = 0',
     ])
   })
 

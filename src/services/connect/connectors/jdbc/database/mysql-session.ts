@@ -25,9 +25,10 @@ const OVERHEAD_BYTES = 32
 
 /**
  * Strict mode refuses a value instead of truncating it, and replaces the two modes that alter text. A cursor waits for Kafka, so
- * writes to it may block for long. The DEFAULT of `sql_select_limit` would be the server's limit.
+ * writes to it may block for long, and so may the next statement. The DEFAULT of `sql_select_limit` would be the server's limit.
  */
 const SESSION_SETUP = `SET NAMES utf8mb4, time_zone = '+00:00', autocommit = 1, net_write_timeout = 3600,
+  wait_timeout = CAST(GREATEST(@@wait_timeout, 3600) AS UNSIGNED),
   sql_select_limit = 18446744073709551615,
   sql_mode = REPLACE(REPLACE(CONCAT_WS(',', NULLIF(@@sql_mode, ''), 'STRICT_ALL_TABLES', 'NO_AUTO_VALUE_ON_ZERO'),
     'PAD_CHAR_TO_FULL_LENGTH', 'STRICT_ALL_TABLES'), 'EMPTY_STRING_IS_NULL', 'STRICT_ALL_TABLES')`
@@ -42,6 +43,11 @@ const HARMLESS_SETTINGS = new Map([
   ['system_versioning_asof', ['DEFAULT']],
   ['show_gipk_in_create_table_and_information_schema', ['ON']],
 ])
+/** Inherited limits that would end a long read in every attempt. The connector has its own deadline. Not every server has each. */
+const TIMEOUTS = [
+  ...['max_execution_time', 'max_statement_time'],
+  ...['idle_transaction_timeout', 'idle_readonly_transaction_timeout'],
+]
 
 function columnTypeOf(field: FieldPacket): ColumnType {
   const { columnType, decimals, columnLength = 0 } = field
@@ -127,13 +133,15 @@ class MysqlSession implements Session {
     await this.#connection.promise().connect()
     await this.query(SESSION_SETUP)
 
-    const names = ['max_allowed_packet', ...HARMLESS_SETTINGS.keys()]
+    const names = ['max_allowed_packet', ...HARMLESS_SETTINGS.keys(), ...TIMEOUTS]
     const { rows } = await this.query(
       `SHOW SESSION VARIABLES WHERE Variable_name IN ('${names.join("', '")}')`,
     )
     for (const [name, value] of rows) {
       const harmless = HARMLESS_SETTINGS.get(String(name))
       if (name === 'max_allowed_packet') this.#packetBytesMax = Number(value)
+      else if (TIMEOUTS.includes(String(name)) && Number(value) !== 0)
+        await this.query(`SET SESSION ${name} = 0`)
       else if (harmless && !harmless.includes(String(value)))
         await this.query(
           `SET SESSION ${name} = ${harmless[0] === 'DEFAULT' ? 'DEFAULT' : `'${harmless[0]}'`}`,
