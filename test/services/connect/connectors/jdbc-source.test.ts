@@ -213,6 +213,21 @@ describe('the timestamp modes', () => {
     expect((await source.polls(2)).flat()).toEqual(ids)
   })
 
+  it.each([
+    ['TIMESTAMP', {}, /table main.t are withheld until their at .* 2025-01-01 05:30:00.* set db.timezone/],
+    ['TIMESTAMPTZ', {}, /are withheld .* Check the clock/],
+    ['TIMESTAMP', { 'db.timezone': 'Asia/Kolkata' }, null],
+  ])('says why it withholds a %s that is ahead, with %j', async (type, more, warning) => {
+    const database = new FakePostgres(table(type, '2024-12-31 05:30:00.000000', '2025-01-01 05:30:00.000000'))
+    const source = await start(database, { ...configs, ...more })
+    expect(await source.polls(3)).toEqual([[1], [], []])
+    expect([...source.warnings.values()]).toEqual(warning ? [expect.stringMatching(warning)] : [])
+    expect(database.statements.filter((sql) => sql.includes('MAX('))).toHaveLength(1)
+
+    await database.clock.pass(6 * 3_600_000)
+    expect({ ids: await source.poll(), warnings: source.warnings.size }).toEqual({ ids: [2], warnings: 0 })
+  })
+
   it('continues from an offset that a user has stored in milliseconds', async () => {
     const database = new FakePostgres(
       table('TIMESTAMP', '1970-01-01 00:00:01.500000', '1970-01-01 00:00:01.500001'),

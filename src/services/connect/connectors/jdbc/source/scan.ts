@@ -25,8 +25,8 @@ export interface ScanTarget {
   readonly from: string
   readonly batchRows: number
   readonly isQuery: boolean
-  /** Shows a message in the task's status until its next start. */
-  warn(message: string): void
+  /** Shows a message in the task's status until its next start, or until a call with null. */
+  warn(message: string | null): void
 }
 
 export function columnIndex(

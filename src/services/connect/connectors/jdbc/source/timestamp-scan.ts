@@ -29,6 +29,10 @@ type Position = {
 type Row = readonly SqlValue[]
 
 const NANOS_PER_MS = 1_000_000n
+/** A row may be this far ahead of the database's time without a warning. Any two time zones differ by more. */
+const AHEAD_TOLERANCE_MS = 60_000n
+/** Without an index, the search for such rows reads the whole table. */
+const AHEAD_CHECK_INTERVAL_MS = 60_000
 /** Stands for MySQL's zero date, which sorts before every other. */
 const ZERO_DATE_MS = Date.parse('-000001-01-01T00:00:00Z')
 const ZERO_DATETIME = new RegExp(`^${ZERO_DATE}[ 0:.]*$`)
@@ -64,6 +68,9 @@ export class TimestampScan implements Scan {
   readonly #options: TimestampOptions
   #position: Position | null
   #zone: TimeZone = UTC
+  /** The columns have no zone of their own, so `db.timezone` applies. */
+  #isLocal = false
+  #aheadCheckDueMs = Number.NEGATIVE_INFINITY
   /** The first row of the next batch. It shows whether the rows of a position are complete. */
   #lookahead: Row[] = []
 
@@ -119,6 +126,7 @@ export class TimestampScan implements Scan {
     const id = idColumn === null ? null : dialect.quote(idColumn)
 
     const bound = await this.#upperBound(session)
+    await this.#warnOfRowsAhead(session, time, bound)
     const values = [formatDatetime(bound, this.#zone)]
     const conditions = [`${time} < ${dialect.placeholder(1)}`]
     if (this.#position !== null) conditions.push(this.#conditionAfter(this.#position, time, id, values))
@@ -127,6 +135,30 @@ export class TimestampScan implements Scan {
     await session.openCursor(
       `SELECT * FROM ${this.#target.from} WHERE ${conditions.join(' AND ')} ORDER BY ${time}${id ? `, ${id}` : ''}`,
       values,
+    )
+  }
+
+  /** Such rows wait until the database's time reaches them, which takes hours if they were written in another zone. */
+  async #warnOfRowsAhead(session: Session, time: string, bound: Timestamp): Promise<void> {
+    const { database, clock, from, label } = this.#target
+    const { timeColumns, delayMs } = this.#options
+    if (clock.monotonicMs() < this.#aheadCheckDueMs) return
+
+    const limit = new Timestamp(bound.epochNanos + (BigInt(delayMs) + AHEAD_TOLERANCE_MS) * NANOS_PER_MS)
+    const { rows } = await session.query(
+      `SELECT MAX(${time}) FROM ${from} WHERE ${time} > ${database.dialect.placeholder(1)}`,
+      [formatDatetime(limit, this.#zone)],
+    )
+    this.#aheadCheckDueMs = clock.monotonicMs() + AHEAD_CHECK_INTERVAL_MS
+
+    const latest = rows[0]?.[0] ?? null
+    const advice = this.#isLocal
+      ? 'If the column has local times, set db.timezone to their zone'
+      : 'Check the clock of the program that writes them'
+    this.#target.warn(
+      latest === null
+        ? null
+        : `Rows of ${label} are withheld until their ${timeColumns.join(' or ')} has passed. The latest has ${latest}, which is ahead of the database's time. ${advice}`,
     )
   }
 
@@ -157,7 +189,8 @@ export class TimestampScan implements Scan {
       if (type?.kind !== 'datetime' && type?.kind !== 'instant')
         throw new Error(`Column ${name} of ${label} must be a timestamp`)
       digits = Math.min(digits, type.fractionDigits)
-      this.#zone = type.kind === 'instant' ? UTC : database.zone
+      this.#isLocal = type.kind === 'datetime'
+      this.#zone = this.#isLocal ? database.zone : UTC
     }
 
     const now = new DatetimeParser(UTC).parse(
