@@ -80,6 +80,17 @@ export function streamProblemsOf(
   )
 }
 
+function generatedColumnProblemsOf({ filters }: Request, table: SurveyedTable): string[] {
+  const names = table.columns
+    .filter(({ name, isGenerated }) => isGenerated && filters.hasColumn(table, name))
+    .map(({ name }) => name)
+  return sentencesOf(
+    names.length > 0 &&
+      `The events of ${qualifiedName(table)} omit the generated columns ${names.join(', ')}, which the server does not send. ` +
+        'Compute them in the consumer, and leave them out with column.exclude.list or column.include.list',
+  )
+}
+
 function keyRisksOf({ filters }: Request, table: SurveyedTable): string[] {
   const name = qualifiedName(table)
   const key = recordKeyOf(filters, table, table.columns)
@@ -131,9 +142,7 @@ function listOmissions(request: Request, survey: Survey): Omission[] {
   const selected = survey.relations.filter((relation) => filters.hasTable(relation))
   const captured = survey.captured.map(qualifiedName)
   const columns = survey.captured.flatMap((table) =>
-    table.columns
-      .filter(({ isGenerated }) => !isGenerated)
-      .map(({ name }) => `${qualifiedName(table)}.${name}`),
+    table.columns.map(({ name }) => `${qualifiedName(table)}.${name}`),
   )
   const lists = [
     ['table.include.list', selected.map(qualifiedName), 'table of the captured schemas', 'SCHEMA.TABLE'],
@@ -144,7 +153,7 @@ function listOmissions(request: Request, survey: Survey): Omission[] {
       'its name',
     ],
     ['snapshot.include.collection.list', captured, 'captured table', 'SCHEMA.TABLE'],
-    ['column.include.list', columns, 'column that can be captured', 'SCHEMA.TABLE.COLUMN'],
+    ['column.include.list', columns, 'column of a captured table', 'SCHEMA.TABLE.COLUMN'],
   ] as const
   const unmatched = lists.flatMap(([key, names, noun, form]) => {
     const entries = unmatchedIn(config[key], names)
@@ -178,6 +187,7 @@ export function findOmissions(request: Request, survey: Survey): Omission[] {
   for (const table of survey.captured) {
     const name = qualifiedName(table)
     if (takesSnapshot(request, table)) add('database.user', `reading ${name}`, readProblemsOf(request, table))
+    add('column.exclude.list', `the generated columns of ${name}`, generatedColumnProblemsOf(request, table))
     if (mode === 'initial_only') continue
     add('publication.name', `the changes of ${name}`, streamProblemsOf(request, survey, table))
     add('message.key.columns', `the key of ${name}`, keyRisksOf(request, table))
