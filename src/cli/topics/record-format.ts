@@ -3,6 +3,7 @@ import { Admin, type Cluster, Consumer } from '../../client/internal.ts'
 import { schemaOfFrame } from '../../serde/decode-record.ts'
 import { isFramed, readFrame } from '../../serde/framing.ts'
 import { type RegistryClient, RegistryError } from '../../serde/index.ts'
+import type { EventColumns } from './table-queries.ts'
 
 export const RECORD_FORMATS = ['json', 'json-envelope', 'avro', 'protobuf', 'json-schema'] as const
 export type RecordFormat = (typeof RECORD_FORMATS)[number]
@@ -60,13 +61,14 @@ export function isChangeEvent({ value }: FoundFormat): boolean {
   return has('op') && has('source') && (has('before') || has('after'))
 }
 
-/** The columns whose values the database may omit from an update: all that the events have not shown to be numbers or booleans. */
-export function largeColumnsOf(events: readonly FoundFormat[]): string[] {
+/** A column counts as large unless the events show it to be a number or a boolean. */
+export function columnsOf(events: readonly FoundFormat[]): EventColumns {
   const cells = events.flatMap(({ value }) => Object.entries(Object(Object(value).after)))
   const small = new Set(
     cells.flatMap(([name, cell]) => (/number|bigint|boolean/.test(typeof cell) ? name : [])),
   )
-  return [...new Set(cells.map(([name]) => name))].filter((name) => !small.has(name))
+  const all = [...new Set(cells.map(([name]) => name))]
+  return { all, large: all.filter((name) => !small.has(name)) }
 }
 
 /** Null if the value is in none of the formats. */

@@ -3,7 +3,16 @@ type Properties = Readonly<Record<string, string>>
 
 export interface Views {
   readonly duckdb: string
+  /** It runs on Spark 3.5 and later, and names the columns that the sampled events have. */
   readonly spark: string
+  /** It differs only in its last line, and has all the table's columns. */
+  readonly spark4: string
+}
+
+export interface EventColumns {
+  readonly all: readonly string[]
+  /** Those whose values the database may omit from an update. */
+  readonly large: readonly string[]
 }
 
 const literal = (text: string): string => `'${text.replaceAll("'", "''")}'`
@@ -67,13 +76,17 @@ function duckDbView(name: string, table: string, change: string): string[] {
 }
 
 /** Spark cannot apply an expression to every column. So the view names those that may be large, and fails if another is omitted. */
-function sparkView(name: string, table: string, change: string, largeColumns: readonly string[]): string[] {
-  const names = largeColumns.map(sparkName).join(', ')
+function sparkViewStart(
+  name: string,
+  table: string,
+  change: string,
+  largeColumns: readonly string[],
+): string[] {
   const omitted = `array_except(max_by(${change}.unchanged, ${change}.order), array(${largeColumns.map(sparkLiteral).join(', ')}))`
   return [
     `CREATE OR REPLACE TEMPORARY VIEW ${sparkName(name)} AS`,
     `WITH events AS (SELECT * FROM ${table})`,
-    `SELECT _last.*${names && ` EXCEPT (${names}), ${names}`} FROM (SELECT max_by(after, ${change}.order) AS _last`,
+    `, live AS (SELECT max_by(after, ${change}.order) AS _last`,
     ...largeColumns.map(
       (column) =>
         `, max_by(after.${sparkName(column)}, if(array_contains(${change}.unchanged, ${sparkLiteral(column)}), 0, ${change}.order)) AS ${sparkName(column)}`,
@@ -84,20 +97,44 @@ function sparkView(name: string, table: string, change: string, largeColumns: re
   ]
 }
 
+/** Spark has `* EXCEPT` only from 4.0 on. Without large columns, no version needs it. */
+function sparkSelections({ all, large }: EventColumns): { named: string; starred: string } {
+  if (large.length === 0) return { named: '_last.*', starred: '_last.*' }
+  const names = large.map(sparkName).join(', ')
+  return {
+    named: all.map((column) => `${large.includes(column) ? '' : '_last.'}${sparkName(column)}`).join(', '),
+    starred: `_last.* EXCEPT (${names}), ${names}`,
+  }
+}
+
 /** Null unless the table has a change column. In Spark, its catalog must have the name `lake`. */
-export function viewsOf(config: Properties, topic: string, largeColumns: readonly string[]): Views | null {
+export function viewsOf(config: Properties, topic: string, columns: EventColumns): Views | null {
   const { 'iceberg.tables.change-column': change, 'iceberg.tables': sparkTable = '' } = config
   if (!change) return null
   const name = topic.split('.').at(-1) || 'current'
   const { attach, table } = duckDbTable(config)
-  const spark = sparkView(
+  const start = sparkViewStart(
     name,
     `lake.${sparkTable.split('.').map(sparkName).join('.')}`,
     change,
-    largeColumns,
+    columns.large,
   )
+  const sparkView = (selection: string): string => [...start, `SELECT ${selection} FROM live;`].join('\n  ')
+  const { named, starred } = sparkSelections(columns)
   return {
     duckdb: `${attach}${duckDbView(name, table, change).join('\n  ')};`,
-    spark: `${spark.join('\n  ')};`,
+    spark: sparkView(named),
+    spark4: sparkView(starred),
   }
+}
+
+export function describeViews({ duckdb, spark, spark4 }: Views): string[] {
+  const lines = [
+    ...['', 'This view has the current rows. In DuckDB:', ...duckdb.split('\n')],
+    ...['', 'In Spark, with the catalog named lake:', ...spark.split('\n')],
+  ]
+  if (spark4 === spark) return lines
+  const advice =
+    "The last line names only the columns of the topic's first events. From Spark 4 on, this one has all:"
+  return [...lines, '', advice, ...spark4.split('\n').slice(-1)]
 }

@@ -9,16 +9,16 @@ import { collectPair, collectText } from '../grammar/repetition.ts'
 import { type OutputFormat, printResult, warn } from '../output.ts'
 import { type RegistryFlags, registryOf, withRegistryFlags } from '../schema/registry-flags.ts'
 import {
+  columnsOf,
   type FoundFormat,
   fetchRegisteredFormat,
   formatOf,
   isChangeEvent,
-  largeColumnsOf,
   RECORD_FORMATS,
   type RecordFormat,
   sampleRecords,
 } from './record-format.ts'
-import { duckDbQuery, viewsOf } from './table-queries.ts'
+import { describeViews, duckDbQuery, type EventColumns, viewsOf } from './table-queries.ts'
 
 type Properties = Readonly<Record<string, string>>
 
@@ -34,7 +34,7 @@ interface Flags extends ConnectFlags, RegistryFlags {
 interface Findings {
   readonly format: RecordFormat
   /** For change events. `keyFormat` is null for keys in no format, and undefined for events without keys. */
-  readonly changes?: { readonly keyFormat: RecordFormat | null | undefined; readonly largeColumns: string[] }
+  readonly changes?: { readonly keyFormat: RecordFormat | null | undefined; readonly columns: EventColumns }
 }
 
 const KEEPS_UNMAPPED = { 'keep.unmapped.values': 'true' }
@@ -109,7 +109,7 @@ async function findFormat(
   if (names.length > 1) throw new Error(`${topic} has values in ${names.join(' and in ')}. ${CHOOSE}`)
   if (!found.some(isChangeEvent)) return { format: first.format }
   const keyFormat = await findKeyFormat(keys, topic, registry)
-  return { format: first.format, changes: { keyFormat, largeColumns: largeColumnsOf(found) } }
+  return { format: first.format, changes: { keyFormat, columns: columnsOf(found) } }
 }
 
 function absolutePath(path: string, workingDirectory: string): string {
@@ -175,14 +175,13 @@ async function createTable(
   await connect('POST', '/connectors', JSON.stringify({ name, config }))
 
   const query = duckDbQuery(config)
-  const views = viewsOf(config, topic, changes?.largeColumns ?? [])
+  const views = viewsOf(config, topic, changes?.columns ?? { all: [], large: [] })
   const lines = [
     ...(found ? [`Found ${changes ? 'change events in ' : ''}${FORMATS[found.format].name}.`] : []),
     `Created connector ${name}, which copies ${topic} to the table ${table}.`,
     `Once sluice connector status ${name} shows a commit, DuckDB reads it with:`,
     query,
-    ...(views ? ['', 'This view has the current rows. In DuckDB:', ...views.duckdb.split('\n')] : []),
-    ...(views ? ['', 'In Spark, with the catalog named lake:', ...views.spark.split('\n')] : []),
+    ...(views ? describeViews(views) : []),
   ]
   await printResult(context.terminal, flags.output, lines, {
     topic,

@@ -17,7 +17,7 @@ export function startViews(stage) {
 
   const read = {
     duckdb: ({ duckdb }, table) => python('query', `${duckdb} SELECT COLUMNS(*)::VARCHAR FROM ${table}`),
-    async spark({ spark: view }, table) {
+    async spark({ spark4: view }, table) {
       await spark(view.replaceAll('\n', ' '))
       const names = (await spark(`DESCRIBE ${table}`)).map(
         ({ col_name: name }) => `string(${name}) AS ${name}`,
