@@ -100,14 +100,46 @@ describe('a verification', () => {
     ])
   })
 
-  it('ignores a dropped column, and a new one where it is null', async () => {
+  it('ignores a new column where it is null', async () => {
     await using capture = await startCapture()
     const { database } = capture
-    database.define('t', [column('id', 'int32'), column('v'), column('constructor')])
+    database.define('t', [column('id', 'int32'), column('v'), column('body'), column('constructor')])
     database.silently(() =>
-      [1, 2, 3, 4].map((id) => database.write('t', id, 'old', id === 4 ? 'default' : null)),
+      [1, 2, 3, 4].map((id) => database.write('t', id, 'old', 'large', id === 4 ? 'default' : null)),
     )
     expect(listed(await capture.verify())).toEqual(['stale {"id":4} constructor'])
+  })
+
+  it.each([
+    ['envelopes', {}],
+    ['flat rows', flat('tombstone')],
+  ])('sends the rows again that have a value in a dropped column, with %s', async (_, config) => {
+    await using capture = await startCapture(config)
+    const { database } = capture
+    for (const id of [1, 2]) database.write('t', id, 'old', null)
+    expect(listed(await capture.verify())).toEqual([])
+    const before = (await capture.events()).length
+
+    database.define('t', [column('id', 'int32'), column('v')])
+    database.silently(() => [1, 2, 3, 4].map((id) => database.write('t', id, 'old')))
+    expect(listed(await capture.verify({ repair: true }))).toEqual([
+      'stale {"id":3} (dropped columns)',
+      'stale {"id":4} (dropped columns)',
+    ])
+    expect((await capture.events()).slice(before).map(briefOf)).toEqual(['3 r', '4 r'])
+
+    database.define('t')
+    database.silently(() => [1, 2, 3, 4].map((id) => database.write('t', id, 'old', null)))
+    expect(listed(await capture.verify())).toEqual([])
+  })
+
+  it('sends the rows again whose text has become a time that prints alike', async () => {
+    await using capture = await startCapture()
+    const schema = { type: 'string', name: 'io.debezium.time.ZonedTimestamp' }
+    const zoned = { ...column('v'), type: { schema, decode: String } }
+    capture.database.define('t', [column('id', 'int32'), zoned, column('body')])
+    const report = await capture.verify({ repair: true })
+    expect(report.totals).toMatchObject({ stale: 4, repaired: 4 })
   })
 
   it('handles an empty table, and one without a topic', async () => {

@@ -30,7 +30,7 @@ import {
   type Positions,
   positionsOf,
 } from './positions.ts'
-import { type Change, Changes } from './rows/changes.ts'
+import { CAPTURED_TYPES_KEY, type Change, Changes } from './rows/changes.ts'
 import { MisfitCounts } from './rows/overflow.ts'
 import { RowMapper } from './rows/row-mapper.ts'
 import { Table } from './table.ts'
@@ -197,7 +197,10 @@ export class IcebergTask implements SinkTask {
     const properties = this.#changes?.properties
     if (table) await table.commit({ newSchema: needed, ...(properties && { properties }) })
     else {
-      await this.#catalog.create(needed, { ...newTableProperties(this.#context.properties), ...properties })
+      await this.#catalog.create(needed, {
+        ...newTableProperties(this.#context.properties),
+        ...(properties && { ...properties, [CAPTURED_TYPES_KEY]: 'true' }),
+      })
       // Commit at once, so that the user can query the new table without waiting for the interval.
       this.#commitDueMs = 0
     }

@@ -1,6 +1,12 @@
 /** Which differences between two checks of the catalog are gaps, and which of those get a snapshot. */
 import { expect, it } from 'vitest'
 import { Ledger } from '../../../../../src/services/connect/connectors/cdc/common/ledger.ts'
+import {
+  fingerprintOf,
+  formatFingerprint,
+  gapsSince,
+  parseFingerprint,
+} from '../../../../../src/services/connect/connectors/cdc/postgres/audit/fingerprints.ts'
 import { TableHistory } from '../../../../../src/services/connect/connectors/cdc/postgres/audit/table-history.ts'
 import { column, columns, leaf, publication, scopeOf, table } from './catalog.ts'
 
@@ -36,6 +42,7 @@ const REWRITTEN = { leaves: [leaf(10, { fileId: 50, toastId: 51 })] }
 const ALL = { memberships: [{ id: 1, xid: 1, target: 'all' }] }
 const SCHEMA = { memberships: [{ id: 2, xid: 1, target: 'pg_namespace 3' }] }
 const altered = (...changes) => ({ columns: columns(...changes) })
+const numeric = (precision) => altered({}, { typeId: 1700, modifier: (precision << 16) + 2 + 4 })
 const root = (...leaves) => ({ kind: 'p', leaves })
 const FIRST = leaf(20, { linkAge: 9 })
 
@@ -46,6 +53,7 @@ it.each([
   ['a column that was filled earlier', {}, { leaves: [leaf(10, { filledColumns: ['n'] })] }],
   ['a new default', {}, altered({ version: '2' }, { version: '2' })],
   ['varchar to text', altered({}, { typeId: 1043 }), altered({}, { typeId: 25 })],
+  ['a wider numeric', numeric(9), numeric(38)],
   ['a new label', altered({ labels: { 5: 'a' } }), altered({ labels: { 5: 'a', 6: 'b' } })],
   ['an excluded column', WITHOUT_N, { ...WITHOUT_N, ...altered({}, { typeId: 25 }) }],
   ['a generated column', altered({}, {}, column('g', 3, { isGenerated: true })), {}],
@@ -113,6 +121,7 @@ it.each([
   ['s.t rows: the names or types', {}, altered({}, { typeId: 25 })],
   ['s.t rows: the names or types', altered({}, { labels: { 5: 'a' } }), altered({}, { labels: { 5: 'b' } })],
   ['s.t rows: the names or types', WITHOUT_N, {}],
+  ['s.t rows: the names or types', numeric(38), numeric(39)],
   [
     's.t rows: the column x was added',
     {},
@@ -135,4 +144,11 @@ it.each([
   ],
 ])('finds "%s" (%#)', (expected, ...steps) => {
   expect(outcomeOf(steps).slice(0, expected.length)).toBe(expected)
+})
+
+it('has no gap after a fingerprint of 0.4.0, which has no precisions', () => {
+  const observation = { table: table(numeric(65)), filters: scopeOf().filters, isComplete: true }
+  const current = fingerprintOf(observation)
+  const stored = parseFingerprint(formatFingerprint(current).split(' ').slice(0, 13).join(' '))
+  expect(gapsSince(stored, current, observation)).toEqual([])
 })

@@ -1,7 +1,10 @@
 /** With a change column, the table says which event of a row is the last, and follows its columns to other types. */
 import { expect, it } from 'vitest'
-import { Decimal, schemas } from '../../../../../src/services/connect/api/index.ts'
+import { Decimal, schemas, Timestamp } from '../../../../../src/services/connect/api/index.ts'
+import { hashesOf } from '../../../../../src/services/connect/connectors/cdc/verify/row-image.ts'
 import { descendantsOf } from '../../../../../src/services/connect/connectors/iceberg/format/metadata.ts'
+import { declaredType } from '../../../../../src/services/connect/connectors/iceberg/rows/evolution.ts'
+import { withFormerTypes } from '../../../../../src/services/connect/connectors/iceberg/rows/retyping.ts'
 import { TABLE_DEFAULTS } from './documents.ts'
 import { struct } from './extremes.ts'
 import { FakeLake } from './fake-lake.ts'
@@ -10,6 +13,10 @@ const CONFIGS = { ...TABLE_DEFAULTS, 'iceberg.tables.change-column': '_change' }
 const PLACEHOLDER = '__debezium_unavailable_value'
 const INT = schemas.int32()
 const TEXT = schemas.string()
+const ZONED = { type: 'string', name: 'io.debezium.time.ZonedTimestamp' }
+const LOCAL = { type: 'int64', name: 'io.debezium.time.Timestamp' }
+const WIDE = schemas.decimal(30, { precision: 65 })
+const AMOUNT = Decimal.from('150000000').withScale(30)
 
 function envelopeOf(type) {
   const row = { ...struct({ id: INT, v: type }), optional: true }
@@ -173,6 +180,68 @@ it.each([
   await send('u', secondValue, { type: second })
   expect(types()).toEqual(expected)
   expect((await rows()).map(({ _overflow }) => _overflow ?? null)).toEqual([null, null])
+})
+
+it('stores a decimal of more than 38 digits as text', async () => {
+  const { send, types, rows } = await start()
+  await send('c', AMOUNT, { type: WIDE })
+  const [{ after, _overflow = null }] = await rows()
+  expect({ types: types(), value: after.v, _overflow }).toEqual({
+    types: { v: 'string' },
+    value: `150000000.${'0'.repeat(30)}`,
+    _overflow: null,
+  })
+})
+
+it.each([
+  [LOCAL, 3n, 'timestamp'],
+  [schemas.timestamp('micros'), new Timestamp(3_000_000n), 'timestamp'],
+  [schemas.timestamp(), new Timestamp(3_000_000n), 'timestamp'],
+  [ZONED, '1970-01-01T00:00:00.003Z', 'timestamptz'],
+])('gives a time a zone only if its source has one: %j', async (type, value, expected) => {
+  const { lake, send, restart, types, rows } = await start()
+  await send('c', value, { type })
+  await restart()
+  await send('u', value, { type })
+  expect(types()).toEqual({ v: expected })
+  expect((await rows()).map(({ after }) => after.v)).toEqual([new Date(3), new Date(3)])
+  const recordTime = descendantsOf(lake.table.schemas.at(-1)).find(({ name }) => name === '_kafka.timestamp')
+  expect(recordTime.type).toBe('timestamptz')
+})
+
+it.each([
+  ['timestamptz', ZONED, '1970-01-01T00:00:00Z', LOCAL, 3n],
+  ['decimal(38, 30)', schemas.decimal(30, { precision: 38 }), 5, WIDE, Decimal.from(5)],
+])('continues the %s column of a table from 0.4.0', async (stored, first, firstValue, type, value) => {
+  const { lake, send, restart, types, rows } = await start()
+  // This is the table that 0.4.0 created for `type`.
+  await send('c', firstValue, { type: first })
+  delete lake.table.properties['sluice.captured-types']
+  await restart()
+  await send('u', value, { type })
+  expect({ types: types(), schemas: lake.table.schemas.length }).toEqual({ types: { v: stored }, schemas: 1 })
+  expect((await rows())[1]._overflow ?? null).toBeNull()
+})
+
+it('starts a new column for exactly those changes of type after which a repair sends the rows again', () => {
+  const primitives = [
+    ...['int16', 'int32', 'int64', 'float32', 'float64', 'boolean', 'string', 'bytes', 'date', 'time'].map(
+      (name) => schemas[name](),
+    ),
+    ...[ZONED, LOCAL, schemas.timestamp('micros'), { type: 'string', name: 'io.debezium.data.Json' }],
+    ...[9, 38, 39].map((precision) => schemas.decimal(2, { precision })),
+    schemas.decimal(4, { precision: 9 }),
+  ]
+  const all = [...primitives, ...primitives.map((one) => schemas.array(one))]
+  const tableOf = (type) => declaredType(envelopeOf(type), true, 'event')
+  const hashOf = (type) => hashesOf({ value: { v: 'alike' }, valueSchema: struct({ v: type }) }, ['v'])[0]
+  const isMoved = (from, to) =>
+    JSON.stringify(withFormerTypes(tableOf(from), tableOf(to), [])).includes('_former')
+  const disagreements = all.flatMap((from) =>
+    all.filter((to) => isMoved(from, to) !== (hashOf(from) !== hashOf(to))).map((to) => ({ from, to })),
+  )
+  expect(disagreements).toEqual([])
+  expect(isMoved(TEXT, ZONED)).toBe(true)
 })
 
 it('returns to the field that a type had before', async () => {

@@ -81,6 +81,28 @@ it('gives an object with ever new keys only so many columns, and the next field 
   expect((await rows()).map(rebuild)).toEqual(documents)
 })
 
+it('keeps room for shallow fields, and names the limits and the most frequent fields', async () => {
+  const { sink, types, rows } = await start()
+  const objectOf = (count, value) => Object.fromEntries(upTo(count).map((index) => [`k${index}`, value]))
+  const documents = [
+    objectOf(6, { head: objectOf(210, 1), merged: true }),
+    { number: 1, issue: { title: 'a', user: { login: 'b' } }, commits: [{ id: 'c' }] },
+    { issue: { user: { login: 'd' } } },
+  ]
+  for (const document of documents) await sink.commit([document])
+  expect(types()).toMatchObject({
+    'k0.merged': 'boolean',
+    'k5.merged': 'boolean',
+    number: 'double',
+    'issue.title': 'string',
+    'commits.element.id': 'string',
+  })
+  expect((await rows()).map(rebuild)).toEqual(documents)
+  expect(sink.warnings.get('overflow')).toMatch(
+    /_overflow: 2 in "issue.user", .* limit of 200 fields in one column, and of 1000 fields for deeply nested ones\./,
+  )
+})
+
 it('stores a list with many misfits once, and not each of them with its path', async () => {
   const { sink, rows } = await start()
   const documents = [['x'], ...[1_000, 1_001].map((count) => Array(count).fill(1))].map((a) => ({ a }))
@@ -98,7 +120,7 @@ it('counts the values by field in the status, and fills a column that is added f
   expect(sink.warnings.has('overflow')).toBe(false)
   await send('{"a":"x","m":{"1":5}}', '{"a":"y"}', '7', ...upTo(12).map((index) => `{"n${index}":[]}`))
   expect(sink.warnings.get('overflow')).toMatch(
-    /are in _overflow: 1 in "m", 2 in "a", 1 in the whole value, .* 5 in others\. To give/,
+    /are in _overflow: 2 in "a", 1 in "m", 1 in the whole value, .* 5 in others\. To give/,
   )
 
   const { fields } = lake.table.schemas.at(-1)
@@ -123,6 +145,7 @@ it('counts the values by field in the status, and fills a column that is added f
   await send('{"m":{"1":5,"2":"six"}}')
   expect((await rows()).at(-1)).toMatchObject({ m: { 1: 5n }, _overflow: '{"/m/2":"six"}' })
   expect(sink.warnings.get('overflow')).toContain('6 in others')
+  expect(sink.warnings.get('overflow')).not.toContain('limit')
 })
 
 it.each(['"y"', '[]'])('does not show %s in a column that the owner has dropped', async (value) => {

@@ -20,7 +20,7 @@ import { printExactJson } from '../../../converters/exact-json.ts'
 import { identityOf } from '../common/incremental-snapshots.ts'
 import { TopicTail } from '../common/topic-tail.ts'
 import { KeyGroups } from './key-groups.ts'
-import { decodeImage, hashesOf, hashOf, type Image, imageOf, rowOf } from './row-image.ts'
+import { decodeImage, hashesOf, hashOf, hashOfOthers, type Image, imageOf, rowOf } from './row-image.ts'
 import type { TableProfile } from './table-profile.ts'
 import { scanTable } from './table-scan.ts'
 import type { VerifyContext } from './verify-context.ts'
@@ -79,8 +79,9 @@ export interface Finding {
   readonly outdated: readonly RecordPlace[]
 }
 
-/** Stands among the columns of a finding. */
+/** These stand among the columns of a finding. */
 const KEY_BYTES = '(key bytes)'
+const DROPPED_COLUMNS = '(dropped columns)'
 
 const keyHashOf = ({ keyBytes }: Image): number => hashOf(keyBytes?.toString('latin1') ?? '')
 
@@ -99,6 +100,7 @@ export class Comparison {
   readonly #profiles: readonly TableProfile[]
   readonly #listener: ComparisonListener
   readonly #columns: readonly string[]
+  readonly #knownFields: ReadonlySet<string>
   readonly #placeholders: readonly (number | undefined)[]
   readonly #groups = new KeyGroups<Entry>()
   /** Without compaction or without tombstones, the newer records of a key stay as long as the older ones. */
@@ -116,6 +118,7 @@ export class Comparison {
     this.#profiles = profiles
     this.#listener = listener
     this.#columns = [...new Set(profiles.flatMap(({ columns }) => columns))]
+    this.#knownFields = new Set([...this.#columns, ...profiles.flatMap((profile) => profile.volatileFields)])
     const placeholders = new Map(profiles.flatMap((profile) => [...profile.placeholders]))
     this.#placeholders = this.#columns.map((name) => placeholders.get(name))
   }
@@ -175,7 +178,7 @@ export class Comparison {
           printExactJson(image.key),
           kind,
           keyHashOf(image),
-          hashesOf(image, this.#columns) ?? [],
+          this.#hashesOf(image) ?? [],
           index,
           identity,
         ])
@@ -202,7 +205,7 @@ export class Comparison {
         const isChanging = offset >= (ends.get(partition) ?? 0)
         const decoded = decodeImage(this.#verify.codec, topic, key, value)
         const image = decoded instanceof Promise ? await decoded : decoded
-        const hashes = hashesOf(image, this.#columns)
+        const hashes = this.#hashesOf(image)
         const text = printExactJson(image.key)
         entries.push(
           isChanging
@@ -217,6 +220,11 @@ export class Comparison {
       }
     }
     await this.#groups.add(entries)
+  }
+
+  /** One for each column, and a last one for `DROPPED_COLUMNS`. */
+  #hashesOf(image: Image): number[] | null {
+    return hashesOf(image, this.#columns)?.concat(hashOfOthers(image, this.#knownFields)) ?? null
   }
 
   #omittedIn(hashes: readonly number[]): number[] {
@@ -286,7 +294,7 @@ export class Comparison {
     const sendable = profile.query === undefined ? row : selected
     const stored = record?.hashes
     const differingFrom = ([, , , hashes]: RowEntry): string[] =>
-      this.#columns.filter(
+      [...this.#columns, DROPPED_COLUMNS].filter(
         (_, index) => (omitted?.includes(index) ?? true) && stored?.[index] !== hashes[index],
       )
 

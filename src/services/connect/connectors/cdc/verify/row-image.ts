@@ -3,7 +3,6 @@
  * so that both sides of the comparison have the same form.
  */
 
-import { connectTypeOf } from '../../../api/debezium.ts'
 import {
   type Awaitable,
   type ConnectRecord,
@@ -12,13 +11,13 @@ import {
   type Field,
   getField,
   isStruct,
-  logicalTypeOf,
   type Schema,
   type Struct,
 } from '../../../api/index.ts'
 import type { RecordCodec } from '../../../api/verification.ts'
 import { printExactJson } from '../../../converters/exact-json.ts'
 import { perSchema } from '../../../converters/values.ts'
+import { storedTypeOf } from '../../common/stored-type.ts'
 import { tableOfEvent } from '../common/events.ts'
 
 export interface Image {
@@ -32,6 +31,10 @@ export interface Image {
 
 /** The fields that `ExtractNewRecordState` adds. */
 const METADATA_PREFIX = '__'
+const WIDER_TYPES = new Map([
+  ['int', 'long'],
+  ['float', 'double'],
+])
 
 /** Makes a promise only if a converter does. */
 function then<Input, Output>(
@@ -103,11 +106,11 @@ export function hashOf(text: string, seed = 0): number {
   return hash ^ (hash >>> 16)
 }
 
-/** What a consumer's column must differ in, although the values may print alike. A wider type of the same kind is no other. */
+/** The type of a consumer's column, which can differ although the values print alike. A wider type of the same kind is no other. */
 function kindOf(schema: Schema): string {
-  const logical = logicalTypeOf(connectTypeOf(schema) ?? schema)
-  if (logical !== null) return logical.kind === 'decimal' ? `decimal ${logical.scale}` : logical.kind
-  return schema.type === 'array' ? `${kindOf(schema.items)} array` : schema.type.replace(/\d+/, '')
+  if (schema.type === 'array') return `${kindOf(schema.items)} array`
+  const type = storedTypeOf(schema, true) ?? schema.type
+  return WIDER_TYPES.get(type) ?? type.replace(/(?<=^decimal\()\d+/, '')
 }
 
 const kindHashesOf = perSchema((schema: Schema) => {
@@ -128,4 +131,16 @@ export function hashesOf({ value, valueSchema }: Image, columns: readonly string
     const cell = getField(row, name)
     return hashOf(printExactJson(cell), cell === null ? 0 : kinds?.get(name))
   })
+}
+
+/** Of the values in all other columns than the `known` ones. A consumer that keeps a dropped column shows them if its name returns. */
+export function hashOfOthers({ value }: Image, known: ReadonlySet<string>): number {
+  const row = rowOf(value) ?? {}
+  const names = columnsOf(value).filter((name) => !known.has(name) && getField(row, name) !== null)
+  return hashOf(
+    names
+      .sort()
+      .map((name) => printExactJson([name, getField(row, name)]))
+      .join(),
+  )
 }

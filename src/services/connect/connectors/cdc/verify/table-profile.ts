@@ -21,6 +21,8 @@ export interface TableProfile {
   readonly origin: Origin
   /** Without those that depend on the time of the event. */
   readonly columns: readonly string[]
+  /** The fields that do, which are not compared. */
+  readonly volatileFields: readonly string[]
   /** By column, the hash of what stands for a large value that an update has left unchanged. */
   readonly placeholders: ReadonlyMap<string, number>
   /** Which events of a delete reach the topic: the one that Debezium calls a delete, and its tombstone. */
@@ -89,6 +91,7 @@ export async function profileTable(verify: VerifyContext, id: ListedTable): Prom
     keyShape: shapeOf(image.key),
     origin: await findOrigin(verify, event, image),
     columns: columnsOf(image.value).filter((name) => !volatile.includes(name)),
+    volatileFields: volatile,
     placeholders: await findPlaceholders(verify, table, row, image),
     deleteEvents: deletes.map(({ kind }) => kind),
     hasTombstones: deletes.some(({ isNull }) => isNull),

@@ -29,6 +29,11 @@ export const CHANGE_COLUMN = schemas.struct([
 
 /** A table property: the order of the newest row that was known when the schema last changed. */
 export const SCHEMA_ORDER_KEY = 'sluice.schema-order'
+/**
+ * A table property: `before` and `after` have the types for captured columns. The sink sets it when it creates a table with a change
+ * column. Other tables keep the general types, because a column of a new type would be null in every row until that row changes.
+ */
+export const CAPTURED_TYPES_KEY = 'sluice.captured-types'
 /** A position in a database's log has at most 64 bits. */
 const POSITIONS_PER_MS = 10n ** 20n
 /** Keeps an order within 38 digits. */

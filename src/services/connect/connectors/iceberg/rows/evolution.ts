@@ -1,19 +1,18 @@
 /** Derives columns from a record, and extends a table's schema to hold them, as far as Iceberg allows. */
 import { isDeepStrictEqual } from 'node:util'
 import { excerpt } from '../../../../../common/errors.ts'
-import { connectTypeOf, VARIABLE_DECIMAL, ZONED_TIMESTAMP } from '../../../api/debezium.ts'
 import {
   type Data,
   DataError,
   type Decimal,
   getField,
   isStruct,
-  logicalTypeOf,
   type Schema,
+  type StructSchema,
   Timestamp,
 } from '../../../api/index.ts'
-import { portableDecimal } from '../../../api/logical-types.ts'
 import { perSchema } from '../../../converters/values.ts'
+import { PRECISION_MAX, storedTypeOf } from '../../common/stored-type.ts'
 import type { NewSchema } from '../catalog/catalog.ts'
 import {
   childrenOf,
@@ -29,26 +28,10 @@ import {
 import { Admission, FIELDS_MAX, type Growth, INFERRED_FIELDS_MAX, UNASSIGNED_ID } from './admission.ts'
 import { INFERRED_DECIMAL, isNumeric, toDouble } from './conversion.ts'
 import { mayNameColumn } from './overflow.ts'
-import { FORMER_PREFIX, isPromotion, withFormerTypes } from './retyping.ts'
+import { FORMER_PREFIX, isPromotion, ROW_COLUMNS, withFormerTypes } from './retyping.ts'
 
-const PRECISION_MAX = 38
 /** The metadata keeps every schema, and each commit loads it. JSON with ever new keys would make that quadratic. */
 const HISTORY_FIELDS_MAX = 100_000
-
-const TYPES = {
-  int8: 'int',
-  int16: 'int',
-  int32: 'int',
-  int64: 'long',
-  float32: 'float',
-  float64: 'double',
-  boolean: 'boolean',
-  string: 'string',
-  bytes: 'binary',
-  date: 'date',
-  time: 'time',
-  timestamp: 'timestamptz',
-} as const
 
 /** Empty if the type is unknown. */
 export function fieldOf(name: string, type: Type | null, required = false): Field[] {
@@ -60,26 +43,22 @@ function nest(kind: 'struct' | 'list' | 'map', children: readonly Field[]): Type
   return children.length < (kind === 'map' ? 2 : 1) ? null : nestedType(kind, children)
 }
 
-export function declaredType(schema: Schema, forcesOptional: boolean): Type | null {
-  // A column has one scale, so only text holds every value.
-  if (schema.name === VARIABLE_DECIMAL) return 'string'
-  if (schema.name === ZONED_TIMESTAMP) return 'timestamptz'
-  const logical = logicalTypeOf(connectTypeOf(schema) ?? schema)
-  if (logical?.kind === 'decimal') {
-    const { precision, scale } = portableDecimal(logical, PRECISION_MAX)
-    return scale > PRECISION_MAX ? 'string' : `decimal(${Math.min(precision, PRECISION_MAX)}, ${scale})`
-  }
-  if (logical !== null) return TYPES[logical.kind]
+/** `role` says whether the schema is that of a change event, or of a captured row or a part of one. */
+export function declaredType(schema: Schema, forcesOptional: boolean, role?: 'event' | 'row'): Type | null {
+  const primitive = storedTypeOf(schema, role === 'row')
+  if (primitive !== null) return primitive
 
-  const child = (name: string, own: Schema): Field[] =>
-    fieldOf(name, declaredType(own, forcesOptional), !own.optional && !forcesOptional)
+  const child = (name: string, own: Schema): Field[] => {
+    const isInRow = role === 'row' || (role === 'event' && ROW_COLUMNS.includes(name))
+    const type = declaredType(own, forcesOptional, isInRow ? 'row' : undefined)
+    return fieldOf(name, type, !own.optional && !forcesOptional)
+  }
   if (schema.type === 'array') return nest('list', child('element', schema.items))
   if (schema.type === 'map')
     return nest('map', [...child('key', schema.keys), ...child('value', schema.values)])
-  if (schema.type !== 'struct') return TYPES[schema.type]
   return nest(
     'struct',
-    schema.fields.flatMap((field) => child(field.name, field.schema)),
+    (schema as StructSchema).fields.flatMap((field) => child(field.name, field.schema)),
   )
 }
 
@@ -229,6 +208,7 @@ export function evolvedSchema(metadata: Metadata, wanted: StructType, growth: Gr
     descendantsOf({ type: 'struct', fields }).map(({ name }) => name),
   )
   if (schemaHistoryOf(metadata).fieldCount > HISTORY_FIELDS_MAX) {
+    growth.onLimit?.(`${HISTORY_FIELDS_MAX} fields in all its schemas`)
     if (growth.ownColumns?.every((own) => schema.fields.some(({ name }) => name === own))) return null
     throw new DataError(
       `The table's schemas have more than ${HISTORY_FIELDS_MAX} fields in all, so the sink adds no other. Use a map column for keys that vary`,

@@ -12,8 +12,8 @@ export interface Misfit {
 }
 
 const NAME_LENGTH_MAX = 128
-const COUNTED_FIELDS_MAX = 10
-const OTHER_FIELDS = 'others'
+const COUNTED_FIELDS_MAX = 5_000
+const NAMED_FIELDS_MAX = 10
 
 /** False for what looks like an id, a date or a text: an object with such keys is a map, whose columns would never end. */
 export function mayNameColumn(name: string): boolean {
@@ -62,19 +62,33 @@ function fieldNameOf({ path }: Misfit): string {
 /** Counts the misfits of a task by field, for its status. */
 export class MisfitCounts {
   readonly #counts = new Map<string, number>()
+  readonly #limits = new Set<string>()
+  #total = 0
 
   add(misfits: readonly Misfit[]): void {
+    this.#total += misfits.length
     for (const misfit of misfits) {
-      const own = misfit.path.length === 0 ? 'the whole value' : excerpt(fieldNameOf(misfit))
-      const name = this.#counts.has(own) || this.#counts.size < COUNTED_FIELDS_MAX ? own : OTHER_FIELDS
-      this.#counts.set(name, (this.#counts.get(name) ?? 0) + 1)
+      const name = misfit.path.length === 0 ? 'the whole value' : excerpt(fieldNameOf(misfit))
+      if (this.#counts.has(name) || this.#counts.size < COUNTED_FIELDS_MAX)
+        this.#counts.set(name, (this.#counts.get(name) ?? 0) + 1)
     }
   }
 
-  /** Null if there are none. */
+  onLimit(limit: string): void {
+    this.#limits.add(limit)
+  }
+
+  /** Names the most frequent fields. Null if there are none. */
   describe(column: string): string | null {
-    if (this.#counts.size === 0) return null
-    const counts = [...this.#counts].map(([name, count]) => `${count} in ${name}`).join(', ')
-    return `Since the task started, these values fit no column, and are in ${column}: ${counts}. To give a field a column, add one of its name and type to the table, such as a map for keys that vary. If its name is taken, rename the field with the ReplaceField transform`
+    if (this.#total === 0) return null
+    const named = [...this.#counts].sort(([, a], [, b]) => b - a).slice(0, NAMED_FIELDS_MAX)
+    const otherCount = named.reduce((rest, [, count]) => rest - count, this.#total)
+    if (otherCount > 0) named.push(['others', otherCount])
+    const counts = named.map(([name, count]) => `${count} in ${name}`).join(', ')
+    const limits =
+      this.#limits.size > 0
+        ? ` The table has reached its limit of ${[...this.#limits].join(', and of ')}.`
+        : ''
+    return `Since the task started, these values fit no column, and are in ${column}: ${counts}.${limits} To give a field a column, add one of its name and type to the table, such as a map for keys that vary. If its name is taken, rename the field with the ReplaceField transform`
   }
 }

@@ -13,7 +13,7 @@ import {
   type Type,
 } from '../format/metadata.ts'
 
-const ROW_COLUMNS = ['before', 'after']
+export const ROW_COLUMNS = ['before', 'after']
 export const FORMER_PREFIX = /(?<=^|\.)_former\d+_/
 
 export function isPromotion(from: Primitive, to: Primitive): boolean {

@@ -17,7 +17,7 @@ import { type IcebergConfig, partitionTermsOf } from '../config.ts'
 import { currentLayout, type Layout, type Metadata, type StructType } from '../format/metadata.ts'
 import { newSpec, partitionOf } from '../format/partitions.ts'
 import type { Row } from '../format/values.ts'
-import { CHANGE_COLUMN, type TableRecord } from './changes.ts'
+import { CAPTURED_TYPES_KEY, CHANGE_COLUMN, type TableRecord } from './changes.ts'
 import { type Convert, hasScalar, rowConverter } from './conversion.ts'
 import {
   checkFormerNames,
@@ -180,8 +180,9 @@ export class RowMapper {
     } = this.#config
     const forcesOptional =
       this.#config['iceberg.tables.schema-force-optional'] || onNull === 'write' || overflow !== ''
+    const hasCapturedTypes = this.#metadata ? CAPTURED_TYPES_KEY in this.#metadata.properties : change !== ''
     const type = valueSchema
-      ? declaredType(valueSchema, forcesOptional)
+      ? declaredType(valueSchema, forcesOptional, hasCapturedTypes ? 'event' : undefined)
       : inferredType(
           [value],
           peers.map((peer) => peer.value),
@@ -214,6 +215,7 @@ export class RowMapper {
       isDeclared,
       changesTypes: isDeclared && record.isNewest === true,
       ownColumns: this.#misfits && this.#ownColumns,
+      onLimit: (limit: string): void => this.#counts.onLimit(limit),
     }
     const terms = partitionTermsOf(this.#config, this.#context.properties)
     const next = this.#metadata

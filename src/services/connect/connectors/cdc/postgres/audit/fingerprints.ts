@@ -5,6 +5,7 @@
  */
 
 import { createHash } from 'node:crypto'
+import { PRECISION_MAX } from '../../../common/stored-type.ts'
 import type { Filters } from '../../common/filters.ts'
 import type { GapKind } from '../../common/ledger.ts'
 import type { CatalogColumn } from '../catalog.ts'
@@ -14,7 +15,7 @@ import type { Leaf, SurveyedTable } from './survey.ts'
 /** In the order in which offsets store them. */
 const FIELDS = [
   ...['id', 'memberships', 'key', 'keyVersions', 'lastColumn', 'lastLabel', 'columns', 'columnVersions'],
-  ...['leafCount', 'leaves', 'files', 'toasts', 'scales'],
+  ...['leafCount', 'leaves', 'files', 'toasts', 'scales', 'precisions'],
 ] as const
 
 export type Fingerprint = Readonly<Record<(typeof FIELDS)[number], string>>
@@ -69,6 +70,10 @@ function layoutOf(columns: readonly CatalogColumn[], lastLabel: string): unknown
 const scalesOf = (columns: readonly CatalogColumn[]): string =>
   digestOf(columns.map(({ typeId, modifier }) => NUMERICS.includes(typeId) && modifier === NO_MODIFIER))
 
+/** Nor does raising its precision, but beyond `PRECISION_MAX` digits a consumer needs a column of another type. */
+const precisionsOf = (columns: readonly CatalogColumn[]): string =>
+  digestOf(columns.map(({ typeId, modifier }) => NUMERICS.includes(typeId) && modifier >> 16 > PRECISION_MAX))
+
 const keyColumnsOf = ({ table, filters }: Observation): CatalogColumn[] =>
   recordKeyOf(filters, table, table.columns).flatMap((key) =>
     table.columns.filter(({ name }) => name === key),
@@ -117,6 +122,7 @@ export function fingerprintOf(observation: Observation): Fingerprint {
     leafCount: String(table.leaves.length),
     ...storageOf(table, table.leaves),
     scales: scalesOf(columns),
+    precisions: precisionsOf(columns),
   }
 }
 
@@ -160,9 +166,10 @@ function* storageGaps(
 function* columnGaps(known: Fingerprint, observation: Observation): Generator<Gap> {
   const columns = capturedColumnsOf(observation)
   const older = columns.filter(({ number }) => number <= Number(known.lastColumn))
-  // The fingerprints of 0.3.0 have no scales.
+  // The fingerprints of 0.3.0 have no scales, and those of 0.4.0 no precisions.
   const hasOtherScales = known.scales !== undefined && known.scales !== scalesOf(older)
-  if (hasOtherScales || digestOf(layoutOf(older, known.lastLabel)) !== known.columns)
+  const hasOtherPrecisions = known.precisions !== undefined && known.precisions !== precisionsOf(older)
+  if (hasOtherScales || hasOtherPrecisions || digestOf(layoutOf(older, known.lastLabel)) !== known.columns)
     yield { kind: 'rows', reason: 'the names or types of its captured columns have changed' }
 
   const filled = columns
