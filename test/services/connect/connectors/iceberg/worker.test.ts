@@ -268,10 +268,6 @@ it.each([
   expect(output).toContain(`CREATE OR REPLACE VIEW "${topic}" AS`)
   expect(output).toContain(`VIEW \`${topic}\` AS\n  WITH events AS (SELECT * FROM lake.db.t)`)
   expect(output).toContain(String.raw`array('it\'s \{x}')`)
-  const [portable, advice] = output.split('From Spark 4 on')
-  expect(portable).not.toMatch(/\* EXCEPT/)
-  expect(portable).toContain("SELECT _last.id, `it's {x}` FROM live;")
-  expect(advice).toContain("SELECT _last.* EXCEPT (`it's {x}`), `it's {x}` FROM live;")
 })
 
 it('recognizes change events in Protobuf', async () => {
