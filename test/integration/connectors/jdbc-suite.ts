@@ -159,6 +159,14 @@ export function jdbcCases(server, { datetime, instant, serial, tls }) {
     expect(ids(await reader.take(2))).toEqual([1, 2])
   })
 
+  it('says why it withholds a row whose time is ahead', async () => {
+    await sql(`CREATE TABLE ahead (id INT, at ${datetime} NOT NULL);
+      INSERT INTO ahead VALUES (1, '2001-01-01'), (2, '2201-01-01')`)
+    await using reader = await source('ahead', { mode: 'timestamp', 'timestamp.column.name': 'at' })
+    expect(ids(await reader.take(1))).toEqual([1])
+    expect([...reader.warnings.values()]).toEqual([expect.stringMatching(/has 2201-01-01.*db.timezone/)])
+  })
+
   it('divides tables among tasks, and refuses a tracking column that allows NULL', async () => {
     await sql('CREATE TABLE part1 (id INT); CREATE TABLE part2 (id INT); CREATE TABLE part3 (id INT)')
     const configs = {
