@@ -103,6 +103,17 @@ it('keeps room for shallow fields, and names the limits and the most frequent fi
   )
 })
 
+it('adds the new fields of a whole poll in one change of the schema', async () => {
+  const { lake, sink, types, rows } = await start()
+  const documents = [{ a: 1 }, { b: 'x' }, { c: { d: true } }, { b: 2, c: { e: 'y' } }]
+  await sink.commit(documents)
+  expect({ types: types(), schemas: lake.table.schemas.length }).toEqual({
+    types: { a: 'double', b: 'string', 'c.d': 'boolean', 'c.e': 'string' },
+    schemas: 2,
+  })
+  expect((await rows()).map(rebuild)).toEqual(documents)
+})
+
 it('stores a list with many misfits once, and not each of them with its path', async () => {
   const { sink, rows } = await start()
   const documents = [['x'], ...[1_000, 1_001].map((count) => Array(count).fill(1))].map((a) => ({ a }))

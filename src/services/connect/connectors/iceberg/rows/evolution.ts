@@ -176,6 +176,8 @@ const schemaHistoryOf = perSchema((metadata: Metadata) => {
   return { fieldCount: names.length, formerNames }
 })
 
+export const hasFormerNames = (metadata: Metadata): boolean => schemaHistoryOf(metadata).formerNames.size > 0
+
 /** The sink never removes a name, so the table's owner did that, perhaps to hide its values. They must not overflow either. */
 export function checkFormerNames(metadata: Metadata, names: Iterable<string>): void {
   const { formerNames } = schemaHistoryOf(metadata)

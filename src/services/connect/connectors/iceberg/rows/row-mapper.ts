@@ -1,6 +1,7 @@
 /** Makes rows of records for one schema of the table, or says which schema a record needs. */
 import { excerpt } from '../../../../../common/errors.ts'
 import {
+  type Data,
   DataError,
   isStruct,
   type Schema,
@@ -25,6 +26,7 @@ import {
   evolvedSchema,
   fieldOf,
   firstSchema,
+  hasFormerNames,
   inferredType,
 } from './evolution.ts'
 import {
@@ -184,7 +186,7 @@ export class RowMapper {
     const type = valueSchema
       ? declaredType(valueSchema, forcesOptional, hasCapturedTypes ? 'event' : undefined)
       : inferredType(
-          [value],
+          [value, ...this.#companions(peers)],
           peers.map((peer) => peer.value),
           overflow !== '',
         )
@@ -198,6 +200,15 @@ export class RowMapper {
         ...(overflow === '' ? [] : fieldOf(overflow, 'string')),
       ],
     }
+  }
+
+  /**
+   * The values whose new fields join the same change of the schema. The metadata keeps every schema, so a change for each record
+   * would make a backlog of varied records quadratic. A record that may be refused must not change the table, or halt another.
+   */
+  #companions(peers: readonly SinkRecord[]): Data[] {
+    if (!this.#misfits || !this.#metadata || hasFormerNames(this.#metadata)) return []
+    return peers.flatMap(({ value, valueSchema }) => (valueSchema === null && isStruct(value) ? [value] : []))
   }
 
   /** Inference from the peers is too slow to repeat for each record that no layout would help. */
