@@ -1,6 +1,7 @@
 /** Makes rows of records for one schema of the table, or says which schema a record needs. */
 import { excerpt } from '../../../../../common/errors.ts'
 import {
+  type Data,
   DataError,
   isStruct,
   type Schema,
@@ -17,7 +18,7 @@ import { type IcebergConfig, partitionTermsOf } from '../config.ts'
 import { currentLayout, type Layout, type Metadata, type StructType } from '../format/metadata.ts'
 import { newSpec, partitionOf } from '../format/partitions.ts'
 import type { Row } from '../format/values.ts'
-import { CHANGE_COLUMN, type TableRecord } from './changes.ts'
+import { CAPTURED_TYPES_KEY, CHANGE_COLUMN, type TableRecord } from './changes.ts'
 import { type Convert, hasScalar, rowConverter } from './conversion.ts'
 import {
   checkFormerNames,
@@ -25,6 +26,7 @@ import {
   evolvedSchema,
   fieldOf,
   firstSchema,
+  hasFormerNames,
   inferredType,
 } from './evolution.ts'
 import {
@@ -180,10 +182,11 @@ export class RowMapper {
     } = this.#config
     const forcesOptional =
       this.#config['iceberg.tables.schema-force-optional'] || onNull === 'write' || overflow !== ''
+    const hasCapturedTypes = this.#metadata ? CAPTURED_TYPES_KEY in this.#metadata.properties : change !== ''
     const type = valueSchema
-      ? declaredType(valueSchema, forcesOptional)
+      ? declaredType(valueSchema, forcesOptional, hasCapturedTypes ? 'event' : undefined)
       : inferredType(
-          [value],
+          [value, ...this.#companions(peers)],
           peers.map((peer) => peer.value),
           overflow !== '',
         )
@@ -197,6 +200,15 @@ export class RowMapper {
         ...(overflow === '' ? [] : fieldOf(overflow, 'string')),
       ],
     }
+  }
+
+  /**
+   * The values whose new fields join the same change of the schema. The metadata keeps every schema, so a change for each record
+   * would make a backlog of varied records quadratic. A record that may be refused must not change the table, or halt another.
+   */
+  #companions(peers: readonly SinkRecord[]): Data[] {
+    if (!this.#misfits || !this.#metadata || hasFormerNames(this.#metadata)) return []
+    return peers.flatMap(({ value, valueSchema }) => (valueSchema === null && isStruct(value) ? [value] : []))
   }
 
   /** Inference from the peers is too slow to repeat for each record that no layout would help. */
@@ -214,6 +226,7 @@ export class RowMapper {
       isDeclared,
       changesTypes: isDeclared && record.isNewest === true,
       ownColumns: this.#misfits && this.#ownColumns,
+      onLimit: (limit: string): void => this.#counts.onLimit(limit),
     }
     const terms = partitionTermsOf(this.#config, this.#context.properties)
     const next = this.#metadata
