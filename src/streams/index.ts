@@ -36,6 +36,7 @@ export { type StoreDefinition, type StoreOptions, stores } from './state/store-d
 export type { VersionedStore } from './state/versioned-store.ts'
 export type { WindowStore } from './state/window-store.ts'
 export { Streams, type StreamsMetrics } from './streams.ts'
+export type { LossReason } from './tasks/drops.ts'
 export type { FailureAction, FailurePolicy } from './tasks/failures.ts'
 export { TestDriver, type TestDriverOptions, type TestRecord } from './test-driver.ts'
 export type { SourceOptions } from './topology/graph.ts'

@@ -131,13 +131,15 @@ export function regroup(
   options: RepartitionOptions,
 ): PartitionedPlan {
   table.requestOldValues(true)
-  const changes = transform(table, 'group-by', (record, emit) => {
+  const changes = transform(table, 'group-by', (record, emit, context) => {
     const { next, previous, isStale } = record.value as Change
     if (isStale) return
-    const [added, removed] = [next, previous].map((value) => {
-      const pair = value === null ? null : selector(record.key, value)
-      return pair === null || (pair[0] ?? null) === null || (pair[1] ?? null) === null ? null : pair
-    })
+    const pairs = [next, previous].map((value) => (value === null ? null : selector(record.key, value)))
+    const [added, removed] = pairs.map((pair) =>
+      (pair?.[0] ?? null) === null || (pair?.[1] ?? null) === null ? null : pair,
+    )
+    if (next !== null && !added) context.drop((pairs[0]?.[0] ?? null) === null ? 'null-key' : 'null-value')
+
     if (added && removed && defaultKeyCodec.encode(added[0]) === defaultKeyCodec.encode(removed[0]))
       return emit(derive(record, added[0], change(added[1], removed[1])))
     if (removed) emit(derive(record, removed[0], change(null, removed[1])))

@@ -1,8 +1,9 @@
 /** The store behind a table. */
 import { TopologyError } from '../errors.ts'
 import { change, derive, type StreamRecord } from '../record.ts'
+import { type AsOf, HistoryStore } from '../state/history-store.ts'
 import type { KeyValueStore } from '../state/key-value-store.ts'
-import { type StoreDefinition, type StoreOptions, stores } from '../state/store-definition.ts'
+import { defineStore, type StoreDefinition, type StoreOptions, stores } from '../state/store-definition.ts'
 import type { VersionedStore } from '../state/versioned-store.ts'
 import type { NodeContext } from '../topology/graph.ts'
 import type { Plan, RowReader, TableReader } from './plan.ts'
@@ -17,12 +18,22 @@ export interface TableOptions<Key = unknown, Value = unknown> extends Materializ
   readonly ttlMs?: number | undefined
   /** Keeps each row's versions for this long, so that a stream joins the row of its own time. */
   readonly historyMs?: number | undefined
+  /** @internal For a table that one stream joins: a record finds the row of its own time, even if the table is read first. */
+  readonly asOf?: AsOf | undefined
 }
 
 export interface TableStore {
   readonly get: RowReader
   /** Stores a row and forwards the change. `previous` is null if nothing downstream needs it. */
   update(record: StreamRecord, next: unknown, previous: unknown, timestampMs?: number): void
+}
+
+function definitionOf(name: string, options: TableOptions): StoreDefinition {
+  const { historyMs, asOf } = options
+  if (historyMs !== undefined) return stores.versioned(name, { ...options, historyMs })
+  if (asOf === undefined) return stores.keyValue(name, options)
+  // The layout is that of a plain table, because a release that does not know the history can ignore it.
+  return defineStore(name, 'key-value', options, (...parts) => new HistoryStore(...parts, asOf), 'history')
 }
 
 export class Materialization implements TableReader {
@@ -35,10 +46,7 @@ export class Materialization implements TableReader {
       throw new TopologyError('A table cannot have both historyMs and ttlMs')
     const name = storeName(plan, operator, options)
     this.isVersioned = historyMs !== undefined
-    this.definition =
-      historyMs === undefined
-        ? stores.keyValue(name, options)
-        : stores.versioned(name, { ...options, historyMs })
+    this.definition = definitionOf(name, options)
     routeQueries(plan, name)
   }
 
@@ -55,7 +63,10 @@ export class Materialization implements TableReader {
       return versionedTable(context.store(this.definition) as VersionedStore<unknown, unknown>, context)
     const store = context.store(this.definition) as KeyValueStore<unknown, unknown>
     return {
-      get: (key) => store.getTimestamped(key),
+      get: (key, asOfMs) =>
+        asOfMs !== undefined && store instanceof HistoryStore
+          ? store.getAsOf(key, asOfMs)
+          : store.getTimestamped(key),
       update(record, next, previous, timestampMs = record.timestampMs) {
         store.put(record.key, next, timestampMs)
         context.forward(derive(record, record.key, change(next, previous), timestampMs))

@@ -17,6 +17,8 @@ export interface ProcessorContext<Key, Value> {
   readonly source: RecordSource | null
   /** The timestamp and the headers default to the current record's. */
   forward(record: Pick<StreamRecord<Key, Value>, 'key' | 'value'> & Partial<StreamRecord<Key, Value>>): void
+  /** @internal Reports the current record as dropped. */
+  readonly drop: NodeContext['drop']
   /** This task's partition of a store that was passed to `process`. */
   store<Store>(definition: StoreDefinition<Store>): Store
   /** Calls back at an interval. Stream time advances only with records. Missed intervals are skipped. */
@@ -61,6 +63,7 @@ export function process(
 
     const processor = factory({
       partition: context.partition,
+      drop: context.drop,
       get streamTimeMs() {
         return context.streamTimeMs
       },

@@ -3,6 +3,7 @@ import { reportedElsewhere } from '../../common/errors.ts'
 import { defaultKeyCodec } from '../encoding/codec.ts'
 import { checkedInteger } from '../errors.ts'
 import { derive, type StreamRecord } from '../record.ts'
+import type { NodeContext } from '../topology/graph.ts'
 import { type StreamPlan, withNode } from './plan.ts'
 
 type Emit = (record: StreamRecord) => void
@@ -10,9 +11,12 @@ type Emit = (record: StreamRecord) => void
 export function transform(
   stream: StreamPlan,
   operator: string,
-  process: (record: StreamRecord, emit: Emit) => void,
+  process: (record: StreamRecord, emit: Emit, context: NodeContext) => void,
 ): StreamPlan {
-  return withNode(stream, operator, ({ forward }) => ({ process: (record) => process(record, forward) }))
+  return withNode(stream, operator, (context) => {
+    const { forward } = context
+    return { process: (record) => process(record, forward, context) }
+  })
 }
 
 /** Marks a stream whose keys may have changed, so that a stateful operator repartitions it. */

@@ -11,6 +11,7 @@ import { checkedInteger } from '../errors.ts'
 import { derive, NO_HEADERS, type StreamRecord } from '../record.ts'
 import type { BufferedStore, Mark } from '../state/buffered-store.ts'
 import type { Codecs } from '../state/codecs.ts'
+import type { EventTime } from '../state/event-time.ts'
 import { defineStore, type Storage, type StoreDefinition, stores } from '../state/store-definition.ts'
 import { TimeQueue } from '../state/time-queue.ts'
 import type { WindowStore } from '../state/window-store.ts'
@@ -51,7 +52,7 @@ interface Side {
 class Unmatched {
   readonly #queue: TimeQueue
   readonly #codecs: Codecs
-  readonly #streamTime: Mark
+  readonly #streamTime: EventTime
   /**
    * The time of the last entry that the previous scan visited, or of an earlier one added since. The next scan waits for its
    * window to close. As in Kafka Streams, this batches results and delays one by at most another window.
@@ -61,13 +62,13 @@ class Unmatched {
   constructor(store: BufferedStore, codecs: Codecs) {
     this.#queue = new TimeQueue(store)
     this.#codecs = codecs
-    this.#streamTime = store.mark('stream-time')
+    this.#streamTime = store.eventTime('stream-time')
     this.#nextScan = store.mark('next-scan')
   }
 
   /** Returns the stream time of both sides. */
   observe(timeMs: number): number {
-    if (timeMs > this.#streamTime.value) this.#streamTime.value = timeMs
+    this.#streamTime.observe(timeMs)
     return this.#streamTime.value
   }
 
@@ -91,19 +92,26 @@ class Unmatched {
     return this.#nextScan.value >= 0 && this.#nextScan.value + side.afterMs + graceMs < this.#streamTime.value
   }
 
-  /** Emits the records whose window has closed, each with its own timestamp. */
+  stepTowards(targetMs: number, side: Side, graceMs: number): number {
+    return this.#queue.stepTowards(targetMs, side.afterMs + graceMs + 1)
+  }
+
+  /** Emits the records whose window has closed, each with its own timestamp. `cause` is the record that has closed them. */
   emitClosed(
     sides: readonly Side[],
     graceMs: number,
     context: NodeContext,
-    headers: StreamRecord['headers'],
+    cause: StreamRecord | null,
   ): void {
+    const headers = cause?.headers ?? NO_HEADERS
     const closedUpToMs = (side: Side): number => this.#streamTime.value - side.afterMs - graceMs - 1
+    // Only a scan for a record sets the next one as far ahead as Kafka Streams does. The others are frequent, and must be short.
+    const lastMs = cause === null ? Math.max(...sides.map(closedUpToMs)) : this.#streamTime.value
     const openSides = new Set<Side>()
     this.#nextScan.value = -1
     const visit = (timeMs: number): boolean => {
       this.#nextScan.value = timeMs
-      return openSides.size < sides.length
+      return openSides.size < sides.length && timeMs <= lastMs
     }
 
     for (const { timeMs, id, value } of this.#queue.due(visit)) {
@@ -136,11 +144,14 @@ function joinSide(
 ): Operator {
   const ownRecords = context.store(own.store)
   const otherRecords = context.store(other.store)
+  const emitClosed = (): void => unmatched?.emitClosed([own, other], graceMs, context, null)
   return {
     advanceTime(timeMs) {
       unmatched?.observe(timeMs)
-      unmatched?.emitClosed([own, other], graceMs, context, NO_HEADERS)
+      emitClosed()
     },
+    onWatermark: emitClosed,
+    stepTowards: (targetMs) => (own.isOuter && unmatched?.stepTowards(targetMs, own, graceMs)) || targetMs,
     process(record) {
       const { key, value, timestampMs } = record
       const emitAlone = (): void => context.forward(derive(record, key, own.join(value, null, key)))
@@ -149,7 +160,7 @@ function joinSide(
       if (dropsNull(record, context)) return
 
       if (timestampMs === streamTimeMs && unmatched?.isScanDue(own, graceMs))
-        unmatched.emitClosed([own, other], graceMs, context, record.headers)
+        unmatched.emitClosed([own, other], graceMs, context, record)
 
       let isMatched = false
       for (const match of otherRecords.fetch(key, {
@@ -218,6 +229,7 @@ export function joinStreams(
         'unmatched records',
         { storage },
         (bytes, codecs) => new Unmatched(bytes, codecs),
+        'windows',
       )
     : null
   const used = [leftSide.store, rightSide.store, ...(unmatched ? [unmatched] : [])]

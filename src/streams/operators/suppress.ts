@@ -12,6 +12,7 @@ import { checkedInteger, TopologyError } from '../errors.ts'
 import { type Change, change, derive, type StreamRecord, type Timestamped, type Windowed } from '../record.ts'
 import { type BufferedStore, keyspace, type Mark } from '../state/buffered-store.ts'
 import type { Codecs } from '../state/codecs.ts'
+import type { EventTime } from '../state/event-time.ts'
 import { defineStore } from '../state/store-definition.ts'
 import { TimeQueue } from '../state/time-queue.ts'
 import type { NodeContext, Operator } from '../topology/graph.ts'
@@ -77,7 +78,7 @@ function decodeHeld(bytes: Bytes): Held {
 /** The rows wait in a queue. An index finds a row's time in it, unless that time is its window's end. */
 class HeldRows {
   readonly queue: TimeQueue
-  readonly streamTime: Mark
+  readonly streamTime: EventTime
   /** One less than the number of rows, because a mark starts at -1. */
   readonly lastRow: Mark
   readonly codecs: Codecs
@@ -86,7 +87,7 @@ class HeldRows {
 
   constructor(store: BufferedStore, codecs: Codecs, isFinal: boolean) {
     this.queue = new TimeQueue(store)
-    this.streamTime = store.mark('stream-time')
+    this.streamTime = store.eventTime('stream-time')
     this.lastRow = store.mark('last-row')
     this.codecs = codecs
     this.#store = store
@@ -126,8 +127,7 @@ function suppressor(
   maxRows: number,
   isFinal: boolean,
 ): Operator {
-  const advanceTime = (timeMs: number): void => {
-    if (timeMs > rows.streamTime.value) rows.streamTime.value = timeMs
+  const emitDue = (): void => {
     const dueMs = rows.streamTime.value - delayMs
     const isFull = (): boolean => rows.lastRow.value >= maxRows
     if (!isFull() && !rows.queue.hasDue(dueMs)) return
@@ -141,8 +141,14 @@ function suppressor(
       context.forwardHeld(derive({ timestampMs, headers }, rows.codecs.key.decode(entry.id), value))
     }
   }
+  const advanceTime = (timeMs: number): void => {
+    rows.streamTime.observe(timeMs)
+    emitDue()
+  }
   return {
     advanceTime,
+    onWatermark: emitDue,
+    stepTowards: (targetMs) => rows.queue.stepTowards(targetMs, delayMs),
     process({ key, value, timestampMs, headers }) {
       const { next, previous } = value as Change
       const { id, timeMs, held } = rows.find(key)
@@ -175,6 +181,7 @@ export function suppress(table: TablePlan, suppression: Suppression, options: Ma
     options,
     (bytes, codecs) =>
       new HeldRows(bytes, windows === null ? codecs : { ...codecs, key: windowedCodec(codecs.key) }, isFinal),
+    'windows',
   )
 
   // Kafka Streams does the same, which decides whether a filter upstream drops tombstones.

@@ -40,7 +40,7 @@ function joinByLookup(
   return joined
 }
 
-/** The stream joins the table's newest row, or with a versioned table the row of its own time. */
+/** The stream joins the table's newest row, or with a table that keeps versions the row of its own time. */
 export function joinStreamWithTable(
   stream: StreamPlan,
   table: TablePlan,
@@ -50,7 +50,10 @@ export function joinStreamWithTable(
   if (table.windows !== null) throw new TopologyError('A stream cannot join a windowed table')
   const aligned = partitioned(stream, { key: table.partitionedBy, keyTopic: table.topics[0] })
   copartition([aligned, table])
-  return joinByLookup(aligned, table.reader(), kind, (key) => key, joiner)
+  const reader = table.reader()
+  if (reader.stores.some(({ watermark }) => watermark === 'history'))
+    for (const topic of table.topics) table.graph.lookups.add(topic)
+  return joinByLookup(aligned, reader, kind, (key) => key, joiner)
 }
 
 export function joinStreamWithGlobal(

@@ -1,6 +1,6 @@
 /** What the three kinds of windowed aggregates share. */
 import { change, derive, type StreamRecord, type Timestamped, type Windowed } from '../record.ts'
-import type { Mark } from '../state/buffered-store.ts'
+import type { EventTime } from '../state/event-time.ts'
 import type { NodeContext } from '../topology/graph.ts'
 import type { Aggregator } from './aggregates.ts'
 
@@ -8,8 +8,7 @@ import type { Aggregator } from './aggregates.ts'
 export interface WindowedInput<Store> {
   readonly context: NodeContext
   readonly store: Store
-  /** The latest timestamp that this input has seen. It commits with the store, so a restart reopens no window. */
-  readonly streamTime: Mark
+  readonly streamTime: EventTime
   readonly initial: () => unknown
   readonly add: Aggregator
   /** Whether a later operator needs each change's previous value. */

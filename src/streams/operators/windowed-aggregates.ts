@@ -65,17 +65,14 @@ export function aggregateWindows(aggregation: Aggregation, windows: Windows): Ta
 
   let sendsOldValues = false
   const plan = addAggregators(aggregation, grouped, definition, (context, add, index) => {
-    const streamTime = context.mark(definition, `input-${index}`)
+    const streamTime = context.eventTime(definition, `input-${index}`)
     const input = { context, store: context.store(definition), streamTime, initial, add, sendsOldValues }
-    const advanceTime = (timeMs: number): void => {
-      if (timeMs > streamTime.value) streamTime.value = timeMs
-    }
     return {
-      advanceTime,
+      advanceTime: (timeMs) => streamTime.observe(timeMs),
       process(record) {
         // As in Kafka Streams, only sliding windows ignore null values.
         if ((record.key === null || windows.kind === 'sliding') && dropsNull(record, context)) return
-        advanceTime(record.timestampMs)
+        streamTime.observe(record.timestampMs)
         storage.add(input, record)
       },
     }

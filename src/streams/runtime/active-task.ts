@@ -21,14 +21,18 @@ import type { Clock } from '../../runtime/clock.ts'
 import { RecordError, TopologyError } from '../errors.ts'
 import { BufferedStore } from '../state/buffered-store.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
+import { DropLedger, type Drops } from '../tasks/drops.ts'
 import { FUTURE_WARNING_MS } from '../tasks/future-guard.ts'
 import type { Input } from '../tasks/input.ts'
 import type { Output } from '../tasks/outbox.ts'
-import { type RecordCounts, TaskProcessor } from '../tasks/task-processor.ts'
+import { type RecordCounts, TaskProcessor, type Watermarks } from '../tasks/task-processor.ts'
 import type { TopicCatalog } from '../topics/catalog.ts'
+import type { PlacementCheck } from '../topics/placement-check.ts'
 import type { TopicWatch } from '../topics/topic-watch.ts'
 import { isInternal, type RecordSource, topicOf } from '../topology/graph.ts'
 import type { SubTopology } from '../topology/sub-topology.ts'
+import type { Topology } from '../topology/topology.ts'
+import { TaskWatermark } from '../watermarks/task-watermark.ts'
 import { changelogKey, decodeCommitMetadata, encodeCommitMetadata } from './commit-metadata.ts'
 import { InputQueue, nextQueue } from './input-queues.ts'
 import type { StorePartition } from './local-state.ts'
@@ -37,6 +41,7 @@ import type { Restorer } from './restorer.ts'
 import type { Status } from './status.ts'
 
 export interface TaskServices {
+  readonly topology: Topology
   readonly config: StreamsConfig
   readonly clock: Clock
   readonly catalog: TopicCatalog
@@ -46,6 +51,8 @@ export interface TaskServices {
   readonly topics: TopicWatch
   readonly status: Status
   readonly spans: ConsumerSpans
+  readonly placement: PlacementCheck
+  hasWatermark(subTopology: SubTopology): boolean
   globalBytesOf(definition: StoreDefinition): BufferedStore
   onAsyncSettled(): void
 }
@@ -63,9 +70,12 @@ export class TaskError extends Error {
   /** Null if the failure belongs to no record. */
   readonly position: RecordSource | null
 
-  constructor(task: ActiveTask, cause: unknown, current: RecordSource | null = null) {
+  constructor(
+    task: ActiveTask,
+    cause: unknown,
+    at: RecordSource | null = cause instanceof RecordError ? cause : null,
+  ) {
     super(`Task ${task.id} has failed`, { cause })
-    const at = cause instanceof RecordError ? cause : current
     this.task = task
     this.position = at && { topic: at.topic, partition: at.partition, offset: at.offset }
   }
@@ -77,22 +87,28 @@ const CLOCK_INTERVAL = 8
 
 export class ActiveTask {
   readonly id: string
+  readonly subTopology: SubTopology
   readonly queues: readonly InputQueue[]
   readonly stores: readonly TaskStore[]
   /** Null until the stores are restored. */
   processor: TaskProcessor | null = null
+  /** Null if its windows close by stream time, or it has not started. */
+  watermark: TaskWatermark | null = null
   /** What the group has for its partitions. */
   committedOffsets: readonly PartitionOffset[] = []
   /** Whether outputs have left since the last commit. */
   hasSent = false
   hasCommitted = false
   readonly #stop: Stop | null
-  readonly #subTopology: SubTopology
   readonly #partition: number
   readonly #services: TaskServices
   #hasOffsets = false
   #hasWarnedOfFuture = false
   #committedStreamTimeMs = -1
+  #committedWatermarkMs = -1
+  /** The watermarks that the processor has reached. */
+  #reached: Watermarks | null = null
+  #drops = new DropLedger()
   /** Since when no record has arrived, and the stream time then. */
   #idle: { readonly sinceMs: number; readonly streamTimeMs: number; nextStepMs: number } | null = null
 
@@ -113,7 +129,8 @@ export class ActiveTask {
     const queues = subTopology.sources.map((source) => {
       const topic = topicOf(services.config.applicationId, source.name)
       const topicId = services.catalog.get(topic)?.id
-      return new InputQueue(source, topic, partition, topicId === ZERO_UUID ? undefined : topicId)
+      const isLookup = services.topology.graph.lookups.has(source.name)
+      return new InputQueue(source, topic, partition, topicId === ZERO_UUID ? undefined : topicId, isLookup)
     })
     // A source may have fewer partitions than another of the sub-topology.
     this.queues = without(queues, without(queues, services.consumer.assignment))
@@ -121,7 +138,7 @@ export class ActiveTask {
       ...store,
       bytes: new BufferedStore(store.backend, cacheBytesPerStore, services.topics.limits.of(store.topic)),
     }))
-    this.#subTopology = subTopology
+    this.subTopology = subTopology
     this.#partition = partition
     this.#services = services
   }
@@ -143,7 +160,14 @@ export class ActiveTask {
     return this.#stop !== 'at-once'
   }
 
+  get needsProgress(): boolean {
+    return this.watermark?.needsProgress(this.processor?.streamTimeMs ?? -1) ?? false
+  }
+
   get hasAdvanced(): boolean {
+    // The tasks downstream wait for its watermark.
+    if (this.watermark !== null && (this.processor?.watermarkMs ?? -1) > this.#committedWatermarkMs)
+      return true
     return this.queues.some(
       ({ nextOffset, committedOffset }) => (nextOffset ?? committedOffset) !== committedOffset,
     )
@@ -184,9 +208,13 @@ export class ActiveTask {
       return found ?? []
     })
 
-    const { streamTimeMs, changelogs } = decodeCommitMetadata(own.map(({ metadata }) => metadata ?? ''))
+    const { streamTimeMs, watermarkMs, drops, changelogs } = decodeCommitMetadata(
+      own.map(({ metadata }) => metadata ?? ''),
+    )
     this.committedOffsets = own
     this.#committedStreamTimeMs = streamTimeMs
+    this.#committedWatermarkMs = watermarkMs
+    this.#drops = new DropLedger(drops)
     for (const store of this.stores)
       this.#services.restorer.follow(store, changelogs[changelogKey(store.topicId)])
     this.#hasOffsets = true
@@ -227,9 +255,21 @@ export class ActiveTask {
       bytesOf: (definition: StoreDefinition) =>
         this.stores.find((store) => store.definition === definition)?.bytes ?? globalBytesOf(definition),
       wallMs: () => clock.wallMs(),
+      onDrop: (drop: Drops) => {
+        this.#drops.add(drop)
+        this.#services.status.onDrop(drop)
+      },
       onAsyncSettled,
     }
-    this.processor = new TaskProcessor(this.#subTopology.nodes, host, this.#committedStreamTimeMs)
+    if (this.#services.hasWatermark(this.subTopology))
+      this.watermark = new TaskWatermark(this.queues, this.#committedWatermarkMs)
+    this.#reached = this.watermark?.targets ?? null
+    this.processor = new TaskProcessor(
+      this.subTopology.nodes,
+      host,
+      this.#committedStreamTimeMs,
+      this.#reached?.windows,
+    )
   }
 
   /** The consumer has moved away from an invalid position. */
@@ -249,7 +289,7 @@ export class ActiveTask {
     else this.#services.status.onInputReset(reset)
   }
 
-  /** Returns how many records it processed. This method and the next three throw `TaskError`. */
+  /** Returns how many records it processed. This method and the next four throw `TaskError`. */
   process(countMax: number, isLate: () => boolean): number {
     const { processor } = this
     if (processor === null) return 0
@@ -265,10 +305,12 @@ export class ActiveTask {
         const queue = this.#nextQueue()
         if (queue === null) break
         input = queue.shift()
-        processor.process(queue.source.node, input)
+        processor.process(queue.source.node, input, queue.isLookup)
+        this.#services.placement.check(input)
+        if (queue.isLookup) this.watermark?.onLookup(input.record?.timestampMs ?? -1)
       }
     } catch (error) {
-      throw new TaskError(this, error, input?.raw)
+      throw new TaskError(this, error, error instanceof RecordError ? error : input?.raw)
     }
     if (count > 0) this.#idle = null
     return count
@@ -280,6 +322,24 @@ export class ActiveTask {
     } catch (error) {
       throw new TaskError(this, error)
     }
+  }
+
+  /** Closes the windows that the tasks upstream have passed. It waits for the records that an asynchronous operator holds. */
+  advanceWatermark(): void {
+    const { processor, watermark } = this
+    if (processor === null || watermark === null) return
+    watermark.updateJoinable()
+    if (processor.hasAsyncWork || this.#stop !== null) return
+    const targets = watermark.updateTargets(processor.streamTimeMs)
+    if (targets === this.#reached) return
+
+    try {
+      processor.advanceWatermarks(targets, (this.queues[0] as InputQueue).placeholderAt(targets.windows))
+    } catch (error) {
+      // No record follows that could end a halt.
+      throw new TaskError(this, error, null)
+    }
+    if (processor.watermarkMs === targets.windows) this.#reached = targets
   }
 
   async takeOutputs(): Promise<Output[]> {
@@ -311,7 +371,7 @@ export class ActiveTask {
     processor.punctuateWallClock()
 
     if (idleTimeoutMs === undefined || processor.streamTimeMs < 0) return
-    if (processor.hasAsyncWork || this.queues.some(({ length, lag }) => length > 0 || lag !== 0)) {
+    if (processor.hasAsyncWork || this.queues.some(({ hasUnread }) => hasUnread)) {
       this.#idle = null
       return
     }
@@ -330,6 +390,8 @@ export class ActiveTask {
     ])
     const metadata = encodeCommitMetadata({
       streamTimeMs: this.processor?.streamTimeMs ?? -1,
+      watermarkMs: this.processor?.watermarkMs ?? -1,
+      drops: this.#drops.all,
       changelogs: Object.fromEntries(ends),
     })
     return this.queues.flatMap(({ topic, topicId, partition, nextOffset: offset }) =>
@@ -341,6 +403,7 @@ export class ActiveTask {
     const wallMs = this.#services.clock.wallMs()
     this.hasCommitted ||= this.hasUncommitted
     this.hasSent = false
+    this.#committedWatermarkMs = this.processor?.watermarkMs ?? -1
     this.committedOffsets = this.offsetsToCommit(changelogEnds)
     for (const { topic } of this.committedOffsets) this.#services.topics.onCommitted(topic)
     for (const queue of this.queues) queue.committedOffset = queue.nextOffset ?? queue.committedOffset
@@ -359,8 +422,9 @@ export class ActiveTask {
 
   #nextQueue(): InputQueue | null {
     const stop = this.#stop
-    const queue = stop === 'at-once' ? null : nextQueue(this.queues)
-    if (stop === null || stop === 'at-once' || queue?.topic !== stop.topic) return queue
+    if (stop === 'at-once') return null
+    const queue = this.watermark === null ? nextQueue(this.queues) : this.watermark.nextQueue()
+    if (stop === null || queue?.topic !== stop.topic) return queue
     return (queue.nextOffset ?? 0) < stop.offset ? queue : null
   }
 

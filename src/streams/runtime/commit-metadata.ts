@@ -1,7 +1,13 @@
 /** What a task stores with its committed offsets. A tool that resets the offsets clears it. */
+import type { PartitionOffset } from '../../client/index.ts'
+import { DropLedger, type Drops } from '../tasks/drops.ts'
 
 export interface CommitMetadata {
   readonly streamTimeMs: number
+  /** Up to release 0.4.0 it is absent, and equals the stream time. */
+  readonly watermarkMs: number
+  /** What the task has dropped since its first start. Up to release 0.4.0 it is absent. */
+  readonly drops: readonly Drops[]
   /** The end of each changelog at this commit, by `changelogKey`. A restore must reach it. */
   readonly changelogs: Readonly<Record<string, number>>
 }
@@ -13,7 +19,19 @@ export function changelogKey(topicId: string): string {
   return topicId.slice(0, 8)
 }
 
-export function encodeCommitMetadata(metadata: CommitMetadata): string {
+/** It omits what has its default. */
+export function encodeCommitMetadata({
+  streamTimeMs,
+  changelogs,
+  watermarkMs,
+  drops,
+}: CommitMetadata): string {
+  const metadata = {
+    streamTimeMs,
+    changelogs,
+    ...(watermarkMs !== streamTimeMs && { watermarkMs }),
+    ...(drops.length > 0 && { drops }),
+  }
   const text = JSON.stringify(metadata)
   return text.length <= LENGTH_MAX ? text : JSON.stringify({ ...metadata, changelogs: {} })
 }
@@ -21,12 +39,30 @@ export function encodeCommitMetadata(metadata: CommitMetadata): string {
 /** Merges the metadata of a task's partitions, and ignores what another program wrote. */
 export function decodeCommitMetadata(texts: readonly string[]): CommitMetadata {
   let streamTimeMs = -1
+  let watermarkMs = -1
+  let drops: readonly Drops[] = []
   const changelogs: Record<string, number> = {}
   for (const text of texts.filter((one) => one.startsWith('{"streamTimeMs":'))) {
-    const metadata = JSON.parse(text) as CommitMetadata
+    const metadata = JSON.parse(text) as Partial<CommitMetadata> &
+      Pick<CommitMetadata, 'streamTimeMs' | 'changelogs'>
     streamTimeMs = Math.max(streamTimeMs, metadata.streamTimeMs)
+    watermarkMs = Math.max(watermarkMs, metadata.watermarkMs ?? metadata.streamTimeMs)
+    drops = metadata.drops ?? drops
     for (const [key, offset] of Object.entries(metadata.changelogs))
       changelogs[key] = Math.max(offset, changelogs[key] ?? 0)
   }
-  return { streamTimeMs, changelogs }
+  return { streamTimeMs, watermarkMs, drops, changelogs }
+}
+
+/** What all tasks of a group have dropped. */
+export function committedDrops(offsets: readonly PartitionOffset[]): Drops[] {
+  // Each of a task's partitions repeats its drops. The example's partition identifies the task.
+  const byTask = new Map(
+    offsets.flatMap(({ metadata }) =>
+      decodeCommitMetadata([metadata ?? '']).drops.map(
+        (drops) => [`${drops.reason} ${drops.topic} ${drops.partition}`, drops] as const,
+      ),
+    ),
+  )
+  return new DropLedger([...byTask.values()]).all
 }

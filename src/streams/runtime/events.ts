@@ -1,4 +1,5 @@
 /** What an instance reports to `onEvent`. */
+import type { LossReason } from '../tasks/drops.ts'
 import type { RecordSource } from '../topology/graph.ts'
 
 export type StreamsState = 'created' | 'rebalancing' | 'restoring' | 'running' | 'stopped'
@@ -21,6 +22,8 @@ export type WarningKind =
   | 'future-timestamp'
   | 'durability'
   | 'memory-storage'
+  | 'records-dropped'
+  | 'misplaced-key'
 
 /** The application goes on, but its results or its state may be incomplete, or it lacks a resource. */
 export interface Warning extends Partial<RecordSource> {
@@ -28,6 +31,9 @@ export interface Warning extends Partial<RecordSource> {
   readonly message: string
   /** Where an input continues, in place of `offset`. */
   readonly nextOffset?: number
+  /** Why records were dropped, and how many since the instance started. The position is the last one's. */
+  readonly reason?: LossReason
+  readonly count?: number
 }
 
 export type StreamsEvent =

@@ -7,6 +7,7 @@ import { blameOf } from '../../common/failures.ts'
 import type { Backend } from '../state/backend.ts'
 import { BufferedStore } from '../state/buffered-store.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
+import { dropOf, type LossReason } from '../tasks/drops.ts'
 import { handleFailure } from '../tasks/failures.ts'
 import { type Input, inputDecoder } from '../tasks/input.ts'
 import type { TopicCatalog } from '../topics/catalog.ts'
@@ -31,6 +32,7 @@ export class GlobalTable {
   readonly #source: GlobalSource
   readonly #cluster: Cluster
   readonly #config: StreamsConfig
+  readonly #status: Status
   readonly #topicId: string
   readonly #partitions: readonly TopicPartition[]
   readonly #consumer: Consumer
@@ -58,6 +60,7 @@ export class GlobalTable {
     this.#source = source
     this.#cluster = cluster
     this.#config = config
+    this.#status = status
     this.#topicId = id
     this.#partitions = Array.from({ length: partitionCount }, (_, partition) => ({
       topic: source.name,
@@ -133,10 +136,14 @@ export class GlobalTable {
 
     const { store: definition } = this.#source
     const store = definition.open(this.bytes, definition.codecs, () => 0)
+    const drop = (reason: LossReason, { raw }: Input): void =>
+      this.#status.onDrop(dropOf(reason, raw, this.#cluster.world.clock.wallMs()))
     for (const input of inputs) {
-      if (input.record === null) handleFailure(this.#config, 'decode', input.raw, input.error)
-      else if (input.record.key !== null)
-        store.put(input.record.key, input.record.value, input.record.timestampMs)
+      if (input.record === null) {
+        handleFailure(this.#config, 'decode', input.raw, input.error)
+        drop('undecodable', input)
+      } else if (input.record.key === null) drop('null-key', input)
+      else store.put(input.record.key, input.record.value, input.record.timestampMs)
     }
 
     this.bytes.mark(`offset-${partition}`).value = nextOffset

@@ -1,5 +1,5 @@
 /** The fetched records of a task's partitions. The record with the lowest timestamp goes first. */
-import type { ConsumerBatch, PartitionProgress, TopicPartition } from '../../client/index.ts'
+import type { ConsumerBatch, ConsumerRecord, PartitionProgress, TopicPartition } from '../../client/index.ts'
 import { type Input, inputDecoder } from '../tasks/input.ts'
 import type { Source } from '../topology/graph.ts'
 
@@ -17,6 +17,8 @@ export class InputQueue implements TopicPartition {
   readonly topic: string
   readonly partition: number
   readonly source: Source
+  /** It feeds a table that keeps its history for a stream's join. */
+  readonly isLookup: boolean
   /** Undefined if the broker has no topic ids. */
   readonly topicId: string | undefined
   /** Whether the consumer has delivered a record. */
@@ -34,7 +36,14 @@ export class InputQueue implements TopicPartition {
   #firstOffset: number | null = null
   #position: number | null = null
 
-  constructor(source: Source, topic: string, partition: number, topicId: string | undefined) {
+  constructor(
+    source: Source,
+    topic: string,
+    partition: number,
+    topicId: string | undefined,
+    isLookup = false,
+  ) {
+    this.isLookup = isLookup
     this.topicId = topicId
     this.topic = topic
     this.partition = partition
@@ -48,6 +57,11 @@ export class InputQueue implements TopicPartition {
 
   get isDecoding(): boolean {
     return this.#decoding.length > 0
+  }
+
+  /** Also true while that is unknown. */
+  get hasUnread(): boolean {
+    return this.head !== undefined || this.lag !== 0 || this.isDecoding
   }
 
   get isFull(): boolean {
@@ -91,6 +105,13 @@ export class InputQueue implements TopicPartition {
     this.#firstOffset ??= this.nextOffset
   }
 
+  /** An empty record at the queue's position, to blame for what happens between two records. */
+  placeholderAt(timestampMs: number): ConsumerRecord {
+    const { topic, partition } = this
+    const offset = this.nextOffset ?? 0
+    return { topic, partition, offset, leaderEpoch: -1, timestampMs, key: null, value: null, headers: [] }
+  }
+
   shift(): Input {
     return this.#inputs[this.#index++] as Input
   }
@@ -111,9 +132,10 @@ export function nextQueue(queues: readonly InputQueue[]): InputQueue | null {
   let lowestMs = Number.POSITIVE_INFINITY
   for (const queue of queues) {
     const { head } = queue
-    if (head === undefined && (queue.lag !== 0 || queue.isDecoding)) return null
+    if (head === undefined && queue.hasUnread) return null
     const timestampMs = head === undefined ? Number.POSITIVE_INFINITY : (head.record?.timestampMs ?? -1)
-    if (timestampMs >= lowestMs) continue
+    // A row goes before a stream's record of the same time.
+    if (timestampMs > lowestMs || (timestampMs === lowestMs && !(queue.isLookup && head))) continue
     chosen = queue
     lowestMs = timestampMs
   }

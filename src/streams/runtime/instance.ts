@@ -11,10 +11,12 @@ import type { StoreDefinition } from '../state/store-definition.ts'
 import type { RecordCounts } from '../tasks/task-processor.ts'
 import type { TopicCatalog } from '../topics/catalog.ts'
 import { changelogOf } from '../topics/internal-topics.ts'
+import { PlacementCheck } from '../topics/placement-check.ts'
 import { TopicWatch } from '../topics/topic-watch.ts'
 import { topicOf } from '../topology/graph.ts'
 import type { Topology } from '../topology/topology.ts'
-import type { TaskServices } from './active-task.ts'
+import { WatermarkPoller } from '../watermarks/watermark-poller.ts'
+import type { ActiveTask, TaskServices } from './active-task.ts'
 import { type Assignment, streamsAssignor } from './assignor.ts'
 import type { StreamsState } from './events.ts'
 import { GlobalTable } from './global-tables.ts'
@@ -44,8 +46,10 @@ export interface TaskMetrics {
   readonly role: 'running' | 'restoring' | 'standby'
   /** The input offsets that are not committed, or for the other roles the changelog's. Null if that is unknown. */
   readonly lag: number | null
-  /** A window is open until this passes its end and its grace. */
+  /** The greatest timestamp that it has seen. */
   readonly streamTimeMs: number | null
+  /** A window is open until this passes its end and its grace. After a repartitioning, it may be behind stream time. */
+  readonly watermarkMs: number | null
 }
 
 const HEARTBEAT_INTERVAL_MS_MAX = 1_000
@@ -56,6 +60,7 @@ export class Instance {
   isOutdated = false
   readonly loop: ProcessingLoop
   readonly #topics: TopicWatch
+  readonly #watermarks: WatermarkPoller
   readonly #parts: InstanceParts
   readonly #consumer: Consumer
   readonly #restorer: Restorer
@@ -83,7 +88,11 @@ export class Instance {
         new GlobalTable(cluster, config, source, catalog, this.#state.backendOf(source.store, 0), status),
     )
 
+    const running = (): readonly ActiveTask[] => this.#tasks.running
+    this.#watermarks = new WatermarkPoller(cluster, topology, config.applicationId, catalog, running)
+
     const services: TaskServices = {
+      topology,
       config,
       catalog,
       counts,
@@ -93,6 +102,8 @@ export class Instance {
       spans: new ConsumerSpans(cluster.world.tracer, config.applicationId),
       consumer: this.#consumer,
       restorer: this.#restorer,
+      placement: new PlacementCheck(topology.graph, catalog, (warning) => status.warnOnce(warning)),
+      hasWatermark: (subTopology) => this.#watermarks.follows(subTopology),
       globalBytesOf: (definition) => this.#globalOf(definition)?.bytes as BufferedStore,
       onAsyncSettled: () => this.loop.wake(),
     }
@@ -124,8 +135,12 @@ export class Instance {
   /** The instance as a whole comes first. */
   reports(state: StreamsState): UnitReport[] {
     const { failure } = this.#topics
+    const { failure: watermarkFailure } = this.#watermarks
     const [waitsFor = null] = [
       ...(failure === null ? [] : [`it cannot check its topics: ${failure}`]),
+      ...(watermarkFailure === null
+        ? []
+        : [`it cannot fetch its group's offsets, so no window closes: ${watermarkFailure}`]),
       ...this.#globals.flatMap(
         (table) => table.waitsFor ?? this.#topics.obstacleOf({ topic: table.topic, partition: 0 }) ?? [],
       ),
@@ -142,6 +157,7 @@ export class Instance {
       role,
       lag: tasks.restoreLagOf(id),
       streamTimeMs: null,
+      watermarkMs: null,
     })
     const active = tasks.active.map(({ id, processor, lag }): TaskMetrics => {
       if (processor === null) return restoring(id, 'restoring')
@@ -150,6 +166,7 @@ export class Instance {
         role: 'running',
         lag,
         streamTimeMs: processor.streamTimeMs < 0 ? null : processor.streamTimeMs,
+        watermarkMs: processor.watermarkMs < 0 ? null : processor.watermarkMs,
       }
     })
     return [...active, ...tasks.assignment.standby.map((id) => restoring(id, 'standby'))]
@@ -165,7 +182,8 @@ export class Instance {
       await abortable(loaded, signal)
       signal.addEventListener('abort', stop)
       if (signal.aborted) stop()
-      for (const part of [this.#topics, this.#restorer, ...this.#globals]) part.run().catch(fail)
+      for (const part of [this.#topics, this.#watermarks, this.#restorer, ...this.#globals])
+        part.run().catch(fail)
       await this.loop.run()
     } catch (error) {
       if (error !== signal.reason) fail(error)
@@ -173,7 +191,7 @@ export class Instance {
 
     await this.loop.close().catch(fail)
     await Promise.all(
-      [this.#topics, this.#consumer, this.#restorer, ...this.#globals].map((part) =>
+      [this.#topics, this.#watermarks, this.#consumer, this.#restorer, ...this.#globals].map((part) =>
         part.close().catch(fail),
       ),
     )

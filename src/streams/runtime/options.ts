@@ -8,6 +8,7 @@ import type { QueryTransport, RawQuery, RawRow } from '../queries/raw-query.ts'
 import { supportsRocksDb } from '../state/rocksdb-support.ts'
 import type { StateDirectory } from '../state/state-directory.ts'
 import { checkedName, type Storage } from '../state/store-definition.ts'
+import type { Drops } from '../tasks/drops.ts'
 import type { FailurePolicy } from '../tasks/failures.ts'
 import type { StreamsEvent } from './events.ts'
 
@@ -50,6 +51,8 @@ export interface StreamsOptions {
   /** Lets instances answer each other's queries. */
   readonly queries?: QueryEndpoint | undefined
   readonly onEvent?: ((event: StreamsEvent) => void) | undefined
+  /** @internal Receives each dropped record at once. */
+  readonly onDrop?: ((drop: Drops) => void) | undefined
   /** @internal For a service that has lowered `replicationFactor` to the brokers that were running. */
   readonly wantedReplicas?: number | undefined
   /** @internal Replaces the disk, in a simulation. */
@@ -86,6 +89,7 @@ const RULES: OptionRules<StreamsOptions> = {
   producer: rule.object,
   queries: rule.object,
   onEvent: rule.function,
+  onDrop: rule.function,
   wantedReplicas: rule.integer(1),
   stateDirectory: rule.object,
   queryTransport: rule.function,

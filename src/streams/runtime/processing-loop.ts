@@ -181,9 +181,14 @@ export class ProcessingLoop {
     if (this.#member !== null)
       this.#parts.onState(running.length < tasks.active.length ? 'restoring' : 'running')
 
+    // A task with a steady input has no asynchronous call in progress only now, if the last step has committed.
+    for (const task of running) task.advanceWatermark()
     await this.#processSlice()
     const nowMs = clock.monotonicMs()
-    for (const task of running) task.tick(nowMs)
+    for (const task of running) {
+      task.tick(nowMs)
+      task.advanceWatermark()
+    }
     await this.#waitFor('the brokers, or for a serializer', sendOutputs(this.#writer, running))
 
     if (nowMs >= this.#commitDueMs || this.#isBufferFull()) await this.#commit()

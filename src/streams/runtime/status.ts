@@ -1,8 +1,10 @@
 /** What an instance says about itself: problems, which last until their unit advances again, and warnings. */
 import type { PositionReset } from '../../client/index.ts'
 import { type ClientWorld, describeReset, partitionName } from '../../client/internal.ts'
+import { type Backoff, backoffMs } from '../../common/backoff.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { repeat } from '../../runtime/scheduling/waiting.ts'
+import { DropLedger, type Drops, describeDrops, type LossReason } from '../tasks/drops.ts'
 import type { Problem, StreamsEvent, Warning, WarningKind } from './events.ts'
 import type { StreamsConfig } from './options.ts'
 
@@ -29,6 +31,8 @@ const CHECK_INTERVAL_MS = 1_000
 const STALL_MS = 18_000
 /** Work that is repeated waits for something else at every check, which would flood the log. */
 const REASON_INTERVAL_MS = 30_000
+/** Between the warnings of one reason for dropping records, whose cause may well last. */
+const DROPS_BACKOFF: Backoff = { initialMs: 10_000, maxMs: 3_600_000 }
 
 export class Status {
   readonly warnings: Record<WarningKind, number> = {
@@ -38,6 +42,8 @@ export class Status {
     'future-timestamp': 0,
     durability: 0,
     'memory-storage': 0,
+    'records-dropped': 0,
+    'misplaced-key': 0,
   }
   /** The input offsets that were deleted before they were read. */
   lost = 0
@@ -47,6 +53,8 @@ export class Status {
   readonly #warned = new Set<string>()
   /** By partition. Work that is repeated meets the same gap again. */
   readonly #lastResets = new Map<string, string>()
+  readonly #drops = new DropLedger()
+  readonly #dropWarnings = new Map<LossReason, { count: number; warnings: number; nextMs: number }>()
   #waiting = new Map<string | null, Wait>()
   #problems = new Map<string | null, Problem>()
   #checks: Timer | null = null
@@ -69,6 +77,7 @@ export class Status {
   stop(): void {
     this.#checks?.cancel()
     this.#problems.clear()
+    this.#warnOfDrops(Number.POSITIVE_INFINITY)
   }
 
   check(): void {
@@ -100,6 +109,7 @@ export class Status {
         this.#emit({ type: 'problem', ...problem })
     for (const task of previous.problems.keys())
       if (!this.#problems.has(task)) this.#config.onEvent({ type: 'recovered', task })
+    this.#warnOfDrops(nowMs)
   }
 
   warn(warning: Warning): void {
@@ -122,6 +132,30 @@ export class Status {
     if (cause === 'deleted') this.lost += nextOffset - offset
     const kind = cause === 'deleted' ? 'input-lost' : 'topic-changed'
     this.warn({ kind, message, topic, partition, offset, nextOffset })
+  }
+
+  onDrop(drop: Drops): void {
+    this.#drops.add(drop)
+    this.#config.onDrop?.(drop)
+  }
+
+  #warnOfDrops(nowMs: number): void {
+    for (const drops of this.#drops.all) {
+      const { reason, count, topic, partition, offset } = drops
+      const last = this.#dropWarnings.get(reason) ?? { count: 0, warnings: 0, nextMs: nowMs }
+      if (count === last.count || nowMs < last.nextMs) continue
+      const nextMs = nowMs + backoffMs(DROPS_BACKOFF, last.warnings)
+      this.#dropWarnings.set(reason, { count, warnings: last.warnings + 1, nextMs })
+      this.warn({
+        kind: 'records-dropped',
+        message: describeDrops(drops),
+        reason,
+        count,
+        topic,
+        partition,
+        offset,
+      })
+    }
   }
 
   #emit(event: StreamsEvent & { readonly message: string }): void {

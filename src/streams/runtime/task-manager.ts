@@ -174,7 +174,10 @@ export class TaskManager {
   }
 
   /** Null if the task has no work. */
-  #waitOf({ queues, stores, processor, lag }: ActiveTask, loopWaitsFor: string | null): string | null {
+  #waitOf(
+    { queues, stores, processor, watermark, lag }: ActiveTask,
+    loopWaitsFor: string | null,
+  ): string | null {
     const { topics, restorer } = this.#services
     const [obstacle] = [
       ...queues.flatMap((queue) => topics.obstacleOf(queue) ?? []),
@@ -187,6 +190,8 @@ export class TaskManager {
     if (decoding !== undefined)
       return `it waits for a deserializer of ${partitionName(decoding)}, which may be calling a schema registry`
     if (processor?.hasAsyncWork) return 'it waits for an asynchronous call'
+    if (loopWaitsFor === null && watermark?.waitsForTable)
+      return 'it waits for the tasks that repartition the table of its join'
     return loopWaitsFor ?? `it waits for the records of ${queues.map(partitionName).join(', ')}`
   }
 

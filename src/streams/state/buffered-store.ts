@@ -7,10 +7,11 @@
 import { type Bytes, decodeNumber, encodeNumber, successor } from '../encoding/bytes.ts'
 import type { Backend, Checkpoint, Entry, Write } from './backend.ts'
 import { entrySizeOf } from './entry-size.ts'
+import { EventTime } from './event-time.ts'
 import { type KeyRange, SortedMap } from './sorted-map.ts'
 
 /** The first byte of each key. These are part of the stored format. */
-export const keyspace = { marks: 'm', data: 'd', index: 'i' } as const
+export const keyspace = { marks: 'm', data: 'd', index: 'i', history: 'h' } as const
 
 const SCAN_CACHE_SHARE = 3 / 4
 const PAGE_SIZE_MIN = 16
@@ -53,7 +54,7 @@ class ReadCache {
   }
 }
 
-/** A number that commits with the store's entries, such as the stream time that an operator has seen. It starts at -1. */
+/** A number that commits with the store's entries, such as a sequence number. It starts at -1. */
 export interface Mark {
   value: number
 }
@@ -68,6 +69,8 @@ export class BufferedStore {
   #cache: ReadCache | null
   readonly #limits: EntryLimits | null
   readonly #marks = new Map<Bytes, Mark>()
+  readonly #times = new Map<string, EventTime>()
+  #watermarkMs = Number.POSITIVE_INFINITY
   #writes = new SortedMap<Bytes | null>()
   #bufferedBytes = 0
 
@@ -142,6 +145,19 @@ export class BufferedStore {
     const mark = this.#marks.get(key) ?? { value: this.#storedMark(key) }
     this.#marks.set(key, mark)
     return mark
+  }
+
+  eventTime(name: string): EventTime {
+    const time = this.#times.get(name) ?? new EventTime(this.mark(name), this.mark(`${name}-ahead`))
+    this.#times.set(name, time)
+    time.setWatermark(this.#watermarkMs)
+    return time
+  }
+
+  /** Limits the store's event times. Without a call, they follow the records. */
+  setWatermark(watermarkMs: number): void {
+    this.#watermarkMs = watermarkMs
+    for (const time of this.#times.values()) time.setWatermark(watermarkMs)
   }
 
   /** What the next commit must add to the changelog. */

@@ -1,26 +1,29 @@
 /**
  * Groups the keys of a store by time, so that expired entries are adjacent and can be found without a full scan.
  *
- * A store's clock is the latest timestamp that it has seen. Expired entries are deleted like any others, through the changelog,
+ * A store's clock is its event time. Expired entries are deleted like any others, through the changelog,
  * so replaying old input never loses state to the broker's retention.
  */
 import { type Bytes, decodeNumber, encodeNumber, NUMBER_SIZE, prefixEnd } from '../encoding/bytes.ts'
 import type { BufferedStore, Mark } from './buffered-store.ts'
+import type { EventTime } from './event-time.ts'
 
 const SEGMENT_MS_MIN = 60_000
 /** Spreads the deletion of a segment over many records, each of which adds fewer entries than this. */
 const DELETIONS_PER_CALL_MAX = 64
+/** Entries may be any distance ahead of the clock, so a longer range is searched for the segments that exist. */
+const GUESSED_SEGMENTS_MAX = 4
 
 export const SEGMENT_PREFIX_SIZE = 1 + NUMBER_SIZE
 
 export class Segments {
+  readonly clock: EventTime
   readonly #store: BufferedStore
   readonly #keyspace: Bytes
   readonly #retentionMs: number
   readonly #segmentMs: number
   /** The first write fixes the size of a segment, so that a later run can have another retention. */
   readonly #storedSegmentMs: Mark
-  readonly #clock: Mark
   readonly #onDeleted: ((suffix: Bytes) => void) | undefined
   /** Everything before this key is deleted. A scan from the start would have to pass all those tombstones. */
   #cursor: Bytes
@@ -39,14 +42,14 @@ export class Segments {
     this.#storedSegmentMs = store.mark('segment')
     const { value: storedMs } = this.#storedSegmentMs
     this.#segmentMs = storedMs > 0 ? storedMs : Math.max(SEGMENT_MS_MIN, Math.ceil(retentionMs / 2))
-    this.#clock = store.mark('clock')
+    this.clock = store.eventTime('clock')
     this.#onDeleted = onDeleted
     this.#cursor = keyspace
   }
 
   /** The earliest timestamp that has not expired. */
   get liveFromMs(): number {
-    return Math.max(0, this.#clock.value - this.#retentionMs + 1)
+    return Math.max(0, this.clock.value - this.#retentionMs + 1)
   }
 
   prefixOf(timestampMs: number): Bytes {
@@ -56,13 +59,13 @@ export class Segments {
   /** The segments that may have live entries between the two times, oldest first. */
   prefixesBetween(fromMs: number, toMs: number): Bytes[] {
     const prefixes: Bytes[] = []
-    const lastMs = Math.min(toMs, this.#clock.value)
-    for (
-      let timeMs = this.#startOf(Math.max(fromMs, this.liveFromMs));
-      timeMs <= lastMs;
-      timeMs += this.#segmentMs
-    )
-      prefixes.push(this.prefixOf(timeMs))
+    const firstMs = this.#startOf(Math.max(fromMs, this.liveFromMs))
+    const lastMs = Math.min(toMs, this.clock.latestMs)
+    const searches = lastMs - firstMs > GUESSED_SEGMENTS_MAX * this.#segmentMs
+    for (let timeMs = firstMs; timeMs <= lastMs; timeMs += this.#segmentMs) {
+      if (searches) timeMs = this.#findStartFrom(timeMs)
+      if (timeMs <= lastMs) prefixes.push(this.prefixOf(timeMs))
+    }
     return prefixes
   }
 
@@ -75,7 +78,7 @@ export class Segments {
   /** Moves the clock forward, and deletes some of what has expired. */
   advance(timestampMs: number): void {
     this.#storedSegmentMs.value = this.#segmentMs
-    if (timestampMs > this.#clock.value) this.#clock.value = timestampMs
+    this.clock.observe(timestampMs)
     const liveSegmentMs = this.#startOf(this.liveFromMs)
     if (liveSegmentMs <= this.#cleanBeforeMs) return
 
@@ -87,6 +90,12 @@ export class Segments {
       if (++count === DELETIONS_PER_CALL_MAX) return
     }
     this.#cleanBeforeMs = liveSegmentMs
+  }
+
+  /** The start of the first segment from `timeMs` on that has entries. */
+  #findStartFrom(timeMs: number): number {
+    const [first] = this.#store.range({ from: this.prefixOf(timeMs), to: prefixEnd(this.#keyspace) })
+    return first === undefined ? Number.POSITIVE_INFINITY : decodeNumber(first[0], this.#keyspace.length)
   }
 
   #startOf(timestampMs: number): number {

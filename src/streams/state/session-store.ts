@@ -9,7 +9,7 @@ import {
   readDelimited,
 } from '../encoding/bytes.ts'
 import type { Timestamped, Windowed } from '../record.ts'
-import type { BufferedStore } from './buffered-store.ts'
+import type { BufferedStore, Mark } from './buffered-store.ts'
 import { type Codecs, checkTimestamp, type Row } from './codecs.ts'
 import { SEGMENT_PREFIX_SIZE, type Segments } from './segments.ts'
 import { Timelines } from './timelines.ts'
@@ -20,6 +20,8 @@ export class SessionStore<Key, Value> {
   readonly #codecs: Codecs<Key, Value>
   readonly #timelines: Timelines
   readonly #segments: Segments
+  /** The length of the longest session that has ended ahead of the clock. It bounds the search among those. */
+  readonly #longestAhead: Mark
 
   /** @internal A session expires when the latest end is `retentionMs` past its own. */
   constructor(store: BufferedStore, codecs: Codecs<Key, Value>, retentionMs: number) {
@@ -27,6 +29,7 @@ export class SessionStore<Key, Value> {
     this.#codecs = codecs
     this.#timelines = new Timelines(store, retentionMs)
     this.#segments = this.#timelines.segments
+    this.#longestAhead = store.mark('longest-ahead')
   }
 
   /** Returns the session with exactly these bounds, or null if it is absent or has expired. Its timestamp is its end. */
@@ -42,6 +45,8 @@ export class SessionStore<Key, Value> {
     checkTimestamp(session.startMs)
     this.#segments.advance(checkTimestamp(session.endMs))
     if (session.endMs < this.#segments.liveFromMs) return
+    if (session.endMs > this.#segments.clock.value)
+      this.#longestAhead.value = Math.max(this.#longestAhead.value, session.endMs - session.startMs)
     this.#timelines.put(
       this.#delimited(session.key),
       session.endMs,
@@ -55,11 +60,11 @@ export class SessionStore<Key, Value> {
     key: Key,
     { fromMs = 0, toMs = Number.POSITIVE_INFINITY }: TimeRange = {},
   ): Generator<Row<Windowed<Key>, Value>> {
-    for (const { suffix, value } of this.#timelines.fetch(
-      this.#delimited(key),
-      fromMs,
-      Number.POSITIVE_INFINITY,
-    )) {
+    const { clock } = this.#segments
+    const lastEndMs = Math.max(clock.value, toMs + this.#longestAhead.value)
+    // Only a fetch without an end is sure to be cached.
+    const limitMs = lastEndMs < clock.latestMs ? lastEndMs : Number.POSITIVE_INFINITY
+    for (const { suffix, value } of this.#timelines.fetch(this.#delimited(key), fromMs, limitMs)) {
       const session = sessionAt(key, suffix, 0)
       if (session.startMs <= toMs) yield this.#rowOf(session, value)
     }

@@ -24,6 +24,8 @@ export interface StoreDefinition<Store = unknown> {
   /** What the stored bytes depend on. An application refuses to start if it differs from the last run's. */
   readonly layout: string
   readonly storage: Storage | undefined
+  /** @internal Which of its task's watermarks limits its event time. Null if it has none. */
+  readonly watermark: 'windows' | 'history' | null
   /** @internal */
   readonly codecs: Codecs
   /** @internal */
@@ -44,6 +46,7 @@ export function defineStore<Store, Key = unknown, Value = unknown>(
   layout: string,
   options: StoreOptions<Key, Value>,
   open: (bytes: BufferedStore, codecs: Codecs<Key, Value>, recordTimeMs: () => number) => Store,
+  watermark: StoreDefinition['watermark'] = null,
 ): StoreDefinition<Store> {
   const { key, value, storage } = options as StoreOptions
   if (![undefined, 'rocksdb', 'memory'].includes(storage))
@@ -52,6 +55,7 @@ export function defineStore<Store, Key = unknown, Value = unknown>(
     name: checkedName("A store's name", name),
     layout: layout + (key ? ', own key serializer' : '') + (value ? ', own value serializer' : ''),
     storage,
+    watermark,
     codecs: {
       key: codecOf(key, { topic: name, field: 'key' }),
       value: codecOf(value, { topic: name, field: 'value' }),
@@ -79,7 +83,13 @@ export const stores = {
   window<Key, Value>(name: string, options: StoreOptions<Key, Value> & WindowStoreLayout) {
     checkedInteger('retentionMs', options.retentionMs, checkedInteger('sizeMs', options.sizeMs))
     const layout = `window of ${options.sizeMs} ms${options.keepsDuplicates ? ', with duplicates' : ''}`
-    return defineStore(name, layout, options, (bytes, codecs) => new WindowStore(bytes, codecs, options))
+    return defineStore(
+      name,
+      layout,
+      options,
+      (bytes, codecs) => new WindowStore(bytes, codecs, options),
+      'windows',
+    )
   },
   session<Key, Value>(name: string, options: StoreOptions<Key, Value> & { readonly retentionMs: number }) {
     const retentionMs = checkedInteger('retentionMs', options.retentionMs)
@@ -88,6 +98,7 @@ export const stores = {
       'session',
       options,
       (bytes, codecs) => new SessionStore(bytes, codecs, retentionMs),
+      'windows',
     )
   },
   /** Keeps the versions of each key for `historyMs`, and the latest one for good. */
@@ -98,6 +109,7 @@ export const stores = {
       'versioned',
       options,
       (bytes, codecs) => new VersionedStore(bytes, codecs, historyMs),
+      'windows',
     )
   },
 }

@@ -12,6 +12,8 @@ import { type BufferedStore, keyspace } from './buffered-store.ts'
 import { QueueHead } from './queue-head.ts'
 
 const HEAD_BYTES_MAX = 256 * 1024
+/** A watermark that has waited long releases this many entries at a time, so that they fit into a transaction. */
+const STEP_LENGTH = 5_000
 const QUEUE_END = keyOf(Number.MAX_SAFE_INTEGER, '')
 
 export interface QueuedEntry {
@@ -47,6 +49,15 @@ export class TimeQueue {
 
   hasDue(timeMs: number): boolean {
     return this.#earliestMs <= timeMs
+  }
+
+  /** The watermark up to `targetMs` that releases one step of entries, if each is due `delayMs` after its time. */
+  stepTowards(targetMs: number, delayMs: number): number {
+    let count = 0
+    if (this.hasDue(targetMs - delayMs))
+      for (const { timeMs } of this.due((entryMs) => entryMs + delayMs <= targetMs))
+        if (++count === STEP_LENGTH) return timeMs + delayMs
+    return targetMs
   }
 
   /** The entries by time and then by id, up to the first that is not due. The caller removes those that it has handled. */

@@ -10,6 +10,7 @@ import type { BufferedStore } from '../state/buffered-store.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
 import type { DropReason, GraphNode, NodeContext, Operator } from '../topology/graph.ts'
 import { AsyncLane } from './async-lane.ts'
+import { type Drops, dropOf, type LossReason } from './drops.ts'
 import { type FailurePolicy, handleFailure } from './failures.ts'
 import { FutureGuard, type FutureOptions } from './future-guard.ts'
 import type { Input } from './input.ts'
@@ -35,9 +36,14 @@ export interface TaskHost extends OutboxOptions, FutureOptions {
   readonly spans?: ConsumerSpans
   bytesOf(definition: StoreDefinition): BufferedStore
   wallMs(): number
+  /** Called once for a record, however many windows it has missed. */
+  onDrop?(drop: Drops): void
   /** `runContinuations` has work. */
   onAsyncSettled(): void
 }
+
+/** The times that all records still to come have passed, for the stores of each kind. */
+export type Watermarks = Readonly<Record<NonNullable<StoreDefinition['watermark']>, number>>
 
 /** What the current step belongs to. A punctuation has no input record. */
 interface Origin {
@@ -68,17 +74,27 @@ export class TaskProcessor {
   readonly #future: FutureGuard
   #isForwardingHeld = false
   #streamTimeMs: number
+  #watermarkMs: number
   #raw: ConsumerRecord | null = null
+  #lastDropped: ConsumerRecord | null = null
   #timestampMs = 0
   /** The span of `#raw`. */
   #span: Span | null = null
 
-  constructor(nodes: readonly GraphNode[], host: TaskHost, streamTimeMs: number) {
+  /** Without a watermark, windows close by stream time. */
+  constructor(
+    nodes: readonly GraphNode[],
+    host: TaskHost,
+    streamTimeMs: number,
+    watermarkMs = Number.POSITIVE_INFINITY,
+  ) {
     this.outbox = new Outbox(host)
     this.#host = host
     this.#future = new FutureGuard(host)
     this.#nodes = nodes
     this.#streamTimeMs = streamTimeMs
+    this.#watermarkMs = watermarkMs
+    for (const node of nodes) this.#setWatermarks(node, { windows: watermarkMs, history: watermarkMs })
     // Children first, so that each node can hold its children's operators.
     for (const node of nodes.toReversed()) this.#operators.set(node, node.create(this.#contextOf(node)))
   }
@@ -86,6 +102,11 @@ export class TaskProcessor {
   /** The greatest timestamp so far, or -1. */
   get streamTimeMs(): number {
     return this.#streamTimeMs
+  }
+
+  /** The time up to which windows have closed, or -1. */
+  get watermarkMs(): number {
+    return Math.min(this.#watermarkMs, this.#streamTimeMs)
   }
 
   get hasAsyncWork(): boolean {
@@ -98,7 +119,7 @@ export class TaskProcessor {
   }
 
   /** Throws `RecordError` unless the failure policy handles the record. What a skipped record did before it failed stays. */
-  process(source: GraphNode, input: Input): void {
+  process(source: GraphNode, input: Input, isLookup = false): void {
     const { raw, record } = input
     this.#host.counts.processed++
     if (record === null) {
@@ -113,7 +134,7 @@ export class TaskProcessor {
 
     this.#raw = raw
     this.#timestampMs = record.timestampMs
-    if (record.timestampMs > this.#streamTimeMs) this.#streamTimeMs = record.timestampMs
+    if (record.timestampMs > this.#streamTimeMs && !isLookup) this.#streamTimeMs = record.timestampMs
     const span = this.#host.spans?.startProcess(raw) ?? null
     this.#span = span
     try {
@@ -162,6 +183,33 @@ export class TaskProcessor {
     for (const node of this.#nodes) this.#operators.get(node)?.advanceTime?.(timeMs)
   }
 
+  /**
+   * Closes windows, but may stop short of `targets` if they are many. Parents go first, so that what they emit is not late for their
+   * children. `position` stands in for the record that has closed them, if a result fails.
+   */
+  advanceWatermarks(targets: Watermarks, position: ConsumerRecord): void {
+    const steps = [...this.#operators.values()].map(
+      (operator) => operator.stepTowards?.(targets.windows) ?? -1,
+    )
+    // An operator whose own records end earlier releases nothing, and would repeat its step.
+    this.#watermarkMs = Math.min(targets.windows, ...steps.filter((stepMs) => stepMs > this.#watermarkMs))
+
+    this.#raw = position
+    this.#timestampMs = Math.max(0, this.#watermarkMs)
+    this.#span = null
+    for (const node of this.#nodes) {
+      this.#setWatermarks(node, { ...targets, windows: this.#watermarkMs })
+      for (let isDone = false; !isDone; )
+        try {
+          this.#operators.get(node)?.onWatermark?.()
+          isDone = true
+        } catch (error) {
+          // The operator has removed the result that failed.
+          this.#fail('process', position, error)
+        }
+    }
+  }
+
   store<Store>(definition: StoreDefinition<Store>): Store {
     if (!this.#stores.has(definition))
       this.#stores.set(
@@ -174,6 +222,23 @@ export class TaskProcessor {
   close(): void {
     for (const lane of this.#lanes) lane.close()
     for (const node of this.#nodes) this.#operators.get(node)?.close?.()
+  }
+
+  #setWatermarks({ stores }: GraphNode, watermarks: Watermarks): void {
+    for (const store of stores)
+      if (store.watermark !== null) this.#host.bytesOf(store).setWatermark(watermarks[store.watermark])
+  }
+
+  #drop(reason: DropReason | 'unprocessable'): void {
+    if (reason === 'unprocessable') this.#host.counts.failed++
+    else this.#host.counts.dropped[reason]++
+    if (reason === 'duplicate' || this.#raw === null || this.#raw === this.#lastDropped) return
+    this.#lastDropped = this.#raw
+    this.#reportDrop(reason, this.#raw, this.#timestampMs)
+  }
+
+  #reportDrop(reason: LossReason, { topic, partition, offset }: ConsumerRecord, timestampMs: number): void {
+    this.#host.onDrop?.(dropOf(reason, { topic, partition, offset, timestampMs }, this.#host.wallMs()))
   }
 
   #punctuate(clock: 'stream-time' | 'wall-clock', timeMs: number): void {
@@ -193,6 +258,7 @@ export class TaskProcessor {
     if (raw === null) throw error
     const deadLetter = handleFailure(this.#host, stage, raw, error)
     this.#host.counts.failed++
+    this.#reportDrop(stage === 'decode' ? 'undecodable' : 'unprocessable', raw, raw.timestampMs)
     return deadLetter
   }
 
@@ -239,8 +305,8 @@ export class TaskProcessor {
       forward,
       forwardHeld: (record) => this.#runHeld(() => forward(record)),
       store: (definition) => this.store(definition),
-      mark: (definition, name) => host.bytesOf(definition).mark(name),
-      drop: (reason) => void host.counts.dropped[reason]++,
+      eventTime: (definition, name) => host.bytesOf(definition).eventTime(name),
+      drop: (reason) => this.#drop(reason),
       send: (sink, record) => this.outbox.add(sink, record, this.#span, onLateFailure),
       schedule: (intervalMs, clock, callback) =>
         this.#punctuations[clock].add(

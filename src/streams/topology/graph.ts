@@ -2,7 +2,7 @@
 import type { Serializer, Topic } from '../../client/index.ts'
 import { TopologyError } from '../errors.ts'
 import type { StreamRecord } from '../record.ts'
-import type { Mark } from '../state/buffered-store.ts'
+import type { EventTime } from '../state/event-time.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
 
 export type DropReason = 'late' | 'null-key' | 'null-value' | 'duplicate'
@@ -19,6 +19,10 @@ export interface Operator {
   process(record: StreamRecord): void
   /** The input is idle, and stream time advances without a record. */
   advanceTime?(streamTimeMs: number): void
+  /** The watermark of its stores has risen, so it emits what has closed. */
+  onWatermark?(): void
+  /** Returns `targetMs`, or a lower watermark if that would release too many results at once. */
+  stepTowards?(targetMs: number): number
   close?(): void
 }
 
@@ -36,9 +40,9 @@ export interface NodeContext {
   /** For a result of earlier records, such as a closed window. Skipping the current record would lose both. */
   forwardHeld(record: StreamRecord): void
   store<Store>(definition: StoreDefinition<Store>): Store
-  /** A number that commits with the store. */
-  mark(definition: StoreDefinition, name: string): Mark
-  drop(reason: DropReason): void
+  eventTime(definition: StoreDefinition, name: string): EventTime
+  /** `unprocessable` is for a failure that the operator has handled itself. */
+  drop(reason: DropReason | 'unprocessable'): void
   send(sink: Sink, record: StreamRecord): void
   schedule(
     intervalMs: number,
@@ -115,6 +119,8 @@ export class Graph {
   readonly routings = new Map<string, KeyRouting>()
   /** Sets of topics whose partitions must match, because an operator combines their records by key. */
   readonly copartitioned: (readonly TopicName[])[] = []
+  /** The topics of the tables that keep their history for a stream's join. Their records go first, and leave stream time alone. */
+  readonly lookups = new Set<TopicName>()
   /** Run once before the topology is built. A table's store is only added when something needs it. */
   readonly finishers: (() => void)[] = []
   readonly #nameCounts = new Map<string, number>()

@@ -188,7 +188,7 @@ export async function fetchHosts(
   )
 }
 
-/** `problems`, `warnings`, `processingLog` and `tasks` are additions. A task's stream time shows why a window is still open. */
+/** `problems`, `warnings`, `processingLog` and `tasks` are additions. A task's watermark shows why a window is still open. */
 export async function queryDescription(
   query: PersistentQuery,
   topology: string,
@@ -217,7 +217,7 @@ export async function queryDescription(
     state: run?.state,
     queryErrors: run?.health.errors ?? [],
     problems,
-    warnings: run?.health.warnings ?? [],
+    warnings: (await run?.fetchWarnings()) ?? [],
     consumerGroupId: run && engine.applications.idOf(query),
     processingLog: run?.processingLog.latest ?? [],
     tasks: run?.streams?.metrics().tasks ?? [],

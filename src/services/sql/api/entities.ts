@@ -129,6 +129,7 @@ const queryDescription = s.named(
         role: s.string,
         lag: s.nullable(s.integer),
         streamTimeMs: s.nullable(s.integer),
+        watermarkMs: s.nullable(s.integer),
       }),
     ),
   }),

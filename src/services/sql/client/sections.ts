@@ -160,6 +160,7 @@ export function querySections(query: QueryDescription): Section[] {
         Role: ({ role }) => role,
         Lag: ({ lag }) => lag,
         'Stream time': ({ streamTimeMs }) => timeOf(streamTimeMs),
+        Watermark: ({ streamTimeMs, watermarkMs = streamTimeMs }) => timeOf(watermarkMs),
       }),
     ),
     text(query.executionPlan, 'Plan'),

@@ -1,5 +1,7 @@
 /** The aggregate step. A key's aggregate is one state per call. */
-import type { KGroupedStream, KStream, KTable } from '../../../streams/dsl/fluent.ts'
+import { type KGroupedStream, KStream, type KTable } from '../../../streams/dsl/fluent.ts'
+import { transform } from '../../../streams/operators/stateless.ts'
+import type { AsOf } from '../../../streams/state/history-store.ts'
 import { type Windows, windows } from '../../../streams/windows.ts'
 import { compileAggregate } from '../expressions/calls.ts'
 import { compile } from '../expressions/compiler.ts'
@@ -59,7 +61,7 @@ function windowsOf({
     : windows.hopping({ sizeMs, advanceMs, ...lifetime })
 }
 
-/** A row with a null in its group is ignored. */
+/** A row with a null in its group is dropped. */
 function grouping(step: StepOf<'aggregate'>, environment: Environment): (row: Row) => Key {
   const select = projection(step.groupBy, step.input, environment)
   return (row) => {
@@ -72,13 +74,14 @@ export function aggregateTable(
   step: StepOf<'aggregate'>,
   table: KTable<Key, Row>,
   environment: Environment,
+  asOf: AsOf | undefined,
 ): KTable<Key, Row> {
   const { name } = step
   const { inputsOf, initial, add, remove, rowOf } = aggregateFunctions(step, environment)
   const keyOf = grouping(step, environment)
   const aggregated = table
     .groupBy((_key, row) => [keyOf(row), inputsOf(row)], { name })
-    .aggregate(initial, add, remove, { name })
+    .aggregate(initial, add, remove, { name, asOf })
   return aggregated.mapValues(rowOf) as KTable<Key, Row>
 }
 
@@ -86,18 +89,23 @@ export function aggregateStream(
   step: StepOf<'aggregate'>,
   stream: KStream<Key, Row | null>,
   environment: Environment,
+  asOf: AsOf | undefined,
 ): KTable<Key, Row> {
   const { name } = step
   const { inputsOf, initial, add, merge, rowOf } = aggregateFunctions(step, environment)
   const keyOf = grouping(step, environment)
-  const rows = stream.filter((_key, row): row is Row => row !== null)
+  const rows = new KStream<Key, Row>(
+    transform(stream.plan, 'filter', (record, emit, context) =>
+      record.value === null ? context.drop('null-value') : emit(record),
+    ),
+  )
   const grouped = (step.keepsKey ? rows : rows.selectKey((_key, row) => keyOf(row)))
     .mapValues(inputsOf)
     .groupByKey({ name })
   const windowed = (step.windows === null
     ? grouped
     : grouped.windowedBy(windowsOf(step.windows))) as unknown as KGroupedStream<Key, Inputs>
-  const aggregated = windowed.aggregate(initial, add, { name, merge })
+  const aggregated = windowed.aggregate(initial, add, { name, merge, asOf })
   return (
     step.emitsFinal ? aggregated.suppress({ until: 'window-closes', name: `${name}-final` }) : aggregated
   ).mapValues(rowOf)

@@ -6,6 +6,8 @@ import { StreamsBuilder } from '../../../streams/dsl/builder.ts'
 import type { KStream, KTable } from '../../../streams/dsl/fluent.ts'
 import { FutureTimestampError, type RecordError, RefusedWriteError } from '../../../streams/errors.ts'
 import type { Windowed } from '../../../streams/record.ts'
+import type { AsOf } from '../../../streams/state/history-store.ts'
+import type { Drops } from '../../../streams/tasks/drops.ts'
 import type { FailureAction } from '../../../streams/tasks/failures.ts'
 import type { Topology } from '../../../streams/topology/topology.ts'
 import { DAY_MS } from '../../common/java/time-zone.ts'
@@ -38,6 +40,8 @@ export interface TopologyEnvironment extends Environment {
   readonly schemas: SchemaStore
   /** Receives the timestamp of each record that the query writes. */
   onWrite?(timestampMs: number): void
+  /** Receives each record that a push or pull query drops. A persistent query commits its counts instead. */
+  readonly onDrop?: (drop: Drops) => void
 }
 
 class Compiler {
@@ -82,17 +86,19 @@ class Compiler {
     }
   }
 
-  table(step: Step): RowTable {
+  /** `asOf` is for a table that a stream joins. */
+  table(step: Step, asOf?: AsOf): RowTable {
     const environment = this.#environment
     switch (step.kind) {
       case 'source':
       case 'repartition':
         return (step.kind === 'source' ? this.#read(step) : this.#repartition(step)).toTable({
           name: step.name,
+          asOf,
         }) as RowTable
       case 'filter':
       case 'project': {
-        const input = this.table(step.input)
+        const input = this.table(step.input, asOf)
         const apply = rowFunction(step, environment)
         return step.kind === 'filter'
           ? input.filter((_key, row) => apply(row) !== null)
@@ -100,8 +106,8 @@ class Compiler {
       }
       case 'aggregate':
         return step.input.isTable
-          ? aggregateTable(step, this.table(step.input), environment)
-          : aggregateStream(step, this.stream(step.input), environment)
+          ? aggregateTable(step, this.table(step.input), environment, asOf)
+          : aggregateStream(step, this.stream(step.input), environment, asOf)
       default:
         return this.#joinTables(step as StepOf<'join' | 'foreign-key-join'>)
     }
@@ -145,7 +151,7 @@ class Compiler {
     const first = this.stream(left)
     const join = joinerOf(step)
     if (within === null) {
-      const table = this.table(right) as KTable<NonNullable<Key>, Row>
+      const table = this.table(right, step.asOf) as KTable<NonNullable<Key>, Row>
       return type === 'INNER'
         ? (first.join<Row, Row | null>(table, join) as RowStream)
         : first.leftJoin<Row, Row | null>(table, join)
@@ -231,6 +237,7 @@ async function writeTo(
       } catch (error) {
         if (!(error instanceof TimestampError) || throwsOnInvalidTimestamps(environment)) throw error
         environment.report(error.message)
+        context.drop('unprocessable')
       }
     },
   }))

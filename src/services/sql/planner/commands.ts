@@ -22,7 +22,7 @@ import type { Plan } from './plan.ts'
 import { namedSource, type PlannerInput, Planning, readSource } from './relation.ts'
 import { planSelect, type Selection, sourceNamesOf } from './select.ts'
 import { type NewTopic, planTopic, type TopicLookup } from './topics.ts'
-import { checkReplacement, checkUpgrade } from './upgrade.ts'
+import { changedStep, checkReplacement, checkUpgrade } from './upgrade.ts'
 
 export interface CommandInput {
   readonly text: string
@@ -157,23 +157,41 @@ async function createSource(statement: CreateSource, input: CommandInput): Promi
   return { ...planned, query, changes: [putSource(source), putQuery(query)] }
 }
 
-/** A statement that release 0.1.0 has run can be run again with OR REPLACE, and keeps its columns. */
-function planReplacing(query: Query, old: Source | undefined, input: PlannerInput): Selection {
+/** A statement that an earlier release has run can be run again with OR REPLACE, and keeps its columns and its repartitioning. */
+function planReplacing(
+  query: Query,
+  old: Source | undefined,
+  oldPlan: Plan | undefined,
+  input: PlannerInput,
+): Selection {
   const selection = planSelect(query, false, input)
   const columns = [...selection.keys, ...selection.step.columns]
-  const fits = old?.columns.every(({ name }, index) => columns[index]?.name === name) ?? true
-  return fits ? selection : planSelect(query, false, { ...input, keepsOldColumns: true })
+  const keepsOldColumns = old?.columns.some(({ name }, index) => columns[index]?.name !== name) ?? false
+  const replan = (keepsOldJoins: boolean): Selection =>
+    planSelect(query, false, { ...input, keepsOldColumns, keepsOldJoins })
+  const continues = ({ step }: Selection): boolean =>
+    oldPlan === undefined || changedStep(oldPlan.root, step) === undefined
+
+  const current = keepsOldColumns ? replan(false) : selection
+  if (continues(current)) return current
+  const released = replan(true)
+  return continues(released) ? released : current
 }
 
 async function createAsSelect(statement: CreateAsSelect, input: CommandInput): Promise<PlannedCommand> {
   const { catalog, config } = input
   const old = catalog.sources.get(statement.name)
-  const selection = planReplacing(statement.query, old, await plannerInput(statement.query, input))
+  const replaced = queriesWriting(catalog, statement.name).find(({ id }) => /^C[ST]AS_/.test(id))
+  const selection = planReplacing(
+    statement.query,
+    old,
+    replaced?.plan,
+    await plannerInput(statement.query, input),
+  )
   const sink = await derivedSource(statement, input.text, selection, config, input.schemas, old)
   if (selection.sources.some(({ topic }) => topic === sink.topic))
     throw new SqlError(`The query would write to topic ${sink.topic}, which it reads`)
 
-  const replaced = queriesWriting(catalog, sink.name).find(({ id }) => /^C[ST]AS_/.test(id))
   if (old !== undefined) checkReplacement(old, sink)
   if (replaced !== undefined) checkUpgrade(replaced.plan.root, selection.step)
 

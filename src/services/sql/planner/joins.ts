@@ -1,4 +1,5 @@
 /** Plans one join, and the repartitioning that brings equal keys to one task. */
+import type { AsOf } from '../../../streams/state/history-store.ts'
 import { SqlError } from '../errors.ts'
 import { type Format, schemaTypeOf } from '../formats/format.ts'
 import type { Expression, Join } from '../syntax/ast.ts'
@@ -52,9 +53,10 @@ function checkSides([left, right]: Sides<Relation>, keys: Sides<Expression>, { k
     throw new SqlError('Windowed sources are joined on their keys')
 }
 
-/** With a registry, a key's bytes include a schema id, so equal keys of two topics may be in different partitions. */
+/** Whether the other side can be sent to where these keys are. With a registry, a key's bytes include a schema id, which may differ. */
 function isUsable(partitioning: Relation['partitioning']): boolean {
-  return partitioning !== null && (partitioning.format === null || schemaTypeOf(partitioning.format) === null)
+  if (partitioning === null || partitioning.isForeign) return false
+  return partitioning.format === null || schemaTypeOf(partitioning.format) === null
 }
 
 function sameFormat(a: Format | null | undefined, b: Format | null | undefined): boolean {
@@ -78,6 +80,7 @@ function copartition(sides: Sides<Relation>, planning: Planning): Sides<Relation
   const b = right.partitioning
   if (
     isUsable(a) &&
+    isUsable(b) &&
     a?.partitions === b?.partitions &&
     sameFormat(a?.format, b?.format) &&
     left.step.window?.sizeMs === right.step.window?.sizeMs
@@ -98,6 +101,15 @@ function copartition(sides: Sides<Relation>, planning: Planning): Sides<Relation
     }
   }
   return [move(left), move(right)]
+}
+
+/**
+ * A stream that gets a new key is often a history, beside a later snapshot of the table. Its records join their row's first version if they
+ * are older than that.
+ */
+function asOfFor([left, right]: Sides<Relation>, key: Expression, { input }: Planning): { asOf?: AsOf } {
+  if (left.step.isTable || !right.step.isTable || input.keepsOldJoins) return {}
+  return { asOf: left.partitioning !== null && isKeyedBy(left, [key]) ? 'exact' : 'or-first' }
 }
 
 export function planJoin(sides: Sides<Relation>, join: Join, names: Names, planning: Planning): Relation {
@@ -138,7 +150,14 @@ export function planJoin(sides: Sides<Relation>, join: Join, names: Names, plann
     columns: [...common.columns, { source: null, name: common.name, type: types[0] }],
   }
   return {
-    step: { ...output, kind: 'join', left: left.step, right: right.step, within: join.within },
+    step: {
+      ...output,
+      kind: 'join',
+      left: left.step,
+      right: right.step,
+      within: join.within,
+      ...asOfFor(sides, keys[0], planning),
+    },
     keys: [[...equalToKey, column(common.name)]],
     partitioning: left.partitioning,
   }

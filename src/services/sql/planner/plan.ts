@@ -2,6 +2,7 @@
  * A plan: a tree of steps whose names are resolved and whose decisions are made. It is stored in the command topic, and a query is
  * always started from there. So a later planner cannot change the stores and topics of an existing query.
  */
+import type { AsOf } from '../../../streams/state/history-store.ts'
 import type { KeyWindow, Source } from '../catalog/source.ts'
 import type { Column } from '../expressions/compiled.ts'
 import type { Format } from '../formats/format.ts'
@@ -42,8 +43,8 @@ export type Step =
     })
   /** A null format is that of `sluice/streams`. */
   | (Unary & { readonly kind: 'repartition'; readonly name: string; readonly format: Format | null })
-  /** A column after those of both sides holds the key. */
-  | (Binary & { readonly kind: 'join'; readonly within: JoinWindow | null })
+  /** A column after those of both sides holds the key. `asOf` is for a stream and a table, and absent up to release 0.4.0. */
+  | (Binary & { readonly kind: 'join'; readonly within: JoinWindow | null; readonly asOf?: AsOf })
   | (Binary & { readonly kind: 'foreign-key-join'; readonly foreignKey: Expression })
   /** Its columns are the key, one per call, and the window's bounds. */
   | (Unary & {

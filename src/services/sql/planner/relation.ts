@@ -20,7 +20,12 @@ export interface Relation {
   /** For each key column, the expressions that are known to equal it, the preferred one first. */
   readonly keys: readonly (readonly Expression[])[]
   /** How the records were spread over partitions. Null if the key has changed since. The count is NaN until the query starts. */
-  readonly partitioning: { readonly format: Format | null; readonly partitions: number } | null
+  readonly partitioning: {
+    readonly format: Format | null
+    readonly partitions: number
+    /** Another client has chosen the partitions, by any hash of any spelling of the key. */
+    readonly isForeign?: boolean
+  } | null
 }
 
 export interface PlannerInput {
@@ -31,6 +36,8 @@ export interface PlannerInput {
   readonly partitionCounts: ReadonlyMap<string, number>
   /** Names and lists the columns as release 0.1.0 did, to replace a query that it has created. */
   readonly keepsOldColumns?: boolean
+  /** Joins as releases up to 0.4.0 did, which assume that all clients partition alike, to replace a query that one has created. */
+  readonly keepsOldJoins?: boolean
 }
 
 export class Planning {
@@ -99,12 +106,14 @@ export function readSource(
     window: source.window,
     isTable: source.kind === 'TABLE',
   }
+  const partitions = planning.input.partitionCounts.get(source.topic) ?? 1
   return {
     step: { kind: 'source', name: planning.stepName('source'), source, ...output },
     keys: keys.map(({ name }) => [column(name, alias)]),
     partitioning: {
       format: source.keyFormat,
-      partitions: planning.input.partitionCounts.get(source.topic) ?? 1,
+      partitions,
+      isForeign: partitions > 1 && !source.isDerived && !planning.input.keepsOldJoins,
     },
   }
 }

@@ -51,14 +51,20 @@ function stateOf(step: Step): string[] {
 
 const statefulSteps = (root: Step): Step[] => stepsOf(root).filter((step) => stateOf(step).length > 0)
 
-export function checkUpgrade(old: Step, next: Step): void {
+/** The first step that keeps `next` from continuing with the state of `old`. */
+export function changedStep(old: Step, next: Step): Step | undefined {
   const before = statefulSteps(old)
   const after = statefulSteps(next)
-  const changed =
+  return (
     after.find(
       (step, index) =>
         step.kind !== before[index]?.kind || !startsWith(stateOf(step), stateOf(before[index] as Step)),
     ) ?? before[after.length]
+  )
+}
+
+export function checkUpgrade(old: Step, next: Step): void {
+  const changed = changedStep(old, next)
   if (changed !== undefined)
     throw new SqlError(
       `The new query has another ${changed.kind} step, so it cannot continue from the old one's state. Only filters and the selected columns can change. Drop the old one first.`,

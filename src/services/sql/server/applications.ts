@@ -114,6 +114,7 @@ export class Applications {
       onError: failurePolicy(environment),
       onTaskError: 'halt',
       onEvent,
+      onDrop: environment.onDrop,
       queryTransport: (execute) => this.#peers.transportOf(applicationId, execute),
     }
     return new Streams(await buildTopology(plan, environment, consume), options)

@@ -8,16 +8,18 @@ import type { Log } from '../../../runtime/log.ts'
 import { pause } from '../../../runtime/scheduling/waiting.ts'
 import type { StreamsEvent } from '../../../streams/runtime/events.ts'
 import type { Streams } from '../../../streams/streams.ts'
+import { type Drops, describeDrops } from '../../../streams/tasks/drops.ts'
 import type { Catalog, PersistentQuery } from '../catalog/catalog.ts'
 import type { TopologyEnvironment } from '../execution/topology.ts'
 import { stepsOf } from '../planner/plan.ts'
 import type { Applications } from './applications.ts'
 import { CatchUp } from './catch-up.ts'
+import { DropWatch } from './drop-watch.ts'
 import { ExpiryWatch } from './expiry-watch.ts'
 import type { Peers } from './peers.ts'
 import { ProcessingLog } from './processing-log.ts'
 import { QueryHealth, type QueryProblem } from './query-health.ts'
-import { countOf, type ResultWarning } from './result-warnings.ts'
+import type { ResultWarning } from './result-warnings.ts'
 
 export interface QueryServices extends Pick<TopologyEnvironment, 'functions' | 'schemas'> {
   readonly applications: Applications
@@ -40,6 +42,13 @@ const OVER_BUDGET = {
     'A row has exceeded its budget, so the result lacks values or rows. To allow more, SET ksql.query.row.budget, and repeat the statement with OR REPLACE.',
 } as const
 
+function warningOf(drops: Drops, id: string): ResultWarning {
+  const { reason, count } = drops
+  const hasError = reason === 'undecodable' || reason === 'unprocessable'
+  const message = `In query ${id}, ${describeDrops(drops)}.${hasError ? ` EXPLAIN ${id} says why.` : ''}`
+  return { kind: reason === 'undecodable' ? 'incomplete' : reason, count, message }
+}
+
 export class QueryRun {
   readonly query: PersistentQuery
   readonly environment: TopologyEnvironment
@@ -55,6 +64,7 @@ export class QueryRun {
   readonly #stop = new AbortController()
   readonly #done: Promise<void>
   readonly #catchUp: CatchUp
+  readonly #drops: DropWatch
   readonly #expiry: ExpiryWatch | null
 
   /** It starts after `previous`, which may hold the state directory. */
@@ -69,6 +79,7 @@ export class QueryRun {
       new ExpiryWatch(client, clock, sink.topic, (message) =>
         this.health.warn({ kind: 'output-expired', message }),
       )
+    this.#drops = new DropWatch(client, clock, applications.idOf(query))
     this.#catchUp = new CatchUp({
       client,
       clock,
@@ -82,7 +93,7 @@ export class QueryRun {
       schemas,
       config: new Map(Object.entries(query.properties)),
       report: (message, kind) => {
-        this.processingLog.report(message, kind)
+        this.processingLog.report(message)
         if (kind === 'budget') this.health.warn(OVER_BUDGET)
       },
       onWrite: (timestampMs) => this.#expiry?.onWrite(timestampMs),
@@ -133,14 +144,24 @@ export class QueryRun {
         message: `The rows may be incomplete: query ${id} has not caught up with its input yet.`,
       })
 
-    const count = this.processingLog.unreadableCount
-    if (count > 0)
+    const count = this.health.warningCounts.get('misplaced-key')
+    if (count !== undefined)
       warnings.push({
-        kind: 'incomplete',
+        kind: 'misplaced-key',
         count,
-        message: `Query ${id} could not read ${countOf(count, 'record')} on this server. EXPLAIN ${id} says why.`,
+        message: `The join of query ${id} misses matches. EXPLAIN ${id} says why.`,
       })
-    return warnings
+    return [...warnings, ...(await this.#drops.fetch()).map((drops) => warningOf(drops, id))]
+  }
+
+  /** For EXPLAIN: this server's warnings, and what all servers have dropped. */
+  async fetchWarnings(): Promise<QueryHealth['warnings']> {
+    const dropped = (await this.#drops.fetch()).map((drops) => ({
+      timestamp: drops.wallMs,
+      kind: 'records-dropped' as const,
+      message: describeDrops(drops),
+    }))
+    return [...this.health.warnings, ...dropped]
   }
 
   stop(): Promise<void> {

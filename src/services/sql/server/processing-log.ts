@@ -1,15 +1,12 @@
 /** What a query could not read or evaluate. */
 import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
-import type { ReportKind } from '../execution/rows.ts'
 
 const ENTRIES_KEPT = 10
 const LOG_INTERVAL_MS = 10_000
 
 export class ProcessingLog {
   count = 0
-  /** Those of `count` that are skipped records. */
-  unreadableCount = 0
   readonly latest: { readonly timestamp: number; readonly message: string }[] = []
   readonly #queryId: string
   readonly #log: Log
@@ -23,10 +20,9 @@ export class ProcessingLog {
   }
 
   /** A topic in the wrong format fails on every record, so the server's log gets only samples. */
-  readonly report = (message: string, kind?: ReportKind): void => {
+  readonly report = (message: string): void => {
     const timestamp = this.#clock.wallMs()
     this.count++
-    if (kind === 'unreadable') this.unreadableCount++
     if (this.latest.push({ timestamp, message }) > ENTRIES_KEPT) this.latest.shift()
     if (timestamp < this.#nextLogMs) return
     this.#nextLogMs = timestamp + LOG_INTERVAL_MS

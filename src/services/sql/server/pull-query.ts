@@ -1,6 +1,5 @@
 /** Runs a pull query on a table's store, wherever its partitions are, or on a stream's topic. */
 
-import type { Client } from '../../../client/index.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { pause } from '../../../runtime/scheduling/waiting.ts'
 import { StoreUnavailableError } from '../../../streams/errors.ts'
@@ -135,7 +134,7 @@ async function* tableRows(
 }
 
 async function* streamRows(
-  client: Client,
+  { client, world }: Pick<Engine, 'client' | 'world'>,
   plan: PullPlan,
   environment: TopologyEnvironment,
   signal: AbortSignal,
@@ -146,7 +145,12 @@ async function* streamRows(
     signal,
     report: (message) => environment.report(message, 'input'),
   })
-  for await (const rows of sourceRows(records, baseOf(plan.step) as StepOf<'source'>, environment))
+  for await (const rows of sourceRows(
+    records,
+    baseOf(plan.step) as StepOf<'source'>,
+    environment,
+    world.clock,
+  ))
     yield rows.map(([, row]) => row).filter((row) => row !== null)
 }
 
@@ -177,7 +181,9 @@ export async function* pull(
   signal: AbortSignal,
 ): Batches {
   const pages = inSlices(
-    run === null ? streamRows(client, plan, environment, signal) : tableRows(plan, run, world.clock, signal),
+    run === null
+      ? streamRows({ client, world }, plan, environment, signal)
+      : tableRows(plan, run, world.clock, signal),
     rowsAfterBase(plan.step, environment),
     world.clock,
     signal,

@@ -49,10 +49,9 @@ export async function pushFromTopic(
   })
   const resultsOf = rowsAfterBase(selection.step, environment)
   const changesOf = ([key, row]: readonly [Key, Row | null]): ResultRow[] => {
-    if (base.isTable && key === null) return []
     return row === null ? tombstoneOf(key, selection) : resultsOf(row).map((values) => ({ values }))
   }
-  return inSlices(sourceRows(records, base, environment), changesOf, world.clock, signal)
+  return inSlices(sourceRows(records, base, environment, world.clock), changesOf, world.clock, signal)
 }
 
 export async function pushFromApplication(
@@ -79,7 +78,8 @@ export async function pushFromApplication(
   const failure = Promise.withResolvers<Error>()
   const onEvent = (event: StreamsEvent): void => {
     if (event.type === 'problem' && event.error !== undefined) failure.resolve(event.error)
-    if (event.type === 'warning') environment.report(event.message, 'input')
+    if (event.type === 'warning' && event.kind !== 'records-dropped')
+      environment.report(event.message, 'input')
   }
 
   const streams = await applications.create(

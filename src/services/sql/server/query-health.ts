@@ -63,7 +63,8 @@ export class QueryHealth {
   }: Pick<Warning, 'message' | 'offset' | 'nextOffset'> & { readonly kind: QueryWarningKind }): void {
     // A query that restarts meets the same conditions again.
     if (kind !== 'topic-changed' && this.warnings.some((known) => known.message === message)) return
-    keep(this.warnings, { timestamp: this.#clock.wallMs(), kind, message })
+    // EXPLAIN has the committed counts instead.
+    if (kind !== 'records-dropped') keep(this.warnings, { timestamp: this.#clock.wallMs(), kind, message })
     this.warningCounts.set(kind, (this.warningCounts.get(kind) ?? 0) + 1)
     if (kind === 'input-lost') this.lostCount += nextOffset - offset
     this.#log.warn(`Query ${this.#queryId}: ${message}`)

@@ -1,14 +1,15 @@
 /** Why the result of a push or pull query may lack rows or values. */
+import { DropLedger, describeDrops, type LossReason } from '../../../streams/tasks/drops.ts'
 import type { ReportKind } from '../execution/rows.ts'
 
 export interface ResultWarning {
   /** A later warning replaces an earlier one of its kind. */
-  readonly kind: ReportKind | 'behind' | 'incomplete'
+  readonly kind: ReportKind | LossReason | 'behind' | 'incomplete' | 'misplaced-key'
   readonly count: number
   readonly message: string
 }
 
-export const countOf = (count: number, noun: string): string =>
+const countOf = (count: number, noun: string): string =>
   `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`
 
 const SUMMARIES: Readonly<Record<ReportKind, (count: number) => string>> = {
@@ -19,6 +20,7 @@ const SUMMARIES: Readonly<Record<ReportKind, (count: number) => string>> = {
 }
 
 export class ResultWarnings {
+  readonly drops = new DropLedger()
   readonly #reported = new Map<ReportKind, { count: number; readonly first: string }>()
   readonly #fixed: ResultWarning[] = []
 
@@ -28,7 +30,11 @@ export class ResultWarnings {
       count,
       message: `${SUMMARIES[kind](count)}${count === 1 ? '' : '; the first'}: ${first}`,
     }))
-    return [...this.#fixed, ...reported]
+    // A record that has failed is reported with its error.
+    const dropped = this.drops.all
+      .filter(({ reason }) => reason !== 'undecodable' && reason !== 'unprocessable')
+      .map((drops) => ({ kind: drops.reason, count: drops.count, message: describeDrops(drops) }))
+    return [...this.#fixed, ...reported, ...dropped]
   }
 
   report(message: string, kind: ReportKind = 'failed'): void {

@@ -3,7 +3,9 @@
 import type { Client, ConsumerRecord, PositionReset } from '../../../client/index.ts'
 import { describeReset } from '../../../client/internal.ts'
 import { blameOf } from '../../../common/failures.ts'
+import type { Clock } from '../../../runtime/clock.ts'
 import { RecordError, StoreUnavailableError } from '../../../streams/errors.ts'
+import { dropOf } from '../../../streams/tasks/drops.ts'
 import { inputDecoder } from '../../../streams/tasks/input.ts'
 import type { Key } from '../execution/keys.ts'
 import { type InputRecord, rowReader, timestampReader } from '../execution/rows.ts'
@@ -70,8 +72,9 @@ export async function scanTopic(client: Client, topic: string, options: ScanOpti
 /** The rows of a source step. A null row is a tombstone. */
 export async function* sourceRows(
   records: RecordBatches,
-  { source, columns }: StepOf<'source'>,
+  { source, columns, isTable }: StepOf<'source'>,
   environment: TopologyEnvironment,
+  clock: Clock,
 ): AsyncIterable<(readonly [Key, Row | null])[]> {
   const decode = inputDecoder(
     {
@@ -89,7 +92,8 @@ export async function* sourceRows(
       const decoded = decode(raw)
       const input = decoded instanceof Promise ? await decoded : decoded
       const record = input.record as InputRecord | null
-      if (record !== null) rows.push([record.key, record.value && read(record, raw)])
+      if (isTable && record?.key === null) environment.onDrop?.(dropOf('null-key', raw, clock.wallMs()))
+      else if (record !== null) rows.push([record.key, record.value && read(record, raw)])
       else if ('error' in input) {
         const error = new RecordError('decode', raw, input.error)
         if (blameOf(input.error, 'record') !== 'record' || actionFor(error) !== 'skip') throw error

@@ -179,6 +179,7 @@ export class TransientQueries {
         this.#processingLog.report(message)
         warnings.report(message, kind)
       },
+      onDrop: (drop) => warnings.drops.add(drop),
     }
     const { limit } = query
     if (query.emit === null) {

@@ -1,0 +1,34 @@
+/** The time by which an operator closes windows, or a store expires them: the latest timestamp that it has seen, up to its watermark. */
+import type { Mark } from './buffered-store.ts'
+
+/** It commits with its store, so a restart reopens no window. */
+export class EventTime {
+  readonly #time: Mark
+  /** The latest timestamp that was beyond the watermark when it was seen. */
+  readonly #ahead: Mark
+  #watermarkMs = -1
+
+  constructor(time: Mark, ahead: Mark) {
+    this.#time = time
+    this.#ahead = ahead
+  }
+
+  get value(): number {
+    return this.#time.value
+  }
+
+  get latestMs(): number {
+    return Math.max(this.#time.value, this.#ahead.value)
+  }
+
+  observe(timestampMs: number): void {
+    if (timestampMs > this.#watermarkMs && timestampMs > this.#ahead.value) this.#ahead.value = timestampMs
+    const reachedMs = Math.min(timestampMs, this.#watermarkMs)
+    if (reachedMs > this.#time.value) this.#time.value = reachedMs
+  }
+
+  setWatermark(watermarkMs: number): void {
+    this.#watermarkMs = watermarkMs
+    this.observe(this.#ahead.value)
+  }
+}

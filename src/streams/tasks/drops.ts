@@ -1,0 +1,56 @@
+/** Counts the records that the results lack, by reason, and keeps the last of each as an example. */
+import type { DropReason, RecordSource } from '../topology/graph.ts'
+
+/** The last two are failed records that `onError` has skipped. Dropping a duplicate is an operator's purpose, like filtering. */
+export type LossReason = Exclude<DropReason, 'duplicate'> | 'undecodable' | 'unprocessable'
+
+/** The position and the event time are the last record's. */
+export interface Drops extends RecordSource {
+  readonly reason: LossReason
+  readonly count: number
+  readonly timestampMs: number
+  /** When that record was dropped. */
+  readonly wallMs: number
+}
+
+const CAUSES: Readonly<Record<LossReason, string>> = {
+  late: 'for arriving after the grace period',
+  'null-key': 'for a null key in a table, a group or a join',
+  'null-value': 'for a null value in an aggregate or a join',
+  undecodable: 'for a failure in decoding',
+  unprocessable: 'for a failure in processing',
+}
+
+export function dropOf(
+  reason: LossReason,
+  { topic, partition, offset, timestampMs }: RecordSource & { readonly timestampMs: number },
+  wallMs: number,
+): Drops {
+  return { reason, count: 1, topic, partition, offset, timestampMs, wallMs }
+}
+
+export function describeDrops({ reason, count, topic, partition, offset, timestampMs }: Drops): string {
+  const subject = count === 1 ? '1 record was' : `${count.toLocaleString('en-US')} records were`
+  // A valid timestamp may be beyond the range of a date.
+  const time =
+    reason === 'late' ? `, with the event time ${new Date(timestampMs).toJSON() ?? timestampMs}` : ''
+  return `${subject} dropped ${CAUSES[reason]}; the last is at offset ${offset} of ${topic}-${partition}${time}`
+}
+
+export class DropLedger {
+  readonly #byReason = new Map<LossReason, Drops>()
+
+  constructor(initial: readonly Drops[] = []) {
+    for (const drops of initial) this.add(drops)
+  }
+
+  get all(): Drops[] {
+    return [...this.#byReason.values()]
+  }
+
+  add(drops: Drops): void {
+    const known = this.#byReason.get(drops.reason)
+    const last = known !== undefined && known.wallMs > drops.wallMs ? known : drops
+    this.#byReason.set(drops.reason, { ...last, count: drops.count + (known?.count ?? 0) })
+  }
+}

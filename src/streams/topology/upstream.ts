@@ -1,0 +1,36 @@
+/** Which sub-topologies feed which, through repartition topics. */
+import { isInternal, type TopicName } from './graph.ts'
+import type { SubTopology } from './sub-topology.ts'
+
+export function topicsReadBy({ sources }: SubTopology): TopicName[] {
+  return sources.map(({ name }) => name)
+}
+
+export function writersOf(all: readonly SubTopology[], topics: readonly TopicName[]): SubTopology[] {
+  const internal: readonly unknown[] = topics.filter(isInternal)
+  return all.filter(({ nodes }) =>
+    nodes.some(({ sinks }) => sinks.some(({ topic }) => internal.includes(topic))),
+  )
+}
+
+/** The writers of the topics, their writers, and so on. */
+export function upstreamOf(all: readonly SubTopology[], topics: readonly TopicName[]): SubTopology[] {
+  const reached = new Set(writersOf(all, topics))
+  for (const writer of reached) for (const next of writersOf(all, topicsReadBy(writer))) reached.add(next)
+  return [...reached]
+}
+
+/** Whether its input mixes the records of several tasks, and its own stores or those downstream depend on their order. */
+export function needsWatermark(
+  all: readonly SubTopology[],
+  own: SubTopology,
+  taskCountOf: (subTopology: SubTopology) => number,
+): boolean {
+  const upstream = upstreamOf(all, topicsReadBy(own))
+  const taskCount = upstream.reduce((sum, one) => sum + taskCountOf(one), 0)
+  if (taskCount === 0 || (taskCount === 1 && own.sources.length === 1)) return false
+
+  return all
+    .filter(({ stores }) => stores.some(({ watermark }) => watermark !== null))
+    .some((timed) => timed === own || upstreamOf(all, topicsReadBy(timed)).includes(own))
+}

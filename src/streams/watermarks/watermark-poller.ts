@@ -1,0 +1,95 @@
+/** Fetches the group's commits and the ends of its inputs, for as long as a task of this instance waits for a watermark. */
+import type { TopicPartition } from '../../client/index.ts'
+import { Admin, type Cluster, Condition, partitionName } from '../../client/internal.ts'
+import { messageOf } from '../../common/errors.ts'
+import type { ActiveTask } from '../runtime/active-task.ts'
+import { fetchOffsets, type TopicCatalog } from '../topics/catalog.ts'
+import { type TopicName, topicOf } from '../topology/graph.ts'
+import type { SubTopology } from '../topology/sub-topology.ts'
+import type { Topology } from '../topology/topology.ts'
+import { needsWatermark, topicsReadBy, upstreamOf } from '../topology/upstream.ts'
+import { type Round, UpstreamProgress } from './upstream-progress.ts'
+
+/** Also how much later than a newer record of another partition a record may be appended, and still count as unread. */
+const ROUND_INTERVAL_MS = 150
+const ROUND_TIMEOUT_MS = 10_000
+
+export class WatermarkPoller {
+  /** Why the last round failed. */
+  failure: string | null = null
+  readonly #cluster: Cluster
+  readonly #admin: Admin
+  readonly #applicationId: string
+  readonly #running: () => readonly ActiveTask[]
+  readonly #lifetime: Condition
+  readonly #progress: ReadonlyMap<SubTopology, UpstreamProgress>
+  readonly #partitions: readonly TopicPartition[]
+
+  constructor(
+    cluster: Cluster,
+    topology: Topology,
+    applicationId: string,
+    catalog: TopicCatalog,
+    running: () => readonly ActiveTask[],
+  ) {
+    const all = topology.subTopologies
+    const partitionsOf = (name: TopicName): TopicPartition[] => {
+      const topic = topicOf(applicationId, name)
+      const length = catalog.get(topic)?.partitionCount ?? 0
+      return Array.from({ length }, (_, partition) => ({ topic, partition }))
+    }
+    const taskCountOf = (subTopology: SubTopology): number =>
+      Math.max(...topicsReadBy(subTopology).map((name) => partitionsOf(name).length))
+    const followed = all.filter((one) => needsWatermark(all, one, taskCountOf))
+    const involved = new Set([...followed, ...upstreamOf(all, followed.flatMap(topicsReadBy))])
+
+    this.#cluster = cluster
+    this.#admin = new Admin(cluster)
+    this.#applicationId = applicationId
+    this.#running = running
+    this.#lifetime = new Condition(cluster.world.clock)
+    this.#progress = new Map(followed.map((one) => [one, new UpstreamProgress(topology, one, partitionsOf)]))
+    this.#partitions = [...involved].flatMap(topicsReadBy).flatMap(partitionsOf)
+  }
+
+  /** The tasks of any other sub-topology close windows by their stream time. */
+  follows(subTopology: SubTopology): boolean {
+    return this.#progress.has(subTopology)
+  }
+
+  /** Resolves after `close`, or at once if no sub-topology needs it. */
+  async run(): Promise<void> {
+    while (this.#progress.size > 0 && !this.#lifetime.isClosed) {
+      try {
+        if (this.#running().some(({ needsProgress }) => needsProgress))
+          this.#apply(await this.#lifetime.race(this.#fetchRound(), ROUND_TIMEOUT_MS))
+        this.failure = null
+      } catch (error) {
+        this.failure = messageOf(error)
+      }
+      await this.#lifetime.sleep(ROUND_INTERVAL_MS)
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#lifetime.close()
+  }
+
+  /** The ends are high watermarks, because a committed record may follow another instance's open transaction. */
+  async #fetchRound(): Promise<Round> {
+    const commits = await this.#admin.listGroupOffsets(this.#applicationId, { retryMs: 0 })
+    const ends = await fetchOffsets(this.#cluster, this.#partitions, 'latest')
+    return { commits: new Map(commits.map((commit) => [partitionName(commit), commit])), ends }
+  }
+
+  #apply(round: Round): void {
+    for (const [subTopology, upstream] of this.#progress) {
+      const tasks = this.#running().filter((task) => task.subTopology === subTopology)
+      const progress = upstream.onRound(round, {
+        windows: Math.max(...tasks.map(({ processor }) => processor?.streamTimeMs ?? -1)),
+        history: Math.max(...tasks.map(({ watermark }) => watermark?.latestLookupMs ?? -1)),
+      })
+      for (const { watermark } of tasks) watermark?.onProgress(progress)
+    }
+  }
+}
