@@ -154,14 +154,16 @@ describe('a commit', () => {
 
   it('keeps metadata within the limit of the broker, and merges that of several partitions', () => {
     const withKey = (length) =>
-      encodeCommitMetadata({ streamTimeMs: 1, changelogs: { ['k'.repeat(length)]: 1 } })
+      encodeCommitMetadata({ streamTimeMs: 1, watermarkMs: 1, drops: [], changelogs: { ['k'.repeat(length)]: 1 } })
     expect([withKey(4_058).length, withKey(4_059)]).toEqual([4_096, '{"streamTimeMs":1,"changelogs":{}}'])
     const texts = [
       [5, 1, 9],
       [3, 2, 8],
-    ].map(([streamTimeMs, x, y]) => encodeCommitMetadata({ streamTimeMs, changelogs: { x, y } }))
+    ].map(([streamTimeMs, x, y]) => encodeCommitMetadata({ streamTimeMs, watermarkMs: 3, drops: [], changelogs: { x, y } }))
     expect(decodeCommitMetadata(['', 'from a tool', ...texts])).toEqual({
       streamTimeMs: 5,
+      watermarkMs: 3,
+      drops: [],
       changelogs: { x: 2, y: 9 },
     })
   })
@@ -338,7 +340,7 @@ describe('an instance', () => {
     await world.advance('2s')
     expect([received, streams.metrics().tasks]).toEqual([
       [],
-      [{ id: '0_0', role: 'running', lag: 5, streamTimeMs: null }],
+      [{ id: '0_0', role: 'running', lag: 5, streamTimeMs: null, watermarkMs: null }],
     ])
     fault.end()
     await world.advance('3s')

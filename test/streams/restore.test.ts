@@ -229,7 +229,7 @@ describe('tasks', () => {
     await send(clicks, { key: 'a', value: 1 })
     await world.advance('1s')
     expect(second.streams.metrics().tasks).toEqual([
-      { id: '0_0', role: 'standby', lag: 0, streamTimeMs: null },
+      { id: '0_0', role: 'standby', lag: 0, streamTimeMs: null, watermarkMs: null },
     ])
     expect(disk.backends.get('counts/0').get('da')).toContain('j1')
   })

@@ -115,6 +115,7 @@ export class Instance {
       cluster,
       services,
       tasks: this.#tasks,
+      pacer: this.#watermarks.pacer,
       state: this.#state,
       instanceId,
       totals,

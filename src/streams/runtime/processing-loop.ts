@@ -13,6 +13,7 @@ import { messageOf, reportedElsewhere, toError } from '../../common/errors.ts'
 import { closeQuietly } from '../../common/resources.ts'
 import { StateError } from '../errors.ts'
 import { isInternal } from '../topology/graph.ts'
+import type { Pacer } from '../watermarks/pacer.ts'
 import { TaskError, type TaskServices } from './active-task.ts'
 import type { Assignment } from './assignor.ts'
 import { commitTasks, sendOutputs } from './commit.ts'
@@ -32,6 +33,7 @@ export interface LoopParts {
   readonly cluster: Cluster
   readonly services: TaskServices
   readonly tasks: TaskManager
+  readonly pacer: Pacer
   readonly state: LocalState
   readonly instanceId: string
   readonly totals: LoopTotals
@@ -157,8 +159,10 @@ export class ProcessingLoop {
   }
 
   #pollTimeoutMs(): number {
-    const { active } = this.#parts.tasks
-    if (active.some((task) => task.canProcess || task.processor?.acceptsInput === false)) return 0
+    const { tasks, pacer, services } = this.#parts
+    const { active, running } = tasks
+    if (pacer.select(running, services.clock.monotonicMs()).some(({ canProcess }) => canProcess)) return 0
+    if (running.some(({ processor }) => processor?.acceptsInput === false)) return 0
 
     // Neither a restore nor a deserializer or an asynchronous call ends a poll when it finishes.
     const isWaiting = active.some(
@@ -169,7 +173,7 @@ export class ProcessingLoop {
     )
     return Math.min(
       isWaiting ? POLL_MS.waiting : POLL_MS.idle,
-      Math.max(1, this.#parts.services.config.commitIntervalMs),
+      Math.max(1, services.config.commitIntervalMs),
     )
   }
 
@@ -184,6 +188,7 @@ export class ProcessingLoop {
     // A task with a steady input has no asynchronous call in progress only now, if the last step has committed.
     for (const task of running) task.advanceWatermark()
     await this.#processSlice()
+    tasks.throttle()
     const nowMs = clock.monotonicMs()
     for (const task of running) {
       task.tick(nowMs)
@@ -201,15 +206,20 @@ export class ProcessingLoop {
   }
 
   async #processSlice(): Promise<void> {
-    const { running } = this.#parts.tasks
-    const { clock } = this.#parts.services
-    const endMs = clock.monotonicMs() + SLICE_MS
+    const { pacer, tasks, services } = this.#parts
+    const { running } = tasks
+    const { clock } = services
+    const startMs = clock.monotonicMs()
+    const endMs = startMs + SLICE_MS
     for (let total = 0; total < RECORDS_PER_SLICE_MAX && !this.#isBufferFull(); ) {
       let count = 0
-      // Each task gets a turn, however slow its records are. A turn ends early once the slice is over.
-      for (const task of running)
-        count +=
-          Number(task.runContinuations()) + task.process(RECORDS_PER_TURN, () => clock.monotonicMs() >= endMs)
+      for (const task of running) count += Number(task.runContinuations())
+      // Each task gets its turn, however slow its records are. A turn ends early once the slice is over.
+      for (const task of pacer.select(running, startMs)) {
+        const processed = task.process(RECORDS_PER_TURN, () => clock.monotonicMs() >= endMs)
+        if (processed > 0) pacer.onTurn(task, startMs)
+        count += processed
+      }
       total += count
 
       const leftMs = endMs - clock.monotonicMs()

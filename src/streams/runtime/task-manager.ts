@@ -130,7 +130,7 @@ export class TaskManager {
     for (const task of tasks) task.close()
   }
 
-  /** Takes over a poll's records, starts the tasks that are restored, and pauses the partitions that have enough records waiting. */
+  /** Takes over a poll's records, and starts the tasks that are restored. */
   onPolled(batches: readonly ConsumerBatch[]): void {
     const { consumer } = this.#services
     const running = new Set(this.running.flatMap(({ queues, fetches }) => (fetches ? queues : [])))
@@ -143,10 +143,16 @@ export class TaskManager {
       if (task.processor !== null) this.#haveRun.add(task.id)
     }
 
+    for (const progress of consumer.progress()) runningQueue(partitionName(progress))?.onProgress(progress)
+  }
+
+  /** Pauses the partitions that have enough records waiting, and resumes the others. */
+  throttle(): void {
+    const { consumer } = this.#services
+    const fetching = new Set(this.running.flatMap(({ queues, fetches }) => (fetches ? queues : [])))
     for (const progress of consumer.progress()) {
-      const queue = runningQueue(partitionName(progress))
-      queue?.onProgress(progress)
-      if (queue !== undefined && queue.isFull !== progress.paused)
+      const queue = this.#queues.get(partitionName(progress))
+      if (queue !== undefined && fetching.has(queue) && queue.isFull !== progress.paused)
         consumer[queue.isFull ? 'pause' : 'resume']([queue])
     }
   }

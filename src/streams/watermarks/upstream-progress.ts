@@ -49,11 +49,12 @@ interface Probe {
 const PROBES_MAX = 8
 
 export class UpstreamProgress {
+  /** Those that write its streams. */
+  readonly writers: readonly SubTopology[]
   /** By repartition topic, the tasks whose records reach it. */
   readonly #tasksBehind = new Map<TopicName, readonly UpstreamTask[]>()
   readonly #streamTasks: readonly UpstreamTask[]
   readonly #tableTasks: readonly UpstreamTask[]
-  readonly #writers: readonly SubTopology[]
   /** Those that it also feeds. Their watermarks wait for its own. */
   readonly #cycle: readonly SubTopology[]
   #probes: Probe[] = []
@@ -83,7 +84,7 @@ export class UpstreamProgress {
       this.#tasksBehind.set(topic, tasksBehind([topic]))
     this.#streamTasks = tasksBehind(streams)
     this.#tableTasks = tasksBehind(topics.filter((topic) => graph.lookups.has(topic)))
-    this.#writers = writersOf(all, streams)
+    this.writers = writersOf(all, streams)
     this.#cycle = upstream.filter((other) => upstreamOf(all, topicsReadBy(other)).includes(own))
   }
 
@@ -115,7 +116,7 @@ export class UpstreamProgress {
     this.#probes = open
 
     // The writers' times count too, so that the watermark can rise while this instance's tasks lag.
-    const written = committed.filter(({ task }) => this.#writers.includes(task.subTopology))
+    const written = committed.filter(({ task }) => this.writers.includes(task.subTopology))
     const windows = Math.max(latest.windows, ...written.map(({ streamTimeMs }) => streamTimeMs))
     this.#latest = { windows, history: Math.max(windows, latest.history) }
     return { ends, watermarks, joinable }

@@ -8,6 +8,7 @@ import { type TopicName, topicOf } from '../topology/graph.ts'
 import type { SubTopology } from '../topology/sub-topology.ts'
 import type { Topology } from '../topology/topology.ts'
 import { needsWatermark, topicsReadBy, upstreamOf } from '../topology/upstream.ts'
+import { Pacer } from './pacer.ts'
 import { type Round, UpstreamProgress } from './upstream-progress.ts'
 
 /** Also how much later than a newer record of another partition a record may be appended, and still count as unread. */
@@ -17,6 +18,7 @@ const ROUND_TIMEOUT_MS = 10_000
 export class WatermarkPoller {
   /** Why the last round failed. */
   failure: string | null = null
+  readonly pacer: Pacer
   readonly #cluster: Cluster
   readonly #admin: Admin
   readonly #applicationId: string
@@ -49,6 +51,7 @@ export class WatermarkPoller {
     this.#running = running
     this.#lifetime = new Condition(cluster.world.clock)
     this.#progress = new Map(followed.map((one) => [one, new UpstreamProgress(topology, one, partitionsOf)]))
+    this.pacer = new Pacer([...this.#progress.values()].map(({ writers }) => writers))
     this.#partitions = [...involved].flatMap(topicsReadBy).flatMap(partitionsOf)
   }
 

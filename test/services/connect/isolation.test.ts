@@ -140,10 +140,13 @@ describe.each([
   })
 
   it('warns of skipped records that have no dead letter', async () => {
-    await using test = await startSource({ a: ['1', LARGE, '2'] }, { 'errors.tolerance': 'all' })
-    expect((await test.worker.status('c')).tasks[0].problems).toMatchObject([
-      { kind: 'warning', subject: 'skipped records' },
-    ])
+    await using test = await startSource({ a: ['1', LARGE, '2', LARGE] }, { 'errors.tolerance': 'all' })
+    const message = expect.stringMatching(/^Records skipped without a dead letter: 2. The last: A record for topic a at/)
+    await test.virtual.until(async () =>
+      expect((await test.worker.status('c')).tasks[0].problems).toMatchObject([
+        { kind: 'warning', subject: 'skipped records', message },
+      ]),
+    )
   })
 
   it('keeps a struct that a transform fails on in its dead letter', async () => {

@@ -78,6 +78,7 @@ describe('records that cannot be read', async () => {
     const id = await create('CREATE TABLE by_url AS SELECT url, COUNT(*) FROM clicks GROUP BY url;')
     expect(await warningsOf('SELECT * FROM by_url;')).toEqual([
       { kind: 'incomplete', count: 4, message: containing(`EXPLAIN ${id} says why`) },
+      { kind: 'null-key', count: 1, message: containing('at offset 5 of clicks-0') },
     ])
   })
 

@@ -139,6 +139,8 @@ export interface SinkTaskContext extends TaskContext {
    * Earlier records are still flushed and committed. A transient error is thrown, so that `put` is repeated.
    */
   handleFailure(record: Pick<SinkRecord, 'original'>, error: Error): 'skipped' | 'halted'
+  /** Counts and reports a record that the sink's own config has it skip. The record gets no dead letter. */
+  reportSkipped(record: Pick<SinkRecord, 'original'>, error: Error): void
   /** Consumes an assigned partition from `offset`, for a sink that keeps its own offsets. Usually called in `open`. */
   seek(position: PartitionOffset): void
   /** Stops the delivery of these partitions to `put`, until `resume`. */

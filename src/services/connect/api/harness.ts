@@ -61,6 +61,8 @@ export interface SinkHarness extends Harness {
   readonly errors: readonly { readonly record: SinkRecord; readonly error: Error }[]
   /** The records at which `context.handleFailure` halted a partition. Its later records are not delivered. */
   readonly halts: readonly { readonly record: Pick<SinkRecord, 'original'>; readonly error: Error }[]
+  /** What the task passed to `context.reportSkipped`. */
+  readonly skips: SinkHarness['halts']
   readonly seeks: readonly PartitionOffset[]
   /** What the task passed to `context.commit`, by `TOPIC-PARTITION`. Pass it to the next harness to test a restart. */
   readonly committed: Map<string, PartitionOffset>
@@ -182,6 +184,7 @@ export async function testSource<Config>(
 class SinkEffects {
   readonly errors: SinkHarness['errors'][number][] = []
   readonly halts: SinkHarness['halts'][number][] = []
+  readonly skips: SinkHarness['skips'][number][] = []
   readonly seeks: PartitionOffset[] = []
   readonly paused = new Set<string>()
   readonly positions = new Map<string, PartitionOffset>()
@@ -216,6 +219,7 @@ class SinkEffects {
         else this.halts.push({ record, error })
         return isSkipped ? 'skipped' : 'halted'
       },
+      reportSkipped: (record, error) => void this.skips.push({ record, error }),
       seek: (position) => {
         this.seeks.push(position)
         this.positions.set(partitionName(position), position)
@@ -251,7 +255,7 @@ export async function testSink<Config>(
     readOffsets: async (partitions) => partitions.map(() => null),
   })
   const effects = new SinkEffects()
-  const { errors, halts, seeks, paused, positions } = effects
+  const { errors, halts, skips, seeks, paused, positions } = effects
   const task = await connector.startTask(
     config,
     Object.assign(context, effects.contextOf(toleratesErrors, committed)),
@@ -265,6 +269,7 @@ export async function testSink<Config>(
     ...lifecycle(task),
     errors,
     halts,
+    skips,
     seeks,
     paused,
     committed,

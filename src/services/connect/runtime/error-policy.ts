@@ -15,6 +15,8 @@ import type { Run } from './supervisor.ts'
 
 const FIRST_RETRY_MS = 300
 const LOG_INTERVAL_MS = 10_000
+/** Each change of the status is a record in the status topic. */
+const STATUS_INTERVAL_MS = 10_000
 
 export class ErrorPolicy {
   readonly #config: CommonConfig
@@ -24,6 +26,8 @@ export class ErrorPolicy {
   readonly #clock: Clock
   #nextLogMs = 0
   #skippedCount = 0
+  /** The skipped records that have no dead letter, and the last of them. */
+  readonly #lost = { count: 0, last: '', shownCount: 0, isShowing: false }
 
   constructor(config: ConnectorConfig, run: Run, metrics: TaskMetrics, clock: Clock) {
     this.#config = config.common
@@ -99,19 +103,35 @@ export class ErrorPolicy {
     if (blame === 'setup') return new Error(message, { cause: error })
     if (!this.toleratesErrors) return new DataError(message, { cause: error })
 
+    this.onSkipped(message, this.#hasDeadLetters)
+    return null
+  }
+
+  /** `message` says which record, and why. */
+  onSkipped(message: string, hasDeadLetter: boolean): void {
     this.#metrics.count('records_skipped_total')
     this.#skippedCount++
     if (this.#config['errors.log.enable'] || this.#clock.monotonicMs() >= this.#nextLogMs) {
       this.#nextLogMs = this.#clock.monotonicMs() + LOG_INTERVAL_MS
       this.#run.log.warn(`${message}. Skipped so far: ${this.#skippedCount}`)
     }
+
     // The same cause may well fail every record, and without dead letters nothing else would show the loss.
-    if (this.#skippedCount === 1 && !this.#hasDeadLetters)
-      this.#run.health.note(
-        'warning',
-        'skipped records',
-        `Records are skipped, and have no dead letter topic. The first: ${message}`,
-      )
-    return null
+    if (hasDeadLetter) return
+    this.#lost.count++
+    this.#lost.last = message
+    if (!this.#lost.isShowing) void this.#showLost()
+  }
+
+  async #showLost(): Promise<void> {
+    const lost = this.#lost
+    const { health, signal } = this.#run
+    lost.isShowing = true
+    while (lost.shownCount < lost.count && !signal.aborted) {
+      lost.shownCount = lost.count
+      health.show('skipped records', `Records skipped without a dead letter: ${lost.count}. The last: ${lost.last}`)
+      await pause(this.#clock, STATUS_INTERVAL_MS, signal)
+    }
+    lost.isShowing = false
   }
 }

@@ -81,6 +81,11 @@ export class RunHealth {
     if (this.#set(kind, subject, message) && message !== null) this.#log.warn(message)
   }
 
+  /** Like `note`, for a warning that changes often. The caller logs it. */
+  show(subject: string, message: string): void {
+    this.#set('warning', subject, message)
+  }
+
   /** Reports a stall for as long as `work` takes beyond `STALL_MS`. */
   async watch<Result>(what: string, work: Promise<Result>): Promise<Result> {
     let isStalled = false

@@ -316,14 +316,14 @@ describe('records', () => {
   })
 
   it.each([false, true])(
-    'that may be skipped are logged, or reported if errors are tolerated: %s',
+    'that may be skipped are counted, or reported if errors are tolerated: %s',
     async (toleratesErrors) => {
       const sink = await start(
         { 'drop.invalid.message': 'true', 'behavior.on.malformed.documents': 'warn' },
         { toleratesErrors },
       )
       await sink.put(doc('a', 1), doc('b', 'text'), doc(null, 1))
-      expect([sink.log.lines.length, sink.errors.length]).toEqual(toleratesErrors ? [0, 2] : [2, 0])
+      expect([sink.skips.length, sink.errors.length]).toEqual(toleratesErrors ? [0, 2] : [2, 0])
     },
   )
 

@@ -160,6 +160,7 @@ describe('a failure', () => {
     )
     await sink.put(values('a', 'bad', 'c', 'd', 'e'))
     expect([sink.bodies(), await sink.offsets()]).toEqual([bodies, [offset]])
+    expect(sink.skips.map(({ record }) => record.offset)).toEqual('behavior.on.error' in configs ? [1] : [])
   })
 
   it.each([

@@ -371,7 +371,7 @@ describe('errors', () => {
       await source.poll([record(4)])
       await source.clock.pass(1)
       await source.poll([record(5)])
-      const lines = source.log.lines.filter((line) => !line.includes('no dead letter topic'))
+      const { lines } = source.log
       expect(lines.map((line) => Number(/Skipped so far: (\d+)$/.exec(line)[1]))).toEqual(logged)
       expect(source.counts.records_skipped_total).toBe(4)
     },

@@ -60,13 +60,11 @@ export class BatchFailures {
     const context = this.#context
     const ordered = this.#failures.toSorted((a, b) => a.record.original.offset - b.record.original.offset)
     for (const { record, error, blame, maySkip } of ordered) {
-      const { topic, partition, offset } = record.original
       // It will be delivered again.
-      if (offset > this.#stopOf(record.original)) continue
+      if (record.original.offset > this.#stopOf(record.original)) continue
 
       if (blame === 'transient') this.#defer?.(record, error)
-      else if (blame === 'record' && maySkip && !context.toleratesErrors)
-        context.log.warn('Skipped a record', { topic, partition, offset, reason: error.message })
+      else if (blame === 'record' && maySkip && !context.toleratesErrors) context.reportSkipped(record, error)
       else context.handleFailure(record, error)
     }
   }

@@ -113,11 +113,7 @@ export class Backlog {
 
     if (blame === 'transient') this.#scheduleRetry(error)
     else if (blame === 'record' && maySkip) {
-      context.log.warn('Skipped a record', {
-        ...this.partition,
-        offset: this.firstOffset,
-        reason: error.message,
-      })
+      context.reportSkipped(first, error)
       this.#remove(1)
     } else if (context.handleFailure(first, error) === 'skipped') this.#remove(1)
     else this.discard()
