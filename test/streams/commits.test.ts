@@ -154,12 +154,19 @@ describe('a commit', () => {
 
   it('keeps metadata within the limit of the broker, and merges that of several partitions', () => {
     const withKey = (length) =>
-      encodeCommitMetadata({ streamTimeMs: 1, watermarkMs: 1, drops: [], changelogs: { ['k'.repeat(length)]: 1 } })
+      encodeCommitMetadata({
+        streamTimeMs: 1,
+        watermarkMs: 1,
+        drops: [],
+        changelogs: { ['k'.repeat(length)]: 1 },
+      })
     expect([withKey(4_058).length, withKey(4_059)]).toEqual([4_096, '{"streamTimeMs":1,"changelogs":{}}'])
     const texts = [
       [5, 1, 9],
       [3, 2, 8],
-    ].map(([streamTimeMs, x, y]) => encodeCommitMetadata({ streamTimeMs, watermarkMs: 3, drops: [], changelogs: { x, y } }))
+    ].map(([streamTimeMs, x, y]) =>
+      encodeCommitMetadata({ streamTimeMs, watermarkMs: 3, drops: [], changelogs: { x, y } }),
+    )
     expect(decodeCommitMetadata(['', 'from a tool', ...texts])).toEqual({
       streamTimeMs: 5,
       watermarkMs: 3,

@@ -198,7 +198,10 @@ describe('an event time far in the future', () => {
 
   it('is reported, also after a restart', async () => {
     const { world, streams, eventsOf, close, start, topology } = await windowing({})
-    expect(eventsOf('warning')).toMatchObject([{ kind: 'future-timestamp', topic: 'clicks', offset: 1 }, { kind: 'records-dropped', reason: 'late', count: 1, offset: 2 }])
+    expect(eventsOf('warning')).toMatchObject([
+      { kind: 'future-timestamp', topic: 'clicks', offset: 1 },
+      { kind: 'records-dropped', reason: 'late', count: 1, offset: 2 },
+    ])
     expect(streams.metrics()).toMatchObject({ dropped: { late: 1 }, warnings: { 'future-timestamp': 1 } })
     await close()
     const second = start(topology())

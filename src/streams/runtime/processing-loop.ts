@@ -171,10 +171,7 @@ export class ProcessingLoop {
         processor.hasAsyncWork ||
         (fetches && queues.some(({ lag, isDecoding }) => lag === null || isDecoding)),
     )
-    return Math.min(
-      isWaiting ? POLL_MS.waiting : POLL_MS.idle,
-      Math.max(1, services.config.commitIntervalMs),
-    )
+    return Math.min(isWaiting ? POLL_MS.waiting : POLL_MS.idle, Math.max(1, services.config.commitIntervalMs))
   }
 
   async #step(batches: readonly ConsumerBatch[]): Promise<void> {

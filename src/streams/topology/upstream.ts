@@ -26,9 +26,11 @@ export function needsWatermark(
   own: SubTopology,
   taskCountOf: (subTopology: SubTopology) => number,
 ): boolean {
-  const upstream = upstreamOf(all, topicsReadBy(own))
-  const taskCount = upstream.reduce((sum, one) => sum + taskCountOf(one), 0)
-  if (taskCount === 0 || (taskCount === 1 && own.sources.length === 1)) return false
+  const mixes = (reader: SubTopology): boolean => {
+    const taskCount = writersOf(all, topicsReadBy(reader)).reduce((sum, one) => sum + taskCountOf(one), 0)
+    return taskCount > (reader.sources.length === 1 ? 1 : 0)
+  }
+  if (![own, ...upstreamOf(all, topicsReadBy(own))].some(mixes)) return false
 
   return all
     .filter(({ stores }) => stores.some(({ watermark }) => watermark !== null))

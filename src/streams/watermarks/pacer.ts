@@ -24,7 +24,9 @@ export class Pacer {
     let selected = tasks
     for (const group of this.#groups) {
       const recent = tasks.filter((task) => group.has(task.subTopology) && this.#isRecent(task, nowMs))
-      const busy = recent.filter(({ queues, processor }) => processor?.acceptsInput && queues.some(({ hasUnread }) => hasUnread))
+      const busy = recent.filter(
+        ({ queues, processor }) => processor?.acceptsInput && queues.some(({ hasUnread }) => hasUnread),
+      )
       const earliestMs = Math.min(...busy.map(timeOf))
       const ahead = new Set(recent.filter((task) => timeOf(task) > earliestMs))
       selected = selected.filter((task) => !ahead.has(task))

@@ -76,7 +76,10 @@ export function duckDbTables(records): string {
   const statements = Object.entries(COLUMNS).map(([topic, columns]) => {
     const rows = records
       .filter((record) => record.topic === topic)
-      .map(({ id, timestampMs, value }) => `(${[id, timestampMs, ...columns.map((name) => value?.[name] ?? 'NULL')]})`)
+      .map(
+        ({ id, timestampMs, value }) =>
+          `(${[id, timestampMs, ...columns.map((name) => value?.[name] ?? 'NULL')]})`,
+      )
     return `CREATE OR REPLACE TABLE ${topic} AS FROM (VALUES ${rows}) AS t(id, ts, ${columns});
       CREATE OR REPLACE VIEW latest_${topic} AS
         FROM (FROM ${topic} QUALIFY ts = max(ts) OVER (PARTITION BY id)) WHERE n IS NOT NULL;`

@@ -21,11 +21,19 @@ const AGGREGATES = 'COUNT(*) AS c, SUM(amount) AS total, MAX(n) AS highest'
 function aggregate(random) {
   const key = random.pick(['shop', 'buyer'])
   const rest = `${AGGREGATES} FROM orders WHERE amount > ${random.below(60)} GROUP BY ${key}`
-  return { sluice: `TABLE AS SELECT ${key}, AS_VALUE(${key}) AS g, ${rest}`, duckDb: `SELECT ${key}, ${rest}` }
+  return {
+    sluice: `TABLE AS SELECT ${key}, AS_VALUE(${key}) AS g, ${rest}`,
+    duckDb: `SELECT ${key}, ${rest}`,
+  }
 }
 
 /** `windowsOf` returns DuckDB's rows, each with the start `ws` of one of its windows. */
-function windowed(random, { isOrdered }, window: string, windowsOf: (rows: string, column: string) => string) {
+function windowed(
+  random,
+  { isOrdered },
+  window: string,
+  windowsOf: (rows: string, column: string) => string,
+) {
   const column = random.pick(['id', 'shop', 'shop', 'buyer'])
   const key = column === 'id' ? 'k' : column
   const graceMs = isOrdered ? random.pick([0, MINUTE_MS]) : 2 * DISORDER_MS
@@ -42,7 +50,12 @@ function windowed(random, { isOrdered }, window: string, windowsOf: (rows: strin
 
 function tumbling(random, input) {
   const sizeMs = random.pick([2, 5, 20]) * MINUTE_MS
-  return windowed(random, input, `TUMBLING (SIZE ${minutes(sizeMs)}`, (rows) => `SELECT *, ts - ts % ${sizeMs} AS ws FROM ${rows}`)
+  return windowed(
+    random,
+    input,
+    `TUMBLING (SIZE ${minutes(sizeMs)}`,
+    (rows) => `SELECT *, ts - ts % ${sizeMs} AS ws FROM ${rows}`,
+  )
 }
 
 function hopping(random, input) {
@@ -52,7 +65,8 @@ function hopping(random, input) {
     random,
     input,
     `HOPPING (SIZE ${minutes(overlap * advanceMs)}, ADVANCE BY ${minutes(advanceMs)}`,
-    (rows) => `SELECT *, ts - ts % ${advanceMs} - i * ${advanceMs} AS ws FROM ${rows}, range(${overlap}) AS t(i)`,
+    (rows) =>
+      `SELECT *, ts - ts % ${advanceMs} - i * ${advanceMs} AS ws FROM ${rows}, range(${overlap}) AS t(i)`,
   )
 }
 
@@ -70,7 +84,8 @@ function streamJoin(random) {
   const column = random.pick(['buyer', 'buyer', 'shop', 'id'])
   const key = column === 'id' ? 'k' : column
   // Two topics of one partition are joined in place, and a batch of one may arrive before that of the other.
-  const [kind, graceMs] = column === 'id' ? ['INNER', 60 * MINUTE_MS] : [random.pick(['INNER', 'LEFT', 'RIGHT', 'FULL OUTER']), 0]
+  const [kind, graceMs] =
+    column === 'id' ? ['INNER', 60 * MINUTE_MS] : [random.pick(['INNER', 'LEFT', 'RIGHT', 'FULL OUTER']), 0]
   return {
     closes: true,
     sluice: `STREAM AS SELECT ${kind === 'FULL OUTER' ? 'ROWKEY' : `o.${key}`}, o.n AS a, p.n AS b FROM orders o ${kind} JOIN payments p
@@ -132,5 +147,7 @@ export function generateQueries(random, input: { readonly isOrdered: boolean; re
   const windows = input.hasLate ? [tumbling, hopping] : [tumbling, hopping, session]
   const joins = [streamJoin, streamJoin, tableJoin, tableJoin, tableJoinInWindows]
   const others = [filter, aggregate, tablesJoin, foreignKeyJoin]
-  return [windows, input.isOrdered ? joins : windows, others].map((kinds) => random.pick(kinds)(random, input))
+  return [windows, input.isOrdered ? joins : windows, others].map((kinds) =>
+    random.pick(kinds)(random, input),
+  )
 }

@@ -54,7 +54,9 @@ function rowsOf(records, { sluice, closes }) {
   const current = sluice.startsWith('TABLE')
     ? [...new Map(records.map((record) => [record.key.toString('hex'), record])).values()]
     : records
-  const kept = current.filter(({ value, timestampMs }) => value !== null && !(closes && timestampMs >= END_MS))
+  const kept = current.filter(
+    ({ value, timestampMs }) => value !== null && !(closes && timestampMs >= END_MS),
+  )
   return sorted(kept.map(({ value }) => Object.values(JSON.parse(value))))
 }
 
@@ -69,7 +71,9 @@ export async function runSeed(seed: number, oracle): Promise<string[]> {
   const [, ...results] = await oracle(duckDbTables(batches.flat()), ...queries.map(({ duckDb }) => duckDb))
   const expected = results.map(sorted)
 
-  const placements = new Map(Object.keys(COLUMNS).map((name) => [name, placementOf(random, setUp.isPartitioned)]))
+  const placements = new Map(
+    Object.keys(COLUMNS).map((name) => [name, placementOf(random, setUp.isPartitioned)]),
+  )
   const outputs = queries.map((_, index) => `OUT${index}`)
   const topics = [...[...placements].map(([name, { count }]) => ({ name, partitions: count })), ...outputs]
   await using cluster = await startSqlCluster({ seed, topics, configs: BROKER_CONFIGS })
@@ -99,7 +103,9 @@ export async function runSeed(seed: number, oracle): Promise<string[]> {
   })()
 
   if (!setUp.isLive) await send(batches.flat())
-  const creations = queries.map(({ sluice }, index) => `CREATE ${sluice.replace(' ', ` ${outputs[index]} `)};`)
+  const creations = queries.map(
+    ({ sluice }, index) => `CREATE ${sluice.replace(' ', ` ${outputs[index]} `)};`,
+  )
   await servers[0].execute([...Object.keys(COLUMNS).map(declarationOf), ...creations].join('\n'), EARLIEST)
 
   let isPaused = false
@@ -126,7 +132,12 @@ export async function runSeed(seed: number, oracle): Promise<string[]> {
   if (isPaused) await togglePause()
 
   const differences = async () => {
-    const found = queries.map((query, index) => rowsOf(received.filter(({ topic }) => topic === outputs[index]), query))
+    const found = queries.map((query, index) =>
+      rowsOf(
+        received.filter(({ topic }) => topic === outputs[index]),
+        query,
+      ),
+    )
     const wrong = [...queries.keys()].filter((index) => !isDeepStrictEqual(found[index], expected[index]))
     const [{ queryDescriptions }] = await servers[0].execute('SHOW QUERIES EXTENDED;')
     return queryDescriptions.flatMap(({ sinks: [sink], warnings, queryErrors }) => {

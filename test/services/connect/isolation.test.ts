@@ -141,7 +141,9 @@ describe.each([
 
   it('warns of skipped records that have no dead letter', async () => {
     await using test = await startSource({ a: ['1', LARGE, '2', LARGE] }, { 'errors.tolerance': 'all' })
-    const message = expect.stringMatching(/^Records skipped without a dead letter: 2. The last: A record for topic a at/)
+    const message = expect.stringMatching(
+      /^Records skipped without a dead letter: 2. The last: A record for topic a at/,
+    )
     await test.virtual.until(async () =>
       expect((await test.worker.status('c')).tasks[0].problems).toMatchObject([
         { kind: 'warning', subject: 'skipped records', message },

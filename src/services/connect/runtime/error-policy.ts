@@ -129,7 +129,10 @@ export class ErrorPolicy {
     lost.isShowing = true
     while (lost.shownCount < lost.count && !signal.aborted) {
       lost.shownCount = lost.count
-      health.show('skipped records', `Records skipped without a dead letter: ${lost.count}. The last: ${lost.last}`)
+      health.show(
+        'skipped records',
+        `Records skipped without a dead letter: ${lost.count}. The last: ${lost.last}`,
+      )
       await pause(this.#clock, STATUS_INTERVAL_MS, signal)
     }
     lost.isShowing = false

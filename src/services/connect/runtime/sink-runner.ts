@@ -101,7 +101,10 @@ export class SinkRunner {
       },
       handleFailure: ({ original }, error) => this.#handleFailure(original, step, error),
       reportSkipped: ({ original }, error) =>
-        errors.onSkipped(`The record at offset ${original.offset} of ${partitionName(original)} was refused: ${error.message}`, false),
+        errors.onSkipped(
+          `The record at offset ${original.offset} of ${partitionName(original)} was refused: ${error.message}`,
+          false,
+        ),
       seek: (position) => {
         if (!this.#isLost(position)) this.#consumer.seek(position)
         this.#partitions.moveTo(position)

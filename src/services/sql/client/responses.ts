@@ -105,7 +105,13 @@ export interface QueryDescription {
   readonly problems?: readonly { readonly kind: string; readonly message: string; readonly server?: string }[]
   readonly warnings?: readonly { readonly timestamp: number; readonly message: string }[]
   readonly processingLog?: readonly { readonly timestamp: number; readonly message: string }[]
-  readonly tasks?: readonly { id: string; role: string; lag: number | null; streamTimeMs: number | null; watermarkMs?: number | null }[]
+  readonly tasks?: readonly {
+    id: string
+    role: string
+    lag: number | null
+    streamTimeMs: number | null
+    watermarkMs?: number | null
+  }[]
 }
 
 export interface Overview {

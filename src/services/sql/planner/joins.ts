@@ -91,7 +91,12 @@ function copartition(sides: Sides<Relation>, planning: Planning): Sides<Relation
   const preferred = right.step.isTable && !left.step.isTable ? [right, left] : sides
   const staying =
     left.step.window === null ? preferred.find(({ partitioning }) => isUsable(partitioning)) : undefined
-  const partitioning = staying?.partitioning ?? { format: null, partitions: Number.NaN }
+  // In its own format, a key that was in its place returns to its partition, and so the result keeps the order of that partition.
+  const keepsFormat = a !== null && left.step.window === null && isUsable({ ...a, isForeign: false })
+  const partitioning = staying?.partitioning ?? {
+    format: keepsFormat ? a.format : null,
+    partitions: Number.NaN,
+  }
   const move = (side: Relation): Relation => {
     if (side === staying) return side
     return {

@@ -1,0 +1,307 @@
+/** The parts that carry event time across a repartition topic, without a cluster. */
+import { describe, expect, it } from 'vitest'
+import { committedDrops, encodeCommitMetadata } from '../../src/streams/runtime/commit-metadata.ts'
+import { InputQueue, nextQueue } from '../../src/streams/runtime/input-queues.ts'
+import { MemoryBackend } from '../../src/streams/state/backend.ts'
+import { BufferedStore } from '../../src/streams/state/buffered-store.ts'
+import { HistoryStore } from '../../src/streams/state/history-store.ts'
+import { stores } from '../../src/streams/state/store-definition.ts'
+import { TimeQueue } from '../../src/streams/state/time-queue.ts'
+import { describeDrops } from '../../src/streams/tasks/drops.ts'
+import { needsWatermark } from '../../src/streams/topology/upstream.ts'
+import { Pacer } from '../../src/streams/watermarks/pacer.ts'
+import { TaskWatermark } from '../../src/streams/watermarks/task-watermark.ts'
+import { UpstreamProgress } from '../../src/streams/watermarks/upstream-progress.ts'
+import { windows } from '../../src/streams/windows.ts'
+import { clicks, names, out, topologyOf } from './support.ts'
+
+const DAY_MS = 86_400_000
+const metadataOf = (streamTimeMs, watermarkMs = streamTimeMs, drops = []) =>
+  encodeCommitMetadata({ streamTimeMs, watermarkMs, drops, changelogs: {} })
+const inWindows = (stream) =>
+  stream
+    .groupByKey()
+    .windowedBy(windows.tumbling({ sizeMs: 10 }))
+    .count()
+const through = (stream, name) => stream.repartition({ name })
+
+function bytesWith(watermarkMs: number) {
+  const bytes = new BufferedStore(new MemoryBackend())
+  bytes.setWatermark(watermarkMs)
+  return bytes
+}
+
+describe('a store with a watermark', () => {
+  it('keeps its windows until the watermark has passed them, however far apart they are', () => {
+    const bytes = bytesWith(-1)
+    const definition = stores.window('s', { sizeMs: 10, retentionMs: 10 })
+    const store = definition.open(bytes, definition.codecs)
+    const starts = () => Array.from(store.fetch('k'), ({ key }) => key.startMs)
+    for (const startMs of [20_000 * DAY_MS, 0, 60_000, DAY_MS]) store.put('k', startMs, 1)
+    expect(starts()).toEqual([0, 60_000, DAY_MS, 20_000 * DAY_MS])
+
+    bytes.setWatermark(DAY_MS + 9)
+    expect(starts()).toEqual([DAY_MS, 20_000 * DAY_MS])
+    bytes.setWatermark(Number.POSITIVE_INFINITY)
+    expect(starts()).toEqual([20_000 * DAY_MS])
+  })
+
+  it('finds a long session that ends ahead of it', () => {
+    const definition = stores.session('s', { retentionMs: 10 })
+    const store = definition.open(bytesWith(5), definition.codecs)
+    for (const [startMs, endMs] of [
+      [100, DAY_MS],
+      [3 * DAY_MS, 3 * DAY_MS],
+    ])
+      store.put({ key: 'k', startMs, endMs }, 1)
+    const ends = (toMs) => Array.from(store.fetch('k', { fromMs: 90, toMs }), ({ key }) => key.endMs)
+    expect([ends(99), ends(100), ends(3 * DAY_MS)]).toEqual([[], [DAY_MS], [DAY_MS, 3 * DAY_MS]])
+  })
+
+  it('releases a long queue in steps', () => {
+    const queue = new TimeQueue(bytesWith(-1))
+    for (let timeMs = 1; timeMs <= 6_000; timeMs++) queue.put(timeMs, 'id', '')
+    expect([9_000, 5_011, 5_009].map((targetMs) => queue.stepTowards(targetMs, 10))).toEqual([
+      5_010, 5_010, 5_009,
+    ])
+  })
+})
+
+describe("a table's history", () => {
+  function history(asOf) {
+    const bytes = bytesWith(-1)
+    const store = new HistoryStore(bytes, stores.keyValue('s').codecs, () => 0, asOf)
+    for (const [value, timestampMs] of [
+      ['a', 10],
+      ['b', 20],
+      ['c', 20],
+      [null, 30],
+      ['d', 40],
+    ])
+      store.put('k', value, timestampMs)
+    const rowsAt = (...times) => times.map((timeMs) => store.getAsOf('k', timeMs)?.value ?? null)
+    return { bytes, store, rowsAt }
+  }
+
+  it.each([
+    ['exact', null],
+    ['or-first', 'a'],
+  ])('has the row of each time, if it is %s', (asOf, before) => {
+    expect(history(asOf).rowsAt(9, 10, 19, 20, 30, 39, 40)).toEqual([before, 'a', 'a', 'c', null, null, 'd'])
+  })
+
+  it('ends where the stream has passed it, and leaves only the rows', () => {
+    const { bytes, store, rowsAt } = history('exact')
+    bytes.setWatermark(20)
+    expect(rowsAt(0)).toEqual(['c'])
+
+    bytes.setWatermark(DAY_MS)
+    store.put('k', 'e', DAY_MS)
+    expect(bytes.pendingWrites().filter(([key]) => !key.startsWith('m'))).toHaveLength(1)
+  })
+})
+
+it.each([
+  ['a window after several tasks', (input) => inWindows(through(input, 'a')), 2, [false, true]],
+  ['a window after one task', (input) => inWindows(through(input, 'a')), 1, [false, false]],
+  [
+    'a window two single tasks on',
+    (input) => inWindows(through(through(input, 'a'), 'b')),
+    1,
+    [false, false, false],
+  ],
+  [
+    'a join of two single tasks',
+    (input) => inWindows(through(input, 'a').merge(through(input, 'b'))),
+    1,
+    [false, true],
+  ],
+  ['no window', (input) => through(input, 'a').groupByKey().count(), 2, [false, false]],
+  ['a window two steps on', (input) => inWindows(through(through(input, 'a'), 'b')), 2, [false, true, true]],
+  [
+    'a window before the repartitioning',
+    (input) => through(inWindows(input).toStream(), 'a').to(out),
+    2,
+    [false, false],
+  ],
+])('knows where a watermark is needed for %s', (_, build, taskCount, expected) => {
+  const { subTopologies: all } = topologyOf((builder) => build(builder.stream(clicks)))
+  expect(all.map((one) => needsWatermark(all, one, () => taskCount))).toEqual(expected)
+})
+
+describe('the progress upstream', () => {
+  /** A round has, by topic, each partition's end, committed offset, stream time and watermark. */
+  function follow(build) {
+    const topology = topologyOf(build)
+    const own = topology.subTopologies.find(({ stores }) => stores.some((store) => store.watermark))
+    const short = (name) => name.replace(/^~|-repartition$/g, '')
+    const progress = new UpstreamProgress(topology, own, (name) =>
+      [0, 1].map((partition) => ({ topic: short(name), partition })),
+    )
+    return (facts, latest = { windows: -1, history: -1 }) => {
+      const round = { commits: new Map(), ends: new Map() }
+      for (const [topic, partitions] of Object.entries(facts))
+        for (const [partition, [end, offset, ...times]] of partitions.entries()) {
+          if (end !== null) round.ends.set(`${topic}-${partition}`, end)
+          if (offset !== undefined)
+            round.commits.set(`${topic}-${partition}`, { offset, metadata: metadataOf(...times) })
+        }
+      return { ...progress.onRound(round, latest), round }
+    }
+  }
+  const direct = (builder) => inWindows(through(builder.stream(clicks), 'a'))
+  const chained = (builder) => inWindows(through(through(builder.stream(clicks), 'a'), 'b'))
+  const DONE = [5, 5, 100]
+
+  it.each([
+    ['has caught up', [3, 3, 20], 100],
+    ['is empty', [0], 100],
+    ['has unread input', [4, 3, 20], 20],
+    ['has not started', [1], -1],
+    ['is offline', [null, 3, 20], 20],
+  ])('a round after it has seen a time, if another partition %s', (_, other, expected) => {
+    const next = follow(direct)
+    expect([0, 1].map(() => next({ clicks: [DONE, other] }).watermarks.windows)).toEqual([-1, expected])
+  })
+
+  it('passes a partition that has committed what it had at an earlier probe', () => {
+    const next = follow(direct)
+    next({ clicks: [DONE, [3, 3, 20]] })
+    expect(next({ clicks: [DONE, [4, 3, 20]] }).watermarks.windows).toBe(20)
+    expect(next({ clicks: [DONE, [5, 4, 21]] }).watermarks.windows).toBe(100)
+  })
+
+  it('reaches the times of its own tasks', () => {
+    const next = follow(direct)
+    next({ clicks: [DONE, [0]] }, { windows: 150, history: 200 })
+    expect(next({ clicks: [DONE, [0]] }).watermarks).toEqual({ windows: 150, history: 200 })
+  })
+
+  it.each([
+    ['has caught up', [2, 2, 50], 100],
+    ['has unread input', [3, 2, 50, 40], 40],
+    ['has not closed its own windows', [2, 2, 50, 40], 40],
+  ])('through a task that %s', (_, middle, expected) => {
+    const next = follow(chained)
+    const facts = { clicks: [DONE, [0]], a: [DONE, middle] }
+    next(facts)
+    expect(next(facts).watermarks.windows).toBe(expected)
+  })
+
+  it('lets a stream go on once its table has caught up with a probe, however old', () => {
+    const next = follow((builder) => {
+      const table = through(through(builder.stream(names), 'a'), 'b').toTable({ asOf: 'exact' })
+      builder.stream(clicks).join(table, () => 1)
+    })
+    const first = next({ names: [[5, 0, 1], [0]], a: [[0], [0]] })
+    for (let end = 6; end < 30; end++)
+      expect(next({ names: [[end, 4, 1], [0]], a: [[4, 4, 1], [0]] }).joinable).toBe(null)
+
+    expect(next({ names: [[30, 5, 1], [0]], a: [[5, 4, 1], [0]] }).joinable).toBe(null)
+    expect(next({ names: [[31, 5, 1], [0]], a: [[9, 5, 1], [0]] }).joinable).toBe(first.round.ends)
+  })
+})
+
+describe("a task's watermark", () => {
+  /** It has fetched all its records. */
+  function queueOf(name: string, times: number[], isLookup = false) {
+    const queue = new InputQueue({ ...clicks, name }, name, 0, undefined, isLookup)
+    queue.add({
+      records: times.map((timestampMs, offset) => ({ offset, timestampMs, key: null, value: null })),
+    })
+    queue.onProgress({ position: times.length, lag: 0 })
+    return queue
+  }
+  const endsOf = (ends) => new Map(Object.entries(ends).map(([name, end]) => [`${name}-0`, end]))
+  const progressOf = (ends, timeMs, joinable = null) => ({
+    ends: endsOf(ends),
+    watermarks: { windows: timeMs, history: timeMs },
+    joinable: joinable && endsOf(joinable),
+  })
+
+  it('rises when the task has read what was written before, and not beyond its stream time', () => {
+    const queue = queueOf('~a', [1, 2])
+    const watermark = new TaskWatermark([queue], 5)
+    for (const [ends, timeMs] of [
+      [{}, 99],
+      [{ '~a': 1 }, 20],
+      [{ '~a': 2 }, 40],
+    ])
+      watermark.onProgress(progressOf(ends, timeMs))
+
+    const steps = [0, 1, 2].map(() => {
+      const step = { ...watermark.updateTargets(30), needsProgress: watermark.needsProgress(30) }
+      queue.shift()
+      return step
+    })
+    expect(steps).toEqual([
+      { windows: 5, history: 5, needsProgress: true },
+      { windows: 20, history: 20, needsProgress: true },
+      { windows: 30, history: 40, needsProgress: false },
+    ])
+  })
+
+  it('holds a stream until its table is ready, and the history until the stream has passed it', () => {
+    const stream = queueOf('s', [1, 2])
+    const table = queueOf('~t', [50], true)
+    const watermark = new TaskWatermark([stream, table], -1)
+    const next = () => {
+      watermark.updateJoinable()
+      const queue = watermark.nextQueue()
+      queue?.shift()
+      return queue?.topic ?? null
+    }
+    expect([next(), next(), watermark.needsProgress(-1)]).toEqual(['~t', null, true])
+
+    watermark.onLookup(50)
+    watermark.onProgress(progressOf({ '~t': 1 }, 50, { s: 1 }))
+    expect([next(), next(), watermark.updateTargets(1).history]).toEqual(['s', null, 1])
+
+    watermark.onProgress(progressOf({ '~t': 1 }, 50, { s: 2 }))
+    expect([next(), watermark.needsProgress(1), watermark.updateTargets(2).history]).toEqual(['s', true, 50])
+    expect(watermark.needsProgress(2)).toBe(false)
+  })
+
+  it("takes a table's row before a stream's record of the same time", () => {
+    const [stream, table] = [queueOf('s', [7]), queueOf('t', [7], true)]
+    expect([
+      nextQueue([stream, table]),
+      nextQueue([table, stream]),
+      nextQueue([queueOf('t', [], true)]),
+    ]).toEqual([table, table, null])
+  })
+})
+
+it('paces a task behind an earlier one with unread input, for half a second at a time', () => {
+  const taskOf = (id, streamTimeMs, hasUnread, subTopology = 'paced') => ({
+    id,
+    subTopology,
+    queues: [{ hasUnread }],
+    processor: { streamTimeMs, acceptsInput: true },
+  })
+  const tasks = [
+    taskOf('idle', 1, false),
+    taskOf('early', 2, true),
+    taskOf('ahead', 3, true),
+    taskOf('other', 4, true, 'free'),
+  ]
+  const pacer = new Pacer([['paced']])
+  const waiting = (nowMs) =>
+    tasks.filter((task) => !pacer.select(tasks, nowMs).includes(task)).map(({ id }) => id)
+
+  expect(waiting(1_000)).toEqual(['ahead'])
+  pacer.onTurn(tasks[1], 1_400)
+  expect([waiting(1_499), waiting(1_500)]).toEqual([['ahead'], []])
+})
+
+it('adds up what the tasks have dropped, each once, with the last example', () => {
+  const dropsOf = (partition, count, wallMs) => [
+    { reason: 'late', count, topic: 'a', partition, offset: 7, timestampMs: 0, wallMs },
+  ]
+  const offsets = [dropsOf(0, 1_000, 2), dropsOf(0, 1_000, 2), dropsOf(1, 3, 1), []].map((drops) => ({
+    metadata: metadataOf(0, 0, drops),
+  }))
+  expect(committedDrops([...offsets, {}]).map(describeDrops)).toEqual([
+    '1,003 records were dropped for arriving after the grace period; the last is at offset 7 of a-0, with the event time 1970-01-01T00:00:00.000Z',
+  ])
+})
