@@ -353,7 +353,7 @@ describe('an instance', () => {
     await world.advance('3s')
     expect([received, streams.metrics().tasks]).toEqual([
       ['c=1', 'n=2', 'c=4', 'n=4', 'n=5'],
-      [{ id: '0_0', role: 'running', lag: 0, streamTimeMs: 5 }],
+      [{ id: '0_0', role: 'running', lag: 0, streamTimeMs: 5, watermarkMs: 5 }],
     ])
   })
 

@@ -7,7 +7,7 @@
 import { type Bytes, decodeNumber, encodeNumber, successor } from '../encoding/bytes.ts'
 import type { Backend, Checkpoint, Entry, Write } from './backend.ts'
 import { entrySizeOf } from './entry-size.ts'
-import { EventTime } from './event-time.ts'
+import { EventTime, type Mark } from './event-time.ts'
 import { type KeyRange, SortedMap } from './sorted-map.ts'
 
 /** The first byte of each key. These are part of the stored format. */
@@ -52,11 +52,6 @@ class ReadCache {
     this.#young = new Map()
     this.#youngBytes = 0
   }
-}
-
-/** A number that commits with the store's entries, such as a sequence number. It starts at -1. */
-export interface Mark {
-  value: number
 }
 
 interface EntryLimits {

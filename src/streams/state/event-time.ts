@@ -1,5 +1,9 @@
 /** The time by which an operator closes windows, or a store expires them: the latest timestamp that it has seen, up to its watermark. */
-import type { Mark } from './buffered-store.ts'
+
+/** A number that commits with a store's entries, such as a sequence number. It starts at -1. */
+export interface Mark {
+  value: number
+}
 
 /** It commits with its store, so a restart reopens no window. */
 export class EventTime {

@@ -4,8 +4,9 @@
  */
 import { type Bytes, delimit, encodeNumber, prefixEnd } from '../encoding/bytes.ts'
 import type { Timestamped } from '../record.ts'
-import { type BufferedStore, keyspace, type Mark } from './buffered-store.ts'
+import { type BufferedStore, keyspace } from './buffered-store.ts'
 import { type Codecs, decodeTimestamped } from './codecs.ts'
+import type { Mark } from './event-time.ts'
 import { KeyValueStore } from './key-value-store.ts'
 import { Segments } from './segments.ts'
 

@@ -5,8 +5,8 @@
  * so replaying old input never loses state to the broker's retention.
  */
 import { type Bytes, decodeNumber, encodeNumber, NUMBER_SIZE, prefixEnd } from '../encoding/bytes.ts'
-import type { BufferedStore, Mark } from './buffered-store.ts'
-import type { EventTime } from './event-time.ts'
+import type { BufferedStore } from './buffered-store.ts'
+import type { EventTime, Mark } from './event-time.ts'
 
 const SEGMENT_MS_MIN = 60_000
 /** Spreads the deletion of a segment over many records, each of which adds fewer entries than this. */

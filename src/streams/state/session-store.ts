@@ -9,8 +9,9 @@ import {
   readDelimited,
 } from '../encoding/bytes.ts'
 import type { Timestamped, Windowed } from '../record.ts'
-import type { BufferedStore, Mark } from './buffered-store.ts'
+import type { BufferedStore } from './buffered-store.ts'
 import { type Codecs, checkTimestamp, type Row } from './codecs.ts'
+import type { Mark } from './event-time.ts'
 import { SEGMENT_PREFIX_SIZE, type Segments } from './segments.ts'
 import { Timelines } from './timelines.ts'
 import type { TimeRange } from './window-store.ts'

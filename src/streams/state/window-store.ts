@@ -8,7 +8,7 @@ import {
   readDelimited,
 } from '../encoding/bytes.ts'
 import type { Timestamped, Windowed } from '../record.ts'
-import type { BufferedStore, Mark } from './buffered-store.ts'
+import type { BufferedStore } from './buffered-store.ts'
 import {
   type Codecs,
   checkTimestamp,
@@ -17,6 +17,7 @@ import {
   encodeTimestamped,
   type Row,
 } from './codecs.ts'
+import type { Mark } from './event-time.ts'
 import { SEGMENT_PREFIX_SIZE, type Segments } from './segments.ts'
 import { Timelines } from './timelines.ts'
 
