@@ -90,6 +90,12 @@ describe("a table's history", () => {
     expect(history(asOf).rowsAt(9, 10, 19, 20, 30, 39, 40)).toEqual([before, 'a', 'a', 'c', null, null, 'd'])
   })
 
+  it('has a row that was deleted last', () => {
+    const { store, rowsAt } = history('exact')
+    store.put('k', null, 50)
+    expect(rowsAt(49, 50)).toEqual(['d', null])
+  })
+
   it('ends where the stream has passed it, and leaves only the rows', () => {
     const { bytes, store, rowsAt } = history('exact')
     bytes.setWatermark(20)

@@ -117,6 +117,32 @@ it('keeps the partitions of a stream whose keys are in their place', async () =>
   expect(formats).toEqual([sink.keyFormat.name, sink.keyFormat.name])
 })
 
+it('joins a backlog with the rows of its time, and then stops polling', async () => {
+  await api.execute(`CREATE TABLE prices (k INT PRIMARY KEY, price INT) ${on('prices', 2)};
+    CREATE STREAM sales (k INT KEY, n INT) ${on('sales', 3)};`)
+  const startMs = virtual.clock.wallMs() - HOUR_MS
+  const record = (value, partition, timeMs) => ({ key: '7', value, partition, timestampMs: startMs + timeMs })
+  await send('prices', [record('{"price":1}', 1, 10), record('{"price":2}', 1, 20), record(null, 1, 30)])
+  await send('sales', [record('{"n":25}', 0, 25), record('{"n":5}', 1, 5), record('{"n":15}', 2, 15)])
+  const id = await create(
+    'CREATE STREAM priced AS SELECT s.k, n, price FROM sales s LEFT JOIN prices p ON s.k = p.k;',
+  )
+
+  const rows = await api.rows('SELECT n, price FROM priced EMIT CHANGES LIMIT 3;', EARLIEST)
+  expect(rows.toSorted(([a], [b]) => a - b)).toEqual([
+    [5, null],
+    [15, 1],
+    [25, 2],
+  ])
+
+  await virtual.pass(1_000)
+  const requests = virtual.cluster.delay('OffsetFetch', { ms: 1 })
+  await virtual.pass(1_000)
+  requests.end()
+  expect(requests.count).toBe(0)
+  await api.execute(`TERMINATE ${id};`)
+})
+
 describe('records without a key', async () => {
   await virtual.run(client.admin.createTopics([{ name: 'keyless', partitions: 2 }]))
   const id = await create(
@@ -142,6 +168,19 @@ describe('records without a key', async () => {
       })
     },
   )
+
+  it('cost pull queries one request a second, which they do not wait for long', async () => {
+    await virtual.pass(1_000)
+    const requests = virtual.cluster.delay('OffsetFetch', { ms: 2_000 })
+    const startMs = virtual.clock.monotonicMs()
+    const warnings = [await warningsOf('SELECT * FROM keyless;'), await warningsOf('SELECT * FROM keyless;')]
+    requests.end()
+    expect({ warnings, requests: requests.count }).toMatchObject({
+      warnings: [[{ message }], [{ message }]],
+      requests: 1,
+    })
+    expect(virtual.clock.monotonicMs() - startMs).toBeLessThan(1_000)
+  })
 
   it('are shown by EXPLAIN and the shell on every server, also after a restart', async () => {
     await api.execute(`PAUSE ${id}; RESUME ${id};`)
