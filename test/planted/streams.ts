@@ -34,7 +34,7 @@ export const bugs = [
   {
     name: 'a task does not wait for an input that is still being fetched',
     file: `${SOURCE}/runtime/input-queues.ts`,
-    from: 'if (head === undefined && (queue.lag !== 0 || queue.isDecoding)) return null',
+    from: 'if (head === undefined && queue.hasUnread) return null',
     to: '',
     tests: [`${TESTS}/commits.test.ts`],
   },
