@@ -155,6 +155,9 @@ const mirror = {
   },
 }
 
+/** A warning of skipped records does not excuse deleted ones. */
+const isOfInput = ({ kind }) => kind !== 'records-dropped'
+
 const streams = {
   dependencies: ['input', 'output', 'registry'],
   async start(stage, { isTolerant, isExactlyOnce }) {
@@ -205,7 +208,7 @@ const streams = {
         ),
       reported: async () => keysOf(await stage.read('dead')),
       trouble: async () => failure?.message ?? application.metrics().problems[0]?.message ?? null,
-      hasWarned: async () => warnings.length > 0,
+      hasWarned: async () => warnings.some(isOfInput),
       restart: () => failure && start(),
     }
   },
@@ -245,7 +248,7 @@ const sql = {
       },
       trouble: async () =>
         (await raised(process, /^sluice_sql_query_(failed|halted_tasks|stalled_tasks)/)).join() || null,
-      hasWarned: async () => (await explain()).warnings.length > 0,
+      hasWarned: async () => (await explain()).warnings.some(isOfInput),
       restart() {},
     }
   },
