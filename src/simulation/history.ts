@@ -8,6 +8,7 @@
 
 import type { MetadataImage } from '../coordination/metadata/image/image.ts'
 import { CorruptionHistory } from './corruption-history.ts'
+import type { DelayedCommits } from './delayed-commits.ts'
 import { KafkajsHistory } from './kafkajs-history.ts'
 import type { ObservedBatch } from './observers/observed-batch.ts'
 import { ShareHistory } from './share-history.ts'
@@ -475,6 +476,7 @@ export class History {
   readonly lostPositions: LostPosition[] = []
   readonly commits: OffsetCommit[] = []
   readonly offsetReads: OffsetRead[] = []
+  readonly delayed: DelayedCommits = { commits: [], fetches: [] }
   readonly joins: GroupJoin[] = []
   readonly expectedRecords: ExpectedRecords[] = []
   readonly consumerSessions: ConsumerSession[] = []

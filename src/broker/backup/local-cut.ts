@@ -72,7 +72,7 @@ export class LocalCut {
     }
   }
 
-  /** Waits for the markers of the commits in flight, except for those of the offline partitions. */
+  /** Waits for delayed offset commits, and for the markers of the commits in flight, except for those of the offline partitions. */
   async awaitQuiet(offline: StepRequest['offline']): Promise<void> {
     const { clock } = this.#services.world
     const { commitHold } = this.#services.transactions
@@ -82,6 +82,7 @@ export class LocalCut {
       byName.get(topic)?.includes(partition) === true
 
     const deadlineMs = clock.monotonicMs() + QUIET_WAIT_MS_MAX
+    await this.#services.groups.storeWaiting(QUIET_WAIT_MS_MAX)
     while (!commitHold.hasWrittenCommitMarkers(isOffline)) {
       if (clock.monotonicMs() >= deadlineMs) {
         this.finish()

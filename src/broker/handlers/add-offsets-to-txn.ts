@@ -2,9 +2,9 @@
 
 import { coordinatorPartition } from '../../coordination/coordinator-partition.ts'
 import { topicByName } from '../../coordination/metadata/image/image.ts'
+import { OFFSETS_TOPIC } from '../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type AddOffsetsToTxnRequest, addOffsetsToTxn } from '../../protocol/messages/add-offsets-to-txn.ts'
-import { OFFSETS_TOPIC } from '../coordinators/groups/group-coordinators.ts'
 import { TRANSACTIONS_TOPIC } from '../coordinators/transactions/add-partitions.ts'
 import { codeForVersion } from '../requests/legacy-error-codes.ts'
 import { allOf, needsGroup, needsTransactionalId } from './common/access.ts'

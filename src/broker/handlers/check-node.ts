@@ -1,5 +1,7 @@
 /** CheckNode (1016): Sluice's API for `sluice doctor`. It needs no controller, so it responds without a quorum too. */
 
+import { listFirst } from '../../common/list-first.ts'
+import { COMMIT_WAITS_REMEDY } from '../../common/reports/commit-waits.ts'
 import { GATEWAY_FEATURE } from '../../coordination/metadata/features.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { checkNode, Findings } from '../../protocol/extensions/check-node.ts'
@@ -9,6 +11,7 @@ import { checkCertificates, checkDisk, checkLimits } from '../checklist/machine-
 import { checkBucket, checkHosts, checkTopics } from '../checklist/metadata-checks.ts'
 import { checkPeers } from '../checklist/peer-checks.ts'
 import { listClientIds, mayBeKafkajs, shortClientId } from '../forwarding/legacy-producer.ts'
+import type { Permissions } from '../security/authorizer.ts'
 import { needsNamedRight } from './common/access.ts'
 import { continueAfter, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
@@ -52,6 +55,18 @@ function checkProducerState(findings: Findings, { logs, producerAdmission }: Bro
   )
 }
 
+function checkCommitWaits(findings: Findings, { groups }: BrokerServices, permissions: Permissions): void {
+  const names = [...groups.commitWaits.waitingGroups().keys()]
+    .filter((groupId) => permissions.allows('DESCRIBE', 'Group', groupId))
+    .map((groupId) => JSON.stringify(shortClientId(groupId)))
+  if (names.length === 0) return
+  findings.warning(
+    'clients',
+    `These groups mostly wait for their commits, which delays their records: ${listFirst(names, CLIENTS_LISTED_MAX)}.`,
+    COMMIT_WAITS_REMEDY,
+  )
+}
+
 // The findings reveal configs.
 export const checkNodeHandler = serve(
   checkNode,
@@ -68,6 +83,7 @@ export const checkNodeHandler = serve(
     checkLimits(node, world, settings, directories.flatMap(({ replicas }) => replicas).length)
     checkClients(node, call.broker)
     checkProducerState(node, call.broker)
+    checkCommitWaits(node, call.broker, permissions)
     if (clusterClock.problem !== null)
       node.error(
         'clocks',

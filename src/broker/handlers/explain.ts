@@ -144,6 +144,7 @@ export const explainHandler = serve(explain, access, (request, call, permissions
     windowMs: nowMs - recentWindowStartMs(nowMs),
     groupEvents: groupId === null ? [] : broker.groups.history.of(groupId).map(withWireTime),
     commits: groupId === null ? [] : commitsOf(broker, groupId, partitions, nowMs),
+    commitWaitPercent: groupId === null ? 0 : (broker.groups.commitWaits.waitingGroups().get(groupId) ?? 0),
     partitionEvents: partitions
       .map((id) => ({ ...id, events: broker.isrChanges.historyOf(id.topic, id.partition).map(withWireTime) }))
       .filter(({ events }) => events.length > 0),

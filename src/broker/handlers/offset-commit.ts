@@ -1,8 +1,9 @@
 /**
- * OffsetCommit (8), versions 2–10. Responds once the offsets are committed in the log. Topics are named by id
- * from version 10.
+ * OffsetCommit (8), versions 2–10. Responds once the offsets are committed in the log, unless the group delays its commits.
+ * Topics are named by id from version 10.
  */
 
+import type { GroupReply } from '../../coordination/groups/decision.ts'
 import { offsetCommit } from '../../protocol/messages/offset-commit.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { allOf, needsEach, needsGroup, topicDenialCode } from './common/access.ts'
@@ -22,11 +23,21 @@ const access: AccessTo<typeof offsetCommit> = allOf(
 )
 
 export const offsetCommitHandler = serve(offsetCommit, access, (request, call, permissions) => {
+  const { groups, world } = call.broker
+  const startedMs = world.clock.monotonicMs()
+  const onReply = (reply: GroupReply): void => {
+    const body = replyBody(reply, 'offset-commit')
+    const isAccepted = body.topics?.[0]?.partitions?.[0]?.errorCode === 0
+    if (isAccepted && request.generationIdOrMemberEpoch >= 0)
+      groups.commitWaits.onCommitted(request.groupId, request.memberId, startedMs)
+    call.reply(body)
+  }
+
   afterObservingPartitions('OffsetCommit', request, call, permissions, () =>
-    call.broker.groups.request(
+    groups.request(
       request.groupId,
       (token) => ({ type: 'offset-commit', token, apiVersion: call.apiVersion, request }),
-      (reply) => call.reply(replyBody(reply, 'offset-commit')),
+      onReply,
     ),
   )
 })

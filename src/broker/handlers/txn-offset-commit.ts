@@ -6,13 +6,14 @@
  */
 
 import { topicByName } from '../../coordination/metadata/image/image.ts'
+import { OFFSETS_TOPIC } from '../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
   type TxnOffsetCommitRequest,
   type TxnOffsetCommitResponseInput,
   txnOffsetCommit,
 } from '../../protocol/messages/txn-offset-commit.ts'
-import { OFFSETS_TOPIC, replyBody } from '../coordinators/groups/group-coordinators.ts'
+import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { codeForVersion } from '../requests/legacy-error-codes.ts'
 import { allOf, needsEachTopic, needsGroup, needsTransactionalId } from './common/access.ts'
 import { serveByCoordinator } from './common/coordinator-forwarding.ts'

@@ -17,7 +17,7 @@ import { SOFTWARE_VERSION } from '../../protocol/software-version.ts'
 import { limits } from '../../runtime/limits.ts'
 import { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { PeerTls } from '../../runtime/peers.ts'
-import { pause, repeat } from '../../runtime/scheduling/waiting.ts'
+import { pause, repeat, settleWithin } from '../../runtime/scheduling/waiting.ts'
 import type { World } from '../../runtime/world.ts'
 import { ClockJumpFile } from '../../storage/directories/clock-jump-file.ts'
 import type { Volumes } from '../../storage/volumes/volumes.ts'
@@ -263,7 +263,7 @@ export class Node {
       () => this.#lifecycle?.epoch ?? -1n,
     )
     this.#parts = this.#resources.add(parts)
-    this.#resources.defer(() => this.#within(STOP_GRACE_MS, parts.services.usage.close()))
+    this.#resources.defer(() => settleWithin(this.#world.clock, STOP_GRACE_MS, parts.services.usage.close()))
     parts.health.start(() => this.#servingBroker())
 
     // Catch up before opening partitions, so that topics deleted during the downtime are not reopened.
@@ -367,14 +367,6 @@ export class Node {
     parts.services.legacyProducers.follow(image)
     parts.services.suspectedLeaders.onMetadataChanged()
     if (image.brokers.get(this.#config.nodeId)?.inControlledShutdown) this.#listeners?.resumeProduce()
-  }
-
-  /** Waits until `work` settles, for at most `ms`. */
-  async #within(ms: number, work: Promise<unknown> | null): Promise<void> {
-    const timeout = Promise.withResolvers<void>()
-    const timer = this.#world.clock.schedule(ms, timeout.resolve)
-    await reportedElsewhere(Promise.race([work, timeout.promise]))
-    timer.cancel()
   }
 
   #registerClusterMetrics(quorum: ClusterQuorum, lagMs: () => number): void {
@@ -483,7 +475,8 @@ export class Node {
     // Let the logs finish loading, or their clean-shutdown state or recovery work would be lost.
     if (this.#openingStorage !== null) await reportedElsewhere(this.#openingStorage)
     // Opening the quorum blocks for as long as the disk is full, so bound the wait.
-    await this.#within(STOP_GRACE_MS, this.#openingQuorum)
+    await settleWithin(this.#world.clock, STOP_GRACE_MS, this.#openingQuorum)
+    await this.#parts?.services.groups.prepareShutdown(STOP_GRACE_MS)
 
     if (this.#hasOtherLiveBroker() && this.#quorum?.failure === null) {
       await this.#flushUsage()
@@ -513,7 +506,7 @@ export class Node {
     const usage = this.#parts?.services.usage
     usage?.sampleStorage()
     if (usage?.isEnabled && this.#quorum?.image.topicIds.has(USAGE_TOPIC))
-      await this.#within(USAGE_FLUSH_MS_MAX, usage.flush())
+      await settleWithin(this.#world.clock, USAGE_FLUSH_MS_MAX, usage.flush())
   }
 
   /** Whether another broker could take over this broker's partitions. */

@@ -4,6 +4,7 @@ import type { World } from '../../runtime/world.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Settings } from '../config/settings.ts'
 import type { Controller } from '../controller/controller.ts'
+import type { GroupCoordinators } from '../coordinators/groups/group-coordinators.ts'
 import type { TransactionCoordinators } from '../coordinators/transactions/transaction-coordinators.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
@@ -17,6 +18,7 @@ export interface StoreServices extends ChannelServices {
   readonly settings: Settings
   readonly controller: Controller
   readonly partitions: Pick<PartitionRegistry, 'all' | 'byTopicId' | 'brokerEpochs'>
+  readonly groups: Pick<GroupCoordinators, 'storeWaiting'>
   readonly transactions: Pick<TransactionCoordinators, 'commitHold'>
 }
 

@@ -14,6 +14,7 @@ import { topicElection } from '../metadata/partitions/election-rules.ts'
 import { changePartition, type PartitionTarget } from '../metadata/partitions/partition-change.ts'
 import { isReassigning, planReassignment } from '../metadata/partitions/reassignment.ts'
 import type { MetadataRecord } from '../metadata/record.ts'
+import { OFFSETS_TOPIC } from '../metadata/topic-name.ts'
 import { isFull, mobilityOf, takesReplicas } from './cluster-facts.ts'
 import { allMarks, markOf, markRecord, marksOf } from './marks.ts'
 import type { Move } from './plan.ts'
@@ -115,10 +116,13 @@ class Step {
     this.#change(topic, index, partition, planReassignment(partition, target, insyncReplicasMin, hosts))
   }
 
-  /** Also elects the preferred leader if it is in sync. */
+  /**
+   * Also elects the preferred leader if it is in sync. A group coordinator must first see the change and store its delayed commits, so
+   * the periodic election moves it.
+   */
   #change(topic: TopicImage, index: number, partition: PartitionImage, target: PartitionTarget): void {
     const rules = topicElection(this.#image, this.#facts.node, topic.name)
-    const election = this.#facts.movesLeaders ? 'preferred' : 'online'
+    const election = this.#facts.movesLeaders && topic.name !== OFFSETS_TOPIC ? 'preferred' : 'online'
     const record = changePartition(topic.id, index, partition, target, { ...rules, election })
     if (record !== null) this.records.push(record)
   }

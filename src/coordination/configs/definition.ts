@@ -177,6 +177,8 @@ const ownDefaults: Readonly<Record<string, string>> = {
   'leader.imbalance.check.interval.seconds': '10',
 }
 
+const commitDelay = { type: 'INT', default: '0', valid: '[0,...,60000]' }
+
 /** Broker configs that Kafka does not have. `brokerLayers` supplies other defaults for the balancer and metering. */
 const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'backup.enable': { type: 'BOOLEAN', default: 'false' },
@@ -217,6 +219,7 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'group.member.redirect.enable': { type: 'BOOLEAN', default: 'true' },
   'group.start.offsets.enable': { type: 'BOOLEAN', default: 'true' },
   'log.read.verify.enable': { type: 'BOOLEAN', default: 'true' },
+  'offsets.commit.delay.ms': commitDelay,
   'produce.forwarding.enable': { type: 'BOOLEAN', default: 'true' },
   'produce.gateway.mode': { type: 'STRING', default: 'auto', valid: '[auto, always, never]' },
   'producer.retry.window.ms': { type: 'INT', default: '300000', valid: '[1,...]', update: 'read-only' },
@@ -242,8 +245,15 @@ export const brokerDefinitions = withOwnDefaults(
 /** The configs that can only be set dynamically: the replication quotas. */
 export const clusterSetOnly: ReadonlySet<string> = new Set(Object.keys(brokerJson.dynamicOnly))
 
-/** Configs of consumer, share and streams groups. A classic group has none. */
-export const groupDefinitions = definitionsOf({ ...groupJson.configs, ...deadLetterConfigs.group }, false)
+/** Only the commit delay applies to a classic group. Kafka does not have it, so it is hidden unless set. */
+export const groupDefinitions = definitionsOf(
+  {
+    ...groupJson.configs,
+    ...deadLetterConfigs.group,
+    'offsets.commit.delay.ms': { ...commitDelay, brokerConfig: 'offsets.commit.delay.ms', internal: true },
+  },
+  false,
+)
 
 export const clientMetricsDefinitions = definitionsOf(clientMetricsJson.configs, false)
 

@@ -7,6 +7,7 @@ export const supportedGroupConfigs: Readonly<Record<string, string>> = {
   'errors.deadletterqueue.copy.record.enable': "Copies a record's key and value into its dead letter.",
   'errors.deadletterqueue.topic.name':
     'Topic for the records that a share group rejects or fails to process. Empty means none.',
+  'offsets.commit.delay.ms': 'Overrides the broker config for this group, which may also be a classic group.',
   'share.auto.offset.reset':
     'Where a share group starts in a partition: `latest`, `earliest` or `by_duration:PnDTnHnMnS`.',
   'share.delivery.count.limit': 'Deliveries after which a record is archived.',

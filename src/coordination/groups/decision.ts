@@ -264,6 +264,8 @@ export interface GroupsDecision {
   readonly changes: readonly GroupChange[]
   readonly replies: readonly GroupReply[]
   readonly timers: readonly TimerChange[]
+  /** The replies need not wait for the records, if those are stored within this time. */
+  readonly writeDelayMs?: number
   /** Starts once the decision has committed. */
   readonly shareStateChange?: ShareStateChange | undefined
   /** A member of a streams group wants the whole application to stop. As in Kafka, no record stores that. */
@@ -297,6 +299,8 @@ export interface GroupsConfig {
   readonly redirectsMembers: boolean
   /** `group.start.offsets.enable` */
   readonly commitsStartOffsets: boolean
+  /** `offsets.commit.delay.ms` */
+  commitDelayMs(groupId: string): number
 }
 
 /**

@@ -6,10 +6,11 @@
 const NAME_LENGTH_MAX = 249
 const LEGAL_NAME = /^[a-zA-Z0-9._-]+$/
 
+export const OFFSETS_TOPIC = '__consumer_offsets'
 export const USAGE_TOPIC = '__sluice_usage'
 
 const internalTopics: ReadonlySet<string> = new Set([
-  '__consumer_offsets',
+  OFFSETS_TOPIC,
   '__transaction_state',
   '__share_group_state',
   USAGE_TOPIC,

@@ -80,6 +80,8 @@ export const explain = api({
         default: [],
       },
     ),
+    /** From the group's coordinator, if a member mostly waits for its commits: that share of its time. */
+    commitWaitPercent: int16({ tag: 2, default: 0 }),
   },
 })
 

@@ -1,4 +1,5 @@
 /** Promises and signals on a `Clock`, so that code that waits also runs in virtual time. */
+import { reportedElsewhere } from '../../common/errors.ts'
 import type { Clock, Timer } from '../clock.ts'
 
 /** Rounds up, because a remainder of less than a millisecond might not advance a simulated clock. */
@@ -44,6 +45,18 @@ export async function withTimeout<T>(
   } finally {
     timer.cancel()
   }
+}
+
+/** Waits until `work` settles, for at most `timeoutMs`. Its failure must be reported elsewhere. */
+export async function settleWithin(
+  clock: Clock,
+  timeoutMs: number,
+  work: Promise<unknown> | null,
+): Promise<void> {
+  const timeout = Promise.withResolvers<void>()
+  const timer = clock.schedule(timeoutMs, timeout.resolve)
+  await reportedElsewhere(Promise.race([work, timeout.promise]))
+  timer.cancel()
 }
 
 /** Like `setInterval`. */

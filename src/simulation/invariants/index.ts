@@ -1,5 +1,6 @@
 /** All invariants by name. Each returns a description of every violation in the history. */
 
+import { delayedCommitsOnlyRepeat } from '../delayed-commits.ts'
 import type { History } from '../history.ts'
 import { corruptionInvariants } from './corruption.ts'
 import {
@@ -117,6 +118,7 @@ export const invariants: Invariants = {
   'committed metadata is durable': committedMetadataDurable,
   'metadata changes are linearizable': linearizableMetadata,
   'committed offsets are durable': committedOffsetsDurable,
+  'delayed commits only repeat records': ({ delayed }) => delayedCommitsOnlyRepeat(delayed),
   'one partition owner per generation': oneOwnerPerGeneration,
   'one owner per partition': oneOwnerPerPartition,
   'handovers are orderly': orderlyHandovers,

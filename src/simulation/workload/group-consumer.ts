@@ -14,9 +14,9 @@ import { SESSION_TIMEOUT_MS } from './group-protocols.ts'
 import { RecordingConsumer } from './recording-consumer.ts'
 import type { SharedTopics } from './shared-topics.ts'
 
-const GROUP = 'readers'
+export const READERS_GROUP = 'readers'
 const OPTIONS: ConsumerOptions = {
-  groupId: GROUP,
+  groupId: READERS_GROUP,
   fetchMaxWaitMs: 400,
   sessionTimeoutMs: SESSION_TIMEOUT_MS,
   maxPollIntervalMs: 3_000,
@@ -124,7 +124,7 @@ export class GroupConsumer {
   /** Returns null if the request failed. */
   async #committed({ cluster }: ClientProcess): Promise<ReadonlyMap<string, number> | null> {
     try {
-      const offsets = await committedOffsets(cluster, GROUP, null)
+      const offsets = await committedOffsets(cluster, READERS_GROUP, null)
       return new Map(offsets.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]))
     } catch (error) {
       if (!(error instanceof ClientError)) throw error

@@ -11,8 +11,9 @@ import { JOBS } from '../share-history.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedTiering } from '../tiered-storage.ts'
 import { CommittingGroup } from './committing-group.ts'
+import { DelayedCommitter } from './delayed-committer.ts'
 import { ErraticMember } from './erratic-member.ts'
-import { GroupConsumer } from './group-consumer.ts'
+import { GroupConsumer, READERS_GROUP } from './group-consumer.ts'
 import { PROTOCOL_MIXES } from './group-protocols.ts'
 import { KafkajsWorkload } from './kafkajs/workload.ts'
 import { KeyedProducer } from './keyed-producer.ts'
@@ -148,6 +149,12 @@ class WorkloadFactory {
     )
   }
 
+  delayedCommitter(): Workload {
+    const client = this.#client('delayed', 'none')
+    const committer = new DelayedCommitter(client, this.#history.delayed, this.#random('delayed'), TOPIC)
+    return named('member with delayed commits', { run: (isOver) => committer.run(isOver, [READERS_GROUP]) })
+  }
+
   member(name: string): Workload {
     const client = this.#client(name, 'some')
     return named(
@@ -237,6 +244,7 @@ export function workloadsOf(
     loads.committingGroup(),
     ...(drawn.chance(ON_SHARE) ? ['m0', 'm1', 'm2'].map((name) => loads.member(name)) : []),
     ...(drawn.chance(ON_SHARE) ? ['blue', 'red'].map((name) => loads.topicAdmin(name)) : []),
+    ...(drawn.chance(ON_SHARE) ? [loads.delayedCommitter()] : []),
     ...topics.flatMap((topic) => workloadsOn(topic, loads)),
     ...(changesNodes ? [loads.nodeChanger(atlas)] : []),
     ...(sharesTopics ? loads.groupReaders() : []),

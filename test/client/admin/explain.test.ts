@@ -32,6 +32,7 @@ const response = (changes = {}) => ({
   partitionEvents: [],
   groupEvents: [],
   commits: [],
+  commitWaitPercent: 0,
   ...changes,
 })
 const causes = (findings) => findings.map(({ cause }) => cause)

@@ -62,6 +62,7 @@ export class RandomHistory {
         initialRebalanceDelayMs: this.#dice.of([0, 3_000]),
         offsetMetadataBytesMax: 100,
         offsetsRetentionMs: 40_000,
+        commitDelayMs: () => 0,
       },
       (reply) => this.#answered(reply),
     )

@@ -50,6 +50,7 @@ export class StoryHost {
     initialRebalanceDelayMs: 3_000,
     offsetMetadataBytesMax: 4_096,
     offsetsRetentionMs: 604_800_000,
+    commitDelayMs: () => 0,
   }
   /** Whether records are committed as soon as they are appended. */
   commitsAtOnce = true

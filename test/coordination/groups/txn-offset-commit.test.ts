@@ -17,6 +17,7 @@ const context: GroupsContext = {
     initialRebalanceDelayMs: 0,
     offsetMetadataBytesMax: 100,
     offsetsRetentionMs: 1_000,
+    commitDelayMs: () => 0,
   },
   topics: { idOf: () => 'topic-id', nameOf: () => 't', hasPartition: () => true },
 }

@@ -92,6 +92,35 @@ function slow(
   }
 }
 
+/** A member commits without a pause, on disks that take their time to sync. */
+function slowCommits(report): Case {
+  return {
+    covers: [report === 'doctor' ? 'mostly wait for their commits' : '<commit-waits>'],
+    on: ['simulated'],
+    async cause(stage) {
+      const { member } = await startGroup(stage)
+      const client = stage.connect()
+      let offset = 0
+      const commitFor = async (durationMs: number) => {
+        for (const endMs = stage.nowMs + durationMs; stage.nowMs < endMs; )
+          await commitOffsets(client, member.metadata, [
+            { topic: stage.topic, partition: 0, offset: ++offset },
+          ])
+      }
+      for (const node of stage.simulation.nodes) node.slowDiskMs = 50
+      await stage.settled(commitFor(20_000))
+      return commitFor
+    },
+    report,
+    finding: /waits? for (its|their) commits/,
+    remedy: /`sluice config alter GROUP (.*?)`/,
+    async follow(stage, [flags], commitFor) {
+      await stage.run(`sluice config alter ${stage.group} ${flags}`)
+      await stage.settled(commitFor(20_000))
+    },
+  }
+}
+
 const catchUp = (stage, _, one) => commit(stage, one, [100, 100])
 
 export const groupCases: Record<string, Case> = {
@@ -264,6 +293,9 @@ export const groupCases: Record<string, Case> = {
     follow: (stage, _, one) => commit(stage, one, [100, 0]),
   },
   'a slow consumer': slow('consumer-slow', /make processing faster/, [0, 1], [100, 100], catchUp),
+  ...Object.fromEntries(
+    ['doctor', 'group'].map((report) => [`slow commits in ${report}`, slowCommits(report)]),
+  ),
   'too few partitions': slow('too-few-partitions', /process records concurrently/, [0], [100, 100], catchUp),
   'a hot partition': slow('hot-partition', /keys that spread/, [0, 1], [100, 10], async (stage, _, one) => {
     await stage.pass(WINDOW_MS)

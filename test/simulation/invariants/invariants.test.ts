@@ -323,6 +323,13 @@ const breaks: readonly (readonly [string, (history: History) => void])[] = [
     'committed offsets are durable',
     (history) => history.offsetReads.push({ group: 'g', offset: 2, invokedMs: 9 }),
   ],
+  [
+    'delayed commits only repeat records',
+    ({ delayed }) => {
+      delayed.commits.push(...[0, 1, 500].map((ms) => ({ offset: ms, invokedMs: ms, acknowledgedMs: ms })))
+      delayed.fetches.push({ foundIndex: 0, commitCount: 3 })
+    },
+  ],
 ]
 
 /** Elects `leader` while the ISR is `isr`. */

@@ -10,6 +10,7 @@
 import { type ClassicGroup, usesConsumerProtocolType } from '../../../coordination/groups/classic-group.ts'
 import { withoutLookalikes } from '../../../coordination/groups/kafkajs/absent-members.ts'
 import { type PartitionImage, topicByName } from '../../../coordination/metadata/image/image.ts'
+import { OFFSETS_TOPIC } from '../../../coordination/metadata/topic-name.ts'
 import {
   type AbsentMember,
   type AbsentMembersRequest,
@@ -20,7 +21,7 @@ import { limits } from '../../../runtime/limits.ts'
 import type { Settings } from '../../config/settings.ts'
 import { BrokerChannel, type ChannelServices } from '../../peers/broker-channel.ts'
 import type { Coordinator } from '../runtime/coordinator.ts'
-import { type GroupCoordinators, OFFSETS_TOPIC } from './group-coordinators.ts'
+import { type GroupCoordinators } from './group-coordinators.ts'
 import type { GroupTypes } from './group-state-machine.ts'
 
 type GroupCoordinator = Coordinator<GroupTypes>

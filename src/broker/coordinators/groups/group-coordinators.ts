@@ -13,18 +13,19 @@ import type { GroupsState } from '../../../coordination/groups/state.ts'
 import { GROUP_FEATURE, SHARE_FEATURE, STREAMS_FEATURE } from '../../../coordination/metadata/features.ts'
 import type { MetadataDelta } from '../../../coordination/metadata/image/delta.ts'
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
+import { OFFSETS_TOPIC } from '../../../coordination/metadata/topic-name.ts'
 import { isProblem, type Problem } from '../../../coordination/problem.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { EventHistory } from '../../../runtime/history/event-history.ts'
 import { limits } from '../../../runtime/limits.ts'
 import { CoordinatorRegistry } from '../runtime/coordinator-registry.ts'
 import type { PartitionResult, SharePersister } from '../share/persister.ts'
+import { CommitWaits } from './commit-waits.ts'
 import { type GroupTypes, groupStateMachine } from './group-state-machine.ts'
 import { cachedGroupsContext, type GroupServices, type ServerSideType } from './groups-context.ts'
 import { InternalTopicCreations } from './internal-topic-creations.ts'
 import { TopicPatterns } from './topic-patterns.ts'
 
-export const OFFSETS_TOPIC = '__consumer_offsets'
 const PROTOCOLS = 'group.coordinator.rebalance.protocols'
 const FEATURES = { consumer: GROUP_FEATURE, share: SHARE_FEATURE, streams: STREAMS_FEATURE }
 
@@ -35,6 +36,7 @@ export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
   /** Why groups rebalanced. It outlives this broker's coordinators, but not the process. */
   readonly history = new EventHistory<Omit<GroupChangeEvent, 'groupId'> & { readonly timeMs: number }>()
   readonly internalTopics = new InternalTopicCreations(() => this.#services().world.clock)
+  readonly commitWaits = new CommitWaits(() => this.#services().world.clock)
   readonly #services: () => Services
   #refusalWarningMs = Number.NEGATIVE_INFINITY
 

@@ -16,6 +16,7 @@ export type GroupServices = CoordinatorServices & {
   readonly settings: Pick<Settings, 'boolean' | 'number' | 'text' | 'list' | 'layers'>
 }
 
+const COMMIT_DELAY = 'offsets.commit.delay.ms'
 const SIZE_CONFIGS = {
   consumer: 'group.consumer.max.size',
   share: 'group.share.max.size',
@@ -55,6 +56,7 @@ export function groupsContext(
       offsetsRetentionMs: settings.number('offsets.retention.minutes') * 60_000,
       redirectsMembers: settings.boolean('group.member.redirect.enable'),
       commitsStartOffsets: settings.boolean('group.start.offsets.enable'),
+      commitDelayMs: groupConfig(COMMIT_DELAY, settings, image, COMMIT_DELAY),
     },
     consumer: consumerGroupsConfig(settings, image),
     share: membershipConfig('share', settings, image),
@@ -85,11 +87,12 @@ function groupConfig(
   name: string,
   settings: GroupServices['settings'],
   image: MetadataImage,
+  brokerName = `group.${name}`,
 ): (groupId: string) => number {
   return (groupId) =>
     Number(
       configsOf(image, { type: configResourceType.group, name: groupId }).get(name) ??
-        settings.number(`group.${name}`),
+        settings.number(brokerName),
     )
 }
 

@@ -3,9 +3,11 @@
  */
 import { coordinatorPartition } from '../../../coordination/coordinator-partition.ts'
 import { type MetadataImage, topicByName } from '../../../coordination/metadata/image/image.ts'
+import { isLeaderMovePlanned } from '../../../coordination/metadata/partitions/reassignment.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
+import { settleWithin } from '../../../runtime/scheduling/waiting.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { ControllerLease } from '../../controller/broker-side/controller-lease.ts'
 import type { Partition } from '../../partitions/partition.ts'
@@ -45,6 +47,7 @@ export class CoordinatorRegistry<T extends CoordinatorTypes> {
   readonly #entries = new Map<number, Entry<T>>()
   #periodicTimer: Timer | null = null
   #followTimer: Timer | null = null
+  #isStopping = false
   #isClosed = false
 
   constructor(services: () => CoordinatorServices, definition: CoordinatorDefinition<T>) {
@@ -103,7 +106,26 @@ export class CoordinatorRegistry<T extends CoordinatorTypes> {
       this.#entries.delete(index)
     }
 
-    for (const [index, partition] of led) if (!this.#entries.has(index)) this.#start(index, partition)
+    for (const [index, partition] of led) {
+      const entry = this.#entries.get(index)
+      if (entry === undefined) this.#start(index, partition)
+      else if (entry.coordinator.hasUnstoredRecords && this.#isMovePlanned(index))
+        entry.coordinator.appendWaiting()
+    }
+  }
+
+  /** Resolves when the records that were written behind so far have committed or failed, or after `waitMsMax`. */
+  async storeWaiting(waitMsMax: number): Promise<void> {
+    const stored = this.running
+      .filter(({ hasUnstoredRecords }) => hasUnstoredRecords)
+      .map((coordinator) => new Promise((resolve) => coordinator.whenCommitted(resolve)))
+    if (stored.length > 0) await settleWithin(this.#services().world.clock, waitMsMax, Promise.all(stored))
+  }
+
+  /** Like `storeWaiting`, and writes nothing behind from now on. */
+  prepareShutdown(waitMsMax: number): Promise<void> {
+    this.#isStopping = true
+    return this.storeWaiting(waitMsMax)
   }
 
   broadcast(event: T['event']): void {
@@ -143,6 +165,13 @@ export class CoordinatorRegistry<T extends CoordinatorTypes> {
     })
   }
 
+  #isMovePlanned(index: number): boolean {
+    const partition = topicByName(this.#services().quorum.image, this.#definition.topic)?.partitions.get(
+      index,
+    )
+    return this.#isStopping || partition === undefined || isLeaderMovePlanned(partition)
+  }
+
   #leaderPartition(index: number): Partition | null {
     if (this.#isClosed) return null
     const partition = this.#services().partitions.byName(this.#definition.topic, index)
@@ -159,7 +188,13 @@ export class CoordinatorRegistry<T extends CoordinatorTypes> {
       const sessionMs = settings.number('broker.session.timeout.ms')
       return quorum.status.leaderId < 0 || !controllerLease.holds(world.clock.monotonicMs(), sessionMs)
     }
-    const coordinator = new Coordinator(partition, machine, { world, commitTimeoutMs, mayBeDeposed })
+    const isMovePlanned = (): boolean => this.#isMovePlanned(index)
+    const coordinator = new Coordinator(partition, machine, {
+      world,
+      commitTimeoutMs,
+      mayBeDeposed,
+      isMovePlanned,
+    })
     this.#entries.set(index, { partition, leaderEpoch: partition.leaderEpoch, coordinator })
     this.#schedulePeriodicEvent()
     return coordinator

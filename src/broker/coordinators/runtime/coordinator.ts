@@ -9,6 +9,9 @@
  *    until it has reloaded the log.
  * 3. The write is in the log but lacks replicas. Its requests fail with COORDINATOR_NOT_AVAILABLE within the commit
  *    timeout, and the coordinator keeps its state.
+ *
+ * A state machine may let a decision's records be written behind. They are appended before any other record, so the log
+ * keeps the order of the decisions.
  */
 import { assert } from '../../../common/assert.ts'
 import { errorCode } from '../../../protocol/errors.ts'
@@ -22,7 +25,15 @@ import type { Partition } from '../../partitions/partition.ts'
 import { appendMarker, type Marker } from '../../partitions/transaction-markers.ts'
 import { type LoadResult, loadState } from './loader.ts'
 import { buildBatches, encodeWithin } from './record-batches.ts'
-import type { CoordinatorTypes, Effect, EffectHost, StateMachine, TimerChange } from './state-machine.ts'
+import type {
+  CoordinatorTypes,
+  Effect,
+  EffectHost,
+  EncodedRecord,
+  StateMachine,
+  TimerChange,
+} from './state-machine.ts'
+import { WriteBehind } from './write-behind.ts'
 
 /** An oversized write fails on every attempt. With a retriable code, the client would retry forever. */
 const TOO_LARGE = errorCode.UNKNOWN_SERVER_ERROR
@@ -31,6 +42,8 @@ interface PendingRequest<T extends CoordinatorTypes> {
   readonly request: T['request']
   readonly respond: (reply: T['reply']) => void
 }
+
+type Appended = { readonly baseOffset: number } | { readonly errorCode: number }
 
 /** The transaction that a request's records belong to. */
 export interface TransactionalAppend {
@@ -47,6 +60,8 @@ export interface CoordinatorOptions {
   readonly commitTimeoutMs: () => number
   /** True if another broker may have taken over the partition without this one knowing. */
   readonly mayBeDeposed: () => boolean
+  /** True if the partition is about to get another leader. */
+  readonly isMovePlanned: () => boolean
 }
 
 export class Coordinator<T extends CoordinatorTypes> {
@@ -56,6 +71,7 @@ export class Coordinator<T extends CoordinatorTypes> {
   readonly #leaderEpoch: number
   readonly #pending = new Map<number, PendingRequest<T>>()
   readonly #timers = new Map<string, Timer>()
+  readonly #writeBehind: WriteBehind
   #state: T['state']
   #phase: CoordinatorPhase = 'loading'
   #nextToken = 1
@@ -63,6 +79,8 @@ export class Coordinator<T extends CoordinatorTypes> {
   #loadId = 0
   /** End offset of the latest append. A reply waits until the high watermark reaches it, unless `repliesImmediately`. */
   #lastEndOffset = 0
+  /** End offset of the latest append that was not written behind. Null if there has been none since the load. */
+  #directEndOffset: number | null = null
   #loadTimeMs: number | null = null
   #retryingEventCount = 0
   #recent: { readonly sinceMs: number; readonly states: RecentValues<T['state']> } | null = null
@@ -72,6 +90,7 @@ export class Coordinator<T extends CoordinatorTypes> {
     this.#machine = machine
     this.#options = options
     this.#leaderEpoch = partition.leaderEpoch
+    this.#writeBehind = new WriteBehind(options.world.clock, () => this.appendWaiting())
     this.#state = machine.emptyState
     this.#load()
   }
@@ -105,6 +124,11 @@ export class Coordinator<T extends CoordinatorTypes> {
     return this.#recent.states.atWindowStart(nowMs) ?? this.#state
   }
 
+  /** Whether a crash could lose an acknowledged record. */
+  get hasUnstoredRecords(): boolean {
+    return Number.isFinite(this.#writeBehind.nextDueMs(this.#partition.log.highWatermark))
+  }
+
   /** The error code for requests in the current phase, or 0 while serving. */
   get unavailableCode(): number {
     if (this.#phase === 'loading') return errorCode.COORDINATOR_LOAD_IN_PROGRESS
@@ -122,7 +146,22 @@ export class Coordinator<T extends CoordinatorTypes> {
       isDone = true
       done(code === 0 && this.#options.mayBeDeposed() ? errorCode.NOT_COORDINATOR : code)
     }
-    this.#awaitCommit(finish, () => finish(errorCode.REQUEST_TIMED_OUT))
+    if (this.appendWaiting())
+      this.#awaitCommit(this.#lastEndOffset, finish, () => finish(errorCode.REQUEST_TIMED_OUT))
+    else finish(errorCode.NOT_COORDINATOR)
+  }
+
+  /** Appends the records that were written behind. Returns false if that failed, and the coordinator reloads. */
+  appendWaiting(): boolean {
+    if (!this.#writeBehind.hasWaiting) return true
+    // The state already has these records, so a small ISR is no reason to refuse them.
+    if ('errorCode' in this.#appendEncoded(this.#writeBehind.waiting, undefined)) {
+      this.#reload()
+      return false
+    }
+    this.#writeBehind.onAppended(this.#lastEndOffset)
+    this.#replyAfterCommit(this.#lastEndOffset, [])
+    return true
   }
 
   /** `build` receives the token that identifies the request in decisions. */
@@ -150,7 +189,7 @@ export class Coordinator<T extends CoordinatorTypes> {
 
   /** Ends a transaction that wrote to this partition. Calls `done` with a partition's error code, or 0 after the commit. */
   endTransaction(marker: Marker, done: (code: number) => void): void {
-    if (this.#phase !== 'serving') {
+    if (this.#phase !== 'serving' || !this.appendWaiting()) {
       done(errorCode.NOT_LEADER_OR_FOLLOWER)
       return
     }
@@ -161,6 +200,7 @@ export class Coordinator<T extends CoordinatorTypes> {
       return
     }
     this.#lastEndOffset = outcome.lastOffset + 1
+    this.#directEndOffset = this.#lastEndOffset
     this.#advance(
       this.#machine.replayTransactionEnd(this.#state, marker.producerId, marker.transactionResult),
     )
@@ -180,7 +220,7 @@ export class Coordinator<T extends CoordinatorTypes> {
   }
 
   /** `onResult` is called when the outcome is known, even after `onTimeout`. */
-  #awaitCommit(onResult: (code: number) => void, onTimeout: () => void): void {
+  #awaitCommit(endOffset: number, onResult: (code: number) => void, onTimeout: () => void): void {
     const { world, commitTimeoutMs } = this.#options
     let isSettled = false
     let timer: Timer | null = null
@@ -189,7 +229,7 @@ export class Coordinator<T extends CoordinatorTypes> {
       timer?.cancel()
       onResult(code)
     }
-    this.#partition.whenCommitted({ endOffset: this.#lastEndOffset, settle })
+    this.#partition.whenCommitted({ endOffset, settle })
     if (!isSettled) timer = world.clock.schedule(commitTimeoutMs(), onTimeout)
   }
 
@@ -211,6 +251,9 @@ export class Coordinator<T extends CoordinatorTypes> {
 
     let baseOffset = this.#lastEndOffset
     if (records.length > 0) {
+      if (this.#tryWriteBehind(decision)) return true
+      // The reload has failed the request, and restarts the timers.
+      if (!this.appendWaiting()) return true
       // Only requests have a size limit. An event has no client to return an error to, and would be retried forever.
       const sizeBytesMax = token === null ? Number.POSITIVE_INFINITY : limits.coordinatorRequestBytesMax
       const appended = this.#append(records, sizeBytesMax, transaction)
@@ -220,6 +263,7 @@ export class Coordinator<T extends CoordinatorTypes> {
         return false
       }
       baseOffset = appended.baseOffset
+      this.#directEndOffset = this.#lastEndOffset
     }
 
     this.#advance(this.#machine.apply(this.#state, decision, BigInt(baseOffset)))
@@ -231,23 +275,52 @@ export class Coordinator<T extends CoordinatorTypes> {
     const endOffset = this.#lastEndOffset
     if (records.length === 0 && this.#machine.repliesImmediately?.(decision)) {
       for (const reply of replies) this.#complete(reply)
-    } else if (replies.length > 0 || records.length > 0) this.#replyAfterCommit(replies)
+    } else if (replies.length > 0 || records.length > 0) this.#replyAfterCommit(endOffset, replies)
     const effects = this.#machine.effectsOf?.(decision) ?? []
     if (effects.length > 0) this.#runAfterCommit(effects, endOffset, this.#effectHost(loadId))
     return true
   }
 
-  #replyAfterCommit(replies: readonly T['reply'][]): void {
+  /** Returns false if the records must be stored before the reply. */
+  #tryWriteBehind(decision: T['decision']): boolean {
+    const { world, mayBeDeposed, isMovePlanned } = this.#options
+    const { writeDelayMs = 0 } = decision
+    // A coordinator whose appends fail reloads again and again. Without one commit since the load, each round would lose more.
+    const directEndOffset = this.#directEndOffset
+    if (writeDelayMs === 0 || directEndOffset === null) return false
+    if (this.#partition.acksAllError !== 0 || mayBeDeposed() || isMovePlanned()) return false
+    if (this.#writeBehind.nextDueMs(this.#partition.log.highWatermark) <= world.clock.monotonicMs())
+      return false
+    const encoded = encodeWithin(decision.records, this.#machine, limits.coordinatorRequestBytesMax)
+    if (encoded === null) return false
+
+    this.#writeBehind.add(encoded, writeDelayMs)
+    // The final offsets are unknown. The log's end orders each record after those in the log, and before any later append.
+    for (const record of decision.records)
+      this.#advance(
+        this.#machine.apply(this.#state, { ...decision, records: [record] }, BigInt(this.#lastEndOffset)),
+      )
+    this.#updateTimers(decision.timers)
+    // The decision may depend on an uncommitted one. If a crash undid a rewind and the advance after it, the group would skip.
+    this.#replyAfterCommit(directEndOffset, decision.replies)
+    return true
+  }
+
+  #replyAfterCommit(endOffset: number, replies: readonly T['reply'][]): void {
     const loadId = this.#loadId
     const failAll = (): void => {
       for (const { token } of replies) this.#fail(token, errorCode.COORDINATOR_NOT_AVAILABLE)
     }
-    this.#awaitCommit((code) => {
-      if (loadId !== this.#loadId) return
-      if (code === 0) for (const reply of replies) this.#complete(reply)
-      else if (code === errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND) failAll()
-      else this.#reload()
-    }, failAll)
+    this.#awaitCommit(
+      endOffset,
+      (code) => {
+        if (loadId !== this.#loadId) return
+        if (code === 0) for (const reply of replies) this.#complete(reply)
+        else if (code === errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND) failAll()
+        else this.#reload()
+      },
+      failAll,
+    )
   }
 
   #runAfterCommit(
@@ -286,22 +359,28 @@ export class Coordinator<T extends CoordinatorTypes> {
     records: readonly T['record'][],
     sizeBytesMax: number,
     transaction: TransactionalAppend | undefined,
-  ): { readonly baseOffset: number } | { readonly errorCode: number } {
+  ): Appended {
     // The write could not be acknowledged, for example because the ISR is below its minimum size.
     if (this.#partition.acksAllError !== 0) return { errorCode: errorCode.COORDINATOR_NOT_AVAILABLE }
 
-    const { clock, log } = this.#options.world
-    const nowMs = clock.wallMs()
     const encoded = encodeWithin(records, this.#machine, sizeBytesMax)
     if (encoded === null) {
-      log.warn(`Refused a request that would make the ${this.#machine.name} coordinator write too much`, {
-        partition: this.#partition.index,
-        records: records.length,
-        sizeBytesMax,
-      })
+      this.#options.world.log.warn(
+        `Refused a request that would make the ${this.#machine.name} coordinator write too much`,
+        {
+          partition: this.#partition.index,
+          records: records.length,
+          sizeBytesMax,
+        },
+      )
       return { errorCode: TOO_LARGE }
     }
+    return this.#appendEncoded(encoded, transaction)
+  }
 
+  #appendEncoded(encoded: readonly EncodedRecord[], transaction: TransactionalAppend | undefined): Appended {
+    const { clock, log } = this.#options.world
+    const nowMs = clock.wallMs()
     const header = transaction && { ...transaction, isTransactional: true, baseSequence: 0 }
     const batches = buildBatches(encoded, nowMs, this.#partition.log.config.maxMessageBytes, header)
     const guard = transaction && { verificationGuard: transaction.verificationGuard }
@@ -374,6 +453,8 @@ export class Coordinator<T extends CoordinatorTypes> {
     this.#loadId++
     for (const timer of this.#timers.values()) timer.cancel()
     this.#timers.clear()
+    this.#writeBehind.clear()
+    this.#directEndOffset = null
     this.#state = this.#machine.emptyState
     this.#recent = null
     const pending = [...this.#pending.values()]

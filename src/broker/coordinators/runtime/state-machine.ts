@@ -23,6 +23,11 @@ export interface Decision<Record, Reply, Event> {
   /** May complete any pending request, not only the one that caused the decision. */
   readonly replies: readonly Reply[]
   readonly timers: readonly TimerChange<Event>[]
+  /**
+   * Lets the runtime reply first, and store the records within this time. A crash may then lose them, and a later record with the
+   * same key may replace one. The decision must have no effects, and `apply` receives its records one by one.
+   */
+  readonly writeDelayMs?: number
 }
 
 /** Setting a timer replaces the timer with the same key, unless `keepsExisting` is set. */

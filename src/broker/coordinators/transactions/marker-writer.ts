@@ -4,6 +4,8 @@
  * The log rejects a marker from a fenced producer or coordinator. A marker for `__consumer_offsets` goes through the
  * group coordinator, which applies or discards the transaction's pending offsets.
  */
+
+import { OFFSETS_TOPIC } from '../../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
   WriteTxnMarkersRequest,
@@ -13,7 +15,7 @@ import { runInSlices } from '../../../runtime/scheduling/slices.ts'
 import type { World } from '../../../runtime/world.ts'
 import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
 import { appendMarker, type Marker } from '../../partitions/transaction-markers.ts'
-import { type GroupCoordinators, OFFSETS_TOPIC } from '../groups/group-coordinators.ts'
+import { type GroupCoordinators } from '../groups/group-coordinators.ts'
 
 export type MarkerEntry = WriteTxnMarkersRequest['markers'][number]
 export type MarkerResult = WriteTxnMarkersResponse['markers'][number]

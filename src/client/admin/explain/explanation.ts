@@ -1,4 +1,5 @@
 /** The results of `sluice explain`, and the remedy for each cause. */
+import { COMMIT_WAITS_REMEDY } from '../../../common/reports/commit-waits.ts'
 import { KEPT_RECORDS_REMEDY, LEADER_WAIT_REMEDY } from '../../../common/reports/leader-wait.ts'
 import type {
   GroupCause,
@@ -23,6 +24,7 @@ type LagCause =
   | 'offset-out-of-range'
   | 'consumer-stalled'
   | 'consumer-slow'
+  | 'commit-waits'
   | 'too-few-partitions'
   | 'hot-partition'
 
@@ -147,6 +149,7 @@ export const REMEDIES: Readonly<Record<Cause, string | null>> = {
   'consumer-stalled':
     'Check the member for a record that it retries forever, a blocked call, or missing commits.',
   'consumer-slow': 'Add members, or make processing faster.',
+  'commit-waits': COMMIT_WAITS_REMEDY,
   'too-few-partitions': 'More members would be idle. Add partitions, or process records concurrently.',
   'hot-partition': 'More members will not help. Choose keys that spread over the partitions.',
 }

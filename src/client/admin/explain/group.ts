@@ -60,6 +60,12 @@ function groupFindings(group: GroupDetails, lag: number, recent: readonly Histor
   return findings
 }
 
+function commitWaitFindings({ responses }: BrokerFacts): Finding[] {
+  const percent = Math.max(0, ...responses.map(({ commitWaitPercent }) => commitWaitPercent))
+  if (percent === 0) return []
+  return [findingOf(null, 'commit-waits', `A member waits for its commits ${percent} % of the time`)]
+}
+
 /** Commits say nothing about the progress of a share group, and its lag comes from its share state. */
 async function explainShareGroup(cluster: Cluster, group: GroupDetails): Promise<GroupExplanation> {
   const offsets = await listShareGroupOffsets(cluster, group.groupId)
@@ -120,6 +126,7 @@ export async function explainGroup(cluster: Cluster, groupId: string): Promise<G
     findings: [
       ...brokers.addressFindings,
       ...groupFindings(group, lag, recent),
+      ...commitWaitFindings(brokers),
       ...partitions.flatMap((id) => explainLag(facts, id)),
     ],
     history,

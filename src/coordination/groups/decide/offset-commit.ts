@@ -26,6 +26,7 @@ import { memberOf } from '../membership.ts'
 import type { GroupRecord, OffsetRecord } from '../record.ts'
 import type { GroupsState } from '../state.ts'
 import { inputTopicsOf } from '../streams/streams-group.ts'
+import { commitDelayMs } from './delayed-commit.ts'
 
 /** First version that supports GROUP_ID_NOT_FOUND. */
 const FIRST_VERSION_WITH_GROUP_NOT_FOUND = 9
@@ -61,8 +62,11 @@ export function decideOffsetCommit(
   if (draft !== undefined && member !== undefined && isAlive && member.joining === null) {
     renewSession(draft, member)
   }
+  const written = recordsToWrite(state, command, records, context)
+  const writeDelayMs = commitDelayMs(state, command, written, context)
   return {
-    records: recordsToWrite(state, command, records, context),
+    records: written,
+    ...(writeDelayMs > 0 && { writeDelayMs }),
     changes: [],
     replies: [{ token, api: 'offset-commit', body: { throttleTimeMs: 0, topics } }],
     timers: draft?.timers ?? [],

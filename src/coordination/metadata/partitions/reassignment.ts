@@ -14,6 +14,13 @@ export function isReassigning(partition: PartitionImage): boolean {
   return partition.addingReplicas.length > 0 || partition.removingReplicas.length > 0
 }
 
+/** Whether a reassignment or a preferred leader election may start a new leader epoch at any time. */
+export function isLeaderMovePlanned(partition: PartitionImage): boolean {
+  const { leader, isr, replicas } = partition
+  const [preferred = leader] = replicas
+  return isReassigning(partition) || (preferred !== leader && isr.includes(preferred))
+}
+
 /** The assignment from before the current reassignment. */
 export function originalReplicas(partition: PartitionImage): readonly number[] {
   return partition.replicas.filter((id) => !partition.addingReplicas.includes(id))

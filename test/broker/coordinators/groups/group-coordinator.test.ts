@@ -43,6 +43,7 @@ function coordinate(): Coordinator<GroupTypes> {
       world,
       commitTimeoutMs: () => COMMIT_TIMEOUT_MS,
       mayBeDeposed: () => false,
+      isMovePlanned: () => false,
     },
   )
 }

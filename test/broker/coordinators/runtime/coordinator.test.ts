@@ -45,7 +45,12 @@ let replies: SumTypes['reply'][]
 
 function start(machine = sumMachine): Coordinator<SumTypes> {
   const world = { clock: storage.clock, calendar: storage.clock, log: silentLog }
-  const options = { world, commitTimeoutMs: () => 5_000, mayBeDeposed: () => false }
+  const options = {
+    world,
+    commitTimeoutMs: () => 5_000,
+    mayBeDeposed: () => false,
+    isMovePlanned: () => false,
+  }
   return new Coordinator(partition, machine, options)
 }
 
