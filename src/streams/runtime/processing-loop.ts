@@ -6,8 +6,8 @@
  * fails alone recovers in the same way, and spares the others if it can.
  */
 
-import type { ConsumerBatch, GroupMetadata } from '../../client/index.ts'
-import { type Cluster, Condition, deleteRecords } from '../../client/internal.ts'
+import type { ConsumerBatch, GroupMetadata, PartitionOffset } from '../../client/index.ts'
+import { Admin, type Cluster, Condition, deleteRecords, partitionName } from '../../client/internal.ts'
 import { backoffMs } from '../../common/backoff.ts'
 import { messageOf, reportedElsewhere, toError } from '../../common/errors.ts'
 import { closeQuietly } from '../../common/resources.ts'
@@ -271,9 +271,21 @@ export class ProcessingLoop {
         isInternal(source.name) && offset ? [{ topic, partition, offset }] : [],
       )
     if (consumed.length === 0) return
-    deleteRecords(cluster, consumed, { retryMs: 0 }).catch(() => {
+    this.#purge(consumed).catch(() => {
       // The next round deletes these records too.
     })
+  }
+
+  /** A coordinator that delays commits may lose an acknowledged one, but not an offset that it has returned. */
+  async #purge(consumed: readonly PartitionOffset[]): Promise<void> {
+    const { cluster, config } = this.#parts
+    const commits = await new Admin(cluster).listGroupOffsets(config.applicationId, { retryMs: 0 })
+    const stored = new Map(commits.map((commit) => [partitionName(commit), commit.offset]))
+    const purged = consumed.map((one) => ({
+      ...one,
+      offset: Math.min(one.offset, stored.get(partitionName(one)) ?? 0),
+    }))
+    await deleteRecords(cluster, purged, { retryMs: 0 })
   }
 
   #startTasks(): void {
