@@ -5,8 +5,8 @@ import { LAST_RELEASE } from './releases.ts'
 import { nightlyTestsOf } from './suites.ts'
 
 const DAY_S = 86_400
-/** The last commit that moved tests between the suites. It touches so many files that they would not fit into CI's time limit. */
-const LAST_MOVE = '8083ef9d'
+/** A commit on which these tests have passed. Raise it after a day with many changes, which would not fit into CI's time limit. */
+const LAST_PASSED = '79014fbe'
 
 /**
  * The uncommitted changes, and those of the day up to the last commit. A nightly run has covered older changes. The day ends
@@ -28,6 +28,6 @@ export function recentChanges(checkout: string, ...bases: string[]): string[] {
 }
 
 if (import.meta.main) {
-  const changes = recentChanges(resolve(import.meta.dirname, '../..'), LAST_RELEASE, LAST_MOVE)
+  const changes = recentChanges(resolve(import.meta.dirname, '../..'), LAST_RELEASE, LAST_PASSED)
   for (const file of nightlyTestsOf(changes)) console.log(file)
 }
