@@ -278,8 +278,8 @@ export class ProcessingLoop {
 
   /** A coordinator that delays commits may lose an acknowledged one, but not an offset that it has returned. */
   async #purge(consumed: readonly PartitionOffset[]): Promise<void> {
-    const { cluster, config } = this.#parts
-    const commits = await new Admin(cluster).listGroupOffsets(config.applicationId, { retryMs: 0 })
+    const { cluster, services } = this.#parts
+    const commits = await new Admin(cluster).listGroupOffsets(services.config.applicationId, { retryMs: 0 })
     const stored = new Map(commits.map((commit) => [partitionName(commit), commit.offset]))
     const purged = consumed.map((one) => ({
       ...one,

@@ -21,7 +21,7 @@ import { limits } from '../../../runtime/limits.ts'
 import type { Settings } from '../../config/settings.ts'
 import { BrokerChannel, type ChannelServices } from '../../peers/broker-channel.ts'
 import type { Coordinator } from '../runtime/coordinator.ts'
-import { type GroupCoordinators } from './group-coordinators.ts'
+import type { GroupCoordinators } from './group-coordinators.ts'
 import type { GroupTypes } from './group-state-machine.ts'
 
 type GroupCoordinator = Coordinator<GroupTypes>

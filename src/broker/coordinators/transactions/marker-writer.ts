@@ -15,7 +15,7 @@ import { runInSlices } from '../../../runtime/scheduling/slices.ts'
 import type { World } from '../../../runtime/world.ts'
 import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
 import { appendMarker, type Marker } from '../../partitions/transaction-markers.ts'
-import { type GroupCoordinators } from '../groups/group-coordinators.ts'
+import type { GroupCoordinators } from '../groups/group-coordinators.ts'
 
 export type MarkerEntry = WriteTxnMarkersRequest['markers'][number]
 export type MarkerResult = WriteTxnMarkersResponse['markers'][number]

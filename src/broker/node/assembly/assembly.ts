@@ -72,8 +72,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
 
   const isrChanges = createIsrChangeLog(context)
   const proposals = createAlterPartitionManager(context, controller, isrChanges, brokerEpoch)
-  const suspectedLeaders = new SuspectedLeaders(world.clock)
-  quorum.onPeerLost((nodeId) => suspectedLeaders.suspectBriefly(nodeId))
+  const suspectedLeaders = suspectLostPeers(context)
   const fetchers = createFetchers(context, suspectedLeaders, brokerEpoch)
   const partitions = createPartitions(context, { controller: proposals, following: fetchers })
 
@@ -81,8 +80,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
   const majority = new MajorityContact(config.nodeId, quorum, world.clock)
   const lease = createControllerLease(quorum, majority)
   const legacyProducers = new LegacyProducers(() => services, world, metrics)
-  const connectToBroker = peerConnector(context, (host, port) => probes.onConnectFailed(host, port))
-  const probes: LinkProbes = new LinkProbes({ world, config, quorum, connectToBroker })
+  const { connectToBroker, probes } = createProbedConnector(context)
   const comparison: LeaderComparison = new LeaderComparison(() => services)
   const watched = { controller, lease, majority, partitions, fetchers, legacyProducers, probes, comparison }
   const health: HealthParts = assembleHealth(context, watched, () => services.repairs.corruptions)
@@ -139,6 +137,22 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
       partitions.stop()
     },
   }
+}
+
+function suspectLostPeers({ world, quorum }: NodeContext): SuspectedLeaders {
+  const suspectedLeaders = new SuspectedLeaders(world.clock)
+  quorum.onPeerLost((nodeId) => suspectedLeaders.suspectBriefly(nodeId))
+  return suspectedLeaders
+}
+
+/** A failed connection to a broker starts a probe of the links. */
+function createProbedConnector(
+  context: NodeContext,
+): Pick<BrokerServices, 'connectToBroker'> & { readonly probes: LinkProbes } {
+  const { world, config, quorum } = context
+  const connectToBroker = peerConnector(context, (host, port) => probes.onConnectFailed(host, port))
+  const probes: LinkProbes = new LinkProbes({ world, config, quorum, connectToBroker })
+  return { connectToBroker, probes }
 }
 
 function createPartitions(
