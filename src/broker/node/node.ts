@@ -286,7 +286,7 @@ export class Node {
     parts.services.logDirectoryMoves.resume()
     if (config.quorum.roles.includes('broker')) await this.#serve(parts, storage, quorum, security)
     recordSecurity(storage, config, this.#world.log)
-    storage.allowJournals(() => quorum.image.features.has(JOURNAL_FEATURE))
+    storage.allowJournals(() => quorum.image.features.get(JOURNAL_FEATURE) ?? 0)
     storage.startMaintenance(replicaRoles(partitions, this.#world.clock))
     parts.services.health.watch()
 

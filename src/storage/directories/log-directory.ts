@@ -82,7 +82,7 @@ export class LogDirectory {
       LogEnvironment,
       'files' | 'buffers' | 'recentAppends' | 'payloads' | 'producerBudget' | 'corruptionFound'
     > &
-      Pick<JournalEnvironment, 'journalBytes'>,
+      Pick<JournalEnvironment, 'journalBytes' | 'mayOverlapJournalSyncs'>,
     onFailure: (directory: LogDirectory, error: DiskError) => void,
   ) {
     this.path = path
