@@ -125,8 +125,9 @@ export async function awaitQuiet(clusters: readonly Cluster[]): Promise<void> {
   }
 }
 
-/** Returns the prefix of a command whose syncs are slowed down. */
-function onCloudDisk(directory: string): string[] {
+/** Returns the prefix of a command whose syncs are as slow as those of the disk. */
+export function prefixFor(disk: Disk, directory: string): string[] {
+  if (disk === 'local') return []
   const library = join(directory, 'cloud-disk.so')
   executeSync(['cc', '-O1', '-shared', '-fPIC', '-o', library, join(import.meta.dirname, 'cloud-disk.c')])
   return ['env', `LD_PRELOAD=${library}`]
@@ -146,7 +147,7 @@ export async function startCluster(
   while (ports.length < count)
     ports.push({ plain: await freePort(), tls: await freePort(), controller: await freePort() })
   const commands: string[][] = []
-  const prefix = disk === 'cloud' ? onCloudDisk(directory) : []
+  const prefix = prefixFor(disk, directory)
   for (let id = 1; id <= count; id++) {
     const file = join(directory, `${id}.properties`)
     writeFileSync(file, propertiesOf(product, id, ports, directory, hasTls))

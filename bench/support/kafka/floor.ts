@@ -8,6 +8,7 @@ import { pipeline } from 'node:stream/promises'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { cpuSeconds } from '../../../test/support/process-usage.ts'
 import { execute, type Launched, launch } from '../../../test/support/processes.ts'
+import { type Disk, prefixFor } from './cluster.ts'
 import { onFrames, WRITE_BYTES } from './floor-node.ts'
 import { type Application, sendSteadily } from './kafkajs-load.ts'
 
@@ -93,12 +94,16 @@ export async function openCachedFile(gigabytes: number): Promise<{ send(): Promi
  * The writes of `kafkajs-load.ts` on three processes. Each record is followed by a commit, and records that are acknowledged
  * during a commit share the next one. Nothing is fetched, so a latency ends with the acknowledgement.
  */
-export async function startReplicatedWrites(): Promise<Application & { cpuSeconds(): number }> {
+export async function startReplicatedWrites(
+  disk: Disk,
+): Promise<Application & { cpuSeconds(): number; write(): Promise<void> }> {
   const directory = temporaryDirectory('sluice-floor-')
+  const prefix = prefixFor(disk, directory.path)
   const nodes: Launched[] = []
   const start = async (...followerPorts: string[]): Promise<string> => {
     nodes.unshift(
       launch([
+        ...prefix,
         process.execPath,
         join(import.meta.dirname, 'floor-node.ts'),
         directory.path,
@@ -129,6 +134,7 @@ export async function startReplicatedWrites(): Promise<Application & { cpuSecond
 
   return {
     cpuSeconds: () => nodes.reduce((sum, { child }) => sum + cpuSeconds(child.pid), 0),
+    write,
     async send(forMs) {
       const latenciesMs: number[] = []
       await sendSteadily(forMs, async (dueMs) => {
@@ -137,7 +143,7 @@ export async function startReplicatedWrites(): Promise<Application & { cpuSecond
         commit()
       })
       await commits
-      return latenciesMs
+      return { acksMs: latenciesMs, latenciesMs }
     },
     async close() {
       socket.end()

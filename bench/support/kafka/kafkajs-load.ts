@@ -7,8 +7,8 @@ import { type Cluster, SLUICE } from './cluster.ts'
 export type Library = 'kafkajs' | 'replacement'
 
 export interface Application {
-  /** Resolves with each record's latency, which counts from the time at which its send was due. */
-  send(forMs: number): Promise<number[]>
+  /** Resolves with each record's time until its acknowledgement, and until its delivery. Both count from when its send was due. */
+  send(forMs: number): Promise<{ acksMs: number[]; latenciesMs: number[] }>
   close(): Promise<unknown>
 }
 
@@ -60,12 +60,14 @@ export async function connectApplication(
   return {
     async send(forMs) {
       latenciesMs = []
-      const count = await sendSteadily(forMs, (dueMs) => {
+      const acksMs: number[] = []
+      const count = await sendSteadily(forMs, async (dueMs) => {
         const message = { key: String(sentCount++), value: String(dueMs).padEnd(VALUE_BYTES) }
-        return producer.send({ topic, messages: [message] })
+        await producer.send({ topic, messages: [message] })
+        acksMs.push(performance.now() - dueMs)
       })
       await until('the group has read every record', 120_000, () => latenciesMs.length >= count, 10)
-      return latenciesMs
+      return { acksMs, latenciesMs }
     },
     close: () => Promise.all([producer.disconnect(), consumer.disconnect()]),
   }

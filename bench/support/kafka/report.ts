@@ -12,7 +12,7 @@ export interface Result extends Row {
 
 /** Below 1 the peer is ahead. */
 function advantageOver(peer: readonly Sample[], { unit, samples: [sluice] }: Result): Estimate {
-  return unit === 'MB/s' ? estimateRatio(sluice, peer) : estimateRatio(peer, sluice)
+  return unit.endsWith('/s') ? estimateRatio(sluice, peer) : estimateRatio(peer, sluice)
 }
 
 const rounded = (value: number): string =>

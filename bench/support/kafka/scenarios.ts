@@ -4,7 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { holdMemory } from '../held-memory.ts'
 import { endToEnd } from '../latency.ts'
-import { type Cluster, type Disk, startCluster } from './cluster.ts'
+import { capacity } from './capacity.ts'
+import { type Cluster, type Disk, SLUICE, startCluster } from './cluster.ts'
 import { copyToFile, openCachedFile, startReplicatedWrites } from './floor.ts'
 import { type Application, connectApplication, type Library } from './kafkajs-load.ts'
 import { decode, frameOf } from './link.ts'
@@ -14,6 +15,7 @@ import {
   awaitInSync,
   createTopic,
   type Durability,
+  delayCommits,
   deleteTopic,
   electPreferredLeaders,
   type Topic,
@@ -22,8 +24,8 @@ import {
 
 export interface Row {
   readonly name: string
-  /** Less is better, except for MB/s. */
-  readonly unit: 'CPU s/GB' | 'CPU ms' | 'cores' | 'MB/s' | 'ms' | 'MB'
+  /** Less is better, except for a rate. */
+  readonly unit: 'CPU s/GB' | 'CPU ms' | 'cores' | 'MB/s' | 'sends/s' | 'ms' | 'MB'
 }
 
 export interface Load {
@@ -64,6 +66,7 @@ const BURST_MS = 1_000
 /** The load is a new process in each burst, which needs a warm-up of its own. */
 const STEADY_STREAM = { recordsPerSecond: 10_000, warmUpMs: 500, measureMs: BURST_MS, listsAll: true }
 const APPLICATION_PARTITIONS = 24
+const COMMIT_DELAY_MS = 100
 const SMALL_BATCH_PARTITIONS = 100
 const METADATA = { topics: 110, partitions: 100, requests: 200 }
 const IDLE_MS = 10_000
@@ -199,16 +202,24 @@ function steadyStream(name: string, nodes: 1 | 3, acks: 1 | -1, durability: Dura
   }
 }
 
-function application(library: Library, disk: Disk): Scenario {
+/** Only this build delays its commits. A peer runs the same load with its default. */
+function application(library: Library, disk: Disk, commitDelayMs = 0): Scenario {
+  const name = `${library}${commitDelayMs > 0 ? ' with delayed commits' : ''}, ${disk} disk`
   async function burst(processes: Pick<Cluster, 'cpuSeconds'>, { send }: Application) {
     const { cpuSeconds, result } = await timed(processes, () => send(BURST_MS))
+    const count = result.latenciesMs.length
+    const [acknowledgement] = percentiles(result.acksMs)
     return {
-      count: result.length,
-      samples: [{ amount: cpuSeconds * 1_000, per: result.length }, ...percentiles(result)],
+      count,
+      samples: [
+        { amount: cpuSeconds * 1_000, per: count },
+        acknowledgement,
+        ...percentiles(result.latenciesMs),
+      ],
     }
   }
   async function openFloor(): Promise<Load> {
-    const floor = await startReplicatedWrites()
+    const floor = await startReplicatedWrites(disk)
     return {
       burst: async () => (await burst(floor, floor)).samples,
       close: async () => void (await floor.close()),
@@ -219,13 +230,16 @@ function application(library: Library, disk: Disk): Scenario {
     nodes: 3,
     disk,
     rows: [
-      { name: `${library}, ${disk} disk, cost of a record`, unit: 'CPU ms' },
-      { name: `${library}, ${disk} disk, end-to-end p50`, unit: 'ms' },
-      { name: `${library}, ${disk} disk, end-to-end p99`, unit: 'ms' },
+      { name: `${name}, cost of a record`, unit: 'CPU ms' },
+      { name: `${name}, acknowledgement p50`, unit: 'ms' },
+      { name: `${name}, end-to-end p50`, unit: 'ms' },
+      { name: `${name}, end-to-end p99`, unit: 'ms' },
     ],
     warmUpMs: { sluice: 45_000, kafka: 120_000 },
     async open(cluster) {
       const topic = await createTopic(cluster, APPLICATION_PARTITIONS, 'default')
+      if (commitDelayMs > 0 && cluster.product === SLUICE)
+        await delayCommits(cluster, topic.name, commitDelayMs)
       const connected = await connectApplication(cluster, library, topic.name)
       let records = 0
       return {
@@ -237,7 +251,7 @@ function application(library: Library, disk: Disk): Scenario {
         close: () => connected.close().then(() => finish(cluster, topic, records)),
       }
     },
-    openFloor: disk === 'local' ? openFloor : undefined,
+    openFloor: commitDelayMs === 0 ? openFloor : undefined,
   }
 }
 
@@ -265,7 +279,7 @@ const restart: Scenario = {
         void restarted.then(() => (isBack = true))
         while (!isBack) await send(BURST_MS)
 
-        const [latenciesMs] = await Promise.all([
+        const [{ latenciesMs }] = await Promise.all([
           send(AFTER_RESTART_MS),
           electPreferredLeaders(cluster, topic),
         ])
@@ -382,9 +396,13 @@ const gracefulShutdown: Scenario = {
 
 export const scenarios: readonly Scenario[] = [
   application('kafkajs', 'local'),
+  application('kafkajs', 'local', COMMIT_DELAY_MS),
   application('replacement', 'local'),
+  capacity('local'),
   application('kafkajs', 'cloud'),
+  application('kafkajs', 'cloud', COMMIT_DELAY_MS),
   application('replacement', 'cloud'),
+  capacity('cloud'),
   smallBatches('local', 'no sync'),
   smallBatches('local', 'sync'),
   smallBatches('cloud', 'sync'),

@@ -1,8 +1,10 @@
 /** The topic of a load. Partition `p` is led by node `p % nodes + 1`, and has a replica on every node. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { configResourceType } from '../../../src/coordination/configs/definition.ts'
 import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
 import { deleteTopics } from '../../../src/protocol/messages/delete-topics.ts'
 import { electLeaders } from '../../../src/protocol/messages/elect-leaders.ts'
+import { incrementalAlterConfigs } from '../../../src/protocol/messages/incremental-alter-configs.ts'
 import { listOffsets } from '../../../src/protocol/messages/list-offsets.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { until } from '../../../test/support/wait.ts'
@@ -87,6 +89,15 @@ export async function electPreferredLeaders({ nodes }: Cluster, { name }: Topic)
   const { partitionResult = [] } = replicaElectionResults.find(({ topic }) => topic === name) ?? {}
   if (!partitionResult.some((result) => result.errorCode === 0))
     throw new Error(`No leader of ${name} has changed`)
+}
+
+export async function delayCommits({ nodes }: Cluster, groupId: string, delayMs: number): Promise<void> {
+  const configs = [{ name: 'offsets.commit.delay.ms', configOperation: 0, value: String(delayMs) }]
+  const resources = [{ resourceType: configResourceType.group, resourceName: groupId, configs }]
+  const { responses } = await withLink(nodes[0], (link) =>
+    link.request(incrementalAlterConfigs, 1, { resources }),
+  )
+  check(responses[0].errorCode, 'IncrementalAlterConfigs')
 }
 
 export async function deleteTopic({ nodes }: Cluster, { name }: Topic): Promise<void> {

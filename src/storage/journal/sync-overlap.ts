@@ -16,13 +16,13 @@ const PAUSE_MS = 5_000
 const WEIGHT = 1 / 32
 
 export class SyncOverlap {
-  readonly #clock: Clock
+  readonly #clock: Pick<Clock, 'monotonicMs'>
   #singleMs = 0
   /** The mean duration of the overlapping syncs, as a multiple of `singleMs`. */
   #slowdown = 1
   #pausedUntilMs = Number.NEGATIVE_INFINITY
 
-  constructor(clock: Clock) {
+  constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.#clock = clock
   }
 
