@@ -4,24 +4,16 @@
  * A small batch can decompress to gigabytes, so decompression stops at the caller's limit. Memory use stays
  * within that limit plus a few MiB.
  */
-import { constants, createGunzip, type Gunzip, gunzipSync, gzipSync, type ZlibReset } from 'node:zlib'
+import { gunzipSync, gzipSync } from 'node:zlib'
 import { type CompressionFailure, catchLibraryFailure } from './codec-failure.ts'
 import { compressLz4, decompressLz4, decompressLz4Into } from './lz4.ts'
-import { ReusableDecoder } from './reusable-decoder.ts'
 import { compressSnappy, decompressSnappy, decompressSnappyInto } from './snappy.ts'
-import { compressZstd, decompressZstd, tryDecompressZstdInto } from './zstd.ts'
+import { compressZstd, decompressZstd } from './zstd.ts'
 
 export type CompressionCodec = 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
 
 /** Indexed by the code in a batch's attributes. */
 const codecs: readonly CompressionCodec[] = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
-
-const gzipDecoder = new ReusableDecoder({
-  // Every zlib stream has `reset`, but the typings omit it here.
-  create: () => createGunzip() as Gunzip & ZlibReset,
-  finalFlush: constants.Z_FINISH,
-  reset: (stream) => stream.reset(),
-})
 
 export type Decompressed =
   | { readonly ok: true; readonly bytes: Buffer }
@@ -78,14 +70,11 @@ export function decompress(
   }
 }
 
-/** Like `decompress` with the size of `target` as its limit. Where it can, it returns a view of `target`. */
+/** Like `decompress` with the size of `target` as its limit. For LZ4 and Snappy, it returns a view of `target`. */
 export function decompressInto(codec: CompressionCodec, bytes: Buffer, target: Buffer): Decompressed {
   if (codec === 'lz4') return outcome(decompressLz4Into(bytes, target))
   if (codec === 'snappy') return outcome(decompressSnappyInto(bytes, target))
-  let decoded: Buffer | null = null
-  if (codec === 'gzip') decoded = gzipDecoder.decodeInto(bytes, target)
-  else if (codec === 'zstd') decoded = tryDecompressZstdInto(bytes, target)
-  return decoded === null ? decompress(codec, bytes, target.length) : outcome(decoded)
+  return decompress(codec, bytes, target.length)
 }
 
 function outcome(result: Buffer | CompressionFailure): Decompressed {

@@ -1,4 +1,4 @@
-/** Decodes one Snappy block where neither `block-decoders.ts` nor the native package can. */
+/** Decodes one Snappy block where `block-decoders.ts` cannot. */
 
 /** Runs of at least this length use a native copy. */
 const NATIVE_COPY_BYTES_MIN = 48

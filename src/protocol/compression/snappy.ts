@@ -2,17 +2,12 @@
  * Snappy as Kafka's clients write it: in the framing of snappy-java, or as one raw block.
  *
  * A block starts with its decompressed size. That size is checked before memory is allocated for it. The native
- * package compresses, and decodes what `block-decoders.ts` cannot. Without it, JavaScript does both.
+ * package compresses, and WebAssembly decodes. JavaScript does what they cannot.
  */
 import { loadNativeSnappy } from '../lazy-modules.ts'
 import { decodeBlockInWasm } from './block-decoders.ts'
 import { encodeSnappyBlock } from './block-encoders.ts'
-import {
-  CodecError,
-  type CompressionFailure,
-  catchCodecFailure,
-  catchLibraryFailure,
-} from './codec-failure.ts'
+import { CodecError, type CompressionFailure, catchCodecFailure } from './codec-failure.ts'
 import { decodeSnappyElements } from './snappy-block.ts'
 
 /** 0x82 "SNAPPY" 0. Two int32 values follow: the version and the minimum compatible version. */
@@ -89,19 +84,8 @@ function decodeBlocks(
 /** Fills all of `target`, which has the size that the block declares, or throws. */
 function decodeBlockInto({ bytes, headerBytes }: SnappyBlock, target: Buffer): void {
   const elements = bytes.subarray(headerBytes)
-  const end =
-    decodeBlockInWasm('snappy', elements, target, 0) ??
-    decodeNatively(bytes, target) ??
-    decodeSnappyElements(elements, target)
+  const end = decodeBlockInWasm('snappy', elements, target, 0) ?? decodeSnappyElements(elements, target)
   if (end !== target.length) throw new CodecError('corrupt')
-}
-
-/** Returns the end position in `target`, -1 if the block is corrupt, and null without the package. */
-function decodeNatively(bytes: Buffer, target: Buffer): number | null {
-  const snappy = loadNativeSnappy()
-  if (snappy === null) return null
-  const content = catchLibraryFailure(() => snappy.uncompressSync(bytes) as Buffer)
-  return typeof content === 'string' ? -1 : content.copy(target)
 }
 
 /** Yields the raw blocks of framed or raw input. Throws `CodecError`. */

@@ -8,7 +8,6 @@ import zlib from 'node:zlib'
 import { decompress as decompressInJavaScript } from 'fzstd'
 import { loadNativeZstd } from '../lazy-modules.ts'
 import { type CompressionFailure, catchLibraryFailure, MissingCodecError } from './codec-failure.ts'
-import { ReusableDecoder } from './reusable-decoder.ts'
 import { splitZstdFrames, type ZstdFrame } from './zstd-frames.ts'
 
 const DEFAULT_LEVEL = 3
@@ -23,12 +22,6 @@ const CHUNK_BYTES_MAX = 256 * 1024
 const PORTABLE_WINDOW_BYTES_MAX = 32 * 1024 * 1024
 
 export const ZSTD_REQUIREMENT = 'Node.js 22.15 or later, or the optional package @toondepauw/node-zstd'
-
-/** It needs no reset, because it gets only complete frames. */
-const reusableDecoder = new ReusableDecoder({
-  create: () => zlib.createZstdDecompress(),
-  finalFlush: zlib.constants.ZSTD_e_end,
-})
 
 function hasBuiltInZstd(): boolean {
   return typeof zlib.zstdCompressSync === 'function'
@@ -63,14 +56,6 @@ export function decompressZstd(bytes: Buffer, sizeBytesMax: number): Buffer | Co
     parts.push(part)
   }
   return parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts)
-}
-
-/** Decompresses a single frame without allocating. Returns a view of `target`, or null for any unusual input. */
-export function tryDecompressZstdInto(bytes: Buffer, target: Buffer): Buffer | null {
-  const [frame, ...others] = splitZstdFrames(bytes) ?? []
-  // The decoder would keep a larger window in memory.
-  if (frame === undefined || others.length > 0 || frame.windowBytes > USUAL_WINDOW_BYTES) return null
-  return hasBuiltInZstd() ? reusableDecoder.decodeInto(frame.bytes, target) : null
 }
 
 function decodeBuiltIn(frame: ZstdFrame, sizeBytesMax: number): Buffer | CompressionFailure {
