@@ -13,10 +13,11 @@ import { formatAddress } from '../common/address.ts'
 import { backoffMs } from '../common/backoff.ts'
 import { messageOf } from '../common/errors.ts'
 import type { Clock } from '../runtime/clock.ts'
-import { limits } from '../runtime/limits.ts'
 import type { ProcessListener, StartedProcess } from '../runtime/processes.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import { SupervisedBroker } from './supervised-broker.ts'
+
+const BROKER_REMOVAL_BACKOFF = { initialMs: 1_000, maxMs: 60_000 }
 
 export interface HostParts {
   readonly clock: Pick<Clock, 'schedule' | 'monotonicMs'>
@@ -161,7 +162,7 @@ export class HostSupervisor {
   async #awaitRetry(error: unknown, retries: number): Promise<void> {
     if (this.#isStopping) return
     const { terminal, clock } = this.#parts
-    const delayMs = backoffMs(limits.brokerRemovalBackoff, retries)
+    const delayMs = backoffMs(BROKER_REMOVAL_BACKOFF, retries)
     terminal.writeError(
       `sluice: cannot change to --brokers ${this.#plan.count} yet: ${messageOf(error)}. The brokers keep running; retrying in ${delayMs} ms\n`,
     )

@@ -6,6 +6,10 @@ import type { ProcessListener, StartedProcess } from '../runtime/processes.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import { WARNING_PREFIX } from './greeting.ts'
 
+/** The back-off starts again after the broker has run for `BROKER_STABLE_MS`. */
+const BROKER_RESTART_BACKOFF = { initialMs: 500, maxMs: 30_000 }
+const BROKER_STABLE_MS = 60_000
+
 export interface SupervisedBrokerOptions {
   readonly id: number
   readonly clock: Pick<Clock, 'schedule' | 'monotonicMs'>
@@ -82,7 +86,7 @@ export class SupervisedBroker {
   #onUnexpectedExit(cause: string): void {
     const { id, terminal, clock, onGivenUp } = this.#options
     if (this.#readySinceMs === null) this.#failedStarts++
-    else if (clock.monotonicMs() - this.#readySinceMs >= limits.brokerStableMs) this.#restarts = 0
+    else if (clock.monotonicMs() - this.#readySinceMs >= BROKER_STABLE_MS) this.#restarts = 0
 
     // A first start fails for a reason that the operator must fix, such as a port in use.
     if (onGivenUp !== null && (!this.#hasRun || this.#failedStarts >= limits.brokerFailedStartsMax)) {
@@ -92,7 +96,7 @@ export class SupervisedBroker {
       return
     }
 
-    const delayMs = backoffMs(limits.brokerRestartBackoff, this.#restarts++)
+    const delayMs = backoffMs(BROKER_RESTART_BACKOFF, this.#restarts++)
     terminal.writeError(`sluice: broker ${id} exited (${cause}); restarting it in ${delayMs} ms\n`)
     this.#timer = clock.schedule(delayMs, () => this.#spawn())
   }

@@ -1,5 +1,5 @@
 /**
- * The limits on memory, time and file descriptors. Each name gives its unit.
+ * The budgets for memory, time and file descriptors, and the delays that several files share. Each name gives its unit.
  *
  * Modules that may not import `runtime` keep their own `limits.ts`. If a limit is the default of a Kafka
  * config, its comment names that config.
@@ -16,11 +16,8 @@ export const limits = {
   hostBrokersMax: 32,
   autoBrokerCpus: 2,
   autoBrokerMemoryBytes: 1024 * MiB,
-  /** The restarts of such a broker. The back-off starts again after it has run for `brokerStableMs`. */
-  brokerRestartBackoff: { initialMs: 500, maxMs: 30_000 },
-  brokerStableMs: 60_000,
+  /** Failed starts of such a broker in a row. */
   brokerFailedStartsMax: 5,
-  brokerRemovalBackoff: { initialMs: 1_000, maxMs: 60_000 },
   /** The smallest memory limit of a container in which a node or a service starts. */
   nodeMemoryBytesMin: 256 * MiB,
   serviceMemoryBytesMin: 128 * MiB,
@@ -34,8 +31,6 @@ export const limits = {
   inFlightRequestsPerConnectionMax: 1_000,
   /** Unsent response bytes per connection. Above this the broker stops reading from it. */
   unsentBytesPerConnectionPause: 4 * MiB,
-  /** A connection is closed if the client reads nothing of a pending response for this long. */
-  sendStallMs: 60_000,
   /** Client connections, unless `max.connections` is set. */
   connectionsMax: 10_000,
   /**
@@ -51,23 +46,13 @@ export const limits = {
   openSegmentFilesMax: 4_096,
   /** Of those files, the share that journals may keep open. Further logs sync their own segments. */
   keptOpenFilesShareMax: 0.75,
-  /** Interval between checks for idle and stalled connections. */
-  connectionSweepMs: 5_000,
-  /** A new connection is closed if it sends no complete request within this time. */
-  firstRequestMs: 30_000,
   /** A connection to a secured listener is closed if it has not authenticated within this time. */
   authenticationMs: 30_000,
   /** Connections per listener that are still authenticating. */
   unauthenticatedConnectionsMax: 1_024,
-  /** At that limit, a new connection replaces the oldest if that is at least this old. */
-  authenticationGraceMs: 3_000,
   /** PLAIN logins of a node that wait for their password to be hashed, and the largest message of such a login. */
   passwordChecksWaitingMax: 1_024,
   passwordCheckBytesMax: 8_192,
-  /** Shortest time between two re-authentications of a connection, as in Kafka. */
-  reauthenticationIntervalMsMin: 1_000,
-  /** A broker renews its sessions with other brokers at least this often, if they expire at all. */
-  reauthenticationIntervalMsMax: 24 * 3_600_000,
   /** Memory for requests and responses across all connections. Above this the broker stops reading. */
   requestMemoryBytesMax: 64 * MiB,
   /** One connection may reserve this fraction of the free request memory, so that a few cannot exhaust it. */
@@ -76,8 +61,6 @@ export const limits = {
   memoryShareBytesMin: 64 * KiB,
   /** The part of that memory for batches that exceed their fetch's share or limit. One further batch may exceed it. */
   oversizedBatchesBytesMax: 40 * MiB,
-  /** Replaces `sendStallMs` while the request memory is exhausted, or fetches wait for it. */
-  sendStallMsExhausted: 5_000,
   /** A connection yields to the others after this time and at least this many requests. */
   requestSliceMs: 2,
   requestsPerSliceMin: 16,
@@ -98,8 +81,6 @@ export const limits = {
   receiveSlabBytesMax: 4 * MiB,
   /** Total size of the larger requests that are still arriving. The next one waits until memory is free. */
   arrivingRequestsBytesMax: 512 * MiB,
-  /** Time allowed for such a request to arrive while others are waiting. */
-  arrivalMsContended: 30_000,
   /** Requests per connection that are queued behind one that must complete first. */
   waitingRequestsPerConnectionMax: 100,
   /** Free slabs kept for reuse. */
@@ -112,9 +93,6 @@ export const limits = {
   fetchResponseBytesMax: 55 * MiB,
   /** Log writes up to this size run on the event loop, unless the disk is slow. A thread would cost more than it saves. */
   syncWriteBytesMax: 256 * KiB,
-  /** A write that takes this long marks its disk as slow. An asynchronous one also waits for the event loop. */
-  slowSyncWriteMs: 10,
-  slowAsyncWriteMs: 100,
   /** The mark lasts this many times as long as the write, so stalls take at most that share of the time. */
   slowDiskHoldFactor: 200,
   slowDiskHoldMsMax: 600_000,
@@ -138,21 +116,11 @@ export const limits = {
   tightDiskShare: 0.25,
   tightDiskBytesMax: 8192 * MiB,
   smallDiskSegmentBytesMin: MiB,
-  /** Replaces `log.retention.check.interval.ms` while a disk in the cluster is full. */
-  fullDiskRetentionMs: 1_000,
-  /** A disk with an operation pending for this long gets no writes on the event loop. */
-  diskSlowMs: 500,
   /** What followers may queue for a stalled disk, across its logs. */
   stalledAppendBytesMax: 32 * MiB,
-  /** How long a stall describes a disk that has completed no sync since. */
-  diskDelayWindowMs: 30_000,
   directoryAssignmentsPerRequestMax: 2_000,
-  /** A leader is cut off when its lease and its followers' next fetches are overdue by this time. */
-  cutOffMs: 2_000,
   /** Consecutive checks that must find the metadata stale before a broker sends its clients away. */
   staleMetadataChecksMin: 3,
-  /** How long a broker that is cut off serves one connection. */
-  cutOffConnectionMs: 5_000,
   /** Largest single read from a log. */
   readChunkBytes: 1024 * KiB,
   /** A smaller range of a log costs less to copy than to send with `sendfile`. */
@@ -182,11 +150,8 @@ export const limits = {
   plausibleBatchBytesMax: 16 * MiB,
   /** What a repair takes from one replica at a time. */
   repairBytesMax: 32 * MiB,
-  /** Another replica may check a whole segment before it responds. */
-  repairRequestTimeoutMs: 10_000,
-  repairConnectTimeoutMs: 3_000,
+  /** The shortest back-off of a repair, and the repairs that run at once. */
   repairRetryMsMin: 100,
-  repairRetryMsMax: 5_000,
   concurrentRepairsMax: 2,
   /** Memory for the cleaner's offset map: the default, and the most that a config can give it. */
   compactionMapBytes: 128 * MiB,
@@ -198,8 +163,6 @@ export const limits = {
   /** Records and bytes per batch of a metadata snapshot. */
   snapshotBatchRecordsMax: 1_024,
   snapshotBatchBytesMax: 256 * KiB,
-  /** Log loading yields to the event loop after this time. */
-  loadSliceMs: 50,
   /** Logs that are opened, checkpointed or closed concurrently. */
   concurrentLogOperationsMax: 32,
   /** Segments of one log whose indexes are synced concurrently. */
@@ -211,8 +174,6 @@ export const limits = {
   producerEntriesDefault: 1_000_000,
   /** The records of new producers that wait for their turn. They hold request memory, which all clients share. */
   waitingProducerBytesMax: 8 * MiB,
-  /** Interval at which waiting new producers are admitted. */
-  producerAdmissionTickMs: 50,
   /** Producers of one log that expire between two yields to the event loop. */
   producerExpiriesPerStepMax: 20_000,
   /** Producer state changes that a truncation can undo without replaying the log. */
@@ -222,24 +183,12 @@ export const limits = {
    * startup.
    */
   bytesBetweenProducerSnapshotsMax: 64 * MiB,
-  /** Back-off of a move between log directories after a full disk. */
-  replicaMoveRetryMs: 1_000,
-  /** Back-off for renaming a deleted partition's directory after a full disk. */
-  directoryRenameRetryMs: 1_000,
   /** Records that one client request may make a coordinator write. It allows 335 bytes for each of 100,000 offsets. */
   coordinatorRequestBytesMax: 32 * MiB,
-  /** Back-off of a coordinator that failed to read its log. */
-  coordinatorLoadRetryMs: 1_000,
-  /** Back-off for a coordinator's timer whose records could not be written. */
-  coordinatorTimerRetryMs: 1_000,
   /** Back-off of a coordinator that waits for its partition to accept writes. */
   coordinatorWriteRetryMs: 100,
-  /** How long a transactional request waits for its record to replicate. */
-  transactionCommitTimeoutMs: 5_000,
   /** Longest back-off between attempts to write a marker or to verify a partition. */
   transactionRetryBackoffMsMax: 250,
-  /** How long a write waits for an unavailable transaction coordinator before its client must retry. */
-  transactionVerificationRetryMs: 1_000,
   /** Connections to one broker for markers, and again for verifications. */
   transactionConnectionsPerBrokerMax: 8,
   /** Transactions in one request to another broker. */
@@ -255,10 +204,6 @@ export const limits = {
   checkpointRetryMs: 500,
   /** Restarts for a corrupt metadata log, without a successful start in between. */
   metadataRepairsPerStartMax: 5,
-  /** How long transfers of a metadata snapshot may keep starting over before the leader checks its file. */
-  snapshotCheckDelayMs: 5_000,
-  /** Back-off of a failed rebuild of a transaction index, which reads a whole segment. */
-  transactionIndexRebuildRetryMs: 10_000,
   /** Back-off of a sync that failed for lack of file descriptors. */
   syncRetryMs: 100,
   /** Concurrent syncs per log directory. It is below the size of the thread pool. */
@@ -275,8 +220,6 @@ export const limits = {
   journalSpareShareMax: 1 / 8,
   /** Writing this much of a new journal costs about as much as one small sync. */
   journalBytesPerSmallSync: 256 * KiB,
-  /** Journaled segments are synced before Linux writes them back after 30 s, whose errors a closed file can miss. */
-  journalCheckpointMs: 10_000,
   /** A checkpoint's concurrent syncs. The journal's own syncs queue behind them in the device. */
   journalCheckpointSyncsMax: 2,
   /** Metadata log entries per append request. A larger batch is sent alone. */
@@ -286,8 +229,6 @@ export const limits = {
    * timeout.
    */
   quorumLargeEntriesBytes: 128 * KiB,
-  /** A peer that has not responded for this long no longer delays large entries for the others. */
-  quorumSilentMs: 500,
   /** Size of one snapshot chunk. */
   quorumSnapshotChunkBytesMax: 512 * KiB,
   /** Size of one message between nodes. */
@@ -307,14 +248,6 @@ export const limits = {
   peerKeepaliveTimeoutMs: 3_000,
   /** Connect timeout of a call to a peer. */
   peerConnectMs: 2_000,
-  /** Timeout for probing a peer whose stream has closed. */
-  peerProbeMs: 200,
-  /**
-   * How long a probe's connection must stay open to prove a live process, and the back-off before another
-   * attempt.
-   */
-  probeObserveMs: 30,
-  probeRetryMs: 2,
   /** Cached connections for calls to peers. */
   peerCallConnectionsMax: 64,
   /** Initial and maximum reconnect back-off. A peer that has just disconnected gets the maximum. */
@@ -324,8 +257,6 @@ export const limits = {
   quorumDiskRetryMs: 500,
   /** Replicated entries that wait for disk space. Above this the node fails. */
   quorumWaitingEntriesBytesMax: 64 * MiB,
-  /** How long a command that changed nothing waits for other brokers to apply earlier changes. */
-  noopCommandApplyWaitMs: 1_000,
   /** Partitions created per event loop turn. */
   newPartitionsAtOnce: 50,
   /** Commands appended but not yet committed. Further ones are queued. */
@@ -334,19 +265,6 @@ export const limits = {
   quorumCommandsWaitingMax: 100_000,
   /** Forwarded commands in flight, sent or received. Further ones are rejected. */
   controllerCallsMax: 10_000,
-  /** Back-off after NOT_CONTROLLER if no other controller is known. */
-  controllerRetryMs: 50,
-  /**
-   * How long a deposed controller waits to learn whether its successor committed a change. It is below the
-   * caller's timeout.
-   */
-  commandInDoubtMs: 250,
-  /** How long a command in flight waits for the old controller once a new one is known. */
-  deposedControllerMs: 500,
-  /** How long a graceful shutdown waits for a new quorum leader. */
-  leadershipTransferMs: 1_000,
-  /** A snapshot is retained for this long after a chunk of it was sent. */
-  snapshotSendingMs: 60_000,
   /** Bytes that one request or batch may decompress in a single step on the event loop. More is streamed. */
   inlinePayloadBytes: 512 * KiB,
   /** Decompressed bytes that a stream processes between two checks of its time slice. */
@@ -367,43 +285,18 @@ export const limits = {
   recordErrorsPerResponseMax: 10_000,
   /** Decompressed size of a batch that is decoded whole: by the client, the CLI and the readers of internal logs. */
   decompressedBatchBytesMax: 64 * MiB,
-  /** Minimum interval between reads for a delayed consumer fetch with a large `min_bytes`. */
-  fetchRecheckMs: 10,
   /** Interval at which leaders check whether to shrink or expand an ISR. */
   isrTickMs: 500,
-  /** A restarted leader reports its wait for another replica after this time. An ordinary start takes less. */
-  leaderWaitReportMs: 1_000,
-  /** Back-off of a leader with a corrupt log between attempts to resign. */
-  resignRetryMs: 5_000,
-  /** How long a follower waits for its own sync before it fetches ahead of it. */
-  followerHoldMsMax: 8,
   /**
    * A response of this size implies a backlog, so the follower fetches again without waiting for its sync.
    */
   followerPipelineBytesMin: 256 * KiB,
   /** A Fetch ends with the push that reaches this total. A slow follower is thus sent at most this and one response. */
   pushWindowBytes: 1 * MiB,
-  /** It also ends this long after the first push, because the leader detects a silent follower only between two fetches. */
-  pushMsMax: 100,
-  /**
-   * Longest delay before a follower learns a new high watermark: when consumers may fetch from followers, and
-   * otherwise.
-   */
-  highWatermarkDelayMsFollowerFetching: 5,
-  highWatermarkDelayMs: 100,
-  /** Initial and maximum back-off of a follower that cannot reach its leader. */
-  leaderRetryMsMin: 50,
-  leaderRetryMsMax: 1_000,
   /** Plaintext that is encrypted at once. */
   tlsWriteBytesMax: 512 * KiB,
-  /** Timeout of the handshake in memory that tests a new certificate. */
-  tlsVerifyMs: 10_000,
   /** Interval at which key and trust stores are read. A change is loaded once two reads agree. */
   tlsPollMs: 1_000,
-  /** A follower's connect timeout. */
-  leaderConnectMs: 1_500,
-  /** A follower's timeout for data from its leader. It doubles after each failure. */
-  leaderResponseTimeoutMsMin: 1_500,
   /** Partitions for which a client remembers the last leader epoch. */
   leaderEpochsKeptMax: 100_000,
   /** Groups and transactional ids whose coordinator a client remembers. */
@@ -412,60 +305,24 @@ export const limits = {
   offsetRenewalMs: 3_600_000,
   /** A producer forgets a topic that it has not sent to for this long, like Java's with `metadata.max.idle.ms`. */
   producerTopicIdleMs: 300_000,
-  /** Longest delay of a response that names a leader to which this broker's connection has just broken. */
-  suspectedLeaderMs: 500,
-  /** The same if only a connection from that leader has closed. */
-  suspectedLeaderBriefMs: 50,
   /** A leader whose followers have not fetched twice within this time may have been deposed. */
   followerContactMs: 1_500,
   /** The lowest bandwidth assumed for a response to a follower. */
   followerBytesPerMsMin: 50 * KiB,
   /** Default and minimum of `replica.silence.timeout.ms`. It is well above ordinary GC and scheduler pauses. */
   followerSilenceMsMin: 500,
-  /** Time after that timeout in which the leader reads the fetches that have already arrived. */
-  followerSilenceGraceMs: 50,
-  /** How long a broker in controlled shutdown delays Produce requests while leadership moves. */
-  shutdownProduceDelayMs: 100,
-  /** How long it keeps serving requests after leadership has moved. */
-  shutdownLingerMs: 100,
-  /** How long it then takes at most to send its legacy producers away, and for how much of that they may be held. */
-  drainMsMax: 20_000,
-  drainHoldMsMax: 8_000,
-  /** How much of that time it waits for producers with the gateway view. */
-  refusalMsMax: 15_000,
-  /** How often it closes idle producers that connect again, and how long it waits for a client to close in return. */
+  /** How often a leaving broker closes idle producers that connect again. */
   drainRoundsMax: 6,
-  drainBlockedMsMax: 10_000,
-  /** Time between its DrainProducers requests, their timeout, and how long one stays in force. */
-  drainIntervalMs: 20,
-  drainRequestTimeoutMs: 2_000,
-  drainLeaseMs: 3_000,
-  /** How long it listens on after it has closed the connections of idle producers. */
-  drainReconnectMs: 100,
-  /** The default `metadataMaxAge` of kafkajs. */
-  clientMetadataAgeMs: 300_000,
   /** How long a legacy producer's write waits out a retriable error. The short time is for a leaving broker, and for clients other than kafkajs. */
   forwardWaitMsMax: 15_000,
   forwardWaitMsShort: 3_000,
-  /** How long a log remembers an abort, to refuse the writes of that transaction that are still waiting. */
-  abortMemoryMs: 120_000,
-  /** How long a write waits for the batch with the preceding sequence numbers. */
-  forwardSequenceWaitMs: 2_000,
-  /** The timeout of a forwarded write with acks=0 or acks=1, if its request names a shorter one. */
-  forwardTimeoutMsMin: 1_000,
+  /** Back-off of a forwarded request. */
   forwardBackoff: { initialMs: 1, maxMs: 50 },
   /** Connections to one broker for forwarded writes. A write that waits for a slow partition occupies one. */
   forwardConnectionsPerBrokerMax: 64,
   /** The writes in one forwarded request. A larger one is sent alone. */
   forwardedRequestBytesMax: MiB,
   forwardedWritesPerRequestMax: 1_000,
-  /** How long a leader may be silent beyond the wait of a forwarded fetch, and the pause after a failure. */
-  forwardedFetchTimeoutMs: 5_000,
-  forwardedFetchBackoff: { initialMs: 5, maxMs: 500 },
-  /** How long a consumer's fetch waits for a leader's response beyond its own wait. */
-  forwardedFetchGraceMs: 1_000,
-  /** How long a gateway keeps a leader's response for the consumer's next fetch. */
-  forwardedFetchHoldMs: 1_000,
   /** How much of its log a leader searches for an earlier attempt of one write, before it leaves the retry to the client. */
   forwardSearchBytesMax: 16 * MiB,
   /** How many forwarded requests a leader remembers whose writes were retried, to refuse them if they still arrive. */
@@ -478,29 +335,16 @@ export const limits = {
   auditEventsPerWindowMax: 100,
   auditWindowMs: 10_000,
   auditFieldCharactersMax: 1_000,
-  /** Time between attempts to create an internal topic of a streams group, and for which a failure is reported. */
-  internalTopicRetryMs: 2_000,
-  internalTopicFailureRetentionMs: 60_000,
   /** Size of a regex in a subscription or in ListTransactions, as text and compiled. */
   clientPatternCharactersMax: 4_096,
   clientPatternInstructionsMax: 10_000,
   topicPatternsCachedMax: 1_000,
-  /** How often a group coordinator sends its absent members to the other brokers, and how long they keep the list. */
-  absentMembersIntervalMs: 200,
-  absentMembersLeaseMs: 2_000,
   /** Further members are listed once others have returned or expired. */
   absentMembersListedMax: 2_000,
-  /** A shorter time between a fetch response and the next fetch is no back-off. kafkajs backs off for at least 240 ms by default. */
-  memberRedirectPauseMsMin: 100,
   /** Per connection and absent member. The lookup after a redirect can fail, but the member may also be dead. */
   memberRedirectsMax: 3,
-  /** How long a group's request waits for the leaders of its partitions to report which are empty. It covers an election. */
-  emptyPartitionsWaitMsMax: 3_000,
-  emptyPartitionsTimeoutMs: 1_000,
-  emptyPartitionsRetryMs: 100,
   /** Health checks count a voter or a controller as gone after this silence. */
   quorumSilenceMs: 2_000,
-  quorumCheckMs: 1_500,
   quorumChecksPerWarning: 20,
   /** Consecutive checks without a commit of pending metadata, after which the quorum counts as stalled. */
   quorumStalledChecksMin: 4,
@@ -511,17 +355,9 @@ export const limits = {
   changeLogWindowMs: 10_000,
   /** How long a scrape waits for another broker's end offsets. */
   lagRequestTimeoutMs: 1_000,
-  /** Time between samples of the stored bytes. */
-  usageSampleMs: 10_000,
-  usageFlushGapMs: 250,
   usageWriteTimeoutMs: 5_000,
-  /** How long an append waits for an unknown schema id to be looked up, and how long while lookups are failing. */
+  /** How long an append waits for an unknown schema id to be looked up. */
   schemaLookupTimeoutMs: 2_000,
-  schemaOutageWaitMs: 50,
-  /** How long a permanently deleted schema id may still be accepted. */
-  schemaRefreshMs: 10_000,
-  /** After this long without a read, the registry's topic is read from its start. */
-  schemaReloadMs: 3_600_000,
   /** Of the registry's topic, per turn of the event loop. */
   schemaReadBytes: 256 * 1024,
   usagePagesPerWriteMax: 50,
@@ -537,11 +373,6 @@ export const limits = {
   recentStepMs: 10_000,
   /** How often the balancer checks its moves and starts further ones. */
   balancerStepMs: 500,
-  /** Time between plans while an operator waits for the balancer. */
-  balancerRequestedPlanMs: 2_000,
-  loadReportTimeoutMs: 5_000,
-  /** The period over which a partition's write rate is averaged. */
-  loadAverageMs: 600_000,
   /** A long computation lets other work run after this time. */
   computationSliceMs: 5,
   stringsSortedPerStepMax: 2_048,

@@ -7,9 +7,16 @@
  */
 
 import type { Clock } from './clock.ts'
-import { limits } from './limits.ts'
+import {} from './limits.ts'
 import type { Connection, Network } from './network.ts'
 import { systemErrorCode } from './system-error.ts'
+
+/**
+ * How long a probe's connection must stay open to prove a live process, and the back-off before another
+ * attempt.
+ */
+const PROBE_OBSERVE_MS = 30
+const PROBE_RETRY_MS = 2
 
 /**
  * `refused`: the host is up and the process is gone. `unreachable`: a timeout or another error, which proves
@@ -34,7 +41,7 @@ export async function probeAddress(
     }
     // A process that keeps accepting and closing connections is alive.
     if ((await staysOpen(connection, clock)) || clock.monotonicMs() >= deadlineMs) return 'listening'
-    await new Promise<void>((resolve) => clock.schedule(limits.probeRetryMs, resolve))
+    await new Promise<void>((resolve) => clock.schedule(PROBE_RETRY_MS, resolve))
   }
 }
 
@@ -45,7 +52,7 @@ function staysOpen(connection: Connection, clock: Clock): Promise<boolean> {
       connection.destroy()
       resolve(isAlive)
     }
-    const timer = clock.schedule(limits.probeObserveMs, () => finish(true))
+    const timer = clock.schedule(PROBE_OBSERVE_MS, () => finish(true))
     const memory = Buffer.alloc(1_024)
     connection.start({
       nextBuffer: () => memory,

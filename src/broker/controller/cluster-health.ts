@@ -33,6 +33,8 @@ import { limits } from '../../runtime/limits.ts'
 import type { World } from '../../runtime/world.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 
+const QUORUM_CHECK_MS = 1_500
+
 export interface NodeHealth {
   readonly nodeId: number
   readonly hostId: string | null
@@ -239,7 +241,7 @@ export class ClusterHealth {
   /** Logs a lost quorum. An election is shorter than the interval, so it takes two checks to warn. */
   #watchQuorum(failedChecks: number): void {
     const { clock, log } = this.#world
-    this.#timer = clock.schedule(limits.quorumCheckMs, () => {
+    this.#timer = clock.schedule(QUORUM_CHECK_MS, () => {
       this.#checkCommits()
       const problem = this.#quorumProblem()
       if (problem === null && failedChecks > 1) log.info('The controller quorum is available again')

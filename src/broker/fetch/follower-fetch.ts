@@ -29,6 +29,15 @@ import {
 } from './partition-fetch.ts'
 import { isFollowerFetchingEnabled } from './preferred-replica.ts'
 
+/** A Fetch ends this long after the first push, because the leader detects a silent follower only between two fetches. */
+export const PUSH_MS_MAX = 100
+/**
+ * Longest delay before a follower learns a new high watermark: when consumers may fetch from followers, and
+ * otherwise.
+ */
+const HIGH_WATERMARK_DELAY_MS_FOLLOWER_FETCHING = 5
+export const HIGH_WATERMARK_DELAY_MS = 100
+
 export interface FetchingReplica {
   readonly id: number
   /** -1 if the request version has no broker epoch. */
@@ -119,8 +128,8 @@ export class FollowerFetch implements ParkedFollowerFetch {
     this.#deadlineMs = nowMs + Math.max(0, request.maxWaitMs)
     if (image?.brokers.has(replica.id) === true) replication.contact.onFetch(replica.id, nowMs)
     this.#offsetsDelayMs = isFollowerFetchingEnabled(call.broker.settings)
-      ? limits.highWatermarkDelayMsFollowerFetching
-      : limits.highWatermarkDelayMs
+      ? HIGH_WATERMARK_DELAY_MS_FOLLOWER_FETCHING
+      : HIGH_WATERMARK_DELAY_MS
   }
 
   read(): void {
@@ -238,7 +247,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
   }
 
   #pushAndWait(push: FollowerPush, outcome: FetchOutcome): void {
-    this.#deadlineMs = Math.min(this.#deadlineMs, this.#nowMs() + limits.pushMsMax)
+    this.#deadlineMs = Math.min(this.#deadlineMs, this.#nowMs() + PUSH_MS_MAX)
     this.#sendPush(push, outcome)
     this.#wait()
     if (this.#follower.isDirty) this.wake()

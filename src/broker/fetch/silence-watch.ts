@@ -7,6 +7,8 @@
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 
+/** Time after the silence timeout in which the leader reads the fetches that have already arrived. */
+export const FOLLOWER_SILENCE_GRACE_MS = 50
 const PEAK_FACTOR = 2
 /** How far the peak moves towards a shorter delay. A longer delay replaces it at once. */
 const PEAK_DECAY = 1 / 64
@@ -70,7 +72,7 @@ export class SilenceWatch {
     const remainingMs = dueMs + this.#timeoutMs - this.#clock.monotonicMs()
     if (remainingMs > 0) this.#scheduleCheck(remainingMs, false)
     // After a process pause, timers fire before sockets are read. The fetch may have arrived already.
-    else if (!isAfterGrace) this.#scheduleCheck(limits.followerSilenceGraceMs, true)
+    else if (!isAfterGrace) this.#scheduleCheck(FOLLOWER_SILENCE_GRACE_MS, true)
     else {
       this.#isSilent = true
       this.#onChange(true)

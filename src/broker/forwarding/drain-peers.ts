@@ -6,9 +6,10 @@ import {
   type DrainResponse,
   drainProducers,
 } from '../../protocol/extensions/drain-producers.ts'
-import { limits } from '../../runtime/limits.ts'
 import type { BrokerConnection, ChannelServices } from '../peers/broker-channel.ts'
 import { connectTo } from '../peers/broker-request.ts'
+
+const DRAIN_REQUEST_TIMEOUT_MS = 2_000
 
 export class DrainPeers {
   readonly #services: ChannelServices
@@ -46,7 +47,7 @@ export class DrainPeers {
     try {
       const connection =
         this.#connections.get(brokerId) ??
-        (await connectTo(this.#services, brokerId, 'drain', limits.drainRequestTimeoutMs))
+        (await connectTo(this.#services, brokerId, 'drain', DRAIN_REQUEST_TIMEOUT_MS))
       this.#connections.set(brokerId, connection)
       const response = await connection.request(drainProducers, request, (received) => received)
       if (response.errorCode !== 0) throw new Error(errorName(response.errorCode))

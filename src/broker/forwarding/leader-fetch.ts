@@ -10,13 +10,18 @@ import { errorCode } from '../../protocol/errors.ts'
 import { writeForwardedClient } from '../../protocol/extensions/forwarding-tags.ts'
 import { type FetchRequest, type FetchResponse, fetch } from '../../protocol/messages/fetch.ts'
 import type { Timer } from '../../runtime/clock.ts'
-import { limits } from '../../runtime/limits.ts'
 import type { FetchTarget } from '../fetch/fetch-sessions.ts'
 import { emptyPart, type FetchedPartition } from '../fetch/partition-fetch.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import { atMostVersion, type BrokerConnection, type ChannelServices } from '../peers/broker-channel.ts'
 import { connectTo } from '../peers/broker-request.ts'
 import { isPeerDenial } from './forwarded-write.ts'
+
+/** How long a leader may be silent beyond the wait of a forwarded fetch, and the pause after a failure. */
+const FORWARDED_FETCH_TIMEOUT_MS = 5_000
+const FORWARDED_FETCH_BACKOFF = { initialMs: 5, maxMs: 500 }
+/** How long a gateway keeps a leader's response for the consumer's next fetch. */
+export const FORWARDED_FETCH_HOLD_MS = 1_000
 
 /** A partition of the consumer's fetch. The id keeps a response from serving a recreated topic of the same name. */
 export interface RemoteTarget {
@@ -230,7 +235,7 @@ export class LeaderFetch {
         partitionMaxBytes,
       })),
     }))
-    this.#peer ??= connectTo(this.#services, this.#leaderId, 'gateway', limits.forwardedFetchTimeoutMs)
+    this.#peer ??= connectTo(this.#services, this.#leaderId, 'gateway', FORWARDED_FETCH_TIMEOUT_MS)
     const peer = await this.#peer
 
     const { principal, socket } = this.#client
@@ -261,12 +266,12 @@ export class LeaderFetch {
       const sizeBytes = [...results.values()].reduce((sum, result) => sum + result.sizeBytes, 0)
       attempt.reservedBytes = this.#client.reserveMemory(sizeBytes)
       // A waiting fetch gets the response even without memory, or bulk sends at this broker would starve its consumers.
-      const holdMs = attempt.reservedBytes < sizeBytes ? 0 : limits.forwardedFetchHoldMs
+      const holdMs = attempt.reservedBytes < sizeBytes ? 0 : FORWARDED_FETCH_HOLD_MS
       this.#timer = clock.schedule(holdMs, () => {
         if (this.#waiting === null) this.discard()
       })
     } else if (!isComplete) {
-      const delayMs = backoffMs(limits.forwardedFetchBackoff, this.#failures)
+      const delayMs = backoffMs(FORWARDED_FETCH_BACKOFF, this.#failures)
       attempt.retryMs = clock.monotonicMs() + delayMs
       this.#timer = clock.schedule(delayMs, () => {
         attempt.retryMs = 0

@@ -15,6 +15,9 @@ import {
   sendWrites,
 } from './forwarded-write.ts'
 
+/** How long a write waits for the batch with the preceding sequence numbers. */
+export const FORWARD_SEQUENCE_WAIT_MS = 2_000
+
 export type Route = number | 'local' | 'no-leader' | 'deleted'
 
 export interface RouterServices extends ChannelServices {
@@ -138,7 +141,7 @@ export class LeaderRouter {
     // After a metadata refresh, a kafkajs batch can overtake its predecessor, which another broker is still forwarding.
     if (write.errorCode === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && write.mayBeKafkajs) {
       write.outOfOrderSinceMs ??= nowMs
-      return nowMs - write.outOfOrderSinceMs < Math.min(this.waitMsMax, limits.forwardSequenceWaitMs)
+      return nowMs - write.outOfOrderSinceMs < Math.min(this.waitMsMax, FORWARD_SEQUENCE_WAIT_MS)
     }
 
     const partition = this.#partitionOf(write)

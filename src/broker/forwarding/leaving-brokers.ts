@@ -5,6 +5,11 @@ import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import { type LegacyProducer, shortClientId } from './legacy-producer.ts'
 
+/** How long a DrainProducers request stays in force. */
+export const DRAIN_LEASE_MS = 3_000
+/** The default `metadataMaxAge` of kafkajs. */
+const CLIENT_METADATA_AGE_MS = 300_000
+
 /** A broker's latest request. It expires, because the broker may be killed. */
 interface Drain {
   readonly held: ReadonlySet<string>
@@ -57,7 +62,7 @@ export class LeavingBrokers {
         listed: keysWith('list'),
         redirected: keysWith('redirect'),
         clientIds: new Set(clientIds),
-        expiry: this.#clock.schedule(limits.drainLeaseMs, () => {
+        expiry: this.#clock.schedule(DRAIN_LEASE_MS, () => {
           this.#drains.delete(brokerId)
           this.#releaseResponses()
         }),
@@ -107,7 +112,7 @@ export class LeavingBrokers {
   /** A broker listens before it registers with a new epoch. */
   #isStillStale({ brokerId, brokerEpoch, sinceMs }: StaleProducer): boolean {
     const epoch = this.#image().brokers.get(brokerId)?.epoch ?? brokerEpoch
-    return epoch === brokerEpoch && this.#clock.monotonicMs() - sinceMs < limits.clientMetadataAgeMs
+    return epoch === brokerEpoch && this.#clock.monotonicMs() - sinceMs < CLIENT_METADATA_AGE_MS
   }
 
   #isAmong(set: 'held' | 'redirected', key: string): boolean {

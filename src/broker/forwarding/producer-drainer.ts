@@ -24,6 +24,18 @@ import { DrainPeers } from './drain-peers.ts'
 import { type LegacyProducer, listClientIds, mayBeKafkajs } from './legacy-producer.ts'
 import type { LegacyProducers } from './legacy-producers.ts'
 
+/** How long a leaving broker takes at most, after its hand-over, to send its legacy producers away, and for how much of that they may be held. */
+export const DRAIN_MS_MAX = 20_000
+const DRAIN_HOLD_MS_MAX = 8_000
+/** How much of that time it waits for producers with the gateway view. */
+const REFUSAL_MS_MAX = 15_000
+/** How long the broker waits for a client to close its connection in return. */
+const DRAIN_BLOCKED_MS_MAX = 10_000
+/** Time between DrainProducers requests. */
+const DRAIN_INTERVAL_MS = 20
+/** How long it listens on after it has closed the connections of idle producers. */
+const DRAIN_RECONNECT_MS = 100
+
 type DrainedListeners = Pick<Listeners, 'stopListening' | 'connections'>
 
 /** The warning is the only record of which clients may have lost data, so the limit is high. */
@@ -57,7 +69,7 @@ export class ProducerDrainer {
     this.#peers = new DrainPeers(services)
   }
 
-  /** `handOver` moves this broker's partitions to other leaders. The drain after it takes at most `drainMsMax`. */
+  /** `handOver` moves this broker's partitions to other leaders. The drain after it takes at most `DRAIN_MS_MAX`. */
   async run(handOver: () => Promise<void>): Promise<void> {
     let isHandedOver = false
     await this.#findProducersInView()
@@ -67,7 +79,7 @@ export class ProducerDrainer {
     await Promise.all([handingOver, this.#producers.all.length > 0 && this.#until(() => isHandedOver)])
 
     this.#producers.onLeaving()
-    this.#deadlineMs = this.#clock.monotonicMs() + limits.drainMsMax
+    this.#deadlineMs = this.#clock.monotonicMs() + DRAIN_MS_MAX
     await this.#closeIdleProducers()
     await this.#listeners.stopListening()
     await this.#redirectProducers()
@@ -120,7 +132,7 @@ export class ProducerDrainer {
     for (const producer of inView()) producer.refusals = producer.isIdempotent ? 1 : Number.POSITIVE_INFINITY
     await this.#until(
       () => inView().every((producer) => producer.idleMs(this.#clock.monotonicMs()) >= drainLimits.settledMs),
-      limits.refusalMsMax,
+      REFUSAL_MS_MAX,
     )
     // A request that crosses the close gets no response, so its client sends it again.
     for (const producer of inView()) producer.refusals = Number.POSITIVE_INFINITY
@@ -128,7 +140,7 @@ export class ProducerDrainer {
 
   /** A producer that was only pausing reconnects. By the next round, that producer is waiting for a held response. */
   async #closeIdleProducers(): Promise<void> {
-    const endMs = this.#clock.monotonicMs() + limits.drainHoldMsMax
+    const endMs = this.#clock.monotonicMs() + DRAIN_HOLD_MS_MAX
     for (const producer of this.#open) producer.pausedMs = 0
     const isWorthHolding = (producer: LegacyProducer): boolean =>
       producer.isIdempotent && !producer.isProxied && planHold(this.#facts(producer), 0) !== 'busy'
@@ -164,7 +176,7 @@ export class ProducerDrainer {
     await this.#until(() => closing.every(({ connection }) => connection.closed), drainLimits.settledMs)
 
     // A producer that had begun a send when its connection closed reconnects, so wait for it.
-    if (closing.length > 0) await this.#until(() => false, limits.drainReconnectMs)
+    if (closing.length > 0) await this.#until(() => false, DRAIN_RECONNECT_MS)
     this.#closing.clear()
     await this.#until(
       (elapsedMs) => this.#expectedBack(elapsedMs).length === 0,
@@ -186,7 +198,7 @@ export class ProducerDrainer {
     this.#held.clear()
     await this.#sendRequest()
     await this.#until((elapsedMs) => {
-      if (elapsedMs >= limits.drainReconnectMs) this.#returning = this.#expectedBack(elapsedMs)
+      if (elapsedMs >= DRAIN_RECONNECT_MS) this.#returning = this.#expectedBack(elapsedMs)
       busy = this.#open.filter((producer) => !this.#redirect(producer, elapsedMs))
       return busy.length + this.#returning.length === 0
     })
@@ -205,7 +217,7 @@ export class ProducerDrainer {
     const { redirect, isDone } = planRedirect(facts, elapsedMs)
     producer.redirect = redirect
     // By now the other brokers have reported any other request of the same send.
-    if (facts.msSinceRedirect >= limits.drainReconnectMs) producer.decideRefusal(!writesElsewhere(facts))
+    if (facts.msSinceRedirect >= DRAIN_RECONNECT_MS) producer.decideRefusal(!writesElsewhere(facts))
     return isDone
   }
 
@@ -221,7 +233,7 @@ export class ProducerDrainer {
       producers.filter(({ isProxied }) => isProxied),
       'are idle behind a proxy',
     )
-    await pause(this.#clock, limits.drainReconnectMs)
+    await pause(this.#clock, DRAIN_RECONNECT_MS)
     this.#closing.clear()
   }
 
@@ -245,10 +257,7 @@ export class ProducerDrainer {
     // An application that blocks its event loop makes its next send before it reads the end of the connection.
     const sinceMs = this.#clock.monotonicMs() - drainLimits.sendSpreadMs
     const blocked = (): LegacyProducer[] => this.#closed.filter(({ connection }) => !connection.closed)
-    await this.#until(
-      () => blocked().every(({ producedMs }) => producedMs < sinceMs),
-      limits.drainBlockedMsMax,
-    )
+    await this.#until(() => blocked().every(({ producedMs }) => producedMs < sinceMs), DRAIN_BLOCKED_MS_MAX)
     await this.#until(() => this.#producers.all.every(({ pending }) => pending.count === 0))
     this.#warnOf(blocked(), 'have not noticed the end of their connection')
   }
@@ -297,7 +306,7 @@ export class ProducerDrainer {
       this.#clock.monotonicMs() < endMs &&
       hasSuccessor()
     ) {
-      await pause(this.#clock, limits.drainIntervalMs)
+      await pause(this.#clock, DRAIN_INTERVAL_MS)
       await this.#sendRequest()
     }
   }

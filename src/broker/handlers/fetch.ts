@@ -42,6 +42,11 @@ import { CurrentLeaders } from './common/current-leaders.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, type Call, serve } from './common/handler.ts'
 
+/** Minimum interval between reads for a delayed consumer fetch with a large `min_bytes`. */
+const FETCH_RECHECK_MS = 10
+/** How long a consumer's fetch waits for a leader's response beyond its own wait. */
+const FORWARDED_FETCH_GRACE_MS = 1_000
+
 type OpenContext = Exclude<FetchContext, { kind: 'error' }>
 
 const READ_COMMITTED = 1
@@ -197,7 +202,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
   /** How much longer the fetch may wait for a better outcome. */
   #waitMs(outcome: FetchOutcome, reservedBytes: number): number {
     const nowMs = this.#call.broker.world.clock.monotonicMs()
-    const overdueMs = this.#forwarder?.isOverdue ? this.#startMs + limits.forwardedFetchGraceMs - nowMs : 0
+    const overdueMs = this.#forwarder?.isOverdue ? this.#startMs + FORWARDED_FETCH_GRACE_MS - nowMs : 0
     if (overdueMs > 0) return overdueMs
 
     const hasMinBytes =
@@ -217,7 +222,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
    */
   #deadlineOf(outcome: FetchOutcome, nowMs: number): number {
     if (nowMs >= this.deadlineMs && outcome.sizeBytes === 0 && this.#forwarder?.isPending)
-      return this.deadlineMs + limits.forwardedFetchGraceMs
+      return this.deadlineMs + FORWARDED_FETCH_GRACE_MS
     if (!isLoading(outcome)) return this.deadlineMs
     return Math.max(
       this.deadlineMs,
@@ -253,7 +258,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
    * Enough bytes may be readable now. Check after a delay, to avoid reading everything again for each batch.
    */
   #scheduleRecheck(): void {
-    this.#recheckTimer ??= this.#call.broker.world.clock.schedule(limits.fetchRecheckMs, () => {
+    this.#recheckTimer ??= this.#call.broker.world.clock.schedule(FETCH_RECHECK_MS, () => {
       this.#recheckTimer = null
       this.wake()
     })

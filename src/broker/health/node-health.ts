@@ -16,6 +16,9 @@ import type { LinkProbes } from './link-probes.ts'
 import type { SelfCheck } from './self-check.ts'
 import type { GuardedBroker, StaleMetadataGuard } from './stale-metadata-guard.ts'
 
+/** Replaces `log.retention.check.interval.ms` while a disk in the cluster is full. */
+const FULL_DISK_RETENTION_MS = 1_000
+
 export interface NodeHealthParts {
   readonly nodeId: number
   readonly clock: Clock
@@ -99,7 +102,7 @@ export class NodeHealth {
     const { clock, quorum, selfCheck, hurryRetention } = this.#parts
     const all = [selfCheck.problems, ...impairmentsOf(quorum.image).values()].flat()
     if (clock.monotonicMs() < this.#retentionDueMs || !all.some(({ cause }) => cause === 'disk-full')) return
-    this.#retentionDueMs = clock.monotonicMs() + limits.fullDiskRetentionMs
+    this.#retentionDueMs = clock.monotonicMs() + FULL_DISK_RETENTION_MS
     hurryRetention()
   }
 

@@ -31,6 +31,11 @@ import type { Call } from '../requests/call.ts'
 import type { RequestContext, RequestInterceptor } from '../requests/interceptor.ts'
 import type { FencedProducers, MetadataState } from './fenced-producers.ts'
 
+/** A leader is cut off when its lease and its followers' next fetches are overdue by this time. */
+const CUT_OFF_MS = 2_000
+/** How long a broker that is cut off serves one connection. */
+const CUT_OFF_CONNECTION_MS = 5_000
+
 export interface GuardSources {
   readonly nodeId: number
   readonly world: Pick<World, 'clock' | 'log'>
@@ -120,7 +125,7 @@ export class StaleMetadataGuard implements RequestInterceptor {
     const nowMs = world.clock.monotonicMs()
     const firstRequestMs = this.#firstRequestMs.get(connection) ?? nowMs
     this.#firstRequestMs.set(connection, firstRequestMs)
-    if (nowMs - firstRequestMs >= limits.cutOffConnectionMs) return false
+    if (nowMs - firstRequestMs >= CUT_OFF_CONNECTION_MS) return false
 
     if (api.key !== produce.key) return true
     return (request as ProduceRequest).topicData.every(({ name, topicId, partitionData }) =>
@@ -134,7 +139,7 @@ export class StaleMetadataGuard implements RequestInterceptor {
   #isCutOff(): boolean {
     const { nodeId, world, settings, partitions, lease, majority } = this.#sources
     const nowMs = world.clock.monotonicMs()
-    const contactMs = settings.number('broker.session.timeout.ms') + limits.cutOffMs
+    const contactMs = settings.number('broker.session.timeout.ms') + CUT_OFF_MS
     // The controller's own lease also lapses while it applies a large change.
     if (lease.holds(nowMs, contactMs) || majority.wasFollowed(nowMs, contactMs)) return false
     // A broker that is alone has nowhere to send its clients.
@@ -154,7 +159,7 @@ export class StaleMetadataGuard implements RequestInterceptor {
   #isFetching(brokerId: number): boolean {
     const { world, settings, partitions } = this.#sources
     const silentMs = world.clock.monotonicMs() - partitions.replication.contact.lastFetchMsOf(brokerId)
-    return silentMs < settings.number('replica.fetch.wait.max.ms') + limits.cutOffMs
+    return silentMs < settings.number('replica.fetch.wait.max.ms') + CUT_OFF_MS
   }
 
   #mayHaveSuccessor({ isLeader, assigned }: Partition): boolean {

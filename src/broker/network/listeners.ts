@@ -14,6 +14,17 @@ import { LargeRequestAdmission } from './large-request-admission.ts'
 import { MemoryBudget } from './memory-budget.ts'
 import { SlabPool } from './slab-pool.ts'
 
+/** A connection is closed if the client reads nothing of a pending response for this long. */
+const SEND_STALL_MS = 60_000
+/** Interval between checks for idle and stalled connections. */
+export const CONNECTION_SWEEP_MS = 5_000
+/** A new connection is closed if it sends no complete request within this time. */
+export const FIRST_REQUEST_MS = 30_000
+/** Replaces `SEND_STALL_MS` while the request memory is exhausted, or fetches wait for it. */
+const SEND_STALL_MS_EXHAUSTED = 5_000
+/** Time allowed for a request larger than a slab to arrive while others are waiting. */
+export const ARRIVAL_MS_CONTENDED = 30_000
+
 export interface ConnectionLimits extends AcceptorLimits {
   /** True for `inter.broker.listener.name`, provided that clients have another listener. */
   readonly isForBrokers: (listenerName: string) => boolean
@@ -262,7 +273,7 @@ export class Listeners {
   }
 
   #scheduleSweep(): void {
-    this.#sweep = this.#world.clock.schedule(limits.connectionSweepMs, () => {
+    this.#sweep = this.#world.clock.schedule(CONNECTION_SWEEP_MS, () => {
       this.#sweepConnections()
       this.#scheduleSweep()
     })
@@ -272,13 +283,13 @@ export class Listeners {
     const nowMs = this.#world.clock.monotonicMs()
     const idleMsMax = this.#connectionLimits.idleMsMax()
     const isMemoryShort = this.#oversizedBatches.takeShortage() || this.#memory.exhausted
-    const stallMsMax = isMemoryShort ? limits.sendStallMsExhausted : limits.sendStallMs
+    const stallMsMax = isMemoryShort ? SEND_STALL_MS_EXHAUSTED : SEND_STALL_MS
     for (const connection of this.#connections) {
       if (connection.stalledMs(nowMs) > stallMsMax) connection.close('the client stopped reading responses')
-      else if (this.#arrivals.hasWaiting && connection.arrivingMs(nowMs) > limits.arrivalMsContended)
+      else if (this.#arrivals.hasWaiting && connection.arrivingMs(nowMs) > ARRIVAL_MS_CONTENDED)
         connection.close('timed out receiving a large request')
       else if (connection.busy && connection.mutedMs === 0) continue
-      else if (connection.requestsStarted === 0 && nowMs - connection.lastActiveMs > limits.firstRequestMs)
+      else if (connection.requestsStarted === 0 && nowMs - connection.lastActiveMs > FIRST_REQUEST_MS)
         connection.close('timed out waiting for the first request')
       else if (idleMsMax >= 0 && nowMs - connection.lastActiveMs > idleMsMax) connection.close('idle')
     }

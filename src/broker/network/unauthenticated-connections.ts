@@ -7,6 +7,9 @@
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 
+/** At the limit of unauthenticated connections, a new connection replaces the oldest if that is at least this old. */
+export const AUTHENTICATION_GRACE_MS = 3_000
+
 interface Entry {
   readonly sinceMs: number
   readonly timeout: Timer
@@ -27,7 +30,7 @@ export class UnauthenticatedConnections {
     const sinceMs = this.#clock.monotonicMs()
     const [oldest] = this.#entries
     if (oldest !== undefined && this.#entries.size >= limits.unauthenticatedConnectionsMax) {
-      if (sinceMs - oldest.sinceMs < limits.authenticationGraceMs) return null
+      if (sinceMs - oldest.sinceMs < AUTHENTICATION_GRACE_MS) return null
       this.#evict(oldest, 'too many connections are authenticating')
     }
     const timeout = this.#clock.schedule(limits.authenticationMs, () =>

@@ -67,6 +67,10 @@ import {
   unenforcedSecurityWarnings,
 } from './startup-checks/security-check.ts'
 
+/** How long a broker in controlled shutdown delays Produce requests while leadership moves. */
+const SHUTDOWN_PRODUCE_DELAY_MS = 100
+/** How long it keeps serving requests after leadership has moved. */
+const SHUTDOWN_LINGER_MS = 100
 /** How long a shutdown waits for requests in flight. */
 const STOP_GRACE_MS = 5_000
 /** How long a shutdown waits for leadership to move to other brokers. */
@@ -494,11 +498,11 @@ export class Node {
 
   async #handOver(): Promise<void> {
     // Records appended now could reach other followers before the successor, and those would have to truncate first.
-    this.#listeners?.pauseProduce(limits.shutdownProduceDelayMs)
+    this.#listeners?.pauseProduce(SHUTDOWN_PRODUCE_DELAY_MS)
     await this.#lifecycle?.leave(CONTROLLED_SHUTDOWN_MS)
     this.#listeners?.resumeProduce()
     // Many clients that were just redirected request metadata from this broker.
-    await pause(this.#world.clock, limits.shutdownLingerMs)
+    await pause(this.#world.clock, SHUTDOWN_LINGER_MS)
   }
 
   /** The broker may never return to send its spool file. A shutdown does not create the topic, though. */

@@ -20,6 +20,9 @@ import type { Log } from '../../runtime/log.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import { validEndOffset } from './epoch-sync.ts'
 
+/** A restarted leader reports its wait for another replica after this time. An ordinary start takes less. */
+const LEADER_WAIT_REPORT_MS = 1_000
+
 /**
  * Whether the broker's own files show that a log has lost records. A missing directory alone makes that only `possible`: a crash
  * may have come before the log of a new topic reached the disk.
@@ -112,7 +115,7 @@ export class Candidacy {
   }
 
   #onWaiting({ topic, partition, logEndOffset }: PartitionLog, wait: LeaderWait): void {
-    if (this.#waitedMs < limits.leaderWaitReportMs) return
+    if (this.#waitedMs < LEADER_WAIT_REPORT_MS) return
     const isNews = this.#wait?.isLimited !== wait.isLimited
     this.#wait = wait
     if (!isNews) return

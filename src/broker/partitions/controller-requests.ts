@@ -1,8 +1,10 @@
 /** One partition's outstanding requests to the controller: its pending ISR proposal and its resignation. */
 import type { Verdict } from '../../coordination/replication/leader-candidacy.ts'
 import type { LeaderPartition } from '../../coordination/replication/partition-leader.ts'
-import { limits } from '../../runtime/limits.ts'
 import type { IsrProposal, PartitionController } from './partition-controller.ts'
+
+/** Back-off of a leader with a corrupt log between attempts to resign. */
+const RESIGN_RETRY_MS = 5_000
 
 type PartitionId = Pick<IsrProposal, 'topic' | 'topicId' | 'partition'>
 
@@ -60,9 +62,9 @@ export class ControllerRequests {
     this.#pending = null
   }
 
-  /** Requests a new leader, at most once per `resignRetryMs`. */
+  /** Requests a new leader, at most once per `RESIGN_RETRY_MS`. */
   resign(leaderEpoch: number, reason: string, nowMs: number): void {
-    if (nowMs - this.#resignedMs < limits.resignRetryMs) return
+    if (nowMs - this.#resignedMs < RESIGN_RETRY_MS) return
     this.#resignedMs = nowMs
     this.#controller.resign({ ...this.#id, leaderEpoch, reason })
   }

@@ -10,6 +10,9 @@ import type { Counter, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { ProducerBudget } from '../../storage/producers/producer-budget.ts'
 import type { Partition } from './partition.ts'
 
+/** Interval at which waiting new producers are admitted. */
+export const PRODUCER_ADMISSION_TICK_MS = 50
+
 export interface ProducerClient {
   readonly clientId: string | null
   readonly principal: string
@@ -103,7 +106,7 @@ export class ProducerAdmission {
 
   #scheduleTick(): void {
     this.#tickMs = this.#clock.monotonicMs()
-    this.#timer = this.#clock.schedule(limits.producerAdmissionTickMs, () => this.#tick())
+    this.#timer = this.#clock.schedule(PRODUCER_ADMISSION_TICK_MS, () => this.#tick())
   }
 
   #tick(): void {

@@ -26,6 +26,9 @@ import { FrameReceiver } from '../network/frame-receiver.ts'
 import type { Slab, SlabPool } from '../network/slab-pool.ts'
 import type { InterBrokerSecurity } from '../security/inter-broker-security.ts'
 
+/** A broker renews its sessions with other brokers at least this often, if they expire at all. */
+const REAUTHENTICATION_INTERVAL_MS_MAX = 24 * 3_600_000
+
 export interface PeerConnectionOptions {
   readonly clientId: string
   readonly connectTimeoutMs: number
@@ -167,7 +170,7 @@ export class PeerConnection {
   async #logIn(logIn: NonNullable<InterBrokerSecurity['logIn']>): Promise<void> {
     const { sessionLifetimeMs } = await logIn((api, body) => this.request(api, body, copyAuthBytes))
     if (sessionLifetimeMs === 0 || this.#failure !== null) return
-    const delayMs = Math.min(sessionLifetimeMs * REAUTHENTICATION_SHARE, limits.reauthenticationIntervalMsMax)
+    const delayMs = Math.min(sessionLifetimeMs * REAUTHENTICATION_SHARE, REAUTHENTICATION_INTERVAL_MS_MAX)
     this.#reauthentication = this.#clock.schedule(delayMs, () => {
       this.#logIn(logIn).catch((error: Error) => this.#fail(error))
     })

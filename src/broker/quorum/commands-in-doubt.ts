@@ -3,13 +3,18 @@
  *
  * A command has committed if its offset is applied and its entry still has the original epoch (Raft's log
  * matching property). Failing it at once with NOT_CONTROLLER would make the client retry and then, for
- * example, find that its own topic already exists. Commands with no outcome after `commandInDoubtMs` fail
+ * example, find that its own topic already exists. Commands with no outcome after `COMMAND_IN_DOUBT_MS` fail
  * anyway.
  */
 import type { Clock, Timer } from '../../runtime/clock.ts'
-import { limits } from '../../runtime/limits.ts'
 import { NotController } from './errors.ts'
 import type { DecidedCommand } from './proposals.ts'
+
+/**
+ * How long a deposed controller waits to learn whether its successor committed a change. It is below the
+ * caller's timeout.
+ */
+const COMMAND_IN_DOUBT_MS = 250
 
 export interface LogEpochs {
   readonly endOffset: number
@@ -37,7 +42,7 @@ export class CommandsInDoubt {
     if (commands.length === 0) return
     this.#commands = commands
     this.#epoch = epoch
-    this.#timer = this.#clock.schedule(limits.commandInDoubtMs, () => this.reject(leadershipLost()))
+    this.#timer = this.#clock.schedule(COMMAND_IN_DOUBT_MS, () => this.reject(leadershipLost()))
   }
 
   /** Call when the log or the applied offset has changed. */

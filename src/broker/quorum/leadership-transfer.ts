@@ -6,7 +6,9 @@
  * the successor.
  */
 import type { Clock } from '../../runtime/clock.ts'
-import { limits } from '../../runtime/limits.ts'
+
+/** How long a graceful shutdown waits for a new quorum leader. */
+const LEADERSHIP_TRANSFER_MS = 1_000
 
 export class LeadershipTransfer {
   readonly #clock: Clock
@@ -18,13 +20,13 @@ export class LeadershipTransfer {
   }
 
   /**
-   * Resolves when the transfer ends, or after `leadershipTransferMs`. Calls `start` as soon as `isReady`
+   * Resolves when the transfer ends, or after `LEADERSHIP_TRANSFER_MS`. Calls `start` as soon as `isReady`
    * holds, and after half the time in any case, because a disk may hang.
    */
   wait(isReady: () => boolean, start: () => void): Promise<void> {
     return new Promise((resolve) => {
-      const deadline = this.#clock.schedule(limits.leadershipTransferMs, () => this.end())
-      const forceStart = this.#clock.schedule(limits.leadershipTransferMs / 2, () => this.#start())
+      const deadline = this.#clock.schedule(LEADERSHIP_TRANSFER_MS, () => this.end())
+      const forceStart = this.#clock.schedule(LEADERSHIP_TRANSFER_MS / 2, () => this.#start())
       this.#waiters.push(() => {
         forceStart.cancel()
         deadline.cancel()

@@ -32,6 +32,9 @@ import type { PeerLinks } from './transport/peer-links.ts'
 import type { ReplicaContacts } from './voters/replica-contacts.ts'
 import type { VoterLog } from './voters/voter-log.ts'
 
+/** Timeout for probing a peer whose stream has closed. */
+const PEER_PROBE_MS = 200
+
 export interface RaftDriverOwner {
   /** Entries below `offset` are committed. */
   onCommitted(offset: number): void
@@ -333,7 +336,7 @@ export class RaftDriver {
     const { links, world } = this.#parts
     const address = links.addressOf(peer)
     if (address === null) return
-    const presence = await world.peers.probe(address, limits.peerProbeMs)
+    const presence = await world.peers.probe(address, PEER_PROBE_MS)
     // A connect timeout does not prove that the process is dead, so the election timeout decides.
     if (presence !== 'unreachable')
       this.receive({ type: 'probed', peer, isListening: presence === 'listening' })

@@ -21,6 +21,8 @@ import type { ChannelServices } from '../peers/broker-channel.ts'
 import { type DiscardOptions, type LostRange, RepairRound } from './repair-round.ts'
 import { ReplicaSources } from './replica-sources.ts'
 
+const REPAIR_RETRY_MS_MAX = 5_000
+
 export interface ReplicaCorruption extends OffsetRange {
   readonly topic: string
   readonly partition: number
@@ -64,7 +66,7 @@ interface CorruptReplica {
   verified: { readonly source: string; readonly offset: number } | null
 }
 
-const BACKOFF = { initialMs: limits.repairRetryMsMin, maxMs: limits.repairRetryMsMax }
+const BACKOFF = { initialMs: limits.repairRetryMsMin, maxMs: REPAIR_RETRY_MS_MAX }
 
 function isCorrupt({ log }: Partition): boolean {
   return !log.isOffline && (log.corruption !== null || log.integrity.corruptRanges.length > 0)

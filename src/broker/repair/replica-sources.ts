@@ -9,6 +9,10 @@ import type { Partition } from '../partitions/partition.ts'
 import type { BrokerConnection, ChannelServices } from '../peers/broker-channel.ts'
 import { connectTo } from '../peers/broker-request.ts'
 
+/** Another replica may check a whole segment before it responds. */
+const REPAIR_REQUEST_TIMEOUT_MS = 10_000
+const REPAIR_CONNECT_TIMEOUT_MS = 3_000
+
 type Assignment = Pick<Partition, 'topic' | 'topicId' | 'index' | 'assigned'>
 
 export class ReplicaSources {
@@ -91,14 +95,14 @@ export class ReplicaSources {
     try {
       const connection =
         this.#connections.get(brokerId) ??
-        (await connectTo(this.#services, brokerId, 'repair', limits.repairConnectTimeoutMs))
+        (await connectTo(this.#services, brokerId, 'repair', REPAIR_CONNECT_TIMEOUT_MS))
       this.#connections.set(brokerId, connection)
       if (this.#isClosed) connection.close()
       const take = (received: ReadReplicaResponse): ReadReplicaResponse => ({
         ...received,
         records: Buffer.from(received.records),
       })
-      const response = await connection.request(readReplica, request, take, limits.repairRequestTimeoutMs)
+      const response = await connection.request(readReplica, request, take, REPAIR_REQUEST_TIMEOUT_MS)
       if (response.errorCode !== 0) throw new Error(errorName(response.errorCode))
       if (response.toOffset <= request.fromOffset) throw new Error('the response does not advance')
       this.logEndOffsets.set(brokerId, Number(response.logEndOffset))

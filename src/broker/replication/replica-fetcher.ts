@@ -42,6 +42,16 @@ import type { FollowerThrottle } from './follower-throttle.ts'
 import { fetchLeaderOffsets } from './leader-offsets.ts'
 import type { ReplicationMetrics } from './replication-metrics.ts'
 
+/** How long a follower waits for its own sync before it fetches ahead of it. */
+export const FOLLOWER_HOLD_MS_MAX = 8
+/** Initial and maximum back-off of a follower that cannot reach its leader. */
+const LEADER_RETRY_MS_MIN = 50
+const LEADER_RETRY_MS_MAX = 1_000
+/** A follower's connect timeout. */
+const LEADER_CONNECT_MS = 1_500
+/** A follower's timeout for data from its leader. It doubles after each failure. */
+const LEADER_RESPONSE_TIMEOUT_MS_MIN = 1_500
+
 /** The address and incarnation of a leader. */
 export interface LeaderEndpoint {
   readonly host: string
@@ -276,7 +286,7 @@ export class ReplicaFetcher {
     if (this.#outOfRange.size === 0 && this.#fetchableNow().size === 0) return
     if (this.#environment.brokerEpoch() < 0n) {
       // Registration has no callback and takes only a moment, so poll.
-      this.#retryAfter(limits.leaderRetryMsMin)
+      this.#retryAfter(LEADER_RETRY_MS_MIN)
       return
     }
 
@@ -299,10 +309,10 @@ export class ReplicaFetcher {
   async #connect(generation: number, { host, port }: LeaderEndpoint): Promise<void> {
     const timeoutMs = this.#environment.settings.number('replica.socket.timeout.ms')
     const responseTimeoutMs = (): number =>
-      backoffMs({ initialMs: limits.leaderResponseTimeoutMsMin, maxMs: timeoutMs }, this.#timeoutDoublings)
+      backoffMs({ initialMs: LEADER_RESPONSE_TIMEOUT_MS_MIN, maxMs: timeoutMs }, this.#timeoutDoublings)
     const options = {
       clientId: this.#clientId,
-      connectTimeoutMs: Math.min(limits.leaderConnectMs, timeoutMs),
+      connectTimeoutMs: Math.min(LEADER_CONNECT_MS, timeoutMs),
       onPush: (push: Push, memory: RecordsMemory) => this.#onPush(push, memory),
       // A slow leader gets a growing timeout, because retries would only add to its load.
       get responseTimeoutMs() {
@@ -369,7 +379,7 @@ export class ReplicaFetcher {
     }
 
     const { clock } = this.#environment.world
-    const inTimeMs = clock.monotonicMs() + maxWaitMs + limits.leaderResponseTimeoutMsMin
+    const inTimeMs = clock.monotonicMs() + maxWaitMs + LEADER_RESPONSE_TIMEOUT_MS_MIN
     const onResponse = (response: FetchResponse, memory: RecordsMemory): number => {
       if (generation !== this.#generation) return 0
       this.#isLongPolling = false
@@ -461,9 +471,7 @@ export class ReplicaFetcher {
     }
 
     this.#state = 'syncing'
-    this.#waitTimer = this.#environment.world.clock.schedule(limits.followerHoldMsMax, () =>
-      this.#endSyncWait(),
-    )
+    this.#waitTimer = this.#environment.world.clock.schedule(FOLLOWER_HOLD_MS_MAX, () => this.#endSyncWait())
   }
 
   #endSyncWait(): void {
@@ -490,7 +498,7 @@ export class ReplicaFetcher {
     this.#disconnect()
     this.#metrics.failedRequests.add()
 
-    const backoff = { initialMs: limits.leaderRetryMsMin, maxMs: limits.leaderRetryMsMax }
+    const backoff = { initialMs: LEADER_RETRY_MS_MIN, maxMs: LEADER_RETRY_MS_MAX }
     const waitMs = backoffMs(backoff, this.#failures++)
     this.#timeoutDoublings++
     log.info(`Fetch from leader ${this.leader} failed; retrying in ${waitMs} ms`, {

@@ -9,9 +9,13 @@
 
 import { SlotSet } from '../../common/collections/slot-set.ts'
 import type { Clock, Timer } from '../../runtime/clock.ts'
-import { limits } from '../../runtime/limits.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { Call } from '../requests/call.ts'
+
+/** Longest delay of a response that names a leader to which this broker's connection has just broken. */
+export const SUSPECTED_LEADER_MS = 500
+/** The same if only a connection from that leader has closed. */
+export const SUSPECTED_LEADER_BRIEF_MS = 50
 
 type WaitingCall<Response> = Pick<Call<Response>, 'reply'> & {
   readonly connection: Pick<ClientConnection, 'onClosed' | 'onRequestWaiting'>
@@ -32,12 +36,12 @@ export class SuspectedLeaders {
 
   /** The fetcher's connection to the leader broke. */
   suspect(leader: number): void {
-    this.#suspectFor(leader, limits.suspectedLeaderMs)
+    this.#suspectFor(leader, SUSPECTED_LEADER_MS)
   }
 
   /** A connection from the leader closed. The leader may be dying, or may no longer need the connection. */
   suspectBriefly(leader: number): void {
-    this.#suspectFor(leader, limits.suspectedLeaderBriefMs)
+    this.#suspectFor(leader, SUSPECTED_LEADER_BRIEF_MS)
   }
 
   /** A fetcher has connected to the leader. */

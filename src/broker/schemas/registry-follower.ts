@@ -12,6 +12,13 @@ import type { ChannelServices } from '../peers/broker-channel.ts'
 import { connectTo } from '../peers/broker-request.ts'
 import { localRegistryLog, type RegistryLog, remoteRegistryLog } from './registry-log.ts'
 
+/** How long an append waits for an unknown schema id while lookups are failing. */
+const SCHEMA_OUTAGE_WAIT_MS = 50
+/** How long a permanently deleted schema id may still be accepted. */
+const SCHEMA_REFRESH_MS = 10_000
+/** After this long without a read, the registry's topic is read from its start. */
+const SCHEMA_RELOAD_MS = 3_600_000
+
 export interface FollowerServices extends ChannelServices {
   readonly settings: Pick<Settings, 'text' | 'schemaScopes'>
   readonly partitions: Pick<PartitionRegistry, 'byTopicId'>
@@ -49,7 +56,7 @@ export class RegistryFollower {
 
   /** They may lack the newest ids. Using them starts a refresh now and then, so that deleted ids go. */
   get ids(): SchemaIds {
-    if (this.#nowMs() - this.#startedMs > limits.schemaRefreshMs) void this.#requestRound()
+    if (this.#nowMs() - this.#startedMs > SCHEMA_REFRESH_MS) void this.#requestRound()
     return this.#replica.ids
   }
 
@@ -63,7 +70,7 @@ export class RegistryFollower {
     const round = this.#requestRound()
     const isOutage = this.#problem !== null
     const late = Promise.withResolvers<string>()
-    const timer = clock.schedule(isOutage ? limits.schemaOutageWaitMs : limits.schemaLookupTimeoutMs, () => {
+    const timer = clock.schedule(isOutage ? SCHEMA_OUTAGE_WAIT_MS : limits.schemaLookupTimeoutMs, () => {
       this.#problem ??= 'it takes too long'
       late.resolve(this.#problem)
     })
@@ -104,7 +111,7 @@ export class RegistryFollower {
       const isContinued =
         known.topicId === topic.id &&
         known.nextOffset <= end &&
-        this.#nowMs() - known.readMs < limits.schemaReloadMs
+        this.#nowMs() - known.readMs < SCHEMA_RELOAD_MS
       const replica = isContinued ? known : emptyReplica(topic.id)
 
       for (replica.nextOffset = Math.max(replica.nextOffset, start); replica.nextOffset < end; )

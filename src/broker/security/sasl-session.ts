@@ -14,9 +14,11 @@ import {
 } from '../../protocol/messages/sasl-authenticate.ts'
 import { type SaslHandshakeResponseInput, saslHandshake } from '../../protocol/messages/sasl-handshake.ts'
 import type { Clock } from '../../runtime/clock.ts'
-import { limits } from '../../runtime/limits.ts'
 import type { AuditLog } from './audit-log.ts'
 import type { ListenerSasl, SaslServer, SaslStep } from './listener-security.ts'
+
+/** Shortest time between two re-authentications of a connection, as in Kafka. */
+const REAUTHENTICATION_INTERVAL_MS_MIN = 1_000
 
 export interface SaslEnvironment {
   readonly clock: Clock
@@ -138,7 +140,7 @@ export class SaslSession {
     if (this.#attempt !== null) return unexpectedHandshake
     if (this.#login !== null) {
       const nowMs = clock.monotonicMs()
-      const isTooSoon = nowMs - this.#lastReauthenticationMs < limits.reauthenticationIntervalMsMin
+      const isTooSoon = nowMs - this.#lastReauthenticationMs < REAUTHENTICATION_INTERVAL_MS_MIN
       if (isTooSoon || version === 0 || !Number.isFinite(this.#login.expiresMs)) return unexpectedHandshake
       this.#lastReauthenticationMs = nowMs
     }

@@ -17,6 +17,10 @@ import type { Settings } from '../config/settings.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import type { UsageSpool } from './usage-spool.ts'
 
+/** Time between samples of the stored bytes. */
+const USAGE_SAMPLE_MS = 10_000
+const USAGE_FLUSH_GAP_MS = 250
+
 export interface MeteringServices {
   readonly nodeId: number
   readonly world: Pick<World, 'clock' | 'calendar' | 'random' | 'log'>
@@ -91,7 +95,7 @@ export class UsageMetering {
       const flushed = this.#flush()
       // Clients can request flushes, so the pause bounds the writes that they cause.
       const pause = new Promise<void>((resolve) =>
-        this.#services.world.clock.schedule(limits.usageFlushGapMs, resolve),
+        this.#services.world.clock.schedule(USAGE_FLUSH_GAP_MS, resolve),
       )
       this.#previousFlush = Promise.all([flushed, pause])
       return flushed
@@ -123,7 +127,7 @@ export class UsageMetering {
   /** The timer also ends the hour, so that counting bytes need not read the clock. */
   #scheduleSample(): void {
     const { clock, calendar } = this.#services.world
-    const delayMs = Math.min(limits.usageSampleMs, HOUR_MS - (clock.wallMs() % HOUR_MS))
+    const delayMs = Math.min(USAGE_SAMPLE_MS, HOUR_MS - (clock.wallMs() % HOUR_MS))
     this.#sampleTimer = calendar.schedule(delayMs, () => {
       this.sampleStorage()
       const ageMs = clock.wallMs() - (this.#meter?.hourMs ?? 0)
@@ -140,7 +144,7 @@ export class UsageMetering {
     if (this.#meter === null) return
     const nowMs = this.#services.world.calendar.monotonicMs()
     // After a long pause of this process, other brokers have led its partitions and counted that time.
-    const durationMs = Math.min(nowMs - this.#sampledMs, 2 * limits.usageSampleMs)
+    const durationMs = Math.min(nowMs - this.#sampledMs, 2 * USAGE_SAMPLE_MS)
     this.#sampledMs = nowMs
 
     for (const { topic, isLeader, log, records } of this.#services.partitions.all()) {

@@ -1,11 +1,13 @@
 /** Finds the partition directories at startup and passes each to the log manager. */
 import { joinPath } from '../../runtime/disk.ts'
-import { limits } from '../../runtime/limits.ts'
 import type { World } from '../../runtime/world.ts'
 import { forEachLimited } from '../for-each-limited.ts'
 import { isForeignDirectory } from './directory-inspection.ts'
 import type { LogDirectory } from './log-directory.ts'
 import { type PartitionDirName, parsePartitionDirName } from './partition-dir-names.ts'
+
+/** Log loading yields to the event loop after this time. */
+const LOAD_SLICE_MS = 50
 
 type LoaderWorld = Pick<World, 'clock' | 'disk' | 'log'>
 
@@ -35,7 +37,7 @@ export function loadLogDirectories(
       1,
       ({ directory, name }, next) => {
         directory.tryIo(() => loadEntry(world, directory, name, visit))
-        if (clock.monotonicMs() - sliceStartMs < limits.loadSliceMs) next()
+        if (clock.monotonicMs() - sliceStartMs < LOAD_SLICE_MS) next()
         // Yields to the event loop through a disk call, which unlike a timer keeps the process alive.
         else
           disk.syncDirectory(directory.path, () => {

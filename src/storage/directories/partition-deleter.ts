@@ -6,7 +6,6 @@
  * topics to free space. The rename is retried, and the next startup removes what remains.
  */
 import { type DiskError, joinPath } from '../../runtime/disk.ts'
-import { limits } from '../../runtime/limits.ts'
 import type { World } from '../../runtime/world.ts'
 import { catchDiskError, isTransient, toDiskError } from '../disk-errors.ts'
 import type { Log } from '../log/log.ts'
@@ -14,6 +13,9 @@ import { onDirRenamed } from '../log/log-state.ts'
 import { markDeleted } from './deletion-marker.ts'
 import type { LogDirectory } from './log-directory.ts'
 import { suffixedDirName } from './partition-dir-names.ts'
+
+/** Back-off for renaming a deleted partition's directory after a full disk. */
+const DIRECTORY_RENAME_RETRY_MS = 1_000
 
 type DeletionWorld = Pick<World, 'clock' | 'disk' | 'random' | 'log'>
 
@@ -47,7 +49,7 @@ export class PartitionDeleter {
     }
     if (error !== null) {
       if (isTransient(error))
-        clock.schedule(limits.directoryRenameRetryMs, () => {
+        clock.schedule(DIRECTORY_RENAME_RETRY_MS, () => {
           if (this.#logs.isRunning && this.#stillOwnsDir(log)) this.moveAside(directory, log, kind)
         })
       else directory.fail(error)

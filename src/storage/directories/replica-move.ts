@@ -17,6 +17,9 @@ import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { producersAsOf } from '../producers/producer-replay.ts'
 import type { LogManager } from './log-manager.ts'
 
+/** Back-off of a move between log directories after a full disk. */
+const REPLICA_MOVE_RETRY_MS = 1_000
+
 export type MoveOutcome =
   | { readonly kind: 'moved'; readonly log: Log }
   | { readonly kind: 'given-up'; readonly reason: string }
@@ -115,7 +118,7 @@ export class ReplicaMove {
     future.truncateFullyAndStartAt(startOffset, () => {
       if (future.isOffline) this.#scheduleStep()
       else if (this.#tryRun(future, () => future.assignTopicId(topicId))) this.#scheduleStep()
-      else this.#scheduleStep(limits.replicaMoveRetryMs)
+      else this.#scheduleStep(REPLICA_MOVE_RETRY_MS)
     })
   }
 
@@ -149,7 +152,7 @@ export class ReplicaMove {
     source.read(future.logEndOffset, options, (outcome) => {
       if (outcome.ok && this.#isEnded) return outcome.release()
       // Retry. After a permanent failure the next step ends the move. A partly truncated log returns no data.
-      if (!outcome.ok || outcome.sizeBytes === 0) return this.#scheduleStep(limits.replicaMoveRetryMs)
+      if (!outcome.ok || outcome.sizeBytes === 0) return this.#scheduleStep(REPLICA_MOVE_RETRY_MS)
       // Copy the bytes: the future log holds them until they are written, and the read buffers must be
       // released now.
       const bytes = Buffer.concat(outcome.buffers)
@@ -171,7 +174,7 @@ export class ReplicaMove {
       this.#tryRun(source, () => {
         known = producersAsOf(source.state, future.logEndOffset)
       }) && this.#tryRun(future, () => inheritProducers(future.state, known))
-    if (!isDone) this.#scheduleStep(limits.replicaMoveRetryMs)
+    if (!isDone) this.#scheduleStep(REPLICA_MOVE_RETRY_MS)
     return isDone
   }
 
@@ -183,7 +186,7 @@ export class ReplicaMove {
       return false
     }
     const isInherited = future.inheritPurgeMark(purgeMark.offset)
-    if (!isInherited) this.#scheduleStep(limits.replicaMoveRetryMs)
+    if (!isInherited) this.#scheduleStep(REPLICA_MOVE_RETRY_MS)
     return isInherited
   }
 
@@ -196,9 +199,9 @@ export class ReplicaMove {
     if (!this.#followPurgeMark(source, future) || !this.#copyProducerState(source, future)) return
     const nowMs = this.#clock.wallMs()
     const appended = future.append(bytes, { origin: 'replica', leaderEpoch: Number.MAX_SAFE_INTEGER, nowMs })
-    if (!appended.ok) this.#scheduleStep(limits.replicaMoveRetryMs)
+    if (!appended.ok) this.#scheduleStep(REPLICA_MOVE_RETRY_MS)
     // Back off after a failed write, because the disk is probably still full.
-    else future.whenDurable((durable) => this.#scheduleStep(durable ? 0 : limits.replicaMoveRetryMs))
+    else future.whenDurable((durable) => this.#scheduleStep(durable ? 0 : REPLICA_MOVE_RETRY_MS))
   }
 
   /** Promotes the future log once it has caught up and no append is in flight. */
@@ -217,7 +220,7 @@ export class ReplicaMove {
     }
     if (!this.#copyProducerState(source, future)) return
     const log = this.#manager.promoteFuture(this.#topic, this.#partition)
-    if (log === null) this.#scheduleStep(limits.replicaMoveRetryMs)
+    if (log === null) this.#scheduleStep(REPLICA_MOVE_RETRY_MS)
     else this.#end({ kind: 'moved', log })
   }
 }

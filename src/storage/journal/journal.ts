@@ -20,6 +20,9 @@ import type { JournalEnvironment } from './journal-environment.ts'
 import { entryBytes, isLiveSegmentPath, JOURNAL_FILE, type JournalEntry } from './journal-format.ts'
 import { JournalRing, type RingMark, removeJournal } from './journal-ring.ts'
 
+/** Journaled segments are synced before Linux writes them back after 30 s, whose errors a closed file can miss. */
+const JOURNAL_CHECKPOINT_MS = 10_000
+
 /** A log's bytes that wait for the next frame. The request may grow until that frame is written. */
 export interface JournalRequest {
   /** At most `appendBytesMax`. */
@@ -242,7 +245,7 @@ export class Journal {
     if (this.#isCheckpointing || this.#isStopped) return
     if (ring.isHalfFull) this.#checkpoint(ring)
     else if (this.#holds.size > 0)
-      this.#checkpointTimer ??= this.#environment.clock.schedule(limits.journalCheckpointMs, () =>
+      this.#checkpointTimer ??= this.#environment.clock.schedule(JOURNAL_CHECKPOINT_MS, () =>
         this.#checkpoint(ring),
       )
   }

@@ -1,11 +1,13 @@
 /** Looks up aborted transactions, and rebuilds a corrupt transaction index from the batches. */
 import { DiskError } from '../../runtime/disk.ts'
-import { limits } from '../../runtime/limits.ts'
 import { catchDiskError, isTransient } from '../disk-errors.ts'
 import type { LogState } from '../log/log-state.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { AbortedTransactionEntry } from '../segment/transaction-index.ts'
 import { abortsInSegment } from './producer-replay.ts'
+
+/** Back-off of a failed rebuild of a transaction index, which reads a whole segment. */
+export const TRANSACTION_INDEX_REBUILD_RETRY_MS = 10_000
 
 /**
  * The aborted transactions that overlap [fromOffset, upperOffset). Throws `DiskError`, which is transient while a corrupt
@@ -50,7 +52,7 @@ function maybeRebuild(
   const { transactionIndex } = segment
   const { path } = transactionIndex.entries.file
   if (clock.monotonicMs() < transactionIndex.nextRebuildMs) return
-  transactionIndex.nextRebuildMs = clock.monotonicMs() + limits.transactionIndexRebuildRetryMs
+  transactionIndex.nextRebuildMs = clock.monotonicMs() + TRANSACTION_INDEX_REBUILD_RETRY_MS
 
   const failure = catchDiskError(() => {
     const aborts = abortsInSegment(state, segment)

@@ -6,8 +6,10 @@
  */
 
 import { errorCode } from '../../protocol/errors.ts'
-import { limits } from '../../runtime/limits.ts'
 import type { ProducerBatch, TransactionMarker } from './producer-entry.ts'
+
+/** How long a log remembers an abort, to refuse the writes of that transaction that are still waiting. */
+const ABORT_MEMORY_MS = 120_000
 
 export interface VerificationGuard {
   readonly producerId: bigint
@@ -90,7 +92,7 @@ export class TransactionVerifications {
     this.#abortedMs ??= new Map()
     this.#abortedMs.delete(producerId)
     for (const [id, abortedMs] of this.#abortedMs) {
-      if (monotonicMs - abortedMs < limits.abortMemoryMs) break
+      if (monotonicMs - abortedMs < ABORT_MEMORY_MS) break
       this.#abortedMs.delete(id)
     }
     this.#abortedMs.set(producerId, monotonicMs)

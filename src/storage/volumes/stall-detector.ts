@@ -6,6 +6,9 @@
  */
 import { limits } from '../../runtime/limits.ts'
 
+/** How long a stall describes a disk that has completed no sync since. */
+const DISK_DELAY_WINDOW_MS = 30_000
+
 /** The operations that started between two ticks. The caller decrements `pending` when one completes. */
 export interface Cohort {
   readonly startMs: number
@@ -58,7 +61,7 @@ export class StallDetector {
 
     this.#peaks = this.#peaks.filter(({ atMs }) => {
       const ageMs = this.#nowMs - atMs
-      return ageMs < limits.diskDelayWindowMs && (ageMs < stallTimeoutMs || this.#syncStartMs < atMs)
+      return ageMs < DISK_DELAY_WINDOW_MS && (ageMs < stallTimeoutMs || this.#syncStartMs < atMs)
     })
     if (this.#hasStarted || this.#older.length > 0) {
       const { stalledMs } = this

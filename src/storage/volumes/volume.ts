@@ -25,6 +25,9 @@ import { ReserveFile } from './reserve-file.ts'
 import { ReserveInodes } from './reserve-inodes.ts'
 import { StallDetector } from './stall-detector.ts'
 
+/** A disk with an operation pending for this long gets no writes on the event loop. */
+const DISK_SLOW_MS = 500
+
 export type VolumeWorld = Pick<World, 'clock' | 'disk' | 'random'>
 
 export interface VolumeSettings {
@@ -84,7 +87,7 @@ export class Volume implements LogVolume {
   }
 
   get isSlow(): boolean {
-    return this.stalls.stalledMs >= limits.diskSlowMs
+    return this.stalls.stalledMs >= DISK_SLOW_MS
   }
 
   get isStalled(): boolean {

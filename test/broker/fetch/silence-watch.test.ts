@@ -1,6 +1,6 @@
 /** Detection of a follower that stops fetching. */
 import { expect, it } from 'vitest'
-import { SilenceWatch } from '../../../src/broker/fetch/silence-watch.ts'
+import { FOLLOWER_SILENCE_GRACE_MS, SilenceWatch } from '../../../src/broker/fetch/silence-watch.ts'
 import { limits } from '../../../src/runtime/limits.ts'
 import { TestClock } from '../../storage/support/world.ts'
 
@@ -19,7 +19,7 @@ function setUp(floorMs: number | null = limits.followerSilenceMsMin) {
   return { clock, reports, watch, fetchAfter }
 }
 
-const SILENT_MS = limits.followerSilenceMsMin + limits.followerSilenceGraceMs
+const SILENT_MS = limits.followerSilenceMsMin + FOLLOWER_SILENCE_GRACE_MS
 
 it('reports a follower that does not fetch in time, and its return', () => {
   const { clock, reports, watch, fetchAfter } = setUp()

@@ -1,12 +1,13 @@
 /** A broker that shuts down sends the legacy producers without a gateway away without costing them a record. */
 
 import { describe, expect, it } from 'vitest'
+import { DRAIN_LEASE_MS } from '../../../src/broker/forwarding/leaving-brokers.ts'
 import { isPlaintextProxied } from '../../../src/broker/forwarding/legacy-producers.ts'
+import { DRAIN_MS_MAX } from '../../../src/broker/forwarding/producer-drainer.ts'
 import { drainProducers } from '../../../src/protocol/extensions/drain-producers.ts'
 import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
 import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
-import { limits } from '../../../src/runtime/limits.ts'
 import { forwardingCluster, restartEach } from './support.ts'
 
 const NOT_LEADER = 'NOT_LEADER_OR_FOLLOWER'
@@ -177,7 +178,7 @@ it('stops in bounded time under producers that never leave, and names them', asy
     }
   }
   for (const connection of connections) sendOn(connection).catch(() => {})
-  expect((await timed(stopping)).ms).toBeLessThan(limits.drainMsMax + 2_000)
+  expect((await timed(stopping)).ms).toBeLessThan(DRAIN_MS_MAX + 2_000)
   expect(log(1)).toContain('Shutting down while producers that may be kafkajs are still sending')
   expect(log(1)).toMatch(/are still sending here.* clientIds="a", "b", "c", "d", "i", "j"$/m)
 })
@@ -294,7 +295,7 @@ describe('a held response', () => {
 
   it('is sent if the leaving broker goes silent', async () => {
     const { timed, response } = await held()
-    expect(Math.abs((await timed(response)).ms - limits.drainLeaseMs)).toBeLessThan(100)
+    expect(Math.abs((await timed(response)).ms - DRAIN_LEASE_MS)).toBeLessThan(100)
   })
 
   it('is sent when another request waits behind it', async () => {

@@ -1,6 +1,7 @@
 /** A broker passes Produce v7 and below on to the leader, and waits out short retriable states. */
 
 import { describe, expect, it } from 'vitest'
+import { FORWARD_SEQUENCE_WAIT_MS } from '../../../src/broker/forwarding/leader-router.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { writeForwardedClient } from '../../../src/protocol/extensions/forwarding-tags.ts'
 import { addOffsetsToTxn } from '../../../src/protocol/messages/add-offsets-to-txn.ts'
@@ -191,7 +192,7 @@ it('lets a batch wait for its predecessor, which comes through another broker', 
 
   const { result, ms } = await timed(connect(1).send('e', { ...id, baseSequence: 4 }))
   expect(result).toBe('OUT_OF_ORDER_SEQUENCE_NUMBER')
-  expect(ms).toBeLessThan(limits.forwardSequenceWaitMs + 200)
+  expect(ms).toBeLessThan(FORWARD_SEQUENCE_WAIT_MS + 200)
 })
 
 it.each([1, 2])(

@@ -1,5 +1,6 @@
 /** A gateway serves records and offsets from the true leaders. */
 import { describe, expect, it } from 'vitest'
+import { FORWARDED_FETCH_HOLD_MS } from '../../../src/broker/forwarding/leader-fetch.ts'
 import { errorName } from '../../../src/protocol/errors.ts'
 import { writeForwardedClient } from '../../../src/protocol/extensions/forwarding-tags.ts'
 import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
@@ -121,7 +122,7 @@ it('follows a seek, although the earlier request still waits at the leader', asy
   }
 })
 
-it.each([10, 3 * limits.forwardedFetchHoldMs])(
+it.each([10, 3 * FORWARDED_FETCH_HOLD_MS])(
   'serves every leader to a consumer that has a local backlog and fetches every %i ms',
   async (pauseMs) => {
     const { connect, run, timed, write, simulation } = await gatewayCluster()
@@ -237,7 +238,7 @@ it('does not serve a response that the consumer has left uncollected for too lon
   for (const partition of [0, 1]) await write(partition, 'a')
   await run(connection.poll({ 0: 0, 1: 0 }))
   await write(1, 'b')
-  await simulation.pass(limits.forwardedFetchHoldMs + 50)
+  await simulation.pass(FORWARDED_FETCH_HOLD_MS + 50)
   expect(await run(connection.poll({ 1: 0 }))).toEqual({ 1: ['a', 'b'] })
 })
 

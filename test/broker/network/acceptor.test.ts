@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest'
 import { Settings } from '../../../src/broker/config/settings.ts'
 import { Listeners } from '../../../src/broker/network/listeners.ts'
+import { AUTHENTICATION_GRACE_MS } from '../../../src/broker/network/unauthenticated-connections.ts'
 import { ConnectionRateQuotas } from '../../../src/broker/quotas/connection-rate-quotas.ts'
 import { emptyImage } from '../../../src/coordination/metadata/image/image.ts'
 import { limits } from '../../../src/runtime/limits.ts'
@@ -69,7 +70,7 @@ it('refuses further unauthenticated connections at first, then evicts the oldest
   const { clock, connect } = await open()
   const idle = Array.from({ length: limits.unauthenticatedConnectionsMax }, () => connect('SASL_PLAINTEXT'))
   expect([connect('SASL_PLAINTEXT').destroyed, connect('SSL').destroyed]).toEqual([true, false])
-  clock.advance(limits.authenticationGraceMs)
+  clock.advance(AUTHENTICATION_GRACE_MS)
   expect(connect('SASL_PLAINTEXT').destroyed).toBe(false)
   expect(idle.filter(({ destroyed }) => destroyed)).toEqual([idle[0]])
 })

@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import type { Exchange } from '../../../src/broker/network/exchange.ts'
-import { Listeners } from '../../../src/broker/network/listeners.ts'
+import {
+  ARRIVAL_MS_CONTENDED,
+  CONNECTION_SWEEP_MS,
+  FIRST_REQUEST_MS,
+  Listeners,
+} from '../../../src/broker/network/listeners.ts'
 import { limits, UNLIMITED } from '../../../src/runtime/limits.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
 import { MetricsRegistry } from '../../../src/runtime/metrics/metrics.ts'
@@ -218,11 +223,11 @@ describe('large requests', () => {
       clock.turn()
       socket.feed(begun)
     }
-    clock.advance(limits.arrivalMsContended * 2)
+    clock.advance(ARRIVAL_MS_CONTENDED * 2)
     expect(silent.some(({ destroyed }) => destroyed)).toBe(false)
     const next = dial()
     next.feed(begun)
-    clock.advance(limits.connectionSweepMs)
+    clock.advance(CONNECTION_SWEEP_MS)
     expect([next.paused, next.destroyed]).toEqual([false, false])
   })
 
@@ -232,10 +237,10 @@ describe('large requests', () => {
     const sockets = Array.from({ length: roomFor + 1 }, dial)
     for (const socket of sockets) socket.feed(begun)
     const waiting = sockets.at(-1)
-    clock.advance(limits.firstRequestMs)
+    clock.advance(FIRST_REQUEST_MS)
     expect([waiting?.paused, waiting?.destroyed]).toEqual([true, false])
     sockets[0]?.destroy()
-    clock.advance(limits.connectionSweepMs)
+    clock.advance(CONNECTION_SWEEP_MS)
     expect([waiting?.paused, waiting?.destroyed]).toEqual([false, false])
   })
 
@@ -248,9 +253,9 @@ describe('large requests', () => {
     const sockets = Array.from({ length: roomFor + 1 }, dial)
     for (const socket of sockets) socket.feed(Buffer.concat([REQUEST, begun]))
     expect(sockets.every(({ paused }) => paused)).toBe(true)
-    clock.advance(limits.arrivalMsContended * 2)
+    clock.advance(ARRIVAL_MS_CONTENDED * 2)
     served[0]?.releaseFrame()
-    clock.advance(limits.connectionSweepMs)
+    clock.advance(CONNECTION_SWEEP_MS)
     expect(sockets.filter(({ destroyed }) => destroyed)).toEqual([])
     expect(sockets.filter(({ paused }) => paused)).toEqual(sockets.slice(roomFor))
   })

@@ -1,12 +1,15 @@
 /** The queue of new producers alone, with a budget that the test controls. */
 import { expect, it, vi } from 'vitest'
-import { ProducerAdmission } from '../../../src/broker/partitions/producer-admission.ts'
+import {
+  PRODUCER_ADMISSION_TICK_MS,
+  ProducerAdmission,
+} from '../../../src/broker/partitions/producer-admission.ts'
 import { limits } from '../../../src/runtime/limits.ts'
 import { MetricsRegistry } from '../../../src/runtime/metrics/metrics.ts'
 import { lowerLimits } from '../../services/limits.ts'
 import { manualClock } from '../../support/manual-clock.ts'
 
-const TICK_MS = limits.producerAdmissionTickMs
+const TICK_MS = PRODUCER_ADMISSION_TICK_MS
 
 function start(turnsPerTick: number) {
   const clock = manualClock()

@@ -1,8 +1,10 @@
 /** Pushes and their acknowledgements, with real handlers, connections and logs on an in-memory network and clock. */
 import { afterEach, describe, expect, it, vi } from 'vitest'
+import { HIGH_WATERMARK_DELAY_MS, PUSH_MS_MAX } from '../../../src/broker/fetch/follower-fetch.ts'
 import { FollowerPush } from '../../../src/broker/fetch/follower-push.ts'
 import { ClientConnection } from '../../../src/broker/network/client-connection.ts'
 import { PeerConnection } from '../../../src/broker/peers/peer-connection.ts'
+import { FOLLOWER_HOLD_MS_MAX } from '../../../src/broker/replication/replica-fetcher.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { replicaPush } from '../../../src/protocol/extensions/replica-push.ts'
 import { decodeResponse } from '../../../src/protocol/header.ts'
@@ -45,7 +47,7 @@ describe('a leader', () => {
     for (let count = 0; count < 5; count++) expect((await produce()).errorCode).toBe(0)
     expect([pushes.mock.calls.length, acknowledgements.mock.calls.length, fetches()]).toEqual([5, 5, 0])
     expect(follower.highWatermark).toBe(4)
-    await made.until(() => follower.highWatermark === 5, limits.highWatermarkDelayMs)
+    await made.until(() => follower.highWatermark === 5, HIGH_WATERMARK_DELAY_MS)
     await made.run(300)
     expect([pushes.mock.calls.length, fetches()]).toEqual([6, 1])
     expect(made.node(2).bytes()).toEqual(made.node(1).bytes())
@@ -194,10 +196,10 @@ describe('an acknowledgement', () => {
       acknowledge.call(this, change(body))
     })
     append(made, 1)
-    await made.run(limits.pushMsMax / 2)
+    await made.run(PUSH_MS_MAX / 2)
     expect([acknowledgements.mock.calls.length, leader.highWatermark, fetches()]).toEqual([1, 0, 0])
     expect(made.node(1).partition().leader.progressOf(2).endOffset).toBe(0)
-    await made.until(() => leader.highWatermark === 1, limits.pushMsMax)
+    await made.until(() => leader.highWatermark === 1, PUSH_MS_MAX)
   })
 
   it('from another connection is ignored', async () => {
@@ -253,7 +255,7 @@ describe('a follower', () => {
     await appendKeyed()
     await appendKeyed()
     expect([follower.logEndOffset, leader.highWatermark]).toEqual([missed, missed])
-    await made.until(() => leader.highWatermark === missed + 2, limits.pushMsMax)
+    await made.until(() => leader.highWatermark === missed + 2, PUSH_MS_MAX)
     expect(made.node(2).bytes()).toEqual(made.node(1).bytes())
   })
 
@@ -274,7 +276,7 @@ describe('a follower', () => {
     const { made, fetches } = await start()
     holdSyncs(made, 2)
     append(made, 1)
-    await made.run(limits.pushMsMax + limits.followerHoldMsMax / 2)
+    await made.run(PUSH_MS_MAX + FOLLOWER_HOLD_MS_MAX / 2)
     expect(fetches()).toBe(1)
     await made.run(300)
     expect(fetches()).toBe(1)

@@ -1,6 +1,9 @@
 import { expect, it } from 'vitest'
-import { SuspectedLeaders } from '../../../src/broker/replication/suspected-leaders.ts'
-import { limits } from '../../../src/runtime/limits.ts'
+import {
+  SUSPECTED_LEADER_BRIEF_MS,
+  SUSPECTED_LEADER_MS,
+  SuspectedLeaders,
+} from '../../../src/broker/replication/suspected-leaders.ts'
 import { TestClock } from '../../storage/support/world.ts'
 
 type Wishes = Parameters<SuspectedLeaders['reply']>[0]['connection']
@@ -67,14 +70,14 @@ it('responds once with the successor as soon as there is one, and cleans up', ()
   scene.elect(3)
   expect(scene.told).toEqual([3, 3])
   expect(scene.wishes).toBe(0)
-  scene.clock.advance(limits.suspectedLeaderMs)
+  scene.clock.advance(SUSPECTED_LEADER_MS)
   expect(scene.told).toEqual([3, 3])
 })
 
 it('responds with the old leader when the suspicion expires', () => {
   const scene = new Scene()
   scene.doubts.suspect(1)
-  scene.clock.advance(limits.suspectedLeaderMs - 1)
+  scene.clock.advance(SUSPECTED_LEADER_MS - 1)
   scene.ask()
   expect(scene.told).toEqual([])
   scene.clock.advance(1)
@@ -113,13 +116,13 @@ it('waits only briefly after an inbound connection closes, unless the outbound o
   const scene = new Scene()
   scene.doubts.suspectBriefly(1)
   scene.ask()
-  scene.clock.advance(limits.suspectedLeaderBriefMs)
+  scene.clock.advance(SUSPECTED_LEADER_BRIEF_MS)
   expect(scene.told).toEqual([1])
   scene.doubts.suspectBriefly(1)
   scene.ask()
   scene.doubts.suspect(1)
   scene.doubts.suspectBriefly(1)
-  scene.clock.advance(limits.suspectedLeaderMs - 1)
+  scene.clock.advance(SUSPECTED_LEADER_MS - 1)
   expect(scene.told).toEqual([1])
   scene.elect(2)
   expect(scene.told).toEqual([1, 2])

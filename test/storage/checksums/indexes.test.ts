@@ -1,7 +1,7 @@
 /** Corrupt transaction indexes, time indexes and producer snapshots. */
 import { expect, it } from 'vitest'
 import { TRANSACTIONAL_BIT } from '../../../src/protocol/records/batch.ts'
-import { limits } from '../../../src/runtime/limits.ts'
+import { TRANSACTION_INDEX_REBUILD_RETRY_MS } from '../../../src/storage/producers/aborted-transactions.ts'
 import { segmentFileName } from '../../../src/storage/segment/segment-names.ts'
 import { markerBatch, testBatch } from '../support/batches.ts'
 import { clean, settle } from '../support/cleaning.ts'
@@ -100,7 +100,7 @@ it('no aborts are reported until the corrupt segment of a corrupt index is repai
   expect(abortsOf(world)).toBeUndefined()
   world.disk.flipBit(pathOf(1, 'log'), 70, 0)
   transact(world, false)
-  world.clock.advance(limits.transactionIndexRebuildRetryMs)
+  world.clock.advance(TRANSACTION_INDEX_REBUILD_RETRY_MS)
   expect(abortsOf(world)).toEqual([...ABORTED, '8-9'])
 })
 

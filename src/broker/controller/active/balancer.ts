@@ -23,6 +23,9 @@ import type { Settings } from '../../config/settings.ts'
 import { NotController } from '../../quorum/errors.ts'
 import type { ClusterQuorum } from '../../quorum/metadata-quorum.ts'
 
+/** Time between plans while an operator waits for the balancer. */
+const BALANCER_REQUESTED_PLAN_MS = 2_000
+
 export interface Proposal {
   readonly plan: Plan
   readonly obstacles: readonly string[]
@@ -155,7 +158,7 @@ export class Balancer {
     // Waiting for a quiet interval lets brokers that are added together share one plan.
     const isDue = this.isEnabled && nowMs - Math.max(term.plannedMs, watch.changedMs) >= intervalMs
     const isUrgent =
-      isRequested && term.runningCount === 0 && nowMs - term.plannedMs >= limits.balancerRequestedPlanMs
+      isRequested && term.runningCount === 0 && nowMs - term.plannedMs >= BALANCER_REQUESTED_PLAN_MS
     const mayPlan = term.moves.length === 0 && (isDue || isUrgent)
     let isBalanced = false
     if (mayPlan) {

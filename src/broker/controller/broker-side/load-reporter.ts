@@ -1,7 +1,6 @@
 /** Reports this broker's disk usage, and the size and write rate of the partitions that it leads, to the controller. */
 import { type ReportLoadRequest, reportLoad } from '../../../protocol/extensions/report-load.ts'
 import type { Clock, Timer } from '../../../runtime/clock.ts'
-import { limits } from '../../../runtime/limits.ts'
 import type { LogManager } from '../../../storage/directories/log-manager.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Partition } from '../../partitions/partition.ts'
@@ -9,12 +8,16 @@ import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
 import type { ControllerCommand } from '../commands/command.ts'
 import type { Controller } from '../controller.ts'
 
+const LOAD_REPORT_TIMEOUT_MS = 5_000
+/** The period over which a partition's write rate is averaged. */
+const LOAD_AVERAGE_MS = 600_000
+
 export const reportLoadCommand: ControllerCommand<
   typeof reportLoad.request.fields,
   typeof reportLoad.response.fields
 > = {
   api: reportLoad,
-  timeoutMs: () => limits.loadReportTimeoutMs,
+  timeoutMs: () => LOAD_REPORT_TIMEOUT_MS,
   async execute(report, { balancer }) {
     balancer.onReport(report)
     return { errorCode: 0 }
@@ -107,7 +110,7 @@ export class LoadReporter {
       const addedBytes =
         (Math.max(0, endOffset - before.endOffset) * sizeBytes) / Math.max(1, endOffset - logStartOffset)
       const elapsedMs = atMs - before.atMs
-      const weight = bytesInPerSecond === 0 ? 1 : Math.min(1, elapsedMs / limits.loadAverageMs)
+      const weight = bytesInPerSecond === 0 ? 1 : Math.min(1, elapsedMs / LOAD_AVERAGE_MS)
       bytesInPerSecond += weight * ((addedBytes / elapsedMs) * 1_000 - bytesInPerSecond)
     }
     this.#samples.set(partition, { atMs, endOffset, bytesInPerSecond })

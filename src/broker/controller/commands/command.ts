@@ -12,7 +12,6 @@ import type { MetadataDecision } from '../../../coordination/metadata/decision.t
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import type { Fields, StructInput, StructValue } from '../../../protocol/schema/field.ts'
 import type { Api } from '../../../protocol/schema/message.ts'
-import { limits } from '../../../runtime/limits.ts'
 import type { Random } from '../../../runtime/random.ts'
 import type { ClusterQuorum } from '../../quorum/metadata-quorum.ts'
 import type { MutationQuotas } from '../../quotas/mutation-quotas.ts'
@@ -22,6 +21,9 @@ import type { DelegationTokenManager } from '../active/delegation-token-manager.
 import type { RestartReservations } from '../active/restart-reservations.ts'
 import type { HealthReport } from '../cluster-health.ts'
 import type { Requester } from './envelope.ts'
+
+/** How long a command that changed nothing waits for other brokers to apply earlier changes. */
+const NOOP_COMMAND_APPLY_WAIT_MS = 1_000
 
 export interface ControllerContext {
   readonly quorum: ClusterQuorum
@@ -115,7 +117,7 @@ export function decisionCommand<Q extends Fields, R extends Fields>(
         // A response such as TOPIC_ALREADY_EXISTS may reveal a change committed just before, so it waits too.
         // But a request that changed nothing waits only briefly for an unresponsive broker.
         const budgetMs = timeoutMs(request) * APPLY_WAIT_SHARE
-        const waitMs = hasChanges ? budgetMs : Math.min(budgetMs, limits.noopCommandApplyWaitMs)
+        const waitMs = hasChanges ? budgetMs : Math.min(budgetMs, NOOP_COMMAND_APPLY_WAIT_MS)
         await quorum.whenApplied(quorum.appliedOffset, () => liveBrokers(quorum.image), waitMs)
       }
       return reply

@@ -24,6 +24,10 @@ import type { Coordinator } from '../runtime/coordinator.ts'
 import type { GroupCoordinators } from './group-coordinators.ts'
 import type { GroupTypes } from './group-state-machine.ts'
 
+/** How often a group coordinator sends its absent members to the other brokers, and how long they keep the list. */
+export const ABSENT_MEMBERS_INTERVAL_MS = 200
+export const ABSENT_MEMBERS_LEASE_MS = 2_000
+
 type GroupCoordinator = Coordinator<GroupTypes>
 type Absence = Omit<AbsentMember, 'isUnique'>
 
@@ -69,7 +73,7 @@ export class AbsentMembers {
   onList({ brokerId, members }: AbsentMembersRequest): string[] {
     this.#lists.get(brokerId)?.expiry.cancel()
     const { clock } = this.#services().world
-    const expiry = clock.schedule(limits.absentMembersLeaseMs, () => this.#lists.delete(brokerId))
+    const expiry = clock.schedule(ABSENT_MEMBERS_LEASE_MS, () => this.#lists.delete(brokerId))
     this.#lists.set(brokerId, { members, expiry })
     if (members.length === 0) return []
 
@@ -111,7 +115,7 @@ export class AbsentMembers {
     }
 
     const isDone = members.length === 0 && !successors.includes(null)
-    this.#timer = isDone ? null : world.clock.schedule(limits.absentMembersIntervalMs, () => this.#announce())
+    this.#timer = isDone ? null : world.clock.schedule(ABSENT_MEMBERS_INTERVAL_MS, () => this.#announce())
   }
 
   /** The coordinators that the metadata assigns to this broker. Null for one that is not serving yet. */

@@ -1,11 +1,15 @@
 /** Finds out from their leaders which partitions hold no records. */
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { listOffsets } from '../../../protocol/messages/list-offsets.ts'
-import { limits } from '../../../runtime/limits.ts'
 import { pause } from '../../../runtime/scheduling/waiting.ts'
 import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
 import type { BrokerConnection, ChannelServices } from '../../peers/broker-channel.ts'
 import { connectTo } from '../../peers/broker-request.ts'
+
+/** How long a group's request waits for the leaders of its partitions to report which are empty. It covers an election. */
+export const EMPTY_PARTITIONS_WAIT_MS_MAX = 3_000
+const EMPTY_PARTITIONS_TIMEOUT_MS = 1_000
+export const EMPTY_PARTITIONS_RETRY_MS = 100
 
 interface Services extends ChannelServices {
   readonly partitions: Pick<PartitionRegistry, 'byName'>
@@ -34,7 +38,7 @@ export async function findEmptyPartitions(
   partitions: readonly TopicPartition[],
 ): Promise<Offsets> {
   const { world, quorum, config } = services
-  const deadlineMs = world.clock.monotonicMs() + limits.emptyPartitionsWaitMsMax
+  const deadlineMs = world.clock.monotonicMs() + EMPTY_PARTITIONS_WAIT_MS_MAX
   const leaderOf = ({ topic, partition }: TopicPartition): number =>
     topicByName(quorum.image, topic)?.partitions.get(partition)?.leader ?? -1
   const unknown = new Set(partitions)
@@ -52,7 +56,7 @@ export async function findEmptyPartitions(
   for (;;) {
     await Promise.all([...Map.groupBy(unknown, leaderOf)].map(([leader, led]) => lookUp(leader, led)))
     if (unknown.size === 0 || world.clock.monotonicMs() >= deadlineMs) return empty
-    await pause(world.clock, limits.emptyPartitionsRetryMs)
+    await pause(world.clock, EMPTY_PARTITIONS_RETRY_MS)
   }
 }
 
@@ -76,7 +80,7 @@ async function fetchBounds(
   const { config, world } = services
   let connection: BrokerConnection | undefined
   try {
-    connection = await connectTo(services, leader, 'empty-partitions', limits.emptyPartitionsTimeoutMs)
+    connection = await connectTo(services, leader, 'empty-partitions', EMPTY_PARTITIONS_TIMEOUT_MS)
     const starts = await fetchOffsets(connection, config.nodeId, led, EARLIEST)
     const ends = await fetchOffsets(connection, config.nodeId, led, LATEST)
     return { starts, ends }

@@ -4,7 +4,10 @@
  */
 import type { InternalTopic } from '../../../coordination/groups/streams/streams-group.ts'
 import type { Clock } from '../../../runtime/clock.ts'
-import { limits } from '../../../runtime/limits.ts'
+
+/** Time between attempts to create an internal topic of a streams group, and for which a failure is reported. */
+const INTERNAL_TOPIC_RETRY_MS = 2_000
+const INTERNAL_TOPIC_FAILURE_RETENTION_MS = 60_000
 
 /** Resolves with the reason for each topic that could not be created. */
 export type CreateTopics = (topics: readonly InternalTopic[]) => Promise<ReadonlyMap<string, string>>
@@ -40,10 +43,10 @@ export class InternalTopicCreations {
     )
     for (const { name, attempt } of attempts) attempt.failure = failures.get(name) ?? null
 
-    this.#clock().schedule(limits.internalTopicRetryMs, () => {
+    this.#clock().schedule(INTERNAL_TOPIC_RETRY_MS, () => {
       for (const { attempt } of attempts) attempt.isRetryDue = true
     })
-    this.#clock().schedule(limits.internalTopicFailureRetentionMs, () => {
+    this.#clock().schedule(INTERNAL_TOPIC_FAILURE_RETENTION_MS, () => {
       for (const { name, attempt } of attempts)
         if (this.#recent.get(name) === attempt) this.#recent.delete(name)
     })

@@ -35,6 +35,10 @@ import type {
 } from './state-machine.ts'
 import { WriteBehind } from './write-behind.ts'
 
+/** Back-off of a coordinator that failed to read its log. */
+export const COORDINATOR_LOAD_RETRY_MS = 1_000
+/** Back-off for a coordinator's timer whose records could not be written. */
+export const COORDINATOR_TIMER_RETRY_MS = 1_000
 /** An oversized write fails on every attempt. With a retriable code, the client would retry forever. */
 const TOO_LARGE = errorCode.UNKNOWN_SERVER_ERROR
 
@@ -421,7 +425,7 @@ export class Coordinator<T extends CoordinatorTypes> {
     const timer = this.#options.world.calendar.schedule(delayMs, () => {
       if (this.#timers.get(key) === timer) this.#timers.delete(key)
       // Retry, or a timeout that fires while the log rejects appends would be lost.
-      if (!this.execute(event)) this.#setTimer(key, limits.coordinatorTimerRetryMs, event)
+      if (!this.execute(event)) this.#setTimer(key, COORDINATOR_TIMER_RETRY_MS, event)
     })
     this.#timers.set(key, timer)
   }
@@ -446,7 +450,7 @@ export class Coordinator<T extends CoordinatorTypes> {
     this.#phase = 'loading'
     this.#unload()
     // An overdue timer would repeat the failed append at once, and on a full disk do so in a busy loop.
-    this.#load(limits.coordinatorTimerRetryMs)
+    this.#load(COORDINATOR_TIMER_RETRY_MS)
   }
 
   #unload(): void {
@@ -500,7 +504,7 @@ export class Coordinator<T extends CoordinatorTypes> {
 
   #scheduleLoadRetry(): void {
     const loadId = this.#loadId
-    this.#options.world.clock.schedule(limits.coordinatorLoadRetryMs, () => {
+    this.#options.world.clock.schedule(COORDINATOR_LOAD_RETRY_MS, () => {
       if (loadId === this.#loadId) this.#load()
     })
   }

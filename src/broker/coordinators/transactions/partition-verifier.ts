@@ -18,6 +18,9 @@ import type { Partition } from '../../partitions/partition.ts'
 import { BrokerChannel, type ChannelServices } from '../../peers/broker-channel.ts'
 import { type AddPartitionsEntry, type TopicResults, TRANSACTIONS_TOPIC } from './add-partitions.ts'
 
+/** How long a write waits for an unavailable transaction coordinator before its client must retry. */
+const TRANSACTION_VERIFICATION_RETRY_MS = 1_000
+
 /** The first batch of a write. */
 export interface TransactionalWrite {
   readonly producerId: bigint
@@ -90,7 +93,7 @@ export class PartitionVerifier {
     const startMs = clock.monotonicMs()
     let results = await this.#request(entry)
     for (let attempt = 1; results === null; attempt++) {
-      if (clock.monotonicMs() - startMs >= limits.transactionVerificationRetryMs) break
+      if (clock.monotonicMs() - startMs >= TRANSACTION_VERIFICATION_RETRY_MS) break
       await pause(clock, backoffMs({ initialMs: 1, maxMs: limits.transactionRetryBackoffMsMax }, attempt))
       results = await this.#request(entry)
     }

@@ -41,6 +41,9 @@ import { PartitionVerifier } from './partition-verifier.ts'
 import { registerTransactionMetrics, type TransactionMetricsServices } from './transaction-metrics.ts'
 import { type TransactionTypes, transactionStateMachine } from './transaction-state-machine.ts'
 
+/** How long a transactional request waits for its record to replicate. */
+const TRANSACTION_COMMIT_TIMEOUT_MS = 5_000
+
 export const TRANSACTIONS_DISABLED =
   'Transactions are disabled because transaction.version is 0. Once all nodes run this version, enable them with `sluice cluster upgrade`.'
 
@@ -72,7 +75,7 @@ export class TransactionCoordinators extends CoordinatorRegistry<TransactionType
           markers.send(effect, host)
         },
       ),
-      commitTimeoutMs: () => limits.transactionCommitTimeoutMs,
+      commitTimeoutMs: () => TRANSACTION_COMMIT_TIMEOUT_MS,
       periodic: {
         event: { type: 'expire-ids', from: '' },
         intervalMs: () =>

@@ -18,6 +18,9 @@ import { errorResponses } from '../common/error-responses.ts'
 import type { BrokerServices } from '../common/services.ts'
 import { isKafkajsRequest } from './consumer-requests.ts'
 
+/** A shorter time between a fetch response and the next fetch is no back-off. kafkajs backs off for at least 240 ms by default. */
+const MEMBER_REDIRECT_PAUSE_MS_MIN = 100
+
 type Connection = RequestContext['connection']
 
 const NO_SESSION_EPOCH = -1
@@ -48,7 +51,7 @@ export function memberRedirect({
       if (!isKafkajsFetch(call)) return true
       const { connection } = call
       const pauseMs = call.receivedMs - (lastResponseMs.get(connection) ?? Number.NEGATIVE_INFINITY)
-      if (pauseMs < limits.memberRedirectPauseMsMin) return true
+      if (pauseMs < MEMBER_REDIRECT_PAUSE_MS_MIN) return true
 
       const request = body as FetchRequest
       const absences = absentMembers

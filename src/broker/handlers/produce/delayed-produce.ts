@@ -22,6 +22,8 @@ import { type LegacyRequest, LegacyWrite } from './legacy-write.ts'
 import { ACKS_ALL, ACKS_NONE, PartitionWrite, type TopicData } from './partition-write.ts'
 import { produceResponse } from './response.ts'
 
+/** The timeout of a forwarded write with acks=0 or acks=1, if its request names a shorter one. */
+const FORWARD_TIMEOUT_MS_MIN = 1_000
 /** From this version a write adds its partition to the transaction (KIP-890). */
 const FIRST_VERSION_THAT_ADDS_PARTITIONS = 12
 const NO_RECORDS = Buffer.alloc(0)
@@ -178,7 +180,7 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
     this.#pendingSlot = producer.onProduce(this, clientId, records, nowMs)
     // Kafka ignores the timeout unless acks=all, so other producers may send one too short for forwarding.
     const { timeoutMs } = this.#request
-    this.deadlineMs = nowMs + Math.max(timeoutMs, this.acks === ACKS_ALL ? 0 : limits.forwardTimeoutMsMin)
+    this.deadlineMs = nowMs + Math.max(timeoutMs, this.acks === ACKS_ALL ? 0 : FORWARD_TIMEOUT_MS_MIN)
 
     producer.isAtGateway ??= broker.legacyProducers.gateway.isChosenFor(this.call)
     if (producer.refusals > 0) {

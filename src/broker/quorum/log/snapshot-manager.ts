@@ -19,6 +19,11 @@ import { historyOfRecord, votersOfRecord, votersRecords } from '../voters/voter-
 import { metadataRecordOf } from './metadata-batches.ts'
 import type { RaftLog } from './raft-log.ts'
 
+/** How long transfers of a metadata snapshot may keep starting over before the leader checks its file. */
+const SNAPSHOT_CHECK_DELAY_MS = 5_000
+/** A snapshot is retained for this long after a chunk of it was sent. */
+const SNAPSHOT_SENDING_MS = 60_000
+
 type SnapshotPolicy = Pick<RaftQuorumOptions, 'bytesBetweenSnapshots' | 'snapshotIntervalMs'>
 
 /** A decoded snapshot. `voters` is null if it has no voter set. */
@@ -143,7 +148,7 @@ export class SnapshotManager {
     let oldest = kept
     const now = this.#world.clock.monotonicMs()
     for (const [endOffset, sentMs] of this.#sentMs) {
-      if (now - sentMs > limits.snapshotSendingMs) this.#sentMs.delete(endOffset)
+      if (now - sentMs > SNAPSHOT_SENDING_MS) this.#sentMs.delete(endOffset)
       else if (endOffset < oldest.endOffset) oldest = { endOffset, epoch: 0 }
     }
     return oldest
@@ -162,7 +167,7 @@ export class SnapshotManager {
   /** A peer silently rejects a corrupt snapshot, and the transfer starts over. A check reads the whole file, so it is rare. */
   #isCheckDue(): boolean {
     const nowMs = this.#world.clock.monotonicMs()
-    this.#nextCheckMs ??= nowMs + limits.snapshotCheckDelayMs
+    this.#nextCheckMs ??= nowMs + SNAPSHOT_CHECK_DELAY_MS
     if (nowMs < this.#nextCheckMs) return false
     this.#nextCheckMs = null
     return true

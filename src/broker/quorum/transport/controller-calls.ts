@@ -14,6 +14,11 @@ import type { QuorumWorld } from '../raft-quorum-options.ts'
 import type { CommandReply, PeerContext } from './peer-frames.ts'
 import { type NodeVersions, versionsOf } from './peer-versions.ts'
 
+/** Back-off after NOT_CONTROLLER if no other controller is known. */
+const CONTROLLER_RETRY_MS = 50
+/** How long a command in flight waits for the old controller once a new one is known. */
+const DEPOSED_CONTROLLER_MS = 500
+
 export interface ControllerView {
   /** Null if unknown. */
   readonly leaderId: number | null
@@ -93,7 +98,7 @@ export class ControllerCalls {
         return { response: await this.#handler(payloadFor(versionsOf(this.#context.hello)), own) }
       } catch (error) {
         if (!(error instanceof NotController)) throw error
-        return this.#wait(limits.controllerRetryMs, leftMs)
+        return this.#wait(CONTROLLER_RETRY_MS, leftMs)
       }
     }
     const address = leaderId === null || leaderId === own ? null : this.#view.addressOf(leaderId)
@@ -101,7 +106,7 @@ export class ControllerCalls {
     if (leaderId === null || address === null) return this.#wait(leftMs, leftMs)
     const versions = this.#view.versionsOf(leaderId)
     // The stream is reconnecting, and the leader may have restarted with another version.
-    if (versions === null) return this.#wait(limits.controllerRetryMs, leftMs)
+    if (versions === null) return this.#wait(CONTROLLER_RETRY_MS, leftMs)
     const reply = await this.#send(leaderId, address, payloadFor(versions), leftMs)
     switch (reply?.type) {
       case 'response':
@@ -109,7 +114,7 @@ export class ControllerCalls {
       case 'failed':
         throw new Error(`the controller failed: ${reply.reason}`)
       default:
-        return this.#wait(limits.controllerRetryMs, leftMs)
+        return this.#wait(CONTROLLER_RETRY_MS, leftMs)
     }
   }
 
@@ -146,7 +151,7 @@ export class ControllerCalls {
       const onControllerChanged = (): void => {
         const { leaderId, epoch: epochNow } = this.#view
         if (graceTimer !== null || leaderId === null || epochNow === epoch) return
-        graceTimer = this.#world.clock.schedule(limits.deposedControllerMs, () => {
+        graceTimer = this.#world.clock.schedule(DEPOSED_CONTROLLER_MS, () => {
           isAbandoned = true
           this.#inFlight++
           reject(new PeerCallError('the controller has changed', true))

@@ -7,7 +7,9 @@
  * blocks no other.
  */
 import type { Clock } from '../../../runtime/clock.ts'
-import { limits } from '../../../runtime/limits.ts'
+
+/** A peer that has not responded for this long no longer delays large entries for the others. */
+const QUORUM_SILENT_MS = 500
 
 interface Turn {
   readonly to: number
@@ -58,7 +60,7 @@ export class LargeAppendScheduler {
   /** A node that has never responded does not count as silent. */
   #isSilent(nodeId: number): boolean {
     const lastResponseMs = this.#lastResponseMs.get(nodeId)
-    return lastResponseMs !== undefined && this.#clock.monotonicMs() - lastResponseMs > limits.quorumSilentMs
+    return lastResponseMs !== undefined && this.#clock.monotonicMs() - lastResponseMs > QUORUM_SILENT_MS
   }
 
   #next(): void {

@@ -1,12 +1,14 @@
 /** Runs TLS on a `Connection`: on its native handle if it is a real socket, and through a stream otherwise. */
 import { Duplex } from 'node:stream'
-import { limits } from '../../limits.ts'
 import type { Connection } from '../../network.ts'
 import type { Tls } from '../../tls.ts'
 import { socketOf } from '../network/network.ts'
 import { realNextTick } from '../timers/real-timers.ts'
 import { acceptHandshake, connectHandshake } from './handshake.ts'
 import { TlsConnection } from './tls-connection.ts'
+
+/** Timeout of the handshake in memory that tests a new certificate. */
+const TLS_VERIFY_MS = 10_000
 
 /** A stream has consumed a read before the next one starts, so all streams share this buffer. */
 const readBuffer = Buffer.allocUnsafeSlow(64 * 1024)
@@ -84,8 +86,8 @@ export const opensslTls: Tls = {
     const [serverEnd, clientEnd] = streamPair()
     try {
       await Promise.all([
-        acceptHandshake(serverEnd, server, limits.tlsVerifyMs),
-        connectHandshake(clientEnd, 'localhost', { ...client, verifyHostName: false }, limits.tlsVerifyMs),
+        acceptHandshake(serverEnd, server, TLS_VERIFY_MS),
+        connectHandshake(clientEnd, 'localhost', { ...client, verifyHostName: false }, TLS_VERIFY_MS),
       ])
     } finally {
       serverEnd.destroy()

@@ -8,6 +8,10 @@
 import type { Clock } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
 
+/** A write that takes this long marks its disk as slow. An asynchronous one also waits for the event loop. */
+const SLOW_SYNC_WRITE_MS = 10
+const SLOW_ASYNC_WRITE_MS = 100
+
 export function mayWriteSynchronously(
   {
     writeLatency,
@@ -32,11 +36,11 @@ export class WriteLatency {
   }
 
   onSyncWrite(startedMs: number): void {
-    this.#observe(startedMs, limits.slowSyncWriteMs)
+    this.#observe(startedMs, SLOW_SYNC_WRITE_MS)
   }
 
   onAsyncWrite(startedMs: number): void {
-    this.#observe(startedMs, limits.slowAsyncWriteMs)
+    this.#observe(startedMs, SLOW_ASYNC_WRITE_MS)
   }
 
   #observe(startedMs: number, slowMs: number): void {

@@ -1,8 +1,11 @@
 /** The lookup of empty partitions, with leaders that are local, remote, being elected or silent. */
 import { expect, it } from 'vitest'
-import { findEmptyPartitions } from '../../../../src/broker/coordinators/groups/empty-partitions.ts'
+import {
+  EMPTY_PARTITIONS_RETRY_MS,
+  EMPTY_PARTITIONS_WAIT_MS_MAX,
+  findEmptyPartitions,
+} from '../../../../src/broker/coordinators/groups/empty-partitions.ts'
 import { errorCode } from '../../../../src/protocol/errors.ts'
-import { limits } from '../../../../src/runtime/limits.ts'
 
 interface Log {
   leader: number
@@ -79,7 +82,7 @@ it('waits for an election', async () => {
   const log = { leader: -1, start: 0, end: 0 }
   expect(await lookUp([log], () => (log.leader = 2))).toMatchObject({
     empty: { 0: 0n },
-    waitedMs: limits.emptyPartitionsRetryMs,
+    waitedMs: EMPTY_PARTITIONS_RETRY_MS,
   })
 })
 
@@ -96,7 +99,7 @@ it.each([
     ]),
   ).toEqual({
     empty: { 1: 0n },
-    waitedMs: limits.emptyPartitionsWaitMsMax,
+    waitedMs: EMPTY_PARTITIONS_WAIT_MS_MAX,
     openConnections: 0,
   })
 })

@@ -4,10 +4,13 @@ import {
   type GroupTypes,
   groupStateMachine,
 } from '../../../../src/broker/coordinators/groups/group-state-machine.ts'
-import { Coordinator } from '../../../../src/broker/coordinators/runtime/coordinator.ts'
+import {
+  COORDINATOR_LOAD_RETRY_MS,
+  COORDINATOR_TIMER_RETRY_MS,
+  Coordinator,
+} from '../../../../src/broker/coordinators/runtime/coordinator.ts'
 import type { Partition } from '../../../../src/broker/partitions/partition.ts'
 import type { GroupReply } from '../../../../src/coordination/groups/decision.ts'
-import { limits } from '../../../../src/runtime/limits.ts'
 import { silentLog } from '../../../../src/runtime/log.ts'
 import { StoryHost } from '../../../coordination/groups/story-host.ts'
 import { ManagedWorld } from '../../../storage/support/managed-world.ts'
@@ -198,7 +201,7 @@ it('removes a member whose session expired while appends were rejected', () => {
   storage.clock.advance(request.sessionTimeoutMs)
   expect(members()).toBe(1)
   inSync([1, 2])
-  storage.clock.advance(limits.coordinatorTimerRetryMs)
+  storage.clock.advance(COORDINATOR_TIMER_RETRY_MS)
   expect(members()).toBe(0)
 })
 
@@ -242,7 +245,7 @@ it('retries the load after running out of file descriptors', () => {
   const next = coordinate()
   expect(next.unavailableCode).toBe(COORDINATOR_LOAD_IN_PROGRESS)
   storage.disk.fault = () => null
-  storage.clock.advance(limits.coordinatorLoadRetryMs)
+  storage.clock.advance(COORDINATOR_LOAD_RETRY_MS)
   storage.settle()
   expect([next.phase, next.state.groups.size]).toEqual(['serving', 1])
 })

@@ -1,6 +1,9 @@
 /** The coordinator runtime hosting a toy state machine: a sum that resets one second after the last addition. */
 import { beforeEach, expect, it, vi } from 'vitest'
-import { Coordinator } from '../../../../src/broker/coordinators/runtime/coordinator.ts'
+import {
+  COORDINATOR_TIMER_RETRY_MS,
+  Coordinator,
+} from '../../../../src/broker/coordinators/runtime/coordinator.ts'
 import type { Decision, StateMachine } from '../../../../src/broker/coordinators/runtime/state-machine.ts'
 import type { Partition } from '../../../../src/broker/partitions/partition.ts'
 import { errorCode } from '../../../../src/protocol/errors.ts'
@@ -126,7 +129,7 @@ it('delays an overdue timer after a reload, so that a full disk causes no busy l
   partition.onFailed(0, errorCode.KAFKA_STORAGE_ERROR)
   storage.settle()
   expect([coordinator.phase, partition.log.logEndOffset]).toEqual(['serving', 2])
-  storage.clock.advance(limits.coordinatorTimerRetryMs)
+  storage.clock.advance(COORDINATOR_TIMER_RETRY_MS)
   expect(partition.log.logEndOffset).toBe(3)
 })
 

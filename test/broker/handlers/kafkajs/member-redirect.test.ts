@@ -1,10 +1,13 @@
 /** Which members a coordinator lists as absent, and which fetches are attributed to them. */
 import { describe, expect, it } from 'vitest'
-import { AbsentMembers } from '../../../../src/broker/coordinators/groups/absent-members.ts'
+import {
+  ABSENT_MEMBERS_INTERVAL_MS,
+  ABSENT_MEMBERS_LEASE_MS,
+  AbsentMembers,
+} from '../../../../src/broker/coordinators/groups/absent-members.ts'
 import { memberRedirect } from '../../../../src/broker/handlers/kafkajs/member-redirect.ts'
 import { errorCode } from '../../../../src/protocol/errors.ts'
 import { fetch } from '../../../../src/protocol/messages/fetch.ts'
-import { limits } from '../../../../src/runtime/limits.ts'
 import { assignmentOf, KafkajsGroup } from '../../../coordination/groups/kafkajs/kafkajs-group.ts'
 
 class TestClock {
@@ -79,16 +82,16 @@ describe('the list of absent members', () => {
     expect(listed()).toEqual([])
 
     coordinator.phase = 'serving'
-    await clock.pass(limits.absentMembersIntervalMs)
+    await clock.pass(ABSENT_MEMBERS_INTERVAL_MS)
     expect(listed()).toEqual([])
-    await clock.pass(limits.absentMembersIntervalMs)
+    await clock.pass(ABSENT_MEMBERS_INTERVAL_MS)
     expect(listed()).toEqual(['c-a', 'c-b'])
     expect([...list.ofClient('c', '/::2'), ...list.ofClient('d', '/::1')]).toEqual([])
     for (const name of ['a', 'b']) {
       group.beat(name)
-      await clock.pass(limits.absentMembersIntervalMs)
+      await clock.pass(ABSENT_MEMBERS_INTERVAL_MS)
     }
-    await clock.pass(limits.absentMembersLeaseMs)
+    await clock.pass(ABSENT_MEMBERS_LEASE_MS)
     expect(sent).toEqual(['node2: c-a,c-b', 'node2: c-a,c-b', 'node2: c-b', 'node2: '])
     expect(clock.timers.size).toBe(0)
   })
@@ -97,7 +100,7 @@ describe('the list of absent members', () => {
     const { clock, list, listed, peer } = successor()
     peer.response = Promise.resolve(['c-b'])
     list.onMetadataChanged()
-    await clock.pass(limits.absentMembersIntervalMs)
+    await clock.pass(ABSENT_MEMBERS_INTERVAL_MS)
     expect(listed()).toEqual(['c-b'])
   })
 
@@ -166,7 +169,7 @@ describe('the list of absent members', () => {
     }
     for (let i = 0; i < 2; i++) {
       list.onList(request)
-      await clock.pass(limits.absentMembersLeaseMs - 100)
+      await clock.pass(ABSENT_MEMBERS_LEASE_MS - 100)
     }
     expect(listed()).toEqual(['m'])
     await clock.pass(100)
