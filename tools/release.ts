@@ -45,6 +45,7 @@ version=$(node --print "require('./package.json').version")
 # Helm gives the chart the name of the npm package.
 "$(.ci/helm)/helm" package deploy/helm/sluice --destination "$PACKAGES/chart"
 node tools/sbom.ts >"$PACKAGES/sluice-$version.cdx.json"
+node tools/sbom.ts --image >"$PACKAGES/sluice-$version-image.cdx.json"
 cd "$PACKAGES" && sha256sum -- *.tgz chart/*.tgz *.cdx.json >SHA256SUMS`
 
 export function stepsOf(commit: string): Step[] {

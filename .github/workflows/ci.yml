@@ -22,22 +22,22 @@ jobs:
           ${{ fromJSON(github.event_name == 'schedule' && '["nightly"]'
           || '["check", "unit", "cluster", "processes", "simulation", "integration", "changed"]') }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           # The tests of upgrades build the earlier releases from the history.
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
           node-version: 20
       - if: contains(fromJSON('["integration", "changed", "nightly"]'), matrix.stage)
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
       # The installers of the integration tests need root.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run "$STAGE"
         env:
           STAGE: ${{ matrix.stage }}
       - if: ${{ !cancelled() }}
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
           name: test-durations-${{ matrix.stage }}
           path: test-durations.log
@@ -46,13 +46,11 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
           node-version: 24
       - run: npm ci
-      - run: npm audit --omit=dev
-      - if: ${{ !cancelled() }}
-        run: node tools/sbom.ts --audit
+      - run: node tools/sbom.ts --audit

@@ -1,4 +1,4 @@
-/** Follows docs/start/install.md and the README's examples outside the checkout, on the oldest supported Node.js and on 24. Needs git, MariaDB and the npm registry. */
+/** Follows docs/start/install.md and the README's examples outside the checkout, on the oldest supported Node.js and on 24, and runs a broker on 22. Needs git, MariaDB and the npm registry. */
 import { cpSync, existsSync, readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
@@ -6,7 +6,7 @@ import { startCluster } from '../../src/embedded/testing.ts'
 import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import { freePort } from '../cluster/support/free-port.ts'
 import { launch } from '../support/processes.ts'
-import { Shell as BaseShell, OLDEST_NODE, OLDEST_NODE_PACKAGE } from '../support/shell.ts'
+import { Shell as BaseShell, nodePackage, OLDEST_NODE, OLDEST_NODE_PACKAGE } from '../support/shell.ts'
 import { bundledPackageCases } from './bundled-packages.ts'
 import { expectWorkingConsole } from './console/smoke.ts'
 
@@ -18,6 +18,8 @@ const INSTALL_PAGE = readFileSync(join(ROOT, 'docs/start/install.md'), 'utf8')
 /** Includes the optional RocksDB binding and koffi. */
 const SLUICE_BUDGET = { megabytes: 102, packages: 155 }
 const CLIENT_BUDGET = { megabytes: 8, packages: 12 }
+/** The first version with zstd in `node:zlib`. */
+const NODE_22 = '22.15.0'
 const LISTENING = /^listening on (\S+)\n/m
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
 
@@ -109,7 +111,7 @@ beforeAll(async () => {
   const toolShell = new Shell(tools, currentNodeBin)
   toolShell.write('package.json', '{}')
   await toolShell.run(
-    `npm install --ignore-scripts ${OLDEST_NODE_PACKAGE} jest@30 typescript@5.9 @types/node@20`,
+    `npm install --ignore-scripts ${OLDEST_NODE_PACKAGE} ${nodePackage('node-22', NODE_22)} jest@30 typescript@5.9 @types/node@20`,
   )
 
   // Copies the working tree, so that uncommitted changes are tested too.
@@ -154,6 +156,18 @@ describe(`a checkout on Node.js ${OLDEST_NODE}`, () => {
     )
     expect(output).toMatch(/Test Files +1 passed/)
   })
+})
+
+it.each([
+  { version: `v${OLDEST_NODE}`, nodeBin: oldestNodeBin },
+  { version: `v${NODE_22}`, nodeBin: join(tools, 'node_modules/node-22/bin') },
+  { version: process.version, nodeBin: currentNodeBin },
+])('a broker process on Node.js $version stores every codec', async ({ version, nodeBin }) => {
+  const shell = new Shell(join(scratch.path, version, 'codecs'), nodeBin)
+  const sluice = `node ${join(clone, 'bin/sluice.js')}`
+  expect(await shell.run('node -v')).toBe(version)
+  const { bootstrap } = await shell.serve(`${sluice} start`)
+  await expectRoundTrip(shell, sluice, bootstrap, CODECS)
 })
 
 describe.each([

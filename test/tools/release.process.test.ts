@@ -6,7 +6,7 @@ import { buffer } from 'node:stream/consumers'
 import { gunzipSync } from 'node:zlib'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { release, stepsOf } from '../../tools/release.ts'
-import { bundledPackages, sbom } from '../../tools/sbom.ts'
+import { bundledPackages, IMAGE_PACKAGES, sbom } from '../../tools/sbom.ts'
 import { faults } from '../faults/main.ts'
 import { executeSync, tryExecute } from '../support/processes.ts'
 import { testDirectory } from '../support/test-directory.ts'
@@ -100,6 +100,28 @@ it('lists the installed and the bundled packages in the SBOM, and no development
   expect(names.map(kindOf)).toEqual(['required', 'optional', 'bundled', 'bundled', undefined, undefined])
 })
 
+it.each(['package', 'image'])(
+  'reaches every component of the %s from the root, and names licences by id',
+  (target) => {
+    const { metadata, components, dependencies } = sbom(target)
+    const graph = new Map(dependencies.map(({ ref, dependsOn }) => [ref, dependsOn]))
+    const reached = new Set(graph.get(metadata.component['bom-ref']))
+    for (const ref of reached) for (const next of graph.get(ref)) reached.add(next)
+    expect([...reached].sort()).toEqual(components.map(({ purl }) => purl))
+
+    const pino = components.find(({ name }) => name === 'pino')
+    expect(pino.licenses).toEqual([{ license: { id: 'MIT' } }])
+    expect(graph.get(pino.purl)).toContainEqual(expect.stringContaining('sonic-boom'))
+    expect(components.some(({ name }) => name === '@aws-sdk/core')).toBe(target === 'image')
+  },
+)
+
+it('knows the packages that the Dockerfile adds', () => {
+  const dockerfile = readFileSync(join(import.meta.dirname, '../../Dockerfile'), 'utf8')
+  expect(dockerfile.match(/(?<=sdk=)@\S+/g)).toEqual(IMAGE_PACKAGES)
+  expect(dockerfile.match(/npm (pkg set|install)/g)).toHaveLength(1)
+})
+
 it.each([
   ['>=99', 0],
   ['*', 1],
@@ -130,5 +152,7 @@ it.each([
   expect(code, output).toBe(exitCode)
   expect(output.includes('An example')).toBe(exitCode === 1)
   expect(audited.fzstd).toEqual([version])
-  expect(Object.keys(audited).sort()).toEqual([...new Set(bundledPackages().map(({ name }) => name))].sort())
+  expect(Object.keys(audited).sort()).toEqual(
+    [...new Set(sbom('image').components.map(({ name }) => name))].sort(),
+  )
 })
