@@ -1,0 +1,102 @@
+/** Power cuts and kills alone must never make an intact log look corrupt or lost. */
+import { expect, it } from 'vitest'
+import { sizedBatch, testBatch } from '../support/batches.ts'
+import { ManagedWorld } from '../support/managed-world.ts'
+import { corruptOffsets, TestWorld, withoutTailMark } from '../support/world.ts'
+
+const replicated = (leaderEpoch: number) => ({ origin: 'replica', leaderEpoch, nowMs: 0 }) as const
+
+async function cutDuringTruncation(epochs: number[], prepare = (log) => log) {
+  const world = await ManagedWorld.started()
+  const log = prepare(world.create())
+  for (const [baseOffset, leaderEpoch] of epochs.entries())
+    log.append(sizedBatch(300, { leaderEpoch, baseOffset }), replicated(leaderEpoch))
+  log.requestDurable()
+  world.settle()
+  await world.checkpoint()
+
+  // The segment's sync is the slower of the two that the truncation starts.
+  log.state.segments.active.log.sync = () => {}
+  log.truncateTo(2, () => {})
+  world.settle()
+  world.kill(() => 0)
+  await world.start()
+  return { corrupt: corruptOffsets(world.log()), unusable: world.log().corruption?.reason ?? null }
+}
+
+it.fails('a power cut undoes a truncation, but not its epoch checkpoint', async () => {
+  expect(await cutDuringTruncation([0, 0, 1])).toEqual({ corrupt: [], unusable: null })
+})
+
+it('the same power cut does no harm without the tail mark', async () => {
+  expect(await cutDuringTruncation([0, 0, 1], withoutTailMark)).toEqual({ corrupt: [], unusable: null })
+})
+
+it.fails('the first start after an upgrade stores an epoch that recovery has removed, before it sets the mark', () => {
+  const world = new TestWorld()
+  const log = withoutTailMark(world.create())
+  world.append(log, sizedBatch(300, { leaderEpoch: 0, baseOffset: 0 }), replicated(0))
+  log.requestDurable()
+  world.settle()
+  // The node leads epoch 1 without a write, and then follows a leader that has another batch of epoch 0.
+  log.state.epochs.begin(1, 1)
+  log.recoveryTracker.advance(() => {})
+  world.settle()
+  log.truncateTo(1, () => {})
+  world.settle()
+  world.append(log, sizedBatch(300, { leaderEpoch: 0, baseOffset: 1 }), replicated(2))
+  log.requestDurable()
+  world.settle()
+
+  for (const start of [1, 2]) {
+    world.die()
+    expect({ start, corrupt: corruptOffsets(world.open({ recoveryPoint: 1 })) }).toEqual({
+      start,
+      corrupt: [],
+    })
+  }
+})
+
+it.fails('bounds the epoch checkpoints that are written at once', async () => {
+  const world = await ManagedWorld.started()
+  const logs = Array.from({ length: 500 }, (_, partition) => world.create(partition))
+  let openCount = 0
+  world.disk.fault = (operation, path) => {
+    if (operation === 'open' && path.endsWith('leader-epoch-checkpoint.tmp')) openCount++
+    return null
+  }
+  for (const log of logs) log.append(sizedBatch(300), { origin: 'client', leaderEpoch: 1, nowMs: 0 })
+  world.clock.turn()
+  // No write has completed, so all of these files are open. The manager's limit is 100.
+  expect(openCount).toBeLessThanOrEqual(100)
+})
+
+it.fails('a torn first batch of a segment does not make a compacted log count as another one', async () => {
+  const world = await ManagedWorld.started({ compacts: true })
+  const log = world.create()
+  const records = ['a', 'b'].map((value) => ({ key: 'key', value }))
+  world.append(testBatch({ records }))
+  log.requestDurable()
+  world.settle()
+  log.setHighWatermark(2)
+  // As after the truncation of a segment's first batch.
+  log.roll(world.clock.nowMs)
+  world.settle()
+  let isCleaned = false
+  void log.cleanup.clean(log.cleanup.planCleaning(null)).then((result) => (isCleaned = result !== null))
+  for (let step = 0; step < 200 && !isCleaned; step++) {
+    world.clock.advance(1)
+    await new Promise((resolve) => setImmediate(resolve))
+  }
+  expect(isCleaned).toBe(true)
+  world.clock.advance(1_000)
+
+  world.kill()
+  const torn = testBatch({ records, baseOffset: 2 }).subarray(0, 30)
+  world.disk.open(`/data/t-0/${'2'.padStart(20, '0')}.log`, 'create').writeSync([torn], 0)
+  await world.start()
+  expect({ hasLoss: world.log().hasLoss, highWatermark: world.log().highWatermark }).toEqual({
+    hasLoss: false,
+    highWatermark: 2,
+  })
+})
