@@ -263,6 +263,8 @@ export const limits = {
   syncRetryMs: 100,
   /** Concurrent syncs per log directory. It is below the size of the thread pool. */
   syncsPerDirectoryMax: 8,
+  /** Leader epoch checkpoints that are written at once. A log's first write in an epoch waits for its checkpoint. */
+  epochWritesPerDirectoryMax: 8,
   /** Index rebuilds that run in the background of a log directory. Each takes a time slice in every turn. */
   indexRebuildsPerDirectoryMax: 2,
   /** A log with more unsynced bytes than this bypasses the journal, because writing them twice costs more than a sync. */

@@ -8,6 +8,9 @@ import { type Disk, DiskError, type DiskFile } from '../runtime/disk.ts'
 
 type Done = (error: DiskError | null) => void
 
+/** Runs a write, with whatever must come before or after it. */
+export type AroundWrite = (write: (done: Done) => void, done: Done) => void
+
 const READ_CHUNK_BYTES = 64 * 1024
 
 /** Returns null if the file does not exist. Throws `DiskError`. */
@@ -81,7 +84,7 @@ export class AtomicFile {
   #path: string
   #isWriting = false
   #isAbandoned = false
-  #next: { content: () => Buffer; waiting: Done[] } | null = null
+  #next: { content: () => Buffer; around: AroundWrite; waiting: Done[] } | null = null
 
   constructor(disk: Disk, path: string) {
     this.#disk = disk
@@ -102,17 +105,19 @@ export class AtomicFile {
     this.#isAbandoned = true
   }
 
+  get isAbandoned(): boolean {
+    return this.#isAbandoned
+  }
+
   get isWriting(): boolean {
     return this.#isWriting
   }
 
-  /** Calls `content` when the write starts. `done` runs once that content, or a newer one, is durable. */
-  replace(content: () => Buffer, done: Done): void {
-    if (this.#next === null) this.#next = { content, waiting: [done] }
-    else {
-      this.#next.content = content
-      this.#next.waiting.push(done)
-    }
+  /** Calls `content` and then `around` when the earlier writes have ended. `done` runs once that content, or a newer one, is durable. */
+  replace(content: () => Buffer, done: Done, around: AroundWrite = (write, ended) => write(ended)): void {
+    const waiting = this.#next?.waiting ?? []
+    waiting.push(done)
+    this.#next = { content, around, waiting }
     if (!this.#isWriting) this.#start()
   }
 
@@ -121,11 +126,15 @@ export class AtomicFile {
     if (job === null) return
     this.#next = null
     this.#isWriting = true
-    this.#write(job.content(), (error) => {
-      this.#isWriting = false
-      this.#start()
-      for (const done of job.waiting) done(error)
-    })
+    const content = job.content()
+    job.around(
+      (written) => this.#write(content, written),
+      (error) => {
+        this.#isWriting = false
+        this.#start()
+        for (const done of job.waiting) done(error)
+      },
+    )
   }
 
   #write(content: Buffer, done: Done): void {

@@ -113,6 +113,7 @@ export class LogDirectory {
         'Rolled back appends after a failed write',
       ),
       syncs: new Semaphore(limits.syncsPerDirectoryMax),
+      epochWrites: new Semaphore(limits.epochWritesPerDirectoryMax),
       indexRebuilds: new Semaphore(limits.indexRebuildsPerDirectoryMax),
       directorySyncer: new DirectorySyncer(world.disk, path),
       lowerRecoveryPoint: (topic, partition, recoveryPoint, done) =>

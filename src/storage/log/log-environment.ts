@@ -25,6 +25,7 @@ export interface LogEnvironment {
   readonly payloads: PayloadStreams
   readonly producerBudget: ProducerBudget
   readonly syncs: Semaphore
+  readonly epochWrites: Semaphore
   readonly indexRebuilds: Semaphore
   readonly journal: Journal
   readonly writeLatency: WriteLatency

@@ -9,18 +9,21 @@
 
 import { isUuid } from '../../protocol/uuid.ts'
 import { type Disk, type DiskError, type DiskFile, joinPath } from '../../runtime/disk.ts'
-import { openEmpty, readSmallFile, replaceFileSync } from '../atomic-file.ts'
+import { type AroundWrite, openEmpty, readSmallFile, replaceFileSync } from '../atomic-file.ts'
 import { decodeEpochStarts, type EpochStart, encodeEpochStarts } from '../checkpoint-format.ts'
 import { areNearlyEqual } from '../checksums/bit-correction.ts'
-import { asSyncFailure, isTransient, toDiskError } from '../disk-errors.ts'
+import { asSyncFailure, awaitAll, catchDiskError, isTransient, toDiskError } from '../disk-errors.ts'
 import {
   correctProducerSnapshot,
   encodeProducerSnapshot,
   openProducerSnapshot,
   type ProducerEntries,
 } from '../producers/producer-snapshot.ts'
+import type { Segment } from '../segment/segment.ts'
 import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
 import { type LogState, pathIn } from './log-state.ts'
+
+type Done = (error: DiskError | null) => void
 
 export const LEADER_EPOCH_FILE = 'leader-epoch-checkpoint'
 export const PARTITION_METADATA_FILE = 'partition.metadata'
@@ -63,27 +66,80 @@ export function readEpochs(state: LogState): EpochStart[] | null {
   return content === null ? null : decodeEpochStarts(content)
 }
 
-/** `done` runs when the epochs are durable. Overlapping calls are serialized. */
-export function saveEpochs(state: LogState, done: (error: DiskError | null) => void): void {
-  const content = (): Buffer => {
-    state.epochs.markSaved()
-    return encodeEpochStarts(state.epochs.entries)
+/**
+ * The segments to sync, with their directory, before the epoch checkpoint is written.
+ *
+ * 1. A truncation removes the only batch of epoch 3, and the checkpoint without that epoch becomes durable.
+ * 2. A power loss undoes the truncation.
+ * 3. Recovery trusts the checkpoint, and takes the batch's epoch for a flipped 2.
+ */
+function segmentsToSync({ epochs, segments }: LogState): Segment[] {
+  return epochs.hasUnsavedRemoval ? segments.all.filter((one) => one.mayRegainBatches && one.hasLog) : []
+}
+
+function syncTruncated(state: LogState, segments: readonly Segment[], done: Done): void {
+  const live = segments.filter(({ isRetired }) => !isRetired)
+  // The caller reports the error, because it knows whether the log has been deleted.
+  const finish = awaitAll(
+    live.length + 1,
+    () => {},
+    (error) => {
+      for (const segment of live) segment.mayRegainBatches ||= error !== null
+      done(error)
+    },
+  )
+  for (const segment of live) {
+    segment.mayRegainBatches = false
+    segment.log.sync(finish)
   }
-  const onDurable = state.epochs.beginSave()
-  state.epochFile.replace(content, (error) => {
+  state.environment.disk.syncDirectory(state.dir, finish)
+}
+
+/** `done` runs when the epochs are durable. Overlapping calls are serialized. */
+export function saveEpochs(state: LogState, done: Done): void {
+  const { epochs, epochFile, environment } = state
+  let truncated: Segment[] = []
+  const content = (): Buffer => {
+    truncated = segmentsToSync(state)
+    epochs.markSaved()
+    return encodeEpochStarts(epochs.entries)
+  }
+  // After a failover, every log with a write saves its epochs at the same time.
+  const around: AroundWrite = (write, ended) =>
+    environment.epochWrites.acquire(() => {
+      const finish: Done = (error) => {
+        environment.epochWrites.release()
+        ended(error)
+      }
+      if (truncated.length === 0 || epochFile.isAbandoned) write(finish)
+      else syncTruncated(state, truncated, (error) => (error === null ? write(finish) : finish(error)))
+    })
+
+  const onDurable = epochs.beginSave()
+  const onSaved: Done = (error) => {
     if (error === null) onDurable()
-    else state.epochs.markUnsaved()
+    else epochs.markUnsaved()
     done(error)
-  })
+  }
+  epochFile.replace(content, onSaved, around)
 }
 
 /**
  * Synchronously checkpoints unsaved epochs before the batches that record them are removed. Returns false if
  * a write is in flight. Throws `DiskError`.
  */
-export function syncEpochs({ epochs, epochFile, environment, logEndOffset }: LogState): boolean {
+export function syncEpochs(state: LogState): boolean {
+  const { epochs, epochFile, environment, logEndOffset } = state
   if (epochFile.isWriting) return false
-  if (!epochs.hasUnsavedEpoch(logEndOffset)) return true
+  if (!epochs.hasUnsavedEpoch(logEndOffset) && !epochs.hasUnsavedRemoval) return true
+
+  const truncated = segmentsToSync(state)
+  for (const file of truncated.map(({ log }) => log)) {
+    const handle = file.use()
+    const failure = asSyncFailure(catchDiskError(() => handle.syncSync()))
+    if (failure !== null) throw failure
+  }
+  if (truncated.length > 0) environment.disk.syncDirectorySync(state.dir)
   const onDurable = epochs.beginSave()
   replaceFileSync(environment.disk, epochFile.path, encodeEpochStarts(epochs.entries))
   epochs.markSaved()

@@ -33,6 +33,8 @@ export interface FoundLog {
   readonly endOffset: number
   /** The epoch of the last batch, or -1. */
   readonly lastEpoch: number
+  /** The base offset of the last segment before recovery, which may have dropped that segment as torn. */
+  readonly sealedBelow: number
   readonly areIndexesCurrent: boolean
   /** By the epoch checkpoint as it was loaded. Null if there was none. */
   readonly savedEpochOf: EpochLookup | null
@@ -42,7 +44,7 @@ export interface FoundLog {
 export function findMismatch(state: LogState, checkpointed: Checkpointed, found: FoundLog): Mismatch | null {
   const { described } = checkpointed
   const recoveryPoint = checkpointed.recoveryPoint ?? 0
-  if (described !== undefined && !isDescribed(state, described, found.topicId)) return 'other log'
+  if (described !== undefined && !isDescribed(state, described, found)) return 'other log'
   if (found.endOffset < recoveryPoint) return 'shortened'
 
   // An epoch is checkpointed before the recovery point passes its first batch.
@@ -54,10 +56,10 @@ export function findMismatch(state: LogState, checkpointed: Checkpointed, found:
 }
 
 /** A batch that is corrupt or missing proves nothing here. Neither does one of a sealed segment, which compaction may have rewritten. */
-function isDescribed(state: LogState, { topicId, lastBatch }: DescribedLog, foundId: string | null): boolean {
-  if (foundId !== null && !matchesTopicId(foundId, topicId)) return false
+function isDescribed(state: LogState, { topicId, lastBatch }: DescribedLog, found: FoundLog): boolean {
+  if (found.topicId !== null && !matchesTopicId(found.topicId, topicId)) return false
   const { active } = state.segments
-  if (lastBatch === null || lastBatch.baseOffset < active.baseOffset) return true
+  if (lastBatch === null || lastBatch.baseOffset < found.sealedBelow) return true
 
   let isSame = true
   const { position } = verifiedFloor(state, active, lastBatch.baseOffset)

@@ -197,6 +197,7 @@ export function openLog(
     ? recovered.endOffset
     : Math.min(checkpoints.recoveryPoint ?? 0, recovered.endOffset)
   // The next recovery trusts the epoch checkpoint, so it must first have what this one found.
+  state.segments.active.mayRegainBatches = !checkpoints.wasClean
   if (corruption === null) {
     syncOrDropEpochs(state)
     markTail(state)

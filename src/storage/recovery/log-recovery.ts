@@ -68,6 +68,7 @@ export function recoverLog(
 ): RecoveredLog {
   const { wasClean, recoveryPoint, synced, topicId } = shutdown
   const search = new CorruptionSearch(state, shutdown)
+  const sealedBelow = state.segments.active.baseOffset
   const savedEpochOf = epochsKnown ? state.epochs.lookup() : null
   const checkFrom = (offset: number, input: RecoveryInput): ScanFault | null =>
     runStep(state, search, () => recoverTail(state, input, offset, search)) ?? firstSkipped(state, offset)
@@ -80,7 +81,7 @@ export function recoverLog(
   state.writtenOffset = end.offset
 
   // An unusable log is recovered again after its repair.
-  const found = { ...end, endOffset: end.offset, topicId, savedEpochOf }
+  const found = { ...end, endOffset: end.offset, topicId, savedEpochOf, sealedBelow }
   const mismatch = end.corruption === null ? findMismatch(state, shutdown, found) : null
   if (mismatch !== null) {
     const { topic, partition, environment } = state

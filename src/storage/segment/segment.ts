@@ -51,6 +51,8 @@ export class Segment {
   modifiedMs: number
   /** The indexes were sealed or have a new aborted transaction. They must be synced before the recovery point advances. */
   indexesUnsynced = false
+  /** A power loss could restore removed batches. The epoch checkpoint syncs the file before it drops their epochs. */
+  mayRegainBatches = false
   /** Removed from the log by retention, truncation or compaction. */
   isRetired = false
   /** This process wrote the time index, or verified its last entry against the batches. */

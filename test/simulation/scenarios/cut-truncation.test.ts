@@ -37,7 +37,7 @@ async function startAndCutTruncation(
   disk.open = open
 }
 
-it.fails('a partition serves with two nodes afterwards', async () => {
+it('a partition serves with two nodes afterwards', async () => {
   const cluster = await replicaCluster({ replicas: [2, 1, 3] })
   const { simulation, client, write, until, partition, makeLeader } = cluster
   const [one, two, three] = simulation.nodes
@@ -79,7 +79,7 @@ it.fails('a partition serves with two nodes afterwards', async () => {
   expect(isWritten).toBe(true)
 })
 
-it.fails('the voters have the same metadata log afterwards', async () => {
+it('the voters have the same metadata log afterwards', async () => {
   const cluster = await replicaCluster({ replicas: [1, 2, 3] })
   const { simulation, client, until } = cluster
   const segment = `/data/__cluster_metadata-0/${FIRST_SEGMENT}`

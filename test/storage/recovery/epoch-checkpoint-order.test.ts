@@ -24,7 +24,7 @@ async function cutDuringTruncation(epochs: number[], prepare = (log) => log) {
   return { corrupt: corruptOffsets(world.log()), unusable: world.log().corruption?.reason ?? null }
 }
 
-it.fails('a power cut undoes a truncation, but not its epoch checkpoint', async () => {
+it('a power cut undoes a truncation, but not its epoch checkpoint', async () => {
   expect(await cutDuringTruncation([0, 0, 1])).toEqual({ corrupt: [], unusable: null })
 })
 
@@ -32,7 +32,7 @@ it('the same power cut does no harm without the tail mark', async () => {
   expect(await cutDuringTruncation([0, 0, 1], withoutTailMark)).toEqual({ corrupt: [], unusable: null })
 })
 
-it.fails('the first start after an upgrade stores an epoch that recovery has removed, before it sets the mark', () => {
+it('the first start after an upgrade stores an epoch that recovery has removed, before it sets the mark', () => {
   const world = new TestWorld()
   const log = withoutTailMark(world.create())
   world.append(log, sizedBatch(300, { leaderEpoch: 0, baseOffset: 0 }), replicated(0))
@@ -57,7 +57,7 @@ it.fails('the first start after an upgrade stores an epoch that recovery has rem
   }
 })
 
-it.fails('bounds the epoch checkpoints that are written at once', async () => {
+it('bounds the epoch checkpoints that are written at once', async () => {
   const world = await ManagedWorld.started()
   const logs = Array.from({ length: 500 }, (_, partition) => world.create(partition))
   let openCount = 0
@@ -71,7 +71,7 @@ it.fails('bounds the epoch checkpoints that are written at once', async () => {
   expect(openCount).toBeLessThanOrEqual(100)
 })
 
-it.fails('a torn first batch of a segment does not make a compacted log count as another one', async () => {
+it('a torn first batch of a segment does not make a compacted log count as another one', async () => {
   const world = await ManagedWorld.started({ compacts: true })
   const log = world.create()
   const records = ['a', 'b'].map((value) => ({ key: 'key', value }))

@@ -122,6 +122,7 @@ export class TestWorld {
         'Rolled back appends after a failed write',
       ),
       syncs: new Semaphore(limits.syncsPerDirectoryMax),
+      epochWrites: new Semaphore(limits.epochWritesPerDirectoryMax),
       indexRebuilds: new Semaphore(limits.indexRebuildsPerDirectoryMax),
       writeLatency: new WriteLatency(this.clock),
       volume: unmonitoredVolume(this.clock),

@@ -96,6 +96,7 @@ export class LogSyncer {
 
   /** Call after any change of a segment file other than an append. */
   onChanged(segment: Segment): void {
+    segment.mayRegainBatches = true
     this.journalTail.invalidate()
     this.#markUnsynced(segment)
   }
