@@ -12,10 +12,17 @@ import { impairmentsOf } from '../../coordination/health/impairments.ts'
 import { healthLimits } from '../../coordination/health/limits.ts'
 import type { BrokerImage } from '../../coordination/metadata/image/image.ts'
 import { isActive } from '../../coordination/metadata/partitions/new-partition.ts'
+import type { World } from '../../runtime/world.ts'
 import type { ChannelServices } from '../peers/broker-channel.ts'
 import { interBrokerEndpoint } from '../peers/inter-broker-endpoint.ts'
 
+interface ProbeServices extends ChannelServices {
+  readonly world: Pick<World, 'clock' | 'log' | 'network'>
+  isFetchingFrom(brokerId: number): boolean
+}
+
 interface Link {
+  readonly brokerId: number
   readonly brokerEpoch: bigint
   readonly host: string
   readonly port: number
@@ -27,11 +34,11 @@ interface Link {
 }
 
 export class LinkProbes {
-  readonly #services: ChannelServices
+  readonly #services: ProbeServices
   /** By the active broker at the other end. */
   readonly #links = new Map<number, Link>()
 
-  constructor(services: ChannelServices) {
+  constructor(services: ProbeServices) {
     this.#services = services
   }
 
@@ -92,27 +99,51 @@ export class LinkProbes {
     const endpoint = interBrokerEndpoint(endPoints, this.#services.config.interBrokerListener)
     if (endpoint === undefined) return null
     const { host, port } = endpoint
-    const link = { brokerEpoch: epoch, host, port, isSuspect: true, failure: null, nextProbeMs: 0 }
+    const link = {
+      brokerId: id,
+      brokerEpoch: epoch,
+      host,
+      port,
+      isSuspect: true,
+      failure: null,
+      nextProbeMs: 0,
+    }
     this.#links.set(id, link)
     return link
   }
 
   async #probe(link: Link): Promise<void> {
-    const { connectToBroker, config, world } = this.#services
+    const { world } = this.#services
     const startMs = world.clock.monotonicMs()
     link.nextProbeMs = Number.POSITIVE_INFINITY
     try {
-      const connection = await connectToBroker(link.host, link.port, {
-        clientId: `broker-${config.nodeId}-probe`,
-        connectTimeoutMs: healthLimits.unreachableMs,
-        responseTimeoutMs: healthLimits.probeResponseMs,
-      })
-      connection.close()
+      await this.#connect(link)
       link.failure = null
     } catch (error) {
       link.failure = { sinceMs: link.failure?.sinceMs ?? startMs, reason: messageOf(error) }
     }
     link.isSuspect = link.failure !== null
     link.nextProbeMs = world.clock.monotonicMs() + healthLimits.probeIntervalMs
+  }
+
+  /**
+   * While fetches succeed, only a firewall that blocks new connections is in doubt, so a TCP connection is enough. A broker at
+   * `max.connections` accepts that and closes it. It is merely busy, and must keep its roles.
+   */
+  async #connect({ brokerId, host, port }: Link): Promise<void> {
+    const { connectToBroker, isFetchingFrom, config, world } = this.#services
+    const connectTimeoutMs = healthLimits.unreachableMs
+    if (isFetchingFrom(brokerId)) {
+      const socket = await world.network.connect(host, port, connectTimeoutMs)
+      socket.destroy()
+      return
+    }
+
+    const connection = await connectToBroker(host, port, {
+      clientId: `broker-${config.nodeId}-probe`,
+      connectTimeoutMs,
+      responseTimeoutMs: healthLimits.probeResponseMs,
+    })
+    connection.close()
   }
 }

@@ -143,6 +143,10 @@ export class ReplicaFetcher {
     return this.#partitions.size
   }
 
+  get isConnected(): boolean {
+    return this.#connection !== null && this.#failures === 0
+  }
+
   /** Whether this fetcher has work, and every attempt has failed since `sinceMs` or earlier. */
   isFailingSince(sinceMs: number): boolean {
     return this.#failures > 0 && this.#fetchable.size > 0 && this.#firstFailureMs <= sinceMs

@@ -48,6 +48,10 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedPartitionListe
     return lag
   }
 
+  isFetchingFrom(leader: number): boolean {
+    return [...this.#fetchers.values()].some((fetcher) => fetcher.leader === leader && fetcher.isConnected)
+  }
+
   /** The leaders that no fetch has reached for at least `forMs`. */
   failingLeaders(forMs: number): number[] {
     const sinceMs = this.#environment.world.clock.monotonicMs() - forMs

@@ -53,6 +53,8 @@ interface WatchedBroker {
   syncedOffset: number
   /** When its metadata log last advanced or was complete. */
   progressMs: number
+  /** When its demotion for broken links last ended without a hold. */
+  refutedMs: number
   readonly episodes: Map<ImpairmentCause, Episode>
 }
 
@@ -102,6 +104,7 @@ export class Diagnosis {
         reportedMs: nowMs,
         syncedOffset: -1,
         progressMs: nowMs,
+        refutedMs: Number.NEGATIVE_INFINITY,
         episodes: new Map(),
       })
   }
@@ -142,14 +145,9 @@ export class Diagnosis {
           ...(this.#isMetadataStalled(broker.id, watched, image, quorum) ? [METADATA_STALLED] : []),
           ...(links === undefined ? [] : [unreachableImpairment(broker.id, links)]),
         ]
-        // Further broken links have shown that the other end was the cause. A hold would leave both ends without work.
-        const isRefuted = ({ peers }: Impairment): boolean =>
-          links === undefined && peers?.every((id) => demoted.has(id) && isDemoted(id)) === true
-        impairments = this.#debounce(
-          watched,
-          seen,
-          impairments.filter((one) => !isRefuted(one)),
-        )
+        if (links === undefined)
+          impairments = this.#withoutRefuted(watched, impairments, (id) => demoted.has(id) && isDemoted(id))
+        impairments = this.#debounce(watched, seen, impairments)
       }
       if (impairments.length > 0) wanted.set(broker.id, impairments)
     }
@@ -163,7 +161,7 @@ export class Diagnosis {
     voterIds: readonly number[],
   ): number | null {
     const recorded = impairmentsOf(image)
-    if (!voterIds.some((id) => recorded.get(id)?.some(({ links }) => links !== undefined))) return null
+    if (!voterIds.some((id) => isWhollyImpaired(recorded, id))) return null
     const contactOf = (id: number): VoterContact => ({
       id,
       isUsable: isActive(image.brokers.get(id)) && !isWhollyImpaired(recorded, id),
@@ -171,6 +169,24 @@ export class Diagnosis {
     })
     const others = voterIds.filter((id) => id !== self.id).map(contactOf)
     return betterController({ ...contactOf(self.id), ...self }, others)
+  }
+
+  /**
+   * Drops a demotion once further broken links have shown that the other end was the cause. A hold would leave both ends without
+   * work. If that happened again soon, the roles could move in a circle, so the hold then applies.
+   */
+  #withoutRefuted(
+    watched: WatchedBroker,
+    impairments: readonly Impairment[],
+    isCause: (brokerId: number) => boolean,
+  ): readonly Impairment[] {
+    const kept = impairments.filter(({ peers }) => peers?.every(isCause) !== true)
+    // The next checks see the same impairment until the change has committed.
+    const sinceMs = this.#nowMs - watched.refutedMs
+    const isRepeated = sinceMs > healthLimits.settleMs && sinceMs < healthLimits.hold.relapseMs
+    if (kept.length === impairments.length || isRepeated) return impairments
+    watched.refutedMs = this.#nowMs
+    return kept
   }
 
   #isCurrent({ reportedMs }: WatchedBroker): boolean {

@@ -80,6 +80,9 @@ function relievedIsr(
   if (leader === NO_LEADER || !isr.some(impairmentOf)) return null
 
   const isHealthy = (id: number): boolean => rules.isActive(id) && impairmentOf(id) === undefined
+  const isHeld = (id: number): boolean =>
+    rules.isActive(id) &&
+    impairments.get(id)?.every(({ cause, links }) => cause === 'broker-unreachable' && !links) === true
   const isEnough = (members: readonly number[]): boolean =>
     isrSurplus(partition, members, rules.insyncReplicasMin, rules.hosts) >= 0
   const healthy = isr.filter(isHealthy)
@@ -88,6 +91,8 @@ function relievedIsr(
   if (healthy.length > 0) return impairmentOf(leader)?.cause === 'disk-full' ? null : isr
 
   // The followers cannot catch up with a leader that they cannot reach. An eligible one has every committed record.
-  const canRecover = eligibleLeaderReplicas.some(isHealthy) && isEnough(replicas.filter(isHealthy))
+  // A replica whose own links have healed counts, because its hold can last for minutes.
+  const isAble = (id: number): boolean => id !== leader && (isHealthy(id) || isHeld(id))
+  const canRecover = eligibleLeaderReplicas.some(isAble) && isEnough(replicas.filter(isAble))
   return canRecover && isCutOff(impairments, replicas, leader, rules.isActive) ? [] : null
 }

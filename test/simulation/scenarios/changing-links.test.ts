@@ -45,7 +45,7 @@ async function flap(cluster: Cluster, id: number, times: number): Promise<void> 
   await cluster.simulation.pass(3_000)
 }
 
-it.fails('a controller with a full disk gives way if one voter cannot reach its quorum port', async () => {
+it('a controller with a full disk gives way if one voter cannot reach its quorum port', async () => {
   const cluster = await sickCluster()
   const controller = await cluster.controller()
   const [cutOff] = [1, 2, 3].filter((id) => id !== controller)
@@ -71,7 +71,7 @@ it('a broker in its hold replaces one whose links break', async () => {
   expect(await msUntilServed(cluster, 20_000)).toBeLessThan(20_000)
 })
 
-it.fails('a broker in its hold serves with a restarted one, while the leader is unreachable', async () => {
+it('a broker in its hold serves with a restarted one, while the leader is unreachable', async () => {
   const cluster = await sickCluster()
   await flap(cluster, 1, 4)
   cluster.simulation.node(2).kill()
@@ -81,7 +81,7 @@ it.fails('a broker in its hold serves with a restarted one, while the leader is 
   expect(await msUntilServed(cluster, 20_000)).toBeLessThan(20_000)
 })
 
-it.fails('brokers whose clients use all of max.connections keep their roles', async () => {
+it('brokers whose clients use all of max.connections keep their roles', async () => {
   const settings = { 'max.connections': '40', 'log.verification.interval.ms': '10000' }
   const cluster = await sickCluster({ settings })
   const { simulation } = cluster

@@ -80,7 +80,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
   const majority = new MajorityContact(config.nodeId, quorum, world.clock)
   const lease = createControllerLease(quorum, majority)
   const legacyProducers = new LegacyProducers(() => services, world, metrics)
-  const { connectToBroker, probes } = createProbedConnector(context)
+  const { connectToBroker, probes } = createProbedConnector(context, fetchers)
   const comparison: LeaderComparison = new LeaderComparison(() => services)
   const watched = { controller, lease, majority, partitions, fetchers, legacyProducers, probes, comparison }
   const health: HealthParts = assembleHealth(context, watched, () => services.repairs.corruptions)
@@ -148,10 +148,12 @@ function suspectLostPeers({ world, quorum }: NodeContext): SuspectedLeaders {
 /** A failed connection to a broker starts a probe of the links. */
 function createProbedConnector(
   context: NodeContext,
+  fetchers: ReplicaFetchers,
 ): Pick<BrokerServices, 'connectToBroker'> & { readonly probes: LinkProbes } {
   const { world, config, quorum } = context
   const connectToBroker = peerConnector(context, (host, port) => probes.onConnectFailed(host, port))
-  const probes: LinkProbes = new LinkProbes({ world, config, quorum, connectToBroker })
+  const isFetchingFrom = (brokerId: number): boolean => fetchers.isFetchingFrom(brokerId)
+  const probes: LinkProbes = new LinkProbes({ world, config, quorum, connectToBroker, isFetchingFrom })
   return { connectToBroker, probes }
 }
 
