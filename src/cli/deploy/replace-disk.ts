@@ -95,6 +95,7 @@ export async function replaceDisk(task: Task, cluster: Cluster, id: number, flag
     ...(lastCopies.length > 0
       ? [`records of ${listed(lastCopies)} are lost, because no other running node has them all`]
       : []),
+    ...clusterProblems.map((problem) => `records that only node ${id} holds are lost. ${problem}`),
   ]
   const fields = { node: id, replicaCount, lostPartitions: lastCopies }
   if (!(await confirmLosses(terminal, flags, losses)))
@@ -107,11 +108,13 @@ export async function replaceDisk(task: Task, cluster: Cluster, id: number, flag
     const run = async (): Promise<null> => {
       state = `Node ${id} still has its data, but may be stopped. Repeat the command, or start the node as it is:\n  ${task.command('start')}`
       await machines.stop(node)
-      // Another replica may have failed since the first look, and only a stopped node takes no further record.
+      // Since the first look, another replica may have failed or another history appeared. Only a stopped node takes no further record.
       await task.waitFor(`the other nodes have all records of node ${id}`, signal, async () => {
         const now = await fetchHoldings(cluster, id)
         const added = now.lastCopies.filter((name) => !lastCopies.includes(name))
         if (now.isUp) return 'it is still running'
+        if (clusterProblems.length === 0 && now.clusterProblems.length > 0)
+          return now.clusterProblems.join(' ')
         return added.length === 0 ? null : `no other running node has ${listed(added)}`
       })
 
