@@ -7,6 +7,22 @@ import { DATA } from '../../src/simulation/simulated-node.ts'
 import { json, keysIn, RESTORE, send, startShop, successorOf, valuesOf, warningsOf } from './support/shop.ts'
 import { startStage, URL } from './support/stage.ts'
 
+it('names the point of a deleted topic that a client has created again', async () => {
+  using shop = await startShop()
+  await shop.run(shop.admin.deleteTopics(['orders']))
+  await shop.run(shop.admin.createTopics([{ name: 'orders', partitions: 1 }]))
+  for (const value of ['new', 'newer', 'newest']) {
+    await send(shop, 'orders', [value])
+    await json(shop, 'backup create')
+  }
+  expect((await shop.sluice('topic restore orders')).errors).toMatch(/--as.*--at/)
+
+  const { errors } = await shop.sluice('topic restore orders --as copy')
+  const [advice] = /--point \S+(?=\.$)/m.exec(errors)
+  expect((await shop.sluice(`topic restore orders --as old ${advice}`)).errors).toBe('')
+  expect(valuesOf(await shop.read('old'))).toEqual([['first', 'second', 'third'], ['other']])
+})
+
 describe('sluice restore', () => {
   it('shows the plan and changes nothing without --execute', async () => {
     using shop = await startShop()

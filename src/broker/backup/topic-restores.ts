@@ -78,7 +78,7 @@ export async function beginRestore(
   if (quorum.image.topicIds.has(name))
     throw new BackupError(
       errorCode.TOPIC_ALREADY_EXISTS,
-      `The topic ${name} exists. Restore under another name, or delete it and stop the clients that would create it again`,
+      `The topic ${name} exists, and may have records that no point has. Restore under another name with --as. If a client has created it again after its deletion, also pass --at with a time before the deletion`,
     )
 
   const topicId = randomUuid(world.random)

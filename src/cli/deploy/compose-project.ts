@@ -113,7 +113,8 @@ export function composeProject(deployment: Deployment, { run, quote }: MachineTo
           { cause },
         )
       }),
-    startAll: () => compose('up --detach --wait --no-recreate'),
+    startAll: (timeoutMs) =>
+      compose(`up --detach --wait --wait-timeout ${Math.ceil(timeoutMs / 1_000)} --no-recreate`),
     define: (node, template) => editFiles((document) => addEntry(document, node, template)),
     start: (node) => compose(`up --detach --no-deps --no-recreate ${serviceOf(node)}`),
     stop: (node) => compose(`stop ${serviceOf(node)}`),

@@ -6,7 +6,7 @@ export interface Machines {
   /** Rejects if the commands would not reach the running cluster. */
   check(): Promise<void>
   /** Restarts nothing that runs. */
-  startAll(): Promise<void>
+  startAll(timeoutMs: number): Promise<void>
   /** Prepares the start of a new node that resembles `template`. */
   define(node: DeployedNode, template: DeployedNode): void
   start(node: DeployedNode): Promise<void>

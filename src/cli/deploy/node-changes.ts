@@ -34,7 +34,7 @@ export async function start(task: Task, cluster: Cluster, { output }: TaskFlags)
   const { clock } = context.world
   const ids = deployment.nodes().map(({ id }) => id)
   await withAccount(context.terminal, REPEAT, async (signal) => {
-    await task.machines(signal).startAll()
+    await task.machines(signal).startAll(task.timeoutMs)
 
     let firstRefusalMs: number | null = null
     let isLockedOut = false
@@ -51,6 +51,8 @@ export async function start(task: Task, cluster: Cluster, { output }: TaskFlags)
         `the cluster runs, but refuses the password in admin.properties, as after the restore of an older point. Set a new one:\n  ${task.command('change-password', 'admin')}`,
       )
   })
+  // One of them says that this is a new cluster beside the backup of another, as after a restore that failed.
+  for (const warning of (await fetchHealth(cluster)).warnings) warn(context.terminal, warning)
   const bootstrap = deployment.bootstrap()
   await printResult(context.terminal, output, `The cluster is healthy, at ${bootstrap}`, {
     nodeIds: ids,

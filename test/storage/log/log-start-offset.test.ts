@@ -92,7 +92,7 @@ it('a log start offset above the log end after a power loss does not hide new ap
   const append = (count: number): void => {
     for (let i = 0; i < count; i++)
       world.log().append(testBatch(), { origin: 'client', leaderEpoch: 0, nowMs: 0 })
-    world.clock.turn()
+    world.clock.advance(10)
   }
   world.create()
   append(2)

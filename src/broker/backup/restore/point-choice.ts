@@ -134,3 +134,32 @@ export async function choosePointWith(
   const readable = warnings.length > 0 ? ' that can be read' : ''
   throw new BackupError(errorCode.RESOURCE_NOT_FOUND, `${scope}${readable} has the topic ${topic}`)
 }
+
+/**
+ * The last point of a deleted topic whose name the chosen point's topic took over before the next point, or null. A producer creates
+ * a deleted topic again within seconds, and the operator then wants the old one.
+ */
+export async function findPredecessor(
+  topic: string,
+  store: BackupStore,
+  listing: PointListing,
+  chosen: OpenedPoint,
+): Promise<ListedPoint | null> {
+  const older = pointsToTry(listing, { pointId: chosen.point.id }).slice(1)
+  const topicId = chosen.image.topicIds.get(topic)
+
+  // The points with this topic id are the newest ones, so a binary search finds the first without it.
+  let predecessor: ListedPoint | null = null
+  for (let [low, high] = [0, older.length]; low < high; ) {
+    const middle = (low + high) >> 1
+    const point = older[middle] as ListedPoint
+    const opened = await tryOpen(store, point, { acceptsLoss: true }, [])
+    const foundId = opened?.image.topicIds.get(topic)
+    if (foundId === topicId) low = middle + 1
+    else {
+      high = middle
+      predecessor = foundId === undefined ? null : point
+    }
+  }
+  return predecessor
+}

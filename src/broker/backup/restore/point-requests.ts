@@ -6,9 +6,16 @@ import type { BackupRequest } from '../../../protocol/extensions/backup.ts'
 import type { BackupStore } from '../../../storage/backup/backup-store.ts'
 import { BackupError } from '../../object-store/errors.ts'
 import type { StoreServices } from '../../object-store/services.ts'
-import { type ChosenPoint, choosePointWith } from './point-choice.ts'
+import { type ChosenPoint, choosePointWith, findPredecessor } from './point-choice.ts'
 import { PointReader } from './point-reader.ts'
-import { candidatePoints, checkLosses, type ListedPoint, openPoint, type PointListing } from './points.ts'
+import {
+  candidatePoints,
+  checkLosses,
+  type ListedPoint,
+  type OpenedPoint,
+  openPoint,
+  type PointListing,
+} from './points.ts'
 import { readSavedOffsets, type SavedOffsets } from './saved-offsets.ts'
 import { Verification, type VerifiedStep } from './verification.ts'
 
@@ -54,15 +61,26 @@ export class PointRequests {
   async openTopic(
     request: BackupRequest,
   ): Promise<ChosenPoint & { source: TopicImage; saved: Partial<SavedOffsets> }> {
-    const chosen = await this.#choose({ ...request, acceptsLoss: request.pointId === null })
-    const source = topicByName(chosen.opened.image, request.topic)
+    const { opened, warnings } = await this.#choose({ ...request, acceptsLoss: request.pointId === null })
+    const source = topicByName(opened.image, request.topic)
     if (source === undefined) throw new BackupError(errorCode.INVALID_REQUEST, 'The request names no topic')
+    const chosen = { opened, warnings: [...warnings, ...(await this.#predecessorWarnings(source, opened))] }
     if (request.skipsOffsets) return { ...chosen, source, saved: {} }
 
     const reader = new PointReader(this.#store, chosen.opened.point, { checksBatches: true })
     const saved = await readSavedOffsets(reader, this.#services.world.clock, chosen.opened, source)
     checkLosses(saved.losses, request.acceptsLoss)
     return { ...chosen, source, saved }
+  }
+
+  async #predecessorWarnings({ id, name }: TopicImage, opened: OpenedPoint): Promise<string[]> {
+    if (!this.#services.quorum.image.topics.has(id)) return []
+    // The restore does not need the older points, so one that cannot be read must not fail it.
+    const point = await findPredecessor(name, this.#store, await this.#list(), opened).catch(() => null)
+    if (point === null) return []
+    return [
+      `This is a copy of the topic ${name} that exists now. An earlier topic of that name was deleted. To restore that one, pass --point ${point.id}`,
+    ]
   }
 
   async #choose({ pointId, atMs, topic, acceptsLoss }: BackupRequest): Promise<ChosenPoint> {
