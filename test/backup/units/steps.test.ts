@@ -56,6 +56,7 @@ async function serve(endOffset = 2, bytesPerSecond = Number.POSITIVE_INFINITY) {
   const commitHold = { hold: vi.fn(), release: vi.fn(), hasWrittenCommitMarkers: () => true, commitCount: 4 }
   env.services.partitions = { all: () => [{ isLeader: false }, partition], byTopicId: () => partition }
   env.services.transactions = { commitHold }
+  env.services.groups = { storeWaiting: async () => {} }
   env.quorum.setTopic('a')
   env.bucket.set('term-1', {})
 

@@ -1,12 +1,13 @@
 import { expect, it } from 'vitest'
 import { BrokerChannel } from '../../../src/broker/peers/broker-channel.ts'
+import { emptyImage } from '../../../src/coordination/metadata/image/image.ts'
 import { limits } from '../../../src/runtime/limits.ts'
 
 it('keeps a batch within the budget of its request, and sends a larger item alone', async () => {
   const broker = { epoch: 1n, endPoints: [{ name: 'PLAINTEXT', host: 'node-2', port: 9092 }] }
   const services = {
     config: { nodeId: 1, interBrokerListener: 'PLAINTEXT' },
-    quorum: { image: { brokers: new Map([[2, broker]]) } },
+    quorum: { image: { ...emptyImage, brokers: new Map([[2, broker]]) } },
     connectToBroker: async () => ({ close() {} }),
   }
   const batches: (readonly number[])[] = []
@@ -34,7 +35,7 @@ it('sends nothing on a connection that the other broker has closed for being idl
   const connections = []
   const services = {
     config: { nodeId: 1, interBrokerListener: 'PLAINTEXT' },
-    quorum: { image: { brokers: new Map([[2, broker]]) } },
+    quorum: { image: { ...emptyImage, brokers: new Map([[2, broker]]) } },
     connectToBroker: async () => connections[connections.push({ isClosed: false, close() {} }) - 1],
   }
   const exchange = async (connection) => [connections.indexOf(connection)]

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { AbsentMembers } from '../../../../src/broker/coordinators/groups/absent-members.ts'
 import { memberRedirect } from '../../../../src/broker/handlers/kafkajs/member-redirect.ts'
+import { emptyImage } from '../../../../src/coordination/metadata/image/image.ts'
 import { errorCode } from '../../../../src/protocol/errors.ts'
 import { fetch } from '../../../../src/protocol/messages/fetch.ts'
 import { limits } from '../../../../src/runtime/limits.ts'
@@ -47,6 +48,7 @@ describe('the list of absent members', () => {
       { id, epoch: 1n, fenced: id === 3, endPoints: [{ name: 'L', host: `node${id}`, port: 1 }] },
     ])
     const image = {
+      ...emptyImage,
       brokers: new Map(brokers),
       topicIds: new Map([['__consumer_offsets', 'id']]),
       topics: new Map([['id', { partitions: new Map([[0, { leader, isr, replicas: [1, 2, 3] }]]) }]]),
