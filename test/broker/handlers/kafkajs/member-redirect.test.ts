@@ -6,6 +6,7 @@ import {
   AbsentMembers,
 } from '../../../../src/broker/coordinators/groups/absent-members.ts'
 import { memberRedirect } from '../../../../src/broker/handlers/kafkajs/member-redirect.ts'
+import { emptyImage } from '../../../../src/coordination/metadata/image/image.ts'
 import { errorCode } from '../../../../src/protocol/errors.ts'
 import { fetch } from '../../../../src/protocol/messages/fetch.ts'
 import { assignmentOf, KafkajsGroup } from '../../../coordination/groups/kafkajs/kafkajs-group.ts'
@@ -50,6 +51,7 @@ describe('the list of absent members', () => {
       { id, epoch: 1n, fenced: id === 3, endPoints: [{ name: 'L', host: `node${id}`, port: 1 }] },
     ])
     const image = {
+      ...emptyImage,
       brokers: new Map(brokers),
       topicIds: new Map([['__consumer_offsets', 'id']]),
       topics: new Map([['id', { partitions: new Map([[0, { leader, isr, replicas: [1, 2, 3] }]]) }]]),
