@@ -12,6 +12,9 @@ import { copartition, merge, partitioned, requireSamePartitioning } from './topi
 export type JoinKind = 'inner' | 'left' | 'outer'
 export type Joiner = (left: unknown, right: unknown, key: unknown) => unknown
 
+const keepsHistory = ({ stores }: TableReader): boolean =>
+  stores.some(({ watermark }) => watermark === 'history')
+
 function joinByLookup(
   stream: StreamPlan,
   reader: TableReader,
@@ -51,8 +54,7 @@ export function joinStreamWithTable(
   const aligned = partitioned(stream, { key: table.partitionedBy, keyTopic: table.topics[0] })
   copartition([aligned, table])
   const reader = table.reader()
-  if (reader.stores.some(({ watermark }) => watermark === 'history'))
-    for (const topic of table.topics) table.graph.lookups.add(topic)
+  if (keepsHistory(reader)) for (const topic of table.topics) table.graph.lookups.add(topic)
   return joinByLookup(aligned, reader, kind, (key) => key, joiner)
 }
 
@@ -82,15 +84,18 @@ function rowJoiner(kind: JoinKind, joiner: Joiner): Joiner {
   }
 }
 
+/** As in Kafka Streams, the join of two versioned tables has only the current rows. */
 function joinedReader(left: TableReader, right: TableReader, join: Joiner): TableReader {
+  const hasHistory = keepsHistory(left) && keepsHistory(right)
   return {
     stores: [...left.stores, ...right.stores],
     open(context) {
       const readLeft = left.open(context)
       const readRight = right.open(context)
-      return (key): Timestamped<unknown> | null => {
-        const a = readLeft(key)
-        const b = readRight(key)
+      return (key, timestampMs): Timestamped<unknown> | null => {
+        const asOfMs = hasHistory ? timestampMs : undefined
+        const a = readLeft(key, asOfMs)
+        const b = readRight(key, asOfMs)
         const value = join(a?.value ?? null, b?.value ?? null, key)
         return value === null
           ? null

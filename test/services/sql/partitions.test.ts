@@ -143,6 +143,24 @@ it('joins a backlog with the rows of its time, and then stops polling', async ()
   await api.execute(`TERMINATE ${id};`)
 })
 
+it.each([
+  ['their keys', 'a', 2, 'l.k', 8],
+  ['a foreign key', 'b', 1, 'l.n', 7],
+])('joins a stream with two tables that a subquery joins on %s', async (_, name, partitions, key, later) => {
+  const [stream, left, right] = ['events', 'left', 'right'].map((part) => `${name}_${part}`)
+  await api.execute(`CREATE STREAM ${stream} (k INT KEY, n INT) ${on(stream, partitions)};
+    CREATE TABLE ${left} (k INT PRIMARY KEY, n INT) ${on(left, partitions)};
+    CREATE TABLE ${right} (k INT PRIMARY KEY, n INT) ${on(right, 2)};`)
+  const startMs = virtual.clock.wallMs() - HOUR_MS
+  for (const [index, topic] of [left, right, stream].entries())
+    await send(topic, [{ key: '7', value: '{"n":7}', timestampMs: startMs + index }])
+  await send(right, [{ key: '7', value: `{"n":${later}}`, timestampMs: startMs + 10 }])
+
+  const sql = `SELECT x.n FROM ${stream} s
+    LEFT JOIN (SELECT l.k AS k, r.n AS n FROM ${left} l JOIN ${right} r ON ${key} = r.k) x ON s.k = x.k EMIT CHANGES LIMIT 1;`
+  expect(await api.rows(sql, EARLIEST)).toEqual([[7]])
+})
+
 describe('records without a key', async () => {
   await virtual.run(client.admin.createTopics([{ name: 'keyless', partitions: 2 }]))
   const id = await create(

@@ -109,7 +109,7 @@ class Compiler {
           ? aggregateTable(step, this.table(step.input), environment, asOf)
           : aggregateStream(step, this.stream(step.input), environment, asOf)
       default:
-        return this.#joinTables(step as StepOf<'join' | 'foreign-key-join'>)
+        return this.#joinTables(step as StepOf<'join' | 'foreign-key-join'>, asOf)
     }
   }
 
@@ -180,10 +180,10 @@ class Compiler {
       : first.outerJoin<Row | null, Row | null>(second, join, options)
   }
 
-  #joinTables(step: StepOf<'join' | 'foreign-key-join'>): RowTable {
+  #joinTables(step: StepOf<'join' | 'foreign-key-join'>, asOf: AsOf | undefined): RowTable {
     const { type, name } = step
-    const left = this.table(step.left)
-    const right = this.table(step.right)
+    const left = this.table(step.left, asOf)
+    const right = this.table(step.right, asOf)
     const join = joinerOf(step)
     if (step.kind === 'foreign-key-join') {
       const foreignKey = evaluatorOf(step.foreignKey, step.left, this.#environment)

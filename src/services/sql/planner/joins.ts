@@ -6,7 +6,7 @@ import type { Expression, Join } from '../syntax/ast.ts'
 import { column, columnsIn, printExpression } from '../syntax/expressions.ts'
 import { printType, sameType } from '../types/sql-types.ts'
 import type { Names } from './analysis.ts'
-import { outputOf, type Step } from './plan.ts'
+import { outputOf, type Step, stepsOf } from './plan.ts'
 import { isKeyedBy, type Planning, type Relation, rekey } from './relation.ts'
 
 type Sides<T> = readonly [left: T, right: T]
@@ -108,13 +108,29 @@ function copartition(sides: Sides<Relation>, planning: Planning): Sides<Relation
   return [move(left), move(right)]
 }
 
+/** Whether a table's rows are the result of a foreign key join or of a stream's join, which themselves wait for other tasks. */
+function isIndirect({ step }: Relation): boolean {
+  return stepsOf(step).some(
+    ({ kind, isTable }) => kind === 'foreign-key-join' || (kind === 'join' && !isTable),
+  )
+}
+
 /**
  * A stream that gets a new key is often a history, beside a later snapshot of the table. Its records join their row's first version if they
- * are older than that.
+ * are older than that. The same applies to an indirect table, which may skip the early versions of a backlog.
  */
 function asOfFor([left, right]: Sides<Relation>, key: Expression, { input }: Planning): { asOf?: AsOf } {
   if (left.step.isTable || !right.step.isTable || input.keepsOldJoins) return {}
-  return { asOf: left.partitioning !== null && isKeyedBy(left, [key]) ? 'exact' : 'or-first' }
+  const keepsKey = left.partitioning !== null && isKeyedBy(left, [key])
+  return { asOf: keepsKey && !isIndirect(right) ? 'exact' : 'or-first' }
+}
+
+/** A stream can only wait for rows that its task reads from a topic, so an indirect table is repartitioned like a foreign one. */
+function asLookup(table: Relation): Relation {
+  const { partitioning } = table
+  return partitioning && isIndirect(table)
+    ? { ...table, partitioning: { ...partitioning, isForeign: true } }
+    : table
 }
 
 export function planJoin(sides: Sides<Relation>, join: Join, names: Names, planning: Planning): Relation {
@@ -142,8 +158,10 @@ export function planJoin(sides: Sides<Relation>, join: Join, names: Names, plann
     }
   }
 
+  const lookup = asOfFor(sides, keys[0], planning)
+  const second = lookup.asOf === undefined ? sides[1] : asLookup(sides[1])
   const [left, right] = copartition(
-    [rekey(sides[0], [keys[0]], 'JOIN', planning), rekey(sides[1], [keys[1]], 'JOIN', planning)],
+    [rekey(sides[0], [keys[0]], 'JOIN', planning), rekey(second, [keys[1]], 'JOIN', planning)],
     planning,
   )
 
@@ -161,7 +179,7 @@ export function planJoin(sides: Sides<Relation>, join: Join, names: Names, plann
       left: left.step,
       right: right.step,
       within: join.within,
-      ...asOfFor(sides, keys[0], planning),
+      ...lookup,
     },
     keys: [[...equalToKey, column(common.name)]],
     partitioning: left.partitioning,
