@@ -16,6 +16,7 @@ import { emptyCounts, type RecordCounts } from './tasks/task-processor.ts'
 import type { TopicCatalog } from './topics/catalog.ts'
 import { prepareTopics } from './topics/internal-topics.ts'
 import type { Topology } from './topology/topology.ts'
+import { mayNeedWatermarks } from './topology/upstream.ts'
 
 /** The counts include work that was dropped and repeated. */
 export interface StreamsMetrics extends Readonly<RecordCounts> {
@@ -56,7 +57,7 @@ export class Streams implements AsyncDisposable {
   #running: Promise<void> | null = null
 
   constructor(topology: Topology, options: StreamsOptions) {
-    const config = streamsConfig(options)
+    const config = streamsConfig(options, mayNeedWatermarks(topology.subTopologies))
     const { client } = config
     this.#topology = topology
     this.#config = config

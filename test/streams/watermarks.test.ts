@@ -79,6 +79,17 @@ describe('a window after a repartitioning', () => {
     ])
   })
 
+  it('closes within a second with at-least-once too', async () => {
+    const { world, start, send, until, received } = await simulated(TOPICS, CONFIGS)
+    start(finalCounts(), { processingGuarantee: 'at-least-once' })
+    await send(clicks, ...at(0, 1, 11))
+    await until(() => received.length === 1)
+    // The instance has just committed, so the next commit is a whole interval away.
+    await send(clicks, ...at(0, 21))
+    await world.advance('700ms')
+    expect(received).toEqual(['0=1', '10=1'])
+  })
+
   it('closes by the clock with idleTimeoutMs', async () => {
     const { start, send, until, received } = await simulated(TOPICS, CONFIGS)
     await send(clicks, ...at(0, 1), ...at(1, 2))

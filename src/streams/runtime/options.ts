@@ -112,7 +112,8 @@ function checkQueries(queries: QueryEndpoint): void {
     throw invalidOption('queries needs advertisedHost if host is a wildcard address')
 }
 
-export function streamsConfig(options: StreamsOptions) {
+/** `hasWatermarks` shortens the default interval, because a window then waits for a commit after each repartitioning. */
+export function streamsConfig(options: StreamsOptions, hasWatermarks = false) {
   checkOptions('Streams', options, RULES, {
     bootstrap: 'client: { bootstrap }',
     brokers: 'client: { bootstrap }',
@@ -121,7 +122,7 @@ export function streamsConfig(options: StreamsOptions) {
   if (options.queries !== undefined) checkQueries(options.queries)
 
   const isExactlyOnce = options.processingGuarantee !== 'at-least-once'
-  const commitIntervalMs = options.commitIntervalMs ?? (isExactlyOnce ? 100 : 1_000)
+  const commitIntervalMs = options.commitIntervalMs ?? (isExactlyOnce || hasWatermarks ? 100 : 1_000)
   const transactionTimeoutMs = options.producer?.transactionTimeoutMs ?? 10_000 + commitIntervalMs
   if (isExactlyOnce && transactionTimeoutMs <= commitIntervalMs)
     throw invalidOption('transactionTimeoutMs must exceed commitIntervalMs, or no transaction could commit')

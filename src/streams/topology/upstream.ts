@@ -36,3 +36,8 @@ export function needsWatermark(
     .filter(({ stores }) => stores.some(({ watermark }) => watermark !== null))
     .some((timed) => timed === own || upstreamOf(all, topicsReadBy(timed)).includes(own))
 }
+
+/** The same for any sub-topology, before the partition counts are known. */
+export function mayNeedWatermarks(all: readonly SubTopology[]): boolean {
+  return all.some((one) => needsWatermark(all, one, () => Number.POSITIVE_INFINITY))
+}
