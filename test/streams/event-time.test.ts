@@ -145,7 +145,7 @@ describe('the progress upstream', () => {
       [0, 1].map((partition) => ({ topic: short(name), partition })),
     )
     return (facts, latest = { windows: -1, history: -1 }) => {
-      const round = { commits: new Map(), ends: new Map() }
+      const round = { commits: new Map(), ends: new Map(), sharedMs: new Map() }
       for (const [topic, partitions] of Object.entries(facts))
         for (const [partition, [end, offset, ...times]] of partitions.entries()) {
           if (end !== null) round.ends.set(`${topic}-${partition}`, end)

@@ -127,6 +127,53 @@ describe('a window after a repartitioning', () => {
   })
 })
 
+describe('a window whose task gets no later record', () => {
+  // The key `a` belongs in partition 0, and `d` in partition 1.
+  const click = (value, timestampMs) => ({ key: 'k', value, partition: 0, timestampMs })
+  const timestamp = ({ timestampMs }) => (timestampMs === 99 ? 4e15 : timestampMs)
+  const finalsOf = (grouped) =>
+    grouped
+      .windowedBy(windows.tumbling({ sizeMs: 10 }))
+      .count()
+      .suppress({ until: 'window-closes' })
+      .toStream()
+  const counting = (next = (finals) => finals) =>
+    topologyOf((builder) =>
+      next(finalsOf(builder.stream(clicks, { timestamp }).groupBy((_key, value) => value)))
+        .selectKey(({ key, startMs }) => `${key}@${startMs}`)
+        .to(out),
+    )
+
+  it('closes when a task of another instance has passed it, and is not late downstream', async () => {
+    const { start, send, until, received } = await simulated(TOPICS, CONFIGS)
+    const topology = counting((finals) => finalsOf(finals.groupBy(() => 'all')))
+    const instances = [start(topology), start(topology)]
+    await send(clicks, click('a', 1), click('d', 2))
+    await until(() =>
+      instances.every(({ streams }) => streams.metrics().tasks.some(({ watermarkMs }) => watermarkMs > 0)),
+    )
+
+    await send(clicks, click('a', 11), click('a', 21))
+    await until(() => received.length > 0)
+    expect(received).toEqual(['all@0=2'])
+  })
+
+  it.each([
+    ['a record of the far future', {}, 99],
+    ['the clock, with idleTimeoutMs', { idleTimeoutMs: 60_000 }, 11],
+  ])('is not closed by a task that follows %s', async (_, options, laterMs) => {
+    const { world, start, send, until, received } = await simulated(TOPICS, CONFIGS)
+    start(counting(), options)
+    await send(clicks, click('a', 1), click('d', 2), click('a', laterMs))
+    await until(() => received.length > 0)
+    await world.advance('500ms')
+
+    await send(clicks, click('d', 3), click('d', 12))
+    await until(() => received.length === 2)
+    expect(received).toEqual(['a@0=1', 'd@0=2'])
+  })
+})
+
 it('joins a stream with its own repartitioned copy, and emits what has no match', async () => {
   const { start, send, until, received } = await simulated(TOPICS, CONFIGS)
   const record = (partition, key, value, timestampMs) => ({ partition, key, value, timestampMs })

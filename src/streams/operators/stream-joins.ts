@@ -136,6 +136,11 @@ class Unmatched {
   }
 }
 
+function defineUnmatched(name: string, storage: Storage | undefined): StoreDefinition<Unmatched> {
+  const open = (bytes: BufferedStore, codecs: Codecs): Unmatched => new Unmatched(bytes, codecs)
+  return { ...defineStore(name, 'unmatched records', { storage }, open, 'windows'), holdsResults: true }
+}
+
 function joinSide(
   context: NodeContext,
   [own, other]: readonly [Side, Side],
@@ -223,15 +228,7 @@ export function joinStreams(
   }
 
   const waits = kind !== 'inner' && options.emitUnmatched !== 'at-once'
-  const unmatched = waits
-    ? defineStore(
-        `${name}-unmatched`,
-        'unmatched records',
-        { storage },
-        (bytes, codecs) => new Unmatched(bytes, codecs),
-        'windows',
-      )
-    : null
+  const unmatched = waits ? defineUnmatched(`${name}-unmatched`, storage) : null
   const used = [leftSide.store, rightSide.store, ...(unmatched ? [unmatched] : [])]
 
   const node = (stream: StreamPlan, sides: readonly [Side, Side]): StreamPlan =>

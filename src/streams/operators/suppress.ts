@@ -175,7 +175,7 @@ export function suppress(table: TablePlan, suppression: Suppression, options: Ma
     1,
   )
 
-  const store = defineStore(
+  const held = defineStore(
     storeName(table, 'suppress', options),
     isFinal ? 'final results' : 'held updates',
     options,
@@ -183,6 +183,7 @@ export function suppress(table: TablePlan, suppression: Suppression, options: Ma
       new HeldRows(bytes, windows === null ? codecs : { ...codecs, key: windowedCodec(codecs.key) }, isFinal),
     'windows',
   )
+  const store = { ...held, holdsResults: true }
 
   // Kafka Streams does the same, which decides whether a filter upstream drops tombstones.
   table.requestOldValues(true)

@@ -334,6 +334,7 @@ export class ActiveTask {
     if (targets === this.#reached) return
 
     try {
+      processor.advanceStreamTime(targets.windows)
       processor.advanceWatermarks(targets, (this.queues[0] as InputQueue).placeholderAt(targets.windows))
     } catch (error) {
       // No record follows that could end a halt.

@@ -89,7 +89,7 @@ export class Instance {
     )
 
     const running = (): readonly ActiveTask[] => this.#tasks.running
-    this.#watermarks = new WatermarkPoller(cluster, topology, config.applicationId, catalog, running)
+    this.#watermarks = new WatermarkPoller(cluster, topology, config, catalog, running)
 
     const services: TaskServices = {
       topology,

@@ -26,6 +26,8 @@ export interface StoreDefinition<Store = unknown> {
   readonly storage: Storage | undefined
   /** @internal Which of its task's watermarks limits its event time. Null if it has none. */
   readonly watermark: 'windows' | 'history' | null
+  /** @internal It has results that are emitted only when event time has passed them. */
+  readonly holdsResults?: boolean
   /** @internal */
   readonly codecs: Codecs
   /** @internal */

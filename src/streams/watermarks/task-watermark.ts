@@ -51,6 +51,8 @@ export class TaskWatermark {
   readonly #permits: Barriers<readonly (number | undefined)[]>
   /** For each of the streams, the offset below which the tables are ready for its records. */
   #joinable: readonly number[]
+  /** The latest stream time of its sub-topology's tasks, if they close their windows together. */
+  #sharedMs = -1
 
   constructor(queues: readonly InputQueue[], watermarkMs: number) {
     this.targets = { windows: watermarkMs, history: watermarkMs }
@@ -69,7 +71,9 @@ export class TaskWatermark {
   /** Whether a round could change anything. */
   needsProgress(streamTimeMs: number): boolean {
     const { windows, history } = this.targets
-    return streamTimeMs > windows || this.latestLookupMs > history || this.waitsForTable
+    return (
+      Math.max(streamTimeMs, this.#sharedMs) > windows || this.latestLookupMs > history || this.waitsForTable
+    )
   }
 
   /** Tables go first. Their history gives each record of a stream the row of its own time. */
@@ -79,7 +83,8 @@ export class TaskWatermark {
     return queue !== null && this.#isJoinable(queue) ? queue : null
   }
 
-  onProgress({ ends, watermarks, joinable }: Progress): void {
+  onProgress({ ends, watermarks, joinable }: Progress, sharedMs = -1): void {
+    this.#sharedMs = sharedMs
     this.#watermarks.add(ends, watermarks)
     if (joinable !== null && this.#permits.isNeeded)
       this.#permits.add(ends, offsetsOf(this.#streams, joinable))
@@ -99,10 +104,12 @@ export class TaskWatermark {
     // An input that is not repartitioned has come as far as stream time.
     const hasOwnInput = this.#streams.some(({ source, hasUnread }) => hasUnread && !isInternal(source.name))
     const ownMs = hasOwnInput ? streamTimeMs : Number.POSITIVE_INFINITY
+    // An unread record of such an input may be older than the other tasks' time.
+    const latestMs = hasOwnInput ? streamTimeMs : Math.max(streamTimeMs, this.#sharedMs)
     for (const passed of this.#watermarks.takePassed())
       this.targets = {
         // Beyond stream time, it would let the next records close windows before a round has checked them.
-        windows: Math.max(this.targets.windows, Math.min(passed.windows, streamTimeMs)),
+        windows: Math.max(this.targets.windows, Math.min(passed.windows, latestMs)),
         history: Math.max(this.targets.history, Math.min(passed.history, ownMs)),
       }
     return this.targets

@@ -23,6 +23,8 @@ export interface Round {
   /** By `partitionName`. */
   readonly commits: ReadonlyMap<string, PartitionOffset>
   readonly ends: Ends
+  /** For each sub-topology whose tasks close their windows together, the latest stream time among them. */
+  readonly sharedMs: ReadonlyMap<SubTopology, number>
 }
 
 /** It applies to a task once that has read its repartition topics up to `ends`. */
@@ -105,7 +107,9 @@ export class UpstreamProgress {
       for (const [topic, tasks] of this.#tasksBehind)
         if (!probe.settled.has(topic) && tasks.every(hasCaughtUp)) probe.settled.set(topic, ends)
 
-      const heldMs = Math.min(...committed.map((one) => this.#holdOf(one.task, one, hasCaughtUp(one.task))))
+      const heldMs = Math.min(
+        ...committed.map((one) => this.#holdOf(one.task, one, hasCaughtUp(one.task), round)),
+      )
       for (const kind of ['windows', 'history'] as const)
         watermarks[kind] = Math.max(watermarks[kind], Math.min(heldMs, probe.latest[kind]))
       if (this.#tableTasks.every(hasCaughtUp)) joinable = probe.ends
@@ -122,11 +126,17 @@ export class UpstreamProgress {
     return { ends, watermarks, joinable }
   }
 
-  /** A task whose watermark is behind its stream time may still emit results, although it has no input. */
-  #holdOf({ subTopology }: UpstreamTask, committed: CommitMetadata, hasCaughtUp: boolean): number {
+  /** A task whose watermark is behind its stream time, or a time that it shares, may still emit results, although it has no input. */
+  #holdOf(
+    { subTopology }: UpstreamTask,
+    committed: CommitMetadata,
+    hasCaughtUp: boolean,
+    round: Round,
+  ): number {
     const { streamTimeMs, watermarkMs } = committed
-    const timeMs = this.#cycle.includes(subTopology) ? streamTimeMs : watermarkMs
-    return hasCaughtUp && timeMs === streamTimeMs ? Number.POSITIVE_INFINITY : timeMs
+    if (this.#cycle.includes(subTopology)) return hasCaughtUp ? Number.POSITIVE_INFINITY : streamTimeMs
+    const finalMs = Math.max(streamTimeMs, round.sharedMs.get(subTopology) ?? -1)
+    return hasCaughtUp && watermarkMs >= finalMs ? Number.POSITIVE_INFINITY : watermarkMs
   }
 }
 

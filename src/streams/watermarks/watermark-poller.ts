@@ -3,6 +3,9 @@ import type { TopicPartition } from '../../client/index.ts'
 import { Admin, type Cluster, Condition, partitionName } from '../../client/internal.ts'
 import { messageOf } from '../../common/errors.ts'
 import type { ActiveTask } from '../runtime/active-task.ts'
+import { decodeCommitMetadata } from '../runtime/commit-metadata.ts'
+import type { StreamsConfig } from '../runtime/options.ts'
+import { FUTURE_WARNING_MS } from '../tasks/future-guard.ts'
 import { fetchOffsets, type TopicCatalog } from '../topics/catalog.ts'
 import { type TopicName, topicOf } from '../topology/graph.ts'
 import type { SubTopology } from '../topology/sub-topology.ts'
@@ -13,7 +16,11 @@ import { type Round, UpstreamProgress } from './upstream-progress.ts'
 
 /** Also how much later than a newer record of another partition a record may be appended, and still count as unread. */
 const ROUND_INTERVAL_MS = 150
+/** How often an instance without input checks whether the tasks of another have advanced a shared time. */
+const IDLE_ROUND_INTERVAL_MS = 1_000
 const ROUND_TIMEOUT_MS = 10_000
+
+const streamTimeOf = ({ processor }: ActiveTask): number => processor?.streamTimeMs ?? -1
 
 export class WatermarkPoller {
   /** Why the last round failed. */
@@ -26,11 +33,17 @@ export class WatermarkPoller {
   readonly #lifetime: Condition
   readonly #progress: ReadonlyMap<SubTopology, UpstreamProgress>
   readonly #partitions: readonly TopicPartition[]
+  /**
+   * The input partitions of each sub-topology whose tasks close their windows together. Otherwise a task without later records would
+   * hold its results for good, or until they are late downstream.
+   */
+  readonly #sharing: ReadonlyMap<SubTopology, readonly TopicPartition[]>
+  #idleRoundDueMs = 0
 
   constructor(
     cluster: Cluster,
     topology: Topology,
-    applicationId: string,
+    { applicationId, idleTimeoutMs }: StreamsConfig,
     catalog: TopicCatalog,
     running: () => readonly ActiveTask[],
   ) {
@@ -44,6 +57,10 @@ export class WatermarkPoller {
       Math.max(...topicsReadBy(subTopology).map((name) => partitionsOf(name).length))
     const followed = all.filter((one) => needsWatermark(all, one, taskCountOf))
     const involved = new Set([...followed, ...upstreamOf(all, followed.flatMap(topicsReadBy))])
+    // With `idleTimeoutMs`, the clock closes an idle task's windows, and must not close those of a busy one.
+    const sharing = followed.filter(
+      ({ stores }) => idleTimeoutMs === undefined && stores.some(({ holdsResults }) => holdsResults),
+    )
 
     this.#cluster = cluster
     this.#admin = new Admin(cluster)
@@ -53,6 +70,7 @@ export class WatermarkPoller {
     this.#progress = new Map(followed.map((one) => [one, new UpstreamProgress(topology, one, partitionsOf)]))
     this.pacer = new Pacer([...this.#progress.values()].map(({ writers }) => writers))
     this.#partitions = [...involved].flatMap(topicsReadBy).flatMap(partitionsOf)
+    this.#sharing = new Map(sharing.map((one) => [one, topicsReadBy(one).flatMap(partitionsOf)]))
   }
 
   /** The tasks of any other sub-topology close windows by their stream time. */
@@ -64,8 +82,7 @@ export class WatermarkPoller {
   async run(): Promise<void> {
     while (this.#progress.size > 0 && !this.#lifetime.isClosed) {
       try {
-        if (this.#running().some(({ needsProgress }) => needsProgress))
-          this.#apply(await this.#lifetime.race(this.#fetchRound(), ROUND_TIMEOUT_MS))
+        if (this.#needsRound()) this.#apply(await this.#lifetime.race(this.#fetchRound(), ROUND_TIMEOUT_MS))
         this.failure = null
       } catch (error) {
         this.failure = messageOf(error)
@@ -78,21 +95,49 @@ export class WatermarkPoller {
     this.#lifetime.close()
   }
 
+  #needsRound(): boolean {
+    const isDue = this.#cluster.world.clock.monotonicMs() >= this.#idleRoundDueMs
+    return this.#running().some(
+      (task) => task.needsProgress || (isDue && this.#sharing.has(task.subTopology)),
+    )
+  }
+
   /** The ends are high watermarks, because a committed record may follow another instance's open transaction. */
   async #fetchRound(): Promise<Round> {
-    const commits = await this.#admin.listGroupOffsets(this.#applicationId, { retryMs: 0 })
+    const listed = await this.#admin.listGroupOffsets(this.#applicationId, { retryMs: 0 })
     const ends = await fetchOffsets(this.#cluster, this.#partitions, 'latest')
-    return { commits: new Map(commits.map((commit) => [partitionName(commit), commit])), ends }
+    const commits = new Map(listed.map((commit) => [partitionName(commit), commit]))
+    return { commits, ends, sharedMs: this.#sharedTimes(commits) }
+  }
+
+  /** A record of the far future closes only the windows of its own task. */
+  #sharedTimes(commits: Round['commits']): Round['sharedMs'] {
+    const horizonMs = this.#cluster.world.clock.wallMs() + FUTURE_WARNING_MS
+    const sharedMs = new Map<SubTopology, number>()
+    for (const [subTopology, partitions] of this.#sharing) {
+      const committed = partitions.map(
+        (one) => decodeCommitMetadata([commits.get(partitionName(one))?.metadata ?? '']).streamTimeMs,
+      )
+      const times = [...committed, ...this.#tasksOf(subTopology).map(streamTimeOf)]
+      sharedMs.set(subTopology, Math.max(-1, ...times.filter((timeMs) => timeMs <= horizonMs)))
+    }
+    return sharedMs
+  }
+
+  #tasksOf(subTopology: SubTopology): ActiveTask[] {
+    return this.#running().filter((task) => task.subTopology === subTopology)
   }
 
   #apply(round: Round): void {
+    this.#idleRoundDueMs = this.#cluster.world.clock.monotonicMs() + IDLE_ROUND_INTERVAL_MS
     for (const [subTopology, upstream] of this.#progress) {
-      const tasks = this.#running().filter((task) => task.subTopology === subTopology)
+      const tasks = this.#tasksOf(subTopology)
+      const sharedMs = round.sharedMs.get(subTopology) ?? -1
       const progress = upstream.onRound(round, {
-        windows: Math.max(...tasks.map(({ processor }) => processor?.streamTimeMs ?? -1)),
+        windows: Math.max(sharedMs, ...tasks.map(streamTimeOf)),
         history: Math.max(...tasks.map(({ watermark }) => watermark?.latestLookupMs ?? -1)),
       })
-      for (const { watermark } of tasks) watermark?.onProgress(progress)
+      for (const { watermark } of tasks) watermark?.onProgress(progress, sharedMs)
     }
   }
 }
