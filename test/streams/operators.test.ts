@@ -109,6 +109,13 @@ describe('a join of streams', () => {
     expect(emitted).toEqual(['', 'j=nullz@10', '', 'k=xnull@10 k=ynull@10'])
   })
 
+  it('counts a record whose partners may have expired', () => {
+    const { pipe, dropped } = joining('join', { withinMs: 2, graceMs: 1 })
+    pipe('b k x 10', 'b j x 17', 'a k y 14')
+    expect(dropped.late).toBe(0)
+    expect([pipe('a k y 12'), dropped.late]).toEqual([[''], 1])
+  })
+
   it('counts records that it cannot store', () => {
     const { pipe, dropped } = joining('join', { withinMs: 1 })
     pipe('a k x 10', 'a k x 9', 'a k x 8', 'a null x 10', 'b k null 10')

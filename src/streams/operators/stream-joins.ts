@@ -183,7 +183,9 @@ function joinSide(
         if (unmatched === null || timestampMs + own.afterMs < streamTimeMs) emitAlone()
         else unmatched.add(own, record)
       }
-      if (!ownRecords.put(key, timestampMs, value)) context.drop('late')
+      const isStored = ownRecords.put(key, timestampMs, value)
+      // The other side has passed this record's window and grace, so the result may lack matches.
+      if (!isStored || otherRecords.hasExpiredAfter(timestampMs - own.beforeMs)) context.drop('late')
     },
   }
 }

@@ -60,6 +60,11 @@ export class WindowStore<Key, Value> {
     return stored === null ? null : decodeTimestamped(this.#codecs.value, stored)
   }
 
+  /** @internal Whether windows that start after `timeMs` have expired. */
+  hasExpiredAfter(timeMs: number): boolean {
+    return Math.max(0, timeMs + 1) < this.#segments.liveFromMs
+  }
+
   /** Null deletes the window. Returns false, and stores nothing, if the window has expired. */
   put(key: Key, startMs: number, value: Value | null, timestampMs = startMs): boolean {
     const stored = encodeTimestamped(this.#codecs.value, value, checkTimestamp(timestampMs))
