@@ -326,6 +326,24 @@ describe('an instance', () => {
       expect((await gone.ok('GET /assignments')).partitions).toHaveLength(2)
     })
 
+    it('loses no record if it has started at the end, and has not committed yet', async () => {
+      const topic = await t.topicWith(['old'])
+      const options = { 'auto.offset.reset': 'latest', 'auto.commit.enable': false }
+      const slow = await instance(options)
+      await slow.ok('POST /subscription', { topics: [topic] })
+      expect(await slow.poll()).toEqual([])
+      await t.send(topic, [{ value: 'a' }])
+      expect(await slow.poll()).toEqual(['a'])
+      await t.send(topic, [{ value: 'b' }])
+
+      const next = await instance(options, t, slow.group)
+      await next.ok('POST /subscription', { topics: [topic] })
+      expect([...(await next.poll('?timeout=10000')), ...(await next.poll('?timeout=10000'))]).toEqual([
+        'a',
+        'b',
+      ])
+    })
+
     it('stays in a group that does not rebalance', async () => {
       const slow = await subscribed(await t.topicWith(['a']))
       expect(await slow.poll()).toEqual(['a'])

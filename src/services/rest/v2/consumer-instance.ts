@@ -6,10 +6,11 @@ import {
   type ConsumerOptions,
   type TopicPartition,
 } from '../../../client/index.ts'
-import { type Cluster, without } from '../../../client/internal.ts'
-import { reportedElsewhere } from '../../../common/errors.ts'
+import { type Cluster, partitionName, without } from '../../../client/internal.ts'
+import { bestEffort, reportedElsewhere } from '../../../common/errors.ts'
 import { closeQuietly } from '../../../common/resources.ts'
 import type { Clock } from '../../../runtime/clock.ts'
+import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import type { ServiceWorld } from '../../common/world.ts'
 import type { Caller } from '../callers.ts'
 import { mapRestError, restError } from '../errors.ts'
@@ -34,6 +35,8 @@ export class ConsumerInstance {
   #longestIdleMs = 0
   /** The group has assigned partitions since the last request. */
   #hasMissedRebalance = false
+  /** By `partitionName`, the first offset that the current consumer has delivered. */
+  readonly #firstOffsets = new Map<string, number>()
   readonly #clock: Clock
   readonly #calendar: Clock
   readonly #cluster: Cluster
@@ -116,7 +119,7 @@ export class ConsumerInstance {
     this.#consumer = this.#newSubscriber(this.#topics)
     this.#hasJoined = false
     this.#hasMissedRebalance = false
-    this.#queue = this.#queue.then(() => closeQuietly(consumer))
+    this.#queue = this.#queue.then(() => this.#abandon(consumer))
   }
 
   /** Null ends the subscription or the assignment. */
@@ -149,6 +152,11 @@ export class ConsumerInstance {
     if (this.#topics === null && this.assignment.length === 0)
       throw restError('illegalState', 'The consumer has neither a subscription nor an assignment.')
     const batches = await this.#nextBatches(timeoutMs, signal)
+    for (const batch of batches) {
+      const [first] = batch.records
+      const name = partitionName(batch)
+      if (first !== undefined && !this.#firstOffsets.has(name)) this.#firstOffsets.set(name, first.offset)
+    }
 
     const texts: string[] = []
     let bytes = 0
@@ -184,8 +192,27 @@ export class ConsumerInstance {
   async expire(): Promise<void> {
     const consumer = this.#consumer
     this.#consumer = null
-    if (consumer !== null) await closeQuietly(consumer)
+    if (consumer !== null) await this.#abandon(consumer)
     await this.close()
+  }
+
+  /** Closes a consumer whose client may not have processed what it got. */
+  async #abandon(consumer: Consumer): Promise<void> {
+    if (this.#topics !== null && this.options.consumer.offsetReset === 'latest')
+      await bestEffort(this.#commitStarts(consumer))
+    this.#firstOffsets.clear()
+    await closeQuietly(consumer)
+  }
+
+  /** Without a committed offset, a partition's next owner would start at its end, and skip the records since this consumer's start. */
+  async #commitStarts(consumer: Consumer): Promise<void> {
+    const signal = timeoutSignal(this.#clock, restLimits.absenceMsMin)
+    const committed = await consumer.committed(consumer.assignment, { signal })
+    const starts = without(consumer.progress(), committed).flatMap(({ topic, partition, position }) => {
+      const offset = this.#firstOffsets.get(partitionName({ topic, partition })) ?? position
+      return offset === null ? [] : [{ topic, partition, offset }]
+    })
+    if (starts.length > 0) await consumer.commit(starts, { signal })
   }
 
   /** It joins its group with its first poll. */
@@ -201,6 +228,7 @@ export class ConsumerInstance {
   async #closeConsumer(): Promise<void> {
     const consumer = this.#consumer
     this.#consumer = null
+    this.#firstOffsets.clear()
     // After a failed commit, the group's next consumer repeats those records.
     if (this.options.consumer.autoCommit) await closeQuietly({ close: () => consumer?.commit() })
     await consumer?.close()
