@@ -158,6 +158,25 @@ describe('a window whose task gets no later record', () => {
     expect(received).toEqual(['all@0=2'])
   })
 
+  it('stays open if the task also reads an input without a repartitioning', async () => {
+    const { world, start, send, until, received } = await simulated(TOPICS, CONFIGS)
+    start(
+      topologyOf((builder) => {
+        const copied = builder.stream(names).repartition()
+        finalsOf(builder.stream(clicks).merge(copied).groupByKey())
+          .selectKey(({ key }) => key)
+          .to(out)
+      }),
+    )
+    await send(clicks, ...at(0, 1, 11), ...at(1, 2))
+    await until(() => received.length > 0)
+    await world.advance('500ms')
+
+    await send(clicks, ...at(1, 3, 12))
+    await until(() => received.length === 2)
+    expect(received).toEqual(['k=1', 'k=2'])
+  })
+
   it.each([
     ['a record of the far future', {}, 99],
     ['the clock, with idleTimeoutMs', { idleTimeoutMs: 60_000 }, 11],

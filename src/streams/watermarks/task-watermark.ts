@@ -104,8 +104,7 @@ export class TaskWatermark {
     // An input that is not repartitioned has come as far as stream time.
     const hasOwnInput = this.#streams.some(({ source, hasUnread }) => hasUnread && !isInternal(source.name))
     const ownMs = hasOwnInput ? streamTimeMs : Number.POSITIVE_INFINITY
-    // An unread record of such an input may be older than the other tasks' time.
-    const latestMs = hasOwnInput ? streamTimeMs : Math.max(streamTimeMs, this.#sharedMs)
+    const latestMs = Math.max(streamTimeMs, this.#sharedMs)
     for (const passed of this.#watermarks.takePassed())
       this.targets = {
         // Beyond stream time, it would let the next records close windows before a round has checked them.

@@ -7,7 +7,7 @@ import { decodeCommitMetadata } from '../runtime/commit-metadata.ts'
 import type { StreamsConfig } from '../runtime/options.ts'
 import { FUTURE_WARNING_MS } from '../tasks/future-guard.ts'
 import { fetchOffsets, type TopicCatalog } from '../topics/catalog.ts'
-import { type TopicName, topicOf } from '../topology/graph.ts'
+import { isInternal, type TopicName, topicOf } from '../topology/graph.ts'
 import type { SubTopology } from '../topology/sub-topology.ts'
 import type { Topology } from '../topology/topology.ts'
 import { needsWatermark, topicsReadBy, upstreamOf } from '../topology/upstream.ts'
@@ -21,6 +21,14 @@ const IDLE_ROUND_INTERVAL_MS = 1_000
 const ROUND_TIMEOUT_MS = 10_000
 
 const streamTimeOf = ({ processor }: ActiveTask): number => processor?.streamTimeMs ?? -1
+
+/** No watermark covers a stream that is not repartitioned, so another task's time could make its records late. */
+function canShareTime({ graph }: Topology, subTopology: SubTopology): boolean {
+  return (
+    subTopology.stores.some(({ holdsResults }) => holdsResults) &&
+    topicsReadBy(subTopology).every((topic) => isInternal(topic) || graph.lookups.has(topic))
+  )
+}
 
 export class WatermarkPoller {
   /** Why the last round failed. */
@@ -58,9 +66,7 @@ export class WatermarkPoller {
     const followed = all.filter((one) => needsWatermark(all, one, taskCountOf))
     const involved = new Set([...followed, ...upstreamOf(all, followed.flatMap(topicsReadBy))])
     // With `idleTimeoutMs`, the clock closes an idle task's windows, and must not close those of a busy one.
-    const sharing = followed.filter(
-      ({ stores }) => idleTimeoutMs === undefined && stores.some(({ holdsResults }) => holdsResults),
-    )
+    const sharing = idleTimeoutMs === undefined ? followed.filter((one) => canShareTime(topology, one)) : []
 
     this.#cluster = cluster
     this.#admin = new Admin(cluster)
