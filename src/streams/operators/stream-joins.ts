@@ -136,6 +136,11 @@ class Unmatched {
   }
 }
 
+function defineUnmatched(name: string, storage: Storage | undefined): StoreDefinition<Unmatched> {
+  const open = (bytes: BufferedStore, codecs: Codecs): Unmatched => new Unmatched(bytes, codecs)
+  return { ...defineStore(name, 'unmatched records', { storage }, open, 'windows'), holdsResults: true }
+}
+
 function joinSide(
   context: NodeContext,
   [own, other]: readonly [Side, Side],
@@ -178,7 +183,9 @@ function joinSide(
         if (unmatched === null || timestampMs + own.afterMs < streamTimeMs) emitAlone()
         else unmatched.add(own, record)
       }
-      if (!ownRecords.put(key, timestampMs, value)) context.drop('late')
+      const isStored = ownRecords.put(key, timestampMs, value)
+      // The other side has passed this record's window and grace, so the result may lack matches.
+      if (!isStored || otherRecords.hasExpiredAfter(timestampMs - own.beforeMs)) context.drop('late')
     },
   }
 }
@@ -223,15 +230,7 @@ export function joinStreams(
   }
 
   const waits = kind !== 'inner' && options.emitUnmatched !== 'at-once'
-  const unmatched = waits
-    ? defineStore(
-        `${name}-unmatched`,
-        'unmatched records',
-        { storage },
-        (bytes, codecs) => new Unmatched(bytes, codecs),
-        'windows',
-      )
-    : null
+  const unmatched = waits ? defineUnmatched(`${name}-unmatched`, storage) : null
   const used = [leftSide.store, rightSide.store, ...(unmatched ? [unmatched] : [])]
 
   const node = (stream: StreamPlan, sides: readonly [Side, Side]): StreamPlan =>
