@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { errorCode } from '../../src/protocol/errors.ts'
 import { backupStep, stepAction } from '../../src/protocol/extensions/backup.ts'
 import { onCluster, onTopic } from '../acls/row.ts'
 import { aclOf } from '../acls/session.ts'
@@ -51,5 +52,5 @@ it('needs the documented rights for each command', async () => {
   const held = await stage.run(
     stage.simulation.client('app').request(null, backupStep, { action: stepAction.hold }),
   )
-  expect(held.errorCode).toBe(31)
+  expect(held.errorCode).toBe(errorCode.CLUSTER_AUTHORIZATION_FAILED)
 })

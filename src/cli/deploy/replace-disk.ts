@@ -1,5 +1,6 @@
 /** Empties one node's data, once the other nodes are known to have all of it, and waits until the node has copied it back. */
 import { type Cluster, describeTopics, healthProblems } from '../../client/internal.ts'
+import { listFirst } from '../../common/list-first.ts'
 import { RollingRestart } from '../cluster/restart/rolling-restart.ts'
 import { countOf, printResult } from '../output.ts'
 import { confirmLosses, type PlanFlags } from '../safeguards.ts'
@@ -27,12 +28,7 @@ const NO_NODES_OR_PARTITIONS = {
   underReplicatedCount: 0,
 }
 
-function listed(names: readonly string[]): string {
-  return (
-    names.slice(0, LISTED_MAX).join(', ') +
-    (names.length > LISTED_MAX ? ` and ${names.length - LISTED_MAX} more` : '')
-  )
-}
+const listed = (names: readonly string[]): string => listFirst(names, LISTED_MAX)
 
 async function fetchHoldings(cluster: Cluster, id: number): Promise<Holdings> {
   const health = await fetchHealth(cluster)

@@ -68,6 +68,7 @@ export function decideCandidacy(facts: CandidacyFacts): Verdict {
   // turn, and the follower would lead without their records.
   const reported = rank(facts, electable)
   const better = reported.filter(([, other]) => hasLoss || isAhead(other, position)).map(([id]) => id)
+  // One electable log that is not ahead is enough. If the candidate lacked a committed record, two disks would have lost it.
   return (
     handOver(facts, better) ??
     (better.length < reported.length ? LEAD : waitOrGoOn(facts, electable, electable))
@@ -81,6 +82,7 @@ function waitOrGoOn(
   electable: readonly number[],
 ): Verdict {
   const { nodeId, partition, settings, waitedMs } = facts
+  // The operator of such a topic prefers a leader to the records, so even a candidate in doubt goes on, and no wait is unlimited.
   const acceptsLoss = settings.allowsUnclean === true || partition.leaderRecoveryState === RECOVERING
   const unlimitedMs = acceptsLoss ? replicationLimits.uncleanLeaderWaitMs : Number.POSITIVE_INFINITY
   const waitMs = settings.restartWaitMs < 0 ? unlimitedMs : settings.restartWaitMs
@@ -92,6 +94,8 @@ function waitOrGoOn(
   // An electable replica may run although its report cannot get through. It is a better leader than a candidate in doubt.
   const toElectable = hasDoubt ? handOver(facts, electable) : null
   if (toElectable !== null || !mayGoOn) return toElectable ?? wait
+
+  // A follower with a longer log may have committed records that the candidate's disk lost unnoticed. It would truncate them.
   const others = partition.replicas.filter((id) => id !== nodeId)
   return handOver(facts, extendingFollowers(facts, others)) ?? LEAD
 }

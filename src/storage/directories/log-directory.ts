@@ -280,19 +280,43 @@ export class LogDirectory {
   /** Discards the previous run's state once all logs are open. Throws `DiskError`. */
   finishLoading(mayHaveMoved: (name: string) => boolean): void {
     this.lostLogs.finishLoading(mayHaveMoved)
-    // A power failure may have left a log ending below its checkpointed start. New records there must not
-    // count as deleted.
+    this.#lowerLogStarts()
+    this.#forgetLostRecords()
+    this.#forgetRemovedLogs()
+
+    this.#offsets = null
+    this.#described.clear()
+    // Every log has rewritten the tail that a failed sync may have dropped.
+    if (this.#syncHadFailed && !this.isOffline) this.#world.disk.remove(this.#syncFailedPath)
+  }
+
+  /**
+   * 1. Records up to offset 6 are deleted, and the checkpoint says so.
+   * 2. A power loss takes the unsynced records from offset 2 on, so new ones get the offsets 2 to 5.
+   * 3. With the old checkpoint, the next start would take those for deleted.
+   */
+  #lowerLogStarts(): void {
     const isOutdated = ([name, offset]: readonly [string, number]): boolean =>
       (this.logs.get(name)?.logStartOffset ?? offset) < offset
     if ([...(this.#offsets?.logStart ?? [])].some(isOutdated)) this.#writeWithRetry('logStart', () => {})
-    // The checkpoints of these logs describe records that they lack. After a crash, recovery would take new records below the old
-    // recovery point for synced ones. And if an older copy counted as cleaned, a tombstone would be purged without its values.
-    const undescribed = [...this.logs].filter(([, log]) => log.hasLoss || log.corruption?.isEndUnknown)
-    for (const [name] of undescribed) this.cleanerOffsets.delete(name)
-    if (undescribed.length > 0)
-      for (const kind of ['recoveryPoint', 'highWatermark', 'cleaner'] as const)
-        this.#writeWithRetry(kind, () => {})
-    // These logs were removed after the last checkpoint.
+  }
+
+  /**
+   * The checkpoints of a shortened log describe records that it lacks, and other records will take those offsets.
+   *
+   * After a crash, recovery would take the new records below the old recovery point for synced ones, and a torn one for corruption.
+   * The cleaner would take them for compacted, and purge a tombstone while its key still has values.
+   */
+  #forgetLostRecords(): void {
+    const shortened = [...this.logs].filter(([, log]) => log.hasLoss || log.corruption?.isEndUnknown)
+    if (shortened.length === 0) return
+    for (const [name] of shortened) this.cleanerOffsets.delete(name)
+    for (const kind of ['recoveryPoint', 'highWatermark', 'cleaner'] as const)
+      this.#writeWithRetry(kind, () => {})
+  }
+
+  /** A log that was removed after the last checkpoint still has entries there. A new log of the same name must not inherit them. */
+  #forgetRemovedLogs(): void {
     for (const entries of Object.values(this.#offsets ?? {}))
       for (const name of entries?.keys() ?? []) {
         if (this.logs.has(name)) continue
@@ -300,9 +324,6 @@ export class LogDirectory {
         this.#isDirty = true
       }
     for (const name of this.cleanerOffsets.keys()) if (!this.logs.has(name)) this.cleanerOffsets.delete(name)
-    this.#offsets = null
-    this.#described.clear()
-    if (this.#syncHadFailed && !this.isOffline) this.#world.disk.remove(this.#syncFailedPath)
   }
 
   /** Runs `work` unless the directory is offline. A `DiskError` takes the directory offline. */

@@ -53,9 +53,10 @@ it('joins each group a minute after its start and then once per interval, and ho
 
   await virtual.pass(INTERVAL_MS)
   expect([await membersOf('a'), await membersOf('b'), waits[0].state]).toEqual([[], [], 'resolved'])
-  expect([leaves.count, clusters.length, openCount()]).toEqual([2, 1, 0])
+  const counts = () => ({ leaves: leaves.count, clients: clusters.length, open: openCount(), lines })
+  expect(counts()).toMatchObject({ leaves: 2, clients: 1, open: 0 })
   await virtual.pass(INTERVAL_MS)
-  expect([leaves.count, clusters.length, openCount(), lines]).toEqual([4, 2, 0, []])
+  expect(counts()).toEqual({ leaves: 4, clients: 2, open: 0, lines: [] })
 })
 
 it('does not join a group that has a member, or no offsets', async () => {
