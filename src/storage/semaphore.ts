@@ -9,6 +9,7 @@ export class Semaphore {
   #waiting: Waiter[] = []
   /** Older than all of `#waiting`, with the oldest last. */
   #due: Waiter[] = []
+  #isStartingWaiters = false
 
   constructor(slotsMax: number) {
     this.#slotsMax = slotsMax
@@ -38,10 +39,17 @@ export class Semaphore {
   release(slots = 1): void {
     assert(slots <= this.#used, 'only acquired slots are released')
     this.#used -= slots
-    for (let next = this.#oldest(); next !== undefined && this.#fits(next.slots); next = this.#oldest()) {
-      this.#due.pop()
-      this.#used += next.slots
-      next.start()
+    // A waiter that fails at once releases its slot inside `start`. Thousands of those must not recurse.
+    if (this.#isStartingWaiters) return
+    this.#isStartingWaiters = true
+    try {
+      for (let next = this.#oldest(); next !== undefined && this.#fits(next.slots); next = this.#oldest()) {
+        this.#due.pop()
+        this.#used += next.slots
+        next.start()
+      }
+    } finally {
+      this.#isStartingWaiters = false
     }
   }
 

@@ -26,6 +26,7 @@ export const NOT_STAGED: Record<string, string> = {
   '<metadata-stalled>': 'It needs a separate disk for the metadata log that stalls alone.',
   '<replica-removed>': 'It is past history, and the remedy only says where to look.',
   '<follower-lost-records>': 'The follower repairs itself, and the remedy only says where to look.',
+  'shows which replica to replace': 'The remedy only says where to look.',
   '<transaction-ending>': 'It ends by itself, before a command could see it.',
 }
 

@@ -69,25 +69,24 @@ export function readEpochs(state: LogState): EpochStart[] | null {
 /**
  * The segments to sync, with their directory, before the epoch checkpoint is written.
  *
- * 1. A truncation removes the only batch of epoch 3, and the checkpoint without that epoch becomes durable.
+ * 1. A truncation removes a batch of epoch 3. The checkpoint becomes durable, and gives that offset to epoch 2 or 7.
  * 2. A power loss undoes the truncation.
- * 3. Recovery trusts the checkpoint, and takes the batch's epoch for a flipped 2.
+ * 3. Recovery trusts the checkpoint, and takes the batch's epoch for a flipped bit.
  */
-function segmentsToSync({ epochs, segments }: LogState): Segment[] {
-  return epochs.hasUnsavedRemoval ? segments.all.filter((one) => one.mayRegainBatches && one.hasLog) : []
+function segmentsToSync({ segments }: LogState): Segment[] {
+  return segments.all.filter(({ mayRegainBatches, hasLog }) => mayRegainBatches && hasLog)
 }
 
 function syncTruncated(state: LogState, segments: readonly Segment[], done: Done): void {
   const live = segments.filter(({ isRetired }) => !isRetired)
-  // The caller reports the error, because it knows whether the log has been deleted.
-  const finish = awaitAll(
-    live.length + 1,
-    () => {},
-    (error) => {
-      for (const segment of live) segment.mayRegainBatches ||= error !== null
-      done(error)
-    },
-  )
+  // A failure is reported at once, because the log's next sync would succeed. A deleted log has nothing to lose.
+  const onFailed = (error: DiskError): void => {
+    if (!state.epochFile.isAbandoned) state.environment.directoryFailed(error)
+  }
+  const finish = awaitAll(live.length + 1, onFailed, (error) => {
+    for (const segment of live) segment.mayRegainBatches ||= error !== null
+    done(error)
+  })
   for (const segment of live) {
     segment.mayRegainBatches = false
     segment.log.sync(finish)

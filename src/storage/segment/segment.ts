@@ -51,7 +51,7 @@ export class Segment {
   modifiedMs: number
   /** The indexes were sealed or have a new aborted transaction. They must be synced before the recovery point advances. */
   indexesUnsynced = false
-  /** A power loss could restore removed batches. The epoch checkpoint syncs the file before it drops their epochs. */
+  /** A power loss could restore removed batches. The epoch checkpoint syncs the file before it gives their offsets to another epoch. */
   mayRegainBatches = false
   /** Removed from the log by retention, truncation or compaction. */
   isRetired = false

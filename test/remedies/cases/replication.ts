@@ -132,7 +132,7 @@ export const replicationCases: Record<string, Case> = {
       await stage.configure([3], stage.advertised(3, 'brokers'))
     },
     report: 'topic',
-    finding: /connections with brokers/,
+    finding: /cannot connect to its Kafka port/,
     remedy: /advertised.listeners.*`sluice (doctor)` names the address/,
     async follow(stage, [command]) {
       assert.match((await stage.sluice([command])).output, /Cannot replicate from broker 3 at \S+:1\b/)

@@ -102,3 +102,27 @@ it('brokers whose clients use all of max.connections keep their roles', async ()
     changes: [],
   })
 })
+
+// A known limit: the restarted broker could not fetch from it, so the link counts as broken.
+it.fails('a broker that leads nothing and whose clients use all of max.connections stays in the ISR', async () => {
+  const settings = { 'max.connections': '40', 'auto.leader.rebalance.enable': 'false' }
+  const cluster = await sickCluster({ settings })
+  const { simulation } = cluster
+  const restart = async (id: number): Promise<void> => {
+    await cluster.run(simulation.node(id).stop())
+    await cluster.run(simulation.node(id).start())
+  }
+  await restart(3)
+  await cluster.untilWell()
+  await simulation.pass(3_000)
+  for (let index = 0; index < 45; index++)
+    simulation
+      .client(`idle-${index}`, { bootstrap: ['node-3:9092'] })
+      .refresh(['orders'])
+      .catch(() => {})
+  await simulation.pass(2_000)
+
+  await restart(2)
+  await simulation.pass(15_000)
+  expect(cluster.impairments()).toEqual({})
+})

@@ -100,3 +100,70 @@ it('a torn first batch of a segment does not make a compacted log count as anoth
     highWatermark: 2,
   })
 })
+
+async function withBatches(epochs: number[]) {
+  const world = await ManagedWorld.started()
+  const log = world.create()
+  for (const [baseOffset, leaderEpoch] of epochs.entries())
+    log.append(sizedBatch(300, { leaderEpoch, baseOffset }), replicated(leaderEpoch))
+  log.requestDurable()
+  world.settle()
+  await world.checkpoint()
+  return { world, log }
+}
+
+it('a power cut undoes a truncation within an epoch, but not the checkpoint of the next epoch', async () => {
+  const { world, log } = await withBatches([0, 0, 0])
+  // The process is killed before the truncation is synced.
+  log.state.segments.active.log.sync = () => {}
+  log.truncateTo(2, () => {})
+  world.settle()
+  world.kill()
+  await world.start()
+  world.settle()
+
+  // The power fails before the first batch of epoch 1 is synced.
+  world.log().state.segments.active.log.sync = () => {}
+  world.log().append(sizedBatch(300, { leaderEpoch: 1, baseOffset: 2 }), replicated(1))
+  world.log().requestDurable()
+  world.settle()
+  world.kill(() => 0)
+  await world.start()
+  expect({ corrupt: corruptOffsets(world.log()), unusable: world.log().corruption?.reason ?? null }).toEqual({
+    corrupt: [],
+    unusable: null,
+  })
+})
+
+it('the sync before an epoch checkpoint does not hide its failure from the next sync of the log', async () => {
+  const { world, log } = await withBatches([0, 0, 0])
+  log.truncateTo(2, () => {})
+  world.settle()
+  log.append(sizedBatch(300, { leaderEpoch: 0, baseOffset: 2 }), replicated(0))
+  world.settle()
+  // Two elections without a write remove an epoch.
+  log.state.epochs.begin(1, 3)
+  log.state.epochs.begin(2, 3)
+
+  // The segment's sync fails once, and the directory's is slower.
+  world.disk.syncDirectory = () => {}
+  world.disk.fault = (operation, path) => (operation === 'sync' && path.endsWith('.log') ? 'EIO' : null)
+  log.append(sizedBatch(300, { leaderEpoch: 2, baseOffset: 3 }), replicated(2))
+  world.clock.advance(2)
+  world.disk.fault = () => null
+  const before = log.durableOffset
+  log.requestDurable()
+  world.clock.advance(2)
+  expect({ before, after: log.durableOffset }).toEqual({ before: 2, after: 2 })
+})
+
+it('survives a full disk while many logs wait to write their epoch checkpoints', async () => {
+  const world = await ManagedWorld.started()
+  const logs = Array.from({ length: 2_000 }, (_, partition) => world.create(partition))
+  for (const log of logs) log.append(sizedBatch(300), { origin: 'client', leaderEpoch: 1, nowMs: 0 })
+  world.clock.turn()
+  // The deletion of the logs has the same effect.
+  world.disk.fault = (operation, path) =>
+    operation === 'open' && path.endsWith('checkpoint.tmp') ? 'ENOSPC' : null
+  expect(() => world.clock.advance(5)).not.toThrow()
+})

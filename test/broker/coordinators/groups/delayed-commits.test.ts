@@ -1,6 +1,8 @@
 /** `offsets.commit.delay.ms`: what is acknowledged early, and what a crash or a planned move does to it. */
 import { describe, expect, it } from 'vitest'
+import { Client } from '../../../../src/client/client.ts'
 import { commitOffsets, committedOffsets } from '../../../../src/client/group/offsets.ts'
+import { Producer } from '../../../../src/client/producer/producer.ts'
 import { startStage } from '../../../backup/support/stage.ts'
 import { classicMember } from '../../../explain/classic-member.ts'
 
@@ -90,7 +92,7 @@ it('keeps the order of commits that name different numbers of partitions', async
 it.each([
   ['an advance', false, (stage) => stage.commit(21)],
   ['an unchanged offset', false, (stage) => stage.commit(20)],
-  ['new metadata for an unchanged offset', true, (stage) => stage.commit(20, { metadata: 'x' })],
+  ['an advance with new metadata', true, (stage) => stage.commit(21, { metadata: 'x' })],
   ['a rewind that is still ahead of the stored offset', true, (stage) => stage.commit(15)],
   ['a first commit', true, (stage) => stage.commit(1, { partition: 1 })],
   [
@@ -198,4 +200,43 @@ describe('a delayed commit is stored', () => {
     await stage.run(stage.coordinator.start())
     expect(await stage.fetch()).toBe(11)
   })
+})
+
+it('does not fall back to an offset that retention has deleted, from which a consumer starts at the end', async () => {
+  using stage = await start()
+  const { run, admin, simulation, cluster } = stage
+  const records = Array.from({ length: 60 }, () => ({ partition: 0, value: 'v' }))
+  await run(new Producer(cluster).send('orders', records))
+  await run(admin.deleteRecords([{ ...ORDERS, offset: 40 }]))
+  await simulation.pass(15_000)
+  await stage.commit(51)
+  stage.coordinator.losePower()
+  expect(await stage.fetch()).toBeGreaterThanOrEqual(40)
+})
+
+it('stores a commit that overrides the higher offset of an open transaction', async () => {
+  using stage = await start()
+  const producer = new Producer(stage.simulation.client('p', { retryMs: 60_000 }), { transactionalId: 't' })
+  const transaction = await stage.run(producer.beginTransaction())
+  await stage.run(transaction.sendOffsets([{ ...ORDERS, offset: 100 }], stage.member.metadata))
+  await stage.commit(50)
+  stage.coordinator.losePower()
+  await stage.run(transaction.commit())
+  await stage.simulation.pass(10_000)
+  expect(await stage.fetch()).toBe(50)
+})
+
+// A known limit: the election does not wait for the coordinator.
+it.fails('stores a commit before the periodic election that follows a reordering, despite a pause', async () => {
+  using stage = await start({ settings: { [DELAY]: '1000', 'leader.imbalance.check.interval.seconds': '1' } })
+  const { run, simulation, coordinator, followers } = stage
+  const controller = (await run(stage.admin.describeQuorum())).leaderId
+  const { admin } = new Client(simulation.client('operator', { bootstrap: [`node-${controller}:9092`] }))
+  await run(admin.describeQuorum())
+  await stage.commit(11)
+  coordinator.freeze(simulation.queue.nowMs + 1_200)
+  const replicas = [...followers, coordinator].map(({ id }) => id)
+  await run(admin.alterReassignments([{ ...OFFSETS, replicas }]))
+  await simulation.pass(3_000)
+  expect(await stage.fetch()).toBe(11)
 })
