@@ -133,9 +133,10 @@ export const replicationCases: Record<string, Case> = {
     },
     report: 'topic',
     finding: /cannot connect to its Kafka port/,
-    remedy: /advertised.listeners.*`sluice (doctor)` names the address/,
+    remedy: /advertised.listeners.*`sluice (cluster health)` names the address/,
     async follow(stage, [command]) {
-      assert.match((await stage.sluice([command])).output, /Cannot replicate from broker 3 at \S+:1\b/)
+      assert.match((await stage.sluice(command.split(' '))).output, /Kafka port.* \S+:1\b/)
+      assert.match((await stage.sluice(['doctor'])).output, /Cannot replicate from broker 3 at \S+:1\b/)
       await stage.configure([3], stage.advertised(3))
     },
     isCured: isInSync,

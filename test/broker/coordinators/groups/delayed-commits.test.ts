@@ -227,16 +227,20 @@ it('stores a commit that overrides the higher offset of an open transaction', as
 })
 
 // A known limit: the election does not wait for the coordinator.
-it.fails('stores a commit before the periodic election that follows a reordering, despite a pause', async () => {
+it.fails('keeps a commit through a preferred election while its coordinator is paused', async () => {
   using stage = await start({ settings: { [DELAY]: '1000', 'leader.imbalance.check.interval.seconds': '1' } })
-  const { run, simulation, coordinator, followers } = stage
-  const controller = (await run(stage.admin.describeQuorum())).leaderId
-  const { admin } = new Client(simulation.client('operator', { bootstrap: [`node-${controller}:9092`] }))
-  await run(admin.describeQuorum())
-  await stage.commit(11)
-  coordinator.freeze(simulation.queue.nowMs + 1_200)
-  const replicas = [...followers, coordinator].map(({ id }) => id)
-  await run(admin.alterReassignments([{ ...OFFSETS, replicas }]))
+  const { run, simulation, admin } = stage
+  const preferring = (first: number) => [{ ...OFFSETS, replicas: [...new Set([first, 1, 2, 3])] }]
+  const controller = (await run(admin.describeQuorum())).leaderId
+  const coordinator = simulation.node((controller % 3) + 1)
+  await run(admin.alterReassignments(preferring(coordinator.id)))
   await simulation.pass(3_000)
-  expect(await stage.fetch()).toBe(11)
+  await stage.until(() => stage.commit(11).then(() => true))
+  await stage.commit(12)
+
+  coordinator.freeze(simulation.queue.nowMs + 1_200)
+  const operator = new Client(simulation.client('operator', { bootstrap: [`node-${controller}:9092`] }))
+  await run(operator.admin.alterReassignments(preferring(controller)))
+  await simulation.pass(3_000)
+  expect(await stage.fetch()).toBe(12)
 })
