@@ -7,7 +7,6 @@
  */
 
 import type { Clock } from './clock.ts'
-import {} from './limits.ts'
 import type { Connection, Network } from './network.ts'
 import { systemErrorCode } from './system-error.ts'
 

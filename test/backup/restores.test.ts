@@ -4,6 +4,7 @@ import { clusterHealth } from '../../src/client/admin/cluster/health.ts'
 import { alterGroupOffsets } from '../../src/client/internal.ts'
 import { topicByName } from '../../src/coordination/metadata/image/image.ts'
 import { DATA } from '../../src/simulation/simulated-node.ts'
+import { isTailMark } from '../../src/storage/recovery/tail-mark.ts'
 import { json, keysIn, RESTORE, send, startShop, successorOf, valuesOf, warningsOf } from './support/shop.ts'
 import { startStage, URL } from './support/stage.ts'
 
@@ -122,7 +123,11 @@ describe('sluice restore', () => {
     using next = successorOf(shop)
     await json(next, `${RESTORE} --execute`)
     await next.simulation.pass(100)
-    expect(JSON.stringify(next.simulation.node(1).disk.list(`${DATA}/orders-0`))).not.toContain('.deleted')
+    const names = next.simulation
+      .node(1)
+      .disk.list(`${DATA}/orders-0`)
+      .map(({ name }) => name)
+    expect(names.filter((name) => name.endsWith('.deleted') && !isTailMark(name))).toEqual([])
   })
 
   it('refuses a directory with data', async () => {

@@ -42,6 +42,14 @@ const untilStatus = (stage, exitCode: number) =>
 const damagedIds = async (stage) =>
   (await json(stage, 'backup list')).filter(({ isDamaged }) => isDamaged).map(({ id }) => id)
 
+/** Backs up one more record and deletes its topic. Only the returned point uses the pack. */
+async function lastPackOfOrders(shop) {
+  await send(shop, 'orders', ['latest'])
+  const point = await json(shop, 'backup create')
+  await shop.run(shop.admin.deleteTopics(['orders']))
+  return { point, key: keysIn(shop, '/packs/').find((key) => shop.store.objects.get(key).includes('latest')) }
+}
+
 describe('a pack', () => {
   it.each(DAMAGES)('that was %s is written again, so that old points restore', async (_, damage) => {
     using shop = await startShop({ settings: { ...VERIFYING, 'backup.key.file': '/key' } })
@@ -56,19 +64,18 @@ describe('a pack', () => {
 
   it('keeps the intact extents of a deleted topic when it is repaired', async () => {
     using shop = await startShop({ settings: VERIFYING })
-    await shop.run(shop.admin.deleteTopics(['orders']))
-    const key = largestPack(shop)
-    flipBit(shop, key, shop.store.objects.get(key).indexOf('billing'))
+    await shop.run(shop.admin.alterGroupOffsets('audit', [{ topic: 'orders', partition: 0, offset: 1 }]))
+    const { key } = await lastPackOfOrders(shop)
+    flipBit(shop, key, shop.store.objects.get(key).indexOf('audit'))
     await untilRewritten(shop, key)
     await json(shop, 'topic restore orders')
-    expect(valuesOf(await shop.read('orders'))).toEqual([['first', 'second', 'third'], ['other']])
+    expect(valuesOf(await shop.read('orders'))).toEqual([['first', 'second', 'third', 'latest'], ['other']])
   })
 
   it('whose records are gone fails the status, through a restart, until the loss is accepted', async () => {
     using shop = await startShop({ settings: VERIFYING })
-    await shop.run(shop.admin.deleteTopics(['orders']))
-    const key = largestPack(shop)
-    flipBit(shop, key, shop.store.objects.get(key).indexOf('second'))
+    const { key, point } = await lastPackOfOrders(shop)
+    flipBit(shop, key, shop.store.objects.get(key).indexOf('latest'))
     const altered = shop.store.objects.get(key)
     await untilStatus(shop, 1)
     await shop.simulation.pass(5_000)
@@ -82,12 +89,12 @@ describe('a pack', () => {
       `do not restore completely: 1. The object ${key} is corrupt`,
     )
     expect(await warningsOf(shop)).toEqual([expect.stringContaining(key)])
-    expect((await shop.sluice('bucket accept-loss')).output).toContain(`completely: ${shop.point.id}`)
+    expect((await shop.sluice('bucket accept-loss')).output).toContain(`completely: ${point.id}`)
     expect((await shop.sluice('backup status')).exitCode).toBe(1)
 
     await json(shop, 'bucket accept-loss --execute')
     await json(shop, 'backup status')
-    expect(await damagedIds(shop)).toEqual([shop.point.id])
+    expect(await damagedIds(shop)).toEqual([point.id])
     expect(shop.store.objects.get(key)).toBe(altered)
   })
 

@@ -56,13 +56,15 @@ it.each([
 )
 
 it('protects the last intact copy of a batch, until another is repaired', async () => {
-  const { simulation, write } = await replicaCluster({ replicas: [1, 2, 3] })
+  const { simulation, write, until } = await replicaCluster({ replicas: [1, 2, 3] })
   await write('key', 'first')
   const original = simulation.node(1).segmentBytes('t', 0)
   await write('key', 'second')
   const [first, second] = validBatches(simulation.node(1).segmentBytes('t', 0))
   const atlas = new FaultAtlas({ corruptionsMax: 1, wipesMax: 1 }, () => simulation.nodes)
   const tryAlter = (id, batch) => atlas.tryAlter(id, new PartitionCopies(simulation.nodes, 't-0'), [batch])
+  // The atlas counts only synced segments, and a journal may hold a batch before that.
+  await until(() => tryAlter(3, second))
 
   const path = '/data/t-0/00000000000000000000.log'
   const altered = Buffer.from(original).fill(1, 30, 31)

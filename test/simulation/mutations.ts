@@ -25,8 +25,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'a longer follower makes a restarted leader wait without limit',
     file: 'src/coordination/replication/leader-candidacy.ts',
-    from: 'const mayGoOn = !isInDoubt || acceptsLoss',
-    to: 'const mayGoOn = (!isInDoubt && ahead.length === 0) || acceptsLoss',
+    from: 'const mayGoOn = !hasDoubt || acceptsLoss',
+    to: 'const mayGoOn = (!hasDoubt && ahead.length === 0) || acceptsLoss',
     invariant: 'liveness',
     faults: ['absent node'],
   },
@@ -223,8 +223,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'an unclean shutdown is treated as clean',
     file: 'src/storage/recovery/log-recovery.ts',
-    from: 'const checkedFrom = wasClean ? null',
-    to: 'const checkedFrom = wasClean || synced.offset >= 0 ? null',
+    from: 'let checkedFrom = wasClean ? null',
+    to: 'let checkedFrom = wasClean || synced.offset >= 0 ? null',
   },
   {
     name: 'producer state survives truncation',
@@ -265,8 +265,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'offsets are acknowledged before they are committed',
     file: 'src/broker/coordinators/runtime/coordinator.ts',
-    from: '      onResult(code)\n    }\n    this.#partition.whenCommitted({ endOffset: this.#lastEndOffset, settle })\n',
-    to: '      onResult(code)\n    }\n    this.#partition.whenWritten({ endOffset: this.#lastEndOffset, settle })\n',
+    from: '      onResult(code)\n    }\n    this.#partition.whenCommitted({ endOffset, settle })\n',
+    to: '      onResult(code)\n    }\n    this.#partition.whenWritten({ endOffset, settle })\n',
   },
   {
     name: 'a coordinator serves before it has loaded',

@@ -93,12 +93,13 @@ async function sendLoad(
   const startMs = clock.monotonicMs()
   let last: Promise<void> = Promise.resolve()
   for (let index = 0; index < count && !stop.signal.aborted; index++) {
-    const dueMs = Number.isFinite(throughput) ? startMs + (index * 1_000) / throughput : null
+    const scheduledMs = Number.isFinite(throughput) ? (index * 1_000) / throughput : null
+    const dueMs = scheduledMs === null ? null : startMs + scheduledMs
     if (dueMs !== null && dueMs > clock.monotonicMs()) await cluster.pause(dueMs - clock.monotonicMs())
     else if (index % turnRecords === 0) await new Promise<void>((resolve) => clock.endOfTurn(resolve))
     if (!producer.hasRoom) await producer.ready()
     const nowMs = clock.monotonicMs()
-    if (nowMs - startMs >= duration) break
+    if (Math.max(nowMs - startMs, scheduledMs ?? 0) >= duration) break
     // At a fixed rate, a record that a stall held back has waited since it was due (coordinated omission).
     const sentMs = Math.min(nowMs, dueMs ?? nowMs)
     sentCount++

@@ -124,7 +124,11 @@ export function decodeJournal(content: Buffer): JournalContents {
     }
   }
   const torn = needed.filter(({ sequence }) => sequence >= Math.max(nextSequence, syncedBelow))
-  return { writes, isComplete, tornFrame: torn.length === 0 ? null : Buffer.concat(torn.map(({ bytes }) => bytes)) }
+  return {
+    writes,
+    isComplete,
+    tornFrame: torn.length === 0 ? null : Buffer.concat(torn.map(({ bytes }) => bytes)),
+  }
 }
 
 /** The offset after the last batch of a segment's writes. */

@@ -205,7 +205,9 @@ export class JournalRing {
   }
 
   #writeDurably(bytes: Buffer, position: number, done: Done): void {
-    this.#write(this.#file, bytes, position, (error) => (error === null ? this.#file.sync(done) : done(error)))
+    this.#write(this.#file, bytes, position, (error) =>
+      error === null ? this.#file.sync(done) : done(error),
+    )
   }
 
   #write(file: PooledFile, bytes: Buffer, position: number, done: Done): void {

@@ -80,9 +80,12 @@ describe('--accept-loss', () => {
     corrupt(shop, 'doomed')
 
     await shop.run(shop.simulation.node(1).stop())
-    const failuresLeft = new Map(keysIn(shop, '/packs/').map((key, index) => [key, index]))
+    const failures = new Map(keysIn(shop, '/packs/').map((key, index) => [key, index]))
+    const failuresLeft = new Map()
     beforeGets(shop, (key, range) => {
-      if (!range || !shop.imageOf().topicIds.has('copy') || !failuresLeft.get(key)) return
+      if (!range || !shop.imageOf().topicIds.has('copy')) return
+      if (!failuresLeft.has(key)) failuresLeft.set(key, failures.get(key) ?? 0)
+      if (failuresLeft.get(key) === 0) return
       failuresLeft.set(key, failuresLeft.get(key) - 1)
       throw new Error('Interrupted')
     })
@@ -90,7 +93,7 @@ describe('--accept-loss', () => {
     const { lost } = await report(shop, 'topic restore orders --as copy --accept-loss')
     expect(lost).toEqual(['orders-0 3..4 undecided', 'orders-0 4..5 undecided', 'orders-0 5..6 corrupt'])
     expect(valuesOf(await shop.read('copy'))[0]).toEqual(['first', 'second', 'third'])
-    expect(Math.max(...failuresLeft.values())).toBe(0)
+    expect(new Set(failuresLeft.values())).toEqual(new Set([0]))
   })
 
   it('warns of lost tombstones and offsets of groups', async () => {

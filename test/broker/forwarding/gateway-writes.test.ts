@@ -73,11 +73,16 @@ describe('kills', () => {
   })
 
   it('lose records without a gateway', async () => {
-    const cluster = await forwardingCluster({ settings: { 'produce.gateway.mode': 'never' } })
     const options = { hasGateway: true, phase: 'faults', idempotent: false, concurrency: 3, pauseMsMax: 40 }
-    const application = await cluster.application(options)
-    await killEach(cluster)
-    expect((await application.stop()).join()).toContain('was acknowledged and is lost')
+    // A loss needs a kill at the right moment, which not every seed has.
+    let failures = []
+    for (let seed = 1; seed <= 8 && failures.length === 0; seed++) {
+      const cluster = await forwardingCluster({ seed, settings: { 'produce.gateway.mode': 'never' } })
+      const application = await cluster.application(options)
+      await killEach(cluster)
+      failures = await application.stop()
+    }
+    expect(failures.join()).toContain('was acknowledged and is lost')
   })
 })
 

@@ -267,8 +267,11 @@ it('finds an advertised address at which no broker listens', async () => {
   const { doctor, sluice, restartWith } = await start({ topics: [] })
   await restartWith(3, { 'advertised.listeners': 'PLAINTEXT://node-3:1' })
   expect(await doctor()).toMatchObject({
-    lines: starting('error health [1,2] Cannot replicate from broker 3 at node-3:1'),
+    lines: starting(
+      'error health [] Node 3 is impaired',
+      'error health [1,2] Cannot replicate from broker 3 at node-3:1',
+    ),
     failures: [expect.stringMatching(/^Node 3: .*advertised.listeners/)],
   })
-  expect((await sluice(`doctor ${SKIP}`)).output).toContain('1 error, 0 warnings, 5 skipped, 1 not checked')
+  expect((await sluice(`doctor ${SKIP}`)).output).toContain('2 errors, 0 warnings, 5 skipped, 1 not checked')
 })

@@ -29,6 +29,14 @@ async function pausedAfterOld({ world, consumer }, options = {}) {
   return reader
 }
 
+/** Holds back the client's Metadata requests for topics, until the returned function is called. */
+function holdTopicMetadata(client) {
+  const { promise: released, resolve } = Promise.withResolvers()
+  const refresh = client.refresh.bind(client)
+  client.refresh = async (topics) => (topics?.length ? released.then(() => refresh(topics)) : refresh(topics))
+  return resolve
+}
+
 function limitOffsetApis(versionMax: number): void {
   const { versionOf } = BrokerConnection.prototype
   const spy = vi.spyOn(BrokerConnection.prototype, 'versionOf').mockImplementation(function (
@@ -73,18 +81,14 @@ it('a consumer does not start a new topic at the offset that it fetched for the 
   const { world, consumer, drain } = test
   await world.settled(consumer({ groupId: GROUP.groupId }).commit([{ ...FIRST, offset: 2 }]))
 
-  // Only the consumer's Metadata requests are held back.
   const client = world.client()
-  const { promise: recreated, resolve } = Promise.withResolvers()
-  const refresh = client.refresh.bind(client)
-  client.refresh = async (topics) =>
-    topics?.length ? recreated.then(() => refresh(topics)) : refresh(topics)
+  const release = holdTopicMetadata(client)
   const reader = new Client(client).consumer({ groupId: GROUP.groupId })
   reader.assign([FIRST])
   expect(await drain(reader)).toEqual([])
 
   await test.recreate()
-  resolve()
+  release()
   expect(await drain(reader)).toEqual(NEW)
 })
 
@@ -107,7 +111,8 @@ it('a transaction with an old offset aborts', async () => {
 
 it('process does not commit the offset of an old record that is still running', async () => {
   const { world, recreate, committed } = await startWithOldRecords()
-  const client = new Client(world.client())
+  const cluster = world.client()
+  const client = new Client(cluster)
   const { promise: released, resolve } = Promise.withResolvers()
   const started = []
   const done = client.process({ ...GROUP, commitIntervalMs: 20_000 }, async ({ value }) => {
@@ -115,7 +120,10 @@ it('process does not commit the offset of an old record that is still running', 
     if (String(value) !== 'old 0') await released
   })
   await world.advance('5s')
+  // A consumer that sees no topic at all would give up the partition, and wait for the handler.
+  const release = holdTopicMetadata(cluster)
   await recreate()
+  release()
   await world.advance('30s')
   expect(started).toEqual([...OLD, ...NEW])
   expect(await committed()).toEqual([])

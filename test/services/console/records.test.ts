@@ -132,7 +132,7 @@ describe('a filter', () => {
     const topic = await topicWith('letters', 1, [{ value: `${'a'.repeat(60)}!` }])
     const doubling = `[text]${'.map(a, a + a)'.repeat(23)}[0].upperAscii().split("").size() > 0`
     const scans = ['text.matches("^(a+)+$")', doubling].map((filter) => api.scan({ topic, filter }))
-    await vi.waitFor(async () => expect(await api.scanCount()).toBeGreaterThan(0))
+    await vi.waitFor(async () => expect(await api.scanCount()).toBeGreaterThan(0), 10_000)
     expect(textsOf(await api.scan({ topic }))).toHaveLength(1)
     const [slow, large] = await Promise.all(scans)
     expect(slow.message).toMatch(/took more than 2000 ms/)

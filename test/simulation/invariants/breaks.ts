@@ -326,7 +326,7 @@ export const breaks: readonly (readonly [string, (history: History) => void])[] 
 ]
 
 /** Elects `leader` while the ISR is `isr`. */
-function _elect(history: History, isr: readonly number[], leader: number): void {
+function elect(history: History, isr: readonly number[], leader: number): void {
   const before = changed(firstImage, partitionChange({ isr }))
   const after = changed(before, partitionChange({ leader, isr: [leader] }))
   history.metadataStates = [

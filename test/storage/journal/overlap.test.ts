@@ -25,7 +25,8 @@ async function withSyncsHeld(values = ['a', 'b', 'c'], prepare = (_world) => {})
     if (operation === 'open') opened.push(path)
     return null
   }
-  world.later = (callback, operation) => (operation === 'sync' ? syncs.push(callback) : later(callback, operation))
+  world.later = (callback, operation) =>
+    operation === 'sync' ? syncs.push(callback) : later(callback, operation)
   for (const value of values) {
     world.send(value)
     world.clock.advance(0)

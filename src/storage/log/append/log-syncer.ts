@@ -58,7 +58,11 @@ export class LogSyncer {
   constructor(state: LogState, durableOffset: number, isDirNew: boolean, owner: SyncerOwner) {
     this.#state = state
     this.#owner = owner
-    this.journalTail = new JournalTail(state.environment.journal, () => this.maybeSync(), (endOffset) => this.#onJournaled(endOffset))
+    this.journalTail = new JournalTail(
+      state.environment.journal,
+      () => this.maybeSync(),
+      (endOffset) => this.#onJournaled(endOffset),
+    )
     this.#durableOffset = durableOffset
     this.#isDirNew = isDirNew
     this.#isDirChanged = isDirNew
