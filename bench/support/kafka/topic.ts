@@ -95,7 +95,7 @@ export async function delayCommits({ nodes }: Cluster, groupId: string, delayMs:
   const configs = [{ name: 'offsets.commit.delay.ms', configOperation: 0, value: String(delayMs) }]
   const resources = [{ resourceType: configResourceType.group, resourceName: groupId, configs }]
   const { responses } = await withLink(nodes[0], (link) =>
-    link.request(incrementalAlterConfigs, 1, { resources }),
+    link.request(incrementalAlterConfigs, 1, { resources, validateOnly: false }),
   )
   check(responses[0].errorCode, 'IncrementalAlterConfigs')
 }
