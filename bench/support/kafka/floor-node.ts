@@ -7,7 +7,6 @@
 import { fdatasync, openSync, writeFileSync, writeSync } from 'node:fs'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
-import { SYNCS_IN_FLIGHT_MAX, SyncOverlap } from '../../../src/storage/journal/sync-overlap.ts'
 
 export const WRITE_BYTES = 400
 const BLOCK = Buffer.alloc(4_096)
@@ -21,40 +20,31 @@ export function onFrames(socket: Socket, sizeBytes: number, onFrame: () => void)
   })
 }
 
-/** Returns a function that stores a write. Syncs overlap as the journal's do, and the writes that find none free share the next. */
+/** Returns a function that stores a write. Those that arrive during a sync share the next one. */
 function openStore(prefix: string): (write: Buffer, onSynced: () => void) => void {
   writeFileSync(`${prefix}.journal`, Buffer.alloc(JOURNAL_BYTES), { flush: true })
-  const freeJournals = Array.from({ length: SYNCS_IN_FLIGHT_MAX }, () => openSync(`${prefix}.journal`, 'r+'))
+  const journal = openSync(`${prefix}.journal`, 'r+')
   const segment = openSync(`${prefix}.log`, 'w')
   const waiting: (() => void)[] = []
-  const pending: { covered: (() => void)[]; journal: number; hasEnded: boolean }[] = []
-  const overlap = new SyncOverlap({ monotonicMs: () => performance.now() })
+  let isSyncing = false
   let position = 0
 
   function sync(): void {
-    if (waiting.length === 0 || pending.length >= overlap.syncsMax) return
-    const journal = freeJournals.pop()
-    const frame = { covered: waiting.splice(0), journal, hasEnded: false }
-    const isOverlapping = pending.push(frame) > 1
+    const covered = waiting.splice(0)
+    isSyncing = covered.length > 0
+    if (!isSyncing) return
     position = (position + BLOCK.length) % JOURNAL_BYTES
     writeSync(journal, BLOCK, 0, BLOCK.length, position)
-    const startedMs = performance.now()
     fdatasync(journal, (error) => {
       if (error !== null) throw error
-      overlap.onSynced(startedMs, isOverlapping)
-      frame.hasEnded = true
-      while (pending[0]?.hasEnded) {
-        const ended = pending.shift()
-        freeJournals.push(ended.journal)
-        for (const onSynced of ended.covered) onSynced()
-      }
+      for (const onSynced of covered) onSynced()
       sync()
     })
   }
   return (write, onSynced) => {
     writeSync(segment, write)
     waiting.push(onSynced)
-    sync()
+    if (!isSyncing) sync()
   }
 }
 

@@ -50,7 +50,7 @@ export interface BrokerStorage {
   /** Ties all directories to the history and to each other. Throws `DiskError`. */
   bindTo(history: ClusterHistory): void
   /** Lets the log directories create their journals once `isFinalized` returns true. */
-  allowJournals(featureLevel: () => number): void
+  allowJournals(isFinalized: () => boolean): void
   /** Starts retention, compaction and producer expiry. */
   startMaintenance(roles: ReplicaRoles): void
   /** Applies retention ahead of its schedule, once maintenance has started. */
@@ -140,9 +140,8 @@ export async function openStorage(
       },
       logs,
       bindTo: (committed) => bindDirectories(manager, committed),
-      allowJournals(featureLevel) {
-        manager.journalBytes = () => (featureLevel() >= 1 ? settings.number('log.journal.bytes') : 0)
-        manager.mayOverlapJournalSyncs = () => featureLevel() >= 2
+      allowJournals(isFinalized) {
+        manager.journalBytes = () => (isFinalized() ? settings.number('log.journal.bytes') : 0)
       },
       startMaintenance: (roles) => maintenance.start(roles),
       hurryRetention: () => maintenance.hurryRetention(),

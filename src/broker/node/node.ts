@@ -290,7 +290,7 @@ export class Node {
     parts.services.logDirectoryMoves.resume()
     if (config.quorum.roles.includes('broker')) await this.#serve(parts, storage, quorum, security)
     recordSecurity(storage, config, this.#world.log)
-    storage.allowJournals(() => quorum.image.features.get(JOURNAL_FEATURE) ?? 0)
+    storage.allowJournals(() => quorum.image.features.has(JOURNAL_FEATURE))
     storage.startMaintenance(replicaRoles(partitions, this.#world.clock))
     parts.services.health.watch()
 

@@ -28,7 +28,7 @@ export const STREAMS_FEATURE = 'streams.version'
 /** 0 disables transactions, 1 enables them, and 2 adds the epoch bump per transaction (KIP-890). */
 export const TRANSACTION_FEATURE = 'transaction.version'
 
-/** 1 lets brokers acknowledge small appends from the journal of their log directory, and 2 lets its syncs overlap. */
+/** 1 lets brokers acknowledge small appends from the journal of their log directory. */
 export const JOURNAL_FEATURE = 'sluice.journal'
 
 /** 1 ranks the logs of restarted replicas by their synced epochs. */
@@ -52,7 +52,7 @@ export const supportedFeatures: readonly FeatureRange[] = [
   { name: 'metadata.version', min: 7, max: METADATA_VERSION },
   { name: SHARE_FEATURE, min: 0, max: 1 },
   { name: GATEWAY_FEATURE, min: 0, max: 1 },
-  { name: JOURNAL_FEATURE, min: 0, max: 2 },
+  { name: JOURNAL_FEATURE, min: 0, max: 1 },
   { name: SYNCED_EPOCHS_FEATURE, min: 0, max: 1 },
   { name: STREAMS_FEATURE, min: 0, max: 1 },
   { name: TRANSACTION_FEATURE, min: 0, max: 2 },

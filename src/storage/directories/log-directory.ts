@@ -82,7 +82,7 @@ export class LogDirectory {
       LogEnvironment,
       'files' | 'buffers' | 'recentAppends' | 'payloads' | 'producerBudget' | 'corruptionFound'
     > &
-      Pick<JournalEnvironment, 'journalBytes' | 'mayOverlapJournalSyncs'>,
+      Pick<JournalEnvironment, 'journalBytes'>,
     onFailure: (directory: LogDirectory, error: DiskError) => void,
   ) {
     this.path = path

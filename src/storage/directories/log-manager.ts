@@ -108,7 +108,6 @@ export class LogManager {
   onCorruptionFound: (topic: string, partition: number) => void = () => {}
   /** The size of each directory's journal, or 0 for none. */
   journalBytes: () => number = () => 0
-  mayOverlapJournalSyncs: () => boolean = () => false
 
   constructor(world: StorageWorld, options: LogManagerOptions) {
     this.#world = world
@@ -129,7 +128,6 @@ export class LogManager {
       payloads: new PayloadStreams(world.clock, world.codecPool, world.container),
       corruptionFound: (topic: string, partition: number) => this.onCorruptionFound(topic, partition),
       journalBytes: () => this.journalBytes(),
-      mayOverlapJournalSyncs: () => this.mayOverlapJournalSyncs(),
     }
     const { directories, metadataDirectory } = options
     this.#directories = (metadataDirectory ? [...directories, metadataDirectory] : directories).map(

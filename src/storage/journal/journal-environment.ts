@@ -20,8 +20,6 @@ export interface JournalEnvironment {
   readonly directoryPath: string
   /** `log.journal.bytes`, or 0 while the cluster must not use journals. */
   journalBytes(): number
-  /** False while the cluster may return to a release that cannot replay overlapping frames. */
-  mayOverlapJournalSyncs(): boolean
   /** Durably sets or clears `MetaProperties.hasJournal`. Throws `DiskError`. */
   markJournal(hasJournal: boolean): void
   directoryFailed(error: DiskError): void

@@ -19,7 +19,7 @@ export const SPENT_JOURNAL_BYTES = 1
 
 const VERSION = 1
 /** The positions of the header's fields. It starts with the CRC of the other fields. */
-const AT = { unsyncedCount: 4, version: 6, salt: 8, sequence: 16, bodyBytes: 24, bodyCrc: 28 }
+const AT = { version: 4, salt: 8, sequence: 16, bodyBytes: 24, bodyCrc: 28 }
 /** The position, the length of the batches, and the length of the path. */
 const ENTRY_HEADER_BYTES = 4 + 4 + 2
 const SEGMENT_PATH = /^[\w.-]+-\d+\/\d{20}\.log$/
@@ -42,15 +42,13 @@ export interface JournalContents {
   readonly writes: ReadonlyMap<string, readonly JournaledWrite[]>
   /** False if a frame before the last one is missing. */
   readonly isComplete: boolean
-  /** The last frames, from an invalid one on that may not have been synced. Either its write was interrupted, or it was corrupted later. */
+  /** The last frame, if it is invalid. Either its write was interrupted, or it was corrupted after its sync. */
   readonly tornFrame: Buffer | null
 }
 
 interface Frame {
   readonly position: number
   readonly sequence: number
-  /** The frames below this sequence number were synced before this one was written. */
-  readonly syncedBelow: number
   /** The header and the body. */
   readonly bytes: Buffer
 }
@@ -64,13 +62,12 @@ export function entryBytes(path: string, batchBytes: number): number {
   return ENTRY_HEADER_BYTES + path.length + batchBytes
 }
 
-/** Encodes into `target`, and returns the blocks that the frame fills. The syncs of the `unsyncedCount` frames before it are pending. */
+/** Encodes into `target`, and returns the blocks that the frame fills. */
 export function encodeFrame(
   target: Buffer,
   salt: bigint,
   sequence: number,
   entries: readonly JournalEntry[],
-  unsyncedCount = 0,
 ): Buffer {
   let end = FRAME_HEADER_BYTES
   for (const { path, position, buffers } of entries) {
@@ -86,13 +83,12 @@ export function encodeFrame(
     target.write(path, start + ENTRY_HEADER_BYTES, 'latin1')
   }
 
-  target.writeUInt16BE(unsyncedCount, AT.unsyncedCount)
-  target.writeUInt16BE(VERSION, AT.version)
+  target.writeUInt32BE(VERSION, AT.version)
   target.writeBigUInt64BE(salt, AT.salt)
   target.writeBigUInt64BE(BigInt(sequence), AT.sequence)
   target.writeUInt32BE(end - FRAME_HEADER_BYTES, AT.bodyBytes)
   target.writeUInt32BE(crc32c(target, FRAME_HEADER_BYTES, end), AT.bodyCrc)
-  target.writeUInt32BE(crc32c(target, AT.unsyncedCount, FRAME_HEADER_BYTES), 0)
+  target.writeUInt32BE(crc32c(target, AT.version, FRAME_HEADER_BYTES), 0)
   return target.subarray(0, Math.ceil(end / BLOCK_BYTES) * BLOCK_BYTES).fill(0, end)
 }
 
@@ -107,13 +103,9 @@ export function decodeJournal(content: Buffer): JournalContents {
     .sort((a, b) => a.sequence - b.sequence)
 
   const writes = new Map<string, JournaledWrite[]>()
-  const syncedBelow = needed.reduce((highest, frame) => Math.max(highest, frame.syncedBelow), 0)
   for (const frame of needed) {
-    if (frame.sequence !== nextSequence) {
-      if (nextSequence < syncedBelow) isComplete = false
-      // A power loss may keep a frame and lose an unsynced one before it. Neither was acknowledged, and a replay would leave a gap.
-      if (frame.sequence > syncedBelow) break
-    }
+    // A frame is written only after its predecessor was synced.
+    if (frame.sequence !== nextSequence) isComplete = false
     const entries = decodeEntries(frame)
     if (entries === null) continue
     nextSequence = frame.sequence + 1
@@ -123,12 +115,8 @@ export function decodeJournal(content: Buffer): JournalContents {
       else writes.set(path, [write])
     }
   }
-  const torn = needed.filter(({ sequence }) => sequence >= Math.max(nextSequence, syncedBelow))
-  return {
-    writes,
-    isComplete,
-    tornFrame: torn.length === 0 ? null : Buffer.concat(torn.map(({ bytes }) => bytes)),
-  }
+  const torn = needed.findLast(({ sequence }) => sequence >= nextSequence)
+  return { writes, isComplete, tornFrame: torn?.bytes ?? null }
 }
 
 /** The offset after the last batch of a segment's writes. */
@@ -151,7 +139,7 @@ function findFrames(content: Buffer): Frame[] {
     if (!correctBitAfterCrc(header)) continue
     if (position <= RING_POSITION) salt ??= header.readBigUInt64BE(AT.salt)
     if (header.readBigUInt64BE(AT.salt) !== salt) continue
-    if (header.readUInt16BE(AT.version) !== VERSION)
+    if (header.readUInt32BE(AT.version) !== VERSION)
       throw new DiskError(
         'EOTHER',
         JOURNAL_FILE,
@@ -159,11 +147,9 @@ function findFrames(content: Buffer): Frame[] {
       )
 
     content.set(header, position)
-    const sequence = Number(header.readBigUInt64BE(AT.sequence))
     frames.push({
       position,
-      sequence,
-      syncedBelow: sequence - header.readUInt16BE(AT.unsyncedCount),
+      sequence: Number(header.readBigUInt64BE(AT.sequence)),
       bytes: content.subarray(position, position + FRAME_HEADER_BYTES + header.readUInt32BE(AT.bodyBytes)),
     })
   }

@@ -114,7 +114,7 @@ function replay(environment: JournalEnvironment, sizeBytes: number): string[] {
 
     const file = new PooledFile(files, path)
     try {
-      // When an entry was journaled, everything before it in the log was durable, or in an earlier frame.
+      // When an entry was journaled, everything before it in the log was already durable.
       if (replaySegment(environment, file, ofSegment))
         raiseSyncedOffset(environment, dir, syncedBelow(endOffsetOf(ofSegment)))
       else problems.push(`does not match ${name}`)

@@ -2,14 +2,12 @@
  * The journal's file. It is written in full before its first use, and from then on only overwritten. A sync therefore
  * has no size or allocation to record, and costs one write and one flush of the device.
  *
- * The caller runs one operation at a time, except that it may append a frame while `canAppend` is true. Writes never overlap, but
- * their syncs may. Linux reports a failed write once for each descriptor, so each sync in flight has its own. Frames complete in
- * order, because a later sync says nothing about a failure that an earlier one has yet to report.
+ * The caller runs one operation at a time.
  */
 import { assert } from '../../common/assert.ts'
 import { type DiskError, joinPath } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
-import { asSyncFailure, catchDiskError, isTransient } from '../disk-errors.ts'
+import { catchDiskError, isTransient } from '../disk-errors.ts'
 import { mayWriteSynchronously } from '../log/append/write-latency.ts'
 import { PooledFile } from '../segment/open-files.ts'
 import type { JournalEnvironment } from './journal-environment.ts'
@@ -22,7 +20,6 @@ import {
   RING_POSITION,
   SPENT_JOURNAL_BYTES,
 } from './journal-format.ts'
-import { SyncOverlap } from './sync-overlap.ts'
 
 const UNFINISHED_JOURNAL_FILE = `${JOURNAL_FILE}.tmp`
 
@@ -35,21 +32,11 @@ export interface RingMark {
   readonly distance: number
 }
 
-/** A frame that is written, and whose caller does not know the outcome yet. */
-interface PendingFrame {
-  readonly file: PooledFile
-  readonly done: Done
-  hasEnded: boolean
-}
-
 const wholeBlocks = (bytes: number): number => bytes - (bytes % BLOCK_BYTES)
 
 export class JournalRing {
   readonly #environment: JournalEnvironment
   readonly #file: PooledFile
-  /** Further descriptors of the file, for overlapping syncs. */
-  readonly #spareFiles: PooledFile[] = []
-  readonly #overlap: SyncOverlap
   readonly #salt: bigint
   readonly #capacityBytes: number
   /** Has the size of the largest frame. */
@@ -57,10 +44,6 @@ export class JournalRing {
   /** The oldest frame that the file names as needed. Nothing from there on may be overwritten. */
   #start: RingMark = { sequence: 0, distance: 0 }
   #end = this.#start
-  #isWriting = false
-  /** Oldest first. */
-  readonly #pending: PendingFrame[] = []
-  #syncFailure: DiskError | null = null
 
   constructor(environment: JournalEnvironment, sizeBytes: number) {
     this.#environment = environment
@@ -68,7 +51,6 @@ export class JournalRing {
       environment.files,
       joinPath(environment.directoryPath, UNFINISHED_JOURNAL_FILE),
     )
-    this.#overlap = new SyncOverlap(environment.clock)
     this.#salt = environment.random.bytes(8).readBigUInt64BE(0)
     this.#capacityBytes = wholeBlocks(sizeBytes) - RING_POSITION
     this.#buffer = Buffer.alloc(Math.min(limits.journalFrameBytesMax, wholeBlocks(this.#capacityBytes / 4)))
@@ -97,29 +79,6 @@ export class JournalRing {
     return this.#end.distance - this.#start.distance + this.#buffer.length > this.#capacityBytes
   }
 
-  get hasFramesInFlight(): boolean {
-    return this.#isWriting || this.#pending.length > 0
-  }
-
-  /** Whether `append` may be called now. It may open a descriptor. */
-  canAppend(): boolean {
-    return !this.#isWriting && this.#freeFile() !== null
-  }
-
-  #freeFile(): PooledFile | null {
-    const { files, mayOverlapJournalSyncs } = this.#environment
-    const pending = this.#pending
-    if (pending.length === 0) return this.#file
-    if (!mayOverlapJournalSyncs() || pending.length >= this.#overlap.syncsMax) return null
-
-    const spares = this.#spareFiles
-    if (spares.length < pending.length) spares.push(new PooledFile(files, this.#file.path))
-    const free = [this.#file, ...spares].find((one) => pending.every(({ file }) => file !== one))
-    assert(free !== undefined, 'there is one more descriptor than pending frames')
-    // If it cannot be opened, the frame waits for the syncs in flight.
-    return catchDiskError(() => free.use()) === null ? free : null
-  }
-
   /** The file gets its final name only when it is complete. It stays unfinished if `mayContinue` returns false. */
   create(mayContinue: () => boolean, done: Done): void {
     const { disk, directoryPath } = this.#environment
@@ -144,7 +103,7 @@ export class JournalRing {
       if (zeros.length === 0) this.advanceStart(this.#start, step(publish))
       // Frequent syncs free the event loop, and keep the logs' syncs from waiting behind the whole file.
       else if (end % limits.syncWriteBytesMax === 0) this.#writeDurably(zeros, position, next)
-      else this.#write(this.#file, zeros, position, next)
+      else this.#write(zeros, position, next)
     }
     step(() => {
       this.#file.useOrCreate().truncateSync(0)
@@ -152,47 +111,24 @@ export class JournalRing {
     })(null)
   }
 
-  /** Calls `onWritten` before the sync starts. After a failed write, the next frame takes the same position and sequence number. */
-  append(entries: readonly JournalEntry[], onWritten: () => void, done: Done): void {
-    const file = this.#freeFile()
-    assert(file !== null && !this.#isWriting, 'a frame is appended only while `canAppend` is true')
+  /** After an error, the next frame takes the same position and sequence number. */
+  append(entries: readonly JournalEntry[], done: Done): void {
     assert(!this.isFull, 'a frame overwrites only what no replay needs')
     const { sequence, distance } = this.#end
     const offset = distance % this.#capacityBytes
-    const frame = encodeFrame(this.#buffer, this.#salt, sequence, entries, this.#pending.length)
+    const frame = encodeFrame(this.#buffer, this.#salt, sequence, entries)
 
     // Skip the end of the lap if the largest frame would not fit there.
     const lapBytesLeft = this.#capacityBytes - offset
     const usedBytes = lapBytesLeft - frame.length < this.#buffer.length ? lapBytesLeft : frame.length
-    this.#isWriting = true
-    this.#write(file, frame, RING_POSITION + offset, (error) => {
-      this.#isWriting = false
-      if (error !== null) return done(error)
-
-      this.#end = { sequence: sequence + 1, distance: distance + usedBytes }
-      const pending = { file, done, hasEnded: false }
-      this.#pending.push(pending)
-      onWritten()
-      this.#sync(pending)
-    })
-  }
-
-  #sync(frame: PendingFrame): void {
-    const pending = this.#pending
-    const startedMs = this.#environment.clock.monotonicMs()
-    const isOverlapping = pending.length > 1
-    frame.file.sync((error) => {
-      this.#overlap.onSynced(startedMs, isOverlapping)
-      frame.hasEnded = true
-      // The frame's place in the ring is taken, so even a file that cannot be opened ends the journal.
-      this.#syncFailure ??= asSyncFailure(error)
-      while (pending[0]?.hasEnded) pending.shift()?.done(this.#syncFailure)
+    this.#writeDurably(frame, RING_POSITION + offset, (error) => {
+      if (error === null) this.#end = { sequence: sequence + 1, distance: distance + usedBytes }
+      done(error)
     })
   }
 
   /** Frees the frames before `start`. The two start frames are written one after the other, so that one survives a torn write. */
   advanceStart(start: RingMark, done: Done): void {
-    assert(!this.hasFramesInFlight, 'the start frames use the buffer and the first descriptor')
     assert(start.sequence >= this.#start.sequence, 'the start of the journal only advances')
     const frame = encodeFrame(this.#buffer, this.#salt, start.sequence, [])
     this.#writeDurably(frame, 0, (firstError) => {
@@ -205,13 +141,12 @@ export class JournalRing {
   }
 
   #writeDurably(bytes: Buffer, position: number, done: Done): void {
-    this.#write(this.#file, bytes, position, (error) =>
-      error === null ? this.#file.sync(done) : done(error),
-    )
+    this.#write(bytes, position, (error) => (error === null ? this.#file.sync(done) : done(error)))
   }
 
-  #write(file: PooledFile, bytes: Buffer, position: number, done: Done): void {
+  #write(bytes: Buffer, position: number, done: Done): void {
     const { clock, writeLatency } = this.#environment
+    const file = this.#file
     const startedMs = clock.monotonicMs()
     if (mayWriteSynchronously(this.#environment, bytes.length, startedMs)) {
       const error = catchDiskError(() => file.use().writeSync([bytes], position))
@@ -230,7 +165,7 @@ export class JournalRing {
   }
 
   close(): void {
-    for (const file of [this.#file, ...this.#spareFiles]) file.close()
+    this.#file.close()
   }
 }
 

@@ -13,7 +13,6 @@ interface WrittenAppend {
 
 export class JournalTail implements JournalRequest {
   readonly #journal: Journal
-  readonly #onWritten: () => void
   readonly #onJournaled: (endOffset: number | null) => void
   /** The copy has every change of the segments since the last sync began. */
   #isComplete = false
@@ -22,29 +21,19 @@ export class JournalTail implements JournalRequest {
   #buffers: Buffer[] = []
   sizeBytes = 0
   #endOffset = 0
-  /** A request waits for its frame, or for the write of that frame. */
-  #isSubmitted = false
-  /** The requests that are not done yet. */
-  #pendingCount = 0
-  /** The end offsets of the taken requests, oldest first. They succeed in that order, and a failure voids them all. */
-  #takenEndOffsets: number[] = []
+  #takenEndOffset = 0
   /** Includes every segment of the log that the journal holds, even a deleted one. */
   #journaled: Segment[] = []
 
   /** `onJournaled` receives the offset below which the log is durable, or null if the journal took nothing. */
-  constructor(journal: Journal, onWritten: () => void, onJournaled: (endOffset: number | null) => void) {
+  constructor(journal: Journal, onJournaled: (endOffset: number | null) => void) {
     this.#journal = journal
-    this.#onWritten = onWritten
     this.#onJournaled = onJournaled
   }
 
-  get isPending(): boolean {
-    return this.#pendingCount > 0
-  }
-
-  /** The journal has made every change since the last sync of the segments durable. */
-  get isDurable(): boolean {
-    return this.#isComplete && this.sizeBytes === 0 && !this.isPending
+  /** Nothing has changed since the last sync began. */
+  get isEmpty(): boolean {
+    return this.#isComplete && this.sizeBytes === 0
   }
 
   get heldSegments(): Segment[] {
@@ -72,43 +61,29 @@ export class JournalTail implements JournalRequest {
   }
 
   onSegmentSyncStarted(): void {
-    assert(!this.isPending, 'a log syncs its segments only after its requests to the journal')
-    this.#clear()
+    this.take()
     this.#isComplete = true
   }
 
-  /** Returns false if the log must wait for its pending requests, or else sync its segments. No such sync may be in flight. */
+  /** Returns false if the log must sync its segments. No sync of the log may be in flight. */
   trySubmit(): boolean {
     const segment = this.#segment
-    if (this.#isSubmitted || !this.#isComplete || this.sizeBytes === 0 || segment === null) return false
+    if (!this.#isComplete || this.sizeBytes === 0 || segment === null) return false
     if (!this.#journaled.includes(segment)) this.#journaled = [...this.heldSegments, segment]
-    this.#isSubmitted = this.#journal.tryAppend(segment, this)
-    if (this.#isSubmitted) this.#pendingCount++
-    return this.#isSubmitted
+    return this.#journal.tryAppend(segment, this)
   }
 
   take(): Omit<JournalEntry, 'path'> {
     const entry = { position: this.#position, buffers: this.#buffers }
-    this.#takenEndOffsets.push(this.#endOffset)
-    this.#clear()
-    return entry
-  }
-
-  #clear(): void {
+    this.#takenEndOffset = this.#endOffset
     this.#buffers = []
     this.sizeBytes = 0
-  }
-
-  written(): void {
-    this.#isSubmitted = false
-    this.#onWritten()
+    return entry
   }
 
   done(isDurable: boolean): void {
     this.#isComplete &&= isDurable
-    if (!isDurable) this.#takenEndOffsets = []
-    if (--this.#pendingCount === 0) this.#isSubmitted = false
-    this.#onJournaled(this.#takenEndOffsets.shift() ?? null)
+    this.#onJournaled(isDurable ? this.#takenEndOffset : null)
   }
 
   /** See `Journal.release`. The log must not append until it has changed its files. */

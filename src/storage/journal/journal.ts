@@ -28,8 +28,6 @@ export interface JournalRequest {
   /** At most `appendBytesMax`. */
   readonly sizeBytes: number
   take(): Omit<JournalEntry, 'path'>
-  /** The entry is in the file. Only now may the log submit its next bytes, because a failed write would leave a gap before them. */
-  written?(): void
   /** `isDurable` is false if the journal or the disk is full, or the directory has failed. */
   done(isDurable: boolean): void
 }
@@ -51,8 +49,8 @@ export class Journal {
   readonly #releases = new Map<Segment, Array<() => void>>()
   readonly #queue: Array<readonly [Hold, JournalRequest]> = []
   #isWriteScheduled = false
-  /** The ring is being created, or its start is being written. */
-  #isRingBusy = false
+  /** The ring has an operation in flight. */
+  #isWriting = false
   #afterWrite: (() => void) | null = null
   #checkpointTimer: Timer | null = null
   #isCheckpointing = false
@@ -82,7 +80,7 @@ export class Journal {
 
   /** Reports the sync of a segment. The journal is created once the syncs that it would have saved outweigh its size. */
   onSegmentSync(segment: Segment, sizeBytes: number): void {
-    if (this.#ring !== null || this.#isRingBusy || this.#isStopped) return
+    if (this.#ring !== null || this.#isWriting || this.#isStopped) return
     if (sizeBytes > limits.journalAppendBytesMax || this.#pathOf(segment) === null) return
     const { journalBytes, volume } = this.#environment
     const ringBytes = Math.min(journalBytes(), volume.spareBytes * limits.journalSpareShareMax)
@@ -97,12 +95,11 @@ export class Journal {
     const environment = this.#environment
     const ring = new JournalRing(environment, sizeBytes)
     this.#smallSyncCount = 0
-    this.#isRingBusy = true
+    this.#isWriting = true
     ring.create(
       () => !this.#isStopped,
       (error) => {
         ring.close()
-        this.#isRingBusy = false
         if (this.#isStopped) return this.#onWriteEnded(null)
         const failure = error ?? catchDiskError(() => environment.markJournal(true))
         if (failure === null) this.#ring = ring
@@ -119,7 +116,7 @@ export class Journal {
     return isLiveSegmentPath(path) && !path.startsWith(`${METADATA_LOG_NAME}/`) ? path : null
   }
 
-  /** Everything before the request's position must be durable, or written to the journal. Returns false if the caller must sync the segment itself. */
+  /** Everything before the request's position must be durable. Returns false if the caller must sync the segment itself. */
   tryAppend(segment: Segment, request: JournalRequest): boolean {
     if (request.sizeBytes > this.appendBytesMax || this.#releases.has(segment)) return false
     if (this.#isFileDeleted || this.#environment.journalBytes() < limits.journalBytesMin) return false
@@ -180,7 +177,8 @@ export class Journal {
 
   /** Waits for the end of the turn, so that the partitions of one request share a frame. */
   #scheduleWrite(): void {
-    if (this.#isWriteScheduled || (this.#queue.length === 0 && this.#nextStart === null)) return
+    if (this.#isWriteScheduled || this.#isWriting || (this.#queue.length === 0 && this.#nextStart === null))
+      return
     this.#isWriteScheduled = true
     this.#environment.clock.endOfTurn(this.#write)
   }
@@ -188,15 +186,13 @@ export class Journal {
   readonly #write = (): void => {
     this.#isWriteScheduled = false
     const ring = this.#ring
-    // The end of each operation schedules another attempt.
-    if (ring === null || this.#isStopped || this.#isRingBusy) return
+    if (ring === null || this.#isStopped) return
+    assert(!this.#isWriting, 'the ring has one operation in flight')
 
-    if (this.#nextStart !== null) {
-      if (!ring.hasFramesInFlight) this.#writeStart(ring, this.#nextStart)
-    }
+    if (this.#nextStart !== null) this.#writeStart(ring, this.#nextStart)
+    else if (!ring.isFull) this.#writeFrame(ring)
     // Only a checkpoint frees space. The logs sync their own segments meanwhile, and releases are retried.
-    else if (ring.isFull) this.#refuseQueued(ring.end.sequence)
-    else if (ring.canAppend()) this.#writeFrame(ring)
+    else this.#refuseQueued(ring.end.sequence)
   }
 
   #refuseQueued(sequence: number): void {
@@ -220,24 +216,18 @@ export class Journal {
     assert(entries.length > 0, 'every request fits into a frame')
 
     const taken = this.#queue.splice(0, entries.length)
-    const onWritten = (): void => {
-      for (const [, request] of taken) request.written?.()
-      this.#scheduleWrite()
-    }
-    ring.append(entries, onWritten, (error) => {
+    this.#isWriting = true
+    ring.append(entries, (error) => {
       this.#onWriteEnded(error)
       for (const [, request] of taken) request.done(error === null)
       this.#planCheckpoint(ring)
     })
   }
 
-  get #isWriting(): boolean {
-    return this.#isRingBusy || this.#ring?.hasFramesInFlight === true
-  }
-
   #onWriteEnded(error: DiskError | null): void {
+    this.#isWriting = false
     if (error !== null && !isTransient(error)) this.#environment.directoryFailed(error)
-    if (!this.#isWriting) this.#afterWrite?.()
+    this.#afterWrite?.()
     this.#scheduleWrite()
   }
 
@@ -279,9 +269,8 @@ export class Journal {
 
   #writeStart(ring: JournalRing, start: RingMark): void {
     this.#nextStart = null
-    this.#isRingBusy = true
+    this.#isWriting = true
     ring.advanceStart(start, (error) => {
-      this.#isRingBusy = false
       this.#onWriteEnded(error)
       if (error !== null) return this.#retry(() => this.#requestStart(start))
 

@@ -30,7 +30,7 @@ function newRing() {
   }
   const append = (position: number, valueBytes = 1) => {
     const buffers = [testBatch({ records: [{ value: 'x'.repeat(valueBytes) }] })]
-    return run((done) => ring.append([{ path: PATH, position, buffers }], () => {}, done))
+    return run((done) => ring.append([{ path: PATH, position, buffers }], done))
   }
   const replayed = () =>
     decodeJournal(readSmallFile(world.disk, JOURNAL))

@@ -95,7 +95,6 @@ export class ManagedWorld {
   async start(): Promise<LoadedLogs> {
     this.manager = this.#create()
     this.manager.journalBytes = () => this.journalBytes
-    this.manager.mayOverlapJournalSyncs = () => true
     this.manager.openDirectories()
     this.manager.format(1, 'cluster')
     return this.#finish(this.manager.load())

@@ -130,7 +130,6 @@ export class TestWorld {
         directoryPath: DIRECTORY,
         volume: unmonitoredVolume(this.clock),
         journalBytes: () => 0,
-        mayOverlapJournalSyncs: () => true,
       }),
       directorySyncer: new DirectorySyncer(this.disk, DIRECTORY),
       directoryPath: DIRECTORY,

@@ -5,8 +5,7 @@
  * directory entries of new files. A failed sync is never retried, because the kernel may have dropped the
  * dirty pages.
  *
- * If the log has only appended a few bytes to one segment, the directory's journal takes the place of the sync. Several
- * requests to the journal may be in flight.
+ * If the log has only appended a few bytes to one segment, the directory's journal takes the place of the sync.
  */
 
 import { assert } from '../../../common/assert.ts'
@@ -45,7 +44,7 @@ export class LogSyncer {
   /** The lowest truncation offset since the current sync started. The sync proves nothing above it. */
   #truncatedOffset = Number.POSITIVE_INFINITY
   #isFileSyncRequested = false
-  #isSyncingFiles = false
+  #isSyncing = false
   #isStopped = false
   #unsynced: Segment[] = []
   #isDirChanged: boolean
@@ -58,11 +57,7 @@ export class LogSyncer {
   constructor(state: LogState, durableOffset: number, isDirNew: boolean, owner: SyncerOwner) {
     this.#state = state
     this.#owner = owner
-    this.journalTail = new JournalTail(
-      state.environment.journal,
-      () => this.maybeSync(),
-      (endOffset) => this.#onJournaled(endOffset),
-    )
+    this.journalTail = new JournalTail(state.environment.journal, (endOffset) => this.#onJournaled(endOffset))
     this.#durableOffset = durableOffset
     this.#isDirNew = isDirNew
     this.#isDirChanged = isDirNew
@@ -75,7 +70,7 @@ export class LogSyncer {
 
   /** A power loss could still undo the creation, renaming or removal of a file. */
   get hasUnsyncedNames(): boolean {
-    return this.#isDirChanged || this.isSyncing
+    return this.#isDirChanged || this.#isSyncing
   }
 
   /** The log is new and has never been written to. */
@@ -84,7 +79,7 @@ export class LogSyncer {
   }
 
   get isSyncing(): boolean {
-    return this.#isSyncingFiles || this.journalTail.isPending
+    return this.#isSyncing
   }
 
   get durableOffset(): number {
@@ -142,12 +137,11 @@ export class LogSyncer {
   }
 
   maybeSync(): void {
-    if (this.#isSyncingFiles || this.#isStopped) return
-    // Overlapping requests could keep a truncation waiting.
-    if (this.journalTail.isPending && this.#idleWaiters.length > 0) return
+    if (this.#isSyncing || this.#isStopped) return
     const { writtenOffset } = this.#state
     const needsDataSync = this.#durableOffset < this.#requestedOffset && this.#durableOffset < writtenOffset
     if (!needsDataSync && !this.#isFileSyncRequested) return
+    this.#isSyncing = true
 
     // A replay needs the file's name to be durable, and skips a log with the `.new` marker.
     const mayJournal = !(this.#isFileSyncRequested || this.#isDirChanged || this.#state.hasNewMarker)
@@ -155,14 +149,14 @@ export class LogSyncer {
     const { volume, syncs } = this.#state.environment
     const isOwnSyncFaster = volume.isSlow && syncs.hasFreeSlot
     if (mayJournal && !isOwnSyncFaster && this.journalTail.trySubmit()) return
-    if (this.journalTail.isPending) return
-    this.#isSyncingFiles = true
     this.#isFileSyncRequested = false
     syncs.acquire(this.#start)
   }
 
   #onJournaled(endOffset: number | null): void {
-    if (this.journalTail.isDurable) this.#unsynced.length = 0
+    assert(this.#isSyncing, 'only a sync in flight completes')
+    this.#isSyncing = false
+    if (this.journalTail.isEmpty) this.#unsynced.length = 0
     if (endOffset === null) this.maybeSync()
     else this.#onSyncSucceeded(endOffset)
     this.#runIdleWaiters()
@@ -215,9 +209,9 @@ export class LogSyncer {
   }
 
   #onSyncCompleted(target: number, work: SyncWork, error: DiskError | null): void {
-    assert(this.#isSyncingFiles, 'only a sync in flight completes')
+    assert(this.#isSyncing, 'only a sync in flight completes')
     this.#state.environment.syncs.release()
-    this.#isSyncingFiles = false
+    this.#isSyncing = false
     if (error === null) this.#onSyncSucceeded(Math.min(target, this.#truncatedOffset))
     else if (isTransient(error)) this.#retryLater(work)
     else this.stop()
@@ -254,12 +248,12 @@ export class LogSyncer {
 
   /** Runs `callback` when no sync is in flight. */
   whenIdle(callback: () => void): void {
-    if (this.isSyncing) this.#idleWaiters.push(callback)
+    if (this.#isSyncing) this.#idleWaiters.push(callback)
     else callback()
   }
 
   #runIdleWaiters(): void {
-    if (this.isSyncing || this.#idleWaiters.length === 0) return
+    if (this.#isSyncing || this.#idleWaiters.length === 0) return
     const waiters = this.#idleWaiters
     this.#idleWaiters = []
     for (const waiter of waiters) waiter()

@@ -294,7 +294,7 @@ describe('bootstrapRecords', () => {
       ['metadata.version', 30],
       ['share.version', 1],
       ['sluice.gateway', 1],
-      ['sluice.journal', 2],
+      ['sluice.journal', 1],
       ['sluice.synced.epochs', 1],
       ['streams.version', 1],
       ['transaction.version', 2],
