@@ -214,7 +214,11 @@ export async function forwardingCluster({
           isOver = true
           await run(running)
           kafkajs.logs = [await read(0), await read(1), await read(2)]
-          return [legacySendsAreKept, legacyAcksAreTrue, noAddedRecords].flatMap((check) => check(history))
+          const failures = [...legacySendsAreKept(history), ...legacyAcksAreTrue(history)]
+          // Another application's retries are in its own history.
+          const isOwn = (label) => label.startsWith(`${application.options.name}:`)
+          kafkajs.logs = kafkajs.logs.map((labels) => labels.filter(isOwn))
+          return [...failures, ...noAddedRecords(history)]
         },
       }
     },
