@@ -126,7 +126,7 @@ export const limits = {
   /** A smaller range of a log costs less to copy than to send with `sendfile`. */
   regionBytesMin: 128 * KiB,
   /** `sendfile` needs one read for each batch header, which costs more than copying smaller batches. */
-  regionBatchBytesMin: 32 * KiB,
+  regionBatchBytesMin: 8 * KiB,
   /** Free read buffers kept for reuse. */
   readPoolBytesMax: 32 * MiB,
   /** Count and memory of the latest appends that are cached for tailing readers. */

@@ -78,6 +78,12 @@ it('continues from one region with the next', () => {
   })
 })
 
+it("returns as a region the batches of Java's default size", () => {
+  const world = new CachedWorld()
+  const log = world.logOf(Array(20).fill(16 * KiB))
+  expect(world.continued(log)).toMatchObject({ buffers: [], nextOffset: 20 })
+})
+
 it('reads what is not in the page cache', () => {
   const world = new CachedWorld()
   world.isCached = false
@@ -104,7 +110,7 @@ it('verifies the read of a follower that has rejected its region', () => {
 })
 
 it.each<[string, number[], (index: number) => TestBatch]>([
-  ['small batches', [64 * KiB, ...Array(40).fill(8 * KiB)], () => ({})],
+  ['small batches', [64 * KiB, ...Array(80).fill(4 * KiB)], () => ({})],
   ['a short range', large(2), () => ({})],
   ['offsets with a gap', large(10), (index) => ({ baseOffset: index < 5 ? index : index + 1 })],
   [
