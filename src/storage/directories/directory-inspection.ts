@@ -2,6 +2,7 @@
 import { type Disk, joinPath } from '../../runtime/disk.ts'
 import { readSmallFile } from '../atomic-file.ts'
 import { LEADER_EPOCH_FILE, PARTITION_METADATA_FILE } from '../log/metadata-files.ts'
+import { isTailMark } from '../recovery/tail-mark.ts'
 import { parseSegmentFileName } from '../segment/segment-names.ts'
 import { decodeMetaProperties, META_PROPERTIES_FILE, type MetaProperties } from './meta-properties.ts'
 import { METADATA_LOG_NAME, parsePartitionDirName } from './partition-dir-names.ts'
@@ -27,6 +28,7 @@ export function isForeignDirectory(disk: Disk, path: string): boolean {
   const isLogFile = (name: string): boolean =>
     parseSegmentFileName(name) !== null ||
     SNAPSHOT_FILE.test(name) ||
+    isTailMark(name) ||
     LOG_FILES.some((file) => name.startsWith(file))
   return entries.length > 0 && !entries.some(({ name }) => isLogFile(name))
 }
