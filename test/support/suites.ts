@@ -9,8 +9,17 @@ const ROOT = resolve(import.meta.dirname, '../..')
 /** The files of `nightly`, each with the other files that belong to it. `.ci/run` runs one if any of these has changed. */
 const NIGHTLY_TESTS: Record<string, string[]> = {
   'test/cluster/verification-upgrade.long.test.ts': [],
+  'test/faults/leader-moves.long.test.ts': [
+    'src/broker/{forwarding,handlers/produce}/**',
+    'test/faults/scenarios/leader-moves.ts',
+  ],
   'test/integration/capture/upgrade.nightly.test.ts': ['test/integration/capture/upgrade.ts'],
+  'test/integration/connectors/cdc-mysql.test.ts': [
+    'src/services/connect/connectors/cdc/**',
+    'test/integration/connectors/cdc-{kills,mysql-*}.ts',
+  ],
   'test/integration/connectors/upgrade.nightly.test.ts': ['test/integration/connectors/upgrade.ts'],
+  'test/integration/docker/drop-in.test.ts': ['Dockerfile', '{docker,test/integration/docker/compose}/**'],
   'test/integration/iceberg/spark.nightly.test.ts': [
     'test/integration/iceberg/spark.ts',
     'test/interop/scenarios/iceberg.ts',
