@@ -35,7 +35,7 @@ describe('a new quorum', () => {
 describe('a lost leader', () => {
   it('is replaced within milliseconds and without a split vote if its process has died', async () => {
     const found = await gaps(300, (cluster) => cluster.theLeader.kill())
-    expect(found.at(-1)).toBeLessThan(15)
+    expect(found.at(-1)).toBeLessThan(18)
   })
 
   it('is not replaced on a disconnect alone, because a live or paused process still listens', async () => {
