@@ -18,6 +18,7 @@ const WORKLOADS = [
   'kafkajs producers',
   'keyed producer with acks=-1',
   'keyed producer with acks=1',
+  'member with delayed commits',
   'node changes',
   'pipeline in a group',
   'pipeline with fixed partitions',
