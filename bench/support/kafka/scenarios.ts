@@ -71,8 +71,8 @@ const SMALL_BATCH_PARTITIONS = 100
 const METADATA = { topics: 110, partitions: 100, requests: 200 }
 const IDLE_MS = 10_000
 /** About 0.5 GB, most of it beyond the tail that the broker reads on its event loop. */
-const HISTORY = { partitions: 4, batches: 8_000 }
-const HISTORY_GIGABYTES = (HISTORY.batches * LARGE_RECORDS.batchRecords * LARGE_RECORDS.recordBytes) / 1e9
+const HISTORY = { partitions: 4, records: 8_000 * LARGE_RECORDS.batchRecords }
+const HISTORY_GIGABYTES = (HISTORY.records * LARGE_RECORDS.recordBytes) / 1e9
 const AFTER_RESTART_MS = 10_000
 
 const single = (amount: number): Sample => ({ amount, per: 1 })
@@ -155,23 +155,28 @@ function throughput(options: Throughput): Scenario {
   }
 }
 
-const history: Scenario = {
-  nodes: 1,
-  rows: [{ name: 'Fetch history from the page cache', unit: 'CPU s/GB' }],
-  warmUpMs: { sluice: 10_000, kafka: 30_000 },
-  async open(cluster) {
-    const topic = await createTopic(cluster, HISTORY.partitions, 'sync')
-    const load = { connections: 4, inFlight: 5, batches: HISTORY.batches, ...LARGE_RECORDS }
-    const records = await produceAll(topic, { acks: -1, codec: 'none', ...load })
-    return {
-      burst: async () => [perHistoryGigabyte(await timed(cluster, () => verify(topic, records)))],
-      close: () => deleteTopic(cluster, topic),
-    }
-  },
-  async openFloor() {
-    const file = await openCachedFile(HISTORY_GIGABYTES)
-    return { burst: async () => [perHistoryGigabyte(await file.send())], close: async () => file.close() }
-  },
+function history(batchKiB: number): Scenario {
+  // Records of 1 KiB, and room for their headers.
+  const batchRecords = batchKiB - 1
+  const batches = Math.round(HISTORY.records / batchRecords)
+  return {
+    nodes: 1,
+    rows: [{ name: `Fetch history from the page cache, batches of ${batchKiB} KiB`, unit: 'CPU s/GB' }],
+    warmUpMs: { sluice: 10_000, kafka: 30_000 },
+    async open(cluster) {
+      const topic = await createTopic(cluster, HISTORY.partitions, 'sync')
+      const load = { connections: 4, inFlight: 5, ...LARGE_RECORDS, batchRecords, batches }
+      const records = await produceAll(topic, { acks: -1, codec: 'none', ...load })
+      return {
+        burst: async () => [perHistoryGigabyte(await timed(cluster, () => verify(topic, records)))],
+        close: () => deleteTopic(cluster, topic),
+      }
+    },
+    async openFloor() {
+      const file = await openCachedFile(HISTORY_GIGABYTES)
+      return { burst: async () => [perHistoryGigabyte(await file.send())], close: async () => file.close() }
+    },
+  }
 }
 
 function steadyStream(name: string, nodes: 1 | 3, acks: 1 | -1, durability: Durability): Scenario {
@@ -410,7 +415,8 @@ export const scenarios: readonly Scenario[] = [
   gracefulShutdown,
   throughput({ partitions: 1, acks: 1, cpu: 'Produce, 1 partition, acks=1' }),
   throughput({ cpu: 'Produce, 10 partitions, acks=all' }),
-  history,
+  history(64),
+  history(16),
   throughput({ ...SMALL_RECORDS, cpu: 'Produce, 100 B records' }),
   throughput({ batchRecords: 1_000, batches: 125, cpu: 'Produce, batches of 1 MB' }),
   throughput({ partitions: 100, acks: 1, cpu: 'Produce, 100 partitions, acks=1' }),
