@@ -1,8 +1,10 @@
 /** Reads what a log directory holds without locking or changing it. */
 import { type Disk, joinPath } from '../../runtime/disk.ts'
 import { readSmallFile } from '../atomic-file.ts'
+import { PURGED_OFFSET_FILE } from '../cleanup/purge-mark.ts'
 import { LEADER_EPOCH_FILE, PARTITION_METADATA_FILE } from '../log/metadata-files.ts'
 import { isTailMark } from '../recovery/tail-mark.ts'
+import { FIRST_SEGMENT_PREFIX } from '../segment/first-segment-mark.ts'
 import { parseSegmentFileName } from '../segment/segment-names.ts'
 import { decodeMetaProperties, META_PROPERTIES_FILE, type MetaProperties } from './meta-properties.ts'
 import { METADATA_LOG_NAME, parsePartitionDirName } from './partition-dir-names.ts'
@@ -16,7 +18,15 @@ export interface DirectoryContents {
   readonly partitions: readonly string[]
 }
 
-const LOG_FILES = [PARTITION_METADATA_FILE, LEADER_EPOCH_FILE, NEW_LOG_FILE, 'quorum-state']
+/** A log may create these before its first sync, so a power loss may leave any one of them alone. */
+const LOG_FILES = [
+  PARTITION_METADATA_FILE,
+  LEADER_EPOCH_FILE,
+  NEW_LOG_FILE,
+  PURGED_OFFSET_FILE,
+  FIRST_SEGMENT_PREFIX,
+  'quorum-state',
+]
 const SNAPSHOT_FILE = /^(\d{20})-\d{10}\.checkpoint/
 
 /**

@@ -94,8 +94,11 @@ export function createLog(
   hasStaleCheckpoints = false,
 ): Log {
   environment.disk.makeDirectory(identity.folder)
-  // Create the marker first, so that it survives any power loss that another file survives.
-  if (hasStaleCheckpoints) markAsNew(environment.disk, identity.folder)
+  if (hasStaleCheckpoints) {
+    // The marker must survive any power loss that another file survives.
+    markAsNew(environment.disk, identity.folder)
+    environment.disk.syncDirectorySync(identity.folder)
+  }
   const segment = Segment.fresh(environment.files, identity.folder, startOffset, environment.clock.wallMs())
   segment.createFile()
   const state = newState(environment, identity, config, [segment])

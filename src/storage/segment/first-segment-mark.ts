@@ -11,13 +11,15 @@ import { catchDiskError } from '../disk-errors.ts'
 import { type LogState, pathIn } from '../log/log-state.ts'
 import { segmentFileName } from './segment-names.ts'
 
-const PREFIX = 'first-segment-'
+export const FIRST_SEGMENT_PREFIX = 'first-segment-'
 
 /** Stands in for batches in a segment file, so that every check finds a corrupt range there. */
 export const MISSING_BATCHES = Buffer.from('Record batches are missing here.\n')
 
 export function markedOffsetIn(files: readonly { readonly name: string }[]): number | null {
-  const offset = Number(files.find(({ name }) => name.startsWith(PREFIX))?.name.slice(PREFIX.length))
+  const offset = Number(
+    files.find(({ name }) => name.startsWith(FIRST_SEGMENT_PREFIX))?.name.slice(FIRST_SEGMENT_PREFIX.length),
+  )
   return Number.isSafeInteger(offset) && offset >= 0 ? offset : null
 }
 
@@ -26,7 +28,7 @@ export function markFirstSegment(state: LogState): void {
   const { segments, environment } = state
   if (state.markedFirstOffset !== null || segments.count === 1) return
   catchDiskError(() => {
-    environment.disk.open(pathIn(state, PREFIX + segments.first.baseOffset), 'create').close()
+    environment.disk.open(pathIn(state, FIRST_SEGMENT_PREFIX + segments.first.baseOffset), 'create').close()
     state.markedFirstOffset = segments.first.baseOffset
   })
 }
@@ -34,7 +36,7 @@ export function markFirstSegment(state: LogState): void {
 /** Call before the first segment is deleted. Throws `DiskError`. */
 export function unmarkFirstSegment(state: LogState): void {
   if (state.markedFirstOffset === null) return
-  state.environment.disk.remove(pathIn(state, PREFIX + state.markedFirstOffset))
+  state.environment.disk.remove(pathIn(state, FIRST_SEGMENT_PREFIX + state.markedFirstOffset))
   state.environment.disk.syncDirectorySync(state.dir)
   state.markedFirstOffset = null
 }

@@ -229,7 +229,8 @@ it('does not hide a new log of which a power loss left only the directory', asyn
   world.settle()
   await world.checkpoint()
   world.manager.delete('t', 0)
-  world.create()
+  // The creation gets no further than this.
+  world.disk.makeDirectory('/data/t-0')
   world.disk.syncDirectorySync('/data')
   world.kill(() => 0)
   expect(world.disk.list('/data/t-0')).toEqual([])
