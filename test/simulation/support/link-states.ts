@@ -25,6 +25,8 @@ const WORK_INTERVAL_MS = 5_000
 /** Time for an impairment to expire, for its broker to take back its partitions, and for it to lose them again. */
 const STEADY_MS = 40_000
 const HEAL_MS_MAX = 120_000
+/** A client on a silent connection waits for its own timeout. A node that cannot finish its start is silent too. */
+const CLIENT_OPTIONS = { requestTimeoutMs: 2_000 }
 
 const everyPartition = (value: string) =>
   Array.from({ length: PARTITIONS }, (_, partition) => ({ partition, value }))
@@ -63,11 +65,15 @@ export async function tryLinkState(
   onset: Onset,
   { seed = 1, onEnd = (_lines: readonly string[]) => {} } = {},
 ) {
-  const cluster = await sickCluster({ seed, settings: { 'transaction.state.log.num.partitions': '3' } })
+  const cluster = await sickCluster({
+    seed,
+    settings: { 'transaction.state.log.num.partitions': '3' },
+    clientOptions: CLIENT_OPTIONS,
+  })
   const { simulation, run } = cluster
   const controller = await cluster.controller()
   const nodes = ROLES.map((role) => simulation.node(((controller - 1 + role) % 3) + 1))
-  const client = simulation.client('application', { requestTimeoutMs: 2_000 })
+  const client = simulation.client('application', CLIENT_OPTIONS)
   let round = 0
 
   /** Writes to every partition, commits an offset and commits a transaction. */
@@ -123,6 +129,7 @@ export async function tryLinkState(
   if (onset === 'restart') for (const node of nodes) void node.start()
 
   const problems: string[] = []
+  const settledMs = simulation.queue.nowMs + SERVE_MS_MAX
   for (let ms = WORK_INTERVAL_MS; ms < SERVE_MS_MAX; ms += WORK_INTERVAL_MS) {
     // This work may fail. It makes the brokers open the connections that a transaction needs.
     work().catch(() => {})
@@ -130,6 +137,7 @@ export async function tryLinkState(
   }
   if (hasConnectedPair(state)) {
     if (!(await servesWithin(WORK_INTERVAL_MS))) problems.push(`it does not serve after ${SERVE_MS_MAX} ms`)
+    await simulation.pass(Math.max(0, settledMs - simulation.queue.nowMs))
     const before = epochs()
     await simulation.pass(STEADY_MS)
     const moved = epochs().filter(({ epoch, riseMax }, index) => epoch > before[index].epoch + riseMax)

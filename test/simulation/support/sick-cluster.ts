@@ -17,7 +17,13 @@ export const DISK_BYTES = 16 * 1024 * 1024
 
 const range = (length: number) => Array.from({ length }, (_, index) => index)
 
-export async function sickCluster({ nodes = 3, extraBrokers = 0, settings = {}, seed = 1 } = {}) {
+export async function sickCluster({
+  nodes = 3,
+  extraBrokers = 0,
+  settings = {},
+  seed = 1,
+  clientOptions = {},
+} = {}) {
   let image = emptyImage
   let quorumEpoch = -1
   /** Elections of the controller, and changes of the topic's leaders and ISRs. */
@@ -49,7 +55,7 @@ export async function sickCluster({ nodes = 3, extraBrokers = 0, settings = {}, 
   for (const node of simulation.nodes) node.disk.capacityBytes = DISK_BYTES
   await simulation.start()
 
-  const client = simulation.client('client')
+  const client = simulation.client('client', clientOptions)
   const run = <T>(work: Promise<T>) => simulation.settled(work)
   const startCreating = (
     name: string,
