@@ -241,10 +241,7 @@ export class LogManager {
     directory.tryIo(() => {
       // The journal may still have entries of the log that had this name.
       const needsMarker = directory.environment.journal.isReleasing
-      if (needsMarker) {
-        markAsNew(this.#world.disk, path)
-        this.#world.disk.syncDirectorySync(path)
-      }
+      if (needsMarker) markAsNew(this.#world.disk, path)
       this.#world.disk.rename(path, folder)
       this.#world.disk.syncDirectorySync(directory.path)
       const log = openLog(

@@ -11,9 +11,10 @@ import type { LogState } from '../log/log-state.ts'
 /** Marks a log that has no checkpoint entries of its own yet. */
 export const NEW_LOG_FILE = '.new'
 
-/** Throws `DiskError`. */
+/** Syncs the marker, because it must survive any power loss that a later file survives. Throws `DiskError`. */
 export function markAsNew(disk: Disk, dir: string): void {
   disk.open(joinPath(dir, NEW_LOG_FILE), 'create').close()
+  disk.syncDirectorySync(dir)
 }
 
 /** Call once the checkpoint files describe this log. Throws `DiskError`. */

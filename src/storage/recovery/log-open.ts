@@ -94,11 +94,7 @@ export function createLog(
   hasStaleCheckpoints = false,
 ): Log {
   environment.disk.makeDirectory(identity.folder)
-  if (hasStaleCheckpoints) {
-    // The marker must survive any power loss that another file survives.
-    markAsNew(environment.disk, identity.folder)
-    environment.disk.syncDirectorySync(identity.folder)
-  }
+  if (hasStaleCheckpoints) markAsNew(environment.disk, identity.folder)
   const segment = Segment.fresh(environment.files, identity.folder, startOffset, environment.clock.wallMs())
   segment.createFile()
   const state = newState(environment, identity, config, [segment])

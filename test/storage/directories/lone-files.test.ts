@@ -1,5 +1,5 @@
 /** A power cut may keep any one file of a new partition directory, and lose those that were created before it. */
-import { expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { nothing } from '../../../src/runtime/memory/crash-survival.ts'
 import { testBatch } from '../support/batches.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
@@ -28,23 +28,40 @@ it.each([
   expect(world.manager.create('t', 0, NEW_TOPIC_ID)).toMatchObject({ ok: true })
 })
 
-it.each([/^gapless/, /\.log$/])(
-  "does not give a recreated log the deleted log's offsets if only %s survives",
-  async (pattern) => {
+describe.each([/^gapless/, /\.log$/])('if only %s survives', (pattern) => {
+  const EMPTY = { logStartOffset: 0, logEndOffset: 0, corruption: null }
+
+  /** All checkpoint entries of its log are 5. */
+  async function checkpointedWorld(): Promise<ManagedWorld> {
     const world = await ManagedWorld.started()
-    const deleted = world.create()
+    const log = world.create()
     for (let count = 0; count < 5; count++) world.append(testBatch())
     world.settle()
-    deleted.setHighWatermark(5)
-    deleted.deleteRecordsBefore(5)
+    log.setHighWatermark(5)
+    log.deleteRecordsBefore(5)
     world.settle()
     await world.stop()
     await world.start()
+    return world
+  }
 
+  it("a recreated log does not get the deleted log's offsets", async () => {
+    const world = await checkpointedWorld()
     world.manager.delete('t', 0)
     world.manager.create('t', 0, NEW_TOPIC_ID)
     cutPowerKeeping(world, pattern)
     await world.start()
-    expect(world.manager.log('t', 0)).toMatchObject({ logStartOffset: 0, logEndOffset: 0, corruption: null })
-  },
-)
+    expect(world.manager.log('t', 0)).toMatchObject(EMPTY)
+  })
+
+  it("a log that was opened in an empty directory does not get the old log's offsets", async () => {
+    const world = await checkpointedWorld()
+    world.kill()
+    for (const { name } of world.disk.list('/data/t-0')) world.disk.remove(`/data/t-0/${name}`)
+    world.disk.syncDirectorySync('/data/t-0')
+    await world.start()
+    cutPowerKeeping(world, pattern)
+    await world.start()
+    expect(world.manager.log('t', 0)).toMatchObject(EMPTY)
+  })
+})
