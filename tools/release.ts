@@ -1,6 +1,7 @@
 /**
  * `npm run release` checks one clean commit, and writes its packages to release/COMMIT/. It publishes nothing.
  * A second run on the same commit continues with the first step that has not passed.
+ * `npm run release -- STEP...` runs only the named checks, which a later run then skips.
  */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
@@ -65,6 +66,16 @@ export function stepsOf(commit: string): Step[] {
   ]
 }
 
+/** The last step packs, so it runs only after all the others. */
+export function selectSteps(steps: readonly Step[], names: readonly string[]): Step[] {
+  const checks = steps.slice(0, -1)
+  return names.map((name) => {
+    const step = checks.find((one) => one.name === name)
+    if (step !== undefined) return step
+    throw new Error(`Unknown check "${name}". The checks are: ${checks.map((one) => one.name).join(' ')}`)
+  })
+}
+
 function cleanCommit(checkout: string): string {
   const git = (...args: string[]): string =>
     execFileSync('git', args, { cwd: checkout, encoding: 'utf8' }).trimEnd()
@@ -125,8 +136,11 @@ export function release(checkout: string, plan: (commit: string) => Step[] = ste
 }
 
 if (import.meta.main) {
+  const checkout = resolve(import.meta.dirname, '..')
+  const names = process.argv.slice(2)
   try {
-    console.log(`The release is in ${release(resolve(import.meta.dirname, '..'))}`)
+    if (names.length === 0) console.log(`The release is in ${release(checkout)}`)
+    else release(checkout, (commit) => selectSteps(stepsOf(commit), names))
   } catch (error) {
     console.error((error as Error).message)
     process.exitCode = 1

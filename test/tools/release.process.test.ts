@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { gunzipSync } from 'node:zlib'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { release, stepsOf } from '../../tools/release.ts'
+import { release, selectSteps, stepsOf } from '../../tools/release.ts'
 import { bundledPackages, IMAGE_PACKAGES, sbom } from '../../tools/sbom.ts'
 import { faults } from '../faults/main.ts'
 import { executeSync, tryExecute } from '../support/processes.ts'
@@ -37,6 +37,16 @@ it('continues with the step that failed, and starts again on another commit', ()
   run(COMMIT)
   release(path, steps)
   expect(ran().slice(3)).toEqual(['first', 'second'])
+})
+
+it('runs named checks ahead of the others, but never packs without them', () => {
+  const { path, steps, ran } = checkout()
+  const plan = () => [...steps(), { name: 'pack', command: 'echo pack >>ran' }]
+  expect(() => selectSteps(plan(), ['pack'])).toThrow('Unknown check "pack". The checks are: first second')
+
+  release(path, () => selectSteps(plan(), ['second']))
+  release(path, plan)
+  expect(ran()).toEqual(['second', 'first', 'pack'])
 })
 
 it('keeps the log of a failure, and names it after the step has passed', () => {
