@@ -1,12 +1,12 @@
-import { expect, it } from 'vitest'
-import { brokersToDemote } from '../../../src/coordination/health/broken-links.ts'
-import type { BrokerReport } from '../../../src/coordination/health/broker-report.ts'
+import { describe, expect, it } from 'vitest'
+import { type BrokerReport, IDLE_DISK } from '../../../src/coordination/health/broker-report.ts'
 import { Diagnosis } from '../../../src/coordination/health/diagnosis.ts'
 import { handOverRecords } from '../../../src/coordination/health/hand-over.ts'
 import { impairmentsOf } from '../../../src/coordination/health/impairments.ts'
 import { healthLimits } from '../../../src/coordination/health/limits.ts'
+import type { MetadataImage } from '../../../src/coordination/metadata/image/image.ts'
 import { applied, node } from '../metadata/support.ts'
-import { impairment, threeBrokers } from './support.ts'
+import { impaired, impairment, threeBrokers } from './support.ts'
 
 const WELL: BrokerReport = {
   problems: [],
@@ -15,6 +15,10 @@ const WELL: BrokerReport = {
   unreachableBrokers: [],
   quorumCallers: [],
 }
+const fencing = (image: MetadataImage, ...ids: number[]): MetadataImage => ({
+  ...image,
+  brokers: ids.reduce((all, id) => all.with(id, { ...all.get(id), fenced: true }), image.brokers),
+})
 const stalled = (ms: number) => ({
   problems: [impairment('disk-stalled')],
   diskStalledMs: ms,
@@ -22,9 +26,9 @@ const stalled = (ms: number) => ({
 })
 
 /** A controller whose decisions commit at once. A report of null is a broker that sends no heartbeat. */
-function controller() {
+function controller(initial = threeBrokers()) {
   const diagnosis = new Diagnosis(() => 5_000)
-  let image = threeBrokers()
+  let image = initial
   const run = (
     ms: number,
     reports: Record<number, Partial<BrokerReport> | null> = {},
@@ -44,7 +48,7 @@ function controller() {
     )
   }
   run(1_000)
-  return run
+  return Object.assign(run, { diagnosis, image: () => image })
 }
 
 it('records a full disk once it has lasted, and clears it at once', () => {
@@ -116,17 +120,93 @@ it('blames a leader that its follower has not reached for a while', () => {
   expect(run(250, broken)).toEqual({ 1: 'broker-unreachable' })
 })
 
+it('holds a demotion after its link has healed, but names the link no longer', () => {
+  const run = controller()
+  const linksOfFirst = () => impairmentsOf(run.image()).get(1)[0].links
+  run(2_250, { 2: { unreachableBrokers: [1] } })
+  expect(linksOfFirst()).toEqual([{ from: 2, to: 1 }])
+  expect(run(9_750)).toEqual({ 1: 'broker-unreachable' })
+  expect(linksOfFirst()).toBeUndefined()
+  expect(run(250)).toEqual({})
+})
+
+it('ignores the links of a fenced broker', () => {
+  const run = controller(fencing(threeBrokers(), 2))
+  expect(run(5_000, { 1: { unreachableBrokers: [2] }, 2: { unreachableBrokers: [3] } })).toEqual({})
+})
+
+it('blames the end of a link that has no work in any case', () => {
+  const reports = { 2: { problems: [impairment('disk-failed')], unreachableBrokers: [1] } }
+  expect(controller()(5_000, reports)).toEqual({ 2: 'disk-failed,broker-unreachable' })
+})
+
+describe('a demotion that a second broken link refutes', () => {
+  const one = { 2: { unreachableBrokers: [1] } }
+  const two = { 2: { unreachableBrokers: [1, 3] } }
+  const [first, second] = [{ 1: 'broker-unreachable' }, { 2: 'broker-unreachable' }]
+
+  function refuted() {
+    const run = controller()
+    expect(run(2_250, one)).toEqual(first)
+    expect(run(2_250, two)).toEqual({ ...first, ...second })
+    expect(run(250, two)).toEqual(second)
+    return run
+  }
+
+  it('is held if that happens again soon, so that the roles do not move in a circle', () => {
+    const run = refuted()
+    expect(run(10_000)).toEqual({})
+    run(2_250, one)
+    expect(run(5_000, two)).toEqual({ ...first, ...second })
+  })
+
+  it('ends at once if that happens again much later', () => {
+    const run = refuted()
+    run(healthLimits.hold.relapseMs)
+    run(2_250, one)
+    expect(run(2_500, two)).toEqual(second)
+  })
+})
+
+it('decides nothing before it has the reports of all brokers, and keeps what its predecessor recorded', () => {
+  const diagnosis = new Diagnosis(() => 5_000)
+  const image = impaired(threeBrokers(), { 1: 'disk-full', 2: 'disk-full' })
+  diagnosis.onReport(1, 1n, WELL)
+  const check = () => [...diagnosis.check(image, { highWatermark: 0, syncedOffsetOf: () => 0 }).keys()]
+  expect([check(), check(), check()]).toEqual([[1, 2], [1, 2], [2]])
+})
+
+it("ignores the reports of a broker's other incarnations", () => {
+  const run = controller()
+  const full = { ...WELL, problems: [impairment('disk-full')] }
+  run.diagnosis.onReport(1, 0n, full)
+  run.diagnosis.onReport(2, 9n, full)
+  expect(run(2_000, { 1: null, 2: null })).toEqual({})
+  expect(run(1_000, { 1: full, 2: full })).toEqual({ 1: 'disk-full' })
+})
+
+it('compares a stall only with brokers that are busy and still report', () => {
+  const slow = { diskDelayMs: 3_000 }
+  const idle = { 1: stalled(6_000), 2: { diskDelayMs: IDLE_DISK }, 3: slow }
+  expect(controller()(1_000, idle)).toEqual({ 1: 'disk-slow' })
+
+  const run = controller()
+  run(250, { 2: slow, 3: slow })
+  expect(run(4_000, { 1: stalled(6_000), 2: null, 3: null })).toEqual({ 1: 'disk-stalled,disk-slow' })
+})
+
+it('does not fence the only active broker for a stalled metadata log', () => {
+  expect(controller(fencing(threeBrokers(), 2, 3))(20_000, {}, [1])).toEqual({})
+})
+
 it.each([
-  ['the leader of a single link', ['1>2'], [], [2]],
-  ['a follower that reaches no leader', ['1>2', '1>3'], [], [1]],
-  ['a leader that no follower reaches', ['2>1', '3>1'], [], [1]],
-  ['one end of a link that fails both ways', ['1>2', '2>1'], [], [2]],
-  ['the end that is already relieved', ['1>2', '2>1'], [1], [1]],
-  ['the common end of two links, although another is relieved', ['1>3', '2>3'], [1], [3]],
-  ['a broker that has no work in any case', ['9>1'], [1], [9]],
-  ['one end of each unrelated link', ['1>2', '3>4'], [], [4, 2]],
-])('relieves %s', (_name, texts, relieved, expected) => {
-  const links = texts.map((text) => ({ from: Number(text[0]), to: Number(text[2]) }))
-  const demotions = { isIdle: (id) => id === 9, isDemoted: (id) => relieved.includes(id) }
-  expect([...brokersToDemote(links, demotions).keys()]).toEqual(expected)
+  ['a broker is demoted and another is fenced', { 3: 'broker-unreachable' }, [2], 1],
+  ['two brokers are demoted', { 2: 'disk-full', 3: 'broker-unreachable' }, [], 1],
+  ['two brokers are usable', { 3: 'broker-unreachable' }, [], null],
+  ['two brokers are fenced, as at a start, but none is demoted', {}, [2, 3], null],
+])('controller 3 looks for a successor if %s', (_, causes, fenced, successor) => {
+  const run = controller()
+  run(250, { 1: { quorumCallers: [2, 3] } })
+  const image = fencing(impaired(threeBrokers(), causes), ...fenced)
+  expect(run.diagnosis.betterController(image, { id: 3, callers: [1] }, [1, 2, 3])).toBe(successor)
 })

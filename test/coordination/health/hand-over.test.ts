@@ -1,9 +1,5 @@
 import { expect, it } from 'vitest'
-import {
-  betterController,
-  unreachableImpairment,
-  withoutLinks,
-} from '../../../src/coordination/health/broken-links.ts'
+import { unreachableImpairment, withoutLinks } from '../../../src/coordination/health/broken-links.ts'
 import { handOverRecords } from '../../../src/coordination/health/hand-over.ts'
 import { impairmentsOf } from '../../../src/coordination/health/impairments.ts'
 import { decideAlterPartition } from '../../../src/coordination/metadata/decide/alter-partition.ts'
@@ -108,16 +104,4 @@ it('voids an impairment when its broker restarts, and all of them while an earli
   expect(impairmentsOf(mixed).size).toBe(0)
   expect(impairmentsOf(changed(mixed, 2, { fenced: true })).size).toBe(1)
   expect(impaired(mixed, {}).configs).toEqual(threeBrokers().configs)
-})
-
-it('keeps the controller while a majority of the voters is usable, although another voter has more callers', () => {
-  const successorIf = (isUsable: boolean) =>
-    betterController({ id: 3, isUsable, callers: [1] }, [
-      { id: 1, isUsable: true, callers: [2, 3] },
-      { id: 2, isUsable: false, callers: [] },
-    ])
-  expect({ twoUsable: successorIf(true), oneUsable: successorIf(false) }).toEqual({
-    twoUsable: null,
-    oneUsable: 1,
-  })
 })

@@ -5,13 +5,14 @@ import { decodePartitionOffsets } from '../../../src/storage/checkpoint-format.t
 import { writeInPlace } from '../../../src/storage/log/metadata-files.ts'
 import { markerBatch, testBatch } from '../support/batches.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
+import { corruptOffsets } from '../support/world.ts'
 
 const FIRST = `/data/t-0/${'0'.repeat(20)}`
 const OWN = { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 } as const
 const PRODUCER = { producerId: 9n, producerEpoch: 0 }
 
 /** An aborted transaction, and then a record in epoch 1. Returns the files of an earlier moment too. */
-async function stoppedLog(lastValue = 'a') {
+async function stoppedLog(lastValue = 'a', lastEpoch = 1) {
   const world = await ManagedWorld.started({ verifiesTransactions: false, indexIntervalBytes: 1 })
   world.create().append(testBatch({ ...PRODUCER, baseSequence: 0, attributes: 0x10, baseTimestamp: 1 }), OWN)
   world.settle()
@@ -21,7 +22,7 @@ async function stoppedLog(lastValue = 'a') {
 
   await world.start()
   world.log().append(markerBatch({ ...PRODUCER, commits: false }), OWN)
-  world.log().append(testBatch({ records: [{ value: lastValue }] }), { ...OWN, leaderEpoch: 1 })
+  world.log().append(testBatch({ records: [{ value: lastValue }] }), { ...OWN, leaderEpoch: lastEpoch })
   world.settle()
   world.log().setHighWatermark(3)
   world.manager.directoryOf(world.log()).setCleanerOffset('t-0', 1)
@@ -100,6 +101,37 @@ it('drops the high watermark of a log with another last batch', async () => {
   world.kill()
   world.warnings.length = 0
   expect(await opened(world)).toMatchObject({ reason: null, highWatermark: 0, isCleaned: false })
+})
+
+it("does not take another log's batch for corrupt because the epoch checkpoint contradicts it", async () => {
+  const { world } = await stoppedLog()
+  await world.start()
+  world.log().append(testBatch({ records: [{ value: 'c' }] }), { ...OWN, leaderEpoch: 1 })
+  world.settle()
+  await world.stop()
+
+  const { world: other } = await stoppedLog('b', 0)
+  await other.start()
+  other.log().append(testBatch({ records: [{ value: 'd' }] }), { ...OWN, leaderEpoch: 1 })
+  other.settle()
+  await other.stop()
+  writeInPlace(world.disk, `${FIRST}.log`, contentOf(other.disk, `${FIRST}.log`))
+  expect(await opened(world)).toEqual(OTHER_LOG)
+  expect({ corrupt: corruptOffsets(world.log()), epoch: world.log().leaderEpochOf(2) }).toEqual({
+    corrupt: [],
+    epoch: 0,
+  })
+})
+
+it('removes the snapshot of lost batches for good, because it would describe their replacements', async () => {
+  const { world, earlier } = await stoppedLog()
+  const snapshots = () =>
+    world.disk.list('/data/t-0').flatMap(({ name }) => name.match(/(\d)\.snapshot$/)?.[1] ?? [])
+  expect(snapshots()).toContain('3')
+  writeInPlace(world.disk, `${FIRST}.log`, earlier.get(`${FIRST}.log`))
+  await world.start()
+  world.kill(() => 0)
+  expect(snapshots()).not.toContain('3')
 })
 
 it('drops the high watermark of a log with another topic id', async () => {
