@@ -140,7 +140,8 @@ export class Listeners {
 
   /**
    * Binds all endpoints and returns them in order with their actual ports. Clients can connect and send
-   * requests, but get no response until `admit`. Until then, each sweep disconnects them, so that they try another broker.
+   * requests, but get no response until `admit`. They are not disconnected meanwhile, because kafkajs can drop records when it
+   * retries a send.
    */
   async open(endpoints: readonly Endpoint[]): Promise<readonly Endpoint[]> {
     for (const endpoint of endpoints) {
@@ -285,9 +286,7 @@ export class Listeners {
     const isMemoryShort = this.#oversizedBatches.takeShortage() || this.#memory.exhausted
     const stallMsMax = isMemoryShort ? SEND_STALL_MS_EXHAUSTED : SEND_STALL_MS
     for (const connection of this.#connections) {
-      if (this.#held === 'all') connection.close('the broker is not ready')
-      else if (connection.stalledMs(nowMs) > stallMsMax)
-        connection.close('the client stopped reading responses')
+      if (connection.stalledMs(nowMs) > stallMsMax) connection.close('the client stopped reading responses')
       else if (this.#arrivals.hasWaiting && connection.arrivingMs(nowMs) > ARRIVAL_MS_CONTENDED)
         connection.close('timed out receiving a large request')
       else if (connection.busy && connection.mutedMs === 0) continue

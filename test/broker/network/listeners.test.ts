@@ -84,23 +84,6 @@ describe('clients that connect before the broker is ready', () => {
     expect(served).toHaveLength(2)
   })
 
-  it('are disconnected if it stays unready, so that they try another broker', async () => {
-    const { listeners, dial, served, clock } = await open()
-    const early = dial()
-    early.feed(REQUEST)
-    clock.advance(CONNECTION_SWEEP_MS)
-    expect(early.destroyed).toBe(true)
-
-    const late = dial()
-    late.feed(REQUEST)
-    listeners.admit()
-    clock.advance(CONNECTION_SWEEP_MS)
-    expect({ isClosed: late.destroyed, servedCount: served.length }).toEqual({
-      isClosed: false,
-      servedCount: 1,
-    })
-  })
-
   it('count against the connection limit until they disconnect', async () => {
     const { listeners, dial, served } = await open()
     for (let round = 0; round < 5; round++) {

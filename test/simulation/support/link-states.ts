@@ -25,7 +25,7 @@ const WORK_INTERVAL_MS = 5_000
 /** Time for an impairment to expire, for its broker to take back its partitions, and for it to lose them again. */
 const STEADY_MS = 40_000
 const HEAL_MS_MAX = 120_000
-/** A client on a silent connection waits for its own timeout. */
+/** A client on a silent connection waits for its own timeout. A node that cannot finish its start is silent too. */
 const CLIENT_OPTIONS = { requestTimeoutMs: 2_000 }
 
 const everyPartition = (value: string) =>
