@@ -146,9 +146,9 @@ export function openLog(
 
   // After a power loss, only the directory of a new log may remain, without its marker. An operator also
   // leaves an empty directory to have a log fetched again, and the old recovery point must not apply after a crash.
-  const isEmptyDir = files.length === 0
-  if (isEmptyDir) markAsNew(environment.disk, identity.folder)
-  const isMarked = isEmptyDir || has(NEW_LOG_FILE)
+  const isMarked = files.length === 0 || has(NEW_LOG_FILE)
+  // A marker that exists may be unsynced, if the previous process was killed while it created the log.
+  if (isMarked) markAsNew(environment.disk, identity.folder)
   const areStale = isMarked && !checkpointed.wasClean && !checkpointed.ignoresNewMarker
   const checkpoints = areStale ? { ...checkpointed, ...NO_CHECKPOINTS } : checkpointed
 
