@@ -194,6 +194,42 @@ describe('a graceful shutdown', () => {
     await run(stopping)
     expect(await read()).toHaveLength(count)
   })
+
+  /** Sends to partition 0 on the stopping node 1 until a send fails. Resolves with the number of acknowledged sends. */
+  async function sendUntilFailed({ simulation, run }, connection, alongside = async () => {}) {
+    for (let count = 0; ; count++) {
+      const [result] = await run(Promise.all([connection.send('x'), alongside()]))
+      if (typeof result !== 'number') return count
+      await simulation.pass(20)
+    }
+  }
+
+  // The page on kafkajs lists these two limits. A broker sees only a producer's writes, and not the leaders that it was given.
+  it.fails('stores the failed request of a producer without a gateway that had written only here', async () => {
+    const cluster = await forwardingCluster()
+    const [leaving, staying] = [cluster.connect(1), cluster.connect(2)]
+    await cluster.run(leaving.send('x'))
+    const stopping = cluster.simulation.node(1).stop()
+    await cluster.simulation.pass(20)
+    const count = await sendUntilFailed(cluster, leaving, () => staying.send('x', { partition: 1 }))
+    await cluster.run(stopping)
+    expect(await cluster.read()).toHaveLength(count + 2)
+  })
+
+  it.fails('refuses the request of a producer that came from another gateway during the shutdown', async () => {
+    const cluster = await forwardingCluster()
+    await cluster.run(cluster.simulation.node(1).stop())
+    const [substitute] = await cluster.run(cluster.connect(2).leaders())
+    await cluster.run(cluster.connect(substitute).send('x', { partition: 1 }))
+    await cluster.run(cluster.simulation.node(1).start())
+    await cluster.simulation.pass(5_000)
+
+    const stopping = cluster.simulation.node(1).stop()
+    await cluster.simulation.pass(20)
+    const count = await sendUntilFailed(cluster, cluster.connect(1))
+    await cluster.run(stopping)
+    expect(await cluster.read()).toHaveLength(count)
+  })
 })
 
 describe('a partition without a leader', () => {

@@ -28,6 +28,12 @@ export class KafkajsApplication {
   readonly #clock: Clock
   readonly #random: SeededRandom
   readonly #history: KafkajsHistory
+  /** The brokers that have acknowledged a batch since their last planned restart. */
+  readonly #writtenTo = new Set<number>()
+  /** The stopping broker, if it may misjudge whether this producer has a gateway. */
+  #misjudgedBy: number | null = null
+  /** The records that were sent to that broker. */
+  readonly #misjudgedLabels = new Set<string>()
   #next = 0
 
   constructor(simulation: Simulation, history: KafkajsHistory, options: ApplicationOptions) {
@@ -43,9 +49,32 @@ export class KafkajsApplication {
       idempotent,
       allowAutoTopicCreation: hasGateway,
       bootstrap: simulation.nodes.map(({ host }) => ({ host, port: CLIENT_PORT })),
-      onSent: (batch) => history.sentBatches.push(batch),
-      onAcknowledged: (batch) => history.batches.push(batch),
+      onSent: (batch, brokerId) => {
+        history.sentBatches.push(batch)
+        if (brokerId === this.#misjudgedBy) for (const label of batch.labels) this.#misjudgedLabels.add(label)
+      },
+      onAcknowledged: (batch, brokerId) => {
+        history.batches.push(batch)
+        this.#writtenTo.add(brokerId)
+      },
     })
+  }
+
+  /**
+   * A stopping broker judges from the writes so far whether a producer has a gateway. The manual has both ways to be wrong:
+   * - A producer with a gateway has not written to this broker yet. It is taken for one without, so a send can be repeated.
+   * - A producer without one has written to no other broker yet. It is taken for one with a gateway, so a send can lose records.
+   */
+  onBrokerStopping(brokerId: number): void {
+    const isMisleading = this.options.hasGateway
+      ? !this.#writtenTo.has(brokerId)
+      : [...this.#writtenTo].every((id) => id === brokerId)
+    if (isMisleading) this.#misjudgedBy = brokerId
+  }
+
+  onBrokerStopped(brokerId: number): void {
+    this.#misjudgedBy = null
+    this.#writtenTo.delete(brokerId)
   }
 
   async run(phase: KafkajsSend['phase'], pauseMsMax: number, isOver: () => boolean): Promise<void> {
@@ -74,7 +103,8 @@ export class KafkajsApplication {
       error = thrown.message
     }
     const isOrdered = hasKeys && concurrency === 1
-    const isPlanned = phase === 'planned moves'
+    // A misjudged send is promised as much as one during a crash.
+    const isPlanned = phase === 'planned moves' && !labels.some((label) => this.#misjudgedLabels.has(label))
     this.#history.sends.push({
       labels,
       isKept: hasGateway || isPlanned,

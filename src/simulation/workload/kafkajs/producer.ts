@@ -24,8 +24,8 @@ export interface KafkajsOptions {
   readonly idempotent: boolean
   /** With false, the producer gets the true leaders instead of a gateway. */
   readonly allowAutoTopicCreation: boolean
-  readonly onSent?: (batch: SentBatch) => void
-  readonly onAcknowledged?: (batch: AcknowledgedBatch) => void
+  readonly onSent?: (batch: SentBatch, brokerId: number) => void
+  readonly onAcknowledged?: (batch: AcknowledgedBatch, brokerId: number) => void
 }
 
 export interface KafkajsRecord {
@@ -152,16 +152,15 @@ export class KafkajsProducer {
     try {
       const request = { acks: -1, timeoutMs: REQUEST_TIMEOUT_MS, topicData: [{ name: topic, partitionData }] }
       const { responses } = await broker.request(produce, VERSIONS.produce, request, () => {
-        for (const [partition, labels] of batches) onSent?.({ partition, labels })
+        for (const [partition, labels] of batches) onSent?.({ partition, labels }, brokerId)
       })
       const results = responses[0]?.partitionResponses ?? []
       for (const [at, { index, errorCode, baseOffset }] of results.entries())
         if (errorCode === 0)
-          onAcknowledged?.({
-            partition: index,
-            baseOffset: Number(baseOffset),
-            labels: batches[at]?.[1] ?? [],
-          })
+          onAcknowledged?.(
+            { partition: index, baseOffset: Number(baseOffset), labels: batches[at]?.[1] ?? [] },
+            brokerId,
+          )
       for (const { errorCode } of results) throwIfFailed(errorCode)
     } catch (error) {
       for (const [index, labels] of batches) this.#advanceSequence(index, -labels.length)
