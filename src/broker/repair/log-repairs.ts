@@ -77,6 +77,8 @@ export class LogRepairs {
   readonly #replicas = new Map<Partition, CorruptReplica>()
   readonly #slots = new Semaphore(limits.concurrentRepairsMax)
   readonly #openSources = new Set<ReplicaSources>()
+  /** By broker id. See `ReplicaSources`. */
+  readonly #nextConnectMs = new Map<number, number>()
   readonly #repairedRanges: Counter
   readonly #repairedBytes: Counter
   #isClosed = false
@@ -170,7 +172,9 @@ export class LogRepairs {
 
   #enqueueRound(replica: CorruptReplica, discard: DiscardOptions | null): Promise<DiscardOutcome | null> {
     const round = replica.lastRound.then(async () => {
-      const sources = new ReplicaSources(this.#services(), replica.partition)
+      // A discard gives up records, so it tries every broker itself.
+      const nextConnectMs = discard === null ? this.#nextConnectMs : undefined
+      const sources = new ReplicaSources(this.#services(), replica.partition, nextConnectMs)
       this.#openSources.add(sources)
       try {
         return await this.#runRound(replica, sources, discard)

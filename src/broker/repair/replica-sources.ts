@@ -24,13 +24,16 @@ export class ReplicaSources {
   readonly #services: ChannelServices
   readonly #partition: Assignment
   readonly #connections = new Map<number, BrokerConnection>()
+  readonly #nextConnectMs: Map<number, number>
   #isClosed = false
 
-  constructor(services: ChannelServices, partition: Assignment) {
+  /** Rounds that share `nextConnectMs` skip a broker to which one of them has just failed to connect. */
+  constructor(services: ChannelServices, partition: Assignment, nextConnectMs = new Map<number, number>()) {
     const { isr, replicas } = partition.assigned
     this.brokerIds = [...new Set([...isr, ...replicas])].filter((id) => id !== services.config.nodeId)
     this.#services = services
     this.#partition = partition
+    this.#nextConnectMs = nextConnectMs
   }
 
   /** The intact parts of `wanted` on one broker. The returned `toOffset` is lower if the parts exceed `repairBytesMax`. */
@@ -77,6 +80,24 @@ export class ReplicaSources {
     for (const connection of this.#connections.values()) connection.close()
   }
 
+  /**
+   * Few rounds run at once. If each waited for a silent broker, the last partition would stay unusable for minutes. So after a
+   * failure, the broker is skipped for as long as the attempt took.
+   */
+  async #connect(brokerId: number): Promise<BrokerConnection> {
+    const { clock } = this.#services.world
+    const startMs = clock.monotonicMs()
+    if (startMs < (this.#nextConnectMs.get(brokerId) ?? startMs))
+      throw new Error('a recent connection has failed')
+    try {
+      return await connectTo(this.#services, brokerId, 'repair', REPAIR_CONNECT_TIMEOUT_MS)
+    } catch (error) {
+      const nowMs = clock.monotonicMs()
+      this.#nextConnectMs.set(brokerId, nowMs + Math.min(nowMs - startMs, REPAIR_CONNECT_TIMEOUT_MS))
+      throw error
+    }
+  }
+
   async #request(
     brokerId: number,
     wanted: OffsetRange,
@@ -93,9 +114,7 @@ export class ReplicaSources {
       includeAborts: content === 'aborts',
     }
     try {
-      const connection =
-        this.#connections.get(brokerId) ??
-        (await connectTo(this.#services, brokerId, 'repair', REPAIR_CONNECT_TIMEOUT_MS))
+      const connection = this.#connections.get(brokerId) ?? (await this.#connect(brokerId))
       this.#connections.set(brokerId, connection)
       if (this.#isClosed) connection.close()
       const take = (received: ReadReplicaResponse): ReadReplicaResponse => ({

@@ -98,6 +98,28 @@ it('waits for the only good copy outside the ISR, and takes writes meanwhile', a
   expect(await consumeUpTo(cluster, 'later')).toEqual([...VALUES, 'later'])
 })
 
+it('does not wait for a silent replica once for each corrupt partition', async () => {
+  const cluster = await filledCluster()
+  const { simulation, client } = cluster
+  const partitions = Array.from({ length: 20 }, (_, index) => index)
+  await simulation.settled(createTopic(client, { name: 'many', replicas: partitions.map(() => [1, 2, 3]) }))
+  const producer = new Producer(client)
+  for (const value of VALUES.slice(0, 3))
+    await simulation.settled(
+      Promise.all(partitions.map((partition) => producer.send('many', { partition, value }))),
+    )
+  await stopAll(cluster, 'a crash before the checkpoint')
+  for (const partition of partitions) flip(cluster, 1, VALUES[1], `/data/many-${partition}`)
+
+  for (const host of ['node-1', 'node-3']) {
+    simulation.links.cut(host, 'node-2')
+    simulation.links.cut('node-2', host)
+  }
+  for (const node of simulation.nodes) void node.start()
+  await simulation.pass(10_000)
+  expect(cluster.log().match(/Repaired offset 1 of many-/g)).toHaveLength(partitions.length)
+})
+
 it('takes writes again once a check finds that an unusable log has no corrupt range left', async () => {
   const cluster = await filledCluster({ replicas: [1] })
   const { simulation, client } = cluster
