@@ -78,7 +78,7 @@ export class LogRepairs {
   readonly #slots = new Semaphore(limits.concurrentRepairsMax)
   readonly #openSources = new Set<ReplicaSources>()
   /** By broker id. See `ReplicaSources`. */
-  readonly #nextConnectMs = new Map<number, number>()
+  readonly #skippedUntilMs = new Map<number, number>()
   readonly #repairedRanges: Counter
   readonly #repairedBytes: Counter
   #isClosed = false
@@ -173,8 +173,8 @@ export class LogRepairs {
   #enqueueRound(replica: CorruptReplica, discard: DiscardOptions | null): Promise<DiscardOutcome | null> {
     const round = replica.lastRound.then(async () => {
       // A discard gives up records, so it tries every broker itself.
-      const nextConnectMs = discard === null ? this.#nextConnectMs : undefined
-      const sources = new ReplicaSources(this.#services(), replica.partition, nextConnectMs)
+      const skippedUntilMs = discard === null ? this.#skippedUntilMs : undefined
+      const sources = new ReplicaSources(this.#services(), replica.partition, skippedUntilMs)
       this.#openSources.add(sources)
       try {
         return await this.#runRound(replica, sources, discard)

@@ -2,7 +2,11 @@
 
 import type { OffsetRange } from '../../common/reports/corruption.ts'
 import { errorName } from '../../protocol/errors.ts'
-import { type ReadReplicaResponse, readReplica } from '../../protocol/extensions/read-replica.ts'
+import {
+  type ReadReplicaRequest,
+  type ReadReplicaResponse,
+  readReplica,
+} from '../../protocol/extensions/read-replica.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { IntactCopy } from '../../storage/scrub/intact-copy.ts'
 import type { Partition } from '../partitions/partition.ts'
@@ -12,6 +16,7 @@ import { connectTo } from '../peers/broker-request.ts'
 /** Another replica may check a whole segment before it responds. */
 const REPAIR_REQUEST_TIMEOUT_MS = 10_000
 const REPAIR_CONNECT_TIMEOUT_MS = 3_000
+const SKIP_MS_MAX = 3_000
 
 type Assignment = Pick<Partition, 'topic' | 'topicId' | 'index' | 'assigned'>
 
@@ -24,16 +29,16 @@ export class ReplicaSources {
   readonly #services: ChannelServices
   readonly #partition: Assignment
   readonly #connections = new Map<number, BrokerConnection>()
-  readonly #nextConnectMs: Map<number, number>
+  readonly #skippedUntilMs: Map<number, number>
   #isClosed = false
 
-  /** Rounds that share `nextConnectMs` skip a broker to which one of them has just failed to connect. */
-  constructor(services: ChannelServices, partition: Assignment, nextConnectMs = new Map<number, number>()) {
+  /** Rounds that share `skippedUntilMs` skip a broker that has just failed to respond to one of them. */
+  constructor(services: ChannelServices, partition: Assignment, skippedUntilMs = new Map<number, number>()) {
     const { isr, replicas } = partition.assigned
     this.brokerIds = [...new Set([...isr, ...replicas])].filter((id) => id !== services.config.nodeId)
     this.#services = services
     this.#partition = partition
-    this.#nextConnectMs = nextConnectMs
+    this.#skippedUntilMs = skippedUntilMs
   }
 
   /** The intact parts of `wanted` on one broker. The returned `toOffset` is lower if the parts exceed `repairBytesMax`. */
@@ -82,18 +87,27 @@ export class ReplicaSources {
 
   /**
    * Few rounds run at once. If each waited for a silent broker, the last partition would stay unusable for minutes. So after a
-   * failure, the broker is skipped for as long as the attempt took.
+   * request without a response, they skip the broker for as long as that took, up to a limit.
    */
-  async #connect(brokerId: number): Promise<BrokerConnection> {
+  async #exchange(brokerId: number, request: ReadReplicaRequest): Promise<ReadReplicaResponse> {
     const { clock } = this.#services.world
     const startMs = clock.monotonicMs()
-    if (startMs < (this.#nextConnectMs.get(brokerId) ?? startMs))
-      throw new Error('a recent connection has failed')
+    if (startMs < (this.#skippedUntilMs.get(brokerId) ?? startMs))
+      throw new Error('it has just failed to respond')
     try {
-      return await connectTo(this.#services, brokerId, 'repair', REPAIR_CONNECT_TIMEOUT_MS)
+      const connection =
+        this.#connections.get(brokerId) ??
+        (await connectTo(this.#services, brokerId, 'repair', REPAIR_CONNECT_TIMEOUT_MS))
+      this.#connections.set(brokerId, connection)
+      if (this.#isClosed) connection.close()
+      const take = (received: ReadReplicaResponse): ReadReplicaResponse => ({
+        ...received,
+        records: Buffer.from(received.records),
+      })
+      return await connection.request(readReplica, request, take, REPAIR_REQUEST_TIMEOUT_MS)
     } catch (error) {
       const nowMs = clock.monotonicMs()
-      this.#nextConnectMs.set(brokerId, nowMs + Math.min(nowMs - startMs, REPAIR_CONNECT_TIMEOUT_MS))
+      this.#skippedUntilMs.set(brokerId, nowMs + Math.min(nowMs - startMs, SKIP_MS_MAX))
       throw error
     }
   }
@@ -114,14 +128,7 @@ export class ReplicaSources {
       includeAborts: content === 'aborts',
     }
     try {
-      const connection = this.#connections.get(brokerId) ?? (await this.#connect(brokerId))
-      this.#connections.set(brokerId, connection)
-      if (this.#isClosed) connection.close()
-      const take = (received: ReadReplicaResponse): ReadReplicaResponse => ({
-        ...received,
-        records: Buffer.from(received.records),
-      })
-      const response = await connection.request(readReplica, request, take, REPAIR_REQUEST_TIMEOUT_MS)
+      const response = await this.#exchange(brokerId, request)
       if (response.errorCode !== 0) throw new Error(errorName(response.errorCode))
       if (response.toOffset <= request.fromOffset) throw new Error('the response does not advance')
       this.logEndOffsets.set(brokerId, Number(response.logEndOffset))

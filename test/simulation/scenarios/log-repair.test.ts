@@ -98,7 +98,10 @@ it('waits for the only good copy outside the ISR, and takes writes meanwhile', a
   expect(await consumeUpTo(cluster, 'later')).toEqual([...VALUES, 'later'])
 })
 
-it('does not wait for a silent replica once for each corrupt partition', async () => {
+it.each([
+  ['is cut off', 10_000],
+  ['cannot read its disk', 20_000],
+])('does not wait once for each corrupt partition for a replica that %s', async (how, repairMs) => {
   const cluster = await filledCluster()
   const { simulation, client } = cluster
   const partitions = Array.from({ length: 20 }, (_, index) => index)
@@ -111,12 +114,19 @@ it('does not wait for a silent replica once for each corrupt partition', async (
   await stopAll(cluster, 'a crash before the checkpoint')
   for (const partition of partitions) flip(cluster, 1, VALUES[1], `/data/many-${partition}`)
 
-  for (const host of ['node-1', 'node-3']) {
-    simulation.links.cut(host, 'node-2')
-    simulation.links.cut('node-2', host)
+  if (how === 'is cut off')
+    for (const host of ['node-1', 'node-3']) {
+      simulation.links.cut(host, 'node-2')
+      simulation.links.cut('node-2', host)
+    }
+  else {
+    for (const id of [2, 3]) void simulation.node(id).start()
+    await simulation.pass(8_000)
+    // Node 3 is the first in the ISR, and so the first source.
+    simulation.node(3).hangDisk(['read'])
   }
-  for (const node of simulation.nodes) void node.start()
-  await simulation.pass(10_000)
+  for (const id of how === 'is cut off' ? [1, 2, 3] : [1]) void simulation.node(id).start()
+  await simulation.pass(repairMs)
   expect(cluster.log().match(/Repaired offset 1 of many-/g)).toHaveLength(partitions.length)
 })
 
