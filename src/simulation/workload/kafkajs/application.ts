@@ -1,4 +1,6 @@
 /** An application that sends numbered records through a `KafkajsProducer`, and records the results. */
+import { chooseGateway } from '../../../coordination/metadata/describe/gateway.ts'
+import { emptyImage } from '../../../coordination/metadata/image/image.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { pause } from '../../../runtime/scheduling/waiting.ts'
 import type { SeededRandom } from '../../../runtime/seeded-random.ts'
@@ -30,6 +32,8 @@ export class KafkajsApplication {
   readonly #history: KafkajsHistory
   /** The brokers that have acknowledged a batch since their last planned restart. */
   readonly #writtenTo = new Set<number>()
+  /** The brokers that have received a batch since then while they were this client id's gateway. */
+  readonly #usedGateways = new Set<number>()
   /** The stopping broker, if it may misjudge whether this producer has a gateway. */
   #misjudgedBy: number | null = null
   /** The records that were sent to that broker. */
@@ -51,6 +55,10 @@ export class KafkajsApplication {
       bootstrap: simulation.nodes.map(({ host }) => ({ host, port: CLIENT_PORT })),
       onSent: (batch, brokerId) => {
         history.sentBatches.push(batch)
+        // A node that was replaced no longer exists.
+        const image = simulation.nodes.find(({ id }) => id === brokerId)?.image ?? emptyImage
+        const client = { clientId: name, listenerName: 'PLAINTEXT' }
+        if (chooseGateway(image, client) === brokerId) this.#usedGateways.add(brokerId)
         if (brokerId === this.#misjudgedBy) for (const label of batch.labels) this.#misjudgedLabels.add(label)
       },
       onAcknowledged: (batch, brokerId) => {
@@ -63,18 +71,20 @@ export class KafkajsApplication {
   /**
    * A stopping broker judges from the writes so far whether a producer has a gateway. The manual has both ways to be wrong:
    * - A producer with a gateway has not written to this broker yet. It is taken for one without, so a send can be repeated.
-   * - A producer without one has written to no other broker yet. It is taken for one with a gateway, so a send can lose records.
+   * - A producer without one has written only to the broker that would be its gateway. It is taken for one with a gateway, so
+   *   a send is refused as in a crash.
    */
   onBrokerStopping(brokerId: number): void {
     const isMisleading = this.options.hasGateway
       ? !this.#writtenTo.has(brokerId)
-      : [...this.#writtenTo].every((id) => id === brokerId)
+      : this.#usedGateways.has(brokerId) && [...this.#writtenTo].every((id) => id === brokerId)
     if (isMisleading) this.#misjudgedBy = brokerId
   }
 
   onBrokerStopped(brokerId: number): void {
     this.#misjudgedBy = null
     this.#writtenTo.delete(brokerId)
+    this.#usedGateways.delete(brokerId)
   }
 
   async run(phase: KafkajsSend['phase'], pauseMsMax: number, isOver: () => boolean): Promise<void> {
@@ -103,12 +113,12 @@ export class KafkajsApplication {
       error = thrown.message
     }
     const isOrdered = hasKeys && concurrency === 1
-    // A misjudged send is promised as much as one during a crash.
-    const isPlanned = phase === 'planned moves' && !labels.some((label) => this.#misjudgedLabels.has(label))
+    const isPlanned = phase === 'planned moves'
+    const isMisjudged = labels.some((label) => this.#misjudgedLabels.has(label))
     this.#history.sends.push({
       labels,
-      isKept: hasGateway || isPlanned,
-      isExact: isPlanned ? hasGateway || idempotent : hasGateway && idempotent && isOrdered,
+      isKept: hasGateway || (isPlanned && !isMisjudged),
+      isExact: isPlanned && !isMisjudged ? hasGateway || idempotent : hasGateway && idempotent && isOrdered,
       isOrdered: isOrdered && (isPlanned || (hasGateway && idempotent)),
       phase,
       error,
