@@ -8,6 +8,7 @@ import type { KafkajsHistory, KafkajsSend } from '../../kafkajs-history.ts'
 import { CLIENT_PORT } from '../../simulated-node.ts'
 import type { Simulation } from '../../simulation.ts'
 import { KafkajsError } from './connection.ts'
+import { MisjudgedSends } from './misjudged-sends.ts'
 import { KafkajsProducer } from './producer.ts'
 
 export interface ApplicationOptions {
@@ -27,23 +28,17 @@ const KEYS = 60
 export class KafkajsApplication {
   readonly options: ApplicationOptions
   readonly producer: KafkajsProducer
+  readonly misjudged: MisjudgedSends
   readonly #clock: Clock
   readonly #random: SeededRandom
   readonly #history: KafkajsHistory
-  /** The brokers that have acknowledged a batch since their last planned restart. */
-  readonly #writtenTo = new Set<number>()
-  /** The brokers that have received a batch since then while they were this client id's gateway. */
-  readonly #usedGateways = new Set<number>()
-  /** The stopping broker, if it may misjudge whether this producer has a gateway. */
-  #misjudgedBy: number | null = null
-  /** The records that were sent to that broker. */
-  readonly #misjudgedLabels = new Set<string>()
   #next = 0
 
   constructor(simulation: Simulation, history: KafkajsHistory, options: ApplicationOptions) {
     const { name, topic, idempotent, hasGateway } = options
     const { world } = simulation.client(name)
     this.options = options
+    this.misjudged = new MisjudgedSends(world.clock, hasGateway)
     this.#clock = world.clock
     this.#random = simulation.random.stream(`records of ${name}`)
     this.#history = history
@@ -57,34 +52,14 @@ export class KafkajsApplication {
         history.sentBatches.push(batch)
         // A node that was replaced no longer exists.
         const image = simulation.nodes.find(({ id }) => id === brokerId)?.image ?? emptyImage
-        const client = { clientId: name, listenerName: 'PLAINTEXT' }
-        if (chooseGateway(image, client) === brokerId) this.#usedGateways.add(brokerId)
-        if (brokerId === this.#misjudgedBy) for (const label of batch.labels) this.#misjudgedLabels.add(label)
+        const gatewayId = chooseGateway(image, { clientId: name, listenerName: 'PLAINTEXT' })
+        this.misjudged.onSent(brokerId, batch.labels, brokerId === gatewayId)
       },
       onAcknowledged: (batch, brokerId) => {
         history.batches.push(batch)
-        this.#writtenTo.add(brokerId)
+        this.misjudged.onAcknowledged(brokerId)
       },
     })
-  }
-
-  /**
-   * A stopping broker judges from the writes so far whether a producer has a gateway. The manual has both ways to be wrong:
-   * - A producer with a gateway has not written to this broker yet. It is taken for one without, so a send can be repeated.
-   * - A producer without one has written only to the broker that would be its gateway. It is taken for one with a gateway, so
-   *   a send is refused as in a crash.
-   */
-  onBrokerStopping(brokerId: number): void {
-    const isMisleading = this.options.hasGateway
-      ? !this.#writtenTo.has(brokerId)
-      : this.#usedGateways.has(brokerId) && [...this.#writtenTo].every((id) => id === brokerId)
-    if (isMisleading) this.#misjudgedBy = brokerId
-  }
-
-  onBrokerStopped(brokerId: number): void {
-    this.#misjudgedBy = null
-    this.#writtenTo.delete(brokerId)
-    this.#usedGateways.delete(brokerId)
   }
 
   async run(phase: KafkajsSend['phase'], pauseMsMax: number, isOver: () => boolean): Promise<void> {
@@ -114,7 +89,7 @@ export class KafkajsApplication {
     }
     const isOrdered = hasKeys && concurrency === 1
     const isPlanned = phase === 'planned moves'
-    const isMisjudged = labels.some((label) => this.#misjudgedLabels.has(label))
+    const isMisjudged = this.misjudged.includes(labels)
     this.#history.sends.push({
       labels,
       isKept: hasGateway || (isPlanned && !isMisjudged),
