@@ -35,6 +35,8 @@ export interface LogState {
   snapshotOffset: number
   /** The log has the `.new` marker: checkpoint entries under its name belong to an earlier log. */
   hasNewMarker: boolean
+  /** See `recovery/rebuild-marker.ts`. */
+  hasRebuildMarker: boolean
   /** See `segment/first-segment-mark.ts`. */
   markedFirstOffset: number | null
   /** See `recovery/tail-mark.ts`. */

@@ -19,6 +19,7 @@ export const MISMATCH_REASONS = {
   shortened: 'the log ends below its recovery point',
   epochs: 'the leader epoch checkpoint lacks an epoch',
   indexes: 'the indexes do not describe the last batches',
+  unfinished: 'an earlier rebuild did not finish',
 } as const
 
 export interface Checkpointed {
@@ -52,6 +53,7 @@ export function findMismatch(state: LogState, checkpointed: Checkpointed, found:
   const epoch = found.endOffset === recoveryPoint ? found.lastEpoch : state.epochs.epochOf(lastTrusted)
   if (lastTrusted >= state.logStartOffset && (found.savedEpochOf?.(lastTrusted) ?? epoch) < epoch)
     return 'epochs'
+  if (state.hasRebuildMarker) return 'unfinished'
   return found.areIndexesCurrent ? null : 'indexes'
 }
 

@@ -46,6 +46,7 @@ import {
   type SwapEnd,
 } from './leftover-files.ts'
 import { type RecoveryInput, recoverLog } from './log-recovery.ts'
+import { REBUILD_FILE } from './rebuild-marker.ts'
 import { findSwapEnd } from './swap-end.ts'
 import {
   higherOf,
@@ -165,6 +166,7 @@ export function openLog(
   // After a clean shutdown the checkpoints are current, but the marker must still be removed before a later
   // crash.
   state.hasNewMarker = isMarked
+  state.hasRebuildMarker = has(REBUILD_FILE)
   const epochs = has(LEADER_EPOCH_FILE) ? readEpochs(state) : null
   if (epochs !== null) state.epochs.load(epochs)
   state.tailMark = tailMarkIn(files)
@@ -291,6 +293,7 @@ function newState(
     purgeMark: NEVER_PURGED,
     snapshotOffset: -1,
     hasNewMarker: false,
+    hasRebuildMarker: false,
     markedFirstOffset: null,
     tailMark: null,
     allowsGaps: false,

@@ -27,6 +27,7 @@ import {
 } from '../segment/segment-scan.ts'
 import { type Checkpointed, findMismatch, MISMATCH_REASONS, type Mismatch } from './checkpoint-match.ts'
 import { CorruptionSearch, type ShutdownState } from './corruption-search.ts'
+import { markRebuild } from './rebuild-marker.ts'
 import { sealedBelow, wasSynced } from './synced-offset.ts'
 import { isShiftedOffset } from './tail-mark.ts'
 
@@ -89,6 +90,7 @@ export function recoverLog(
       `Rebuilding the indexes, epochs and producer state of ${topic}-${partition}: ${MISMATCH_REASONS[mismatch]}`,
       { topic, partition },
     )
+    markRebuild(state)
     if (mismatch === 'epochs' || mismatch === 'other log') search.distrustEpochs()
     checkedFrom = state.segments.first.baseOffset
     tail = checkFrom(checkedFrom, { ...shutdown, ...KEEPS_EVERYTHING })

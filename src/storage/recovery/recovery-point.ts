@@ -23,6 +23,7 @@ import type { ProducerChange } from '../producers/producer-state.ts'
 import type { BatchInfo } from '../segment/batch-info.ts'
 import { markFirstSegment } from '../segment/first-segment-mark.ts'
 import type { Segment } from '../segment/segment.ts'
+import { unmarkRebuild } from './rebuild-marker.ts'
 
 interface DueSnapshot {
   readonly offset: number
@@ -200,14 +201,14 @@ export class RecoveryPointTracker implements RollListener {
     this.#tryIndexWrite(() => this.#snapshotIfDue())
     const target = this.#syncer.durableOffset
     const lastBatch = this.#durableBatch
-    const { truncationCount, epochs, epochFile, logEndOffset } = this.#state
+    const { truncationCount, epochs, epochFile, logEndOffset, hasRebuildMarker } = this.#state
     const unsealed = this.#sealRolled()
     const unsynced = this.#state.segments.all.filter((segment) => {
       // Truncation and recovery also change the transaction index.
       segment.indexesUnsynced ||= segment.transactionIndex.isDirty
       return segment.indexesUnsynced
     })
-    const isDone = target <= this.#recoveryPoint && !epochs.isDirty(logEndOffset)
+    const isDone = target <= this.#recoveryPoint && !epochs.isDirty(logEndOffset) && !hasRebuildMarker
 
     if (isDone && unsynced.length === 0 && unsealed === null) {
       done()
@@ -222,6 +223,8 @@ export class RecoveryPointTracker implements RollListener {
         // A later call may have finished first.
         this.#recoveryPoint = Math.max(this.#recoveryPoint, Math.min(target, incompleteOffset))
         this.#lastBatch = lastBatch ?? this.#lastBatch
+        // The files of a stopped log may already belong to its successor.
+        if (!this.#syncer.isStopped) this.#tryIndexWrite(() => unmarkRebuild(this.#state))
       } else this.#state.environment.checkpointsChanged()
       done()
     })

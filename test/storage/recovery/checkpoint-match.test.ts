@@ -4,7 +4,7 @@ import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
 import { decodePartitionOffsets } from '../../../src/storage/checkpoint-format.ts'
 import { writeInPlace } from '../../../src/storage/log/metadata-files.ts'
 import { markerBatch, testBatch } from '../support/batches.ts'
-import { ManagedWorld } from '../support/managed-world.ts'
+import { dice, ManagedWorld } from '../support/managed-world.ts'
 import { corruptOffsets } from '../support/world.ts'
 
 const FIRST = `/data/t-0/${'0'.repeat(20)}`
@@ -44,6 +44,7 @@ async function opened(world: ManagedWorld) {
   }
 }
 
+const UNFINISHED = 'an earlier rebuild did not finish'
 const INTACT = { reason: null, hasLoss: false, isCleaned: true, highWatermark: 3, epoch: 1, abortCount: 1 }
 const OTHER_LOG = {
   ...INTACT,
@@ -100,7 +101,7 @@ it('drops the high watermark of a log with another last batch', async () => {
   world.settle()
   world.kill()
   world.warnings.length = 0
-  expect(await opened(world)).toMatchObject({ reason: null, highWatermark: 0, isCleaned: false })
+  expect(await opened(world)).toMatchObject({ reason: UNFINISHED, highWatermark: 0, isCleaned: false })
 })
 
 it("does not take another log's batch for corrupt because the epoch checkpoint contradicts it", async () => {
@@ -154,4 +155,64 @@ it('does not name a batch that a truncation has replaced', async () => {
   world.settle()
   world.kill()
   expect(await opened(world)).toMatchObject({ reason: null, hasLoss: false, epoch: 2 })
+})
+
+/** The log's only abort is in a sealed segment, and the active segment's time index is from an earlier moment. */
+async function logWithOldIndex() {
+  const { world } = await stoppedLog()
+  await world.start()
+  world.log().roll(0)
+  world.log().append(testBatch({ baseTimestamp: 1 }), { ...OWN, leaderEpoch: 1 })
+  world.settle()
+  await world.stop()
+  const path = `/data/t-0/${'3'.padStart(20, '0')}.timeindex`
+  const earlier = contentOf(world.disk, path)
+
+  await world.start()
+  world.log().append(testBatch({ baseTimestamp: 2 }), { ...OWN, leaderEpoch: 1 })
+  world.settle()
+  await world.stop()
+  writeInPlace(world.disk, path, earlier)
+  return world
+}
+
+it('keeps the aborts and timestamps of a sealed segment if the power fails after a rebuild', async () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const world = await logWithOldIndex()
+    await world.start()
+    const { maxTimestampMs } = world.log().state.segments.first
+    world.kill(dice(seed))
+    const { abortCount } = await opened(world)
+    const found = { seed, abortCount, maxTimestampMs: world.log().state.segments.first.maxTimestampMs }
+    expect(found).toEqual({ seed, abortCount: 1, maxTimestampMs })
+  }
+})
+
+it.each([
+  ['repeats a rebuild that is not synced', () => {}, UNFINISHED],
+  ['does not repeat a rebuild after a checkpoint', (world) => world.checkpoint(), null],
+  [
+    'repeats a rebuild whose indexes the checkpoint could not sync',
+    async (world) => {
+      world.log().closeFiles()
+      world.disk.fault = (operation, path) =>
+        operation === 'open' && path.endsWith('.txnindex') ? 'EMFILE' : null
+      await world.checkpoint()
+      world.disk.fault = () => null
+    },
+    UNFINISHED,
+  ],
+])('%s', async (_, afterRebuild, reason) => {
+  const world = await logWithOldIndex()
+  await world.start()
+  await afterRebuild(world)
+  world.kill()
+  world.warnings.length = 0
+  expect(await opened(world)).toMatchObject({ reason, hasLoss: false, abortCount: 1 })
+})
+
+it('rebuilds without the marker on a full disk', async () => {
+  const world = await logWithOldIndex()
+  world.disk.fault = (_, path) => (path.endsWith('.rebuilding') ? 'ENOSPC' : null)
+  expect(await opened(world)).toMatchObject({ reason: 'the indexes do not describe the last batches' })
 })
