@@ -16,6 +16,7 @@ import { connectTo } from '../peers/broker-request.ts'
 /** Another replica may check a whole segment before it responds. */
 const REPAIR_REQUEST_TIMEOUT_MS = 10_000
 const REPAIR_CONNECT_TIMEOUT_MS = 3_000
+/** Limits how long one slow response delays the repairs of other partitions. */
 const SKIP_MS_MAX = 3_000
 
 type Assignment = Pick<Partition, 'topic' | 'topicId' | 'index' | 'assigned'>

@@ -3,21 +3,16 @@ import { LinkProbes } from '../../../src/broker/health/link-probes.ts'
 import { unreachableImpairment } from '../../../src/coordination/health/broken-links.ts'
 import { healthLimits } from '../../../src/coordination/health/limits.ts'
 import type { MetadataImage } from '../../../src/coordination/metadata/image/image.ts'
-import { impaired, threeBrokers } from '../../coordination/health/support.ts'
+import { impaired, threeBrokers, withBroker } from '../../coordination/health/support.ts'
 import { TestClock } from '../../storage/support/world.ts'
 
 const { probeIntervalMs, unreachableMs } = healthLimits
-
-const changed = (image: MetadataImage, id: number, change: object): MetadataImage => ({
-  ...image,
-  brokers: image.brokers.with(id, { ...image.brokers.get(id), ...change }),
-})
 
 /** The probes of broker 1. Each broker's port is its id. */
 function prober() {
   const clock = new TestClock()
   const withPort = (image: MetadataImage, port: number) =>
-    changed(image, port, { endPoints: [{ name: 'PLAINTEXT', host: 'host', port }] })
+    withBroker(image, port, { endPoints: [{ name: 'PLAINTEXT', host: 'host', port }] })
   const quorum = { image: [1, 2, 3].reduce(withPort, threeBrokers()) }
   const links = { refused: [], silent: [], fetched: [], openCount: 0 }
   let attempts: string[] = []
@@ -48,7 +43,7 @@ function prober() {
     return attempts
   }
   const change = (id: number, fields: object): void => {
-    quorum.image = changed(quorum.image, id, fields)
+    quorum.image = withBroker(quorum.image, id, fields)
   }
   return { probes, quorum, links, run, change }
 }

@@ -6,7 +6,7 @@ import { impairmentsOf } from '../../../src/coordination/health/impairments.ts'
 import { healthLimits } from '../../../src/coordination/health/limits.ts'
 import type { MetadataImage } from '../../../src/coordination/metadata/image/image.ts'
 import { applied, node } from '../metadata/support.ts'
-import { impaired, impairment, threeBrokers } from './support.ts'
+import { impaired, impairment, threeBrokers, withBroker } from './support.ts'
 
 const WELL: BrokerReport = {
   problems: [],
@@ -15,10 +15,8 @@ const WELL: BrokerReport = {
   unreachableBrokers: [],
   quorumCallers: [],
 }
-const fencing = (image: MetadataImage, ...ids: number[]): MetadataImage => ({
-  ...image,
-  brokers: ids.reduce((all, id) => all.with(id, { ...all.get(id), fenced: true }), image.brokers),
-})
+const fencing = (image: MetadataImage, ...ids: number[]): MetadataImage =>
+  ids.reduce((next, id) => withBroker(next, id, { fenced: true }), image)
 const stalled = (ms: number) => ({
   problems: [impairment('disk-stalled')],
   diskStalledMs: ms,

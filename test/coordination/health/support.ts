@@ -4,10 +4,13 @@ import { SLUICE_BROKER_MARKER } from '../../../src/coordination/metadata/feature
 import type { MetadataImage } from '../../../src/coordination/metadata/image/image.ts'
 import { applied, cluster, node, withTopic } from '../metadata/support.ts'
 
+export function withBroker(image: MetadataImage, id: number, change: object): MetadataImage {
+  return { ...image, brokers: image.brokers.with(id, { ...image.brokers.get(id), ...change }) }
+}
+
 export function withMarker(image: MetadataImage, id: number, level: number): MetadataImage {
-  const broker = image.brokers.get(id)
   const marker = { name: SLUICE_BROKER_MARKER.name, minSupportedVersion: 0, maxSupportedVersion: level }
-  return { ...image, brokers: image.brokers.with(id, { ...broker, features: [marker] }) }
+  return withBroker(image, id, { features: [marker] })
 }
 
 /** Three current brokers, and the topic `t` on replicas 1, 2, 3 with a min ISR of 2. */

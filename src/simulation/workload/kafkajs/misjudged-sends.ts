@@ -2,8 +2,8 @@
  * Finds the sends of one producer for which a stopping broker can misjudge whether it has a gateway.
  *
  * The broker sees only the producer's writes. The manual lists both ways to be wrong:
- * - A producer with a gateway has just changed it. It has not written here yet, or has written elsewhere since it began to. It is
- *   taken for one without a gateway, so a send can be repeated.
+ * - A producer with a gateway has just changed it. It has not written to the stopping broker yet, or has written to another one
+ *   since its first write there. It is taken for one without a gateway, so a send can be repeated.
  * - A producer without one has written only to the broker that would be its gateway. It is taken for one with a gateway, so a send
  *   is refused as in a crash.
  */
