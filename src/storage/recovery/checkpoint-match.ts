@@ -53,7 +53,6 @@ export function findMismatch(state: LogState, checkpointed: Checkpointed, found:
   const epoch = found.endOffset === recoveryPoint ? found.lastEpoch : state.epochs.epochOf(lastTrusted)
   if (lastTrusted >= state.logStartOffset && (found.savedEpochOf?.(lastTrusted) ?? epoch) < epoch)
     return 'epochs'
-  if (state.hasRebuildMarker) return 'unfinished'
   return found.areIndexesCurrent ? null : 'indexes'
 }
 

@@ -81,9 +81,11 @@ export function recoverLog(
   state.logEndOffset = end.offset
   state.writtenOffset = end.offset
 
-  // An unusable log is recovered again after its repair.
+  // A log with a corrupt end is compared with its checkpoints after its repair. An unfinished rebuild cannot wait for that,
+  // because a truncation makes the log usable without another recovery.
   const found = { ...end, endOffset: end.offset, topicId, savedEpochOf, sealedBelow }
-  const mismatch = end.corruption === null ? findMismatch(state, shutdown, found) : null
+  const foundMismatch = end.corruption === null ? findMismatch(state, shutdown, found) : null
+  const mismatch = foundMismatch ?? (state.hasRebuildMarker ? 'unfinished' : null)
   if (mismatch !== null) {
     const { topic, partition, environment } = state
     environment.logger.warn(

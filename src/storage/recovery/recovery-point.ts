@@ -250,10 +250,15 @@ export class RecoveryPointTracker implements RollListener {
         next()
       })
     }
+    const end: Done = (error) => {
+      // The retry must include the directory sync, also if the files themselves are synced.
+      if (error !== null) for (const segment of segments) segment.indexesUnsynced = true
+      done(error)
+    }
     forEachLimited(segments, limits.indexSyncsPerLogMax, sync, () => {
       // New index files need a directory sync. Recovery cannot detect a missing transaction index.
-      if (segments.length === 0 || failure !== null) done(failure)
-      else this.#state.environment.disk.syncDirectory(this.#state.dir, done)
+      if (segments.length === 0 || failure !== null) end(failure)
+      else this.#state.environment.disk.syncDirectory(this.#state.dir, end)
     })
   }
 

@@ -8,6 +8,7 @@ import { dice, ManagedWorld } from '../support/managed-world.ts'
 import { corruptOffsets } from '../support/world.ts'
 
 const FIRST = `/data/t-0/${'0'.repeat(20)}`
+const SECOND = `/data/t-0/${'3'.padStart(20, '0')}`
 const OWN = { origin: 'coordinator', leaderEpoch: 0, nowMs: 0 } as const
 const PRODUCER = { producerId: 9n, producerEpoch: 0 }
 
@@ -165,7 +166,7 @@ async function logWithOldIndex() {
   world.log().append(testBatch({ baseTimestamp: 1 }), { ...OWN, leaderEpoch: 1 })
   world.settle()
   await world.stop()
-  const path = `/data/t-0/${'3'.padStart(20, '0')}.timeindex`
+  const path = `${SECOND}.timeindex`
   const earlier = contentOf(world.disk, path)
 
   await world.start()
@@ -188,18 +189,39 @@ it('keeps the aborts and timestamps of a sealed segment if the power fails after
   }
 })
 
+it('repeats a rebuild although the last batch is corrupt, because a truncation makes that log usable', async () => {
+  const world = await logWithOldIndex()
+  await world.start()
+  world.kill()
+  for (const role of ['txnindex', 'txncrc']) writeInPlace(world.disk, `${FIRST}.${role}`, Buffer.alloc(0))
+  const path = `${SECOND}.log`
+  const batches = Buffer.from(contentOf(world.disk, path))
+  batches[batches.length - 2] ^= 1
+  writeInPlace(world.disk, path, batches)
+
+  await world.start()
+  expect(world.log().corruption).not.toBeNull()
+  world.log().truncateTo(4, () => {})
+  world.settle()
+  expect(world.log().abortedTransactions(0, 4)).toHaveLength(1)
+})
+
+/** Runs a checkpoint in which `operation` fails for the paths with this ending. */
+const checkpointWithout = (operation: string, ending: string) => async (world) => {
+  world.log().closeFiles()
+  world.disk.fault = (called, path) => (called === operation && path.endsWith(ending) ? 'EMFILE' : null)
+  await world.checkpoint()
+  await world.checkpoint()
+  world.disk.fault = () => null
+}
+
 it.each([
   ['repeats a rebuild that is not synced', () => {}, UNFINISHED],
   ['does not repeat a rebuild after a checkpoint', (world) => world.checkpoint(), null],
+  ['repeats a rebuild whose indexes are not synced', checkpointWithout('open', '.txnindex'), UNFINISHED],
   [
-    'repeats a rebuild whose indexes the checkpoint could not sync',
-    async (world) => {
-      world.log().closeFiles()
-      world.disk.fault = (operation, path) =>
-        operation === 'open' && path.endsWith('.txnindex') ? 'EMFILE' : null
-      await world.checkpoint()
-      world.disk.fault = () => null
-    },
+    'repeats a rebuild whose file names are not synced',
+    checkpointWithout('syncDirectory', '/t-0'),
     UNFINISHED,
   ],
 ])('%s', async (_, afterRebuild, reason) => {
