@@ -85,6 +85,8 @@ export interface StartRead {
   readonly topic: string
   readonly partition: number
   readonly startOffset: number
+  /** The node that responded. */
+  readonly leader: number
   readonly invokedMs: number
   readonly endedMs: number
 }

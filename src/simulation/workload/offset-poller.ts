@@ -41,6 +41,9 @@ export class OffsetPoller {
     const offset = await lookUpOffset(this.#cluster, topic, partition, isLatest ? LATEST : EARLIEST)
     const result = { topic, partition, invokedMs, endedMs: clock.monotonicMs() }
     if (isLatest) this.#history.endReads.push({ ...result, endOffset: offset })
-    else this.#history.startReads.push({ ...result, startOffset: offset })
+    else {
+      const leader = await this.#cluster.leader(topic, partition)
+      this.#history.startReads.push({ ...result, startOffset: offset, leader })
+    }
   }
 }

@@ -288,7 +288,14 @@ export const breaks: readonly (readonly [string, (history: History) => void])[] 
     ({ deletionRequests, deletions, startReads }) => {
       deletionRequests.push(deletionAt(1_000, 2))
       deletions.push(deletionAt(1_000, 2))
-      startReads.push({ topic: 't', partition: 0, startOffset: 1, invokedMs: 1_001, endedMs: 1_002 })
+      startReads.push({
+        topic: 't',
+        partition: 0,
+        startOffset: 1,
+        leader: 1,
+        invokedMs: 1_001,
+        endedMs: 1_002,
+      })
     },
   ],
   [

@@ -10,7 +10,14 @@ const BEGINS_AT_ZERO = ['t-0, deleted below offset 1, had log start offset 0 at 
 function historyWithStaleStart(): History {
   const history = validHistory()
   history.deletions.push(deletionAt(100))
-  history.startReads.push({ topic: 't', partition: 0, startOffset: 0, invokedMs: 201, endedMs: 202 })
+  history.startReads.push({
+    topic: 't',
+    partition: 0,
+    startOffset: 0,
+    leader: 1,
+    invokedMs: 201,
+    endedMs: 202,
+  })
   history.finalLogs.splice(0, 1, { ...logOf(['w:0', 'w:1', 'w:2']), startOffset: 1 })
   return history
 }
@@ -78,6 +85,12 @@ describe('deleted records stay deleted', () => {
     const now = brokers.get(3)
     if (now === undefined) throw new Error('there is no broker 3')
     history.brokerViews.push({ node: 1, atMs: 2, brokers: brokers.with(3, { ...now, epoch: 2n }) })
+    expect(deletedRecordsStayDeleted(history)).toEqual([])
+  })
+
+  it('does not apply to a stale leader that is no replica any more', () => {
+    const history = historyWithStaleStart()
+    history.startReads.push({ ...history.startReads.pop(), leader: 4 })
     expect(deletedRecordsStayDeleted(history)).toEqual([])
   })
 

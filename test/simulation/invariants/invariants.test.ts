@@ -146,7 +146,7 @@ describe('invariants', () => {
     const history = validHistory()
     const place = { topic: 't', partition: 0 }
     history.deletionRequests.push(deletionAt(20, 4))
-    history.startReads.push({ ...place, startOffset: 4, invokedMs: 24, endedMs: 25 })
+    history.startReads.push({ ...place, startOffset: 4, leader: 1, invokedMs: 24, endedMs: 25 })
     expect(violated(history)).toEqual(['high watermarks are monotonic'])
     history.endReads.splice(0, 1, { ...place, endOffset: 4, invokedMs: 26, endedMs: 27 })
     expect(violated(history)).toEqual([])

@@ -11,7 +11,7 @@ function startingAt(endedMs: number) {
   const history = validHistory()
   history.topics.set('t', { disksMin: 0, hasShortRetention: true, retentionMs: 100 })
   for (const sent of history.sends) sent.timestampMs = EPOCH_MS + 10
-  history.startReads.push({ ...PLACE, startOffset: 2, invokedMs: endedMs - 1, endedMs })
+  history.startReads.push({ ...PLACE, startOffset: 2, leader: 1, invokedMs: endedMs - 1, endedMs })
   return history
 }
 

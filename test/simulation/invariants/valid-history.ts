@@ -273,7 +273,7 @@ export function validHistory(): History {
   history.commits.push({ group: 'g t-0', offset: 1, invokedMs: 3, acknowledgedMs: 5, generation: 1 })
   history.expectedRecords.push({ topic: 't', partition: 0, baseOffset: 0, labels: ['w:0', 'w:1'] })
   history.consumerSessions.push(sessionOf(0, ['w:0', 'w:1']), sessionOf(1, ['w:1']))
-  history.startReads.push({ topic: 't', partition: 0, startOffset: 0, invokedMs: 26, endedMs: 27 })
+  history.startReads.push({ topic: 't', partition: 0, startOffset: 0, leader: 1, invokedMs: 26, endedMs: 27 })
   history.keyedSends.push(
     { topic: 'k', partition: 0, records: [{ key: 'a', label: 'v0' }], baseOffset: 0, endedMs: 3 },
     {

@@ -2,11 +2,12 @@
  * Records removed by DeleteRecords do not reappear in fetches or in the log start offset.
  *
  * There are two exceptions, as in Kafka. The log start offset is checkpointed periodically
- * (log.flush.start.offset.checkpoint.interval.ms), so a restart may undo a deletion. The leader also does not
- * wait for brokers that it sees as fenced (KIP-107), and such a broker may still serve its old log as a stale
- * leader.
+ * (log.flush.start.offset.checkpoint.interval.ms), so a restart may undo a deletion. The leader also waits only
+ * for the replicas that it sees as unfenced (KIP-107). Any other broker may still serve its old log as a stale
+ * leader, also one that a reassignment has removed.
  */
-import type { History, RecordDeletion } from '../../history.ts'
+import { topicByName } from '../../../coordination/metadata/image/image.ts'
+import type { History, RecordDeletion, StartRead } from '../../history.ts'
 
 /** A fetch response that was in flight during the deletion arrives within this time. */
 const IN_FLIGHT_MS = 5_000
@@ -28,7 +29,8 @@ export function deletedRecordsStayDeleted(history: History): string[] {
         isSame(one) &&
         one.startOffset < offset &&
         one.invokedMs > confirmedMs &&
-        one.endedMs < endMs,
+        one.endedMs < endMs &&
+        !isFromFormerReplica(history, one),
     )
     const staleRead = history.reads.find(
       (one) =>
@@ -67,6 +69,12 @@ function waitedForAll({ brokerViews, metadataStates }: History, deletion: Record
       return broker !== undefined && broker.epoch === epoch && !broker.fenced
     }),
   )
+}
+
+function isFromFormerReplica({ metadataStates }: History, read: StartRead): boolean {
+  const image = metadataStates.findLast(({ seenMs }) => seenMs <= read.endedMs)?.image
+  const assigned = image && topicByName(image, read.topic)?.partitions.get(read.partition)
+  return assigned !== undefined && !assigned.replicas.includes(read.leader)
 }
 
 /** The times at which a new broker epoch first appeared. */
