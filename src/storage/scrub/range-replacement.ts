@@ -26,6 +26,7 @@ import { readTransactionMarker } from '../producers/transaction-marker.ts'
 import { readBatchInfo } from '../segment/batch-info.ts'
 import { wholeBatch } from '../segment/batch-records.ts'
 import { MISSING_BATCHES } from '../segment/first-segment-mark.ts'
+import { hasValidMaxTimestamp } from '../segment/index-repair.ts'
 import { PooledFile } from '../segment/open-files.ts'
 import type { Segment } from '../segment/segment.ts'
 import { CorruptBatchError, scanSegmentAsync, TimeSlicer } from '../segment/segment-scan-async.ts'
@@ -154,8 +155,7 @@ export class RangeReplacement {
       ranges: segment.findings.ranges.filter((one) => one !== this.range),
     }
     this.#addMissingEpochs(originals)
-    if (segment.unindexedMaxTimestampMs >= 0 || !originals.every((batch) => this.#isInTimeIndex(batch)))
-      this.#log.integrity.reindex(segment)
+    if (!this.#hasCompleteIndexes(originals)) this.#log.integrity.reindex(segment)
     this.#log.integrity.saveHint()
     return true
   }
@@ -170,6 +170,21 @@ export class RangeReplacement {
       state.epochs.insert(leaderEpoch(batch, 0), baseOffset(batch, 0)),
     )
     if (added.length > 0) syncOrDropEpochs(state)
+  }
+
+  /** A rebuild may have ended at the corrupt range, also before a restart. */
+  #hasCompleteIndexes(originals: readonly Buffer[]): boolean {
+    const segment = this.#segment
+    const { state } = this.#log
+    if (segment.unindexedMaxTimestampMs >= 0) return false
+    try {
+      if (segment !== state.segments.active && !hasValidMaxTimestamp(state, segment)) return false
+    } catch (error) {
+      // Another part of the segment may be unreadable too.
+      if (error instanceof DiskError) return false
+      throw error
+    }
+    return originals.every((batch) => this.#isInTimeIndex(batch))
   }
 
   /** An index that was built while the batch was corrupt lacks its timestamp, or has it at a later batch. */

@@ -43,16 +43,10 @@ export function matchesBatch(state: LogState, segment: Segment, entry: Timestamp
 }
 
 /**
- * Whether the segment's max timestamp, which retention uses, matches its batches. Checks the whole time index
- * and the batches after the last offset index entry, because both indexes may end at a corrupt batch.
- * Scanning from the last time index entry instead could read the whole segment. Throws `DiskError`.
+ * Whether the segment's max timestamp covers the batches after the last offset index entry. A rebuild ends both indexes at a
+ * corrupt batch, and a restart forgets that. Scanning from the last time index entry instead could read the whole segment.
  */
-export function hasValidMaxTimestamp(state: LogState, segment: Segment): boolean {
-  // A corrupt batch fails the check again after each rebuild, and would keep the segment forever.
-  if (segment.wasRebuiltInBackground) return true
-  const { last } = segment.timeIndex
-  if (last === null || !segment.timeIndex.isValid(Number.POSITIVE_INFINITY)) return false
-  if (!matchesBatch(state, segment, last)) return false
+function coversLastBatches(state: LogState, segment: Segment): boolean {
   let isLargest = true
   const from = segment.offsetIndex.last?.position ?? 0
   const scanned = scanBatches(segment, state.environment.buffers, from, ({ maxTimestampMs }) => {
@@ -60,6 +54,15 @@ export function hasValidMaxTimestamp(state: LogState, segment: Segment): boolean
     return isLargest
   })
   return isLargest && scanned.fault === null
+}
+
+/** Whether the segment's max timestamp matches its batches. Reads the whole time index. Throws `DiskError`. */
+export function hasValidMaxTimestamp(state: LogState, segment: Segment): boolean {
+  // A corrupt batch fails the check again after each rebuild, and would keep the segment forever.
+  if (segment.wasRebuiltInBackground) return true
+  const { last } = segment.timeIndex
+  if (last === null || !segment.timeIndex.isValid(Number.POSITIVE_INFINITY)) return false
+  return matchesBatch(state, segment, last) && coversLastBatches(state, segment)
 }
 
 /**
@@ -70,12 +73,15 @@ export function hasValidMaxTimestamp(state: LogState, segment: Segment): boolean
 export function verifiedMaxTimestampMs(state: LogState, segment: Segment): number {
   if (!segment.isTimeIndexVerified && segment.writtenBytes > 0) {
     const { last } = segment.timeIndex
-    const matches = last !== null && matchesBatch(state, segment, last)
+    // Recovery has checked the last batches of the active segment.
+    const isActive = segment === state.segments.active
+    const matches =
+      last !== null && matchesBatch(state, segment, last) && (isActive || coversLastBatches(state, segment))
     // Postpone a rebuild while appends are queued, because the new index would miss them.
     if (matches || state.writtenOffset === state.logEndOffset) segment.isTimeIndexVerified = true
     if (!matches && segment.isTimeIndexVerified) {
       // The next append would hide the wrong entry of the active segment, so that rebuild cannot wait.
-      if (segment === state.segments.active) rebuildIndexes(state, segment)
+      if (isActive) rebuildIndexes(state, segment)
       else void startIndexRebuild(state, segment)
     }
   }

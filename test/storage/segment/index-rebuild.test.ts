@@ -169,6 +169,34 @@ it('a repair indexes the batches that the corruption had hidden', async () => {
   expect(indexesOf(replica)).toEqual(intact)
 })
 
+/** Batch 99 is older than its predecessor, so it shows nothing that a time index lacks. */
+const WITH_OLD_BATCH = BATCHES.with(99, batchAt(99, 1, { baseTimestamp: 1_050 }, 58))
+
+/** The indexes end at batch 99, which is corrupt, and a restart has forgotten that. */
+async function restartedWithShortIndexes(): Promise<Replica> {
+  const replica = new Replica(WITH_OLD_BATCH, CONFIG)
+  replica.log.roll(replica.world.clock.nowMs)
+  replica.append(batchAt(COUNT, 1, { baseTimestamp: 1 }))
+  replica.flip(100 * SIZE - 2)
+  await rebuild(replica)
+  replica.restart('clean')
+  return replica
+}
+
+it('a lookup does not skip the batches that the indexes have lacked since before a restart', async () => {
+  const replica = await restartedWithShortIndexes()
+  const lookUp = () =>
+    new Promise((resolve) => replica.log.offsetForTimestamp(1_200, (_, error) => resolve(error)))
+  expect(await runInTurns(replica, lookUp)).toMatch(/corrupt/)
+})
+
+it('a repair indexes the batches that the indexes have lacked since before a restart', async () => {
+  const replica = await restartedWithShortIndexes()
+  await replica.repair([new Replica(WITH_OLD_BATCH)])
+  await runInTurns(replica, () => {})
+  expect(indexesOf(replica).maxTimestampMs).toBe(1_399)
+})
+
 /** Repairs batch 99, which the indexes lack, and restarts before their rebuild has ended. */
 async function restartedAfterRepair(batches: Buffer[], how, isRangeKnown: boolean): Promise<Replica> {
   const replica = new Replica(batches, CONFIG)
