@@ -1,6 +1,9 @@
 /** Verifies a segment's indexes against its batches. */
 
+import { DiskError } from '../../runtime/disk.ts'
+import { limits } from '../../runtime/limits.ts'
 import type { LogState } from '../log/log-state.ts'
+import { isLocalLoss } from '../scrub/salvage-read.ts'
 import { nextOffsetOf } from './batch-info.ts'
 import { rebuildIndexes, startIndexRebuild } from './index-rebuild.ts'
 import type { OffsetPosition } from './offset-index.ts'
@@ -47,13 +50,20 @@ export function matchesBatch(state: LogState, segment: Segment, entry: Timestamp
  * corrupt batch, and a restart forgets that. Scanning from the last time index entry instead could read the whole segment.
  */
 function coversLastBatches(state: LogState, segment: Segment): boolean {
-  let isLargest = true
   const from = segment.offsetIndex.last?.position ?? 0
-  const scanned = scanBatches(segment, state.environment.buffers, from, ({ maxTimestampMs }) => {
-    isLargest = maxTimestampMs <= segment.maxTimestampMs
-    return isLargest
-  })
-  return isLargest && scanned.fault === null
+  // More batches than this show that the offset index is short, and would block the event loop.
+  const endPosition = from + state.config.indexIntervalBytes + limits.readChunkBytes
+  let isCovered = true
+  try {
+    const scanned = scanBatches(segment, state.environment.buffers, from, ({ maxTimestampMs, position }) => {
+      isCovered = maxTimestampMs <= segment.maxTimestampMs && position <= endPosition
+      return isCovered
+    })
+    return isCovered && scanned.fault === null
+  } catch (error) {
+    if (error instanceof DiskError && isLocalLoss(state.environment.disk, segment.log, error)) return false
+    throw error
+  }
 }
 
 /** Whether the segment's max timestamp matches its batches. Reads the whole time index. Throws `DiskError`. */
@@ -77,8 +87,8 @@ export function verifiedMaxTimestampMs(state: LogState, segment: Segment): numbe
     const isActive = segment === state.segments.active
     const matches =
       last !== null && matchesBatch(state, segment, last) && (isActive || coversLastBatches(state, segment))
-    // Postpone a rebuild while appends are queued, because the new index would miss them.
-    if (matches || state.writtenOffset === state.logEndOffset) segment.isTimeIndexVerified = true
+    // Postpone a rebuild while appends to this segment are queued, because the new index would miss them.
+    if (matches || segment.writtenBytes === segment.sizeBytes) segment.isTimeIndexVerified = true
     if (!matches && segment.isTimeIndexVerified) {
       // The next append would hide the wrong entry of the active segment, so that rebuild cannot wait.
       if (isActive) rebuildIndexes(state, segment)

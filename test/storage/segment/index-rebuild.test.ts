@@ -172,11 +172,18 @@ it('a repair indexes the batches that the corruption had hidden', async () => {
 /** Batch 99 is older than its predecessor, so it shows nothing that a time index lacks. */
 const WITH_OLD_BATCH = BATCHES.with(99, batchAt(99, 1, { baseTimestamp: 1_050 }, 58))
 
-/** The indexes end at batch 99, which is corrupt, and a restart has forgotten that. */
-async function restartedWithShortIndexes(): Promise<Replica> {
-  const replica = new Replica(WITH_OLD_BATCH, CONFIG)
+const WITH_EARLY_MAX = BATCHES.with(5, batchAt(5, 1, { baseTimestamp: 2_000 }, 58))
+
+function withSecondSegment(batches: Buffer[]): Replica {
+  const replica = new Replica(batches, CONFIG)
   replica.log.roll(replica.world.clock.nowMs)
-  replica.append(batchAt(COUNT, 1, { baseTimestamp: 1 }))
+  replica.append(batchAt(COUNT, 1, { baseTimestamp: 5_000 }))
+  return replica
+}
+
+/** The indexes end at batch 99, which is corrupt, and a restart has forgotten that. */
+async function restartedWithShortIndexes(batches = WITH_OLD_BATCH): Promise<Replica> {
+  const replica = withSecondSegment(batches)
   replica.flip(100 * SIZE - 2)
   await rebuild(replica)
   replica.restart('clean')
@@ -185,16 +192,35 @@ async function restartedWithShortIndexes(): Promise<Replica> {
 
 it('a lookup does not skip the batches that the indexes have lacked since before a restart', async () => {
   const replica = await restartedWithShortIndexes()
+  // An append that is queued for another segment must not postpone the rebuild.
+  replica.log.append(batchAt(COUNT + 1), { origin: 'replica', leaderEpoch: 99, nowMs: 0 })
   const lookUp = () =>
     new Promise((resolve) => replica.log.offsetForTimestamp(1_200, (_, error) => resolve(error)))
   expect(await runInTurns(replica, lookUp)).toMatch(/corrupt/)
 })
 
-it('a repair indexes the batches that the indexes have lacked since before a restart', async () => {
-  const replica = await restartedWithShortIndexes()
-  await replica.repair([new Replica(WITH_OLD_BATCH)])
+it.each([
+  ['later timestamps', WITH_OLD_BATCH],
+  ['no later timestamp', WITH_EARLY_MAX],
+])('a repair completes indexes that have been short since before a restart: %s', async (_name, batches) => {
+  const replica = await restartedWithShortIndexes(batches)
+  await replica.repair([new Replica(batches)])
   await runInTurns(replica, () => {})
-  expect(indexesOf(replica).maxTimestampMs).toBe(1_399)
+  expect(indexesOf(replica)).toEqual(indexesOf(withSecondSegment(batches)))
+})
+
+it('retention keeps the log online if the end of a sealed segment is unreadable', async () => {
+  const replica = withSecondSegment(WITH_EARLY_MAX)
+  replica.restart('clean')
+  replica.log.setHighWatermark(COUNT + 1)
+  const file = replica.log.state.segments.first.log.use()
+  const read = file.readSync.bind(file)
+  vi.spyOn(file, 'readSync').mockImplementation((target, start, length, position) => {
+    if (position + length >= COUNT * SIZE) throw new DiskError('EIO', pathOf('log'), 'a bad sector')
+    return read(target, start, length, position)
+  })
+  const freedBytes = await runInTurns(replica, () => replica.log.cleanup.applyRetention(2_100))
+  expect({ freedBytes, isOffline: replica.log.isOffline }).toEqual({ freedBytes: 0, isOffline: false })
 })
 
 /** Repairs batch 99, which the indexes lack, and restarts before their rebuild has ended. */
