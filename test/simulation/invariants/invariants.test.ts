@@ -176,6 +176,23 @@ describe('invariants', () => {
     expect(violated(history)).toContain('acknowledged records are on min.insync.replicas disks')
   })
 
+  it('allow a loss only after the end of the incarnation that a proposal names', () => {
+    const name = 'proposed ISR members have all committed records'
+    const history = validHistory()
+    const observationAt = (atMs: number) => observationOf(atMs, [batch(0, 2), batch(2)], [1, 2])
+    history.observations.splice(1, 1, observationAt(40), observationAt(41))
+    history.proposals.push(proposalOf(41, [1, 2, 3]))
+    const isViolatedAfter = (atMs: number, brokerEpoch: bigint) => {
+      history.losses = [{ atMs, node: 3, topicPartition: 't-0', brokerEpoch }]
+      return violated(history).includes(name)
+    }
+    expect({
+      thisIncarnation: isViolatedAfter(40, 3n),
+      earlierIncarnation: isViolatedAfter(40, 2n),
+      afterProposal: isViolatedAfter(42, 3n),
+    }).toEqual({ thisIncarnation: false, earlierIncarnation: true, afterProposal: true })
+  })
+
   it('report reordered metadata changes, and brokers that lack them', () => {
     const unordered = validHistory()
     const set = { kind: 'set', topic: 't', value: '7' } as const

@@ -1,7 +1,8 @@
 /**
  * When a leader proposes an ISR, every member has synced all records that a client knows to be committed.
  *
- * Proposals with a stale leader, partition or broker epoch are exempt, because the controller rejects them.
+ * Proposals with a stale leader, partition or broker epoch are exempt, because the controller rejects them. A proposal names a
+ * member's incarnation, so it does not cover what a disk loses after that incarnation has ended.
  */
 
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
@@ -28,7 +29,8 @@ export function proposedIsrCompleteness(history: History): string[] {
       if (
         endOffset <= replica.startOffset ||
         !replica.isIntact ||
-        !isProposed(hasLoss, state, proposal, replica)
+        !isProposed(hasLoss, state, proposal, replica) ||
+        hasLossAfterIncarnation(history, proposal, replica)
       )
         continue
       if (batchAt(replica.batches, endOffset - 1, replica.count) === undefined)
@@ -38,6 +40,21 @@ export function proposedIsrCompleteness(history: History): string[] {
     }
   }
   return violations
+}
+
+function hasLossAfterIncarnation(
+  { losses }: History,
+  { atMs, isr }: IsrProposal,
+  { node, topic, partition }: ReplicaObservation,
+): boolean {
+  const member = isr.find(({ brokerId }) => brokerId === node)
+  return losses.some(
+    (loss) =>
+      loss.node === node &&
+      loss.topicPartition === `${topic}-${partition}` &&
+      loss.brokerEpoch === member?.brokerEpoch &&
+      loss.atMs <= atMs,
+  )
 }
 
 function isProposed(
