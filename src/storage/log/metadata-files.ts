@@ -12,7 +12,7 @@ import { type Disk, type DiskError, type DiskFile, joinPath } from '../../runtim
 import { type AroundWrite, openEmpty, readSmallFile, replaceFileSync } from '../atomic-file.ts'
 import { decodeEpochStarts, type EpochStart, encodeEpochStarts } from '../checkpoint-format.ts'
 import { areNearlyEqual } from '../checksums/bit-correction.ts'
-import { asSyncFailure, awaitAll, catchDiskError, isTransient, toDiskError } from '../disk-errors.ts'
+import { asSyncFailure, awaitAll, isTransient, toDiskError } from '../disk-errors.ts'
 import {
   correctProducerSnapshot,
   encodeProducerSnapshot,
@@ -133,11 +133,7 @@ export function syncEpochs(state: LogState): boolean {
   if (!epochs.hasUnsavedEpoch(logEndOffset) && !epochs.hasUnsavedRemoval) return true
 
   const truncated = segmentsToSync(state)
-  for (const file of truncated.map(({ log }) => log)) {
-    const handle = file.use()
-    const failure = asSyncFailure(catchDiskError(() => handle.syncSync()))
-    if (failure !== null) throw failure
-  }
+  for (const { log } of truncated) log.syncSync()
   if (truncated.length > 0) environment.disk.syncDirectorySync(state.dir)
   const onDurable = epochs.beginSave()
   replaceFileSync(environment.disk, epochFile.path, encodeEpochStarts(epochs.entries))

@@ -7,7 +7,7 @@
 
 import { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
-import { isTransient } from '../disk-errors.ts'
+import { catchDiskError, isTransient } from '../disk-errors.ts'
 import type { LogState } from '../log/log-state.ts'
 import { type BatchInfo, nextOffsetOf } from './batch-info.ts'
 import { Segment } from './segment.ts'
@@ -46,13 +46,29 @@ export function rebuildIndexes(state: LogState, segment: Segment, draft?: Draft)
 
     if (hasFault || segment.findings.ranges.length > 0)
       segment.unindexedMaxTimestampMs = disk.status(segment.log.path)?.modifiedMs ?? -1
-    if (isSealed) segment.seal()
+    if (isSealed) {
+      segment.seal()
+      syncIndexes(state, segment)
+    }
     logger.info('Rebuilt the indexes of a segment', { path: segment.log.path })
     return !hasFault
   } catch (error) {
     if (error instanceof DiskError) return false
     throw error
   }
+}
+
+/**
+ * Recovery trusts the indexes below the recovery point, so a power loss must not find them half-written. The next checkpoint is
+ * too late: a log that is recovered again forgets what it has not synced. On a slow disk, a sync would block the event loop.
+ */
+function syncIndexes({ environment, dir }: LogState, { offsetIndex, timeIndex }: Segment): void {
+  if (environment.volume.isSlow) return
+  const failure = catchDiskError(() => {
+    for (const { entries } of [offsetIndex, timeIndex]) if (entries.exists) entries.file.syncSync()
+    environment.disk.syncDirectorySync(dir)
+  })
+  if (failure !== null && !isTransient(failure)) environment.directoryFailed(failure)
 }
 
 /**

@@ -8,7 +8,7 @@
 import { assert } from '../../common/assert.ts'
 import { type Disk, DiskError, type DiskFile, type OpenMode } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
-import { asSyncFailure, toDiskError } from '../disk-errors.ts'
+import { asSyncFailure, catchDiskError, toDiskError } from '../disk-errors.ts'
 
 type SyncDone = (error: DiskError | null) => void
 
@@ -151,6 +151,13 @@ export class PooledFile {
       this.unpin()
       for (const report of [done, ...waiting]) report(asSyncFailure(error))
     })
+  }
+
+  /** Like `sync`, but blocks. Throws `DiskError`. */
+  syncSync(): void {
+    const handle = this.use()
+    const failure = asSyncFailure(catchDiskError(() => handle.syncSync()))
+    if (failure !== null) throw failure
   }
 
   hasSecondChance(): boolean {

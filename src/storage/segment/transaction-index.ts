@@ -11,7 +11,6 @@
  */
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import { DiskError } from '../../runtime/disk.ts'
-import { asSyncFailure, catchDiskError } from '../disk-errors.ts'
 import { IndexFile } from './index-file.ts'
 import type { PooledFile } from './open-files.ts'
 
@@ -46,12 +45,6 @@ function checksumOf(bytes: Buffer, start: number): Buffer {
   bytes.copy(checksum, 0, start + 18, start + 26)
   checksum.writeUInt32BE(crc32c(bytes, start, start + ENTRY_BYTES), 8)
   return checksum
-}
-
-function syncFile(file: PooledFile): void {
-  const opened = file.use()
-  const failure = catchDiskError(() => opened.syncSync())
-  if (failure !== null) throw asSyncFailure(failure)
 }
 
 export class TransactionIndex {
@@ -112,7 +105,7 @@ export class TransactionIndex {
   markCorrupt(): void {
     this.checksums.flush()
     this.checksums.file.useOrCreate().writeSync([CORRUPT_MARK], 0)
-    syncFile(this.checksums.file)
+    this.checksums.file.syncSync()
     this.#isCorrupt = true
   }
 
@@ -225,7 +218,7 @@ export class TransactionIndex {
     entries.flush()
     if (entries.hasBufferedEntries || !entries.exists)
       throw new DiskError('ENOSPC', entries.file.path, 'no disk space for an index')
-    syncFile(entries.file)
+    entries.file.syncSync()
     syncDirectory()
 
     checksums.reset()

@@ -7,6 +7,7 @@ import { Segment } from '../../../src/storage/segment/segment.ts'
 import { segmentFileName } from '../../../src/storage/segment/segment-names.ts'
 import { lowerLimits } from '../../services/limits.ts'
 import { batchAt, Replica } from '../scrub/support.ts'
+import { dice } from '../support/managed-world.ts'
 
 const COUNT = 400
 const BATCHES = Array.from({ length: COUNT }, (_, offset) => batchAt(offset, 1, {}, 58))
@@ -83,6 +84,30 @@ it.each(['intact', 'known range', 'unknown corruption'])(
     expectSameAsSynchronous(replica)
   },
 )
+
+it.each(['exist', 'are missing'])('syncs the indexes of a sealed segment whose files %s', async (files) => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const replica = restartedWith((disk) => {
+      if (files === 'are missing') for (const role of ['index', 'timeindex']) disk.remove(pathOf(role))
+    })
+    if (files === 'exist') await rebuild(replica)
+    const built = indexesOf(replica).entries
+    replica.world.die(dice(seed))
+    const found = ['index', 'timeindex'].map((role) => replica.world.content(segmentFileName(0, role)))
+    expect(found.map((content) => content.toString('hex'))).toEqual(built)
+  }
+})
+
+it.each([
+  ['EIO', 'sync', ['EIO']],
+  ['EMFILE', 'syncDirectory', []],
+])('fails the directory only if a sync of the new indexes fails: %s', (code, failing, expected) => {
+  const { log, world } = sealed()
+  const directoryFailed = vi.spyOn(log.state.environment, 'directoryFailed').mockImplementation(() => {})
+  world.disk.fault = (operation) => (operation === failing ? code : null)
+  rebuildIndexes(log.state, log.state.segments.first)
+  expect(directoryFailed.mock.calls.map(([error]) => error.code)).toEqual(expected)
+})
 
 it('stops at unknown corruption that precedes a known range', async () => {
   const replica = sealed()
