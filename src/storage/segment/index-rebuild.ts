@@ -63,12 +63,16 @@ export function rebuildIndexes(state: LogState, segment: Segment, draft?: Draft)
  * too late: a log that is recovered again forgets what it has not synced. On a slow disk, a sync would block the event loop.
  */
 function syncIndexes({ environment, dir }: LogState, { offsetIndex, timeIndex }: Segment): void {
-  if (environment.volume.isSlow) return
+  // An empty time index is rebuilt after every start anyway, and a log may have thousands of them.
+  if (environment.volume.isSlow || timeIndex.entries.count === 0) return
+
   const failure = catchDiskError(() => {
     for (const { entries } of [offsetIndex, timeIndex]) if (entries.exists) entries.file.syncSync()
     environment.disk.syncDirectorySync(dir)
   })
-  if (failure !== null && !isTransient(failure)) environment.directoryFailed(failure)
+  // Report it in the next turn, because a log that is being opened would not go offline with its directory.
+  if (failure !== null && !isTransient(failure))
+    environment.clock.schedule(0, () => environment.directoryFailed(failure))
 }
 
 /**

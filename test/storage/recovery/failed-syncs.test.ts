@@ -26,6 +26,24 @@ it('a failed sync is not retried when a concurrent call ran out of descriptors',
   expect([answers, log.isOffline, log.durableOffset]).toEqual([[false], true, 0])
 })
 
+it('a log goes offline with its directory if the sync of a rebuilt index fails while it opens', async () => {
+  const world = await ManagedWorld.started()
+  world.create().append(testBatch(), OWN)
+  world.settle()
+  world.log().roll(0)
+  world.log().append(testBatch(), OWN)
+  world.settle()
+  await world.stop()
+  const index = `/data/t-0/${'0'.repeat(20)}.timeindex`
+  world.disk.remove(index)
+
+  world.disk.fault = (operation, path) => (operation === 'sync' && path === index ? 'EIO' : null)
+  await world.start()
+  world.settle()
+  const [directory] = world.manager.directories
+  expect([directory, ...directory.logs.values()].map(({ isOffline }) => isOffline)).toEqual([true, true])
+})
+
 it('ENOSPC from the sync of a truncation fails the directory, because the batches could reappear', async () => {
   const world = await ManagedWorld.started()
   const log = world.create()

@@ -106,7 +106,19 @@ it.each([
   const directoryFailed = vi.spyOn(log.state.environment, 'directoryFailed').mockImplementation(() => {})
   world.disk.fault = (operation) => (operation === failing ? code : null)
   rebuildIndexes(log.state, log.state.segments.first)
+  world.settle()
   expect(directoryFailed.mock.calls.map(([error]) => error.code)).toEqual(expected)
+})
+
+it('does not sync a segment without timestamps, which is rebuilt after every start', () => {
+  const { log, world } = withSecondSegment([batchAt(COUNT - 1, 1, { baseTimestamp: -1 })])
+  const operations: string[] = []
+  world.disk.fault = (operation) => {
+    operations.push(operation)
+    return null
+  }
+  expect(rebuildIndexes(log.state, log.state.segments.first)).toBe(true)
+  expect(operations).not.toContain('sync')
 })
 
 it('stops at unknown corruption that precedes a known range', async () => {
