@@ -46,9 +46,14 @@ export function mayBeCompacted({ directories }: Pick<LogManager, 'directories'>,
   return log.config.compacts || directories.some(({ cleanerOffsets }) => cleanerOffsets.has(name))
 }
 
+/** A follower's high watermark can be ahead of its writes, and a read of those offsets is as empty as one of a gap. */
+function comparableEndOffset({ highWatermark, writtenOffset }: PartitionLog): number {
+  return Math.min(highWatermark, writtenOffset)
+}
+
 /** Null if the log can be compared at `fromOffset`. */
 function unreadableRun(log: PartitionLog, { fromOffset, toOffset }: OffsetRange): LogDigest | null {
-  if (fromOffset >= log.highWatermark) return new LogDigest(toOffset, false)
+  if (fromOffset >= comparableEndOffset(log)) return new LogDigest(toOffset, false)
   if (fromOffset < log.logStartOffset) return new LogDigest(log.logStartOffset, false)
   const corrupt = log.integrity.corruptRanges.find(
     (range) => range.fromOffset <= fromOffset && fromOffset < range.toOffset,
@@ -63,7 +68,7 @@ export async function digestLog(log: PartitionLog, range: OffsetRange): Promise<
   const result = new LogDigest(range.fromOffset, true)
   const options = {
     sizeBytesMax: scrubLimits.digestReadBytes,
-    upperBoundOffset: Math.min(range.toOffset, log.highWatermark),
+    upperBoundOffset: Math.min(range.toOffset, comparableEndOffset(log)),
     atLeastOneBatch: true,
     skipsEmptyBatches: false,
   }
