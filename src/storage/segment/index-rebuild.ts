@@ -7,8 +7,9 @@
 
 import { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
-import { catchDiskError, isTransient } from '../disk-errors.ts'
+import { catchDiskError, isTransient, toDiskError } from '../disk-errors.ts'
 import type { LogState } from '../log/log-state.ts'
+import { isLocalLoss } from '../scrub/salvage-read.ts'
 import { type BatchInfo, nextOffsetOf } from './batch-info.ts'
 import { Segment } from './segment.ts'
 import { scanBatches } from './segment-scan.ts'
@@ -24,9 +25,21 @@ interface Draft {
   isInterrupted: boolean
 }
 
+/** Runs `check`, for which an unreadable sector counts as a corrupt batch. Throws `DiskError` if the disk itself fails. */
+export function checkBatches(state: LogState, segment: Segment, check: () => boolean): boolean {
+  try {
+    return check()
+  } catch (error) {
+    if (error instanceof DiskError && isLocalLoss(state.environment.disk, segment.log, error)) return false
+    throw error
+  }
+}
+
 /**
  * Scans the whole segment synchronously, or the part that `draft` lacks. Returns false if it is unreadable, or corrupt outside
  * its known ranges. For the records that corruption hides, the file's modification time serves as the max timestamp.
+ *
+ * Any other disk error also returns false, and leaves the indexes unverified.
  */
 export function rebuildIndexes(state: LogState, segment: Segment, draft?: Draft): boolean {
   const { buffers, disk, logger } = state.environment
@@ -35,17 +48,17 @@ export function rebuildIndexes(state: LogState, segment: Segment, draft?: Draft)
     segment.indexBatch(info, info.position, state.config.indexIntervalBytes)
     return true
   }
+  const scan = (): boolean => scanBatches(segment, buffers, draft?.endPosition ?? 0, visit).fault === null
 
   try {
     // The old entries may be the only sign that the file has lost its end.
     if (isSealed) segment.formerIndexedOffset = segment.lastIndexedOffset
     segment.resetIndexes()
     if (draft !== undefined) segment.adoptIndexes(draft.indexes)
-    const hasFault =
-      draft?.endsAtFault || scanBatches(segment, buffers, draft?.endPosition ?? 0, visit).fault !== null
+    const hasFault = draft?.endsAtFault || !checkBatches(state, segment, scan)
 
     if (hasFault || segment.findings.ranges.length > 0)
-      segment.unindexedMaxTimestampMs = disk.status(segment.log.path)?.modifiedMs ?? -1
+      segment.unindexedMaxTimestampMs = disk.status(segment.log.path)?.modifiedMs ?? segment.modifiedMs
     if (isSealed) {
       segment.seal()
       syncIndexes(state, segment)
@@ -53,8 +66,9 @@ export function rebuildIndexes(state: LogState, segment: Segment, draft?: Draft)
     logger.info('Rebuilt the indexes of a segment', { path: segment.log.path })
     return !hasFault
   } catch (error) {
-    if (error instanceof DiskError) return false
-    throw error
+    reportFailure(state, toDiskError(error))
+    segment.isTimeIndexVerified = false
+    return false
   }
 }
 
@@ -62,17 +76,21 @@ export function rebuildIndexes(state: LogState, segment: Segment, draft?: Draft)
  * Recovery trusts the indexes below the recovery point, so a power loss must not find them half-written. The next checkpoint is
  * too late: a log that is recovered again forgets what it has not synced. On a slow disk, a sync would block the event loop.
  */
-function syncIndexes({ environment, dir }: LogState, { offsetIndex, timeIndex }: Segment): void {
+function syncIndexes(state: LogState, { offsetIndex, timeIndex }: Segment): void {
+  const { disk, volume } = state.environment
   // An empty time index is rebuilt after every start anyway, and a log may have thousands of them.
-  if (environment.volume.isSlow || timeIndex.entries.count === 0) return
+  if (volume.isSlow || timeIndex.entries.count === 0) return
 
   const failure = catchDiskError(() => {
     for (const { entries } of [offsetIndex, timeIndex]) if (entries.exists) entries.file.syncSync()
-    environment.disk.syncDirectorySync(dir)
+    disk.syncDirectorySync(state.dir)
   })
-  // Report it in the next turn, because a log that is being opened would not go offline with its directory.
-  if (failure !== null && !isTransient(failure))
-    environment.clock.schedule(0, () => environment.directoryFailed(failure))
+  if (failure !== null) reportFailure(state, failure)
+}
+
+/** Waits for the next turn, because a log that is being opened would not go offline with its directory. */
+function reportFailure({ environment }: LogState, failure: DiskError): void {
+  if (!isTransient(failure)) environment.clock.schedule(0, () => environment.directoryFailed(failure))
 }
 
 /**
@@ -108,12 +126,10 @@ async function rebuildInBackground(
     if (!isValid()) continue
 
     segment.pendingRebuild = null
-    // After a disk error, the old indexes may still be in place, and must be verified again.
-    const isRebuilt =
-      !draft.isInterrupted && (rebuildIndexes(state, segment, draft) || segment.unindexedMaxTimestampMs >= 0)
-    segment.wasRebuiltInBackground = isRebuilt
-    segment.isTimeIndexVerified = isRebuilt
-    return isRebuilt
+    if (draft.isInterrupted) segment.isTimeIndexVerified = false
+    else rebuildIndexes(state, segment, draft)
+    segment.wasRebuiltInBackground = segment.isTimeIndexVerified
+    return segment.wasRebuiltInBackground
   }
   return false
 }

@@ -3,9 +3,8 @@
 import { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { LogState } from '../log/log-state.ts'
-import { isLocalLoss } from '../scrub/salvage-read.ts'
 import { nextOffsetOf } from './batch-info.ts'
-import { rebuildIndexes, startIndexRebuild } from './index-rebuild.ts'
+import { checkBatches, rebuildIndexes, startIndexRebuild } from './index-rebuild.ts'
 import type { OffsetPosition } from './offset-index.ts'
 import type { Segment } from './segment.ts'
 import { scanBatches } from './segment-scan.ts'
@@ -54,25 +53,26 @@ function coversLastBatches(state: LogState, segment: Segment): boolean {
   // More batches than this show that the offset index is short, and would block the event loop.
   const endPosition = from + state.config.indexIntervalBytes + limits.readChunkBytes
   let isCovered = true
-  try {
-    const scanned = scanBatches(segment, state.environment.buffers, from, ({ maxTimestampMs, position }) => {
-      isCovered = maxTimestampMs <= segment.maxTimestampMs && position <= endPosition
-      return isCovered
-    })
-    return isCovered && scanned.fault === null
-  } catch (error) {
-    if (error instanceof DiskError && isLocalLoss(state.environment.disk, segment.log, error)) return false
-    throw error
-  }
+  const scanned = scanBatches(segment, state.environment.buffers, from, ({ maxTimestampMs, position }) => {
+    isCovered = maxTimestampMs <= segment.maxTimestampMs && position <= endPosition
+    return isCovered
+  })
+  return isCovered && scanned.fault === null
+}
+
+/** Whether the last entry of the time index is right, and no later one is missing. Throws `DiskError`. */
+function hasValidEnd(state: LogState, segment: Segment): boolean {
+  const { last } = segment.timeIndex
+  if (last === null) return false
+  const check = (): boolean => matchesBatch(state, segment, last) && coversLastBatches(state, segment)
+  return checkBatches(state, segment, check)
 }
 
 /** Whether the segment's max timestamp matches its batches. Reads the whole time index. Throws `DiskError`. */
 export function hasValidMaxTimestamp(state: LogState, segment: Segment): boolean {
   // A corrupt batch fails the check again after each rebuild, and would keep the segment forever.
   if (segment.wasRebuiltInBackground) return true
-  const { last } = segment.timeIndex
-  if (last === null || !segment.timeIndex.isValid(Number.POSITIVE_INFINITY)) return false
-  return matchesBatch(state, segment, last) && coversLastBatches(state, segment)
+  return segment.timeIndex.isValid(Number.POSITIVE_INFINITY) && hasValidEnd(state, segment)
 }
 
 /**
@@ -81,19 +81,23 @@ export function hasValidMaxTimestamp(state: LogState, segment: Segment): boolean
  * not count as old. Throws `DiskError`.
  */
 export function verifiedMaxTimestampMs(state: LogState, segment: Segment): number {
-  if (!segment.isTimeIndexVerified && segment.writtenBytes > 0) {
-    const { last } = segment.timeIndex
-    // Recovery has checked the last batches of the active segment.
-    const isActive = segment === state.segments.active
-    const matches =
-      last !== null && matchesBatch(state, segment, last) && (isActive || coversLastBatches(state, segment))
-    // Postpone a rebuild while appends to this segment are queued, because the new index would miss them.
-    if (matches || segment.writtenBytes === segment.sizeBytes) segment.isTimeIndexVerified = true
-    if (!matches && segment.isTimeIndexVerified) {
-      // The next append would hide the wrong entry of the active segment, so that rebuild cannot wait.
-      if (isActive) rebuildIndexes(state, segment)
-      else void startIndexRebuild(state, segment)
-    }
-  }
+  if (!segment.isTimeIndexVerified && segment.writtenBytes > 0) verifyTimeIndex(state, segment)
   return segment.pendingRebuild === null ? segment.maxTimestampMs : Number.POSITIVE_INFINITY
+}
+
+function verifyTimeIndex(state: LogState, segment: Segment): void {
+  const { last } = segment.timeIndex
+  // Recovery has checked the last batches of the active segment.
+  const isActive = segment === state.segments.active
+  const matches = isActive ? last !== null && matchesBatch(state, segment, last) : hasValidEnd(state, segment)
+  // Postpone a rebuild while appends to this segment are queued, because the new index would miss them.
+  if (!matches && segment.writtenBytes !== segment.sizeBytes) return
+  segment.isTimeIndexVerified = true
+  if (matches) return
+
+  // The next append would hide the wrong entry of the active segment, so that rebuild cannot wait.
+  if (isActive) rebuildIndexes(state, segment)
+  else void startIndexRebuild(state, segment)
+  if (!segment.isTimeIndexVerified)
+    throw new DiskError('EAGAIN', segment.log.path, 'the indexes could not be rebuilt')
 }

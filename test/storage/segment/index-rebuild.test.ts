@@ -2,6 +2,7 @@
 import { beforeEach, expect, it, vi } from 'vitest'
 import { DiskError } from '../../../src/runtime/disk.ts'
 import { limits } from '../../../src/runtime/limits.ts'
+import { writeInPlace } from '../../../src/storage/log/metadata-files.ts'
 import { rebuildIndexes, startIndexRebuild } from '../../../src/storage/segment/index-rebuild.ts'
 import { Segment } from '../../../src/storage/segment/segment.ts'
 import { segmentFileName } from '../../../src/storage/segment/segment-names.ts'
@@ -246,18 +247,80 @@ it.each([
   expect(indexesOf(replica)).toEqual(indexesOf(withSecondSegment(batches)))
 })
 
-it('retention keeps the log online if the end of a sealed segment is unreadable', async () => {
-  const replica = withSecondSegment(WITH_EARLY_MAX)
-  replica.restart('clean')
-  replica.log.setHighWatermark(COUNT + 1)
-  const file = replica.log.state.segments.first.log.use()
-  const read = file.readSync.bind(file)
-  vi.spyOn(file, 'readSync').mockImplementation((target, start, length, position) => {
-    if (position + length >= COUNT * SIZE) throw new DiskError('EIO', pathOf('log'), 'a bad sector')
-    return read(target, start, length, position)
+it.each([
+  ['early', WITH_EARLY_MAX],
+  ['in that sector', BATCHES],
+])(
+  'retention survives a bad sector at the end of a segment whose max timestamp is %s',
+  async (_, batches) => {
+    const replica = withSecondSegment(batches)
+    replica.restart('clean')
+    replica.log.setHighWatermark(COUNT + 1)
+    const file = replica.log.state.segments.first.log.use()
+    const read = file.readSync.bind(file)
+    vi.spyOn(file, 'readSync').mockImplementation((target, start, length, position) => {
+      if (position + length >= COUNT * SIZE) throw new DiskError('EIO', pathOf('log'), 'a bad sector')
+      return read(target, start, length, position)
+    })
+    const freedBytes = await runInTurns(replica, () => replica.log.cleanup.applyRetention(2_100))
+    expect({ freedBytes, isOffline: replica.log.isOffline }).toEqual({ freedBytes: 0, isOffline: false })
+  },
+)
+
+/** The first segment has one chunk and an empty time index, so its first use rebuilds it at once. */
+function smallWithoutTimeIndex(): Replica {
+  const replica = withSecondSegment(BATCHES.slice(0, 10))
+  replica.restart('clean', () => writeInPlace(replica.world.disk, pathOf('timeindex'), Buffer.alloc(0)))
+  return replica
+}
+
+const lookUpOffset = (replica: Replica, timestampMs: number) =>
+  replica.settled(
+    new Promise((resolve) =>
+      replica.log.offsetForTimestamp(timestampMs, (found, error) => resolve(error ?? found?.offset)),
+    ),
+  )
+
+it.each(['EIO', 'EMFILE'])(
+  'a lookup does not skip a small segment whose rebuild has met %s',
+  async (code) => {
+    const replica = smallWithoutTimeIndex()
+    replica.world.disk.fault = (operation, path) =>
+      operation === 'read' && path === pathOf('log') ? code : null
+    expect(await lookUpOffset(replica, 1_005)).toBeTypeOf('string')
+  },
+)
+
+it('rebuilds a small segment again after a transient error', async () => {
+  const replica = smallWithoutTimeIndex()
+  replica.world.disk.fault = (operation) => (operation === 'read' ? 'EMFILE' : null)
+  await lookUpOffset(replica, 1_005)
+  replica.world.disk.fault = () => null
+  expect(await lookUpOffset(replica, 1_005)).toBe(5)
+  expect(indexesOf(replica)).toMatchObject({ maxTimestampMs: 1_009, unindexedMaxTimestampMs: -1 })
+})
+
+it('fails the directory if the new indexes cannot be written', () => {
+  const { log, world } = sealed()
+  const directoryFailed = vi.spyOn(log.state.environment, 'directoryFailed').mockImplementation(() => {})
+  world.disk.fault = (operation) => (operation === 'write' ? 'EIO' : null)
+  expect(rebuildIndexes(log.state, log.state.segments.first)).toBe(false)
+  world.settle()
+  expect(directoryFailed).toHaveBeenCalledOnce()
+})
+
+it('leaves the sync to the next checkpoint on a slow disk', () => {
+  const { log, world } = sealed()
+  vi.spyOn(log.state.environment.volume, 'isSlow', 'get').mockReturnValue(true)
+  world.disk.fault = (operation) => (operation === 'sync' ? 'EIO' : null)
+  const { first } = log.state.segments
+  first.indexesUnsynced = false
+  rebuildIndexes(log.state, first)
+  world.settle()
+  expect({ isUnsynced: first.indexesUnsynced, isOffline: log.isOffline }).toEqual({
+    isUnsynced: true,
+    isOffline: false,
   })
-  const freedBytes = await runInTurns(replica, () => replica.log.cleanup.applyRetention(2_100))
-  expect({ freedBytes, isOffline: replica.log.isOffline }).toEqual({ freedBytes: 0, isOffline: false })
 })
 
 /** Repairs batch 99, which the indexes lack, and restarts before their rebuild has ended. */
