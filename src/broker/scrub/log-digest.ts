@@ -46,7 +46,7 @@ export function mayBeCompacted({ directories }: Pick<LogManager, 'directories'>,
   return log.config.compacts || directories.some(({ cleanerOffsets }) => cleanerOffsets.has(name))
 }
 
-/** A follower's high watermark can be ahead of its writes, and a read of those offsets is as empty as one of a gap. */
+/** A follower's high watermark can be ahead of its writes. The offsets in between would look like missing batches. */
 function comparableEndOffset({ highWatermark, writtenOffset }: PartitionLog): number {
   return Math.min(highWatermark, writtenOffset)
 }
