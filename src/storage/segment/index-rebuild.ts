@@ -25,21 +25,22 @@ interface Draft {
   isInterrupted: boolean
 }
 
-/** Runs `check`, for which an unreadable sector counts as a corrupt batch. Throws `DiskError` if the disk itself fails. */
-export function checkBatches(state: LogState, segment: Segment, check: () => boolean): boolean {
+/** Runs `check`, for which an unreadable sector of the log file counts as a corrupt batch. Throws any other `DiskError`. */
+export function checkBatches(state: LogState, { log }: Segment, check: () => boolean): boolean {
   try {
     return check()
-  } catch (error) {
-    if (error instanceof DiskError && isLocalLoss(state.environment.disk, segment.log, error)) return false
+  } catch (thrown) {
+    const error = toDiskError(thrown)
+    if (error.path === log.path && isLocalLoss(state.environment.disk, log, error)) return false
     throw error
   }
 }
 
 /**
  * Scans the whole segment synchronously, or the part that `draft` lacks. Returns false if it is unreadable, or corrupt outside
- * its known ranges. For the records that corruption hides, the file's modification time serves as the max timestamp.
+ * its known ranges. Any other disk error also returns false, and leaves the indexes unverified, so that their next use retries.
  *
- * Any other disk error also returns false, and leaves the indexes unverified.
+ * For the records that the indexes may then lack, the file's modification time serves as the max timestamp.
  */
 export function rebuildIndexes(state: LogState, segment: Segment, draft?: Draft): boolean {
   const { buffers, disk, logger } = state.environment
@@ -49,6 +50,9 @@ export function rebuildIndexes(state: LogState, segment: Segment, draft?: Draft)
     return true
   }
   const scan = (): boolean => scanBatches(segment, buffers, draft?.endPosition ?? 0, visit).fault === null
+  const markUnindexed = (): void => {
+    segment.unindexedMaxTimestampMs = (disk.status(segment.log.path) ?? segment).modifiedMs
+  }
 
   try {
     // The old entries may be the only sign that the file has lost its end.
@@ -57,8 +61,7 @@ export function rebuildIndexes(state: LogState, segment: Segment, draft?: Draft)
     if (draft !== undefined) segment.adoptIndexes(draft.indexes)
     const hasFault = draft?.endsAtFault || !checkBatches(state, segment, scan)
 
-    if (hasFault || segment.findings.ranges.length > 0)
-      segment.unindexedMaxTimestampMs = disk.status(segment.log.path)?.modifiedMs ?? segment.modifiedMs
+    if (hasFault || segment.findings.ranges.length > 0) markUnindexed()
     if (isSealed) {
       segment.seal()
       syncIndexes(state, segment)
@@ -66,8 +69,9 @@ export function rebuildIndexes(state: LogState, segment: Segment, draft?: Draft)
     logger.info('Rebuilt the indexes of a segment', { path: segment.log.path })
     return !hasFault
   } catch (error) {
-    reportFailure(state, toDiskError(error))
+    if (!(error instanceof DiskError)) throw error
     segment.isTimeIndexVerified = false
+    catchDiskError(markUnindexed)
     return false
   }
 }
@@ -76,21 +80,17 @@ export function rebuildIndexes(state: LogState, segment: Segment, draft?: Draft)
  * Recovery trusts the indexes below the recovery point, so a power loss must not find them half-written. The next checkpoint is
  * too late: a log that is recovered again forgets what it has not synced. On a slow disk, a sync would block the event loop.
  */
-function syncIndexes(state: LogState, { offsetIndex, timeIndex }: Segment): void {
-  const { disk, volume } = state.environment
+function syncIndexes({ environment, dir }: LogState, { offsetIndex, timeIndex }: Segment): void {
   // An empty time index is rebuilt after every start anyway, and a log may have thousands of them.
-  if (volume.isSlow || timeIndex.entries.count === 0) return
+  if (environment.volume.isSlow || timeIndex.entries.count === 0) return
 
   const failure = catchDiskError(() => {
     for (const { entries } of [offsetIndex, timeIndex]) if (entries.exists) entries.file.syncSync()
-    disk.syncDirectorySync(state.dir)
+    environment.disk.syncDirectorySync(dir)
   })
-  if (failure !== null) reportFailure(state, failure)
-}
-
-/** Waits for the next turn, because a log that is being opened would not go offline with its directory. */
-function reportFailure({ environment }: LogState, failure: DiskError): void {
-  if (!isTransient(failure)) environment.clock.schedule(0, () => environment.directoryFailed(failure))
+  // Report it in the next turn, because a log that is being opened would not go offline with its directory.
+  if (failure !== null && !isTransient(failure))
+    environment.clock.schedule(0, () => environment.directoryFailed(failure))
 }
 
 /**

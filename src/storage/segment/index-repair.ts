@@ -1,6 +1,5 @@
 /** Verifies a segment's indexes against its batches. */
 
-import { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { LogState } from '../log/log-state.ts'
 import { nextOffsetOf } from './batch-info.ts'
@@ -63,9 +62,8 @@ function coversLastBatches(state: LogState, segment: Segment): boolean {
 /** Whether the last entry of the time index is right, and no later one is missing. Throws `DiskError`. */
 function hasValidEnd(state: LogState, segment: Segment): boolean {
   const { last } = segment.timeIndex
-  if (last === null) return false
-  const check = (): boolean => matchesBatch(state, segment, last) && coversLastBatches(state, segment)
-  return checkBatches(state, segment, check)
+  if (last === null || !matchesBatch(state, segment, last)) return false
+  return checkBatches(state, segment, () => coversLastBatches(state, segment))
 }
 
 /** Whether the segment's max timestamp matches its batches. Reads the whole time index. Throws `DiskError`. */
@@ -98,6 +96,4 @@ function verifyTimeIndex(state: LogState, segment: Segment): void {
   // The next append would hide the wrong entry of the active segment, so that rebuild cannot wait.
   if (isActive) rebuildIndexes(state, segment)
   else void startIndexRebuild(state, segment)
-  if (!segment.isTimeIndexVerified)
-    throw new DiskError('EAGAIN', segment.log.path, 'the indexes could not be rebuilt')
 }

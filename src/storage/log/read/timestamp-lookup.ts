@@ -115,7 +115,8 @@ function startEntry(state: LogState, segment: Segment, timestampMs: number): Tim
     return previous === null || previous.offset < entry.offset ? previous : entry
   }
   if (segment === state.segments.active || segment.wasRebuiltInBackground) return null
-  return startIndexRebuild(state, segment) === null ? segment.timeIndex.lastBefore(timestampMs) : null
+  const isRebuilt = startIndexRebuild(state, segment) === null && segment.isTimeIndexVerified
+  return isRebuilt ? segment.timeIndex.lastBefore(timestampMs) : null
 }
 
 function retryAfter(rebuild: Promise<boolean>, retry: () => void, done: LookupCallback): void {
