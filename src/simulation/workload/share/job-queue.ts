@@ -76,7 +76,11 @@ class JobQueue {
     const create = (name: string, partitions: number, configs: Record<string, string>) =>
       cluster.retrying(() =>
         new Admin(cluster).createTopics([{ name, partitions, configs }], ONCE).catch((error: unknown) => {
-          if (!(error instanceof ClientError) || error.code !== 'TOPIC_ALREADY_EXISTS') throw error
+          if (!(error instanceof ClientError)) throw error
+          // The faults have begun, and may have fenced every broker.
+          if (error.code === 'INVALID_REPLICATION_FACTOR')
+            throw new ClientError(error.code, error.message, true)
+          if (error.code !== 'TOPIC_ALREADY_EXISTS') throw error
         }),
       )
     const set = {
