@@ -92,13 +92,15 @@ export async function* resultsOf(
   const watch = setInterval(() => {
     if (spentSeconds(child.pid) - seedStart > SEED_SECONDS_MAX) child.kill('SIGKILL')
   }, WATCH_INTERVAL_MS)
+  let seed = from
   try {
     for await (const line of lines()) {
       seedStart = spentSeconds(child.pid)
+      seed += every
       yield JSON.parse(line) as SeedResult
     }
     const { code, signal, stderr } = await exited
-    if (code !== 0) throw new Error(`A sweep worker exited with ${code ?? signal}: ${stderr}`)
+    if (code !== 0) throw new Error(`A sweep worker exited with ${code ?? signal} in seed ${seed}: ${stderr}`)
   } finally {
     clearInterval(watch)
     child.kill()
