@@ -146,7 +146,7 @@ export class RecordSet {
                 'CORRUPT_MESSAGE',
                 this.#source,
                 this.#offset,
-                `corrupt record batch: ${messageOf(cause)}`,
+                `unreadable record batch: ${messageOf(cause)}`,
               )
         break
       }

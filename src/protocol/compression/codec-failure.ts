@@ -2,6 +2,11 @@
 
 export type CompressionFailure = 'corrupt' | 'too-large'
 
+/** For the reader of a batch. One that is only too large is valid, and other clients may read it. */
+export function describeFailure(failure: CompressionFailure, sizeBytesMax: number): string {
+  return failure === 'corrupt' ? 'corrupt' : `it decompresses to more than the limit of ${sizeBytesMax} bytes`
+}
+
 /** Thrown by the decoders that yield their output in chunks. */
 export class CodecError extends Error {
   readonly failure: CompressionFailure

@@ -6,6 +6,7 @@
  */
 import { crc32 } from 'node:zlib'
 import { Reader } from '../codec/reader.ts'
+import { describeFailure } from '../compression/codec-failure.ts'
 import { codecOfCode, decompress } from '../compression/compression.ts'
 import { WireFault } from '../wire-error.ts'
 import { COMPRESSION_MASK, LOG_APPEND_TIME_BIT } from './batch.ts'
@@ -69,7 +70,8 @@ export function legacyRecords(message: LegacyMessage, sizeBytesMax: number): Leg
     throw new WireFault('compression', 'unknown compression codec in a message', 0)
   if (message.value === null) throw new WireFault('compression', 'a compressed message has no value', 0)
   const decompressed = decompress(codec, message.value, sizeBytesMax, message.magic === 0)
-  if (!decompressed.ok) throw new WireFault('compression', `${codec}: ${decompressed.error}`, 0)
+  if (!decompressed.ok)
+    throw new WireFault('compression', `${codec}: ${describeFailure(decompressed.error, sizeBytesMax)}`, 0)
   const inner: LegacyMessage[] = []
   const reader = new Reader(decompressed.bytes)
   while (reader.remaining > 0) inner.push(readInner(reader, message))

@@ -5,6 +5,7 @@
  * decompression limit applies to each batch separately.
  */
 import { Reader } from '../codec/reader.ts'
+import { describeFailure } from '../compression/codec-failure.ts'
 import { codecOfCode, decompress } from '../compression/compression.ts'
 import { protocolLimits } from '../limits.ts'
 import { catchWireFault, type Decoded, WireFault, wireError } from '../wire-error.ts'
@@ -63,7 +64,12 @@ export function batchPayload(buffer: Buffer, position: number, sizeBytesMax: num
   // A batch that compaction left empty has no payload, whatever its codec.
   if (codec === 'none' || payload.length === 0) return { ok: true, value: payload, position: end }
   const decompressed = decompress(codec, payload, sizeBytesMax)
-  if (!decompressed.ok) return wireError('compression', `${codec}: ${decompressed.error}`, position)
+  if (!decompressed.ok)
+    return wireError(
+      'compression',
+      `${codec}: ${describeFailure(decompressed.error, sizeBytesMax)}`,
+      position,
+    )
   return { ok: true, value: decompressed.bytes, position: end }
 }
 

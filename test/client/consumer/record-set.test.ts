@@ -86,7 +86,9 @@ it('reads a message in the format of Kafka 0.10', () => {
 
 it('refuses a batch that decompresses beyond the limit', () => {
   const bomb = buildBatch([{ ...record(''), value: Buffer.alloc(65 * 1024 ** 2) }], { compression: 'zstd' })
-  expect(() => decodeRecordSet(bomb, 0)).toThrow('corrupt record batch: zstd')
+  expect(() => decodeRecordSet(bomb, 0)).toThrow(
+    'unreadable record batch: zstd: it decompresses to more than the limit of 67108864 bytes',
+  )
 })
 
 it('reports any corrupt byte as CORRUPT_MESSAGE, or stays within the batch', () => {
