@@ -22,7 +22,7 @@ export async function checkPeers(
     const endpoint = interBrokerEndpoint(endPoints, config.interBrokerListener)
     if (id === config.nodeId || fenced || endpoint === undefined) return
     try {
-      const connection = await connectToBroker(endpoint.host, endpoint.port, options)
+      const connection = await connectToBroker(endpoint.host, endpoint.port, { ...options, brokerId: id })
       connection.close()
     } catch (error) {
       findings.error(

@@ -140,6 +140,7 @@ export class LinkProbes {
     }
 
     const connection = await connectToBroker(host, port, {
+      brokerId,
       clientId: `broker-${config.nodeId}-probe`,
       connectTimeoutMs,
       responseTimeoutMs: healthLimits.probeResponseMs,

@@ -36,6 +36,7 @@ export function atMostVersion<Q extends Fields, R extends Fields>(api: Api<Q, R>
 }
 
 export interface ConnectOptions {
+  readonly brokerId: number
   readonly clientId: string
   readonly connectTimeoutMs: number
   readonly responseTimeoutMs: number
@@ -200,6 +201,7 @@ export class BrokerChannel<Item, Result> {
   async #connect(destination: Destination<Item, Result>): Promise<BrokerConnection> {
     const { connectToBroker, config } = this.#services()
     const connection = await connectToBroker(destination.host, destination.port, {
+      brokerId: destination.brokerId,
       clientId: `broker-${config.nodeId}-${this.#name}`,
       connectTimeoutMs: limits.transactionConnectTimeoutMs,
       responseTimeoutMs: limits.transactionResponseTimeoutMs,

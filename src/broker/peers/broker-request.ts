@@ -24,6 +24,7 @@ export async function connectTo(
   const endpoint = interBrokerEndpoint(endPoints, config.interBrokerListener)
   if (endpoint === undefined) throw new Error(`broker ${brokerId} is not registered`)
   return await connectToBroker(endpoint.host, endpoint.port, {
+    brokerId,
     clientId: `broker-${config.nodeId}-${name}`,
     connectTimeoutMs: timeoutMs,
     responseTimeoutMs: timeoutMs,

@@ -6,6 +6,7 @@
  * faster than TCP's retransmission. The peer is always a Sluice broker, so the ApiVersions version is fixed.
  */
 
+import { errorCode } from '../../protocol/errors.ts'
 import {
   PUSH_CORRELATION_ID,
   type Push,
@@ -30,6 +31,9 @@ import type { InterBrokerSecurity } from '../security/inter-broker-security.ts'
 const REAUTHENTICATION_INTERVAL_MS_MAX = 24 * 3_600_000
 
 export interface PeerConnectionOptions {
+  /** The broker that must respond. A wrong advertised address may lead to another one. */
+  readonly brokerId: number
+  readonly clusterId: string
   readonly clientId: string
   readonly connectTimeoutMs: number
   /** How long the peer may send nothing, on top of the request's own wait. Read for each request. */
@@ -45,7 +49,8 @@ interface InFlightRequest {
   readonly timeout: Timer
 }
 
-const API_VERSIONS_VERSION = 3
+/** The first version that names the expected broker. */
+const API_VERSIONS_VERSION = 5
 /** The share of a SASL session's lifetime after which it is renewed. */
 const REAUTHENTICATION_SHARE = 0.75
 const SOFTWARE = { clientSoftwareName: 'sluice', clientSoftwareVersion: 'replica' }
@@ -159,11 +164,19 @@ export class PeerConnection {
   }
 
   async #negotiateVersions(): Promise<void> {
-    await this.#exchange(apiVersions, API_VERSIONS_VERSION, SOFTWARE, (response) => {
-      if (response.errorCode !== 0) throw new Error(`ApiVersions failed with error ${response.errorCode}`)
-      for (const { apiKey, minVersion, maxVersion } of response.apiKeys)
-        this.#supportedVersions.set(apiKey, { min: minVersion, max: maxVersion })
-    })
+    const { brokerId: nodeId, clusterId } = this.#options
+    await this.#exchange(
+      apiVersions,
+      API_VERSIONS_VERSION,
+      { ...SOFTWARE, nodeId, clusterId },
+      (response) => {
+        if (response.errorCode === errorCode.REBOOTSTRAP_REQUIRED)
+          throw new Error('another broker responds at this address')
+        if (response.errorCode !== 0) throw new Error(`ApiVersions failed with error ${response.errorCode}`)
+        for (const { apiKey, minVersion, maxVersion } of response.apiKeys)
+          this.#supportedVersions.set(apiKey, { min: minVersion, max: maxVersion })
+      },
+    )
   }
 
   /** The peer serves other requests during a re-authentication, so they need not wait for it. */

@@ -13,6 +13,7 @@ export interface FetcherEnvironment {
   readonly metrics: MetricsRegistry
   /** -1 until the broker is registered. Fetching waits for the registration (KIP-903). */
   readonly brokerEpoch: () => bigint
+  readonly clusterId: () => string
   /** A leader without a listener of this name is contacted on its first listener. */
   readonly interBrokerListener: () => string
   /** Defaults to PLAINTEXT. */

@@ -315,6 +315,8 @@ export class ReplicaFetcher {
     const responseTimeoutMs = (): number =>
       backoffMs({ initialMs: LEADER_RESPONSE_TIMEOUT_MS_MIN, maxMs: timeoutMs }, this.#timeoutDoublings)
     const options = {
+      brokerId: this.leader,
+      clusterId: this.#environment.clusterId(),
       clientId: this.#clientId,
       connectTimeoutMs: Math.min(LEADER_CONNECT_MS, timeoutMs),
       onPush: (push: Push, memory: RecordsMemory) => this.#onPush(push, memory),

@@ -10,7 +10,7 @@ import { TestClock } from '../../storage/support/world.ts'
 import { stepUntilSettled } from '../../support/wait.ts'
 import { MemoryNetwork } from '../replication/memory-network.ts'
 
-const VERSION = 3
+const VERSION = 5
 const PATIENCE_MS = 1_000
 const CORRELATION_OFFSET = 8
 
@@ -30,7 +30,13 @@ class Leader {
   async connection(): Promise<PeerConnection> {
     await this.#network.of('leader').listen('leader', 9092, (socket) => this.#accept(socket))
     const world = { clock: this.clock, network: this.#network.of('follower') }
-    const options = { clientId: 'follower', connectTimeoutMs: 100, responseTimeoutMs: PATIENCE_MS }
+    const options = {
+      brokerId: 1,
+      clusterId: 'cluster',
+      clientId: 'follower',
+      connectTimeoutMs: 100,
+      responseTimeoutMs: PATIENCE_MS,
+    }
     return this.run(PeerConnection.open(world, new SlabPool(), 'leader', 9092, options))
   }
 

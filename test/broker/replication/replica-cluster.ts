@@ -93,6 +93,7 @@ export class ReplicaNode {
       settings: this.settings,
       metrics: this.metrics,
       brokerEpoch: () => this.brokerEpoch,
+      clusterId: () => 'cluster',
       interBrokerListener: () => 'PLAINTEXT',
       suspectedLeaders,
     })

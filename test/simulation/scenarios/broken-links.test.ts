@@ -106,3 +106,19 @@ it.each([true, false])(
     expect(application.longestSendMs()).toBeLessThan(11_000)
   },
 )
+
+it("gives no work to a broker that advertises another broker's address", async () => {
+  const cluster = await sickCluster()
+  const { simulation, run } = cluster
+  const address = 'node-1:9092'
+  await run(simulation.node(2).stop())
+  simulation.node(2).ownSettings = { 'advertised.listeners': `PLAINTEXT://${address}` }
+  await run(simulation.node(2).start())
+
+  expect(await cluster.load(60_000)).toBeLessThan(10_000)
+  expect(cluster.impairments()).toEqual({ 2: ['broker-unreachable'] })
+  expect((await cluster.health(1)).brokenLinks).toMatchObject([
+    { toNodeId: 2, address, reason: 'another broker responds at this address' },
+  ])
+  await cluster.expectEveryRecord()
+})

@@ -189,12 +189,13 @@ function closeServices({
 
 /** Connects to other brokers. The connections share their receive buffers. */
 function peerConnector(
-  { world, security }: NodeContext,
+  { world, security, quorum }: NodeContext,
   onFailed: (host: string, port: number) => void,
 ): BrokerServices['connectToBroker'] {
   const slabs = new SlabPool()
   return (host, port, options) => {
-    const opening = PeerConnection.open(world, slabs, host, port, options, security.interBroker)
+    const withCluster = { ...options, clusterId: quorum.clusterId }
+    const opening = PeerConnection.open(world, slabs, host, port, withCluster, security.interBroker)
     opening.catch(() => onFailed(host, port))
     return opening
   }
@@ -225,7 +226,7 @@ function createIsrChangeLog({ config, world }: NodeContext): IsrChangeLog {
 }
 
 function createFetchers(
-  { config, world, settings, metrics, security }: NodeContext,
+  { config, world, settings, metrics, security, quorum }: NodeContext,
   suspectedLeaders: SuspectedLeaders,
   brokerEpoch: () => bigint,
 ): ReplicaFetchers {
@@ -235,6 +236,7 @@ function createFetchers(
     settings,
     metrics,
     brokerEpoch,
+    clusterId: () => quorum.clusterId,
     interBrokerListener: () => config.interBrokerListener,
     security: security.interBroker,
     suspectedLeaders,
