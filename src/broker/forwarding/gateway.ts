@@ -4,6 +4,7 @@ import {
   type GatewayClient,
   getsGatewayView,
   NO_GATEWAY,
+  withDistinctAddresses,
   withGateway,
 } from '../../coordination/metadata/describe/gateway.ts'
 import { GATEWAY_FEATURE } from '../../coordination/metadata/features.ts'
@@ -61,7 +62,8 @@ export class Gateway {
     response: MetadataResponseInput,
   ): MetadataResponseInput {
     if (!getsGatewayView(request, call.apiVersion, this.#mode) || !this.isEnabled) return response
-    return withGateway(response, this.#choose(call))
+    const { quorum, config } = this.#services()
+    return withDistinctAddresses(withGateway(response, this.#choose(call)), quorum.image, config.nodeId)
   }
 
   /** Whether the client would be sent here again if it refreshed its metadata. */

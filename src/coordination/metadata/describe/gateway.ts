@@ -4,10 +4,11 @@
  * kafkajs loses records only if a send has requests for several brokers. In this view a send is one request, so its retry is
  * complete. That broker, the client's gateway, forwards to the true leaders.
  */
+import { formatAddress } from '../../../common/address.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { MetadataRequest, MetadataResponseInput } from '../../../protocol/messages/metadata.ts'
 import { javaHashCode } from '../../coordinator-partition.ts'
-import { hasReplicaImpairment, impairmentsOf } from '../../health/impairments.ts'
+import { hasImpairment, hasReplicaImpairment, impairmentsOf } from '../../health/impairments.ts'
 import type { MetadataImage } from '../image/image.ts'
 import { isActive } from '../partitions/new-partition.ts'
 
@@ -71,4 +72,52 @@ export function withGateway(response: MetadataResponseInput, gatewayId: number):
     })),
   }))
   return { ...response, topics }
+}
+
+/**
+ * Lists one broker for each address, and names it in place of the others there.
+ *
+ * 1. Brokers 1 and 2 both advertise the address from which a kafkajs producer bootstraps. Broker 1 is its gateway.
+ * 2. kafkajs uses its bootstrap connection for both, and gives it the id of the last.
+ * 3. It finds no partition for broker 2, and the send resolves without any record.
+ *
+ * Whichever broker is at that address forwards the client's requests. A group's coordinator must be listed under its own id, so the
+ * broker most likely to be there is chosen: one that the others reach, and then the responding one.
+ */
+export function withDistinctAddresses(
+  response: MetadataResponseInput,
+  image: MetadataImage,
+  responderId: number,
+): MetadataResponseInput {
+  const { brokers = [] } = response
+  const byAddress = Map.groupBy(brokers, formatAddress)
+  if (byAddress.size === brokers.length) return response
+
+  const isDemoted = (id: number): boolean => hasImpairment(impairmentsOf(image), id, 'broker-unreachable')
+  const listedIds = new Map<number, number>()
+  for (const sharing of byAddress.values()) {
+    const ids = sharing
+      .map(({ nodeId }) => nodeId)
+      .sort(
+        (a, b) =>
+          Number(isDemoted(a)) - Number(isDemoted(b)) ||
+          Number(b === responderId) - Number(a === responderId),
+      )
+    for (const id of ids) listedIds.set(id, ids[0] as number)
+  }
+
+  const listedIdOf = (id = -1): number => listedIds.get(id) ?? id
+  const topics = response.topics.map((topic) => ({
+    ...topic,
+    partitions: topic.partitions?.map((partition) => ({
+      ...partition,
+      leaderId: listedIdOf(partition.leaderId),
+    })),
+  }))
+  return {
+    ...response,
+    brokers: brokers.filter(({ nodeId }) => listedIdOf(nodeId) === nodeId),
+    controllerId: listedIdOf(response.controllerId),
+    topics,
+  }
 }

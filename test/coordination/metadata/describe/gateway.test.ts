@@ -4,6 +4,7 @@ import {
   chooseGateway,
   getsGatewayView,
   NO_GATEWAY,
+  withDistinctAddresses,
   withGateway,
 } from '../../../../src/coordination/metadata/describe/gateway.ts'
 import {
@@ -93,3 +94,28 @@ it.each([
     expect(getsGatewayView({ topics, allowAutoTopicCreation }, version, mode)).toBe(expected)
   },
 )
+
+describe('brokers that advertise one address', () => {
+  const brokers = [9092, 9092, 9093].map((port, index) => ({ nodeId: index + 1, host: 'host', port }))
+  const viewOf = (gatewayId: number) =>
+    withGateway({ brokers, controllerId: gatewayId, topics: [{ partitions: [{}] }] }, gatewayId)
+  const demoted = (id: number) => impaired(imageOf(3), 'broker-unreachable', [id])
+
+  it.each([
+    ['the lowest id', imageOf(3), 3, 1],
+    ['the responding broker', imageOf(3), 2, 2],
+    ['the broker that the others reach', demoted(1), 1, 2],
+  ])('are listed once, as %s', (_, image, responderId, listedId) => {
+    for (const gatewayId of [1, 2, 3])
+      expect(withDistinctAddresses(viewOf(gatewayId), image, responderId)).toMatchObject({
+        brokers: [{ nodeId: listedId }, { nodeId: 3 }],
+        controllerId: gatewayId === 3 ? 3 : listedId,
+        topics: [{ partitions: [{ leaderId: gatewayId === 3 ? 3 : listedId }] }],
+      })
+  })
+
+  it('are told apart by their host too', () => {
+    const response = { ...viewOf(1), brokers: [brokers[0], { ...brokers[1], host: 'other' }] }
+    expect(withDistinctAddresses(response, imageOf(3), 1)).toBe(response)
+  })
+})
