@@ -66,6 +66,27 @@ it.each(['stop', 'kill'])(
   },
 )
 
+it('does not stop a voter while the others cannot reach each other', async () => {
+  const { world, simulation, sluice, first, second, controller } = await start()
+  for (const from of [second, controller])
+    simulation.links.block({ from: `node-${from}`, to: `node-${first}`, port: 9093 })
+  await world.advance('25s')
+  const obstacle = `the quorum needs it while node ${second} cannot connect to the quorum port of node ${first}`
+
+  const only = ['--only', `${controller}`]
+  expect((await sluice([...only, '--dry-run'])).output).toContain(`no: ${obstacle}`)
+  expect(await sluice([...only, '--timeout', '10s'])).toMatchObject({
+    exitCode: 1,
+    ran: [],
+    errors: expect.stringContaining(obstacle),
+  })
+  // The node behind the broken links may need a restart to get its correct address.
+  expect((await sluice(['--only', `${first}`, '--dry-run'])).output).toMatch(/yes\n/)
+
+  simulation.links.heal()
+  expect(await sluice(only)).toMatchObject({ exitCode: 0, ran: [controller] })
+})
+
 it('restarts the controller last when it changes on the way', async () => {
   const { simulation, fetchController, restart, sluice, first } = await start({ nodes: 5 })
   const controllers = []

@@ -42,7 +42,7 @@ async function fetchPlan(
   cluster: Cluster,
   { run, only }: RestartFlags,
 ): Promise<{ steps: RestartStep[]; nodes: readonly NodeHealth[]; bootstrap: string }> {
-  const { nodes } = await cluster.retrying(() => clusterHealth(cluster, HEALTH_TIMEOUT_MS))
+  const { nodes } = await cluster.retrying(() => clusterHealth(cluster, HEALTH_TIMEOUT_MS, 'always'))
   const { quorum, nodes: voters } = await withQuorum(terminal, cluster, () => quorumOf(cluster))
 
   // A voter that is also a broker keeps the host that it advertises to this client.

@@ -112,7 +112,7 @@ export class RollingRestart {
   async #awaitSafeCandidate(): Promise<Candidate> {
     let candidate: Candidate | undefined
     await this.#waitUntil('safe to stop', this.#options.timeoutMs, async () => {
-      const health = await clusterHealth(this.#cluster, HEALTH_TIMEOUT_MS)
+      const health = await clusterHealth(this.#cluster, HEALTH_TIMEOUT_MS, 'always')
       if (health.quorumProblem !== null) return health.quorumProblem
       const { quorum } = await quorumOf(this.#cluster)
       this.#pending = inRestartOrder(this.#pending, health.nodes, quorum.leaderId)
@@ -122,7 +122,12 @@ export class RollingRestart {
       const fetchObstacle = async (): Promise<string | null> => {
         const nodes = await Promise.all(watches.map((watch) => watch.fetchBeforeRestart()))
         candidate = { step, watches, nodes }
-        return nodes.find(({ restartObstacle }) => restartObstacle !== null)?.restartObstacle ?? null
+        // A node's own report is the latest, but only the survey has the links between the other nodes.
+        const surveyed = health.nodes.filter(({ nodeId }) => step.nodeIds.includes(nodeId))
+        return (
+          [...nodes, ...surveyed].find(({ restartObstacle }) => restartObstacle !== null)?.restartObstacle ??
+          null
+        )
       }
       // Only the check under the reservation counts. The one before it keeps a restart that must wait from blocking the
       // restart of the node that it waits for.

@@ -6,7 +6,7 @@
  */
 import { formatAddress } from '../../../common/address.ts'
 import { messageOf } from '../../../common/errors.ts'
-import { brokenLinkText } from '../../../common/reports/broken-link.ts'
+import { type BrokenLinkReport, brokenLinkText } from '../../../common/reports/broken-link.ts'
 import { type DescribeHealthResponse, describeHealth } from '../../../protocol/extensions/describe-health.ts'
 import { describeCluster } from '../../../protocol/messages/describe-cluster.ts'
 import { withTimeout } from '../../../runtime/scheduling/waiting.ts'
@@ -84,6 +84,32 @@ function bestReport(first: Report, reports: ReadonlyMap<number, Report>): Report
   return candidates.sort((a, b) => mistakesOf(a) - mistakesOf(b))[0] ?? first
 }
 
+/**
+ * Why the voters would have no majority that reaches each other without this node, or null. The node cannot tell, because it knows only
+ * its own links.
+ */
+function findLinkObstacle(
+  { nodes }: Report,
+  links: readonly BrokenLinkReport[],
+  nodeId: number,
+): string | null {
+  const voters = nodes.filter(({ isVoter }) => isVoter)
+  const runningIds = voters
+    .filter(({ isUp, isRejoining }) => isUp && !isRejoining)
+    .map((voter) => voter.nodeId)
+  if (!runningIds.includes(nodeId)) return null
+
+  const leftIds = runningIds.filter((id) => id !== nodeId)
+  const broken = links.filter(
+    ({ port, fromNodeId, toNodeId }) =>
+      port === 'quorum' && leftIds.includes(fromNodeId) && leftIds.includes(toNodeId),
+  )
+  const [first] = broken
+  const unreachedCount = new Set(broken.map(({ toNodeId }) => toNodeId)).size
+  if (first === undefined || 2 * (leftIds.length - unreachedCount) > voters.length) return null
+  return `the quorum needs it while node ${first.fromNodeId} cannot connect to the quorum port of node ${first.toNodeId}`
+}
+
 function combine(first: Report, outcomes: ReadonlyMap<Broker, Outcome>): SurveyedHealth {
   const reports = new Map<number, Report>()
   for (const [{ brokerId }, outcome] of outcomes)
@@ -124,6 +150,7 @@ function combine(first: Report, outcomes: ReadonlyMap<Broker, Outcome>): Surveye
     brokenLinks,
     nodes: best.nodes.map((node) => ({
       ...node,
+      restartObstacle: node.restartObstacle ?? findLinkObstacle(best, brokenLinks, node.nodeId),
       isReachable: askedIds.includes(node.nodeId) ? reports.has(node.nodeId) : null,
       linkProblem: linkProblemOf(node.nodeId),
     })),
