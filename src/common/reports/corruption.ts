@@ -39,6 +39,6 @@ export function corruptionRemedy({
   if (state === 'no-copy')
     return `No replica has a valid copy. \`sluice partition discard-corrupt ${topic} ${partition}\` shows what would be lost.`
   if (state === 'waiting')
-    return `The repair is waiting. Start or upgrade the brokers of the other replicas, and check this broker's disk. If they are up, \`sluice partition discard-corrupt ${topic} ${partition}\` shows the obstacle.`
+    return `The repair is waiting. Start or upgrade the brokers of the other replicas, and check this broker's disk. If they are up, or one is gone for good, \`sluice partition discard-corrupt ${topic} ${partition}\` shows the obstacle.`
   return 'The broker is repairing it from another replica.'
 }
