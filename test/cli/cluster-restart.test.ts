@@ -87,6 +87,15 @@ it('does not stop a voter while the others cannot reach each other', async () =>
   expect(await sluice(only)).toMatchObject({ exitCode: 0, ran: [controller] })
 })
 
+it('restarts one of five voters while a link between two others is broken', async () => {
+  const { world, simulation, sluice, first, second, controller } = await start({ nodes: 5 })
+  simulation.links.block({ from: `node-${first}`, to: `node-${second}`, port: 9093 })
+  simulation.links.block({ from: `node-${second}`, to: `node-${first}`, port: 9093 })
+  await world.advance('25s')
+  expect((await sluiceIn(world, 'cluster health')).output).toContain('cannot connect to the quorum port')
+  expect(await sluice(['--only', `${controller}`])).toMatchObject({ exitCode: 0, ran: [controller] })
+})
+
 it('restarts the controller last when it changes on the way', async () => {
   const { simulation, fetchController, restart, sluice, first } = await start({ nodes: 5 })
   const controllers = []

@@ -3,6 +3,7 @@ import {
   chooseGateway,
   type GatewayClient,
   getsGatewayView,
+  isGatewayClient,
   NO_GATEWAY,
   withDistinctAddresses,
   withGateway,
@@ -55,15 +56,19 @@ export class Gateway {
     )
   }
 
-  /** Returns `response` unchanged if the client gets the true leaders. */
+  /** Returns `response` unchanged if the client has no gateway. */
   applyView(
     request: MetadataRequest,
     call: GatewayCall & { readonly apiVersion: number },
     response: MetadataResponseInput,
   ): MetadataResponseInput {
-    if (!getsGatewayView(request, call.apiVersion, this.#mode) || !this.isEnabled) return response
+    if (!isGatewayClient(request, call.apiVersion, this.#mode) || !this.isEnabled) return response
     const { quorum, config } = this.#services()
-    return withDistinctAddresses(withGateway(response, this.#choose(call)), quorum.image, config.nodeId)
+    // An idempotent producer first requests all topics, and keeps the connections that it makes from that response.
+    const view = getsGatewayView(request, call.apiVersion, this.#mode)
+      ? withGateway(response, this.#choose(call))
+      : response
+    return withDistinctAddresses(view, quorum.image, config.nodeId)
   }
 
   /** Whether the client would be sent here again if it refreshed its metadata. */

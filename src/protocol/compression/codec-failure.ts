@@ -2,7 +2,7 @@
 
 export type CompressionFailure = 'corrupt' | 'too-large'
 
-/** For the reader of a batch. One that is only too large is valid, and other clients may read it. */
+/** A batch that is only too large must not be called corrupt, because other clients can read it. */
 export function describeFailure(failure: CompressionFailure, sizeBytesMax: number): string {
   return failure === 'corrupt' ? 'corrupt' : `it decompresses to more than the limit of ${sizeBytesMax} bytes`
 }

@@ -27,5 +27,17 @@ it('gets every send to the group, whichever broker is the gateway', { timeout: 1
   const values = Array.from({ length: 12 }, (_, index) => `app-${index}-${index % 3}`)
   await Promise.all(values.map((value) => send(kafkaOf(value), 't', value)))
   await reader.received(...values)
+
+  const exactValues = values.slice(0, 6).map((value) => `exact-${value}`)
+  for (const [index, value] of exactValues.entries()) {
+    const transactionalId = index % 2 === 0 ? value : undefined
+    const producer = kafkaOf(value).producer({ idempotent: true, transactionalId })
+    await producer.connect()
+    onTestFinished(() => producer.disconnect())
+    const transaction = transactionalId === undefined ? null : await producer.transaction()
+    expect(await (transaction ?? producer).send({ topic: 't', messages: [{ value }] })).toHaveLength(1)
+    await transaction?.commit()
+  }
+  await reader.received(...exactValues)
   expect(reader.crashes).toEqual([])
 })

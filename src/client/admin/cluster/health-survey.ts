@@ -84,10 +84,7 @@ function bestReport(first: Report, reports: ReadonlyMap<number, Report>): Report
   return candidates.sort((a, b) => mistakesOf(a) - mistakesOf(b))[0] ?? first
 }
 
-/**
- * Why the voters would have no majority that reaches each other without this node, or null. The node cannot tell, because it knows only
- * its own links.
- */
+/** Why stopping this node would leave no connected majority of voters, or null. The node itself knows only its own links. */
 function findLinkObstacle(
   { nodes }: Report,
   links: readonly BrokenLinkReport[],
@@ -104,9 +101,12 @@ function findLinkObstacle(
     ({ port, fromNodeId, toNodeId }) =>
       port === 'quorum' && leftIds.includes(fromNodeId) && leftIds.includes(toNodeId),
   )
+  // One end of each broken link does not count.
+  const lostIds = new Set<number>()
+  for (const { fromNodeId, toNodeId } of broken) if (!lostIds.has(fromNodeId)) lostIds.add(toNodeId)
+
   const [first] = broken
-  const unreachedCount = new Set(broken.map(({ toNodeId }) => toNodeId)).size
-  if (first === undefined || 2 * (leftIds.length - unreachedCount) > voters.length) return null
+  if (first === undefined || 2 * (leftIds.length - lostIds.size) > voters.length) return null
   return `the quorum needs it while node ${first.fromNodeId} cannot connect to the quorum port of node ${first.toNodeId}`
 }
 

@@ -25,9 +25,14 @@ export interface GatewayClient {
  * `mode` is `produce.gateway.mode`. By default, kafkajs's producers and consumers allow the creation of topics. Its admin never
  * does, and programs read the leaders from it.
  */
-export function getsGatewayView(request: MetadataRequest, apiVersion: number, mode: string | null): boolean {
-  if (apiVersion !== KAFKAJS_METADATA_VERSION || request.topics === null) return false
+export function isGatewayClient(request: MetadataRequest, apiVersion: number, mode: string | null): boolean {
+  if (apiVersion !== KAFKAJS_METADATA_VERSION) return false
   return mode === 'always' || (mode === 'auto' && request.allowAutoTopicCreation)
+}
+
+/** A request for all topics gets the true leaders. */
+export function getsGatewayView(request: MetadataRequest, apiVersion: number, mode: string | null): boolean {
+  return request.topics !== null && isGatewayClient(request, apiVersion, mode)
 }
 
 /** MurmurHash3's finalizer, so that similar client ids get unrelated scores. */
@@ -75,14 +80,14 @@ export function withGateway(response: MetadataResponseInput, gatewayId: number):
 }
 
 /**
- * Lists one broker for each address, and names it in place of the others there.
+ * Lists only one of the brokers that share an address, and replaces the ids of the others with its id.
  *
  * 1. Brokers 1 and 2 both advertise the address from which a kafkajs producer bootstraps. Broker 1 is its gateway.
- * 2. kafkajs uses its bootstrap connection for both, and gives it the id of the last.
+ * 2. kafkajs uses its bootstrap connection for both, and gives it the id of the last. A later response does not correct that id.
  * 3. It finds no partition for broker 2, and the send resolves without any record.
  *
- * Whichever broker is at that address forwards the client's requests. A group's coordinator must be listed under its own id, so the
- * broker most likely to be there is chosen: one that the others reach, and then the responding one.
+ * Whichever broker is at that address forwards the client's requests. A group's coordinator must be listed under its own id, so this
+ * guesses which broker is there. It prefers a broker that is not demoted, and then the responder.
  */
 export function withDistinctAddresses(
   response: MetadataResponseInput,
