@@ -21,6 +21,8 @@ class Leader {
   readonly late: Array<(bytes: Buffer) => void> = []
   frame: Buffer = Buffer.alloc(0)
   isLeft = false
+  /** Starts with the last request. */
+  readonly received = Buffer.alloc(1_024)
   readonly #greeting: number
 
   constructor(greeting = 0) {
@@ -32,7 +34,7 @@ class Leader {
     const world = { clock: this.clock, network: this.#network.of('follower') }
     const options = {
       brokerId: 1,
-      clusterId: 'cluster',
+      clusterId: 'our-cluster',
       clientId: 'follower',
       connectTimeoutMs: 100,
       responseTimeoutMs: PATIENCE_MS,
@@ -41,7 +43,7 @@ class Leader {
   }
 
   #accept(socket: Connection): void {
-    const buffer = Buffer.alloc(1_024)
+    const buffer = this.received
     let isGreeted = false
     socket.start({
       nextBuffer: () => buffer,
@@ -102,4 +104,10 @@ it('closes the connection if ApiVersions fails', async () => {
   await expect(leader.connection()).rejects.toThrow('ApiVersions failed')
   await leader.run(new Promise((resolve) => leader.clock.schedule(10, () => resolve(null))))
   expect(leader.isLeft).toBe(true)
+})
+
+it('names its cluster, and says so if a broker of another responds', async () => {
+  const leader = new Leader(errorCode.REBOOTSTRAP_REQUIRED)
+  await expect(leader.connection()).rejects.toThrow('another broker responds at this address')
+  expect(leader.received.includes('our-cluster')).toBe(true)
 })
