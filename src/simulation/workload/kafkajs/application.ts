@@ -55,6 +55,7 @@ export class KafkajsApplication {
         const gatewayId = chooseGateway(image, { clientId: name, listenerName: 'PLAINTEXT' })
         this.misjudged.onSent(brokerId, batch.labels, brokerId === gatewayId)
       },
+      onClosed: (labels, brokerId) => this.misjudged.onClosed(brokerId, labels),
       onAcknowledged: (batch, brokerId) => {
         history.batches.push(batch)
         this.misjudged.onAcknowledged(brokerId)
@@ -90,10 +91,11 @@ export class KafkajsApplication {
     const isOrdered = hasKeys && concurrency === 1
     const isPlanned = phase === 'planned moves'
     const isMisjudged = this.misjudged.includes(labels)
+    const isUndisturbed = isPlanned && !isMisjudged && !this.misjudged.hasCrossedClose(labels)
     this.#history.sends.push({
       labels,
       isKept: hasGateway || (isPlanned && !isMisjudged),
-      isExact: isPlanned && !isMisjudged ? hasGateway || idempotent : hasGateway && idempotent && isOrdered,
+      isExact: isUndisturbed ? hasGateway || idempotent : hasGateway && idempotent && isOrdered,
       isOrdered: isOrdered && (isPlanned || (hasGateway && idempotent)),
       phase,
       error,

@@ -25,6 +25,7 @@ export interface KafkajsOptions {
   /** With false, the producer gets the true leaders instead of a gateway. */
   readonly allowAutoTopicCreation: boolean
   readonly onSent?: (batch: SentBatch, brokerId: number) => void
+  readonly onClosed?: (labels: readonly string[], brokerId: number) => void
   readonly onAcknowledged?: (batch: AcknowledgedBatch, brokerId: number) => void
 }
 
@@ -141,7 +142,7 @@ export class KafkajsProducer {
   }
 
   async #produce(brokerId: number, broker: KafkajsConnection, batches: Batches): Promise<void> {
-    const { topic, onSent, onAcknowledged } = this.#options
+    const { topic, onSent, onClosed, onAcknowledged } = this.#options
     const timestampMs = this.#world.clock.wallMs()
     const partitionData = batches.map(([index, labels]) => {
       const records = labels.map((label) => ({ key: null, timestampMs, value: Buffer.from(`${label} `) }))
@@ -164,7 +165,10 @@ export class KafkajsProducer {
       for (const { errorCode } of results) throwIfFailed(errorCode)
     } catch (error) {
       for (const [index, labels] of batches) this.#advanceSequence(index, -labels.length)
-      if (error instanceof KafkajsError && error.kind === 'closed') this.#brokers.delete(brokerId)
+      if (error instanceof KafkajsError && error.kind === 'closed') {
+        this.#brokers.delete(brokerId)
+        for (const [, labels] of batches) onClosed?.(labels, brokerId)
+      }
       throw error
     }
   }
