@@ -101,7 +101,7 @@ function findLinkObstacle(
     ({ port, fromNodeId, toNodeId }) =>
       port === 'quorum' && leftIds.includes(fromNodeId) && leftIds.includes(toNodeId),
   )
-  // One end of each broken link does not count.
+  // One end of each broken link does not count towards the majority.
   const lostIds = new Set<number>()
   for (const { fromNodeId, toNodeId } of broken) if (!lostIds.has(fromNodeId)) lostIds.add(toNodeId)
 
