@@ -17,12 +17,14 @@ export type Mismatch = keyof typeof MISMATCH_REASONS
 export const MISMATCH_REASONS = {
   'other log': 'the checkpoint describes another log',
   shortened: 'the log ends below its recovery point',
+  grown: 'the log has grown since its clean shutdown',
   epochs: 'the leader epoch checkpoint lacks an epoch',
   indexes: 'the indexes do not describe the last batches',
   unfinished: 'an earlier rebuild did not finish',
 } as const
 
 export interface Checkpointed {
+  readonly wasClean: boolean
   readonly recoveryPoint: number | null
   /** Missing if Kafka or an earlier release wrote the checkpoint. */
   readonly described?: DescribedLog | undefined
@@ -47,6 +49,11 @@ export function findMismatch(state: LogState, checkpointed: Checkpointed, found:
   const recoveryPoint = checkpointed.recoveryPoint ?? 0
   if (described !== undefined && !isDescribed(state, described, found)) return 'other log'
   if (found.endOffset < recoveryPoint) return 'shortened'
+  // A clean shutdown leaves the recovery point at the log end, so later batches were copied in, perhaps with torn indexes.
+  // Kafka does not checkpoint its metadata log, and a log that it has written has no tail mark.
+  const isEndCheckpointed =
+    checkpointed.wasClean && checkpointed.recoveryPoint !== null && state.tailMark !== null
+  if (isEndCheckpointed && found.endOffset > recoveryPoint) return 'grown'
 
   // An epoch is checkpointed before the recovery point passes its first batch.
   const lastTrusted = recoveryPoint - 1

@@ -1,7 +1,7 @@
 /** A log that its checkpoint or its derived files do not describe gets all derived files rebuilt. */
 import { expect, it } from 'vitest'
 import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
-import { decodePartitionOffsets } from '../../../src/storage/checkpoint-format.ts'
+import { decodePartitionOffsets, encodePartitionOffsets } from '../../../src/storage/checkpoint-format.ts'
 import { writeInPlace } from '../../../src/storage/log/metadata-files.ts'
 import { markerBatch, testBatch } from '../support/batches.ts'
 import { dice, ManagedWorld } from '../support/managed-world.ts'
@@ -90,6 +90,14 @@ it('counts a shortened log as having a loss, and forgets the aborts of its lost 
     highWatermark: 1,
     abortCount: 0,
   })
+})
+
+it('rebuilds a log that has grown since its clean shutdown', async () => {
+  const { world } = await stoppedLog()
+  const checkpoint = '/data/recovery-point-offset-checkpoint'
+  writeInPlace(world.disk, checkpoint, encodePartitionOffsets([{ topic: 't', partition: 0, offset: 1 }]))
+  for (const role of ['txnindex', 'txncrc']) world.disk.remove(`${FIRST}.${role}`)
+  expect(await opened(world)).toEqual({ ...INTACT, reason: 'the log has grown since its clean shutdown' })
 })
 
 it('drops the high watermark of a log with another last batch', async () => {
