@@ -11,6 +11,7 @@ import type { LogSyncer } from '../log/append/log-syncer.ts'
 import type { LogState } from '../log/log-state.ts'
 import { findAbortedTransactions } from '../producers/aborted-transactions.ts'
 import { readTransactionMarker } from '../producers/transaction-marker.ts'
+import { allowGapsBelow } from '../recovery/tail-mark.ts'
 import type { BatchInfo } from '../segment/batch-info.ts'
 import { wholeBatch } from '../segment/batch-records.ts'
 import { verifiedMaxTimestampMs } from '../segment/index-repair.ts'
@@ -194,6 +195,7 @@ export class Compaction {
       if (!isValid()) return false
       this.#bytesAfter += cleaned.writtenBytes
       if (this.#purgedOffset > 0) markPurged(this.#state, this.#purgedOffset)
+      allowGapsBelow(this.#state, dirtyKeys.endOffset)
       return await swapSegments(this.#state, this.#syncer, group, cleaned, isValid)
     } finally {
       transactions.onAbortRetained = () => {}

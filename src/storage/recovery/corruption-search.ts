@@ -18,8 +18,6 @@ export interface ShutdownState {
   /** Null if the checkpoint file is missing, which must not be treated as 0. */
   readonly recoveryPoint: number | null
   readonly synced: SyncedOffset
-  /** The cleaner checkpoint, which Kafka may have written, or -1 if there is none. */
-  readonly cleanedOffset: number
 }
 
 export class CorruptionSearch {
@@ -47,13 +45,13 @@ export class CorruptionSearch {
     this.#isCheckpointWrong = true
   }
 
-  /** The offset from which each batch of the segment must continue the previous one. Compaction leaves gaps anywhere else. */
+  /** The offset from which each batch of the segment must continue the previous one. */
   gaplessFrom(segment: Segment): number {
     const { tailMark, segments } = this.#state
-    const { wasClean, recoveryPoint, cleanedOffset } = this.#shutdown
+    const { wasClean, recoveryPoint } = this.#shutdown
     if (wasClean || tailMark === null || recoveryPoint === null || segment !== segments.active)
       return Number.POSITIVE_INFINITY
-    return Math.max(tailMark, recoveryPoint, cleanedOffset)
+    return Math.max(tailMark, recoveryPoint)
   }
 
   /** Returns true if the search found new ranges, or found that the epoch checkpoint is wrong. Throws `DiskError`. */

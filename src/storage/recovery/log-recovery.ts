@@ -33,6 +33,8 @@ import { isShiftedOffset } from './tail-mark.ts'
 
 export interface RecoveryInput extends ShutdownState, Checkpointed {
   readonly topicId: string | null
+  /** The cleaner checkpoint, which Kafka may have written, or -1 if there is none. */
+  readonly cleanedOffset: number
   /** The base offsets of the segments whose swap this startup has completed. */
   readonly swappedSegments: readonly number[]
 }

@@ -5,7 +5,7 @@
  * a log has an empty file that promises two things:
  *
  * 1. The leader epoch checkpoint was durable before the first batch of each epoch was written.
- * 2. No append has left a gap in the offsets from the one in the file's name on.
+ * 2. The offsets have no gap from the one in the file's name on.
  *
  * The name ends in `.deleted`, so Kafka and earlier releases remove the file before they open the log. They keep neither promise.
  */
@@ -44,6 +44,18 @@ export function allowGaps(state: LogState): void {
   setMark(state, NEVER)
   state.environment.disk.syncDirectorySync(state.dir)
   state.allowsGaps = true
+}
+
+/**
+ * Call before compaction leaves gaps below `offset`. The swap syncs the mark. Throws `DiskError`.
+ *
+ * The checkpoints are written too late to show those gaps:
+ * 1. Compaction removes a batch above the checkpointed recovery point and cleaner offset.
+ * 2. A truncation makes that segment the active one again, and the node crashes.
+ * 3. Recovery takes the batch after the gap for one with a flipped bit in its offset.
+ */
+export function allowGapsBelow(state: LogState, offset: number): void {
+  if (state.tailMark !== null) setMark(state, Math.max(state.tailMark, offset))
 }
 
 /** Whether a batch that should begin at `expected` has one flipped bit in its base offset. */

@@ -1,6 +1,6 @@
 /** A flipped bit in the two header fields that the CRC does not cover, above the recovery point. */
 import { expect, it } from 'vitest'
-import { sizedBatch } from '../support/batches.ts'
+import { sizedBatch, testBatch } from '../support/batches.ts'
 import { corruptOffsets, DIRECTORY, TestWorld, withoutTailMark } from '../support/world.ts'
 
 const SEGMENT = `${DIRECTORY}/t-0/00000000000000000000.log`
@@ -51,6 +51,25 @@ it('accepts the gaps of a compacted log that a follower has copied, also after a
     world.die()
   }
   expect(world.files()).toContain('gapless-from-7.deleted')
+})
+
+it('accepts the gaps of a compacted segment that a truncation has made active, before any checkpoint', async () => {
+  const world = new TestWorld()
+  const log = world.create({ compacts: true, deletes: false, segmentBytes: 1_500, minCleanableDirtyRatio: 0 })
+  for (const key of 'abacadefgh') world.append(log, testBatch({ records: [{ key, value: 'v'.repeat(200) }] }))
+  log.requestDurable()
+  world.settle()
+  log.setHighWatermark(5)
+  let result: unknown
+  void log.cleanup.clean(log.cleanup.planCleaning(null)).then((done) => (result = done))
+  while (result === undefined) await Promise.resolve(world.clock.advance(1))
+  expect(result).toMatchObject({ cleanedOffset: 5, recordsDropped: 2 })
+  log.truncateTo(4, () => {})
+  world.settle()
+  world.die()
+
+  const reopened = world.open({ recoveryPoint: 0 })
+  expect({ corrupt: corruptOffsets(reopened), end: reopened.logEndOffset }).toEqual({ corrupt: [], end: 4 })
 })
 
 it('takes the epochs from the batches if an earlier release wrote them, and checks them from then on', () => {
