@@ -213,7 +213,9 @@ export class LogManager {
     const topic = fullTopicName(this.#world.disk, joinPath(path, name), parsed, this.#logs.values())
     const key = partitionDirName(topic, partition)
     const identity = { topic, partition, folder: joinPath(path, name) }
-    const checkpoints = directory.checkpointsOf(name)
+    const saved = directory.checkpointsOf(name)
+    // A future log has no checkpointed recovery point, and 0 would mean that it has grown since the shutdown.
+    const checkpoints = kind === 'future' && saved.wasClean ? { ...saved, recoveryPoint: null } : saved
     const log = openLog(environment, identity, this.#options.configOf(topic), checkpoints)
     if (log === null) return
     if (log.hasLoss) directory.lostLogs.add(name)

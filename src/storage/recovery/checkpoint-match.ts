@@ -49,8 +49,8 @@ export function findMismatch(state: LogState, checkpointed: Checkpointed, found:
   const recoveryPoint = checkpointed.recoveryPoint ?? 0
   if (described !== undefined && !isDescribed(state, described, found)) return 'other log'
   if (found.endOffset < recoveryPoint) return 'shortened'
-  // A clean shutdown leaves the recovery point at the log end, so later batches were copied in, perhaps with torn indexes.
-  // Kafka does not checkpoint its metadata log, and a log that it has written has no tail mark.
+  // A clean shutdown leaves the recovery point at the log end. Any later batches were copied in, and their indexes may be torn.
+  // This holds only with a tail mark: Kafka removes the mark, and does not checkpoint its metadata log.
   const isEndCheckpointed =
     checkpointed.wasClean && checkpointed.recoveryPoint !== null && state.tailMark !== null
   if (isEndCheckpointed && found.endOffset > recoveryPoint) return 'grown'

@@ -100,6 +100,17 @@ it('rebuilds a log that has grown since its clean shutdown', async () => {
   expect(await opened(world)).toEqual({ ...INTACT, reason: 'the log has grown since its clean shutdown' })
 })
 
+it('does not rebuild a future log, which has no recovery point', async () => {
+  const world = await ManagedWorld.started({}, ['/data', '/other'])
+  world.create()
+  const { log } = world.manager.createFuture('t', 0, '/other')
+  log.append(testBatch({ baseOffset: 0, leaderEpoch: 0 }), { ...OWN, origin: 'replica' })
+  world.settle()
+  await world.stop()
+  expect(await world.start()).toMatchObject({ wasClean: true })
+  expect(world.warnings).toEqual([])
+})
+
 it('drops the high watermark of a log with another last batch', async () => {
   const { world } = await stoppedLog()
   const other = await stoppedLog('b')
