@@ -28,7 +28,9 @@ export function tailMarkIn(files: readonly { readonly name: string }[]): number 
 function setMark(state: LogState, offset: number): void {
   const { disk } = state.environment
   const pathOf = (from: number): string => pathIn(state, `gapless-from-${from}.deleted`)
-  if (state.tailMark === null) disk.open(pathOf(offset), 'create').close()
+  // An operator may have removed the `.deleted` files to free space.
+  if (state.tailMark === null || disk.status(pathOf(state.tailMark)) === null)
+    disk.open(pathOf(offset), 'create').close()
   else if (state.tailMark !== offset) disk.rename(pathOf(state.tailMark), pathOf(offset))
   state.tailMark = offset
 }
@@ -47,7 +49,7 @@ export function allowGaps(state: LogState): void {
 }
 
 /**
- * Call before compaction leaves gaps below `offset`. The swap syncs the mark. Throws `DiskError`.
+ * Call before compaction or repair leaves gaps below `offset`. Throws `DiskError`.
  *
  * The checkpoints are written too late to show those gaps:
  * 1. Compaction removes a batch above the checkpointed recovery point and cleaner offset.
@@ -55,7 +57,9 @@ export function allowGaps(state: LogState): void {
  * 3. Recovery takes the batch after the gap for one with a flipped bit in its offset.
  */
 export function allowGapsBelow(state: LogState, offset: number): void {
-  if (state.tailMark !== null) setMark(state, Math.max(state.tailMark, offset))
+  if (state.tailMark === null) return
+  setMark(state, Math.max(state.tailMark, offset))
+  state.environment.disk.syncDirectorySync(state.dir)
 }
 
 /** Whether a batch that should begin at `expected` has one flipped bit in its base offset. */

@@ -23,6 +23,7 @@ import type { Log } from '../log/log.ts'
 import { pathIn } from '../log/log-state.ts'
 import { syncOrDropEpochs } from '../log/metadata-files.ts'
 import { readTransactionMarker } from '../producers/transaction-marker.ts'
+import { allowGapsBelow } from '../recovery/tail-mark.ts'
 import { readBatchInfo } from '../segment/batch-info.ts'
 import { wholeBatch } from '../segment/batch-records.ts'
 import { MISSING_BATCHES } from '../segment/first-segment-mark.ts'
@@ -229,6 +230,8 @@ export class RangeReplacement {
       const output = new CleanedOutput(copy, state.config.indexIntervalBytes)
       const ranges = await this.#copyTo(output, () => this.#addPieces(output, first, next), isValid)
       if (!isValid()) return false
+      // The source replica may have compacted the range.
+      allowGapsBelow(state, this.range.toOffset)
       transactionIndex.copyTo(copy.transactionIndex)
       // If the segment was missing, its transaction index was lost too. Mark the copy's index, so that the next lookup rebuilds
       // it.

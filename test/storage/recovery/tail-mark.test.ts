@@ -1,5 +1,9 @@
 /** A flipped bit in the two header fields that the CRC does not cover, above the recovery point. */
 import { expect, it } from 'vitest'
+import { randomSurvival } from '../../../src/runtime/memory/crash-survival.ts'
+import type { MemoryDisk } from '../../../src/runtime/memory/memory-disk.ts'
+import { reopenLog } from '../../../src/storage/recovery/log-open.ts'
+import { RangeReplacement } from '../../../src/storage/scrub/range-replacement.ts'
 import { sizedBatch, testBatch } from '../support/batches.ts'
 import { corruptOffsets, DIRECTORY, TestWorld, withoutTailMark } from '../support/world.ts'
 
@@ -7,6 +11,7 @@ const SEGMENT = `${DIRECTORY}/t-0/00000000000000000000.log`
 const BATCH_BYTES = sizedBatch(300).length
 const LOWEST_OFFSET_BYTE = 7
 const LOWEST_EPOCH_BYTE = 15
+const COMPACTED = { compacts: true, deletes: false, segmentBytes: 1_500, minCleanableDirtyRatio: 0 }
 
 /** One durable batch for each epoch, and then a power loss before any checkpoint. */
 function crashed(epochs: number[], { offsets = [...epochs.keys()], prepare = (log) => log } = {}) {
@@ -22,6 +27,35 @@ function crashed(epochs: number[], { offsets = [...epochs.keys()], prepare = (lo
   }
   world.die(() => 0)
   return world
+}
+
+async function completed<T>(world: TestWorld, work: Promise<T>): Promise<T> {
+  let isDone = false
+  const result = work.finally(() => {
+    isDone = true
+  })
+  while (!isDone) await Promise.resolve(world.clock.advance(1))
+  return await result
+}
+
+/** A log from which compaction removes offsets 0 and 2. */
+function compactable() {
+  const world = new TestWorld()
+  const log = world.create(COMPACTED)
+  for (const key of 'abacadefgh') world.append(log, testBatch({ records: [{ key, value: 'v'.repeat(200) }] }))
+  log.requestDurable()
+  world.settle()
+  log.setHighWatermark(5)
+  return { world, compact: () => completed(world, log.cleanup.clean(log.cleanup.planCleaning(null))) }
+}
+
+/** What recovery finds after a truncation into the first segment. */
+function truncatedAndCrashed(world: TestWorld) {
+  world.open({ recoveryPoint: 0 }).truncateTo(4, () => {})
+  world.settle()
+  world.die()
+  const log = world.open({ recoveryPoint: 0 })
+  return { corrupt: corruptOffsets(log), end: log.logEndOffset }
 }
 
 it.each([
@@ -54,22 +88,57 @@ it('accepts the gaps of a compacted log that a follower has copied, also after a
 })
 
 it('accepts the gaps of a compacted segment that a truncation has made active, before any checkpoint', async () => {
-  const world = new TestWorld()
-  const log = world.create({ compacts: true, deletes: false, segmentBytes: 1_500, minCleanableDirtyRatio: 0 })
-  for (const key of 'abacadefgh') world.append(log, testBatch({ records: [{ key, value: 'v'.repeat(200) }] }))
-  log.requestDurable()
-  world.settle()
-  log.setHighWatermark(5)
-  let result: unknown
-  void log.cleanup.clean(log.cleanup.planCleaning(null)).then((done) => (result = done))
-  while (result === undefined) await Promise.resolve(world.clock.advance(1))
-  expect(result).toMatchObject({ cleanedOffset: 5, recordsDropped: 2 })
-  log.truncateTo(4, () => {})
-  world.settle()
+  const { world, compact } = compactable()
+  expect(await compact()).toMatchObject({ cleanedOffset: 5, recordsDropped: 2 })
   world.die()
+  expect(truncatedAndCrashed(world)).toEqual({ corrupt: [], end: 4 })
+})
 
-  const reopened = world.open({ recoveryPoint: 0 })
-  expect({ corrupt: corruptOffsets(reopened), end: reopened.logEndOffset }).toEqual({ corrupt: [], end: 4 })
+it('raises the mark durably before a swap can survive a power loss', async () => {
+  for (let lostChange = 0; lostChange <= 12; lostChange++) {
+    const { world, compact } = compactable()
+    let duringSwap: MemoryDisk | undefined
+    world.disk.fault = (operation) => {
+      if (operation === 'syncDirectory' && world.files().some((name) => name.endsWith('.log.swap')))
+        duringSwap ??= world.disk.copy({
+          later: (callback) => world.clock.schedule(1, callback),
+          tracksDurability: true,
+          wallMs: () => world.clock.nowMs,
+        })
+      return null
+    }
+    await compact()
+
+    world.disk = duringSwap
+    world.disk.crashLeaving({ ...randomSurvival(() => 0), keepsNames: (_, index) => index !== lostChange })
+    world.die()
+    expect(truncatedAndCrashed(world), `change ${lostChange} is lost`).toEqual({ corrupt: [], end: 4 })
+  }
+})
+
+it('compacts a log whose mark an operator has removed', async () => {
+  const { world, compact } = compactable()
+  world.disk.remove(`${DIRECTORY}/t-0/gapless-from-0.deleted`)
+  expect(await compact()).toMatchObject({ cleanedOffset: 5 })
+  expect(world.failures).toEqual([])
+})
+
+it('accepts the gap that a repair from a compacted replica leaves', async () => {
+  const world = crashed([0, 0, 0, 0, 0])
+  world.disk.flipBit(SEGMENT, 2 * BATCH_BYTES + 100, 1)
+  const log = world.open({ recoveryPoint: 0 }, COMPACTED)
+  const [range] = log.integrity.corruptRanges
+  const replacement = new RangeReplacement(log, log.state.segments.first, range)
+  expect(
+    await completed(
+      world,
+      replacement.rewrite({ ...range, batches: [] }, async () => null),
+    ),
+  ).toBe(true)
+  world.settle()
+
+  const reopened = reopenLog(log, -1)
+  expect({ corrupt: corruptOffsets(reopened), end: reopened.logEndOffset }).toEqual({ corrupt: [], end: 5 })
 })
 
 it('takes the epochs from the batches if an earlier release wrote them, and checks them from then on', () => {
