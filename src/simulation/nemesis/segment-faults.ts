@@ -175,14 +175,14 @@ export class SegmentFaults {
     )
 
     const source = random.pick(segments).path
-    // A batch does not name its partition, and any log may have gaps from an earlier compaction. So a foreign batch at one of the
-    // overwritten offsets would be undetectable.
-    const sourceOffset = baseOffsetOf(source)
-    const isAmongOverwritten =
-      sourceOffset >= baseOffsetOf(path) && overwritten.some(({ lastOffset }) => sourceOffset <= lastOffset)
-    const mayFit = start === 0 && (copies.isCompacted || isAmongOverwritten)
-    if (kind === 'misdirected write' && !mayFit)
-      contentOf(node.disk, source, 0, end - start)?.copy(content, start)
+    const foreign = contentOf(node.disk, source, 0, end - start) ?? Buffer.alloc(0)
+    // A batch does not name its partition, and any log may have gaps from an earlier compaction. So only a comparison of the
+    // replicas finds a foreign batch at one of the overwritten offsets, and the guarantees promise no repair.
+    const foreignOffsets = [baseOffsetOf(source), ...[...validBatches(foreign)].map((one) => one.baseOffset)]
+    const isOverwritten = (offset: number): boolean =>
+      offset >= baseOffsetOf(path) && overwritten.some(({ lastOffset }) => offset <= lastOffset)
+    const mayFit = start === 0 && (copies.isCompacted || foreignOffsets.some(isOverwritten))
+    if (kind === 'misdirected write' && !mayFit) foreign.copy(content, start)
 
     const batches = overwritten
       .map((batch) => ({

@@ -179,9 +179,16 @@ it('writes the checkpoint again after a crash, which may have left it unsynced',
   expect(log.writtenOffset).toBe(2)
 })
 
-// The limits in the guarantees list this. Only a comparison with another replica finds it.
+// The limits in the guarantees list these two. Only a comparison with another replica finds them.
 it.fails('finds a base offset that has moved within a gap of a compacted log', () => {
   const world = crashed([1, 1, 1], { offsets: [0, 4, 9] })
   world.disk.flipBit(SEGMENT, BATCH_BYTES + LOWEST_OFFSET_BYTE, 0)
   expect(corruptOffsets(world.open({ recoveryPoint: 0 }, { compacts: true }))).toHaveLength(1)
+})
+
+it.fails("finds another log's batch whose offset and epoch fit", () => {
+  const world = crashed([1, 1, 1])
+  const foreign = sizedBatch(300, { baseOffset: 1, leaderEpoch: 1, baseTimestamp: 7 })
+  world.disk.corrupt(SEGMENT, BATCH_BYTES, foreign)
+  expect(corruptOffsets(world.open({ recoveryPoint: 0 }))).toHaveLength(1)
 })
