@@ -5,7 +5,7 @@
  * a log has an empty file that promises two things:
  *
  * 1. The leader epoch checkpoint was durable before the first batch of each epoch was written.
- * 2. The offsets have no gap from the one in the file's name on.
+ * 2. The log has no gap at or above the offset in the file's name.
  *
  * The name ends in `.deleted`, so Kafka and earlier releases remove the file before they open the log. They keep neither promise.
  */
@@ -43,8 +43,7 @@ export function markTail(state: LogState): void {
 /** Call before writing batches with a gap, as a follower of a compacted log does. Lasts until the next start. Throws `DiskError`. */
 export function allowGaps(state: LogState): void {
   if (state.tailMark === null || state.allowsGaps) return
-  setMark(state, NEVER)
-  state.environment.disk.syncDirectorySync(state.dir)
+  allowGapsBelow(state, NEVER)
   state.allowsGaps = true
 }
 
