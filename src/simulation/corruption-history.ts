@@ -48,6 +48,8 @@ export class CorruptionHistory {
   readonly alteredFiles: AlteredFile[] = []
   /** The partitions whose replicas the background check has reported as different. */
   readonly differences: string[] = []
+  /** A replica keeps another log's batches, and the brokers have reported it. The guarantees promise nothing more then. */
+  keepsForeignBatches = false
   /** Reads that missed the page cache, and so the bytes that only the journal has synced. */
   readonly staleReads: Omit<CorruptionReport, 'reason'>[] = []
   /**

@@ -136,6 +136,7 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
       nemesis.losesMajority &&
       !skipsChecks &&
       violations.length === 0 &&
+      !nemesis.corruption.keepsForeignBatches &&
       simulation.machines.length === 3
     ) {
       nemesis.counts.set(LOST_MAJORITY, 1)
@@ -163,7 +164,7 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
 }
 
 /**
- * Runs the fault phase and returns the violations. After a liveness failure the history is incomplete, so only
+ * Runs the fault phase and returns the violations. If the cluster has not recovered, the history is incomplete, so only
  * the invariants that need no final state are checked.
  */
 async function runAndCheck(
@@ -247,7 +248,7 @@ class SeedRun {
     await this.#simulation.pass(ms)
   }
 
-  /** Injects faults, then heals the cluster. Returns false if it does not recover in time. */
+  /** Injects faults, then heals the cluster. Returns false if it does not recover in time, or needs an operator. */
   async injectAndHeal(nemesis: Nemesis, faultPhaseMs: number): Promise<boolean> {
     const simulation = this.#simulation
     await simulation.settled(nemesis.run(faultPhaseMs), 2 * faultPhaseMs + FAULT_END_MS_MAX)
@@ -286,6 +287,7 @@ class SeedRun {
       ))
     )
       return false
+    if (nemesis.corruption.keepsForeignBatches) return false
     if (hasTransactions(this.#topics) && !(await this.#endTransactions())) return false
 
     if (await this.#writeDuringLastingFault(nemesis)) {

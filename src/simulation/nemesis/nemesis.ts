@@ -97,7 +97,7 @@ export class Nemesis {
     this.#context.noteRewrittenFiles()
   }
 
-  /** Resolves when the brokers have repaired every batch that a fault altered. */
+  /** Resolves when the brokers have repaired every batch that a fault altered, as far as the guarantees promise. */
   awaitRepaired(): Promise<void> {
     return this.#segments.awaitRepaired()
   }

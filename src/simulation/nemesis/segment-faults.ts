@@ -57,6 +57,8 @@ export class SegmentFaults {
   readonly #context: FaultContext
   readonly #patrolled = new Map<AlteredBatch, SimulatedNode>()
   #isPatrolling = false
+  /** The partitions in which a misdirected write has left another log's valid batches at overwritten offsets. */
+  readonly #withFittingBatches = new Set<string>()
   readonly #onNextReport = new Map<SimulatedNode, () => void>()
 
   constructor(context: FaultContext) {
@@ -93,12 +95,24 @@ export class SegmentFaults {
     return true
   }
 
-  /** Resolves when no replica has an altered batch any more. */
+  /**
+   * Resolves when no replica has an altered batch any more. For another log's batches that fit, the guarantees promise only
+   * a report.
+   */
   async awaitRepaired(): Promise<void> {
     const { simulation, corruption } = this.#context
     for (const name of new Set(corruption.alterations.map(({ topicPartition }) => topicPartition)))
-      while (!new PartitionCopies(simulation.nodes, name).isRepaired)
+      while (!new PartitionCopies(simulation.nodes, name).isRepaired) {
+        if (this.#withFittingBatches.has(name) && corruption.differences.includes(name)) {
+          simulation.transcript.note(
+            'nemesis',
+            `${name} keeps another log's batches, as the brokers reported`,
+          )
+          corruption.keepsForeignBatches = true
+          break
+        }
         await this.#context.pause(PATROL_PAUSE_MS)
+      }
     this.#patrolled.clear()
   }
 
@@ -177,12 +191,12 @@ export class SegmentFaults {
     const source = random.pick(segments).path
     const foreign = contentOf(node.disk, source, 0, end - start) ?? Buffer.alloc(0)
     // A batch does not name its partition, and any log may have gaps from an earlier compaction. So only a comparison of the
-    // replicas finds a foreign batch at one of the overwritten offsets, and the guarantees promise no repair.
-    const foreignOffsets = [baseOffsetOf(source), ...[...validBatches(foreign)].map((one) => one.baseOffset)]
+    // replicas finds a foreign batch at one of the overwritten offsets.
     const isOverwritten = (offset: number): boolean =>
       offset >= baseOffsetOf(path) && overwritten.some(({ lastOffset }) => offset <= lastOffset)
-    const mayFit = start === 0 && (copies.isCompacted || foreignOffsets.some(isOverwritten))
-    if (kind === 'misdirected write' && !mayFit) foreign.copy(content, start)
+    const firstMayFit = start === 0 && (copies.isCompacted || isOverwritten(baseOffsetOf(source)))
+    const isMisdirected = kind === 'misdirected write' && !firstMayFit
+    if (isMisdirected) foreign.copy(content, start)
 
     const batches = overwritten
       .map((batch) => ({
@@ -190,7 +204,11 @@ export class SegmentFaults {
         altered: content.subarray(batch.position, batch.position + batch.original.length),
       }))
       .filter(({ original, altered }) => !original.equals(altered))
-    return batches.length > 0 && this.#alter(node, copies, batches)
+    if (batches.length === 0 || !this.#alter(node, copies, batches)) return false
+
+    if (isMisdirected && [...validBatches(foreign)].some((batch) => isOverwritten(batch.baseOffset)))
+      this.#withFittingBatches.add(directory)
+    return true
   }
 
   #alter(node: SimulatedNode, copies: PartitionCopies, batches: readonly AlteredBatch[]): boolean {
