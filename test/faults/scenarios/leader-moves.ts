@@ -39,7 +39,14 @@ const KINDS: Record<string, SenderKind> = {
   'idempotent-no-keys': { delivery: 'idempotent', keys: false, gzip: true },
   'idempotent-concurrent': { delivery: 'idempotent', keys: false, concurrency: 20 },
   'idempotent-one-partition': { delivery: 'idempotent', keys: true, concurrency: 5, partition: 0 },
-  'idempotent-unawaited': { delivery: 'idempotent', keys: true, isUnawaited: true, pauseMs: 200 },
+  // It makes one request at a time, so on a slow host its queue would grow until kafkajs rejects sends.
+  'idempotent-unawaited': {
+    delivery: 'idempotent',
+    keys: true,
+    isUnawaited: true,
+    pauseMs: 200,
+    pendingMax: 25,
+  },
   'idempotent-wakes-down': { delivery: 'idempotent', keys: true, wakes: 'down' },
   'idempotent-wakes-back': { delivery: 'idempotent', keys: false, wakes: 'back' },
   transactional: { delivery: 'transactional', keys: false },
@@ -180,6 +187,9 @@ try {
     await sluice('cluster', 'balance', '--pause')
     await moveLeaders(Math.floor(moves / 2))
     await sluice('node', 'drain', String(added), '--execute')
+    // The added node may have become their gateway while they had sends queued, which the manual lists as a way to repeat records.
+    for (const sender of senders)
+      if (sender.kind.delivery === 'idempotent' && sender.kind.isUnawaited) sender.allowRepeats()
     await shutDown(added)
     await wake('down')
   }

@@ -17,6 +17,8 @@ export interface SenderKind {
   readonly pauseMs?: number
   /** Sends on a timer, without awaiting the previous send. */
   readonly isUnawaited?: boolean
+  /** The timer skips a send while this many are pending. */
+  readonly pendingMax?: number
   /** Sends only in `wake`: while a node is down, or after its return. */
   readonly wakes?: 'down' | 'back'
   readonly partition?: number
@@ -40,6 +42,9 @@ export class StockSender {
   readonly #copies: number[] = []
   readonly #lastRead = new Map<string, number>()
   readonly #running: Promise<void>[] = []
+  #pendingCount = 0
+  /** The records from this number on may be repeated. */
+  #repeatableFrom = Number.POSITIVE_INFINITY
   #reordered = 0
   #isStopped = false
 
@@ -67,6 +72,7 @@ export class StockSender {
 
   async wake(): Promise<void> {
     const startMs = performance.now()
+    this.#pendingCount++
     try {
       const isTransactional = this.kind.delivery === 'transactional'
       this.#acknowledged.push(...(await (isTransactional ? this.#transact() : this.#send(this.#producer))))
@@ -75,7 +81,16 @@ export class StockSender {
       this.failures.push(String(error))
       await pause(100)
       if (this.kind.delivery === 'transactional') await this.#replaceProducer()
+    } finally {
+      this.#pendingCount--
     }
+  }
+
+  /** Applies to the oldest pending send, and to all later ones. */
+  allowRepeats(): void {
+    const acknowledged = new Set(this.#acknowledged)
+    this.#repeatableFrom = 0
+    while (acknowledged.has(this.#repeatableFrom)) this.#repeatableFrom++
   }
 
   async stop(): Promise<void> {
@@ -107,10 +122,11 @@ export class StockSender {
 
   violations({ mayRepeat, mayFail = false }): string[] {
     const { name, failures, result } = this
+    const hasRepeated = this.#copies.slice(0, this.#repeatableFrom).some((count) => count > 1)
     return [
       result.acknowledged === 0 && 'had no send acknowledged',
       result.lost > 0 && `lost ${result.lost} acknowledged records`,
-      result.repeated > 0 && !mayRepeat && `repeated ${result.repeated} records`,
+      hasRepeated && !mayRepeat && `repeated ${result.repeated} records`,
       result.reordered > 0 && `has ${result.reordered} records out of order`,
       result.failed > 0 && !mayFail && `had ${result.failed} failed sends, first: ${failures[0]}`,
     ].flatMap((text) => (text ? `${name} ${text}` : []))
@@ -118,8 +134,8 @@ export class StockSender {
 
   async #loop(): Promise<void> {
     while (!this.#isStopped) {
-      if (this.kind.isUnawaited) this.#running.push(this.wake())
-      else await this.wake()
+      if (!this.kind.isUnawaited) await this.wake()
+      else if (this.#pendingCount !== this.kind.pendingMax) this.#running.push(this.wake())
       if (this.kind.pauseMs !== undefined) await pause(this.kind.pauseMs)
     }
   }
