@@ -80,3 +80,16 @@ it('protects the last intact copy of a batch, until another is repaired', async 
   simulation.node(1).disk.corrupt(path, 0, original)
   expect([tryAlter(3, first), atlas.tryWipe(3)]).toEqual([true, true])
 })
+
+it('does not take a gap from compaction for a flipped bit, also in a topic that no seed lists', async () => {
+  const configs = { 'cleanup.policy': 'compact', 'segment.ms': '500', 'min.cleanable.dirty.ratio': '0.01' }
+  const { simulation, write, until } = await replicaCluster({ replicas: [1, 2, 3], configs })
+  for (const value of ['first', 'second', 'third']) await write('key', value)
+  await simulation.pass(1_000)
+  await write('other', 'rolls the segment')
+
+  const firstOffset = () => validBatches(simulation.node(1).segmentBytes('t', 0)).next().value?.baseOffset
+  await until(() => firstOffset() === 2)
+  await simulation.pass(1_000)
+  expect(new PartitionCopies(simulation.nodes, 't-0').isRepaired).toBe(true)
+})

@@ -1,6 +1,7 @@
 /** The copies of one partition's batches that the disks hold at one moment. */
 
-import { type PartitionImage, topicByName } from '../../coordination/metadata/image/image.ts'
+import { configResourceType } from '../../coordination/configs/definition.ts'
+import { configsOf, type PartitionImage, topicByName } from '../../coordination/metadata/image/image.ts'
 import { joinPath } from '../../runtime/disk.ts'
 import { decodePartitionOffsets } from '../../storage/checkpoint-format.ts'
 import { alterationsInPlace } from '../altered-batches.ts'
@@ -40,9 +41,15 @@ export class PartitionCopies {
   readonly #copies: readonly Copy[]
 
   constructor(nodes: readonly SimulatedNode[], name: string) {
-    const isCompacted = policyOf(parseTopicPartition(name).topic)?.endsWith('compacted') === true
+    const { topic } = parseTopicPartition(name)
+    // An internal topic is compacted too, once a repair has rolled its segment.
+    const mayHaveGaps = nodes.some(({ image }) =>
+      configsOf(image, { type: configResourceType.topic, name: topic })
+        .get('cleanup.policy')
+        ?.includes('compact'),
+    )
     this.name = name
-    this.isCompacted = isCompacted
+    this.isCompacted = policyOf(topic)?.endsWith('compacted') === true
     this.#assignment = currentAssignment(nodes, name)
     this.#copies = nodes
       .filter(({ id }) => this.#assignment?.replicas.includes(id))
@@ -50,7 +57,7 @@ export class PartitionCopies {
         const altered = alterationsInPlace(node, name)
         const tracker = new ReplicaTracker(joinPath(DATA, name), {
           isSyncedOnly: true,
-          isCompacted,
+          isCompacted: mayHaveGaps,
           findAltered: () => altered,
         })
         return { node, altered, ...tracker.scan(node.disk, false) }

@@ -77,7 +77,7 @@ export const OFFSETS: SimulatedTopic = {
   partitions: 2,
   configs: {},
 }
-/** A run never fills a segment of this topic, so it is never compacted. */
+/** A run never fills a segment of this topic, so it is compacted only after a repair has rolled one. */
 export const TRANSACTION_STATE: SimulatedTopic = {
   name: '__transaction_state',
   policy: 'internal',
