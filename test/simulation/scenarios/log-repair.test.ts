@@ -1,6 +1,6 @@
 /** Several replicas are corrupt at once. */
 
-import { expect, it } from 'vitest'
+import { beforeEach, describe, expect, it } from 'vitest'
 import { atMostVersion } from '../../../src/broker/peers/broker-channel.ts'
 import { alterGroupOffsets, listGroupOffsets } from '../../../src/client/admin/groups/group-offsets.ts'
 import { discardCorruptRecords } from '../../../src/client/admin/verification/discard.ts'
@@ -10,7 +10,9 @@ import { Producer } from '../../../src/client/producer/producer.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { verifyReplica } from '../../../src/protocol/extensions/verification.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
+import { currentAssignment } from '../../../src/simulation/nemesis/partition-copies.ts'
 import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
+import { CLIENT_PORT } from '../../../src/simulation/simulated-node.ts'
 import { createTopic } from '../../client/admin-calls.ts'
 import { type ReplicaCluster, replicaCluster } from './replica-cluster.ts'
 
@@ -194,6 +196,52 @@ it('a leader resigns over a corrupt batch that no follower has', async () => {
   await cluster.write('later', 'later')
   expect((await consumeUpTo(cluster, 'later')).slice(0, 61)).toEqual([...VALUES, 'committed'])
 }, 30_000)
+
+describe('the last electable replica dies after another has resigned over a corrupt batch', () => {
+  const ACKNOWLEDGED = [...VALUES, 'not on node 2']
+  let cluster: ReplicaCluster
+
+  beforeEach(async () => {
+    cluster = await filledCluster()
+    const { simulation, until, log } = cluster
+    await simulation.settled(simulation.node(2).stop())
+    await cluster.write('key', 'not on node 2')
+    await stopAll(cluster, 'a crash before the checkpoint')
+    flip(cluster, 1, VALUES[10])
+
+    // The repair would otherwise end before the resignation.
+    simulation.links.block({ from: 'node-1', to: 'node-3', port: CLIENT_PORT })
+    for (const id of [1, 3]) void simulation.node(id).start()
+    const isOnlyNode3Electable = () => {
+      const { isr, eligibleLeaderReplicas } = currentAssignment(simulation.nodes, 't-0') ?? {}
+      return String([isr, eligibleLeaderReplicas].flat()) === '3'
+    }
+    await until(isOnlyNode3Electable)
+    simulation.node(3).kill()
+    simulation.links.heal()
+    void simulation.node(2).start()
+    await until(() => log().includes('Repaired offset 10 of t-0'))
+    await simulation.pass(20_000)
+  })
+
+  // A known limit: the controller does not learn of the repair until a leader adds the replica to the ISR.
+  it.fails('elects the repaired replica', async () => {
+    expect((await cluster.partition()).leaderId).toBe(1)
+  })
+
+  it('is offline until that replica returns, and then serves every record', async () => {
+    expect((await cluster.sluice('cluster health')).output).toContain('1 partition is offline')
+    await cluster.simulation.start()
+    await cluster.write('later', 'later')
+    expect(await consumeUpTo(cluster, 'later')).toEqual([...ACKNOWLEDGED, 'later'])
+  })
+
+  it('serves every record after an unclean election', async () => {
+    await cluster.sluice('partition elect-leader t --unclean')
+    await cluster.write('later', 'later')
+    expect(await consumeUpTo(cluster, 'later')).toEqual([...ACKNOWLEDGED, 'later'])
+  })
+})
 
 it('copies a compacted log again if its batch is gone elsewhere, and keeps the old one', async () => {
   const configs = {
