@@ -42,7 +42,7 @@ async function confirmElections(
 ): Promise<boolean> {
   const partitions = flags.unclean || flags.dryRun ? await findElectable(cluster, topics, flags) : []
   const names = topicsText([...new Set(partitions.map(({ topic }) => topic))])
-  const loss = `${countOf(partitions.length, 'partition')} of ${names} can lose the acknowledged records that only stopped replicas have; those cannot be counted until one returns`
+  const loss = `${countOf(partitions.length, 'partition')} of ${names} can lose the acknowledged records that the first running replica lacks, even if another running replica has them`
   if (await confirmLosses(terminal, flags, flags.unclean && partitions.length > 0 ? [loss] : [])) return true
 
   const rows = partitions.map((partition) => ({ ...partition, result: 'would be elected' }))

@@ -202,21 +202,19 @@ describe('the last electable replica dies after another has resigned over a corr
   let cluster: ReplicaCluster
 
   beforeEach(async () => {
-    cluster = await filledCluster()
+    cluster = await filledCluster({ replicas: [2, 1, 3] })
     const { simulation, until, log } = cluster
-    await simulation.settled(simulation.node(2).stop())
+    const leader = () => currentAssignment(simulation.nodes, 't-0')?.leader
+    simulation.node(2).kill()
+    await until(() => leader() === 1)
     await cluster.write('key', 'not on node 2')
-    await stopAll(cluster, 'a crash before the checkpoint')
+    for (const id of [1, 3]) simulation.node(id).losePower()
     flip(cluster, 1, VALUES[10])
 
     // The repair would otherwise end before the resignation.
     simulation.links.block({ from: 'node-1', to: 'node-3', port: CLIENT_PORT })
     for (const id of [1, 3]) void simulation.node(id).start()
-    const isOnlyNode3Electable = () => {
-      const { isr, eligibleLeaderReplicas } = currentAssignment(simulation.nodes, 't-0') ?? {}
-      return String([isr, eligibleLeaderReplicas].flat()) === '3'
-    }
-    await until(isOnlyNode3Electable)
+    await until(() => leader() === 3)
     simulation.node(3).kill()
     simulation.links.heal()
     void simulation.node(2).start()
@@ -224,7 +222,12 @@ describe('the last electable replica dies after another has resigned over a corr
     await simulation.pass(20_000)
   })
 
-  // A known limit: the controller does not learn of the repair until a leader adds the replica to the ISR.
+  async function writeAndConsume(): Promise<string[]> {
+    await cluster.write('later', 'later')
+    return consumeUpTo(cluster, 'later')
+  }
+
+  // A known limit: a resignation removes the replica from the ISR and the ELR, and a repair does not undo that.
   it.fails('elects the repaired replica', async () => {
     expect((await cluster.partition()).leaderId).toBe(1)
   })
@@ -232,14 +235,20 @@ describe('the last electable replica dies after another has resigned over a corr
   it('is offline until that replica returns, and then serves every record', async () => {
     expect((await cluster.sluice('cluster health')).output).toContain('1 partition is offline')
     await cluster.simulation.start()
-    await cluster.write('later', 'later')
-    expect(await consumeUpTo(cluster, 'later')).toEqual([...ACKNOWLEDGED, 'later'])
+    expect(await writeAndConsume()).toEqual([...ACKNOWLEDGED, 'later'])
   })
 
-  it('serves every record after an unclean election', async () => {
+  it('warns that an unclean election takes the first running replica, which loses a record', async () => {
+    const { errors } = await cluster.sluice('partition elect-leader t --unclean')
+    expect(errors).toContain('can lose the acknowledged records that the first running replica lacks')
+    expect(await writeAndConsume()).toEqual([...VALUES, 'later'])
+  })
+
+  it('serves every record if the repaired replica is put first before an unclean election', async () => {
+    expect((await cluster.sluice('explain topic t')).output).toContain('Broker 1 became the leader')
+    await cluster.sluice('partition reassign t --partitions 0 --to 1,2,3 --exactly --execute')
     await cluster.sluice('partition elect-leader t --unclean')
-    await cluster.write('later', 'later')
-    expect(await consumeUpTo(cluster, 'later')).toEqual([...ACKNOWLEDGED, 'later'])
+    expect(await writeAndConsume()).toEqual([...ACKNOWLEDGED, 'later'])
   })
 })
 
