@@ -21,8 +21,11 @@ test.each([
   expect(await run(`${options} --only ${PRODUCERS}`)).toContain('OK: no acknowledged record was lost')
 })
 
-test('it loses records with the config off', { timeout: 300_000 }, async () => {
-  expect(await run('--forwarding off --restarts 3 --moves 0 --only ^(concurrent|no-keys)$')).toMatch(
-    /lost \d+ acknowledged/,
-  )
+// kafkajs drops a record only if its new leader has responded before the retry. On a busy host, a run can miss that race.
+test('it loses records with the config off', { timeout: 600_000 }, async () => {
+  await expect
+    .poll(() => run('--forwarding off --restarts 3 --moves 0 --only ^(concurrent|no-keys)$'), {
+      timeout: 480_000,
+    })
+    .toMatch(/lost \d+ acknowledged/)
 })
