@@ -81,10 +81,28 @@ function isNext(entry: ProducerEntry, batch: ProducerBatch): boolean {
   return batch.baseSequence === sequenceAfter(lastSequenceOf(entry), 1)
 }
 
+/**
+ * Whether the producer has rolled its sequence back to before a recent batch.
+ *
+ * 1. A kafkajs producer has sends queued for two brokers, because its gateway has changed.
+ * 2. Each send fails in one partition, and is stored in the others. It overlaps another send, whose sequence numbers it skips.
+ * 3. When all have failed, the sequence is back where it began, which may be before all five recent batches.
+ *
+ * kafkajs never raises its epoch to recover, so refusing that sequence would fail every later send. A delayed request has an old
+ * sequence too, but it was stamped before the batches that overtook it.
+ */
+function isRolledBack({ batches }: ProducerEntry, batch: ProducerBatch): boolean {
+  return (
+    batches.some((recent) => indexIn(recent, batch.baseSequence) >= SEQUENCE_DISTANCE_MAX) &&
+    batches.every((recent) => recent.timestampMs < batch.maxTimestampMs)
+  )
+}
+
 /** False for a batch that Kafka's rules decide: the next unused sequence, one after a gap, or one of another epoch. */
-export function reusesSequence(entry: ProducerEntry, batch: ProducerBatch): boolean {
+export function reusesSequence(entry: ProducerEntry, batch: ProducerBatch, mayBeKafkajs: boolean): boolean {
   if (batch.producerEpoch !== entry.producerEpoch) return false
-  if (!isNext(entry, batch)) return predecessor(entry, batch) !== undefined
+  if (!isNext(entry, batch))
+    return predecessor(entry, batch) !== undefined || (mayBeKafkajs && isRolledBack(entry, batch))
   return entry.batches.some((recent) => indexIn(recent, batch.baseSequence) <= recent.offsetDelta)
 }
 

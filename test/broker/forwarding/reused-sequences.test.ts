@@ -168,6 +168,40 @@ it('continues after a delayed request, and after a rollback of several batches',
   expect(await read()).toEqual([...'abcdef'])
 })
 
+describe.each([
+  ['at the leader', {}, 1],
+  ['through another broker', { nodes: 3 }, 2],
+  [
+    'in a topic that recompresses',
+    { configs: { 'compression.type': 'lz4', 'message.timestamp.type': 'LogAppendTime' } },
+    1,
+  ],
+])('a kafkajs sequence before the recent batches, %s', (_name, options, node) => {
+  async function afterSix() {
+    const cluster = await start(options, node)
+    const send = (sequence, value, more = {}) => cluster.send(sequence, value, { producerEpoch: 0, ...more })
+    for (const [sequence, value] of [...'abcdef'].entries()) await send(sequence, value)
+    await cluster.simulation.pass(10)
+    return { ...cluster, send }
+  }
+
+  it('is a rollback if the batch is newer than they are, and the producer continues from it', async () => {
+    const { send, read } = await afterSix()
+    for (const [sequence, value] of [...'ghijklmn'].entries()) {
+      expect(await send(sequence, value)).toBe(6 + sequence)
+      expect(await send(sequence, value)).toBe(6 + sequence)
+    }
+    expect(await read()).toEqual([...'abcdefghijklmn'])
+  })
+
+  it('is a delayed request otherwise, and a gap stays out of order', async () => {
+    const { send, read } = await afterSix()
+    expect(await send(0, 'a', { timestampMs: 1 })).toBe(OUT_OF_ORDER)
+    expect(await send(7, 'h')).toBe(OUT_OF_ORDER)
+    expect(await read()).toEqual([...'abcdef'])
+  })
+})
+
 it('still refuses a gap, a sequence before the recent batches, and an old epoch', async () => {
   const { send } = await start()
   for (let sequence = 0; sequence < 6; sequence++) await send(sequence, 'a')

@@ -260,7 +260,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
     const batch = batches[0] as BatchInfo
     if (!this.origin.mayReuseSequences || !batch.hasProducer || batches.length > 1) return null
     const entry = log.producerEntry(batch.producerId)
-    return entry !== undefined && reusesSequence(entry, batch) ? entry : null
+    return entry !== undefined && reusesSequence(entry, batch, this.mayBeKafkajs) ? entry : null
   }
 
   async #compareWithStoredBatches(
