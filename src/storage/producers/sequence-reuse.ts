@@ -85,20 +85,23 @@ function isNext(entry: ProducerEntry, batch: ProducerBatch): boolean {
  * Whether the producer has rolled its sequence back to before a recent batch.
  *
  * 1. A kafkajs producer has sends queued for two brokers, because its gateway has changed.
- * 2. Each send fails in one partition, and is stored in the others. It overlaps another send, whose sequence numbers it skips.
+ * 2. Each send takes the numbers after those of the send in flight. It is stored in some partitions and fails in another, so
+ *    kafkajs subtracts its count in all of them.
  * 3. When all have failed, the sequence is back where it began, which may be before all five recent batches.
  *
  * kafkajs never raises its epoch to recover, so refusing that sequence would fail every later send. A delayed request has an old
- * sequence too, but it was stamped before the batches that overtook it.
+ * sequence too, so the batch must be stamped after the producer's last write, by two clocks. The broker's clock guards against an
+ * application that sets timestamps out of order, and the batches' timestamps against a client whose clock is ahead.
  */
-function isRolledBack({ batches }: ProducerEntry, batch: ProducerBatch): boolean {
+function isRolledBack({ batches, lastTimestampMs }: ProducerEntry, batch: ProducerBatch): boolean {
+  const lastWriteMs = Math.max(lastTimestampMs, ...batches.map(({ timestampMs }) => timestampMs))
   return (
-    batches.some((recent) => indexIn(recent, batch.baseSequence) >= SEQUENCE_DISTANCE_MAX) &&
-    batches.every((recent) => recent.timestampMs < batch.maxTimestampMs)
+    batch.maxTimestampMs > lastWriteMs &&
+    batches.some((recent) => indexIn(recent, batch.baseSequence) >= SEQUENCE_DISTANCE_MAX)
   )
 }
 
-/** False for a batch that Kafka's rules decide: the next unused sequence, one after a gap, or one of another epoch. */
+/** False for a batch that Kafka's rules decide, such as the next unused sequence, a later one, or one of another epoch. */
 export function reusesSequence(entry: ProducerEntry, batch: ProducerBatch, mayBeKafkajs: boolean): boolean {
   if (batch.producerEpoch !== entry.producerEpoch) return false
   if (!isNext(entry, batch))

@@ -202,6 +202,39 @@ describe.each([
   })
 })
 
+describe('a rollback of kafkajs', () => {
+  async function afterBatches(sequences, offsetsMs = []) {
+    const cluster = await start()
+    const nowMs = cluster.simulation.client('clock').world.clock.wallMs()
+    const send = (sequence, value, offsetMs = 60_000) =>
+      cluster.send(sequence, value, { producerEpoch: 0, timestampMs: nowMs + offsetMs })
+    for (const [index, sequence] of sequences.entries())
+      expect(await send(sequence, `value ${index}`, offsetsMs[index] ?? 0)).toBe(index)
+    return send
+  }
+
+  it('is not assumed for a delayed request with a later event time than the batches that overtook it', async () => {
+    const send = await afterBatches([0, 1, 2, 3, 4, 5], [-1_000, ...Array(5).fill(-2_000)])
+    expect(await send(0, 'value 0', -1_000)).toBe(OUT_OF_ORDER)
+  })
+
+  it('needs a timestamp after those of all recent batches, if the clock of the client is ahead', async () => {
+    const send = await afterBatches([0, 1, 2, 3, 4, 5], [0, 60_000, 90_000, 60_000, 60_000, 60_000])
+    expect(await send(0, 'value 0', 90_000)).toBe(OUT_OF_ORDER)
+    expect(await send(0, 'new', 90_001)).toBe(6)
+  })
+
+  it('may lie between the recent batches', async () => {
+    const send = await afterBatches([10, 11, 12])
+    expect([await send(0, 'first'), await send(5, 'second', 70_000)]).toEqual([3, 4])
+  })
+
+  it('may cross the wrap of the sequence', async () => {
+    const send = await afterBatches([2 ** 31 - 1, 0, 1, 2, 3, 4])
+    expect(await send(2 ** 31 - 1, 'new')).toBe(6)
+  })
+})
+
 it('still refuses a gap, a sequence before the recent batches, and an old epoch', async () => {
   const { send } = await start()
   for (let sequence = 0; sequence < 6; sequence++) await send(sequence, 'a')
@@ -259,6 +292,21 @@ describe('in transactions', () => {
     const { send, commit } = await afterFirst(true)
     expect([await send('a', 100), await send('a', 300)]).toEqual([0, 2])
     expect(await commit()).toEqual(['a', 'a'])
+  })
+
+  it('keeps out a delayed request from before the recent batches, whatever their event times', async () => {
+    const { transactional, send, run, read } = await start()
+    const { batch, begin, end } = await transactional()
+    await run(begin())
+    await send(0, 'aborted', { ...batch, timestampMs: 200 })
+    await run(end(false))
+    await run(begin())
+    for (const [index, value] of [...'abcde'].entries())
+      await send(1 + index, value, { ...batch, timestampMs: 100 })
+    expect(await send(0, 'aborted', { ...batch, timestampMs: 200 })).toBe(OUT_OF_ORDER)
+    expect(await send(0, 'f', batch)).toBe(7)
+    await run(end(true))
+    expect(await read()).toEqual([...'abcdef'])
   })
 
   it('keeps a delayed request of an aborted transaction out of the next', async () => {
