@@ -6,6 +6,16 @@ import { readBatchInfo } from '../../../src/storage/segment/batch-info.ts'
 import { forwardingCluster, TOPIC } from './support.ts'
 
 const OUT_OF_ORDER = 'OUT_OF_ORDER_SEQUENCE_NUMBER'
+/** A name, the cluster's options, and the node that receives the batches. */
+const WRITE_PATHS = [
+  ['at the leader', {}, 1],
+  ['through another broker', { nodes: 3 }, 2],
+  [
+    'in a topic that recompresses',
+    { configs: { 'compression.type': 'lz4', 'message.timestamp.type': 'LogAppendTime' } },
+    1,
+  ],
+]
 
 async function start(options = {}, node = 1) {
   const cluster = await forwardingCluster({ nodes: 1, ...options })
@@ -15,15 +25,7 @@ async function start(options = {}, node = 1) {
   return { ...cluster, post, send: (...batch) => cluster.run(post(...batch)) }
 }
 
-it.each([
-  ['at the leader', {}, 1],
-  ['through another broker', { nodes: 3 }, 2],
-  [
-    'in a topic that recompresses',
-    { configs: { 'compression.type': 'lz4', 'message.timestamp.type': 'LogAppendTime' } },
-    1,
-  ],
-])('stores other records, and a retry once, %s', async (_name, options, node) => {
+it.each(WRITE_PATHS)('stores other records, and a retry once, %s', async (_name, options, node) => {
   const { send, read, log } = await start(options, node)
   expect(await send(0, ['a', 'b'])).toBe(0)
   expect(await send(0, ['c', 'd'])).toBe(2)
@@ -168,15 +170,7 @@ it('continues after a delayed request, and after a rollback of several batches',
   expect(await read()).toEqual([...'abcdef'])
 })
 
-describe.each([
-  ['at the leader', {}, 1],
-  ['through another broker', { nodes: 3 }, 2],
-  [
-    'in a topic that recompresses',
-    { configs: { 'compression.type': 'lz4', 'message.timestamp.type': 'LogAppendTime' } },
-    1,
-  ],
-])('a kafkajs sequence before the recent batches, %s', (_name, options, node) => {
+describe.each(WRITE_PATHS)('a kafkajs sequence before the recent batches, %s', (_name, options, node) => {
   async function afterSix() {
     const cluster = await start(options, node)
     const send = (sequence, value, more = {}) => cluster.send(sequence, value, { producerEpoch: 0, ...more })
