@@ -89,9 +89,11 @@ function isNext(entry: ProducerEntry, batch: ProducerBatch): boolean {
  *    kafkajs subtracts its count in all of them.
  * 3. When all have failed, the sequence is back where it began, which may be before all five recent batches.
  *
- * kafkajs never raises its epoch to recover, so refusing that sequence would fail every later send. A delayed request has an old
- * sequence too, so the batch must be stamped after the producer's last write, by two clocks. The broker's clock guards against an
- * application that sets timestamps out of order, and the batches' timestamps against a client whose clock is ahead.
+ * kafkajs never raises its epoch to recover, so refusing that sequence would fail every later send.
+ *
+ * A delayed request has an old sequence too, and must be refused. So the batch's timestamp must be later than both:
+ * - the broker's time of the producer's last write, because an application may set timestamps out of order;
+ * - the timestamps of the recent batches, because the client's clock may be ahead of the broker's.
  */
 function isRolledBack({ batches, lastTimestampMs }: ProducerEntry, batch: ProducerBatch): boolean {
   const lastWriteMs = Math.max(lastTimestampMs, ...batches.map(({ timestampMs }) => timestampMs))
