@@ -17,8 +17,8 @@ export const forwardingMutations = [
   {
     name: 'a reused sequence is out of order',
     file: 'src/storage/producers/sequence-reuse.ts',
-    from: 'predecessor(entry, batch) !== undefined\n',
-    to: 'false\n',
+    from: 'predecessor(entry, batch) !== undefined || (mayBeKafkajs && isRolledBack(entry, batch))',
+    to: 'false',
     invariant: 'kafkajs producers survive faults',
   },
   {
