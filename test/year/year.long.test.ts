@@ -28,6 +28,7 @@ it.each(SEEDS)(
     lowerLimits(limits, {
       leaderEpochsKeptMax: 20,
       coordinatorsKeptMax: 7,
+      fetchSessionsMax: 20,
       historyEventsMax: 30,
       historyEventsPerSubjectMax: 4,
       historyLinesMax: 20,
