@@ -10,6 +10,13 @@ export const bugs = [
     tests,
   },
   {
+    name: 'the backup never deletes a pack',
+    file: 'src/broker/backup/backup-sweeper.ts',
+    from: 'isAccountedFor(key) && !needed.has(key)',
+    to: "isAccountedFor(key) && !needed.has(key) && !key.includes('/packs/')",
+    tests,
+  },
+  {
     name: 'a broker keeps a map entry for each deleted topic',
     file: 'src/broker/partitions/partition-registry.ts',
     from: '    this.#byId.delete(hosted.id)\n',

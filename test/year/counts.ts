@@ -9,6 +9,8 @@ import { Segment } from '../../src/storage/segment/segment.ts'
 /** A count may rise by this much from one quarter to the next: by the amount, or by the share if that is more. */
 const TOLERANCES = {
   files: { amount: 1, share: 0.02 },
+  // How many packs stay in use depends on the timing of the uploads, and varies by about three.
+  packs: { amount: 4, share: 0.02 },
   bytes: { amount: 500, share: 0.1 },
   timers: { amount: 2, share: 0.02 },
   series: { amount: 5, share: 0 },
@@ -151,7 +153,8 @@ export class Counts {
   }
 
   #addFile(quarter: number, path: string, sizeBytes: number) {
-    this.#add(quarter, `files like ${kindOf(path)}`, 1)
+    const unit = path.includes('/packs/') ? 'packs' : 'files'
+    this.#add(quarter, `${unit} like ${kindOf(path)}`, 1)
     this.#add(quarter, `bytes in ${kindOf(path)}`, sizeBytes)
   }
 
