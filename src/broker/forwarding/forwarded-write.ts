@@ -47,7 +47,6 @@ export interface ForwardedWrite {
   readonly isSettled: boolean
   readonly sizeBytes: number
   readonly mayBeKafkajs: boolean
-  /** The batch's sequence numbers keep a retry from being stored twice. */
   readonly isIdempotent: boolean
   /** The monotonic time at which the client's request arrived. */
   readonly arrivedMs: number
@@ -55,7 +54,7 @@ export interface ForwardedWrite {
   errorCode: number
   /** A leader whose log has this position acknowledges the records there, and does not append them again. */
   position: AppendPosition | null
-  /** The attempts that may have appended the records, if the write is not idempotent. A leader searches for them first. */
+  /** The attempts that may have appended the records. A leader searches for them first. */
   attempts: readonly AppendAttempt[]
   /** When the first attempt failed, and when the sequence was first out of order. */
   failedSinceMs: number | null
@@ -125,7 +124,7 @@ export async function sendWrites(
   const writes = all.filter(({ isSettled }) => !isSettled)
   const origin = writes[0]?.origin
   if (origin === undefined) return new Map()
-  for (const write of writes) if (!write.isIdempotent) write.attempts = [...write.attempts, attemptFor(write)]
+  for (const write of writes) write.attempts = [...write.attempts, attemptFor(write)]
 
   const timeoutMs = Math.max(0, Math.floor(origin.deadlineMs - nowMs))
   const request = {
@@ -141,7 +140,7 @@ export async function sendWrites(
           records: write.copyRecords(),
           _unknownTaggedFields: [
             ...writeAppendPosition(write.position),
-            ...writeAppendAttempts(write.attempts),
+            ...writeAppendAttempts(write.attempts, write.isIdempotent),
           ],
         },
       ],

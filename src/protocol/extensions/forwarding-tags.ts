@@ -25,6 +25,8 @@ export interface ForwardedClient {
 
 const TAG = 10_001
 const ATTEMPTS_TAG = 10_002
+/** Release 0.4 takes every write with `ATTEMPTS_TAG` for one without a producer id, and would skip its checks of sequences. */
+const IDEMPOTENT_ATTEMPTS_TAG = 10_003
 /** A follower's Fetch uses the lower tags for other things. */
 const FETCH_CLIENT_TAG = 10_004
 
@@ -64,7 +66,7 @@ const appendAttempts = message({
   },
 })
 
-/** An attempt that may have appended a write without a producer id. */
+/** An attempt that may have appended a write. */
 export type AppendAttempt = Value<typeof appendAttempts>['attempts'][number]
 
 function tagData({ _unknownTaggedFields: fields }: Tagged, wanted = TAG): Buffer | undefined {
@@ -110,14 +112,13 @@ export function readAppendPosition(struct: Tagged): AppendPosition | null {
 }
 
 /** In a partition of a Produce request, where the last one is the request's own, or of its response. */
-export function writeAppendAttempts(attempts: readonly AppendAttempt[]): Tags {
-  return attempts.length === 0
-    ? []
-    : [{ tag: ATTEMPTS_TAG, data: encodeToBuffer(appendAttempts, 0, { attempts }) }]
+export function writeAppendAttempts(attempts: readonly AppendAttempt[], isIdempotent: boolean): Tags {
+  const tag = isIdempotent ? IDEMPOTENT_ATTEMPTS_TAG : ATTEMPTS_TAG
+  return attempts.length === 0 ? [] : [{ tag, data: encodeToBuffer(appendAttempts, 0, { attempts }) }]
 }
 
 export function readAppendAttempts(partition: Tagged): readonly AppendAttempt[] | null {
-  const data = tagData(partition, ATTEMPTS_TAG)
+  const data = tagData(partition, ATTEMPTS_TAG) ?? tagData(partition, IDEMPOTENT_ATTEMPTS_TAG)
   const decoded = data === undefined ? null : compile(appendAttempts, 0).decode(data)
   return decoded?.ok === true ? decoded.value.attempts : null
 }

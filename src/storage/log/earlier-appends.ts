@@ -1,20 +1,26 @@
 /**
- * Searches a log for a write without a producer id, which an earlier attempt may have appended.
+ * Searches a log for a write that an earlier attempt may have appended.
  *
- * Such a batch has no identity: another send can have the same records and timestamps. So a search can prove that the log
- * lacks a write, but it can prove that the log has the write only if the leader reported the offset.
+ * A search can prove that the log lacks a write. An equal batch proves that the log has it if the leader reported that offset, or if
+ * the batch is idempotent and in no transaction. Otherwise another send can have the same records and timestamps: one without a
+ * producer id, or one of an aborted transaction, whose sequence numbers kafkajs reuses.
  */
 import type { AppendAttempt } from '../../protocol/extensions/forwarding-tags.ts'
 import {
   baseOffset,
+  baseSequence,
   baseTimestamp,
   batchSizeBytes,
   hasLogAppendTime,
   hasProducerId,
+  isTransactional,
   maxTimestamp,
+  producerEpoch,
+  producerId,
   recordCount,
 } from '../../protocol/records/batch.ts'
 import { limits } from '../../runtime/limits.ts'
+import { type ProducerEntry, RECENT_BATCHES_MAX } from '../producers/producer-entry.ts'
 import { haveSameContents } from '../producers/record-contents.ts'
 import { wholeBatch } from '../segment/batch-records.ts'
 import type { PartitionLog } from './partition-log.ts'
@@ -42,12 +48,32 @@ export function attemptRange(log: Log, attempt: AppendAttempt): { from: number; 
   return { from, to: attempt.isExact ? Math.min(endOffset, attempt.offset + 1) : endOffset }
 }
 
+/**
+ * Whether the producer's recent batches include every batch that the attempts can have appended, which makes a search needless.
+ * Its sequence numbers alone prove nothing, because kafkajs reuses them:
+ *
+ * 1. A gateway forwards a write, and the link breaks before the leader's response.
+ * 2. The producer sends five batches through another broker, so the write is no longer among the recent batches.
+ * 3. The gateway retries the write, which now looks like a new batch after a rollback.
+ */
+export function areAttemptsRecent(
+  log: Log,
+  attempts: readonly AppendAttempt[],
+  entry: ProducerEntry | undefined,
+): boolean {
+  const oldest = entry?.batches.at(-RECENT_BATCHES_MAX)
+  if (oldest === undefined) return true
+  const ranges = attempts.map((attempt) => attemptRange(log, attempt))
+  return ranges.every(({ from, to }) => from >= Math.min(to, oldest.lastOffset))
+}
+
 /** The caller must wait until the log has written the attempts' ranges. */
 export async function findEarlierAppend(
   log: Log,
   attempts: readonly AppendAttempt[],
   batch: Buffer,
 ): Promise<EarlierAppend> {
+  const isIdentified = hasProducerId(batch, 0) && !isTransactional(batch, 0)
   let bytesLeft = limits.forwardSearchBytesMax
   for (const attempt of attempts) {
     const { from, to } = attemptRange(log, attempt)
@@ -64,7 +90,7 @@ export async function findEarlierAppend(
         const storedAt = baseOffset(stored, 0)
         return {
           kind: 'found',
-          isCertain: attempt.isExact && storedAt === attempt.offset,
+          isCertain: isIdentified || (attempt.isExact && storedAt === attempt.offset),
           baseOffset: storedAt,
           lastOffset: storedAt + count - 1,
           logAppendTimeMs: hasLogAppendTime(stored, 0) ? maxTimestamp(stored, 0) : -1,
@@ -73,6 +99,16 @@ export async function findEarlierAppend(
     }
   }
   return { kind: 'absent' }
+}
+
+/** Without a producer id, a batch's epoch and sequence mean nothing. */
+function hasSameProducer(buffer: Buffer, at: number, batch: Buffer): boolean {
+  if (!hasProducerId(batch, 0)) return !hasProducerId(buffer, at)
+  return (
+    producerId(buffer, at) === producerId(batch, 0) &&
+    producerEpoch(buffer, at) === producerEpoch(batch, 0) &&
+    baseSequence(buffer, at) === baseSequence(batch, 0)
+  )
 }
 
 /** Reads the next batches, and copies those whose header matches in the fields that no leader changes. */
@@ -90,7 +126,7 @@ function readCandidates(
     includesDeleted: true,
   }
   const isCandidate = (buffer: Buffer, at: number): boolean =>
-    !hasProducerId(buffer, at) &&
+    hasSameProducer(buffer, at, batch) &&
     recordCount(buffer, at) === recordCount(batch, 0) &&
     baseTimestamp(buffer, at) === baseTimestamp(batch, 0)
 

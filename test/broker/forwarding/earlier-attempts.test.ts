@@ -1,4 +1,4 @@
-/** A broker that retries a write without a producer id neither stores it twice nor drops it. */
+/** A broker that retries a write neither stores it twice nor drops it. */
 import { describe, expect, it } from 'vitest'
 import {
   writeAppendAttempts,
@@ -76,6 +76,63 @@ it.each([1, 4])('does not append again what a slow disk had not written, through
   expect(result).toBe(1)
 })
 
+describe('the retry of an idempotent write, after five later batches through another broker', () => {
+  const LOG_APPEND_TIME = { 'message.timestamp.type': 'LogAppendTime' }
+
+  /** Node 4 gets no response for `w`, which has sequence 10. `cut` is the link that breaks. */
+  async function overtake({
+    sequences,
+    configs = {},
+    aheadMs = 0,
+    isTransactional = false,
+    cut = ['node-1', 'node-4'],
+  }) {
+    const { connect, simulation, run, read, transactional } = await forwardingCluster({ nodes: 4, configs })
+    const transaction = isTransactional ? await transactional() : null
+    if (transaction !== null) await run(transaction.begin())
+    const producer = transaction?.batch ?? { producerId: 7_000n, producerEpoch: 0 }
+    const { clock } = simulation.client('clock').world
+    const send = (connection, value, baseSequence) =>
+      connection.send(value, { ...producer, baseSequence, timestampMs: clock.wallMs() + aheadMs })
+    const [gateway, other] = [connect(4), connect(2)]
+    await run(send(gateway, Array(10).fill('first'), 0))
+
+    simulation.links.cut(...cut)
+    const sent = send(gateway, 'w', 10)
+    for (const [index, sequence] of sequences.entries()) {
+      await simulation.pass(5)
+      await run(send(other, 'abcdef'[index], sequence))
+    }
+    await simulation.pass(2_500)
+    simulation.links.heal()
+    const result = await run(sent)
+    if (transaction !== null) await run(transaction.end(true))
+    return { result, values: (await read()).slice(10).join('') }
+  }
+
+  it.each([
+    ['follow it', { sequences: [11, 12, 13, 14, 15] }],
+    [
+      'follow it, with a clock that is ahead',
+      { sequences: [11, 12, 13, 14, 15], configs: LOG_APPEND_TIME, aheadMs: 200 },
+    ],
+    ['reuse its sequence', { sequences: [10, 11, 12, 13, 14] }],
+    ['end just before its sequence', { sequences: [5, 6, 7, 8, 9] }],
+  ])('is acknowledged and stored once if they %s', async (_name, options) => {
+    expect(await overtake(options)).toEqual({ result: 10, values: 'wabcde' })
+  })
+
+  it('is appended if the first attempt did not arrive', async () => {
+    const options = { sequences: [10, 11, 12, 13, 14], cut: ['node-4', 'node-1'] }
+    expect(await overtake(options)).toEqual({ result: 15, values: 'abcdew' })
+  })
+
+  it('is left to the client in a transaction, because an equal batch may have been aborted', async () => {
+    const options = { sequences: [10, 11, 12, 13, 14], isTransactional: true }
+    expect(await overtake(options)).toEqual({ result: MAY_BE_STORED, values: 'wabcde' })
+  })
+})
+
 describe('a leader', () => {
   const inDoubt = (requestId, leaderEpoch = 0) => ({ leaderEpoch, offset: 0, isExact: false, requestId })
   const appendedAt = (offset, leaderEpoch = 0) => ({ leaderEpoch, offset, isExact: true, requestId: 0 })
@@ -83,11 +140,14 @@ describe('a leader', () => {
   async function startLeader() {
     const cluster = await forwardingCluster()
     /** Plays the forwarding broker. The last attempt is this one. */
-    function forward(value: string, attempts, node = 1) {
+    function forward(value: string, attempts, node = 1, producer = null) {
       const records = buildBatch([{ key: null, timestampMs: 1, value: Buffer.from(value) }], {
         compression: 'none',
+        ...producer,
       })
-      const partitionData = [{ index: 0, records, _unknownTaggedFields: writeAppendAttempts(attempts) }]
+      const partitionData = [
+        { index: 0, records, _unknownTaggedFields: writeAppendAttempts(attempts, producer !== null) },
+      ]
       const request = {
         topicData: [{ name: TOPIC, partitionData }],
         _unknownTaggedFields: writeForwardedClient('Produce', {
@@ -118,12 +178,40 @@ describe('a leader', () => {
     expect(await read()).toEqual(['a', 'b'])
   })
 
+  async function startLongLog() {
+    const cluster = await startLeader()
+    for (const node of cluster.simulation.nodes) node.disk.capacityBytes = 8 * limits.forwardSearchBytesMax
+    const connection = cluster.connect(1)
+    let endOffset = 0
+    while (endOffset * 1e6 < 1.2 * limits.forwardSearchBytesMax)
+      endOffset = 1 + (await cluster.run(connection.send('x'.repeat(1e6))))
+    return { ...cluster, endOffset }
+  }
+
   it('appends nothing if the search exceeds its budget', async () => {
-    const { forward, connect, run, simulation } = await startLeader()
-    for (const node of simulation.nodes) node.disk.capacityBytes = 8 * limits.forwardSearchBytesMax
-    const connection = connect(1)
-    for (let bytes = 0; bytes < 1.2 * limits.forwardSearchBytesMax; bytes += 1e6)
-      await run(connection.send('x'.repeat(1e6)))
+    const { forward } = await startLongLog()
     expect(await forward('a', [inDoubt(1), inDoubt(2)])).toBe('DUPLICATE_SEQUENCE_NUMBER')
   })
+
+  it('needs no search for an idempotent write that the recent batches decide', async () => {
+    const { forward, endOffset } = await startLongLog()
+    let requestId = 0
+    const retry = (baseSequence, offset = 0) =>
+      forward('a', [{ ...inDoubt(++requestId), offset }, inDoubt(++requestId)], 1, {
+        producerId: 7_000n,
+        producerEpoch: 0,
+        baseSequence,
+      })
+    for (let sequence = 0; sequence < 5; sequence++) expect(await retry(sequence)).toBe(endOffset + sequence)
+
+    expect(await retry(4)).toBe(endOffset + 4)
+    expect(await retry(5)).toBe('DUPLICATE_SEQUENCE_NUMBER')
+    expect(await retry(5, endOffset)).toBe(endOffset + 5)
+  })
+})
+
+it('hides the attempts of an idempotent write from release 0.4, which reads only tag 10002', () => {
+  const attempts = [{ leaderEpoch: 0, offset: 0, isExact: false, requestId: 1 }]
+  const tagOf = (isIdempotent) => writeAppendAttempts(attempts, isIdempotent)[0].tag
+  expect({ plain: tagOf(false), idempotent: tagOf(true) }).toEqual({ plain: 10_002, idempotent: 10_003 })
 })

@@ -16,7 +16,12 @@ import {
 import { BATCH_HEADER_BYTES, hasProducerId, withoutLeaderFields } from '../../../protocol/records/batch.ts'
 import { appendFailure, type InspectedBatches } from '../../../storage/log/append/append-outcome.ts'
 import type { Validation } from '../../../storage/log/append/append-validation.ts'
-import { attemptRange, type EarlierAppend, findEarlierAppend } from '../../../storage/log/earlier-appends.ts'
+import {
+  areAttemptsRecent,
+  attemptRange,
+  type EarlierAppend,
+  findEarlierAppend,
+} from '../../../storage/log/earlier-appends.ts'
 import type { ProducerEntry } from '../../../storage/producers/producer-entry.ts'
 import {
   classifyReusedSequence,
@@ -200,7 +205,9 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
     validated: Validation,
     verification: PendingVerification | null,
   ): Promise<void> {
-    if (validated.ok && this.attempts.length > 0) return await this.#appendUnlessStored(partition, validated)
+    const { leaderEpoch } = partition
+    const needsSearch = validated.ok && this.#needsSearch(partition, validated)
+    const earlier = needsSearch ? await this.#search(partition, validated) : null
 
     let verdict: SequenceReuse | null = null
     let compared: ProducerEntry | null = null
@@ -211,6 +218,17 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
       if (entry === compared) break
       compared = entry
       verdict = entry === null ? null : await this.#compareWithStoredBatches(partition, entry, validated)
+    }
+
+    if (earlier !== null && validated.ok) {
+      if (!this.checkWritable(partition)) return
+      // The log may have been truncated during the search.
+      if (partition.leaderEpoch !== leaderEpoch)
+        return this.failAttempt(partition, errorCode.NOT_LEADER_OR_FOLLOWER)
+      // A match among the recent batches is certain, even where the search is not.
+      const isDuplicate = verdict?.kind === 'retry' && verdict.rest === null
+      if (earlier.kind !== 'absent' && !isDuplicate)
+        return this.#settleWithEarlier(partition, earlier, validated.batches.length === 1)
     }
     if (verdict === null) return await super.appendInTurn(partition, validated, verification)
 
@@ -223,18 +241,17 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
     } else this.#appendReused(partition, validated, guard, verdict)
   }
 
-  /** Appends a retried write without a producer id only if the log is proven to lack it. */
-  async #appendUnlessStored(partition: Partition, validated: InspectedBatches): Promise<void> {
-    const { log, leaderEpoch } = partition
+  #needsSearch({ log }: Partition, { batches }: InspectedBatches): boolean {
+    if (this.attempts.length === 0) return false
+    const { hasProducer, producerId } = batches[0] as BatchInfo
+    return !hasProducer || !areAttemptsRecent(log, this.attempts, log.producerEntry(producerId))
+  }
+
+  async #search(partition: Partition, { records }: InspectedBatches): Promise<EarlierAppend> {
+    const { log } = partition
     const { attempts } = this
     await this.#awaitWritten(partition, Math.max(...attempts.map((one) => attemptRange(log, one).to)))
-    const earlier = await findEarlierAppend(log, attempts, wholeBatch(validated.records, 0))
-
-    if (!this.checkWritable(partition)) return
-    // The log may have been truncated during the search.
-    if (partition.leaderEpoch !== leaderEpoch) this.failAttempt(partition, errorCode.NOT_LEADER_OR_FOLLOWER)
-    else if (earlier.kind === 'absent') this.appendValidated(partition, validated, null)
-    else this.#settleWithEarlier(partition, earlier, validated.batches.length === 1)
+    return await findEarlierAppend(log, attempts, wholeBatch(records, 0))
   }
 
   /**
@@ -315,8 +332,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
         this.#onAcknowledged(0)
         return
       }
-      if (!this.isIdempotent)
-        this.attempts = [...this.attempts, { leaderEpoch, offset: baseOffset, isExact: true, requestId: 0 }]
+      this.attempts = [...this.attempts, { leaderEpoch, offset: baseOffset, isExact: true, requestId: 0 }]
       // A position spares the retry a search, but only if the records have reached the file. Otherwise the log may roll
       // them back, and assign their offsets to other records in the same leader epoch.
       if (partition.log.writtenOffset > lastOffset)

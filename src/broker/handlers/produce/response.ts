@@ -33,7 +33,10 @@ export function produceResponse(
     }
     let response = partitionResponse(write, apiVersion, leaders)
     if (isForwarded && write instanceof LegacyWrite) {
-      const tags = [...writeAppendPosition(write.position), ...writeAppendAttempts(write.attempts)]
+      const tags = [
+        ...writeAppendPosition(write.position),
+        ...writeAppendAttempts(write.attempts, write.isIdempotent),
+      ]
       response = { ...response, _unknownTaggedFields: tags }
     }
     responses.at(-1)?.partitionResponses.push(response)
