@@ -9,7 +9,7 @@ import { Segment } from '../../src/storage/segment/segment.ts'
 /** A count may rise by this much from one quarter to the next: by the amount, or by the share if that is more. */
 const TOLERANCES = {
   files: { amount: 1, share: 0.02 },
-  // How many packs stay in use depends on the timing of the uploads, and varies by about three.
+  // How many packs stay in use depends on the timing of the uploads. A quarter's mean is typically three above or below the year's.
   packs: { amount: 4, share: 0.02 },
   bytes: { amount: 500, share: 0.1 },
   timers: { amount: 2, share: 0.02 },

@@ -93,7 +93,7 @@ export class LegacyProducers {
     )
     this.reusedSequences = metrics.counter(
       'sluice_produce_reused_sequences_total',
-      'Batches with the sequence numbers of a recent batch but other records.',
+      'Batches with the sequence numbers of an earlier batch but other records.',
     )
     this.#failures = metrics.counter(
       'sluice_produce_forwarding_failures_total',
