@@ -2,8 +2,8 @@
  * Searches a log for a write that an earlier attempt may have appended.
  *
  * A search can prove that the log lacks a write. An equal batch proves that the log has it if the leader reported that offset, or if
- * the batch is idempotent and in no transaction. Otherwise another send can have the same records and timestamps: one without a
- * producer id, or one of an aborted transaction, whose sequence numbers kafkajs reuses.
+ * the batch is idempotent and in no transaction that has ended. Otherwise another send can have the same records and timestamps: one
+ * without a producer id, or one of an aborted transaction, whose sequence numbers kafkajs reuses.
  */
 import type { AppendAttempt } from '../../protocol/extensions/forwarding-tags.ts'
 import {
@@ -38,7 +38,7 @@ export type EarlierAppend =
       readonly logAppendTimeMs: number
     }
 
-type Log = Pick<PartitionLog, 'read' | 'payloads' | 'endOffsetForLeaderEpoch'>
+type Log = Pick<PartitionLog, 'read' | 'payloads' | 'endOffsetForLeaderEpoch' | 'producerEntry'>
 
 /** The offsets at which the attempt's batch can start. Empty if this log has no such records of its leader epoch. */
 export function attemptRange(log: Log, attempt: AppendAttempt): { from: number; to: number } {
@@ -73,7 +73,6 @@ export async function findEarlierAppend(
   attempts: readonly AppendAttempt[],
   batch: Buffer,
 ): Promise<EarlierAppend> {
-  const isIdentified = hasProducerId(batch, 0) && !isTransactional(batch, 0)
   let bytesLeft = limits.forwardSearchBytesMax
   for (const attempt of attempts) {
     const { from, to } = attemptRange(log, attempt)
@@ -90,7 +89,7 @@ export async function findEarlierAppend(
         const storedAt = baseOffset(stored, 0)
         return {
           kind: 'found',
-          isCertain: isIdentified || (attempt.isExact && storedAt === attempt.offset),
+          isCertain: isIdentified(log, stored) || (attempt.isExact && storedAt === attempt.offset),
           baseOffset: storedAt,
           lastOffset: storedAt + count - 1,
           logAppendTimeMs: hasLogAppendTime(stored, 0) ? maxTimestamp(stored, 0) : -1,
@@ -99,6 +98,14 @@ export async function findEarlierAppend(
     }
   }
   return { kind: 'absent' }
+}
+
+/** Whether the stored batch is idempotent, and in no transaction that has ended. */
+function isIdentified(log: Log, stored: Buffer): boolean {
+  if (!hasProducerId(stored, 0)) return false
+  if (!isTransactional(stored, 0)) return true
+  const openSince = log.producerEntry(producerId(stored, 0))?.transactionStartOffset ?? -1
+  return openSince >= 0 && openSince <= baseOffset(stored, 0)
 }
 
 /** Without a producer id, a batch's epoch and sequence mean nothing. */

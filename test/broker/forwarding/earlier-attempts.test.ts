@@ -118,6 +118,8 @@ describe('the retry of an idempotent write, after five later batches through ano
     ],
     ['reuse its sequence', { sequences: [10, 11, 12, 13, 14] }],
     ['end just before its sequence', { sequences: [5, 6, 7, 8, 9] }],
+    ['follow it in its transaction', { sequences: [11, 12, 13, 14, 15], isTransactional: true }],
+    ['reuse its sequence in its transaction', { sequences: [10, 11, 12, 13, 14], isTransactional: true }],
   ])('is acknowledged and stored once if they %s', async (_name, options) => {
     expect(await overtake(options)).toEqual({ result: 10, values: 'wabcde' })
   })
@@ -125,11 +127,6 @@ describe('the retry of an idempotent write, after five later batches through ano
   it('is appended if the first attempt did not arrive', async () => {
     const options = { sequences: [10, 11, 12, 13, 14], cut: ['node-4', 'node-1'] }
     expect(await overtake(options)).toEqual({ result: 15, values: 'abcdew' })
-  })
-
-  it('is left to the client in a transaction, because an equal batch may have been aborted', async () => {
-    const options = { sequences: [10, 11, 12, 13, 14], isTransactional: true }
-    expect(await overtake(options)).toEqual({ result: MAY_BE_STORED, values: 'wabcde' })
   })
 })
 
@@ -149,6 +146,7 @@ describe('a leader', () => {
         { index: 0, records, _unknownTaggedFields: writeAppendAttempts(attempts, producer !== null) },
       ]
       const request = {
+        ...producer?.request,
         topicData: [{ name: TOPIC, partitionData }],
         _unknownTaggedFields: writeForwardedClient('Produce', {
           principal: 'User:ANONYMOUS',
@@ -176,6 +174,32 @@ describe('a leader', () => {
     expect(await forward('a', [appendedAt(0), appendedAt(5), inDoubt(2, leaderEpoch)], 2)).toBe(0)
     expect(await forward('b', [appendedAt(0), inDoubt(3, leaderEpoch)], 2)).toBe(1)
     expect(await read()).toEqual(['a', 'b'])
+  })
+
+  it('acknowledges an equal batch of the open transaction, but not one of an aborted transaction', async () => {
+    const { forward, transactional, run, simulation } = await startLeader()
+    const transaction = await transactional()
+    let requestId = 0
+    const send = (value, baseSequence, earlier = []) =>
+      forward(value, [...earlier, inDoubt(++requestId)], 1, { ...transaction.batch, baseSequence })
+    const retry = () => send('w', 0, [inDoubt(++requestId)])
+
+    await run(transaction.begin())
+    for (const [sequence, value] of [...'wabcde'].entries()) await send(value, sequence)
+    const whileOpen = await retry()
+
+    await run(transaction.end(false))
+    await simulation.pass(100)
+    await run(transaction.begin())
+    const afterAbort = await retry()
+    await send('f', 6)
+    const inNextTransaction = await retry()
+
+    expect({ whileOpen, afterAbort, inNextTransaction }).toEqual({
+      whileOpen: 0,
+      afterAbort: 'DUPLICATE_SEQUENCE_NUMBER',
+      inNextTransaction: 'DUPLICATE_SEQUENCE_NUMBER',
+    })
   })
 
   async function startLongLog() {
