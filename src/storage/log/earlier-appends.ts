@@ -1,9 +1,9 @@
 /**
  * Searches a log for a write that an earlier attempt may have appended.
  *
- * A search can prove that the log lacks a write. An equal batch proves that the log has it if the leader reported that offset, or if
- * the batch is idempotent and in no transaction that has ended. Otherwise another send can have the same records and timestamps: one
- * without a producer id, or one of an aborted transaction, whose sequence numbers kafkajs reuses.
+ * The search compares whole batches. An equal batch counts as the write if the leader reported that offset, or if the batch is
+ * idempotent and in no transaction that has ended. Otherwise another send can have the same records and timestamps: one without a
+ * producer id, or one of an aborted transaction, whose sequence numbers kafkajs reuses.
  */
 import type { AppendAttempt } from '../../protocol/extensions/forwarding-tags.ts'
 import {
@@ -62,6 +62,7 @@ export function areAttemptsRecent(
   entry: ProducerEntry | undefined,
 ): boolean {
   const oldest = entry?.batches.at(-RECENT_BATCHES_MAX)
+  // No batch of this producer epoch has been dropped yet, and the log refuses a write of an older one.
   if (oldest === undefined) return true
   const ranges = attempts.map((attempt) => attemptRange(log, attempt))
   return ranges.every(({ from, to }) => from >= Math.min(to, oldest.lastOffset))

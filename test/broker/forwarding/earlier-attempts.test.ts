@@ -85,6 +85,7 @@ describe('the retry of an idempotent write, after five later batches through ano
     configs = {},
     aheadMs = 0,
     isTransactional = false,
+    beginsWithStored = false,
     cut = ['node-1', 'node-4'],
   }) {
     const { connect, simulation, run, read, transactional } = await forwardingCluster({ nodes: 4, configs })
@@ -98,7 +99,7 @@ describe('the retry of an idempotent write, after five later batches through ano
     await run(send(gateway, Array(10).fill('first'), 0))
 
     simulation.links.cut(...cut)
-    const sent = send(gateway, 'w', 10)
+    const sent = beginsWithStored ? send(gateway, ['first', 'w'], 9) : send(gateway, 'w', 10)
     for (const [index, sequence] of sequences.entries()) {
       await simulation.pass(5)
       await run(send(other, 'abcdef'[index], sequence))
@@ -128,6 +129,51 @@ describe('the retry of an idempotent write, after five later batches through ano
     const options = { sequences: [10, 11, 12, 13, 14], cut: ['node-4', 'node-1'] }
     expect(await overtake(options)).toEqual({ result: 15, values: 'abcdew' })
   })
+
+  // The leader appended only the records that it lacked, and the search looks for the whole batch.
+  it.fails('is stored once if its first records were stored before', async () => {
+    const { values } = await overtake({ sequences: [4, 5, 6, 7, 8], beginsWithStored: true })
+    expect(values).toBe('wabcde')
+  })
+})
+
+it('keeps pipelined idempotent writes going if the search reaches before the log start', async () => {
+  const { connect, simulation, run, admin } = await forwardingCluster({
+    extraBrokers: 1,
+    configs: { 'segment.bytes': '1048576' },
+  })
+  const send = (connection, baseSequence) =>
+    connection.send('a', { producerId: 7_000n, producerEpoch: 0, baseSequence })
+  const [leader, gateway] = [connect(1), connect(4)]
+  for (let count = 0; count < 4; count++) await run(leader.send('x'.repeat(6e5)))
+  for (let sequence = 0; sequence < 6; sequence++) await run(send(leader, sequence))
+  await run(admin.deleteRecords([{ topic: TOPIC, partition: 0, offset: 4 }]))
+  await simulation.pass(400_000)
+  // Opens the gateway's connection. A write with acks=1 gives it no lower bound for the search.
+  await run(gateway.send('b', { request: { acks: 1 } }))
+
+  simulation.node(1).losePower()
+  const sends = [6, 7, 8].map((sequence) => send(gateway, sequence))
+  expect(await run(Promise.all(sends))).toEqual([11, 12, 13])
+})
+
+it('stores a recent batch of an aborted transaction again, although a search would find it', async () => {
+  const { connect, simulation, run, read, transactional } = await forwardingCluster({ extraBrokers: 1 })
+  const { batch, begin, end } = await transactional()
+  const send = (connection) => connection.send('w', { ...batch, baseSequence: 0, timestampMs: 1 })
+  const gateway = connect(4)
+  await run(begin())
+  await run(send(connect(1)))
+  await run(end(false))
+  await simulation.pass(100)
+  await run(begin())
+  await run(gateway.send('a', { request: { acks: 1 } }))
+  await simulation.pass(100)
+
+  simulation.node(1).losePower()
+  const result = await run(send(gateway))
+  await run(end(true, connect(2)))
+  expect({ result, values: await read() }).toEqual({ result: 3, values: ['a', 'w'] })
 })
 
 describe('a leader', () => {
@@ -176,7 +222,7 @@ describe('a leader', () => {
     expect(await read()).toEqual(['a', 'b'])
   })
 
-  it('acknowledges an equal batch of the open transaction, but not one of an aborted transaction', async () => {
+  it('acknowledges an equal batch of the open transaction, and refuses one of an aborted transaction for good', async () => {
     const { forward, transactional, run, simulation } = await startLeader()
     const transaction = await transactional()
     let requestId = 0
@@ -197,8 +243,8 @@ describe('a leader', () => {
 
     expect({ whileOpen, afterAbort, inNextTransaction }).toEqual({
       whileOpen: 0,
-      afterAbort: 'DUPLICATE_SEQUENCE_NUMBER',
-      inNextTransaction: 'DUPLICATE_SEQUENCE_NUMBER',
+      afterAbort: 'INVALID_TXN_STATE',
+      inNextTransaction: 'INVALID_TXN_STATE',
     })
   })
 
@@ -217,11 +263,11 @@ describe('a leader', () => {
     expect(await forward('a', [inDoubt(1), inDoubt(2)])).toBe('DUPLICATE_SEQUENCE_NUMBER')
   })
 
-  it('needs no search for an idempotent write that the recent batches decide', async () => {
+  it('leaves an idempotent write to its sequence numbers if the search exceeds its budget', async () => {
     const { forward, endOffset } = await startLongLog()
     let requestId = 0
-    const retry = (baseSequence, offset = 0) =>
-      forward('a', [{ ...inDoubt(++requestId), offset }, inDoubt(++requestId)], 1, {
+    const retry = (baseSequence) =>
+      forward('a', [inDoubt(++requestId), inDoubt(++requestId)], 1, {
         producerId: 7_000n,
         producerEpoch: 0,
         baseSequence,
@@ -229,8 +275,8 @@ describe('a leader', () => {
     for (let sequence = 0; sequence < 5; sequence++) expect(await retry(sequence)).toBe(endOffset + sequence)
 
     expect(await retry(4)).toBe(endOffset + 4)
-    expect(await retry(5)).toBe('DUPLICATE_SEQUENCE_NUMBER')
-    expect(await retry(5, endOffset)).toBe(endOffset + 5)
+    expect(await retry(5)).toBe(endOffset + 5)
+    expect(await retry(0)).toBe('OUT_OF_ORDER_SEQUENCE_NUMBER')
   })
 })
 

@@ -264,6 +264,37 @@ describe('in transactions', () => {
     expect(await commit()).toEqual(['a'])
   })
 
+  it.each([
+    ['all ports', [9092, 9093]],
+    ['the quorum port', [9093]],
+  ])(
+    'stores aborted records again that reach a deposed leader, which is cut off on %s',
+    async (_name, ports) => {
+      const { connect, simulation, run, read, transactional } = await forwardingCluster()
+      const { batch, begin, end } = await transactional()
+      const send = () => connect(1).send('a', { ...batch, baseSequence: 0 })
+      await run(begin())
+      await run(send())
+
+      for (const port of ports)
+        for (const other of ['node-2', 'node-3']) {
+          simulation.links.block({ from: 'node-1', to: other, port })
+          simulation.links.block({ from: other, to: 'node-1', port })
+        }
+      await simulation.pass(3_000)
+      await run(end(false, connect(2)))
+      await simulation.pass(300)
+      await run(begin(connect(2)))
+      const sent = send()
+      await simulation.pass(100)
+      simulation.links.heal()
+
+      const result = await run(sent)
+      await run(end(true, connect(2)))
+      expect({ result, values: await read() }).toEqual({ result: 2, values: ['a'] })
+    },
+  )
+
   it('stores the whole of a longer batch whose first records were aborted', async () => {
     const { send, commit } = await afterFirst(false)
     expect([await send(['a', 'b'], 100), await send(['a', 'b', 'c'], 100)]).toEqual([2, 2])

@@ -227,7 +227,9 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
         return this.failAttempt(partition, errorCode.NOT_LEADER_OR_FOLLOWER)
       // A match among the recent batches is certain, even where the search is not.
       const isDuplicate = verdict?.kind === 'retry' && verdict.rest === null
-      if (earlier.kind !== 'absent' && !isDuplicate)
+      // If the search has failed, the sequence numbers decide, as they would for the client's own retry.
+      const mayBeStored = earlier.kind === 'found' || (earlier.kind === 'unknown' && !this.isIdempotent)
+      if (mayBeStored && !isDuplicate)
         return this.#settleWithEarlier(partition, earlier, validated.batches.length === 1)
     }
     if (verdict === null) return await super.appendInTurn(partition, validated, verification)
@@ -256,11 +258,13 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
 
   /**
    * Acknowledges only if the stored batch is proven to be this write, because the write could otherwise be lost. The error waits
-   * until the batch has committed, because kafkajs may leave out the retry.
+   * until the batch has committed, because kafkajs may leave out the retry. In a transaction the error is final: the stored batch's
+   * transaction has ended, and the client's retry would put the records into the next one.
    */
   #settleWithEarlier(partition: Partition, earlier: EarlierAppend, isWholeWrite: boolean): void {
+    const error = this.origin.transactionalId === null ? MAY_BE_STORED : errorCode.INVALID_TXN_STATE
     if (earlier.kind === 'found')
-      this.#awaitStored(partition, earlier, earlier.isCertain && isWholeWrite ? 0 : MAY_BE_STORED)
+      this.#awaitStored(partition, earlier, earlier.isCertain && isWholeWrite ? 0 : error)
     else {
       this.errorCode = MAY_BE_STORED
       this.settle()
@@ -342,9 +346,26 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
 
   /** Awaits the ack of records that an earlier append stored. `result` is the code with which it settles the write. */
   #awaitStored(partition: Partition, stored: StoredRange, result = 0): void {
+    if (this.#mayHaveMissedAbort()) {
+      this.failAttempt(partition, errorCode.NOT_LEADER_OR_FOLLOWER)
+      return
+    }
     this.awaitAck(partition, stored, (code) => {
       if (code === 0) this.#onAcknowledged(result)
     })
+  }
+
+  /**
+   * The ack of committed records involves no follower, so a deposed leader could give it:
+   *
+   * 1. This leader stores a transaction's batch, and is cut off.
+   * 2. The client aborts, and the new leader writes the marker.
+   * 3. In its next transaction, kafkajs sends the same records here with the same sequence numbers. This leader takes them for a retry.
+   */
+  #mayHaveMissedAbort(): boolean {
+    if (this.origin.transactionalId === null) return false
+    const { controllerLease, settings, world } = this.origin.call.broker
+    return !controllerLease.holds(world.clock.monotonicMs(), settings.number('broker.session.timeout.ms'))
   }
 
   #onAcknowledged(result: number): void {
