@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import {
   writeAppendAttempts,
+  writeForwardContext,
   writeForwardedClient,
 } from '../../../src/protocol/extensions/forwarding-tags.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
@@ -182,6 +183,9 @@ describe('a leader', () => {
 
   async function startLeader() {
     const cluster = await forwardingCluster()
+    const [{ topicId }] = await cluster.run(cluster.admin.describeTopics([TOPIC]))
+    // The write is older than the leader's last heartbeat.
+    const context = writeForwardContext({ topicId, waitedMs: 1_000, mayBeKafkajs: false })
     /** Plays the forwarding broker. The last attempt is this one. */
     function forward(value: string, attempts, node = 1, producer = null) {
       const records = buildBatch([{ key: null, timestampMs: 1, value: Buffer.from(value) }], {
@@ -193,7 +197,7 @@ describe('a leader', () => {
       ]
       const request = {
         ...producer?.request,
-        topicData: [{ name: TOPIC, partitionData }],
+        topicData: [{ name: TOPIC, partitionData, _unknownTaggedFields: context }],
         _unknownTaggedFields: writeForwardedClient('Produce', {
           principal: 'User:ANONYMOUS',
           address: 'app',

@@ -1,6 +1,6 @@
 /** In Produce v7 and below, the records decide whether a batch with known sequence numbers is a retry. */
 import { describe, expect, it } from 'vitest'
-import { Consumer } from '../../../src/client/internal.ts'
+import { Admin, Consumer } from '../../../src/client/internal.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { readBatchInfo } from '../../../src/storage/segment/batch-info.ts'
 import { forwardingCluster, TOPIC } from './support.ts'
@@ -292,6 +292,51 @@ describe('in transactions', () => {
       const result = await run(sent)
       await run(end(true, connect(2)))
       expect({ result, values: await read() }).toEqual({ result: 2, values: ['a'] })
+    },
+  )
+
+  it('stores aborted records again that reach a leader whose partition was reassigned during its pause', async () => {
+    const { connect, simulation, run, read, transactional, move } = await forwardingCluster({
+      extraBrokers: 1,
+    })
+    const { batch, begin, end } = await transactional()
+    await move([1, 2, 3], 0, '__transaction_state')
+    await move([4, 1, 2, 3])
+    await simulation.pass(1_500)
+    const [coordinator, leader] = [connect(1), connect(4)]
+    const send = () => leader.send('a', { ...batch, baseSequence: 0 })
+    const admin = new Admin(simulation.client('operator', { bootstrap: ['node-1:9092'] }))
+    await run(begin(coordinator))
+    await run(send())
+    await simulation.pass(100)
+
+    simulation.node(4).freeze(simulation.queue.nowMs + 500)
+    const reassigned = admin.alterReassignments([{ topic: TOPIC, partition: 0, replicas: [1, 2, 3] }])
+    await simulation.pass(200)
+    expect(await run(end(false, coordinator))).toBe('NONE')
+    await simulation.pass(50)
+    expect(await run(begin(coordinator))).toBe('NONE')
+    const result = await run(send())
+    await run(reassigned)
+    await run(end(true, coordinator))
+    expect({ result, values: await read() }).toEqual({ result: 2, values: ['a'] })
+  })
+
+  it.each([
+    ['a cluster of one', 1, 1],
+    ['the leader', 3, 1],
+    ['another broker', 3, 2],
+  ])(
+    'acknowledges a retry soon after the leader was paused, if it is sent to %s',
+    async (_name, nodes, node) => {
+      const { simulation, run, timed, post, transactional } = await start({ nodes }, node)
+      const { batch, begin } = await transactional()
+      await run(begin())
+      await run(post(0, 'a', batch))
+
+      simulation.node(1).freeze(simulation.queue.nowMs + 1_000)
+      const { result, ms } = await timed(post(0, 'a', batch))
+      expect({ result, isSoon: ms < 2_000 }).toEqual({ result: 0, isSoon: true })
     },
   )
 

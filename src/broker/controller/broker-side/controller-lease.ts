@@ -53,6 +53,12 @@ export class ControllerLease {
     return nowMs - this.#renewedMs < sessionMs || this.#isController(nowMs, sessionMs)
   }
 
+  /** Stricter than `holds`, which does not rule out a recent reassignment. The controller's own node needs no heartbeat to see one. */
+  isRenewedSince(sinceMs: number, nowMs: number, sessionMs: number): boolean {
+    this.#applyPending()
+    return this.#renewedMs >= sinceMs || this.#isController(nowMs, sessionMs)
+  }
+
   #applyPending(): void {
     if (this.#pending === null || this.#appliedOffset() < this.#pending.endOffset) return
     this.#renewedMs = this.#pending.sentMs

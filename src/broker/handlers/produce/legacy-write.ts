@@ -264,7 +264,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
   #settleWithEarlier(partition: Partition, earlier: EarlierAppend, isWholeWrite: boolean): void {
     const error = this.origin.transactionalId === null ? MAY_BE_STORED : errorCode.INVALID_TXN_STATE
     if (earlier.kind === 'found')
-      this.#awaitStored(partition, earlier, earlier.isCertain && isWholeWrite ? 0 : error)
+      this.#awaitMatched(partition, earlier, earlier.isCertain && isWholeWrite ? 0 : error)
     else {
       this.errorCode = MAY_BE_STORED
       this.settle()
@@ -305,7 +305,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
       inexactRetries.warn({ topic: this.topicName, partition: this.index, offset: baseOffset })
 
     const logAppendTimeMs = partition.log.config.timestampType === 'LogAppendTime' ? timestampMs : -1
-    if (retry.rest === null) this.#awaitStored(partition, { baseOffset, lastOffset, logAppendTimeMs })
+    if (retry.rest === null) this.#awaitMatched(partition, { baseOffset, lastOffset, logAppendTimeMs })
     else this.#appendReused(partition, retry.rest, guard, retry)
   }
 
@@ -325,7 +325,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
     if (reuse?.kind === 'new') this.origin.call.broker.legacyProducers.reusedSequences.add()
     const stored = reuse?.kind === 'retry' ? { ...appended, baseOffset: reuse.stored.baseOffset } : appended
     if (!isNew) {
-      this.#awaitStored(partition, stored)
+      this.#awaitMatched(partition, stored)
       return
     }
 
@@ -346,26 +346,32 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
 
   /** Awaits the ack of records that an earlier append stored. `result` is the code with which it settles the write. */
   #awaitStored(partition: Partition, stored: StoredRange, result = 0): void {
-    if (this.#mayHaveMissedAbort()) {
-      this.failAttempt(partition, errorCode.NOT_LEADER_OR_FOLLOWER)
-      return
-    }
     this.awaitAck(partition, stored, (code) => {
       if (code === 0) this.#onAcknowledged(result)
     })
   }
 
+  /** Like `#awaitStored`, for stored records that only equal this write's. */
+  #awaitMatched(partition: Partition, stored: StoredRange, result = 0): void {
+    if (this.#mayHaveMissedAbort()) this.failAttempt(partition, errorCode.NOT_LEADER_OR_FOLLOWER)
+    else this.#awaitStored(partition, stored, result)
+  }
+
   /**
    * The ack of committed records involves no follower, so a deposed leader could give it:
    *
-   * 1. This leader stores a transaction's batch, and is cut off.
+   * 1. This leader stores a transaction's batch. It is cut off or paused, and another broker takes over.
    * 2. The client aborts, and the new leader writes the marker.
    * 3. In its next transaction, kafkajs sends the same records here with the same sequence numbers. This leader takes them for a retry.
+   *
+   * So the write is retried until a heartbeat from after its arrival has confirmed this broker's metadata.
    */
   #mayHaveMissedAbort(): boolean {
-    if (this.origin.transactionalId === null) return false
+    // Without an arrival time no broker would retry the write, as in a cluster of one.
+    if (this.origin.transactionalId === null || this.arrivedMs === Number.POSITIVE_INFINITY) return false
     const { controllerLease, settings, world } = this.origin.call.broker
-    return !controllerLease.holds(world.clock.monotonicMs(), settings.number('broker.session.timeout.ms'))
+    const sessionMs = settings.number('broker.session.timeout.ms')
+    return !controllerLease.isRenewedSince(this.arrivedMs, world.clock.monotonicMs(), sessionMs)
   }
 
   #onAcknowledged(result: number): void {
