@@ -32,6 +32,7 @@ export type FileFaultKind = (typeof FILE_FAULTS)[number]
 const FILES_MAX = 4
 const GARBLED_BYTES = 8
 const STOP_MS_MAX = 10_000
+const VOTE_PATH = joinPath(DATA, METADATA_LOG_NAME, QUORUM_STATE_FILE)
 const REMEDY = `Move ${joinPath(DATA, METADATA_LOG_NAME)} out of the log directory and create it empty`
 
 export class FileFaults {
@@ -119,18 +120,23 @@ export class FileFaults {
 
   #garbleVote({ id, disk }: SimulatedNode): boolean {
     const { atlas } = this.#context
-    const path = joinPath(DATA, METADATA_LOG_NAME, QUORUM_STATE_FILE)
-    if (disk.status(path) === null || !atlas.tryWipe(id)) return false
+    if (disk.status(VOTE_PATH) === null || !atlas.tryWipe(id)) return false
     this.#garbledVotes.add(id)
-    disk.corrupt(path, 0, Buffer.alloc(GARBLED_BYTES))
+    disk.corrupt(VOTE_PATH, 0, Buffer.alloc(GARBLED_BYTES))
     return true
+  }
+
+  /** Reads the file, because an older copy of the disk can bring the zeros back after the remedy. */
+  #hasGarbledVote({ id, disk }: SimulatedNode): boolean {
+    const start = withoutFaults(disk, () => contentOf(disk, VOTE_PATH, 0, GARBLED_BYTES))
+    return this.#garbledVotes.has(id) && start?.includes(0) === true
   }
 
   async #followRemedy(node: SimulatedNode): Promise<void> {
     const { simulation } = this.#context
     await this.#context.pause(0)
     // No smaller fault may cost a node its metadata log.
-    if (!this.#garbledVotes.delete(node.id)) return
+    if (!this.#hasGarbledVote(node)) return
     simulation.transcript.note('operator', `empties the metadata log of ${node.host}`)
     node.kill()
     withoutFaults(node.disk, () => emptyMetadataLog(node.disk))

@@ -1,5 +1,9 @@
 import { expect, it } from 'vitest'
 import { quorumOf } from '../../../src/client/internal.ts'
+import { sizeOf } from '../../../src/simulation/cluster-size.ts'
+import { FaultAtlas } from '../../../src/simulation/nemesis/fault-atlas.ts'
+import { FaultContext } from '../../../src/simulation/nemesis/fault-context.ts'
+import { FileFaults } from '../../../src/simulation/nemesis/file-faults.ts'
 import { copyPartitions, replaceFiles } from '../../../src/simulation/nemesis/older-partitions.ts'
 import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
 import { createTopic } from '../../client/admin-calls.ts'
@@ -20,6 +24,24 @@ it('a voter that returns with an older disk gets the metadata again from the sam
   await simulation.settled(node.start(), 10_000)
   await simulation.pass(2_000)
   expect(node.segmentBytes('t', 0).includes('value')).toBe(true)
+})
+
+it('the simulated operator empties the metadata log again if an older disk brings a garbled vote back', async () => {
+  const { simulation, until, log } = await replicaCluster({ replicas: [1, 2, 3] })
+  const context = new FaultContext(simulation, simulation.random.stream('nemesis'), new FaultAtlas(sizeOf(3)))
+  const node = simulation.node(1)
+  context.keptDown.add(node)
+  expect(await simulation.settled(new FileFaults(context).inject('garbled vote', node))).toBe(true)
+  context.keptDown.delete(node)
+  const older = node.copyDisk()
+  context.start(node)
+  await until(() => node.hasRecovered)
+
+  node.kill()
+  node.disk = older
+  context.start(node)
+  await until(() => node.hasRecovered)
+  expect(log().match(/empties the metadata log of node-1/g)).toHaveLength(2)
 })
 
 /**
