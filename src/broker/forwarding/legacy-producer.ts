@@ -58,9 +58,6 @@ export class LegacyProducer {
    * the gateway view writes to no other broker, so false reveals one that has the true leaders.
    */
   isAtGateway: boolean | null = null
-  firstProducedMs: number | null = null
-  /** How many of the next Produce requests fail before anything is stored. That is safe only in the gateway view. */
-  refusals = 0
   /** The client's latest request belongs to a transaction. */
   isTransactional = false
   /** Applies to the next Produce request, or for `lookup` to the next FindCoordinator request. */
@@ -105,7 +102,6 @@ export class LegacyProducer {
     if (this.pending.count === 0)
       this.pausedMs += Math.min(nowMs - this.respondedMs, drainLimits.countedPauseMsMax)
     this.producedMs = nowMs
-    this.firstProducedMs ??= nowMs
     return this.pending.add(request)
   }
 
@@ -141,16 +137,6 @@ export class LegacyProducer {
     return this.#previousProducerId === null ? [this.key] : [this.key, this.#keyFor(this.#previousProducerId)]
   }
 
-  /** Only the producer's connections to other brokers than its gateway have this key. */
-  get directKey(): string {
-    return directKey(this.key)
-  }
-
-  /** The keys under which this broker reports the connection's activity to a leaving broker. */
-  get reportedKeys(): readonly string[] {
-    return this.isAtGateway === false ? [...this.keys, ...this.keys.map(directKey)] : this.keys
-  }
-
   /** A prefix of the client id, to bound the size of DrainProducers requests. */
   get shortClientId(): string {
     return shortClientId(this.clientId)
@@ -173,10 +159,6 @@ export class LegacyProducer {
   #keyFor(producerId: bigint): string {
     return producerId >= 0n ? `producer:${producerId}` : `client:${this.shortClientId}`
   }
-}
-
-function directKey(key: string): string {
-  return `direct:${key}`
 }
 
 export function shortClientId(clientId: string | null): string {

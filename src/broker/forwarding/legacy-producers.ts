@@ -184,9 +184,7 @@ export class LegacyProducers {
     const nowMs = this.#services().world.clock.monotonicMs()
     const requested = new Set(request.producers.map(({ key }) => key))
     const producers = this.all.flatMap((producer) =>
-      producer.reportedKeys
-        .filter((key) => requested.has(key))
-        .map((key) => ({ key, ...producer.activity(nowMs) })),
+      producer.keys.filter((key) => requested.has(key)).map((key) => ({ key, ...producer.activity(nowMs) })),
     )
     return { errorCode: 0, producers }
   }

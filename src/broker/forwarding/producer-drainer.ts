@@ -1,8 +1,7 @@
 /**
- * Sends a leaving broker's legacy producers to the other brokers.
+ * Sends a leaving broker's legacy producers to the other brokers, as `coordination/producer-drain.ts` plans it.
  *
- * A producer with the gateway view only needs a request refused. The others are drained, as `coordination/producer-drain.ts`
- * plans it.
+ * A Produce request does not show whether its client has a gateway, so every producer is drained as if it had none.
  */
 import { isActive } from '../../coordination/metadata/partitions/new-partition.ts'
 import {
@@ -10,7 +9,6 @@ import {
   drainLimits,
   isRunningTransactions,
   mayHaveOlderSend,
-  NO_ACTIVITY,
   planHold,
   planRedirect,
   writesElsewhere,
@@ -27,8 +25,6 @@ import type { LegacyProducers } from './legacy-producers.ts'
 /** How long a leaving broker takes at most, after its hand-over, to send its legacy producers away, and for how much of that they may be held. */
 export const DRAIN_MS_MAX = 20_000
 const DRAIN_HOLD_MS_MAX = 8_000
-/** How much of that time it waits for producers with the gateway view. */
-const REFUSAL_MS_MAX = 15_000
 /** How long the broker waits for a client to close its connection in return. */
 const DRAIN_BLOCKED_MS_MAX = 10_000
 /** Time between DrainProducers requests. */
@@ -47,8 +43,6 @@ export class ProducerDrainer {
   readonly #producers: LegacyProducers
   readonly #listeners: DrainedListeners
   readonly #peers: DrainPeers
-  /** The keys of the producers with the gateway view. */
-  #inView = new Set<string>()
   /** The producers' keys for `hold`, `redirect` and `redirectProxied` in the next request. */
   #held = new Set<string>()
   readonly #closing = new Set<string>()
@@ -72,7 +66,6 @@ export class ProducerDrainer {
   /** `handOver` moves this broker's partitions to other leaders. The drain after it takes at most `DRAIN_MS_MAX`. */
   async run(handOver: () => Promise<void>): Promise<void> {
     let isHandedOver = false
-    await this.#findProducersInView()
     const handingOver = handOver().finally(() => {
       isHandedOver = true
     })
@@ -83,59 +76,14 @@ export class ProducerDrainer {
     await this.#closeIdleProducers()
     await this.#listeners.stopListening()
     await this.#redirectProducers()
-    await this.#refuseProducersInView()
     await this.#leaveMetadata()
     await this.#closeConnections()
     this.#peers.close()
   }
 
   /** The open connections that may be kafkajs. */
-  get #connected(): LegacyProducer[] {
-    return this.#producers.all.filter(({ connection }) => mayBeKafkajs(connection) && connection.canRespond)
-  }
-
-  /** The connections to drain. */
   get #open(): LegacyProducer[] {
-    return this.#connected.filter((producer) => !this.#isInView(producer))
-  }
-
-  #isInView({ keys }: LegacyProducer): boolean {
-    return keys.some((key) => this.#inView.has(key))
-  }
-
-  /**
-   * Finds the producers that send everything to this broker as their gateway. Runs before the hand-over, which gives them another.
-   *
-   * A connection that began at the client's gateway does not prove that. In a rolling restart the gateway changes, so a producer
-   * that sees the true leaders can have one such connection to each broker. It then still writes to the other brokers too.
-   */
-  async #findProducersInView(): Promise<void> {
-    const candidates = this.#producers.gateway.isEnabled ? this.#connected : []
-    const askedMs = this.#clock.monotonicMs()
-    await this.#sendRequest(candidates.map(({ directKey }) => directKey))
-    const localKeys = new Set(this.#producers.all.flatMap(({ reportedKeys }) => reportedKeys))
-    const inView = candidates.filter(
-      ({ key, directKey, firstProducedMs }) =>
-        this.#peers.activity(key).msSinceProduce >= askedMs - (firstProducedMs ?? askedMs) &&
-        !localKeys.has(directKey) &&
-        this.#peers.activity(directKey).msSinceProduce === NO_ACTIVITY.msSinceProduce,
-    )
-    this.#inView = new Set(inView.flatMap(({ keys }) => keys))
-  }
-
-  /**
-   * An idempotent producer gets only one refusal, and the sends in its queue are served. Its next sends already go to its new
-   * gateway, and each further refusal would leave a gap in their sequence numbers.
-   */
-  async #refuseProducersInView(): Promise<void> {
-    const inView = (): LegacyProducer[] => this.#connected.filter((producer) => this.#isInView(producer))
-    for (const producer of inView()) producer.refusals = producer.isIdempotent ? 1 : Number.POSITIVE_INFINITY
-    await this.#until(
-      () => inView().every((producer) => producer.idleMs(this.#clock.monotonicMs()) >= drainLimits.settledMs),
-      REFUSAL_MS_MAX,
-    )
-    // A request that crosses the close gets no response, so its client sends it again.
-    for (const producer of inView()) producer.refusals = Number.POSITIVE_INFINITY
+    return this.#producers.all.filter(({ connection }) => mayBeKafkajs(connection) && connection.canRespond)
   }
 
   /** A producer that was only pausing reconnects. By the next round, that producer is waiting for a held response. */
@@ -229,8 +177,11 @@ export class ProducerDrainer {
       else if (compresses || isTransactional) this.#closing.add(key)
     await this.#sendRequest()
     this.#halfClose(producers)
+    // A producer with a gateway loses nothing here, and its broker should not warn in every restart.
+    const mayLackGateway = (one: LegacyProducer): boolean =>
+      one.isAtGateway !== true || writesElsewhere(this.#facts(one))
     this.#warnOf(
-      producers.filter(({ isProxied }) => isProxied),
+      producers.filter((one) => one.isProxied && mayLackGateway(one)),
       'are idle behind a proxy',
     )
     await pause(this.#clock, DRAIN_RECONNECT_MS)
@@ -242,7 +193,7 @@ export class ProducerDrainer {
     this.#isListed = false
     await this.#sendRequest()
     const transacting = (): LegacyProducer[] =>
-      this.#connected.filter((producer) => isRunningTransactions(this.#facts(producer)))
+      this.#open.filter((producer) => isRunningTransactions(this.#facts(producer)))
     for (const producer of transacting()) producer.redirect = 'lookup'
     await this.#until(() => transacting().length === 0)
   }
@@ -311,11 +262,10 @@ export class ProducerDrainer {
     }
   }
 
-  /** The other brokers also report on `otherKeys`. */
-  async #sendRequest(otherKeys: readonly string[] = []): Promise<void> {
-    const open = [...this.#connected, ...this.#returning]
+  async #sendRequest(): Promise<void> {
+    const open = [...this.#open, ...this.#returning]
     const openKeys = new Set(open.map(({ key }) => key))
-    const keys = new Set([...openKeys, ...this.#held, ...this.#closing, ...this.#stale, ...otherKeys])
+    const keys = new Set([...openKeys, ...this.#held, ...this.#closing, ...this.#stale])
     const producers = [...keys].map((key) => ({
       key,
       hold: this.#held.has(key),

@@ -100,47 +100,46 @@ describe('a graceful shutdown', () => {
   })
 
   it.each([
-    ['every request of a producer without an id', () => ({}), 0],
-    [
-      'one request of an idempotent producer',
-      (baseSequence) => ({ producerId: 7_000n, producerEpoch: 0, baseSequence }),
-      1,
-    ],
-  ])('refuses %s, and does not store it', async (_name, batchOf, queuedCount) => {
-    const { connect, simulation, run, read, timed } = await forwardingCluster()
-    const connection = connect(1)
-    let stored = 0
-    const send = async () => {
-      const result = await run(connection.send('x', batchOf(stored)))
-      if (result !== NOT_LEADER) expect(result).toBe(stored++)
-      return result
-    }
-    await send()
-    const stopping = simulation.node(1).stop()
-    while ((await send()) !== NOT_LEADER) await simulation.pass(20)
+    ['without an id', () => ({})],
+    ['with an id', (baseSequence) => ({ producerId: 7_000n, producerEpoch: 0, baseSequence })],
+  ])(
+    'refuses one request of a producer %s that writes only here, and stores none of it',
+    async (_name, batchOf) => {
+      const { connect, simulation, run, read, timed } = await forwardingCluster()
+      const connection = connect(1)
+      let stored = 0
+      const send = async () => {
+        const result = await run(connection.send('x', batchOf(stored)))
+        if (result !== NOT_LEADER) expect(result).toBe(stored++)
+        return result
+      }
+      await send()
+      const stopping = simulation.node(1).stop()
+      while ((await send()) !== NOT_LEADER) await simulation.pass(20)
 
-    const expectedCount = stored + queuedCount
-    await simulation.pass(700)
-    await send()
-    expect((await timed(stopping)).ms).toBeLessThan(2_000)
-    expect(await read()).toHaveLength(expectedCount)
-  })
+      await simulation.pass(700)
+      expect(await send()).toBeTypeOf('number')
+      expect((await timed(stopping)).ms).toBeLessThan(2_000)
+      expect(await read()).toHaveLength(stored)
+    },
+  )
 
-  it('does not store a request that crosses the close', async () => {
+  it('stores a request that crosses the close, and its retry only once', async () => {
     const { connect, simulation, run, read } = await forwardingCluster()
     const connection = connect(1)
-    const send = (value, baseSequence) =>
-      connection.send(value, { producerId: 7_000n, producerEpoch: 0, baseSequence })
-    await run(send('a', 0))
+    const send = (via, value, baseSequence) =>
+      via.send(value, { producerId: 7_000n, producerEpoch: 0, baseSequence })
+    await run(send(connection, 'a', 0))
     await simulation.pass(1_500)
     simulation.links.cut('node-1', 'app')
     const stopping = simulation.node(1).stop()
     await simulation.pass(300)
-    const crossing = ['b', 'c'].map((value) => send(value, 1).catch(({ kind }) => kind))
+    const crossing = send(connection, 'b', 1).catch(({ kind }) => kind)
     await run(stopping)
     simulation.links.heal()
-    expect(await run(Promise.all(crossing))).toEqual(['closed', 'closed'])
-    expect(await read()).toEqual(['a'])
+    expect(await run(crossing)).toBe('closed')
+    expect(await read()).toEqual(['a', 'b'])
+    expect(await run(send(connect(2), 'b', 1))).toBe(1)
   })
 
   it('stores what a producer with acks=0 has sent, and closes its connection', async () => {
@@ -158,7 +157,7 @@ describe('a graceful shutdown', () => {
     expect(await read()).toHaveLength(count)
   })
 
-  it('still drains a producer that also writes to another broker', async () => {
+  it('drains a producer that also writes to another broker', async () => {
     const { connect, simulation, run, read } = await forwardingCluster()
     const [leaving, staying] = [connect(1), connect(2)]
     await run(staying.send('x', { partition: 1 }))
@@ -173,7 +172,7 @@ describe('a graceful shutdown', () => {
     expect(await read()).toHaveLength(count)
   })
 
-  it('still drains one that keeps writing to the gateway that it had during a restart', async () => {
+  it('drains one that keeps writing to the gateway that it had during a restart', async () => {
     const { connect, simulation, run, read } = await forwardingCluster()
     await run(simulation.node(1).stop())
     const [substitute] = await run(connect(2).leaders())
@@ -195,40 +194,19 @@ describe('a graceful shutdown', () => {
     expect(await read()).toHaveLength(count)
   })
 
-  /** Sends to partition 0 on the stopping node 1 until a send fails. Resolves with the number of acknowledged sends. */
-  async function sendUntilFailed({ simulation, run }, connection, alongside = async () => {}) {
-    for (let count = 0; ; count++) {
-      const [result] = await run(Promise.all([connection.send('x'), alongside()]))
-      if (typeof result !== 'number') return count
+  it('refuses nothing of a producer that had written only here, and now writes elsewhere too', async () => {
+    const { connect, simulation, run, read } = await forwardingCluster()
+    const [leaving, staying] = [connect(1), connect(2)]
+    await run(leaving.send('x'))
+    const stopping = simulation.node(1).stop()
+    let count = 1
+    for (let result = 0; typeof result === 'number'; count++) {
       await simulation.pass(20)
+      staying.send('x', { partition: 1 })
+      result = await run(leaving.send('x'))
     }
-  }
-
-  // The page on kafkajs lists these two limits. A broker sees only a producer's writes, and not the leaders that it was given.
-  it.fails('stores the failed request of a producer without a gateway that had written only here', async () => {
-    const cluster = await forwardingCluster()
-    const [leaving, staying] = [cluster.connect(1), cluster.connect(2)]
-    await cluster.run(leaving.send('x'))
-    const stopping = cluster.simulation.node(1).stop()
-    await cluster.simulation.pass(20)
-    const count = await sendUntilFailed(cluster, leaving, () => staying.send('x', { partition: 1 }))
-    await cluster.run(stopping)
-    expect(await cluster.read()).toHaveLength(count + 2)
-  })
-
-  it.fails('refuses the request of a producer that came from another gateway during the shutdown', async () => {
-    const cluster = await forwardingCluster()
-    await cluster.run(cluster.simulation.node(1).stop())
-    const [substitute] = await cluster.run(cluster.connect(2).leaders())
-    await cluster.run(cluster.connect(substitute).send('x', { partition: 1 }))
-    await cluster.run(cluster.simulation.node(1).start())
-    await cluster.simulation.pass(5_000)
-
-    const stopping = cluster.simulation.node(1).stop()
-    await cluster.simulation.pass(20)
-    const count = await sendUntilFailed(cluster, cluster.connect(1))
-    await cluster.run(stopping)
-    expect(await cluster.read()).toHaveLength(count)
+    await run(stopping)
+    expect(await read()).toHaveLength(count)
   })
 })
 

@@ -183,12 +183,7 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
     this.deadlineMs = nowMs + Math.max(timeoutMs, this.acks === ACKS_ALL ? 0 : FORWARD_TIMEOUT_MS_MIN)
 
     producer.isAtGateway ??= broker.legacyProducers.gateway.isChosenFor(this.call)
-    if (producer.refusals > 0) {
-      producer.refusals--
-      // With acks=0 the client would not send the records again.
-      this.#isRedirected = this.acks === ACKS_NONE
-      this.#isRefused = this.acks !== ACKS_NONE
-    } else if (producer.redirect === 'refuse' || producer.redirect === 'store') {
+    if (producer.redirect === 'refuse' || producer.redirect === 'store') {
       if (producer.redirect === 'refuse' && this.acks !== ACKS_NONE) producer.proposeRefusal(this)
       this.#isRedirected = true
       producer.onRedirected(nowMs)
