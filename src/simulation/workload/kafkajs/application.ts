@@ -1,6 +1,5 @@
 /** An application that sends numbered records through a `KafkajsProducer`, and records the results. */
-import { chooseGateway } from '../../../coordination/metadata/describe/gateway.ts'
-import { emptyImage } from '../../../coordination/metadata/image/image.ts'
+import { drainLimits } from '../../../coordination/producer-drain.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { pause } from '../../../runtime/scheduling/waiting.ts'
 import type { SeededRandom } from '../../../runtime/seeded-random.ts'
@@ -8,7 +7,6 @@ import type { KafkajsHistory, KafkajsSend } from '../../kafkajs-history.ts'
 import { CLIENT_PORT } from '../../simulated-node.ts'
 import type { Simulation } from '../../simulation.ts'
 import { KafkajsError } from './connection.ts'
-import { MisjudgedSends } from './misjudged-sends.ts'
 import { KafkajsProducer } from './producer.ts'
 
 export interface ApplicationOptions {
@@ -28,17 +26,24 @@ const KEYS = 60
 export class KafkajsApplication {
   readonly options: ApplicationOptions
   readonly producer: KafkajsProducer
-  readonly misjudged: MisjudgedSends
   readonly #clock: Clock
   readonly #random: SeededRandom
   readonly #history: KafkajsHistory
+  /** By broker id: the time of the last request or response. */
+  readonly #activeMs = new Map<number, number>()
+  /** The records that were sent on an idle connection. */
+  readonly #afterIdle = new Set<string>()
+  /**
+   * Those of them whose connection then closed. A stopping broker that closes an idle connection stores a request that crosses
+   * the close, but cannot respond to it. The send may be repeated, and is never lost.
+   */
+  readonly #crossedClose = new Set<string>()
   #next = 0
 
   constructor(simulation: Simulation, history: KafkajsHistory, options: ApplicationOptions) {
     const { name, topic, idempotent, hasGateway } = options
     const { world } = simulation.client(name)
     this.options = options
-    this.misjudged = new MisjudgedSends(world.clock, hasGateway)
     this.#clock = world.clock
     this.#random = simulation.random.stream(`records of ${name}`)
     this.#history = history
@@ -50,15 +55,14 @@ export class KafkajsApplication {
       bootstrap: simulation.nodes.map(({ host }) => ({ host, port: CLIENT_PORT })),
       onSent: (batch, brokerId) => {
         history.sentBatches.push(batch)
-        // A node that was replaced no longer exists.
-        const image = simulation.nodes.find(({ id }) => id === brokerId)?.image ?? emptyImage
-        const gatewayId = chooseGateway(image, { clientId: name, listenerName: 'PLAINTEXT' })
-        this.misjudged.onSent(brokerId, batch.labels, brokerId === gatewayId)
+        this.#onSent(batch.labels, brokerId)
       },
-      onClosed: (labels, brokerId) => this.misjudged.onClosed(brokerId, labels),
+      onClosed: (labels) => {
+        for (const label of labels) if (this.#afterIdle.has(label)) this.#crossedClose.add(label)
+      },
       onAcknowledged: (batch, brokerId) => {
         history.batches.push(batch)
-        this.misjudged.onAcknowledged(brokerId)
+        this.#activeMs.set(brokerId, this.#clock.monotonicMs())
       },
     })
   }
@@ -90,15 +94,23 @@ export class KafkajsApplication {
     }
     const isOrdered = hasKeys && concurrency === 1
     const isPlanned = phase === 'planned moves'
-    const isMisjudged = this.misjudged.includes(labels)
-    const isUndisturbed = isPlanned && !isMisjudged && !this.misjudged.hasCrossedClose(labels)
+    const isUndisturbed = isPlanned && !labels.some((label) => this.#crossedClose.has(label))
+    // A stopping broker may store and fail a request of a producer that has also written to another broker.
+    const hasOneBroker = hasGateway && this.#activeMs.size === 1
     this.#history.sends.push({
       labels,
-      isKept: hasGateway || (isPlanned && !isMisjudged),
-      isExact: isUndisturbed ? hasGateway || idempotent : hasGateway && idempotent && isOrdered,
+      isKept: hasGateway || isPlanned,
+      isExact: isUndisturbed ? hasOneBroker || idempotent : hasGateway && idempotent && isOrdered,
       isOrdered: isOrdered && (isPlanned || (hasGateway && idempotent)),
       phase,
       error,
     })
+  }
+
+  #onSent(labels: readonly string[], brokerId: number): void {
+    const nowMs = this.#clock.monotonicMs()
+    const idleMs = nowMs - (this.#activeMs.get(brokerId) ?? Number.NEGATIVE_INFINITY)
+    if (idleMs >= drainLimits.idleMs) for (const label of labels) this.#afterIdle.add(label)
+    this.#activeMs.set(brokerId, nowMs)
   }
 }

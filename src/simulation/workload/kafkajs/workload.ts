@@ -85,9 +85,7 @@ export class KafkajsWorkload implements Workload {
     const node = this.#random.pick(this.#simulation.nodes)
     this.#simulation.transcript.note('planner', `${kind} ${node.host}`)
     if (kind === 'restart') {
-      for (const { misjudged } of this.#applications) misjudged.onBrokerStopping(node.id)
       await node.stop()
-      for (const { misjudged } of this.#applications) misjudged.onBrokerStopped(node.id)
       await node.start()
     } else if (kind === 'refresh') for (const { producer } of this.#applications) await producer.refresh()
     else await this.#rotateLeaders()
