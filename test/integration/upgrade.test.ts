@@ -19,6 +19,7 @@ import {
   releasesOfSuite,
   releasesSince,
   SECOND_RELEASE,
+  SIXTH_RELEASE,
   THIRD_RELEASE,
 } from '../support/releases.ts'
 import { sluiceCommand } from '../support/sluice.ts'
@@ -164,7 +165,7 @@ async function loadedRelease(release: string, options: ClusterOptions = {}) {
     await sluice(cluster, `config alter ${allBrokers} -t broker --set message.max.bytes=777777`),
   ).toMatchObject({ failed: false })
   // Older releases can cost kafkajs a part of a send to several brokers when they stop.
-  const load = new Load(kafka, release === FIFTH_RELEASE ? PARTITIONS.length : 1)
+  const load = new Load(kafka, [FIFTH_RELEASE, SIXTH_RELEASE].includes(release) ? PARTITIONS.length : 1)
   onTestFinished(() => load.stop())
   await load.advance()
   const partitions = PARTITIONS.map((partition) => ({ partition, offset: String(5 + partition) }))

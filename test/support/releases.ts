@@ -12,8 +12,10 @@ export const THIRD_RELEASE = 'd4dd6d76'
 export const FOURTH_RELEASE = '2801d8fb'
 /** 0.4.0, which added synced epochs. */
 export const FIFTH_RELEASE = 'd6dd32f4'
+/** 0.5.0, which added gateways. */
+export const SIXTH_RELEASE = '3cd3e2e8'
 
-const RELEASES = [FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE, FIFTH_RELEASE]
+const RELEASES = [FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE, FIFTH_RELEASE, SIXTH_RELEASE]
 export const LAST_RELEASE = RELEASES.at(-1)
 
 /** Those of `releases` that the running suite tests: `nightly` has the releases before the last, and `integration` the last. */
