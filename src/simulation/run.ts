@@ -30,10 +30,12 @@ import { QuorumObserver } from './observers/quorum-observer.ts'
 import { Simulation } from './simulation.ts'
 import { SimulatedTiering, tieringConfigs, tieringHooks } from './tiered-storage.ts'
 import { CommittingGroup } from './workload/committing-group.ts'
+import { recordKafkajsTransactions } from './workload/kafkajs/transactional-workload.ts'
 import { ProgressProbe } from './workload/progress-probe.ts'
 import {
   canBeTiered,
   hasTransactions,
+  KAFKAJS_LEDGER,
   OFFSETS,
   partitionsOf,
   type SimulatedTopic,
@@ -439,6 +441,7 @@ class SeedRun {
       await final.recordLogs(simulation, admin, history, logs)
       await final.recordLogs(simulation, admin, history, this.#partitions('transactional', 'internal'), false)
       history.kafkajs.logs = await final.readLabels(simulation, admin, this.#partitions('kafkajs'))
+      if (this.#topics.includes(KAFKAJS_LEDGER)) await recordKafkajsTransactions(admin, history.kafkajs)
       if (hasTransactions(this.#topics))
         await transactions.recordTransactions(simulation, admin, history.transactional)
       await final.lookUpTimes(admin, history, simulation.random.stream('times'), plain)

@@ -15,6 +15,7 @@ import {
   rebalancesComplete,
 } from './groups.ts'
 import { legacyAcksAreTrue, legacyProducersSurvive, legacySendsAreKept } from './kafkajs-sends.ts'
+import { kafkajsTransactionInvariants } from './kafkajs-transactions.ts'
 import { liveness } from './liveness.ts'
 import { noAddedRecords } from './no-added-records.ts'
 import {
@@ -128,6 +129,7 @@ export const invariants: Invariants = {
   'groups resume at their committed offsets': noGroupRewind,
   'group consumers survive faults': consumersSurvive,
   ...transactionInvariants,
+  ...kafkajsTransactionInvariants,
   ...shareInvariants,
   ...invariantsWithoutFinalState,
 }

@@ -13,6 +13,7 @@ export type TopicPolicy =
   | 'transactional'
   | 'transactional-compacted'
   | 'kafkajs'
+  | 'kafkajs-transactional'
   | 'internal'
 
 export interface SimulatedTopic {
@@ -71,6 +72,13 @@ export const TRANSACTIONAL_TOPICS: readonly SimulatedTopic[] = [
 /** Its producers may repeat records, so it has invariants of its own. */
 export const KAFKAJS: SimulatedTopic = { name: 'legacy', policy: 'kafkajs', partitions: 3, configs: {} }
 
+export const KAFKAJS_LEDGER: SimulatedTopic = {
+  name: 'legacy-ledger',
+  policy: 'kafkajs-transactional',
+  partitions: 2,
+  configs: {},
+}
+
 export const OFFSETS: SimulatedTopic = {
   name: '__consumer_offsets',
   policy: 'internal',
@@ -91,26 +99,27 @@ const RETENTION_MS = ['300', '1500'] as const
 export function topicsOf(random: SeededRandom): readonly SimulatedTopic[] {
   const others = OTHERS.filter(() => random.chance(ON_SHARE))
   const retention = { 'retention.ms': random.pick(RETENTION_MS) }
-  const transactional = random.stream('transactions').chance(TRANSACTIONS_SHARE)
-    ? [...TRANSACTIONAL_TOPICS, TRANSACTION_STATE]
-    : []
-  const kafkajs = random.stream('kafkajs').chance(ON_SHARE) ? [KAFKAJS] : []
-  return [PLAIN, ...others, ...transactional, ...kafkajs].map((topic) =>
+  const transactional = random.stream('transactions').chance(TRANSACTIONS_SHARE) ? TRANSACTIONAL_TOPICS : []
+  const kafkajs = random.stream('kafkajs').chance(ON_SHARE) ? [KAFKAJS, KAFKAJS_LEDGER] : []
+  const internal = transactional.length + kafkajs.length > 0 ? [TRANSACTION_STATE] : []
+  return [PLAIN, ...others, ...transactional, ...kafkajs, ...internal].map((topic) =>
     topic.policy === 'short-retention' ? { ...topic, configs: { ...topic.configs, ...retention } } : topic,
   )
 }
 
 /** Undefined for the topics that workloads and brokers create. */
 export function policyOf(topic: string): TopicPolicy | undefined {
-  return [PLAIN, ...OTHERS, ...TRANSACTIONAL_TOPICS, KAFKAJS].find(({ name }) => name === topic)?.policy
+  return [PLAIN, ...OTHERS, ...TRANSACTIONAL_TOPICS, KAFKAJS, KAFKAJS_LEDGER].find(
+    ({ name }) => name === topic,
+  )?.policy
 }
 
 export function canBeTiered({ policy }: SimulatedTopic): boolean {
-  return policy !== 'internal' && policy !== 'kafkajs' && !policy.endsWith('compacted')
+  return policy !== 'internal' && !policy.startsWith('kafkajs') && !policy.endsWith('compacted')
 }
 
 export function hasTransactions(topics: readonly SimulatedTopic[]): boolean {
-  return topics.includes(TRANSACTION_STATE)
+  return topics.some(({ name }) => name === LEDGER)
 }
 
 export function partitionsOf(

@@ -15,6 +15,7 @@ import { DelayedCommitter } from './delayed-committer.ts'
 import { ErraticMember } from './erratic-member.ts'
 import { GroupConsumer, READERS_GROUP } from './group-consumer.ts'
 import { PROTOCOL_MIXES } from './group-protocols.ts'
+import { KafkajsTransactionalWorkload } from './kafkajs/transactional-workload.ts'
 import { KafkajsWorkload } from './kafkajs/workload.ts'
 import { KeyedProducer } from './keyed-producer.ts'
 import { NodeChanger } from './node-changer.ts'
@@ -27,7 +28,14 @@ import { shareWorkload } from './share/job-queue.ts'
 import { SharedTopics } from './shared-topics.ts'
 import { REREADER, TailConsumer } from './tail-consumer.ts'
 import { TopicAdmin } from './topic-admin.ts'
-import { canBeTiered, hasTransactions, KAFKAJS, type SimulatedTopic, TOPIC } from './topics.ts'
+import {
+  canBeTiered,
+  hasTransactions,
+  KAFKAJS,
+  KAFKAJS_LEDGER,
+  type SimulatedTopic,
+  TOPIC,
+} from './topics.ts'
 import { transactionalWorkloads } from './transactions/transactional-workloads.ts'
 import type { Workload } from './workload.ts'
 
@@ -249,6 +257,9 @@ export function workloadsOf(
     ...(changesNodes ? [loads.nodeChanger(atlas)] : []),
     ...(sharesTopics ? loads.groupReaders() : []),
     ...(hasTransactions(topics) ? transactionalWorkloads(simulation, history) : []),
+    ...(topics.includes(KAFKAJS_LEDGER)
+      ? [new KafkajsTransactionalWorkload(simulation, history.kafkajs)]
+      : []),
     ...(topics.includes(KAFKAJS) ? [new KafkajsWorkload(simulation, history.kafkajs)] : []),
     ...(hasJobQueue ? [shareWorkload(simulation, history.share)] : []),
     ...(tiering === null ? [] : tieringWorkloads(tiering, topics, hasJobQueue, loads)),
@@ -298,6 +309,7 @@ function workloadsOn(topic: SimulatedTopic, loads: WorkloadFactory): readonly Wo
     case 'transactional':
     case 'transactional-compacted':
     case 'kafkajs':
+    case 'kafkajs-transactional':
     case 'internal':
       return []
   }

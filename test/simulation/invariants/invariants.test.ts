@@ -3,6 +3,7 @@
 import { describe, expect, it } from 'vitest'
 import { corruptionInvariants } from '../../../src/simulation/invariants/corruption.ts'
 import { invariants } from '../../../src/simulation/invariants/index.ts'
+import { kafkajsTransactionInvariants } from '../../../src/simulation/invariants/kafkajs-transactions.ts'
 import { shareInvariants } from '../../../src/simulation/invariants/share.ts'
 import { transactionInvariants } from '../../../src/simulation/invariants/transactions.ts'
 import { breaks } from './breaks.ts'
@@ -33,11 +34,16 @@ describe('invariants', () => {
   })
 
   it('are all shown to fail', () => {
-    // `transactions.test.ts`, `corruption.test.ts` and `share.test.ts` cover the others.
+    // The other files of this folder cover the rest.
     expect(
       [
         ...breaks.map(([name]) => name),
-        ...Object.keys({ ...transactionInvariants, ...shareInvariants, ...corruptionInvariants }),
+        ...Object.keys({
+          ...transactionInvariants,
+          ...kafkajsTransactionInvariants,
+          ...shareInvariants,
+          ...corruptionInvariants,
+        }),
       ].sort(),
     ).toEqual(Object.keys(invariants).sort())
   })
