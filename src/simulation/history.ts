@@ -9,6 +9,7 @@
 import type { MetadataImage } from '../coordination/metadata/image/image.ts'
 import { CorruptionHistory } from './corruption-history.ts'
 import type { DelayedCommits } from './delayed-commits.ts'
+import { KafkajsGroupHistory } from './kafkajs-group-history.ts'
 import { KafkajsHistory } from './kafkajs-history.ts'
 import type { ObservedBatch } from './observers/observed-batch.ts'
 import { ShareHistory } from './share-history.ts'
@@ -487,6 +488,7 @@ export class History {
   readonly handoverFaults: string[] = []
   readonly transactional = new TransactionHistory()
   readonly kafkajs = new KafkajsHistory()
+  readonly kafkajsGroups = new KafkajsGroupHistory()
   readonly share = new ShareHistory()
   readonly finalLogs: FinalLog[] = []
   readonly stoppedReplicas: StoppedReplica[] = []

@@ -83,6 +83,8 @@ const REPAIRED_MS_MAX = 60_000
 const RESOLVED_MS_MAX = 120_000
 const TRANSACTIONS_MS_MAX = 60_000
 const READ_MS_MAX = 20_000
+/** A kafkajs consumer may use up its retries, wait as long again to restart, and then wait for its old session to end. */
+const GO_ON_MS_MAX = 90_000
 const QUERIES_MS_MAX = 60_000
 const STOPPED_MS_MAX = 60_000
 /** Time for the faults in progress to finish. */
@@ -191,6 +193,7 @@ class SeedRun {
   readonly #topics: readonly SimulatedTopic[]
   readonly #admin: Cluster
   readonly #observer: DiskObserver
+  #loads: readonly Workload[] = []
   #changesNodes = false
   #stopsWorkloads = false
   #stopsConsumers = false
@@ -232,6 +235,7 @@ class SeedRun {
     await this.#simulation.start()
     for (const topic of this.#topics)
       if (topic.policy !== 'internal') await this.#create(topic, tiers && canBeTiered(topic))
+    this.#loads = loads
     this.#changesNodes = loads.some(({ name }) => name === NODE_CHANGES)
     this.#watching = this.#watch()
     const created = this.#topics.flatMap(({ name, policy }) => (policy === 'internal' ? [] : name))
@@ -331,7 +335,18 @@ class SeedRun {
       WRITABLE_MS_MAX,
     )
     probe.stop()
-    return hasEnded
+    return hasEnded && (await this.#awaitProgress(`without ${host}`, absence.needed))
+  }
+
+  /** Waits for the workloads whose clients need longer than the probes. Returns false on timeout. */
+  async #awaitProgress(circumstance: string, excused = new Promise<void>(() => {})): Promise<boolean> {
+    for (const load of this.#loads) {
+      if (load.awaitProgress === undefined) continue
+      const progress = Promise.race([load.awaitProgress(), excused])
+      if (!(await this.#awaitMilestone(`${load.name} go on ${circumstance}`, progress, GO_ON_MS_MAX)))
+        return false
+    }
+    return true
   }
 
   /** Injects one lasting fault, and ends it when the partitions were writable or should have been. Returns whether it did. */
@@ -349,6 +364,7 @@ class SeedRun {
 
     this.#probing = probeWrites(simulation, this.#history, fault.name, this.#partitions('plain'))
     await simulation.settled(Promise.race([this.#probing, this.#admin.pause(WRITABLE_MS_MAX + 1)]))
+    await this.#awaitProgress(`during ${fault.name}`)
     fault.end()
     return true
   }

@@ -15,6 +15,7 @@ const WORKLOADS = [
   'group member',
   'group without members',
   'high watermark poller',
+  'kafkajs groups',
   'kafkajs producers',
   'keyed producer with acks=-1',
   'keyed producer with acks=1',

@@ -14,6 +14,7 @@ import {
   orderlyHandovers,
   rebalancesComplete,
 } from './groups.ts'
+import { kafkajsGroupInvariants } from './kafkajs-groups.ts'
 import { legacyAcksAreTrue, legacyProducersSurvive, legacySendsAreKept } from './kafkajs-sends.ts'
 import { kafkajsTransactionInvariants } from './kafkajs-transactions.ts'
 import { liveness } from './liveness.ts'
@@ -131,5 +132,6 @@ export const invariants: Invariants = {
   ...transactionInvariants,
   ...kafkajsTransactionInvariants,
   ...shareInvariants,
+  ...kafkajsGroupInvariants,
   ...invariantsWithoutFinalState,
 }

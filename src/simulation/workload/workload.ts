@@ -9,4 +9,6 @@ export interface Workload {
   run(isOver: () => boolean): Promise<void>
   /** Runs on the healthy cluster with these topics, before any workload does. */
   prepare?(topics: readonly string[]): Promise<void>
+  /** Resolves when the workload has completed new work. The run calls it while a fault lasts that the cluster must mask. */
+  awaitProgress?(): Promise<void>
 }

@@ -15,6 +15,7 @@ import { DelayedCommitter } from './delayed-committer.ts'
 import { ErraticMember } from './erratic-member.ts'
 import { GroupConsumer, READERS_GROUP } from './group-consumer.ts'
 import { PROTOCOL_MIXES } from './group-protocols.ts'
+import { KafkajsGroups } from './kafkajs/consumer/groups.ts'
 import { KafkajsTransactionalWorkload } from './kafkajs/transactional-workload.ts'
 import { KafkajsWorkload } from './kafkajs/workload.ts'
 import { KeyedProducer } from './keyed-producer.ts'
@@ -49,6 +50,7 @@ const CHANGED_NODES_MIN = 3
 const REASSIGNMENT_NODES = 3
 const SHARED_SHARE = 0.3
 const JOB_QUEUE_SHARE = 0.25
+const KAFKAJS_GROUPS_SHARE = 0.35
 const REREAD_MS = 3_000
 const GROUP_READERS = ['r0', 'r1', 'r2']
 const TIMEOUTS = { requestTimeoutMs: 2_000, connectTimeoutMs: 1_000 }
@@ -248,6 +250,7 @@ export function workloadsOf(
     simulation.random.stream('node changes').chance(CHANGED_SHARE)
   const sharesTopics = simulation.random.stream('groups that read').chance(SHARED_SHARE)
   const hasJobQueue = simulation.random.stream('job queue').chance(JOB_QUEUE_SHARE)
+  const hasKafkajsGroups = simulation.random.stream('has kafkajs groups').chance(KAFKAJS_GROUPS_SHARE)
   return [
     loads.committingGroup(),
     ...(drawn.chance(ON_SHARE) ? ['m0', 'm1', 'm2'].map((name) => loads.member(name)) : []),
@@ -260,6 +263,7 @@ export function workloadsOf(
     ...(topics.includes(KAFKAJS_LEDGER)
       ? [new KafkajsTransactionalWorkload(simulation, history.kafkajs)]
       : []),
+    ...(hasKafkajsGroups ? [new KafkajsGroups(simulation, history.kafkajsGroups)] : []),
     ...(topics.includes(KAFKAJS) ? [new KafkajsWorkload(simulation, history.kafkajs)] : []),
     ...(hasJobQueue ? [shareWorkload(simulation, history.share)] : []),
     ...(tiering === null ? [] : tieringWorkloads(tiering, topics, hasJobQueue, loads)),

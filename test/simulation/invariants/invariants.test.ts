@@ -3,6 +3,7 @@
 import { describe, expect, it } from 'vitest'
 import { corruptionInvariants } from '../../../src/simulation/invariants/corruption.ts'
 import { invariants } from '../../../src/simulation/invariants/index.ts'
+import { kafkajsGroupInvariants } from '../../../src/simulation/invariants/kafkajs-groups.ts'
 import { kafkajsTransactionInvariants } from '../../../src/simulation/invariants/kafkajs-transactions.ts'
 import { shareInvariants } from '../../../src/simulation/invariants/share.ts'
 import { transactionInvariants } from '../../../src/simulation/invariants/transactions.ts'
@@ -41,6 +42,7 @@ describe('invariants', () => {
         ...Object.keys({
           ...transactionInvariants,
           ...kafkajsTransactionInvariants,
+          ...kafkajsGroupInvariants,
           ...shareInvariants,
           ...corruptionInvariants,
         }),

@@ -10,13 +10,20 @@ import type { World } from '../../../runtime/world.ts'
 
 const CONNECT_TIMEOUT_MS = 1_000
 export const REQUEST_TIMEOUT_MS = 30_000
+/** A JoinGroup may wait this much longer than its rebalance timeout. */
+const JOIN_MARGIN_MS = 5_000
+
+function timeoutMsOf(body: object): number {
+  const joinMs = 'rebalanceTimeoutMs' in body ? Number(body.rebalanceTimeoutMs) + JOIN_MARGIN_MS : 0
+  return Math.max(REQUEST_TIMEOUT_MS, joinMs)
+}
 
 export class KafkajsError extends Error {
   /** `closed` means that the broker closed the connection while the request was in flight. */
   readonly kind: 'closed' | 'retriable' | 'fatal'
 
-  constructor(kind: KafkajsError['kind'], message: string) {
-    super(message)
+  constructor(kind: KafkajsError['kind'], message: string, options?: ErrorOptions) {
+    super(message, options)
     this.kind = kind
   }
 }
@@ -72,7 +79,7 @@ export class KafkajsConnection {
     const correlationId = this.#correlationId++
     const response = Promise.withResolvers<Buffer>()
     this.#inFlight.set(correlationId, response)
-    const timer = this.#world.clock.schedule(REQUEST_TIMEOUT_MS, () => {
+    const timer = this.#world.clock.schedule(timeoutMsOf(body), () => {
       response.reject(new KafkajsError('retriable', `${api.name} timed out`))
       // kafkajs leaves this to TCP's keep-alive, which the virtual network does not have.
       this.#socket?.destroy()
@@ -94,7 +101,7 @@ export class KafkajsConnection {
   async #open(): Promise<void> {
     const { host, port } = this.#address
     const socket = await this.#world.network.connect(host, port, CONNECT_TIMEOUT_MS).catch((error: Error) => {
-      throw new KafkajsError('retriable', error.message)
+      throw new KafkajsError('retriable', error.message, { cause: error })
     })
     const receiver = new FrameReceiver(
       new SlabPool(),

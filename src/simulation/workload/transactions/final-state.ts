@@ -126,7 +126,7 @@ export async function recordTransactions(
       })
 }
 
-function entriesOf(log: Buffer): TransactionLogEntry[] {
+export function entriesOf(log: Buffer): TransactionLogEntry[] {
   return [...validBatches(log)].flatMap(({ position, baseOffset }): TransactionLogEntry[] => {
     const batch = log.subarray(position, position + batchSizeBytes(log, position))
     const producer = { producerId: producerId(batch, 0), producerEpoch: producerEpoch(batch, 0) }

@@ -1,0 +1,54 @@
+/** What an application with kafkajs consumers can rely on. They may repeat records at any time. */
+import type { History } from '../history.ts'
+import type { KafkajsGroup, PlacedRecord } from '../kafkajs-group-history.ts'
+
+const placeOf = ({ partition, offset }: PlacedRecord): string => `${partition}@${offset}`
+
+function promisedRecordsArrive({ promised, delivered }: KafkajsGroup): string[] {
+  const received = new Set(delivered.map((record) => `${placeOf(record)} ${record.label}`))
+  return promised
+    .filter((record) => !received.has(`${placeOf(record)} ${record.label}`))
+    .map((record) => `never received ${record.label}, which was acknowledged at ${placeOf(record)}`)
+}
+
+/** A partition's records first arrive in the order of their offsets, and a repeat is the same record. */
+function recordsArriveInOrder({ promised, delivered }: KafkajsGroup): string[] {
+  const promisedPlaces = new Set(promised.map(placeOf))
+  const labels = new Map<string, string>()
+  const highest = new Map<number, number>()
+  const violations: string[] = []
+  for (const record of delivered) {
+    const { partition, offset, label } = record
+    const place = placeOf(record)
+    const earlier = labels.get(place)
+    const highestOffset = highest.get(partition) ?? -1
+    if (earlier !== undefined && earlier !== label)
+      violations.push(`received ${earlier} and ${label} at ${place}`)
+    if (earlier === undefined && offset < highestOffset && promisedPlaces.has(place))
+      violations.push(`first received ${place} after offset ${highestOffset}`)
+    labels.set(place, label)
+    highest.set(partition, Math.max(highestOffset, offset))
+  }
+  return violations
+}
+
+function consumersKeepRunning({ crashes }: KafkajsGroup): string[] {
+  return crashes
+    .filter(({ restarts, isRuledOut }) => isRuledOut || !restarts)
+    .map(({ member, reason, restarts }) =>
+      restarts
+        ? `lost only its coordinator, and ${member} crashed: ${reason}`
+        : `lost ${member} for good: ${reason}`,
+    )
+}
+
+function inEachGroup(check: (group: KafkajsGroup) => string[]) {
+  return ({ kafkajsGroups: { groups } }: Pick<History, 'kafkajsGroups'>): string[] =>
+    groups.flatMap((group) => check(group).map((violation) => `${group.id} ${violation}`))
+}
+
+export const kafkajsGroupInvariants = {
+  'acknowledged records reach each kafkajs group': inEachGroup(promisedRecordsArrive),
+  'kafkajs groups receive records in order': inEachGroup(recordsArriveInOrder),
+  'kafkajs consumers keep running': inEachGroup(consumersKeepRunning),
+}

@@ -1,0 +1,170 @@
+/** An application whose processes are the kafkajs consumers of one group. The seed selects their number and options. */
+import { pause } from '../../../../runtime/scheduling/waiting.ts'
+import type { SeededRandom } from '../../../../runtime/seeded-random.ts'
+import type { KafkajsGroup, PlacedRecord } from '../../../kafkajs-group-history.ts'
+import { CLIENT_PORT } from '../../../simulated-node.ts'
+import type { Simulation } from '../../../simulation.ts'
+import type { Offsets } from './assignment.ts'
+import { type ConsumerOptions, KafkajsConsumer } from './consumer.ts'
+import { DEFAULT_RETRY } from './retries.ts'
+
+export interface GroupOptions {
+  readonly id: string
+  readonly topic: string
+  /** The seed selects it by default. */
+  readonly fromBeginning?: boolean
+  /** A member is about to forget its positions. */
+  readonly onJoining?: () => void
+}
+
+const MEMBER_COUNTS = [1, 1, 2, 2, 3, 4] as const
+const GATEWAY_SHARE = 0.7
+const FROM_BEGINNING_SHARE = 0.3
+/** The defaults of kafkajs make a run long, so most groups have shorter times. */
+const TIMES = [
+  { sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 60_000, heartbeatIntervalMs: 3_000, maxWaitMs: 5_000 },
+  { sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 15_000, heartbeatIntervalMs: 1_000, maxWaitMs: 1_500 },
+  { sessionTimeoutMs: 6_000, rebalanceTimeoutMs: 10_000, heartbeatIntervalMs: 500, maxWaitMs: 500 },
+  { sessionTimeoutMs: 6_000, rebalanceTimeoutMs: 10_000, heartbeatIntervalMs: 500, maxWaitMs: 200 },
+  { sessionTimeoutMs: 4_000, rebalanceTimeoutMs: 6_000, heartbeatIntervalMs: 300, maxWaitMs: 800 },
+  { sessionTimeoutMs: 4_000, rebalanceTimeoutMs: 6_000, heartbeatIntervalMs: 1_000, maxWaitMs: 300 },
+] as const
+/** The defaults, a fetch that waits for several batches, and limits that some batches exceed. */
+const SIZES = [
+  { minBytes: 1, maxBytes: 10_485_760, maxBytesPerPartition: 1_048_576 },
+  { minBytes: 2_000, maxBytes: 4_000, maxBytesPerPartition: 1_048_576 },
+  { minBytes: 1, maxBytes: 1_500, maxBytesPerPartition: 600 },
+] as const
+/** The second is what the manual recommends. */
+const RETRIES = [DEFAULT_RETRY, DEFAULT_RETRY, { retries: 20, maxRetryTimeMs: 2_000 }] as const
+const HANDLER_MS_MAX = [0, 0, 20, 150] as const
+const SUPERVISOR_MS = 1_000
+
+export class Group {
+  readonly history: KafkajsGroup
+  readonly #simulation: Simulation
+  readonly #options: GroupOptions
+  readonly #random: SeededRandom
+  readonly #config
+  readonly #handlerMsMax: number
+  readonly #names: readonly string[]
+  readonly #consumers = new Map<string, KafkajsConsumer>()
+  /** A member that is joining has no entry. */
+  readonly #assignments = new Map<string, readonly number[]>()
+  /** The highest acknowledged commit of each partition. */
+  readonly #committed = new Map<number, number>()
+  /** The members that must not crash. */
+  #protected: readonly string[] = []
+  #isStopped = false
+
+  constructor(simulation: Simulation, options: GroupOptions) {
+    const { id, topic } = options
+    const random = simulation.random.stream(id)
+    this.history = { id, promised: [], delivered: [], crashes: [] }
+    this.#simulation = simulation
+    this.#options = options
+    this.#random = random
+    this.#names = Array.from({ length: random.pick(MEMBER_COUNTS) }, (_, index) => `${id}-${index}`)
+    this.#handlerMsMax = random.pick(HANDLER_MS_MAX)
+    this.#config = {
+      groupId: id,
+      topic,
+      fromBeginning: options.fromBeginning ?? random.chance(FROM_BEGINNING_SHARE),
+      allowAutoTopicCreation: random.chance(GATEWAY_SHARE),
+      retry: random.pick(RETRIES),
+      ...random.pick(TIMES),
+      ...random.pick(SIZES),
+    }
+  }
+
+  /** Without `fromBeginning`, the manual promises nothing until the group has committed on the topic. */
+  get isPromisedRecords(): boolean {
+    return this.#config.fromBeginning || this.#committed.size > 0
+  }
+
+  get haveAllJoined(): boolean {
+    return this.#assignments.size === this.#names.length
+  }
+
+  hasCommitted({ partition, offset }: PlacedRecord): boolean {
+    return (this.#committed.get(partition) ?? -1) > offset
+  }
+
+  hasReached({ partition, offset }: PlacedRecord): boolean {
+    return (
+      this.history.delivered.findLast((one) => one.partition === partition && one.offset >= offset) !==
+      undefined
+    )
+  }
+
+  /** A member without partitions sends no fetch, so it cannot be sent to a new coordinator. */
+  ruleOutCrashes(isRuledOut: boolean): void {
+    this.#protected = isRuledOut
+      ? this.#names.filter((name) => this.#assignments.get(name)?.length !== 0)
+      : []
+  }
+
+  /** Resolves after `stop`. */
+  async run(): Promise<void> {
+    const settings = { members: this.#names.length, handlerMsMax: this.#handlerMsMax, ...this.#config }
+    this.#simulation.transcript.note(this.history.id, JSON.stringify(settings))
+    await Promise.all(this.#names.map((name) => this.#supervise(name)))
+  }
+
+  /** Stops one process gracefully, as a deployment does. */
+  restartMember(): void {
+    this.#consumers.get(this.#random.pick(this.#names))?.stop()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    for (const consumer of this.#consumers.values()) consumer.stop()
+  }
+
+  async #supervise(name: string): Promise<void> {
+    const { world } = this.#simulation.client(name)
+    while (!this.#isStopped) {
+      const consumer = new KafkajsConsumer(world, {
+        ...this.#config,
+        ...this.#listenersOf(name),
+        clientId: name,
+        bootstrap: this.#simulation.nodes.map(({ host }) => ({ host, port: CLIENT_PORT })),
+        eachMessage: async (message) => {
+          this.history.delivered.push(message)
+          if (this.#handlerMsMax > 0) await pause(world.clock, this.#random.between(0, this.#handlerMsMax))
+        },
+      })
+      this.#consumers.set(name, consumer)
+      await consumer.run()
+      if (!this.#isStopped) await pause(world.clock, this.#random.between(0, SUPERVISOR_MS))
+    }
+  }
+
+  #listenersOf(name: string): Partial<ConsumerOptions> {
+    const note = (line: string): void => this.#simulation.transcript.note(name, line)
+    return {
+      onJoining: () => {
+        note('joins')
+        this.#assignments.delete(name)
+        this.#options.onJoining?.()
+      },
+      onJoined: (memberId, partitions) => {
+        note(`has partitions [${partitions}] as ${memberId}`)
+        this.#assignments.set(name, partitions)
+      },
+      onCommitted: (offsets: Offsets) => {
+        note(`committed ${[...offsets].map((entry) => entry.join('@')).join(' ')}`)
+        for (const [partition, offset] of offsets)
+          this.#committed.set(partition, Math.max(offset, this.#committed.get(partition) ?? 0))
+      },
+      onFailure: ({ message }) => note(`stopped its fetchers: ${message}`),
+      onCrash: ({ message: reason, restartMs }) => {
+        note(
+          `crashed, and ${restartMs === null ? 'stays stopped' : `restarts in ${restartMs} ms`}: ${reason}`,
+        )
+        const isRuledOut = this.#protected.includes(name)
+        this.history.crashes.push({ member: name, reason, restarts: restartMs !== null, isRuledOut })
+      },
+    }
+  }
+}

@@ -1,0 +1,203 @@
+/**
+ * Groups of kafkajs consumers, and the producer of their topic. One partition stays empty for a while, and others are added.
+ *
+ * Several faults may crash a kafkajs consumer, but the loss of one node must not. So some seeds begin with only that fault.
+ */
+import { ClientError } from '../../../../client/index.ts'
+import { Admin, type Cluster, ONCE, Producer } from '../../../../client/internal.ts'
+import { coordinatorPartition } from '../../../../coordination/coordinator-partition.ts'
+import type { SeededRandom } from '../../../../runtime/seeded-random.ts'
+import { awaitFullIsr } from '../../../final-state.ts'
+import type { KafkajsGroupHistory, PlacedRecord } from '../../../kafkajs-group-history.ts'
+import { currentAssignment } from '../../../nemesis/partition-copies.ts'
+import type { Simulation } from '../../../simulation.ts'
+import { OFFSETS } from '../../topics.ts'
+import type { Workload } from '../../workload.ts'
+import { Group } from './group.ts'
+
+const TOPIC = 'events'
+const PARTITIONS = 3
+const PARTITIONS_MAX = 5
+const GROUP_IDS = [['billing'], ['billing'], ['billing', 'shipping']] as const
+const CLIENT = { retryMs: 60_000, requestTimeoutMs: 2_000, connectTimeoutMs: 1_000 }
+const PADDING_BYTES = [0, 100, 400, 2_000] as const
+const WRITE_MS_MAX = 500
+const CHANGE_MS_MAX = 12_000
+const POLL_MS = 200
+const COORDINATOR_LOSS_SHARE = 0.4
+/** A smaller cluster cannot spare a node. */
+const NODES_MIN = 3
+/** The records that are still missing then count as lost. */
+const DELIVERY_MS_MAX = 80_000
+
+export class KafkajsGroups implements Workload {
+  readonly name = 'kafkajs groups'
+  readonly isConsumer = true
+  readonly #simulation: Simulation
+  readonly #random: SeededRandom
+  readonly #cluster: Cluster
+  readonly #producer: Producer
+  readonly #groups: readonly Group[]
+  /** The partitions that the producer has written to. */
+  readonly #begun = new Set([0])
+  #partitionCount = PARTITIONS
+  #sentCount = 0
+  /** The pending calls of `awaitProgress`. A rebalance would hide a consumer that is stuck. */
+  #probeCount = 0
+  #isWriting = true
+  #writing: Promise<void> | null = null
+  #consuming: Promise<unknown> | null = null
+
+  constructor(simulation: Simulation, history: KafkajsGroupHistory) {
+    this.#simulation = simulation
+    this.#random = simulation.random.stream('kafkajs groups')
+    this.#cluster = simulation.client(TOPIC, CLIENT)
+    this.#producer = new Producer(this.#cluster)
+    const onJoining = (): void => this.#beginPartition()
+    this.#groups = this.#random
+      .pick(GROUP_IDS)
+      .map((id) => new Group(simulation, { id, topic: TOPIC, onJoining }))
+    history.groups.push(...this.#groups.map((group) => group.history))
+  }
+
+  async prepare(topics: readonly string[]): Promise<void> {
+    const topic = { name: TOPIC, partitions: PARTITIONS, replicationFactor: -1, configs: {} }
+    await new Admin(this.#cluster).createTopics([topic], ONCE)
+    if (this.#simulation.nodes.length < NODES_MIN || !this.#random.chance(COORDINATOR_LOSS_SHARE)) return
+
+    const awaitHealthy = () => awaitFullIsr(this.#simulation, this.#cluster, [...topics, TOPIC, OFFSETS.name])
+    this.#start()
+    await this.#until(
+      () => this.#arePromisedRecords && this.#groups.every(({ haveAllJoined }) => haveAllJoined),
+    )
+    await awaitHealthy()
+    await this.#loseCoordinator()
+    await awaitHealthy()
+  }
+
+  async run(isOver: () => boolean): Promise<void> {
+    const { clock } = this.#cluster.world
+    this.#start()
+    while (!isOver()) {
+      const dueMs = clock.monotonicMs() + this.#random.between(0, CHANGE_MS_MAX)
+      await this.#until(() => isOver() || clock.monotonicMs() >= dueMs)
+      if (!isOver() && this.#probeCount === 0) await this.#change()
+    }
+
+    await this.#until(() => this.#arePromisedRecords)
+    this.#isWriting = false
+    await this.#writing
+    const lastRecords = await this.#sendToAll()
+    const endMs = clock.monotonicMs() + DELIVERY_MS_MAX
+    const haveArrived = () => this.#groups.every((group) => lastRecords.every((one) => group.hasReached(one)))
+    await this.#until(() => haveArrived() || clock.monotonicMs() >= endMs)
+    for (const group of this.#groups) group.stop()
+    await this.#consuming
+  }
+
+  /** Resolves when each group has committed a new record of every partition. */
+  async awaitProgress(): Promise<void> {
+    this.#probeCount++
+    await this.#until(() => this.#arePromisedRecords)
+    const records = await this.#sendToAll()
+    await this.#until(() => this.#groups.every((group) => records.every((one) => group.hasCommitted(one))))
+    this.#probeCount--
+  }
+
+  get #arePromisedRecords(): boolean {
+    return this.#groups.every(({ isPromisedRecords }) => isPromisedRecords)
+  }
+
+  #start(): void {
+    this.#consuming ??= Promise.all(this.#groups.map((group) => group.run()))
+    this.#writing ??= this.#write()
+  }
+
+  async #loseCoordinator(): Promise<void> {
+    const { nodes, transcript } = this.#simulation
+    const index = coordinatorPartition(this.#random.pick(this.#groups).history.id, OFFSETS.partitions)
+    const node = this.#simulation.node(currentAssignment(nodes, `${OFFSETS.name}-${index}`)?.leader ?? -1)
+    const isKilled = this.#random.chance(0.5)
+    transcript.note(TOPIC, `${isKilled ? 'kills' : 'stops'} the coordinator ${node.host}`)
+
+    for (const group of this.#groups) group.ruleOutCrashes(true)
+    if (isKilled) node.kill()
+    else await node.stop()
+    await this.awaitProgress()
+    for (const group of this.#groups) group.ruleOutCrashes(false)
+    await node.start()
+  }
+
+  async #change(): Promise<void> {
+    if (this.#partitionCount === PARTITIONS_MAX || this.#random.chance(0.5)) {
+      this.#random.pick(this.#groups).restartMember()
+      return
+    }
+
+    const count = this.#partitionCount + 1
+    const grow = () => new Admin(this.#cluster).createPartitions([{ topic: TOPIC, count }], ONCE)
+    try {
+      await this.#cluster.retrying(grow)
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error
+      // That error shows that an earlier attempt has succeeded.
+      if (error.code !== 'INVALID_PARTITIONS') return
+    }
+    this.#simulation.transcript.note(TOPIC, `has ${count} partitions`)
+    this.#partitionCount = count
+    this.#beginPartition(count - 1)
+  }
+
+  /**
+   * Writes the first record of an empty partition, at a moment when a consumer without a start offset would skip it. A group is
+   * not promised a partition that has records before its first commit.
+   */
+  #beginPartition(partition = this.#random.below(this.#partitionCount)): void {
+    if (!this.#isWriting || this.#begun.has(partition) || !this.#arePromisedRecords) return
+    this.#begun.add(partition)
+    void this.#send(partition)
+  }
+
+  async #write(): Promise<void> {
+    while (this.#isWriting) {
+      await this.#cluster.pause(this.#random.between(0, WRITE_MS_MAX))
+      // A partition without a leader must not hold up the others.
+      void this.#send(this.#random.pick([...this.#begun]))
+    }
+  }
+
+  async #sendToAll(): Promise<PlacedRecord[]> {
+    const sendUntilAcknowledged = async (partition: number): Promise<PlacedRecord> => {
+      this.#begun.add(partition)
+      for (;;) {
+        const record = await this.#send(partition)
+        if (record !== null) return record
+        await this.#cluster.pause(POLL_MS)
+      }
+    }
+    return await Promise.all(
+      Array.from({ length: this.#partitionCount }, (_, index) => sendUntilAcknowledged(index)),
+    )
+  }
+
+  /** Returns null if the record is not acknowledged. */
+  async #send(partition: number): Promise<PlacedRecord | null> {
+    const label = `${TOPIC}:${this.#sentCount++}`
+    const value = `${label} ${'.'.repeat(this.#random.pick(PADDING_BYTES))}`
+    const recipients = this.#groups.filter(({ isPromisedRecords }) => isPromisedRecords)
+    try {
+      const { offset } = await this.#producer.send(TOPIC, { partition, value })
+      // The acknowledgement of a duplicate may lack the offset.
+      if (offset < 0) return null
+      for (const { history } of recipients) history.promised.push({ partition, offset, label })
+      return { partition, offset, label }
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error
+      return null
+    }
+  }
+
+  async #until(condition: () => boolean): Promise<void> {
+    while (!condition()) await this.#cluster.pause(POLL_MS)
+  }
+}

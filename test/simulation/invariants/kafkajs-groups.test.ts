@@ -1,0 +1,29 @@
+/** Shows that each invariant of kafkajs groups can fail, and that they allow what kafkajs does by itself. */
+import { expect, it } from 'vitest'
+import { validHistory, violated } from './valid-history.ts'
+
+const record = (offset: number, label = `events:${offset}`) => ({ partition: 0, offset, label })
+const crash = { member: 'billing-0', reason: 'refused', restarts: true, isRuledOut: false }
+
+function violatedBy(group: object) {
+  const history = validHistory()
+  const promised = [record(1), record(2)]
+  history.kafkajsGroups.groups.push({ id: 'billing', promised, delivered: promised, crashes: [], ...group })
+  return violated(history)
+}
+
+it('allows repeats, a late record that was not promised, and a restart', () => {
+  const delivered = [1, 2, 0, 1].map((offset) => record(offset))
+  expect(violatedBy({ delivered, crashes: [crash] })).toEqual([])
+})
+
+it.each([
+  ['acknowledged records reach each kafkajs group', { delivered: [record(2)] }],
+  ['acknowledged records reach each kafkajs group', { delivered: [record(1, 'other'), record(2)] }],
+  ['kafkajs groups receive records in order', { delivered: [record(2), record(1)] }],
+  ['kafkajs groups receive records in order', { delivered: [record(1), record(2), record(2, 'other')] }],
+  ['kafkajs consumers keep running', { crashes: [{ ...crash, restarts: false }] }],
+  ['kafkajs consumers keep running', { crashes: [{ ...crash, isRuledOut: true }] }],
+])('%s: %j', (name, group) => {
+  expect(violatedBy(group)).toEqual([name])
+})
