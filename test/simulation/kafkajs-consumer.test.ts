@@ -1,0 +1,208 @@
+/** Plays scripted histories to the simulator's model of a kafkajs consumer and to the library, and compares what they do. */
+import { afterEach, expect, it, vi } from 'vitest'
+import { Admin, Producer } from '../../src/client/internal.ts'
+import { coordinatorPartition } from '../../src/coordination/coordinator-partition.ts'
+import { consumers, GROUP, TOPIC } from './support/kafkajs-consumers.ts'
+import { sickCluster } from './support/sick-cluster.ts'
+
+const APIS = {
+  1: 'Fetch',
+  2: 'ListOffsets',
+  3: 'Metadata',
+  8: 'OffsetCommit',
+  9: 'OffsetFetch',
+  10: 'FindCoordinator',
+  11: 'JoinGroup',
+  12: 'Heartbeat',
+  13: 'LeaveGroup',
+  14: 'SyncGroup',
+}
+/** The number and order of these depend on random back-offs. */
+const PERIODIC_APIS = ['Fetch', 'Heartbeat', 'Metadata']
+/** Node 1 is the gateway of the consumer's client id. */
+const GATEWAY = 1
+const WAIT_MS = 120_000
+
+afterEach(() => {
+  vi.unstubAllGlobals()
+})
+
+/** Reports each request that is written to a connection, and each connection that fails. */
+function tapped(network, onRequest, onRefused) {
+  const connect = async (...address) => {
+    const connection = await network.connect(...address).catch((error) => {
+      onRefused()
+      throw error
+    })
+    const write = connection.write.bind(connection)
+    connection.write = (buffers) => {
+      const frame = Buffer.concat(buffers)
+      const api = APIS[frame.readInt16BE(4)]
+      if (api !== undefined) onRequest(api, `version ${frame.readInt16BE(6)}, ${frame.length} bytes`)
+      write(buffers)
+    }
+    return connection
+  }
+  return { connect }
+}
+
+/** Node N leads partition N - 1. */
+async function clusterWithCoordinator(coordinatorId: number, settings: object) {
+  const cluster = await sickCluster({
+    settings: {
+      'group.initial.rebalance.delay.ms': '0',
+      'auto.leader.rebalance.enable': 'false',
+      ...settings,
+    },
+  })
+  const admin = new Admin(cluster.client)
+  const replicasFrom = (id: number) => [id, (id % 3) + 1, ((id + 1) % 3) + 1]
+  await cluster.run(admin.createTopics([{ name: TOPIC, replicas: [1, 2, 3].map(replicasFrom) }]))
+
+  await cluster.run(admin.describeGroups([GROUP]).catch(() => {}))
+  const place = { topic: '__consumer_offsets', partition: coordinatorPartition(GROUP, 3) }
+  await cluster.run(admin.alterReassignments([{ ...place, replicas: replicasFrom(coordinatorId) }]))
+  await cluster.simulation.pass(500)
+  await cluster.run(admin.electLeaders([place]))
+  return { ...cluster, admin }
+}
+
+async function play(kind: keyof typeof consumers, history) {
+  const { coordinatorId = 2, settings = {}, fromBeginning = false, allowAutoTopicCreation = true } = history
+  const cluster = await clusterWithCoordinator(coordinatorId, settings)
+  const { simulation, run } = cluster
+  const outcome = { events: [] as string[], requests: [] as string[], firstRequests: {} }
+  const { events, requests, firstRequests } = outcome
+  const memberIds = new Set<string>()
+
+  const { world } = simulation.client('app')
+  const refusal = Promise.withResolvers<void>()
+  const onRequest = (api, shape) => {
+    firstRequests[api] ??= shape
+    if (!PERIODIC_APIS.includes(api) && requests.at(-1) !== api) requests.push(api)
+  }
+  const network = tapped(world.network, onRequest, refusal.resolve)
+  const listener = {
+    onRecord: (label) => void events.push(label),
+    onJoined: (memberId, partitions) =>
+      events.push(`member ${memberIds.add(memberId).size} has ${partitions}`),
+    onCrash: (restarts) => events.push(restarts ? 'crash and restart' : 'crash'),
+  }
+  const options = { fromBeginning, allowAutoTopicCreation }
+  const stop = await run(consumers[kind]({ ...world, network }, options, listener))
+
+  const producer = new Producer(cluster.client)
+  const send = (label, partition) => run(producer.send(TOPIC, { partition, value: `${label} ` }))
+  const awaitEvent = async (event, count = 1) => {
+    await cluster.until(event, WAIT_MS, () => events.filter((one) => one === event).length >= count)
+    await simulation.pass(500)
+  }
+  const deliver = (label, partition) => send(label, partition).then(() => awaitEvent(label))
+  await awaitEvent('member 1 has 0,1,2')
+  await history.script({ ...cluster, send, deliver, awaitEvent, awaitRefusal: () => run(refusal.promise) })
+  await run(stop())
+
+  vi.unstubAllGlobals()
+  vi.restoreAllMocks()
+  return outcome
+}
+
+async function killCoordinator({ simulation, deliver, awaitEvent }, event: string, count: number) {
+  await deliver('a', 0)
+  simulation.node(2).kill()
+  await awaitEvent(event, count)
+  await deliver('b', 1)
+}
+
+/** The consumer is backing off when the record arrives, and its next fetch is redirected. */
+async function fillEmptyPartition({ simulation, send, deliver, awaitEvent, awaitRefusal }) {
+  await deliver('a', 0)
+  simulation.node(2).kill()
+  await awaitRefusal()
+  await send('b', 2)
+  await awaitEvent('member 1 has 0,1,2', 2)
+  // Without start offsets, the consumer also skips what arrives before it has resolved its offsets.
+  await simulation.pass(10_000)
+  await deliver('c', 2)
+}
+
+const HISTORIES = [
+  {
+    name: 'the coordinator is killed',
+    script: (scene) => killCoordinator(scene, 'member 1 has 0,1,2', 2),
+    events: ['member 1 has 0,1,2', 'a', 'member 1 has 0,1,2', 'b'],
+  },
+  {
+    name: 'the retries run out, because nothing redirects the member',
+    settings: { 'group.member.redirect.enable': 'false' },
+    script: (scene) => killCoordinator(scene, 'member 2 has 0,1,2', 1),
+    events: ['member 1 has 0,1,2', 'a', 'crash and restart', 'member 2 has 0,1,2', 'b'],
+  },
+  {
+    name: 'the gateway is stopped',
+    async script({ simulation, run, deliver }) {
+      await deliver('a', 0)
+      await run(simulation.node(GATEWAY).stop())
+      await deliver('b', 1)
+    },
+    events: ['member 1 has 0,1,2', 'a', 'b'],
+  },
+  {
+    name: 'a leader moves, without a gateway',
+    allowAutoTopicCreation: false,
+    fromBeginning: true,
+    async script({ admin, run, deliver }) {
+      await deliver('a', 0)
+      await run(admin.alterReassignments([{ topic: TOPIC, partition: 0, replicas: [2, 3, 1] }]))
+      await run(admin.electLeaders([{ topic: TOPIC, partition: 0 }]))
+      await deliver('b', 0)
+    },
+    events: ['member 1 has 0,1,2', 'a', 'b'],
+  },
+  {
+    name: 'the topic grows',
+    async script({ admin, run, deliver }) {
+      await deliver('a', 0)
+      await run(admin.createPartitions([{ topic: TOPIC, count: 4 }]))
+      await deliver('b', 3)
+    },
+    events: ['member 1 has 0,1,2', 'a', 'member 1 has 0,1,2,3', 'b'],
+  },
+  {
+    name: 'an empty partition gets a record during a rejoin',
+    script: fillEmptyPartition,
+    events: ['member 1 has 0,1,2', 'a', 'member 1 has 0,1,2', 'b', 'c'],
+  },
+  {
+    name: 'that record is skipped without start offsets',
+    settings: { 'group.start.offsets.enable': 'false' },
+    script: fillEmptyPartition,
+    events: ['member 1 has 0,1,2', 'a', 'member 1 has 0,1,2', 'c'],
+  },
+  {
+    name: 'aborted transactions overlap',
+    async script({ client, run, deliver }) {
+      const begin = async (transactionalId: string) => {
+        const producer = new Producer(client, { transactionalId })
+        await producer.initTransactions()
+        const transaction = await producer.beginTransaction()
+        await transaction.send(TOPIC, { partition: 1, value: `${transactionalId} ` })
+        return transaction
+      }
+      const outer = await run(begin('outer'))
+      const committed = await run(begin('committed'))
+      const inner = await run(begin('inner'))
+      await run(inner.abort())
+      await run(committed.commit())
+      await run(outer.abort())
+      await deliver('a', 1)
+    },
+    events: ['member 1 has 0,1,2', 'committed', 'a'],
+  },
+]
+
+it.each(HISTORIES)('does what the library does when $name', async (history) => {
+  const library = await play('library', history)
+  expect(await play('model', history)).toEqual(library)
+  expect(library.events).toEqual(history.events)
+})
