@@ -17,6 +17,7 @@ export interface KafkajsCrash {
 
 export interface KafkajsGroup {
   readonly id: string
+  readonly topic: string
   /** The acknowledged records that the manual promises to this group. */
   readonly promised: PlacedRecord[]
   /** In the order of the handlers' calls. */

@@ -17,6 +17,7 @@ const WORKLOADS = [
   'high watermark poller',
   'kafkajs groups',
   'kafkajs producers',
+  'kafkajs read_committed group',
   'keyed producer with acks=-1',
   'keyed producer with acks=1',
   'member with delayed commits',

@@ -1,6 +1,9 @@
 /** What an application with kafkajs consumers can rely on. They may repeat records at any time. */
 import type { History } from '../history.ts'
 import type { KafkajsGroup, PlacedRecord } from '../kafkajs-group-history.ts'
+import { KAFKAJS_LEDGER } from '../workload/topics.ts'
+
+type Sources = Pick<History, 'kafkajs' | 'kafkajsGroups'>
 
 const placeOf = ({ partition, offset }: PlacedRecord): string => `${partition}@${offset}`
 
@@ -32,6 +35,14 @@ function recordsArriveInOrder({ promised, delivered }: KafkajsGroup): string[] {
   return violations
 }
 
+function onlyCommittedRecordsArrive({ topic, delivered }: KafkajsGroup, { kafkajs }: Sources): string[] {
+  if (topic !== KAFKAJS_LEDGER.name) return []
+  const committed = new Set(kafkajs.committedLabels)
+  return delivered
+    .filter(({ label }) => !committed.has(label))
+    .map((record) => `received ${record.label} at ${placeOf(record)}, which is not committed`)
+}
+
 function consumersKeepRunning({ crashes }: KafkajsGroup): string[] {
   return crashes
     .filter(({ restarts, isRuledOut }) => isRuledOut || !restarts)
@@ -42,13 +53,16 @@ function consumersKeepRunning({ crashes }: KafkajsGroup): string[] {
     )
 }
 
-function inEachGroup(check: (group: KafkajsGroup) => string[]) {
-  return ({ kafkajsGroups: { groups } }: Pick<History, 'kafkajsGroups'>): string[] =>
-    groups.flatMap((group) => check(group).map((violation) => `${group.id} ${violation}`))
+function inEachGroup(check: (group: KafkajsGroup, history: Sources) => string[]) {
+  return (history: Sources): string[] =>
+    history.kafkajsGroups.groups.flatMap((group) =>
+      check(group, history).map((violation) => `${group.id} ${violation}`),
+    )
 }
 
 export const kafkajsGroupInvariants = {
   'acknowledged records reach each kafkajs group': inEachGroup(promisedRecordsArrive),
   'kafkajs groups receive records in order': inEachGroup(recordsArriveInOrder),
+  'kafkajs groups receive only committed records': inEachGroup(onlyCommittedRecordsArrive),
   'kafkajs consumers keep running': inEachGroup(consumersKeepRunning),
 }

@@ -16,6 +16,7 @@ import { ErraticMember } from './erratic-member.ts'
 import { GroupConsumer, READERS_GROUP } from './group-consumer.ts'
 import { PROTOCOL_MIXES } from './group-protocols.ts'
 import { KafkajsGroups } from './kafkajs/consumer/groups.ts'
+import { KafkajsLedgerGroup } from './kafkajs/consumer/ledger-group.ts'
 import { KafkajsTransactionalWorkload } from './kafkajs/transactional-workload.ts'
 import { KafkajsWorkload } from './kafkajs/workload.ts'
 import { KeyedProducer } from './keyed-producer.ts'
@@ -51,6 +52,7 @@ const REASSIGNMENT_NODES = 3
 const SHARED_SHARE = 0.3
 const JOB_QUEUE_SHARE = 0.25
 const KAFKAJS_GROUPS_SHARE = 0.35
+const LEDGER_GROUP_SHARE = 0.5
 const REREAD_MS = 3_000
 const GROUP_READERS = ['r0', 'r1', 'r2']
 const TIMEOUTS = { requestTimeoutMs: 2_000, connectTimeoutMs: 1_000 }
@@ -251,6 +253,8 @@ export function workloadsOf(
   const sharesTopics = simulation.random.stream('groups that read').chance(SHARED_SHARE)
   const hasJobQueue = simulation.random.stream('job queue').chance(JOB_QUEUE_SHARE)
   const hasKafkajsGroups = simulation.random.stream('has kafkajs groups').chance(KAFKAJS_GROUPS_SHARE)
+  const hasLedgerGroup =
+    topics.includes(KAFKAJS_LEDGER) && simulation.random.stream('has ledger group').chance(LEDGER_GROUP_SHARE)
   return [
     loads.committingGroup(),
     ...(drawn.chance(ON_SHARE) ? ['m0', 'm1', 'm2'].map((name) => loads.member(name)) : []),
@@ -260,10 +264,12 @@ export function workloadsOf(
     ...(changesNodes ? [loads.nodeChanger(atlas)] : []),
     ...(sharesTopics ? loads.groupReaders() : []),
     ...(hasTransactions(topics) ? transactionalWorkloads(simulation, history) : []),
+    // These may kill a node while they prepare, so they come before the planned moves of the kafkajs producers.
+    ...(hasKafkajsGroups ? [new KafkajsGroups(simulation, history.kafkajsGroups)] : []),
     ...(topics.includes(KAFKAJS_LEDGER)
       ? [new KafkajsTransactionalWorkload(simulation, history.kafkajs)]
       : []),
-    ...(hasKafkajsGroups ? [new KafkajsGroups(simulation, history.kafkajsGroups)] : []),
+    ...(hasLedgerGroup ? [new KafkajsLedgerGroup(simulation, history.kafkajsGroups)] : []),
     ...(topics.includes(KAFKAJS) ? [new KafkajsWorkload(simulation, history.kafkajs)] : []),
     ...(hasJobQueue ? [shareWorkload(simulation, history.share)] : []),
     ...(tiering === null ? [] : tieringWorkloads(tiering, topics, hasJobQueue, loads)),

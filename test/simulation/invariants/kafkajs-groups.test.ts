@@ -22,6 +22,7 @@ it.each([
   ['acknowledged records reach each kafkajs group', { delivered: [record(1, 'other'), record(2)] }],
   ['kafkajs groups receive records in order', { delivered: [record(2), record(1)] }],
   ['kafkajs groups receive records in order', { delivered: [record(1), record(2), record(2, 'other')] }],
+  ['kafkajs groups receive only committed records', { topic: 'legacy-ledger' }],
   ['kafkajs consumers keep running', { crashes: [{ ...crash, restarts: false }] }],
   ['kafkajs consumers keep running', { crashes: [{ ...crash, isRuledOut: true }] }],
 ])('%s: %j', (name, group) => {

@@ -39,6 +39,9 @@ const SIZES = [
 const RETRIES = [DEFAULT_RETRY, DEFAULT_RETRY, { retries: 20, maxRetryTimeMs: 2_000 }] as const
 const HANDLER_MS_MAX = [0, 0, 20, 150] as const
 const SUPERVISOR_MS = 1_000
+const POLL_MS = 200
+/** The records that are still missing then count as lost. */
+const DELIVERY_MS_MAX = 80_000
 
 export class Group {
   readonly history: KafkajsGroup
@@ -60,7 +63,7 @@ export class Group {
   constructor(simulation: Simulation, options: GroupOptions) {
     const { id, topic } = options
     const random = simulation.random.stream(id)
-    this.history = { id, promised: [], delivered: [], crashes: [] }
+    this.history = { id, topic, promised: [], delivered: [], crashes: [] }
     this.#simulation = simulation
     this.#options = options
     this.#random = random
@@ -90,13 +93,6 @@ export class Group {
     return (this.#committed.get(partition) ?? -1) > offset
   }
 
-  hasReached({ partition, offset }: PlacedRecord): boolean {
-    return (
-      this.history.delivered.findLast((one) => one.partition === partition && one.offset >= offset) !==
-      undefined
-    )
-  }
-
   /** A member without partitions sends no fetch, so it cannot be sent to a new coordinator. */
   ruleOutCrashes(isRuledOut: boolean): void {
     this.#protected = isRuledOut
@@ -104,7 +100,7 @@ export class Group {
       : []
   }
 
-  /** Resolves after `stop`. */
+  /** Resolves after `stopAfter`. */
   async run(): Promise<void> {
     const settings = { members: this.#names.length, handlerMsMax: this.#handlerMsMax, ...this.#config }
     this.#simulation.transcript.note(this.history.id, JSON.stringify(settings))
@@ -116,7 +112,14 @@ export class Group {
     this.#consumers.get(this.#random.pick(this.#names))?.stop()
   }
 
-  stop(): void {
+  /** Stops the members once they have reached these records, or skipped them. */
+  async stopAfter(records: readonly PlacedRecord[]): Promise<void> {
+    const clock = this.#simulation.clientClock()
+    const endMs = clock.monotonicMs() + DELIVERY_MS_MAX
+    const isReached = ({ partition, offset }: PlacedRecord): boolean =>
+      this.history.delivered.some((one) => one.partition === partition && one.offset >= offset)
+    while (!records.every(isReached) && clock.monotonicMs() < endMs) await pause(clock, POLL_MS)
+
     this.#isStopped = true
     for (const consumer of this.#consumers.values()) consumer.stop()
   }

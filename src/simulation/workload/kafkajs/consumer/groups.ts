@@ -27,8 +27,6 @@ const POLL_MS = 200
 const COORDINATOR_LOSS_SHARE = 0.4
 /** A smaller cluster cannot spare a node. */
 const NODES_MIN = 3
-/** The records that are still missing then count as lost. */
-const DELIVERY_MS_MAX = 80_000
 
 export class KafkajsGroups implements Workload {
   readonly name = 'kafkajs groups'
@@ -88,10 +86,7 @@ export class KafkajsGroups implements Workload {
     this.#isWriting = false
     await this.#writing
     const lastRecords = await this.#sendToAll()
-    const endMs = clock.monotonicMs() + DELIVERY_MS_MAX
-    const haveArrived = () => this.#groups.every((group) => lastRecords.every((one) => group.hasReached(one)))
-    await this.#until(() => haveArrived() || clock.monotonicMs() >= endMs)
-    for (const group of this.#groups) group.stop()
+    await Promise.all(this.#groups.map((group) => group.stopAfter(lastRecords)))
     await this.#consuming
   }
 
