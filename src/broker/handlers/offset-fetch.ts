@@ -20,6 +20,7 @@ import { topicLookup } from '../coordinators/groups/groups-context.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { checkedByHandler, denialCode, topicDenialCode } from './common/access.ts'
 import { type Call, serve } from './common/handler.ts'
+import { isKafkajsRequest } from './kafkajs/consumer-requests.ts'
 
 type GroupBody = ReturnType<typeof fetchOffsets>
 type TopicBody = NonNullable<GroupBody['topics']>[number]
@@ -38,11 +39,13 @@ function fetchGroup(
     return
   }
   const { state } = coordinator
+  // kafkajs sends no heartbeat while it repeats this request, so no other response could make it leave.
+  const isKafkajs = isKafkajsRequest('OffsetFetch', call)
   coordinator.whenCommitted((code) =>
     done(
       code === 0
         ? fetchOffsets(state, requested, requireStable, call.apiVersion, topicLookup(quorum.image))
-        : fetchOffsetsError(requested, errorCode.NOT_COORDINATOR, call.apiVersion),
+        : fetchOffsetsError(requested, isKafkajs ? errorCode.NOT_COORDINATOR : code, call.apiVersion),
     ),
   )
 }
@@ -80,6 +83,16 @@ function authorizedTopic(topic: TopicBody, { broker }: Call<never>, permissions:
   return { ...topic, partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...noOffset })) }
 }
 
+/**
+ * After NOT_COORDINATOR, a librdkafka consumer stays in its group and never reads its partitions. After a disconnect, it looks up
+ * the coordinator and repeats the request. `requireStable` distinguishes it from an admin client, by their defaults.
+ */
+function needsDisconnect({ errorCode: code }: GroupBody, requireStable: boolean, call: Call<never>): boolean {
+  if (code !== errorCode.NOT_COORDINATOR || !requireStable) return false
+  const isLibrdkafka = /rdkafka|^confluent-kafka/.test(call.connection.softwareName)
+  return isLibrdkafka && call.broker.settings.boolean('group.member.redirect.enable')
+}
+
 export const offsetFetchHandler = serve(offsetFetch, checkedByHandler(), (request, call, permissions) => {
   const requested = requestedGroups(request, call.apiVersion)
   const bodies: GroupBody[] = []
@@ -88,7 +101,10 @@ export const offsetFetchHandler = serve(offsetFetch, checkedByHandler(), (reques
   requested.forEach((group, index) => {
     fetchAuthorized(group, request.requireStable, call, permissions, (body) => {
       bodies[index] = body
-      if (--pending === 0) call.reply(offsetFetchResponse(bodies, call.apiVersion))
+      if (--pending > 0) return
+      if (needsDisconnect(body, request.requireStable, call))
+        call.disconnect('the group has another coordinator')
+      else call.reply(offsetFetchResponse(bodies, call.apiVersion))
     })
   })
 })

@@ -44,6 +44,7 @@ export interface GuardSources {
   readonly lease: Pick<ControllerLease, 'holds'>
   readonly majority: Pick<MajorityContact, 'wasFollowed'>
   readonly producers: FencedProducers
+  readonly coordinators: () => readonly { setMetadataStale(isStale: boolean): void }[]
 }
 
 /** The running broker. */
@@ -93,16 +94,19 @@ export class StaleMetadataGuard implements RequestInterceptor {
     if (found === this.#state || (found !== 'current' && this.#staleChecks < limits.staleMetadataChecksMin))
       return
 
-    const { log } = this.#sources.world
-    const { producers } = this.#sources
+    const { world, producers, coordinators } = this.#sources
     this.#state = found
     this.#firstRequestMs = new WeakMap()
     producers.setState(found)
-    if (found === 'current') log.info('This broker serves all requests again')
+    for (const registry of coordinators()) registry.setMetadataStale(found !== 'current')
+    if (found === 'current') world.log.info('This broker serves all requests again')
     else {
-      log.warn(`Sending clients to other brokers: ${REASONS[found]}`)
-      for (const connection of connections)
-        if (found !== 'fenced' || !producers.keeps(connection)) connection.close(REASONS[found])
+      world.log.warn(`Sending clients to other brokers: ${REASONS[found]}`)
+      // The responses to the requests that the coordinators have just failed go out first.
+      world.clock.endOfTurn(() => {
+        for (const connection of connections)
+          if (found !== 'fenced' || !producers.keeps(connection)) connection.close(REASONS[found])
+      })
     }
   }
 

@@ -79,7 +79,7 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'group.start.offsets.enable':
     'Starts [kafkajs groups](compatibility.md#kafkajs-consumers) that commit at the beginning of empty and added partitions.',
   'group.member.redirect.enable':
-    'Leads [kafkajs consumers](compatibility.md#kafkajs-consumers) to their new coordinator when the old one is gone.',
+    'Leads [kafkajs](compatibility.md#kafkajs-consumers) and [librdkafka](compatibility.md#coordinators-in-doubt) consumers to their new coordinator.',
   'group.min.session.timeout.ms': 'Shortest session timeout that a member may request.',
   'inter.broker.listener.name': 'Listener that followers fetch from.',
   'leader.imbalance.check.interval.seconds': 'Time between preferred leader elections.',

@@ -47,6 +47,7 @@ export class CoordinatorRegistry<T extends CoordinatorTypes> {
   readonly #entries = new Map<number, Entry<T>>()
   #periodicTimer: Timer | null = null
   #followTimer: Timer | null = null
+  #isMetadataStale = false
   #isStopping = false
   #isClosed = false
 
@@ -112,6 +113,11 @@ export class CoordinatorRegistry<T extends CoordinatorTypes> {
       else if (entry.coordinator.hasUnstoredRecords && this.#isMovePlanned(index))
         entry.coordinator.appendWaiting()
     }
+  }
+
+  setMetadataStale(isStale: boolean): void {
+    this.#isMetadataStale = isStale
+    for (const coordinator of this.running) coordinator.onMetadataStale()
   }
 
   /** Resolves when the records that were written behind so far have committed or failed, or after `waitMsMax`. */
@@ -188,12 +194,12 @@ export class CoordinatorRegistry<T extends CoordinatorTypes> {
       const sessionMs = settings.number('broker.session.timeout.ms')
       return quorum.status.leaderId < 0 || !controllerLease.holds(world.clock.monotonicMs(), sessionMs)
     }
-    const isMovePlanned = (): boolean => this.#isMovePlanned(index)
     const coordinator = new Coordinator(partition, machine, {
       world,
       commitTimeoutMs,
       mayBeDeposed,
-      isMovePlanned,
+      isMetadataStale: () => this.#isMetadataStale,
+      isMovePlanned: () => this.#isMovePlanned(index),
     })
     this.#entries.set(index, { partition, leaderEpoch: partition.leaderEpoch, coordinator })
     this.#schedulePeriodicEvent()

@@ -10,6 +10,10 @@
  * 3. The write is in the log but lacks replicas. Its requests fail with COORDINATOR_NOT_AVAILABLE within the commit
  *    timeout, and the coordinator keeps its state.
  *
+ * A coordinator that may be deposed confirms no read and writes nothing behind. Once its broker also sends its clients away, it fails
+ * every request with NOT_COORDINATOR, the only error that makes kafkajs look for another coordinator. It keeps its state and its timers.
+ * An earlier refusal would make kafkajs rejoin at each election of a controller, which causes a moment of doubt.
+ *
  * A state machine may let a decision's records be written behind. They are appended before any other record, so the log
  * keeps the order of the decisions.
  */
@@ -64,6 +68,8 @@ export interface CoordinatorOptions {
   readonly commitTimeoutMs: () => number
   /** True if another broker may have taken over the partition without this one knowing. */
   readonly mayBeDeposed: () => boolean
+  /** True while the broker sends its clients away, because it is cut off or fenced. */
+  readonly isMetadataStale: () => boolean
   /** True if the partition is about to get another leader. */
   readonly isMovePlanned: () => boolean
 }
@@ -140,19 +146,18 @@ export class Coordinator<T extends CoordinatorTypes> {
   }
 
   /**
-   * Calls `done` with 0 once every decision so far has committed. Passes an error code if the commit fails or times
-   * out, or if a new coordinator may have committed later changes.
+   * Calls `done` with 0 once every decision so far has committed. If that fails or times out, or if a new coordinator may have
+   * committed later changes, it passes COORDINATOR_LOAD_IN_PROGRESS. librdkafka never repeats an OffsetFetch after NOT_COORDINATOR.
    */
   whenCommitted(done: (code: number) => void): void {
     let isDone = false
-    const finish = (code: number): void => {
+    const finish = (code: number = errorCode.COORDINATOR_NOT_AVAILABLE): void => {
       if (isDone) return
       isDone = true
-      done(code === 0 && this.#options.mayBeDeposed() ? errorCode.NOT_COORDINATOR : code)
+      done(code === 0 && !this.#options.mayBeDeposed() ? 0 : errorCode.COORDINATOR_LOAD_IN_PROGRESS)
     }
-    if (this.appendWaiting())
-      this.#awaitCommit(this.#lastEndOffset, finish, () => finish(errorCode.REQUEST_TIMED_OUT))
-    else finish(errorCode.NOT_COORDINATOR)
+    if (!this.#isRefusing && this.appendWaiting()) this.#awaitCommit(this.#lastEndOffset, finish, finish)
+    else finish()
   }
 
   /** Appends the records that were written behind. Returns false if that failed, and the coordinator reloads. */
@@ -176,7 +181,7 @@ export class Coordinator<T extends CoordinatorTypes> {
   ): void {
     const token = this.#nextToken++
     const request = build(token)
-    const unavailable = this.unavailableCode
+    const unavailable = this.#isRefusing ? errorCode.NOT_COORDINATOR : this.unavailableCode
     if (unavailable !== 0) {
       respond(this.#machine.errorReply(request, unavailable))
       return
@@ -218,9 +223,18 @@ export class Coordinator<T extends CoordinatorTypes> {
     this.#partition.whenCommitted({ endOffset: outcome.lastOffset + 1, settle })
   }
 
+  /** Call when the broker begins to send its clients away. */
+  onMetadataStale(): void {
+    if (this.#isRefusing) this.#failPending()
+  }
+
   resign(): void {
     this.#phase = 'resigned'
     this.#unload()
+  }
+
+  get #isRefusing(): boolean {
+    return this.#options.isMetadataStale() && this.#options.mayBeDeposed()
   }
 
   /** `onResult` is called when the outcome is known, even after `onTimeout`. */
@@ -461,10 +475,11 @@ export class Coordinator<T extends CoordinatorTypes> {
     this.#directEndOffset = null
     this.#state = this.#machine.emptyState
     this.#recent = null
-    const pending = [...this.#pending.values()]
-    this.#pending.clear()
-    for (const { request, respond } of pending)
-      respond(this.#machine.errorReply(request, errorCode.NOT_COORDINATOR))
+    this.#failPending()
+  }
+
+  #failPending(): void {
+    for (const token of [...this.#pending.keys()]) this.#fail(token, errorCode.NOT_COORDINATOR)
   }
 
   #load(timerDelayMsMin = 0): void {

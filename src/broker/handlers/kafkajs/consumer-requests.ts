@@ -2,7 +2,14 @@
 import { mayBeKafkajs } from '../../forwarding/legacy-producer.ts'
 import type { Call } from '../common/handler.ts'
 
-const VERSIONS = { Fetch: 11, JoinGroup: 5, SyncGroup: 3, Heartbeat: 3, OffsetCommit: 5 } as const
+const VERSIONS = {
+  Fetch: 11,
+  JoinGroup: 5,
+  SyncGroup: 3,
+  Heartbeat: 3,
+  OffsetCommit: 5,
+  OffsetFetch: 4,
+} as const
 
 export function isKafkajsRequest(
   api: keyof typeof VERSIONS,

@@ -83,7 +83,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
   const { connectToBroker, probes } = createProbedConnector(context, fetchers)
   const comparison: LeaderComparison = new LeaderComparison(() => services)
   const watched = { controller, lease, majority, partitions, fetchers, legacyProducers, probes, comparison }
-  const health: HealthParts = assembleHealth(context, watched, () => services.repairs.corruptions)
+  const health: HealthParts = assembleHealth(context, watched, () => services)
 
   const services: BrokerServices = {
     world,

@@ -1,12 +1,12 @@
 /** Constructs the parts that watch the health of this node and of the cluster. */
 
-import type { Corruption } from '../../../common/reports/corruption.ts'
 import { healthLimits } from '../../../coordination/health/limits.ts'
 import type { ControllerLease } from '../../controller/broker-side/controller-lease.ts'
 import { ClusterHealth } from '../../controller/cluster-health.ts'
 import type { Controller } from '../../controller/controller.ts'
 import type { LegacyProducers } from '../../forwarding/legacy-producers.ts'
 import { anyErrorResponse } from '../../handlers/any-error-response.ts'
+import type { BrokerServices } from '../../handlers/common/services.ts'
 import { DirectoryAssignments } from '../../health/directory-assignments.ts'
 import { FencedProducers } from '../../health/fenced-producers.ts'
 import { HealthMonitor } from '../../health/health-monitor.ts'
@@ -40,7 +40,7 @@ export interface WatchedParts {
 export function assembleHealth(
   { config, world, metrics, settings, storage, volumes, quorum, clusterClock }: NodeContext,
   { controller, lease, majority, partitions, fetchers, legacyProducers, probes, comparison }: WatchedParts,
-  corruptions: () => readonly Corruption[],
+  services: () => Pick<BrokerServices, 'repairs' | 'groups' | 'transactions' | 'shares'>,
 ): HealthParts {
   const { nodeId } = config
   const selfCheck = new SelfCheck({
@@ -54,12 +54,13 @@ export function assembleHealth(
       return { unreachableBrokers, quorumCallers: quorum.callerIds }
     },
     clockProblem: () => clusterClock.problem,
-    corruptions,
+    corruptions: () => services().repairs.corruptions,
     differingPartitions: () => comparison.differing,
     leaderWaits: () => partitions.leaderWaits,
     log: world.log,
   })
   const producers = new FencedProducers(legacyProducers, anyErrorResponse)
+  const coordinators = () => [services().groups, services().transactions, services().shares]
   const node = new NodeHealth({
     nodeId,
     clock: world.clock,
@@ -68,7 +69,16 @@ export function assembleHealth(
     selfCheck,
     probes,
     hurryRetention: () => storage.hurryRetention(),
-    guard: new StaleMetadataGuard({ nodeId, world, settings, partitions, lease, majority, producers }),
+    guard: new StaleMetadataGuard({
+      nodeId,
+      world,
+      settings,
+      partitions,
+      lease,
+      majority,
+      producers,
+      coordinators,
+    }),
     assignments: new DirectoryAssignments(nodeId, storage.manager, controller),
   })
   const cluster = new ClusterHealth(quorum, config, world, {

@@ -69,5 +69,5 @@ it('does not trust a lease from its own controller', async () => {
   )
   await simulation.pass(wakesMs - simulation.queue.nowMs - 10)
   const answer = await simulation.settled(committed(reader, frozen, group))
-  expect(answer).toBe(-errorCode.NOT_COORDINATOR)
+  expect(answer).toBe(-errorCode.COORDINATOR_LOAD_IN_PROGRESS)
 })

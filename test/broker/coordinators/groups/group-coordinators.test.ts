@@ -60,13 +60,13 @@ it.each([
   groups.close()
 })
 
-const NOT_COORDINATOR = 16
+const LOAD_IN_PROGRESS = 14
 
 it.each([
   ['it is in contact with the controller', 1, true, false, 0],
   ['its followers keep fetching and only the controller is gone', -1, false, true, 0],
-  ['it knows no quorum leader', -1, true, false, NOT_COORDINATOR],
-  ['it was frozen and may have missed a leader change', 1, false, false, NOT_COORDINATOR],
+  ['it knows no quorum leader', -1, true, false, LOAD_IN_PROGRESS],
+  ['it was frozen and may have missed a leader change', 1, false, false, LOAD_IN_PROGRESS],
 ])(
   'confirms offsets only if it cannot have been deposed: %s',
   async (_case, leaderId, isLeaseHeld, isFollowed, expected) => {

@@ -52,6 +52,7 @@ function start(machine = sumMachine): Coordinator<SumTypes> {
     world,
     commitTimeoutMs: () => 5_000,
     mayBeDeposed: () => false,
+    isMetadataStale: () => false,
     isMovePlanned: () => false,
   }
   return new Coordinator(partition, machine, options)
