@@ -6,13 +6,17 @@ export interface PlacedRecord {
   readonly label: string
 }
 
+/** With `one node lost`, a healthy cluster has had no other fault. With `majority serves`, other clients have already gone on. */
+export type GroupPhase = 'one node lost' | 'majority serves' | 'any faults'
+
 export interface KafkajsCrash {
   readonly member: string
   readonly reason: string
   /** Whether kafkajs restarts the consumer by itself. */
   readonly restarts: boolean
-  /** The manual promises that the member survives what has happened so far. */
-  readonly isRuledOut: boolean
+  /** False if its last assignment was empty. */
+  readonly hasPartitions: boolean
+  readonly phase: GroupPhase
 }
 
 export interface KafkajsGroup {

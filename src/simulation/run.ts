@@ -325,8 +325,12 @@ class SeedRun {
 
     const { id, host } = absence.node
     const probe = new ProgressProbe(simulation, this.#history, id)
+    let isServed = false
+    const served = probe.run(hasTransactions(this.#topics)).then(() => {
+      isServed = true
+    })
     const outcome = Promise.race([
-      probe.run(hasTransactions(this.#topics)).then(() => `the majority serves without ${host}`),
+      served.then(() => `the majority serves without ${host}`),
       absence.needed.then(() => `${host} returns early, for a replica that lacks records`),
     ]).then((line) => simulation.transcript.note('nemesis', line))
     const hasEnded = await this.#awaitMilestone(
@@ -335,7 +339,7 @@ class SeedRun {
       WRITABLE_MS_MAX,
     )
     probe.stop()
-    return hasEnded && (await this.#awaitProgress(`without ${host}`, absence.needed))
+    return isServed ? await this.#awaitProgress(`without ${host}`, absence.needed) : hasEnded
   }
 
   /** Waits for the workloads whose clients need longer than the probes. Returns false on timeout. */

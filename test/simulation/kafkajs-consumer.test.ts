@@ -21,6 +21,7 @@ const APIS = {
 const PERIODIC_APIS = ['Fetch', 'Heartbeat', 'Metadata']
 /** Node 1 is the gateway of the consumer's client id. */
 const GATEWAY = 1
+const OFFSETS_PARTITION = { topic: '__consumer_offsets', partition: coordinatorPartition(GROUP, 3) }
 const WAIT_MS = 120_000
 
 afterEach(() => {
@@ -60,10 +61,11 @@ async function clusterWithCoordinator(coordinatorId: number, settings: object) {
   await cluster.run(admin.createTopics([{ name: TOPIC, replicas: [1, 2, 3].map(replicasFrom) }]))
 
   await cluster.run(admin.describeGroups([GROUP]).catch(() => {}))
-  const place = { topic: '__consumer_offsets', partition: coordinatorPartition(GROUP, 3) }
-  await cluster.run(admin.alterReassignments([{ ...place, replicas: replicasFrom(coordinatorId) }]))
+  await cluster.run(
+    admin.alterReassignments([{ ...OFFSETS_PARTITION, replicas: replicasFrom(coordinatorId) }]),
+  )
   await cluster.simulation.pass(500)
-  await cluster.run(admin.electLeaders([place]))
+  await cluster.run(admin.electLeaders([OFFSETS_PARTITION]))
   return { ...cluster, admin }
 }
 
@@ -137,6 +139,17 @@ const HISTORIES = [
     settings: { 'group.member.redirect.enable': 'false' },
     script: (scene) => killCoordinator(scene, 'member 2 has 0,1,2', 1),
     events: ['member 1 has 0,1,2', 'a', 'crash and restart', 'member 2 has 0,1,2', 'b'],
+  },
+  {
+    name: 'no broker can name a coordinator',
+    async script({ admin, simulation, run, deliver, awaitEvent }) {
+      await deliver('a', 0)
+      await run(admin.alterReassignments([{ ...OFFSETS_PARTITION, replicas: [2] }]))
+      await simulation.pass(500)
+      simulation.node(2).kill()
+      await awaitEvent('crash')
+    },
+    events: ['member 1 has 0,1,2', 'a', 'crash and restart', 'crash'],
   },
   {
     name: 'the gateway is stopped',

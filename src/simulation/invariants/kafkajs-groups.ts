@@ -1,6 +1,6 @@
 /** What an application with kafkajs consumers can rely on. They may repeat records at any time. */
 import type { History } from '../history.ts'
-import type { KafkajsGroup, PlacedRecord } from '../kafkajs-group-history.ts'
+import type { KafkajsCrash, KafkajsGroup, PlacedRecord } from '../kafkajs-group-history.ts'
 import { KAFKAJS_LEDGER } from '../workload/topics.ts'
 
 type Sources = Pick<History, 'kafkajs' | 'kafkajsGroups'>
@@ -43,13 +43,21 @@ function onlyCommittedRecordsArrive({ topic, delivered }: KafkajsGroup, { kafkaj
     .map((record) => `received ${record.label} at ${placeOf(record)}, which is not committed`)
 }
 
+/**
+ * The manual names the crashes that no broker can prevent. A member without partitions sends no fetch that could redirect it. And
+ * kafkajs does not restart if each broker that it knows fails FindCoordinator, as in an outage of the whole cluster.
+ */
+function isPreventable({ reason, restarts, hasPartitions, phase }: KafkajsCrash): boolean {
+  if (restarts) return phase === 'one node lost' && hasPartitions
+  return phase !== 'any faults' || reason !== 'coordinator not found'
+}
+
 function consumersKeepRunning({ crashes }: KafkajsGroup): string[] {
   return crashes
-    .filter(({ restarts, isRuledOut }) => isRuledOut || !restarts)
-    .map(({ member, reason, restarts }) =>
-      restarts
-        ? `lost only its coordinator, and ${member} crashed: ${reason}`
-        : `lost ${member} for good: ${reason}`,
+    .filter(isPreventable)
+    .map(
+      ({ member, reason, restarts, phase }) =>
+        `saw ${member} ${restarts ? 'crash' : 'stop for good'} (${phase}): ${reason}`,
     )
 }
 

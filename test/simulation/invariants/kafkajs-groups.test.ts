@@ -3,7 +3,14 @@ import { expect, it } from 'vitest'
 import { validHistory, violated } from './valid-history.ts'
 
 const record = (offset: number, label = `events:${offset}`) => ({ partition: 0, offset, label })
-const crash = { member: 'billing-0', reason: 'refused', restarts: true, isRuledOut: false }
+const crash = {
+  member: 'billing-0',
+  reason: 'refused',
+  restarts: true,
+  hasPartitions: true,
+  phase: 'any faults',
+}
+const stop = { ...crash, reason: 'coordinator not found', restarts: false }
 
 function violatedBy(group: object) {
   const history = validHistory()
@@ -12,9 +19,14 @@ function violatedBy(group: object) {
   return violated(history)
 }
 
-it('allows repeats, a late record that was not promised, and a restart', () => {
+it('allows repeats, a late record that was not promised, and the crashes that the manual names', () => {
   const delivered = [1, 2, 0, 1].map((offset) => record(offset))
-  expect(violatedBy({ delivered, crashes: [crash] })).toEqual([])
+  expect(
+    violatedBy({
+      delivered,
+      crashes: [crash, stop, { ...crash, hasPartitions: false, phase: 'one node lost' }],
+    }),
+  ).toEqual([])
 })
 
 it.each([
@@ -24,7 +36,8 @@ it.each([
   ['kafkajs groups receive records in order', { delivered: [record(1), record(2), record(2, 'other')] }],
   ['kafkajs groups receive only committed records', { topic: 'legacy-ledger' }],
   ['kafkajs consumers keep running', { crashes: [{ ...crash, restarts: false }] }],
-  ['kafkajs consumers keep running', { crashes: [{ ...crash, isRuledOut: true }] }],
+  ['kafkajs consumers keep running', { crashes: [{ ...crash, phase: 'one node lost' }] }],
+  ['kafkajs consumers keep running', { crashes: [{ ...stop, phase: 'majority serves' }] }],
 ])('%s: %j', (name, group) => {
   expect(violatedBy(group)).toEqual([name])
 })

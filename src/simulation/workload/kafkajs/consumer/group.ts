@@ -1,7 +1,7 @@
 /** An application whose processes are the kafkajs consumers of one group. The seed selects their number and options. */
 import { pause } from '../../../../runtime/scheduling/waiting.ts'
 import type { SeededRandom } from '../../../../runtime/seeded-random.ts'
-import type { KafkajsGroup, PlacedRecord } from '../../../kafkajs-group-history.ts'
+import type { GroupPhase, KafkajsGroup, PlacedRecord } from '../../../kafkajs-group-history.ts'
 import { CLIENT_PORT } from '../../../simulated-node.ts'
 import type { Simulation } from '../../../simulation.ts'
 import type { Offsets } from './assignment.ts'
@@ -45,6 +45,7 @@ const DELIVERY_MS_MAX = 80_000
 
 export class Group {
   readonly history: KafkajsGroup
+  phase: GroupPhase = 'any faults'
   readonly #simulation: Simulation
   readonly #options: GroupOptions
   readonly #random: SeededRandom
@@ -52,12 +53,9 @@ export class Group {
   readonly #handlerMsMax: number
   readonly #names: readonly string[]
   readonly #consumers = new Map<string, KafkajsConsumer>()
-  /** A member that is joining has no entry. */
-  readonly #assignments = new Map<string, readonly number[]>()
+  readonly #joinedNames = new Set<string>()
   /** The highest acknowledged commit of each partition. */
   readonly #committed = new Map<number, number>()
-  /** The members that must not crash. */
-  #protected: readonly string[] = []
   #isStopped = false
 
   constructor(simulation: Simulation, options: GroupOptions) {
@@ -86,18 +84,11 @@ export class Group {
   }
 
   get haveAllJoined(): boolean {
-    return this.#assignments.size === this.#names.length
+    return this.#joinedNames.size === this.#names.length
   }
 
   hasCommitted({ partition, offset }: PlacedRecord): boolean {
     return (this.#committed.get(partition) ?? -1) > offset
-  }
-
-  /** A member without partitions sends no fetch, so it cannot be sent to a new coordinator. */
-  ruleOutCrashes(isRuledOut: boolean): void {
-    this.#protected = isRuledOut
-      ? this.#names.filter((name) => this.#assignments.get(name)?.length !== 0)
-      : []
   }
 
   /** Resolves after `stopAfter`. */
@@ -145,15 +136,17 @@ export class Group {
 
   #listenersOf(name: string): Partial<ConsumerOptions> {
     const note = (line: string): void => this.#simulation.transcript.note(name, line)
+    let hasPartitions = true
     return {
       onJoining: () => {
         note('joins')
-        this.#assignments.delete(name)
+        this.#joinedNames.delete(name)
         this.#options.onJoining?.()
       },
       onJoined: (memberId, partitions) => {
         note(`has partitions [${partitions}] as ${memberId}`)
-        this.#assignments.set(name, partitions)
+        this.#joinedNames.add(name)
+        hasPartitions = partitions.length > 0
       },
       onCommitted: (offsets: Offsets) => {
         note(`committed ${[...offsets].map((entry) => entry.join('@')).join(' ')}`)
@@ -165,8 +158,8 @@ export class Group {
         note(
           `crashed, and ${restartMs === null ? 'stays stopped' : `restarts in ${restartMs} ms`}: ${reason}`,
         )
-        const isRuledOut = this.#protected.includes(name)
-        this.history.crashes.push({ member: name, reason, restarts: restartMs !== null, isRuledOut })
+        const crash = { member: name, reason, restarts: restartMs !== null }
+        this.history.crashes.push({ ...crash, hasPartitions, phase: this.phase })
       },
     }
   }

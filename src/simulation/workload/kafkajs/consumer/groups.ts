@@ -8,7 +8,7 @@ import { Admin, type Cluster, ONCE, Producer } from '../../../../client/internal
 import { coordinatorPartition } from '../../../../coordination/coordinator-partition.ts'
 import type { SeededRandom } from '../../../../runtime/seeded-random.ts'
 import { awaitFullIsr } from '../../../final-state.ts'
-import type { KafkajsGroupHistory, PlacedRecord } from '../../../kafkajs-group-history.ts'
+import type { GroupPhase, KafkajsGroupHistory, PlacedRecord } from '../../../kafkajs-group-history.ts'
 import { currentAssignment } from '../../../nemesis/partition-copies.ts'
 import type { Simulation } from '../../../simulation.ts'
 import { OFFSETS } from '../../topics.ts'
@@ -40,8 +40,6 @@ export class KafkajsGroups implements Workload {
   readonly #begun = new Set([0])
   #partitionCount = PARTITIONS
   #sentCount = 0
-  /** The pending calls of `awaitProgress`. A rebalance would hide a consumer that is stuck. */
-  #probeCount = 0
   #isWriting = true
   #writing: Promise<void> | null = null
   #consuming: Promise<unknown> | null = null
@@ -79,7 +77,8 @@ export class KafkajsGroups implements Workload {
     while (!isOver()) {
       const dueMs = clock.monotonicMs() + this.#random.between(0, CHANGE_MS_MAX)
       await this.#until(() => isOver() || clock.monotonicMs() >= dueMs)
-      if (!isOver() && this.#probeCount === 0) await this.#change()
+      // A rebalance during `awaitProgress` would hide a consumer that is stuck.
+      if (!isOver() && this.#groups.every(({ phase }) => phase === 'any faults')) await this.#change()
     }
 
     await this.#until(() => this.#arePromisedRecords)
@@ -91,12 +90,20 @@ export class KafkajsGroups implements Workload {
   }
 
   /** Resolves when each group has committed a new record of every partition. */
-  async awaitProgress(): Promise<void> {
-    this.#probeCount++
+  awaitProgress(): Promise<void> {
+    return this.#during('majority serves', () => this.#awaitCommits())
+  }
+
+  async #during(phase: GroupPhase, work: () => Promise<void>): Promise<void> {
+    for (const group of this.#groups) group.phase = phase
+    await work()
+    for (const group of this.#groups) group.phase = 'any faults'
+  }
+
+  async #awaitCommits(): Promise<void> {
     await this.#until(() => this.#arePromisedRecords)
     const records = await this.#sendToAll()
     await this.#until(() => this.#groups.every((group) => records.every((one) => group.hasCommitted(one))))
-    this.#probeCount--
   }
 
   get #arePromisedRecords(): boolean {
@@ -115,11 +122,11 @@ export class KafkajsGroups implements Workload {
     const isKilled = this.#random.chance(0.5)
     transcript.note(TOPIC, `${isKilled ? 'kills' : 'stops'} the coordinator ${node.host}`)
 
-    for (const group of this.#groups) group.ruleOutCrashes(true)
-    if (isKilled) node.kill()
-    else await node.stop()
-    await this.awaitProgress()
-    for (const group of this.#groups) group.ruleOutCrashes(false)
+    await this.#during('one node lost', async () => {
+      if (isKilled) node.kill()
+      else await node.stop()
+      await this.#awaitCommits()
+    })
     await node.start()
   }
 
