@@ -10,7 +10,7 @@ import type { SeededRandom } from '../../../runtime/seeded-random.ts'
 import { awaitFullIsr } from '../../final-state.ts'
 import type { KafkajsHistory } from '../../kafkajs-history.ts'
 import type { Simulation } from '../../simulation.ts'
-import { KAFKAJS } from '../topics.ts'
+import { KAFKAJS, KAFKAJS_LEDGER, TRANSACTION_STATE } from '../topics.ts'
 import type { Workload } from '../workload.ts'
 import { KafkajsApplication } from './application.ts'
 
@@ -93,12 +93,14 @@ export class KafkajsWorkload implements Workload {
 
   async #rotateLeaders(): Promise<void> {
     const admin = new Admin(this.#operator)
-    const [topic] = await admin.describeTopics([KAFKAJS.name])
-    const changes = (topic?.partitions ?? []).map(({ partition, replicas }) => ({
-      topic: KAFKAJS.name,
-      partition,
-      replicas: [...replicas.slice(1), ...replicas.slice(0, 1)],
-    }))
+    const topics = await admin.describeTopics([KAFKAJS.name, KAFKAJS_LEDGER.name, TRANSACTION_STATE.name])
+    const changes = topics.flatMap(({ name, partitions }) =>
+      partitions.map(({ partition, replicas }) => ({
+        topic: name,
+        partition,
+        replicas: [...replicas.slice(1), ...replicas.slice(0, 1)],
+      })),
+    )
     await admin.alterReassignments(changes)
     await admin.electLeaders(changes).catch((error: unknown) => {
       // A preferred leader may just have left the ISR.
