@@ -53,10 +53,26 @@ describe('deleted records stay deleted', () => {
     expect(deletedRecordsStayDeleted(history)).toHaveLength(2)
   })
 
-  it('does not apply after a broker restart', () => {
-    const history = validHistory()
-    history.deletions.push(deletionAt(0))
-    expect(deletedRecordsStayDeleted(history)).toEqual([])
+  it('applies after a broker restart', () => {
+    const history = historyWithStaleStart()
+    const last = history.metadataStates.at(-1)
+    const brokers = last.image.brokers.with(1, { ...last.image.brokers.get(1), epoch: 9n })
+    history.metadataStates.push({ ...last, endOffset: 3, seenMs: 150, image: { ...last.image, brokers } })
+    expect(deletedRecordsStayDeleted(history)).toEqual(BEGINS_AT_ZERO)
+    history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1', 'w:2']))
+    expect(deletedRecordsStayDeleted(history)).toHaveLength(2)
+  })
+
+  it.each([
+    [1, 150, []],
+    [2, 150, BEGINS_AT_ZERO],
+    [1, 50, BEGINS_AT_ZERO],
+    [1, 250, BEGINS_AT_ZERO],
+  ])('exempts only an older copy that predates the deletion: node %i at %i ms', (node, atMs, violations) => {
+    const history = historyWithStaleStart()
+    history.deletions.splice(0, 1, { ...deletionAt(100), invokedMs: 96 })
+    history.losses = [{ node, atMs, topicPartition: 't-0', brokerEpoch: 1n }]
+    expect(deletedRecordsStayDeleted(history)).toEqual(violations)
   })
 
   it('does not apply if the leader still saw a broker as fenced', () => {

@@ -1,46 +1,48 @@
 /**
  * Records removed by DeleteRecords do not reappear in fetches or in the log start offset.
  *
- * There are two exceptions, as in Kafka. The log start offset is checkpointed periodically
- * (log.flush.start.offset.checkpoint.interval.ms), so a restart may undo a deletion. The leader also waits only
- * for the replicas that it sees as unfenced (KIP-107). Any other broker may still serve its old log as a stale
- * leader, also one that a reassignment has removed.
+ * There are two exceptions. As in Kafka, the leader waits only for the replicas that it sees as unfenced (KIP-107). Any other
+ * broker may still serve its old log, also one that a reassignment has removed. And a fault that puts an older copy of a
+ * replica in place also restores that replica's log start offset.
  */
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import type { History, RecordDeletion, StartRead } from '../../history.ts'
 
 /** A fetch response that was in flight during the deletion arrives within this time. */
 const IN_FLIGHT_MS = 5_000
-/** The maximum delay between a broker's restart and its new epoch appearing in the metadata log. */
-const REGISTRATION_DELAY_MS = 100
 
 export function deletedRecordsStayDeleted(history: History): string[] {
-  const restarts = restartTimes(history)
   return history.deletions.flatMap((deletion) => {
-    const { topic, partition, offset, confirmedMs } = deletion
-    const endMs =
-      (restarts.find((seenMs) => seenMs > confirmedMs) ?? Number.POSITIVE_INFINITY) - REGISTRATION_DELAY_MS
+    const { topic, partition, offset, invokedMs, confirmedMs } = deletion
     const reachedAllBrokers = waitedForAll(history, deletion)
     const isSame = (one: { topic: string; partition: number }): boolean =>
       one.topic === topic && one.partition === partition
+    const losses = history.losses.filter(
+      ({ topicPartition, atMs }) => topicPartition === `${topic}-${partition}` && atMs > invokedMs,
+    )
+
     const staleStart = history.startReads.find(
       (one) =>
         reachedAllBrokers &&
         isSame(one) &&
         one.startOffset < offset &&
         one.invokedMs > confirmedMs &&
-        one.endedMs < endMs &&
+        !losses.some(({ node, atMs }) => node === one.leader && atMs < one.endedMs) &&
         !isFromFormerReplica(history, one),
     )
+    // The history does not say which broker served a fetch.
     const staleRead = history.reads.find(
       (one) =>
         reachedAllBrokers &&
         isSame(one) &&
         one.offset < offset &&
         one.atMs > confirmedMs + IN_FLIGHT_MS &&
-        one.atMs < endMs,
+        !losses.some(({ atMs }) => atMs < one.atMs),
     )
-    const log = endMs === Number.POSITIVE_INFINITY ? history.finalLogs.find(isSame) : undefined
+    // A broker that the leader did not wait for learns of the deletion as a follower, but a restart can undo that.
+    const isFinal = losses.length === 0 && (reachedAllBrokers || !hasRestartAfter(history, confirmedMs))
+    const log = isFinal ? history.finalLogs.find(isSame) : undefined
+
     const place = `${topic}-${partition}, deleted below offset ${offset},`
     return [
       ...(staleStart === undefined
@@ -77,12 +79,8 @@ function isFromFormerReplica({ metadataStates }: History, read: StartRead): bool
   return assigned !== undefined && !assigned.replicas.includes(read.leader)
 }
 
-/** The times at which a new broker epoch first appeared. */
-function restartTimes({ metadataStates }: History): readonly number[] {
-  const epochs = new Map<number, bigint>()
-  return metadataStates.flatMap(({ image, seenMs }) => {
-    const fresh = [...image.brokers.values()].filter(({ id, epoch }) => epochs.get(id) !== epoch)
-    for (const { id, epoch } of fresh) epochs.set(id, epoch)
-    return fresh.length === 0 ? [] : [seenMs]
-  })
+function hasRestartAfter({ metadataStates }: History, atMs: number): boolean {
+  const before = metadataStates.findLast(({ seenMs }) => seenMs <= atMs)?.image.brokers
+  const brokers = [...(metadataStates.at(-1)?.image.brokers.values() ?? [])]
+  return brokers.some(({ id, epoch }) => before?.get(id)?.epoch !== epoch)
 }
