@@ -24,9 +24,7 @@ const CONFIGS = {
   'usage.flush.interval.ms': '3000',
   'log.retention.check.interval.ms': '500',
   'log.cleaner.backoff.ms': '300',
-  // The invariants need the whole metadata log. Jumps of the clock would cause snapshots, which replace its start.
-  'metadata.log.max.snapshot.interval.ms': '0',
-  // They would also roll the internal topics, which the invariants take for uncompacted. This is ten years.
+  // Jumps of the clock would roll the internal topics, which the invariants take for uncompacted. This is ten years.
   'log.roll.ms': '315360000000',
   // A broker with a skewed clock must not reject the clients' timestamps.
   'log.message.timestamp.after.max.ms': '9223372036854775807',
@@ -61,12 +59,22 @@ const FOLLOWER_FETCH_BYTES = [1_048_576, 4_096] as const
 /** The small journal is often full. */
 const JOURNAL_BYTES = [262_144, 262_144, 65_536, 0] as const
 
+/**
+ * With the small sizes, a node that misses a few changes gets a snapshot from the leader. With the default (null), only a
+ * jump of the clock causes snapshots.
+ */
+const SNAPSHOT_BYTES = [null, null, 2_000, 300] as const
+
 export function configsOf(seed: number, nodes: number): Readonly<Record<string, string>> {
   const random = new SeededRandom(seed).stream('settings')
   const { replicationFactor, insyncMin } = sizeOf(nodes)
   const lagMs = random.pick(LAG_MS_MAX)
+  const snapshotBytes = random.stream('snapshots').pick(SNAPSHOT_BYTES)
   return {
     ...CONFIGS,
+    ...(snapshotBytes !== null && {
+      'metadata.log.max.record.bytes.between.snapshots': String(snapshotBytes),
+    }),
     ...(lagMs !== null && { 'replica.lag.time.max.ms': String(lagMs) }),
     'broker.session.timeout.ms': String(random.pick(SESSION_MS_MAX)),
     'replica.high.watermark.checkpoint.interval.ms': String(random.pick(CHECKPOINT_MS)),

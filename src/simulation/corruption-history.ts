@@ -46,6 +46,7 @@ export class CorruptionHistory {
   readonly reports: CorruptionReport[] = []
   readonly metadataAlterations: Alteration[] = []
   readonly alteredFiles: AlteredFile[] = []
+  readonly garbledSnapshots: Pick<AlteredFile, 'node' | 'path'>[] = []
   /** The partitions whose replicas the background check has reported as different. */
   readonly differences: string[] = []
   /** A replica keeps another log's batches, and the brokers have reported it. The guarantees promise nothing more then. */

@@ -18,9 +18,8 @@ import { joinPath } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
 import type { SeededRandom } from '../runtime/seeded-random.ts'
 import { CLEAN_SHUTDOWN_FILE } from '../storage/recovery/clean-shutdown.ts'
-import { alterationsInPlace } from './altered-batches.ts'
 import type { FinalLog, History } from './history.ts'
-import { type DiskObserver, METADATA_TOPIC } from './observers/disk-observer.ts'
+import type { DiskObserver } from './observers/disk-observer.ts'
 import { metadataStates } from './observers/metadata-states.ts'
 import { validBatches } from './observers/replica-tracker.ts'
 import { stoppedReplica } from './observers/stopped-replica.ts'
@@ -332,8 +331,7 @@ export function recordMetadata(
 ): void {
   let longest: Buffer = Buffer.alloc(0)
   for (const node of nodes) {
-    // A running node has no reason to read its old metadata, so that may stay altered until its next start.
-    const bytes = node.segmentBytes(METADATA_TOPIC, 0, alterationsInPlace(node, `${METADATA_TOPIC}-0`))
+    const bytes = observer.metadata.wholeLog(node)
     history.metadataLogs.set(node.id, [...validBatches(bytes)])
     if (bytes.length > longest.length) longest = bytes
   }

@@ -286,6 +286,14 @@ export interface MetadataState {
   readonly image: MetadataImage
 }
 
+/** A metadata snapshot, as it was first observed on one node. */
+export interface ObservedSnapshot {
+  readonly node: number
+  readonly endOffset: number
+  readonly epoch: number
+  readonly bytes: Buffer
+}
+
 /** One node's view of the registered brokers, valid from `atMs`. */
 export interface BrokerView {
   readonly node: number
@@ -511,6 +519,7 @@ export class History {
   /** Oldest first. */
   metadataStates: readonly MetadataState[] = []
   readonly brokerViews: BrokerView[] = []
-  /** The final metadata log of each node. */
+  readonly metadataSnapshots: ObservedSnapshot[] = []
+  /** The final metadata log of each node, after the batches that its snapshots have replaced. */
   readonly metadataLogs = new Map<number, readonly ObservedBatch[]>()
 }

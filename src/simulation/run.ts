@@ -146,7 +146,9 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
       nemesis.counts.set(LOST_MAJORITY, 1)
       const plain = partitionsOf(topics.filter(({ policy }) => policy === 'plain'))
       violations.push(
-        ...(await loseMajority(simulation, plain)).map((violation) => `${LOST_MAJORITY}: ${violation}`),
+        ...(await loseMajority(simulation, plain, nemesis.corruption)).map(
+          (violation) => `${LOST_MAJORITY}: ${violation}`,
+        ),
       )
     }
   } catch (error) {

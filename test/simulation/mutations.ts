@@ -4,6 +4,7 @@
 
 import { corruptionMutations } from './corruption-mutations.ts'
 import { forwardingMutations } from './forwarding-mutations.ts'
+import { snapshotMutations } from './snapshot-mutations.ts'
 import { syncMutations } from './sync-mutations.ts'
 
 export interface Mutation {
@@ -22,6 +23,7 @@ export interface Mutation {
 
 export const mutations: readonly Mutation[] = [
   ...syncMutations,
+  ...snapshotMutations,
   {
     name: 'a longer follower makes a restarted leader wait without limit',
     file: 'src/coordination/replication/leader-candidacy.ts',

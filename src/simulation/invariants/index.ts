@@ -18,6 +18,7 @@ import { kafkajsGroupInvariants } from './kafkajs-groups.ts'
 import { legacyAcksAreTrue, legacyProducersSurvive, legacySendsAreKept } from './kafkajs-sends.ts'
 import { kafkajsTransactionInvariants } from './kafkajs-transactions.ts'
 import { liveness } from './liveness.ts'
+import { snapshotsMatchMetadataLog } from './metadata-snapshots.ts'
 import { noAddedRecords } from './no-added-records.ts'
 import {
   commitInOwnEpoch,
@@ -118,6 +119,7 @@ export const invariants: Invariants = {
   'no unsolicited votes': noUnsolicitedVotes,
   'one quorum leader per epoch': oneLeaderPerEpoch,
   'committed metadata is durable': committedMetadataDurable,
+  'metadata snapshots match the log': snapshotsMatchMetadataLog,
   'metadata changes are linearizable': linearizableMetadata,
   'committed offsets are durable': committedOffsetsDurable,
   'delayed commits only repeat records': ({ delayed }) => delayedCommitsOnlyRepeat(delayed),

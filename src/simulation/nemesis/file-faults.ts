@@ -11,6 +11,7 @@ import { joinPath } from '../../runtime/disk.ts'
 import type { MemoryDisk } from '../../runtime/memory/memory-disk.ts'
 import { CLOCK_JUMP_FILE } from '../../storage/directories/clock-jump-file.ts'
 import { METADATA_LOG_NAME } from '../../storage/directories/partition-dir-names.ts'
+import { parseSnapshotFileName } from '../../storage/log/metadata-snapshots.ts'
 import { digestOf } from '../altered-batches.ts'
 import { contentOf } from '../observers/replica-tracker.ts'
 import { DATA, type SimulatedNode } from '../simulated-node.ts'
@@ -31,6 +32,8 @@ export type FileFaultKind = (typeof FILE_FAULTS)[number]
 
 const FILES_MAX = 4
 const GARBLED_BYTES = 8
+/** Of the faults in the metadata of a node that has snapshots. */
+const SNAPSHOT_SHARE = 0.5
 const STOP_MS_MAX = 10_000
 const VOTE_PATH = joinPath(DATA, METADATA_LOG_NAME, QUORUM_STATE_FILE)
 const REMEDY = `Move ${joinPath(DATA, METADATA_LOG_NAME)} out of the log directory and create it empty`
@@ -58,31 +61,59 @@ export class FileFaults {
 
     const isInjected = withoutFaults(node.disk, () => {
       if (kind === 'bit rot in files') return this.#flipInFiles(node)
-      return kind === 'garbled vote'
-        ? this.#garbleVote(node)
-        : this.#alterMetadata(node, kind === 'garbled metadata')
+      if (kind === 'garbled vote') return this.#garbleVote(node)
+      const isGarbled = kind === 'garbled metadata'
+      const snapshots = this.#unalteredFiles(node).filter(isSnapshot)
+      if (snapshots.length === 0 || !random.chance(SNAPSHOT_SHARE))
+        return this.#alterMetadata(node, isGarbled)
+      const path = random.pick(snapshots)
+      if (isGarbled) return this.#garbleSnapshot(node, path)
+      this.#flipBit(node, path)
+      return true
     })
     if (end !== 'none') await this.#context.restart([node])
     return isInjected
   }
 
-  #flipInFiles({ id, host, disk }: SimulatedNode): boolean {
-    const { random, atlas, corruption, simulation } = this.#context
-    const isEligible = (path: string): boolean =>
-      !(atlas.protectsDisks && path.endsWith(CLOCK_JUMP_FILE)) &&
-      !corruption.alteredFiles.some((file) => file.node === id && file.path === path)
+  #unalteredFiles({ id, disk }: SimulatedNode): string[] {
+    const { atlas, corruption } = this.#context
+    const altered = [...corruption.alteredFiles, ...corruption.garbledSnapshots]
+    return filesIn(disk, DATA).filter(
+      (path) =>
+        !(atlas.protectsDisks && path.endsWith(CLOCK_JUMP_FILE)) &&
+        !altered.some((file) => file.node === id && file.path === path),
+    )
+  }
+
+  #flipInFiles(node: SimulatedNode): boolean {
+    const { random } = this.#context
     // Choose the kind first, or the many indexes would get nearly every flip.
-    const kinds = [...Map.groupBy(filesIn(disk, DATA).filter(isEligible), kindOf).values()]
+    const kinds = [...Map.groupBy(this.#unalteredFiles(node), kindOf).values()]
     if (kinds.length === 0) return false
 
-    for (const path of new Set(Array.from({ length: FILES_MAX }, () => random.pick(random.pick(kinds))))) {
-      const position = random.below(disk.status(path)?.sizeBytes ?? 0)
-      const bit = random.below(8)
-      disk.flipBit(path, position, bit)
-      const byte = contentOf(disk, path, position, position + 1)?.[0]
-      corruption.alteredFiles.push({ node: id, path, position, byte, untilMs: Number.POSITIVE_INFINITY })
-      simulation.transcript.note('nemesis', `flips bit ${bit} of byte ${position} of ${path} on ${host}`)
-    }
+    for (const path of new Set(Array.from({ length: FILES_MAX }, () => random.pick(random.pick(kinds)))))
+      this.#flipBit(node, path)
+    return true
+  }
+
+  #flipBit({ id, host, disk }: SimulatedNode, path: string): void {
+    const { random, corruption, simulation } = this.#context
+    const position = random.below(disk.status(path)?.sizeBytes ?? 0)
+    const bit = random.below(8)
+    disk.flipBit(path, position, bit)
+    const byte = contentOf(disk, path, position, position + 1)?.[0]
+    corruption.alteredFiles.push({ node: id, path, position, byte, untilMs: Number.POSITIVE_INFINITY })
+    simulation.transcript.note('nemesis', `flips bit ${bit} of byte ${position} of ${path} on ${host}`)
+  }
+
+  /** The voter gives up its log, unless that and another snapshot can stand in for the file. */
+  #garbleSnapshot({ id, host, disk }: SimulatedNode, path: string): boolean {
+    const { random, atlas, corruption, simulation } = this.#context
+    if (!atlas.tryWipe(id)) return false
+    const position = random.below((disk.status(path)?.sizeBytes ?? 0) - GARBLED_BYTES)
+    disk.corrupt(path, position, random.bytes(GARBLED_BYTES))
+    corruption.garbledSnapshots.push({ node: id, path })
+    simulation.transcript.note('nemesis', `garbles byte ${position} of ${path} on ${host}`)
     return true
   }
 
@@ -153,6 +184,14 @@ function filesIn(disk: MemoryDisk, directory: string): string[] {
   })
 }
 
+function nameOf(path: string): string {
+  return path.slice(path.lastIndexOf('/') + 1)
+}
+
 function kindOf(path: string): string {
-  return path.slice(path.lastIndexOf('/') + 1).replaceAll(/\d/g, '')
+  return nameOf(path).replaceAll(/\d/g, '')
+}
+
+function isSnapshot(path: string): boolean {
+  return parseSnapshotFileName(nameOf(path)) !== null
 }

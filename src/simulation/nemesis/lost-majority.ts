@@ -8,6 +8,7 @@
 import { recover } from '../../broker/node/offline/recover.ts'
 import { METADATA_LOG_NAME } from '../../storage/directories/partition-dir-names.ts'
 import { alterationsInPlace } from '../altered-batches.ts'
+import type { CorruptionHistory } from '../corruption-history.ts'
 import { DATA, type SimulatedNode } from '../simulated-node.ts'
 import type { Simulation } from '../simulation.ts'
 
@@ -19,8 +20,10 @@ const POLL_MS = 250
 
 type TopicPartition = { readonly topic: string; readonly partition: number }
 
-/** A garbled batch that the node has not read yet would leave no copy. One flipped bit is corrected. */
-function hasWholeMetadata(node: SimulatedNode): boolean {
+/** A garbled batch or snapshot that the node has not read yet would leave no copy. One flipped bit is corrected. */
+function hasWholeMetadata(node: SimulatedNode, { garbledSnapshots }: CorruptionHistory): boolean {
+  if (garbledSnapshots.some((file) => file.node === node.id && node.disk.status(file.path) !== null))
+    return false
   return alterationsInPlace(node, METADATA_LOG_NAME).every(
     ({ original, altered }) => altered.filter((byte, at) => byte !== original[at]).length <= 1,
   )
@@ -30,9 +33,10 @@ function hasWholeMetadata(node: SimulatedNode): boolean {
 export async function loseMajority(
   simulation: Simulation,
   partitions: readonly TopicPartition[],
+  corruption: CorruptionHistory,
 ): Promise<string[]> {
   const random = simulation.random.stream(LOST_MAJORITY)
-  const survivor = random.pick(simulation.nodes.filter(hasWholeMetadata))
+  const survivor = random.pick(simulation.nodes.filter((node) => hasWholeMetadata(node, corruption)))
   const lost = simulation.nodes.filter((node) => node !== survivor)
   const expected = partitions.map(({ topic, partition }) => survivor.wholeLog(topic, partition))
   const holdsAll = (node: SimulatedNode): boolean =>

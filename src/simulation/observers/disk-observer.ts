@@ -17,11 +17,10 @@ import type { SimulatedNode } from '../simulated-node.ts'
 import { EPOCH_MS, wallMs } from '../virtual-clock.ts'
 import { withoutFaults } from '../without-faults.ts'
 import { JournalObserver } from './journal-observer.ts'
+import { METADATA_TOPIC, MetadataArchive } from './metadata-archive.ts'
 import { contentOf, ReplicaTracker } from './replica-tracker.ts'
 
 const DATA = '/data'
-export const METADATA_TOPIC = '__cluster_metadata'
-
 const CLEANER_FILE = 'cleaner-offset-checkpoint'
 
 interface ObservedPartition {
@@ -47,10 +46,12 @@ export class DiskObserver {
   readonly #decodedBatches = new Set<string>()
   readonly #emptyBatches = new WeakSet<ObservedBatch>()
   readonly #metadataSeenMs = new Map<string, number>()
+  readonly metadata: MetadataArchive
 
   constructor(nodes: readonly SimulatedNode[], history: History, partitions: readonly ObservedPartition[]) {
     this.#nodes = nodes
     this.#history = history
+    this.metadata = new MetadataArchive(history)
     this.#partitions = [{ topic: METADATA_TOPIC, partition: 0, isCompacted: false }, ...partitions]
   }
 
@@ -63,6 +64,7 @@ export class DiskObserver {
   observe(atMs: number): void {
     const replicas = this.#nodes.flatMap((node) =>
       withoutFaults(node.disk, () => {
+        this.metadata.observeSnapshots(node)
         const { cleaned, directoryId } = this.#filesOf(node)
         return this.#partitions.map((watched) => ({
           ...this.#replica(node, watched, cleaned, atMs),
@@ -93,6 +95,7 @@ export class DiskObserver {
       findJournaled: () => journal.writesOf(node.disk, DATA, name),
       findAltered: () => alterationsInPlace(node, name),
       onBatch: (batch, bytes) => {
+        if (name.startsWith(METADATA_TOPIC)) this.metadata.add(batch, bytes)
         if (isCompacted) this.#recordTombstones(name, batch, bytes)
         else if (recordCount(bytes, 0) === 0) this.#emptyBatches.add(batch)
       },
@@ -120,11 +123,14 @@ export class DiskObserver {
     const { batches, fresh, startOffset, firstFileId, isIntact } = tracker.scan(node.disk, node.hasRecovered)
     const count = batches.length
     // Compaction rewrites batches at the same offsets, so log matching does not apply to them.
-    for (const batch of isCompacted ? [] : batches.slice(count - fresh)) {
+    for (let at = isCompacted ? count : count - fresh; at < count; at++) {
+      const batch = batches[at] as ObservedBatch
       const isEmpty = this.#emptyBatches.has(batch)
       this.#history.writtenBatches.push({ ...batch, isEmpty, atMs, topic, partition, node: node.id })
+      if (topic !== METADATA_TOPIC) continue
+      this.metadata.link(batches[at - 1], batch)
       const place = `${batch.baseOffset}@${batch.leaderEpoch}`
-      if (topic === METADATA_TOPIC && !this.#metadataSeenMs.has(place)) this.#metadataSeenMs.set(place, atMs)
+      if (!this.#metadataSeenMs.has(place)) this.#metadataSeenMs.set(place, atMs)
     }
     const isThisPartition = (line: PartitionOffset): boolean =>
       line.topic === topic && line.partition === partition

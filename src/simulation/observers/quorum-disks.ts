@@ -6,7 +6,7 @@ import { alterationsInPlace } from '../altered-batches.ts'
 import { endOf, type ObservedVote } from '../history.ts'
 import { DATA, type SimulatedNode } from '../simulated-node.ts'
 import { readingSynced } from '../without-faults.ts'
-import { METADATA_TOPIC } from './disk-observer.ts'
+import { METADATA_TOPIC } from './metadata-archive.ts'
 import { contentOf, ReplicaTracker } from './replica-tracker.ts'
 
 const DIRECTORY = joinPath(DATA, `${METADATA_TOPIC}-0`)

@@ -210,6 +210,10 @@ export const breaks: readonly (readonly [string, (history: History) => void])[] 
       history.observations.push({ ...observation, replicas })
     },
   ],
+  [
+    'metadata snapshots match the log',
+    (history) => history.metadataSnapshots.push({ node: 1, endOffset: 2, epoch: 2, bytes: Buffer.alloc(0) }),
+  ],
   ['no unclean elections', (history) => elect(history, [1, 2], 3)],
   [
     'no acks from stale leaders',
