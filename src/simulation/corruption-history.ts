@@ -49,8 +49,8 @@ export class CorruptionHistory {
   readonly garbledSnapshots: Pick<AlteredFile, 'node' | 'path'>[] = []
   /** The partitions whose replicas the background check has reported as different. */
   readonly differences: string[] = []
-  /** A replica keeps another log's batches, and the brokers have reported it. The guarantees promise nothing more then. */
-  keepsForeignBatches = false
+  /** The partitions in which a replica keeps another log's batches, as the brokers have reported. */
+  readonly withForeignBatches: string[] = []
   /** Reads that missed the page cache, and so the bytes that only the journal has synced. */
   readonly staleReads: Omit<CorruptionReport, 'reason'>[] = []
   /**

@@ -16,6 +16,7 @@ import { configsOf } from './broker-configs.ts'
 import { sizeOf } from './cluster-size.ts'
 import * as final from './final-state.ts'
 import { History } from './history.ts'
+import { isPartExempt, isPartitionExempt, withoutForeignBatches } from './invariants/foreign-batches.ts'
 import { invariants, invariantsWithoutFinalState } from './invariants/index.ts'
 import { WRITABLE_MS_MAX } from './invariants/replication/writable-during-fault.ts'
 import { FaultAtlas } from './nemesis/fault-atlas.ts'
@@ -140,7 +141,7 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
       nemesis.losesMajority &&
       !skipsChecks &&
       violations.length === 0 &&
-      !nemesis.corruption.keepsForeignBatches &&
+      nemesis.corruption.withForeignBatches.length === 0 &&
       simulation.machines.length === 3
     ) {
       nemesis.counts.set(LOST_MAJORITY, 1)
@@ -182,9 +183,12 @@ async function runAndCheck(
   const hasRecovered =
     (await seedRun.injectAndHeal(nemesis, faultPhaseMs)) && (await seedRun.recordFinalState())
   nemesis.noteRewrittenFiles()
-  const selected = Object.entries(hasRecovered ? invariants : invariantsWithoutFinalState)
-  return selected.flatMap(([name, invariant]) =>
-    invariant(history).map((violation) => `${name}: ${violation}`),
+  const unexempt = withoutForeignBatches(history)
+  return Object.entries(hasRecovered ? invariants : invariantsWithoutFinalState).flatMap(
+    ([name, invariant]) =>
+      invariant(name in invariantsWithoutFinalState ? history : unexempt).map(
+        (violation) => `${name}: ${violation}`,
+      ),
   )
 }
 
@@ -228,8 +232,14 @@ class SeedRun {
     ]
   }
 
+  /** The partitions that are not exempt from the checks, of the topics with these policies or of all. */
   #partitions(...policies: readonly SimulatedTopic['policy'][]): readonly final.TopicPartition[] {
-    return partitionsOf(this.#topics.filter(({ policy }) => policies.includes(policy)))
+    const topics = this.#topics.filter(({ policy }) => policies.length === 0 || policies.includes(policy))
+    return partitionsOf(topics).filter((partition) => !isPartitionExempt(this.#history, partition))
+  }
+
+  get #checksTransactions(): boolean {
+    return hasTransactions(this.#topics) && !isPartExempt(this.#history, 'transactional')
   }
 
   /** Starts the cluster, the workloads and the disk observer. */
@@ -256,7 +266,7 @@ class SeedRun {
     await this.#simulation.pass(ms)
   }
 
-  /** Injects faults, then heals the cluster. Returns false if it does not recover in time, or needs an operator. */
+  /** Injects faults, then heals the cluster. Returns false if it does not recover in time. */
   async injectAndHeal(nemesis: Nemesis, faultPhaseMs: number): Promise<boolean> {
     const simulation = this.#simulation
     await simulation.settled(nemesis.run(faultPhaseMs), 2 * faultPhaseMs + FAULT_END_MS_MAX)
@@ -295,8 +305,7 @@ class SeedRun {
       ))
     )
       return false
-    if (nemesis.corruption.keepsForeignBatches) return false
-    if (hasTransactions(this.#topics) && !(await this.#endTransactions())) return false
+    if (this.#checksTransactions && !(await this.#endTransactions())) return false
 
     if (await this.#writeDuringLastingFault(nemesis)) {
       const what = 'every ISR is full after the lasting fault'
@@ -309,7 +318,8 @@ class SeedRun {
       this.#partitions('plain', 'reassigned', 'short-retention'),
     )
     if (!(await this.#awaitMilestone('consumers have caught up', read, READ_MS_MAX))) return false
-    const delivered = final.awaitGroupDelivery(admin, this.#history)
+    const { expectedRecords } = withoutForeignBatches(this.#history)
+    const delivered = final.awaitGroupDelivery(admin, { ...this.#history, expectedRecords })
     if (!(await this.#awaitMilestone('the consumer group has received every record', delivered, READ_MS_MAX)))
       return false
 
@@ -453,7 +463,7 @@ class SeedRun {
     const stopped = final.stopBalancer(admin)
     if (!(await this.#awaitMilestone("the balancer's moves are complete", stopped, FULL_ISR_MS_MAX)))
       return false
-    const converged = final.awaitConvergence(simulation, admin, partitionsOf(this.#topics))
+    const converged = final.awaitConvergence(simulation, admin, this.#partitions())
     if (!(await this.#awaitMilestone('replicas have converged', converged, FULL_ISR_MS_MAX))) return false
     this.#stopsObserving = true
 
@@ -462,9 +472,11 @@ class SeedRun {
       await admin.retrying(() => group.fetchOffset())
       await final.recordLogs(simulation, admin, history, logs)
       await final.recordLogs(simulation, admin, history, this.#partitions('transactional', 'internal'), false)
-      history.kafkajs.logs = await final.readLabels(simulation, admin, this.#partitions('kafkajs'))
-      if (this.#topics.includes(KAFKAJS_LEDGER)) await recordKafkajsTransactions(admin, history.kafkajs)
-      if (hasTransactions(this.#topics))
+      if (this.#topics.includes(KAFKAJS_LEDGER) && !isPartExempt(history, 'kafkajs')) {
+        history.kafkajs.logs = await final.readLabels(simulation, admin, this.#partitions('kafkajs'))
+        await recordKafkajsTransactions(admin, history.kafkajs)
+      }
+      if (this.#checksTransactions)
         await transactions.recordTransactions(simulation, admin, history.transactional)
       await final.lookUpTimes(admin, history, simulation.random.stream('times'), plain)
       await final.recordAdvertisedTopics(simulation, admin, history)

@@ -108,7 +108,7 @@ export class SegmentFaults {
             'nemesis',
             `${name} keeps another log's batches, as the brokers reported`,
           )
-          corruption.keepsForeignBatches = true
+          corruption.withForeignBatches.push(name)
           break
         }
         await this.#context.pause(PATROL_PAUSE_MS)

@@ -1,6 +1,7 @@
 /** An exemption ends with its cause. */
 import { expect, it } from 'vitest'
 import { afterAlteration, afterLoss, afterRemoval } from '../../../src/simulation/invariants/exemptions.ts'
+import { withoutForeignBatches } from '../../../src/simulation/invariants/foreign-batches.ts'
 import {
   appendMetadata,
   batch,
@@ -113,3 +114,18 @@ it.each([
     expect(violated(history)).toEqual(names)
   },
 )
+
+it.each([
+  ['t-0', ['committed offsets are durable']],
+  ['t-1', ['log matching', 'committed offsets are durable']],
+  ['__consumer_offsets-0', ['log matching']],
+])('foreign batches in %s excuse only that partition and the workloads that depend on it', (name, left) => {
+  const history = validHistory()
+  history.writtenBatches.push({ ...batch(2), ...THIRD, checksum: 1, atMs: 40 })
+  history.offsetReads.push({ group: 'other', offset: 99, invokedMs: 50 })
+  history.corruption.withForeignBatches.push(name)
+  // The run records no final state of an exempt partition.
+  if (name === 't-0') for (const final of [history.finalLogs, history.timeLookups]) final.splice(0)
+
+  expect(violated(withoutForeignBatches(history))).toEqual(left)
+})

@@ -15,7 +15,7 @@ import { OFFSETS } from '../../topics.ts'
 import type { Workload } from '../../workload.ts'
 import { Group } from './group.ts'
 
-const TOPIC = 'events'
+export const TOPIC = 'events'
 const PARTITIONS = 3
 const PARTITIONS_MAX = 5
 const GROUP_IDS = [['billing'], ['billing'], ['billing', 'shipping']] as const
