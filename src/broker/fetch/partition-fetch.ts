@@ -41,8 +41,11 @@ export interface FetchedPartition {
   readonly preferredReadReplica: number
   /** The partition has readable records but returns none, for example because of a size limit or a throttle. */
   readonly isWithheld: boolean
-  /** `'read'` if the records came from tiered storage. A `PendingRead` while they are being loaded or repaired. */
-  readonly remote?: 'read' | PendingRead | undefined
+  /**
+   * `'read'` if the records came from tiered storage. A `PendingRead` while they are being loaded or repaired, without `retry` if
+   * another broker does that.
+   */
+  readonly remote?: 'read' | Partial<PendingRead> | undefined
   /** With OFFSET_MOVED_TO_TIERED_STORAGE: where the follower starts its log. */
   readonly restartOffset?: number
 }
@@ -68,7 +71,16 @@ export interface FetchParams {
    * consumers.
    */
   readonly gate?: OversizedBatchGate
+  readonly readRemote?: RemoteReader
 }
+
+/** Reads a partition from its leader, for a response with `freeBytes` left. Returns false if this broker must read it. */
+export type RemoteReader = (
+  target: FetchTarget,
+  freeBytes: number,
+  atLeastOneBatch: boolean,
+  onRead: (part: FetchedPartition) => void,
+) => boolean
 
 export type FetchReader =
   | {
@@ -100,7 +112,7 @@ const NO_PREFERRED_REPLICA = -1
  * Once less than this share of the response is free, a batch that does not fit makes the response full. The remaining
  * partitions then return no records.
  */
-const NEARLY_FULL_SHARE = 1 / 16
+export const NEARLY_FULL_SHARE = 1 / 16
 
 export function emptyPart(target: FetchTarget, code: number): FetchedPartition {
   return {
@@ -150,7 +162,7 @@ function firstBatchOffsets(buffers: readonly Buffer[]): Map<bigint, number> {
  *
  * `buffers` hold the response's batches, the first of which begins at `fromOffset`.
  */
-function inResponseOrder(
+export function inResponseOrder(
   aborted: readonly AbortedTransaction[],
   fromOffset: number,
   buffers: readonly Buffer[],
@@ -233,6 +245,8 @@ class FetchRead {
       this.#fail(target, topicCode, next)
       return
     }
+    if (this.#params.readRemote !== undefined && this.#readRemote(this.#params.readRemote, target, next))
+      return
 
     const found = this.#params.byTopicId
       ? this.#registry.byTopicId(target.topicId, target.index)
@@ -252,6 +266,19 @@ class FetchRead {
       return
     }
     next()
+  }
+
+  #readRemote(readRemote: RemoteReader, target: FetchTarget, next: () => void): boolean {
+    const freeBytes = this.#isFull ? 0 : this.#params.maxBytes - this.#sizeBytes
+    return readRemote(target, freeBytes, this.#sizeBytes === 0, (part) => {
+      this.#isFull ||= this.#isNearlyFull && part.isWithheld && part.remote === undefined
+      this.#push(part)
+      next()
+    })
+  }
+
+  get #isNearlyFull(): boolean {
+    return this.#params.maxBytes - this.#sizeBytes < this.#params.maxBytes * NEARLY_FULL_SHARE
   }
 
   #fail(target: FetchTarget, code: number, next: () => void): void {
@@ -381,8 +408,7 @@ class FetchRead {
           return
         }
 
-        const isNearlyFull = remainingBytes < this.#params.maxBytes * NEARLY_FULL_SHARE
-        this.#isFull = isNearlyFull && outcome.ok && outcome.sizeBytes === 0 && !outcome.pending
+        this.#isFull = this.#isNearlyFull && outcome.ok && outcome.sizeBytes === 0 && !outcome.pending
         this.#push(
           outcome.ok
             ? this.#part(target, partition, { slice: outcome, isWithheld: outcome.sizeBytes === 0 })

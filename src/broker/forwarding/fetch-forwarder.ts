@@ -1,6 +1,8 @@
 /**
- * Reads the fetches of one consumer connection at a gateway: the partitions that this broker leads from their logs, and the
- * others from their leaders.
+ * Reads the partitions that other brokers lead, for the fetches of one consumer connection at a gateway.
+ *
+ * The fetch goes through its partitions in order, as on a leader, so the same limits give the same response. When it reaches a
+ * partition of which the gateway knows too little, it sends every leader a read for the rest of the fetch, and waits.
  *
  * A local replica would report an old high watermark. Redirecting does not work either: kafkajs keeps a preferred replica for
  * five minutes after that broker has died, and reads nothing from it meanwhile.
@@ -9,22 +11,46 @@
  */
 import { topicByName } from '../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import type { FetchRequest } from '../../protocol/messages/fetch.ts'
+import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Settings } from '../config/settings.ts'
 import type { FetchTarget } from '../fetch/fetch-sessions.ts'
 import {
+  emptyPart,
   type FetchedPartition,
   type FetchOutcome,
   type FetchParams,
   fetchPartitions,
+  type RemoteReader,
 } from '../fetch/partition-fetch.ts'
 import { isFollowerFetchingEnabled } from '../fetch/preferred-replica.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import type { ChannelServices } from '../peers/broker-channel.ts'
 import type { Gateway } from './gateway.ts'
-import { LeaderFetch, type RemoteTarget, type WaitingFetch } from './leader-fetch.ts'
+import { LeaderFetch } from './leader-fetch.ts'
 import { mayBeKafkajs } from './legacy-producer.ts'
+import { type ReadLimit, RemotePartition } from './remote-partition.ts'
+
+/** How long a leader's report that it has nothing more stays valid. A consumer that keeps up returns within this time. */
+const REPORT_VALID_MS = 10
+/** A fetch with a shorter wait could end before a poll returns, so it relies on neither polls nor earlier reports. */
+const POLL_WAIT_MS_MIN = 100
+/** How long a gateway keeps batches for the consumer's next fetch. */
+export const FORWARDED_FETCH_HOLD_MS = 1_000
+
+/** The consumer's fetch that is in flight. */
+export interface WaitingFetch {
+  readonly request: Pick<FetchRequest, 'minBytes' | 'maxWaitMs' | 'isolationLevel' | 'rackId'>
+  readonly startMs: number
+  wake(): void
+}
+
+interface Route {
+  readonly leader: LeaderFetch
+  readonly partition: RemotePartition
+}
 
 interface ForwarderServices extends ChannelServices {
   readonly partitions: PartitionRegistry
@@ -62,26 +88,36 @@ export class FetchForwarder {
   readonly #clientId: string | null
   /** By leader id. The entry for -1 fails and retries like that of an unreachable leader. */
   readonly #leaders = new Map<number, LeaderFetch>()
-  /** Those that the latest read needed. */
-  #used: LeaderFetch[] = []
+  /** Those of the latest read, in its order. */
+  #routes = new Map<FetchTarget, Route>()
+  /** The same, by leader, topic id and partition. */
+  #routesByKey = new Map<string, Route>()
+  #waiting: WaitingFetch | null = null
+  /** The average in the last response with records. It tells how many partitions with a backlog fill the next one. */
+  #bytesPerOffset = 0
+  #reservedBytes = 0
+  #holdTimer: Timer | null = null
+  #isHoldOver = false
+  #retryTimer: Timer | null = null
 
   constructor({ broker, connection, clientId }: FetchCall) {
     this.#services = broker
     this.#connection = connection
     this.#clientId = clientId
     connection.onClosed(() => {
-      for (const leader of this.#leaders.values()) leader.close()
+      for (const leader of this.#leaders.values()) leader.disconnect()
+      this.#retryTimer?.cancel()
+      this.#dropBatches()
     })
   }
 
-  /** Whether a leader has yet to respond. */
-  get isPending(): boolean {
-    return this.#used.some(({ isPending }) => isPending)
-  }
-
-  /** Whether the response should wait for a leader even if it has records. */
-  get isOverdue(): boolean {
-    return this.#used.some(({ isOverdue }) => isOverdue)
+  /**
+   * How many more bytes a leader, or this broker's own logs, may collect before the fetch must be read again. While each has less
+   * than this share, all of them together have less than `missingBytes`.
+   */
+  shareOf(missingBytes: number): number {
+    const leaders = new Set([...this.#routes.values()].map(({ leader }) => leader))
+    return Math.ceil(missingBytes / (leaders.size + 1))
   }
 
   /** Like `fetchPartitions`. Wakes `fetch` when a leader responds. */
@@ -91,48 +127,98 @@ export class FetchForwarder {
     params: FetchParams,
     done: (outcome: FetchOutcome) => void,
   ): void {
-    const local: FetchTarget[] = []
-    const remote = new Map<LeaderFetch, RemoteTarget[]>()
-    for (const target of targets) {
-      const route = this.#route(target, fetch, params)
-      if (route === null) local.push(target)
-      else if (remote.has(route.leader)) remote.get(route.leader)?.push(route)
-      else remote.set(route.leader, [route])
+    const startMs = this.#services.world.clock.monotonicMs()
+    this.#waiting = fetch
+    this.#route(targets, fetch, params)
+
+    const isPatient = fetch.request.maxWaitMs >= POLL_WAIT_MS_MIN
+    const validSinceMs = isPatient ? startMs - REPORT_VALID_MS : fetch.startMs
+    const isKnown = ({ leader, partition }: Route, limit: ReadLimit): boolean => {
+      if (partition.fills(limit) || partition.failure !== null || leader.isSilent) return true
+      const isCurrent = partition.reportedMs >= validSinceMs || (isPatient && leader.isPolling(partition, 1))
+      return partition.isExhausted && isCurrent
     }
 
-    const maxBytes = Math.ceil(params.maxBytes / Math.max(1, remote.size + Math.sign(local.length)))
-    for (const leader of this.#used) if (!remote.has(leader)) leader.discard()
-    for (const [leader, led] of remote) leader.request(fetch, led, maxBytes)
-    this.#used = [...remote.keys()]
+    let bytesPerOffset = this.#bytesPerOffset
+    const countsWhenRead = new Map<RemotePartition, number>()
+    const readRemote: RemoteReader = (target, freeBytes, atLeastOneBatch, onRead) => {
+      const route = this.#routes.get(target)
+      if (route === undefined) return false
+      const limit = {
+        sizeBytesMax: Math.max(0, Math.min(target.partitionMaxBytes, freeBytes)),
+        atLeastOneBatch,
+      }
+      if (isKnown(route, limit)) {
+        countsWhenRead.set(route.partition, route.partition.responseCount)
+        onRead(this.#partOf(target, route.partition, limit))
+        return true
+      }
 
-    fetchPartitions(this.#services.partitions, local, { ...params, maxBytes }, (outcome) =>
-      done(remote.size === 0 ? outcome : this.#merge(targets, outcome, remote)),
-    )
+      const rest = targets.slice(targets.indexOf(target))
+      this.#sendReads(fetch, rest, { sizeBytesMax: freeBytes, atLeastOneBatch }, bytesPerOffset, isKnown)
+      // If the estimate was too high, the second round requests everything that may still fit.
+      bytesPerOffset = 0
+      route.leader.awaitResponse(() => readRemote(target, freeBytes, atLeastOneBatch, onRead))
+      return true
+    }
+
+    fetchPartitions(this.#services.partitions, targets, { ...params, readRemote }, (outcome) => {
+      this.#sendPolls(fetch, params.maxBytes, Math.max(1, fetch.request.minBytes) - outcome.sizeBytes)
+      // A fetch ignores wake-ups while it reads, also those for a partition that it has already passed.
+      if ([...countsWhenRead].some(([{ responseCount }, count]) => responseCount !== count))
+        this.#services.world.clock.endOfTurn(() => fetch.wake())
+      done(outcome)
+    })
   }
 
   /** Call with each response to the consumer. */
-  onResponded(): void {
-    for (const leader of this.#leaders.values()) leader.onResponded()
+  onResponded({ parts }: FetchOutcome): void {
+    this.#waiting = null
+    let sizeBytes = 0
+    let offsetCount = 0
+    for (const part of parts) {
+      this.#routes.get(part.target)?.partition.onDelivered(part)
+      sizeBytes += part.sizeBytes
+      if (part.sizeBytes > 0) offsetCount += part.nextOffset - Number(part.target.fetchOffset)
+    }
+    if (offsetCount > 0) this.#bytesPerOffset = sizeBytes / offsetCount
+    this.#holdBatches()
   }
 
-  /** Returns null if this broker reads the partition, or reports its error. */
+  /** Keeps what the gateway knows of a partition if the consumer continues where its last response has ended. */
   #route(
-    target: FetchTarget,
+    targets: readonly FetchTarget[],
     { request }: WaitingFetch,
-    { reader }: FetchParams,
-  ): (RemoteTarget & { readonly leader: LeaderFetch }) | null {
+    { reader, readCommitted }: FetchParams,
+  ): void {
     const { partitions, config } = this.#services
-    // A client that knows leader epochs has the true leaders.
-    if (partitions.image === null || target.currentLeaderEpoch >= 0 || this.#connection.closed) return null
-    const topic = topicByName(partitions.image, target.topic)
-    const leaderId = topic?.partitions.get(target.index)?.leader ?? config.nodeId
-    if (topic === undefined || leaderId === config.nodeId) return null
-    if (reader.kind === 'consumer' && reader.topicError?.(target)) return null
-    if (this.#isNearestReplica(target, request.rackId)) return null
+    const earlier = this.#routesByKey
+    this.#routes = new Map()
+    this.#routesByKey = new Map()
+    for (const target of targets) {
+      // A client that knows leader epochs has the true leaders.
+      if (partitions.image === null || target.currentLeaderEpoch >= 0) continue
+      const topic = topicByName(partitions.image, target.topic)
+      const leaderId = topic?.partitions.get(target.index)?.leader ?? config.nodeId
+      if (topic === undefined || leaderId === config.nodeId) continue
+      if (reader.kind === 'consumer' && reader.topicError?.(target)) continue
+      if (this.#isNearestReplica(target, request.rackId)) continue
 
-    const leader = this.#leaders.get(leaderId) ?? new LeaderFetch(this.#services, this.#connection, leaderId)
-    this.#leaders.set(leaderId, leader)
-    return { target, topicId: topic.id, leader }
+      // The id keeps the batches of a deleted topic from a new one with its name.
+      const key = `${leaderId} ${topic.id} ${target.index} ${readCommitted}`
+      const known = earlier.get(key)
+      // A fetch may name a partition twice, and its second entry must not share the batches of the first.
+      earlier.delete(key)
+      const route =
+        known?.partition.fetchOffset === target.fetchOffset
+          ? known
+          : {
+              leader: this.#leaderOf(leaderId),
+              partition: new RemotePartition(topic.id, target, readCommitted),
+            }
+      this.#routes.set(target, route)
+      this.#routesByKey.set(key, route)
+    }
   }
 
   /** A consumer in this broker's rack wants the local replica (KIP-392). */
@@ -145,32 +231,130 @@ export class FetchForwarder {
     return replica.log.logStartOffset <= fetchOffset && fetchOffset <= replica.log.logEndOffset
   }
 
-  #merge(
-    targets: readonly FetchTarget[],
-    local: FetchOutcome,
-    remote: ReadonlyMap<LeaderFetch, readonly RemoteTarget[]>,
-  ): FetchOutcome {
-    const byTarget = new Map(local.parts.map((part) => [part.target, part]))
-    let { sizeBytes, mustRespondNow } = local
-    for (const [leader, led] of remote) {
-      const failureCode = this.#failureCodeOf(leader)
-      for (const one of led) {
-        const part = leader.partFor(one, failureCode)
-        byTarget.set(one.target, part)
-        sizeBytes += part.sizeBytes
-        mustRespondNow ||= leader.hasNews || part.errorCode !== 0
-      }
+  #leaderOf(leaderId: number): LeaderFetch {
+    const onResponse = (): void => {
+      this.#holdBatches()
+      this.#waiting?.wake()
     }
-    const parts = targets.map((target) => byTarget.get(target) as FetchedPartition)
-    return { parts, sizeBytes, mustRespondNow, release: local.release }
+    const leader =
+      this.#leaders.get(leaderId) ?? new LeaderFetch(this.#services, this.#connection, leaderId, onResponse)
+    this.#leaders.set(leaderId, leader)
+    return leader
+  }
+
+  /**
+   * Requests what `targets` can still add to a response with this much space. A backlog in one partition leaves less for the
+   * later ones. Without that estimate, each leader would send a whole response, and most of it would be dropped.
+   */
+  #sendReads(
+    { request: { isolationLevel, rackId } }: WaitingFetch,
+    targets: readonly FetchTarget[],
+    space: ReadLimit,
+    bytesPerOffset: number,
+    isKnown: (route: Route, limit: ReadLimit) => boolean,
+  ): void {
+    const reads = new Map<LeaderFetch, Map<RemotePartition, number>>()
+    let freeBytes = space.sizeBytesMax
+    for (const target of targets) {
+      const route = this.#routes.get(target)
+      const sizeBytesMax = Math.max(0, Math.min(target.partitionMaxBytes, Math.floor(freeBytes)))
+      const { heldBytes, lag } = route?.partition ?? { heldBytes: 0, lag: this.#localLagOf(target) }
+      freeBytes -= Math.min(sizeBytesMax, heldBytes + lag * bytesPerOffset)
+
+      const atLeastOneBatch = space.atLeastOneBatch && target === targets[0]
+      if (route === undefined || isKnown(route, { sizeBytesMax, atLeastOneBatch })) continue
+      const ofLeader = reads.get(route.leader) ?? new Map<RemotePartition, number>()
+      reads.set(route.leader, ofLeader.set(route.partition, Math.max(0, sizeBytesMax - heldBytes)))
+    }
+
+    const bounds = {
+      isolationLevel,
+      rackId,
+      minBytes: 0,
+      maxWaitMs: 0,
+      maxBytes: Math.max(0, space.sizeBytesMax),
+    }
+    for (const [leader, partitions] of reads) leader.send(partitions, bounds)
+  }
+
+  #localLagOf({ topic, index, fetchOffset }: FetchTarget): number {
+    const partition = this.#services.partitions.byName(topic, index)
+    return typeof partition === 'number' ? 0 : Math.max(0, partition.log.highWatermark - Number(fetchOffset))
+  }
+
+  /** `missingBytes` is 0 or less if the fetch has enough, and the polls are for the next one. */
+  #sendPolls({ request }: WaitingFetch, maxBytes: number, missingBytes: number): void {
+    const { clock } = this.#services.world
+    const nowMs = clock.monotonicMs()
+    const minBytes = Math.max(1, this.shareOf(missingBytes))
+    const maxWaitMs = Math.max(request.maxWaitMs, POLL_WAIT_MS_MIN)
+    const bounds = {
+      isolationLevel: request.isolationLevel,
+      rackId: request.rackId,
+      minBytes,
+      maxBytes,
+      maxWaitMs,
+    }
+    let retryMs = Number.POSITIVE_INFINITY
+
+    for (const [leader, led] of Map.groupBy(this.#routes, ([, route]) => route.leader)) {
+      const polls = new Map<RemotePartition, number>()
+      const retries = new Map<RemotePartition, number>()
+      let heldBytes = 0
+      for (const [{ partitionMaxBytes }, { partition }] of led) {
+        const { failure, isExhausted, isRejected } = partition
+        const hasSpace = partition.heldBytes < Math.max(1, partitionMaxBytes)
+        heldBytes += partition.heldBytes
+        if (failure === null) {
+          if (hasSpace && !isRejected && (isExhausted || missingBytes > 0))
+            polls.set(partition, partitionMaxBytes)
+        } else if (failure.retryMs > nowMs) retryMs = Math.min(retryMs, failure.retryMs)
+        else retries.set(partition, partitionMaxBytes)
+      }
+
+      // A poll of an idle partition would not show that the leader serves it again.
+      if (retries.size > 0) leader.send(retries, { ...bounds, minBytes: 0, maxWaitMs: 0 })
+      else if (heldBytes <= maxBytes && [...polls.keys()].some((one) => !leader.isPolling(one, minBytes)))
+        leader.send(polls, bounds)
+    }
+
+    this.#retryTimer?.cancel()
+    if (Number.isFinite(retryMs))
+      this.#retryTimer = clock.schedule(Math.ceil(retryMs - nowMs), () => this.#waiting?.wake())
   }
 
   /** A lasting failure is reported only if a metadata refresh would send the consumer to another broker. */
-  #failureCodeOf({ failingSinceMs }: LeaderFetch): number {
+  #partOf(target: FetchTarget, partition: RemotePartition, limit: ReadLimit): FetchedPartition {
     const { world, legacyProducers } = this.#services
-    if (failingSinceMs === null || world.clock.monotonicMs() - failingSinceMs < limits.forwardWaitMsShort)
-      return 0
+    const failingMs = world.clock.monotonicMs() - (partition.failure?.sinceMs ?? Number.POSITIVE_INFINITY)
     const call = { clientId: this.#clientId, connection: this.#connection }
-    return legacyProducers.gateway.isChosenFor(call) ? 0 : errorCode.NOT_LEADER_OR_FOLLOWER
+    return failingMs >= limits.forwardWaitMsShort && !legacyProducers.gateway.isChosenFor(call)
+      ? emptyPart(target, errorCode.NOT_LEADER_OR_FOLLOWER)
+      : partition.read(target, limit)
+  }
+
+  /** Accounts for the held batches, and drops them between two fetches if they are old or lack memory. */
+  #holdBatches(): void {
+    const heldBytes = [...this.#routes.values()].reduce((sum, { partition }) => sum + partition.heldBytes, 0)
+    this.#connection.releaseMemory(this.#reservedBytes)
+    this.#reservedBytes = this.#connection.reserveMemory(heldBytes)
+
+    // A waiting fetch keeps them even without memory, or bulk sends at this broker would starve its consumers.
+    const mustDrop = this.#waiting === null && (this.#isHoldOver || this.#reservedBytes < heldBytes)
+    if (heldBytes === 0 || mustDrop || this.#connection.closed) this.#dropBatches()
+    else
+      this.#holdTimer ??= this.#services.world.clock.schedule(FORWARDED_FETCH_HOLD_MS, () => {
+        this.#isHoldOver = true
+        this.#holdBatches()
+      })
+  }
+
+  #dropBatches(): void {
+    for (const { partition } of this.#routes.values()) if (partition.heldBytes > 0) partition.rewind()
+    this.#connection.releaseMemory(this.#reservedBytes)
+    this.#reservedBytes = 0
+    this.#holdTimer?.cancel()
+    this.#holdTimer = null
+    this.#isHoldOver = false
   }
 }

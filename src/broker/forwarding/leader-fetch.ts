@@ -1,288 +1,195 @@
 /**
- * The part of a consumer's fetches that a gateway forwards to one leader, on a connection of its own.
+ * A gateway's requests to one leader for one consumer, on a connection of their own. There are two kinds:
  *
- * A forwarded fetch outlives the consumer's fetch if another leader has records first. The consumer's next fetch then names the
- * same offsets for this leader, and takes over the request or its response.
+ * - A read returns at once with what the leader has. The consumer's fetch waits for it.
+ * - A poll waits at the leader for new records, and wakes the consumer's fetch. It outlives that fetch if another leader has
+ *   records first. The leader ends it when the next request arrives.
  */
+import { assert } from '../../common/assert.ts'
 import { backoffMs } from '../../common/backoff.ts'
 import { reportedElsewhere } from '../../common/errors.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { writeForwardedClient } from '../../protocol/extensions/forwarding-tags.ts'
 import { type FetchRequest, type FetchResponse, fetch } from '../../protocol/messages/fetch.ts'
 import type { Timer } from '../../runtime/clock.ts'
-import type { FetchTarget } from '../fetch/fetch-sessions.ts'
-import { emptyPart, type FetchedPartition } from '../fetch/partition-fetch.ts'
+import { NEARLY_FULL_SHARE } from '../fetch/partition-fetch.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import { atMostVersion, type BrokerConnection, type ChannelServices } from '../peers/broker-channel.ts'
 import { connectTo } from '../peers/broker-request.ts'
 import { isPeerDenial } from './forwarded-write.ts'
+import type { RemotePartition } from './remote-partition.ts'
 
 /** How long a leader may be silent beyond the wait of a forwarded fetch, and the pause after a failure. */
 const FORWARDED_FETCH_TIMEOUT_MS = 5_000
 const FORWARDED_FETCH_BACKOFF = { initialMs: 5, maxMs: 500 }
-/** How long a gateway keeps a leader's response for the consumer's next fetch. */
-export const FORWARDED_FETCH_HOLD_MS = 1_000
-
-/** A partition of the consumer's fetch. The id keeps a response from serving a recreated topic of the same name. */
-export interface RemoteTarget {
-  readonly target: FetchTarget
-  readonly topicId: string
-}
-
-export type ForwardedResult = Omit<FetchedPartition, 'target'>
-
-/** The consumer's fetch that is in flight. */
-export interface WaitingFetch {
-  readonly request: Pick<FetchRequest, 'minBytes' | 'isolationLevel' | 'rackId'>
-  readonly deadlineMs: number
-  wake(): void
-}
-
-interface Attempt {
-  /** See `identityOf`. */
-  readonly identity: string
-  readonly deadlineMs: number
-  /** By `partitionKey`. Null until the response. It omits the partitions that the broker did not serve. */
-  results: ReadonlyMap<string, ForwardedResult> | null
-  /** A result has records, an error or a preferred replica. */
-  hasNews: boolean
-  /** When to send again, if the broker did not serve every partition. */
-  retryMs: number | null
-  reservedBytes: number
-}
+/** How long a consumer's fetch waits for a read. It then goes on without that leader, until the leader responds. */
+export const FORWARDED_READ_WAIT_MS = 1_000
 
 /** The first version with topic ids. */
 const forwardedFetch = atMostVersion(fetch, 13)
-/** One that the next request ends, and that request. */
+/** A poll, and the request that ends it. */
 const REQUESTS_IN_FLIGHT_MAX = 2
 
-/** The two brokers' metadata differ, or the leader is not ready. */
+/** The two brokers' metadata differ, or the leader is not ready or cannot read. */
 const NOT_SERVED: ReadonlySet<number> = new Set([
   errorCode.NOT_LEADER_OR_FOLLOWER,
   errorCode.UNKNOWN_TOPIC_OR_PARTITION,
   errorCode.UNKNOWN_TOPIC_ID,
   errorCode.OFFSET_NOT_AVAILABLE,
+  errorCode.KAFKA_STORAGE_ERROR,
 ])
 
-function partitionKey(topicId: string, index: number): string {
-  return `${topicId}-${index}`
-}
+/** A `minBytes` of 0 makes the request a read. */
+type Bounds = Pick<FetchRequest, 'minBytes' | 'maxBytes' | 'maxWaitMs' | 'isolationLevel' | 'rackId'>
 
-/** Equal for fetches that the same response serves. Clients shuffle their partitions, so the order does not count. */
-function identityOf(targets: readonly RemoteTarget[], { request }: WaitingFetch): string {
-  const positions = targets.map(
-    ({ topicId, target }) => `${topicId}-${target.index}@${target.fetchOffset}+${target.partitionMaxBytes}`,
-  )
-  return `${request.isolationLevel} ${positions.sort().join()}`
-}
+/** The size limit of each partition, in the order of the consumer's fetch. */
+export type PartitionLimits = ReadonlyMap<RemotePartition, number>
 
-function isNews({ sizeBytes, errorCode: code, preferredReadReplica }: ForwardedResult): boolean {
-  return sizeBytes > 0 || code !== 0 || preferredReadReplica >= 0
-}
-
-/** Copies the records, because the connection reuses the response's memory. */
-function resultsOf(peer: BrokerConnection, { responses }: FetchResponse): Map<string, ForwardedResult> {
-  const results = new Map<string, ForwardedResult>()
-  for (const { topicId, partitions } of responses)
-    for (const partition of partitions) {
-      const { errorCode: code, records, abortedTransactions } = partition
-      if (NOT_SERVED.has(code) || isPeerDenial(peer, code)) continue
-      const sizeBytes = records?.length ?? 0
-      results.set(partitionKey(topicId, partition.partitionIndex), {
-        partition: null,
-        errorCode: code,
-        highWatermark: Number(partition.highWatermark),
-        lastStableOffset: Number(partition.lastStableOffset),
-        logStartOffset: Number(partition.logStartOffset),
-        abortedTransactions:
-          abortedTransactions?.map(({ producerId, firstOffset }) => ({
-            producerId,
-            firstOffset: Number(firstOffset),
-          })) ?? null,
-        records: records === null || sizeBytes === 0 ? [] : [Buffer.from(records)],
-        sizeBytes,
-        nextOffset: -1,
-        divergingEpoch: null,
-        preferredReadReplica: partition.preferredReadReplica,
-        isWithheld: false,
-      })
-    }
-  return results
+interface Request extends Bounds {
+  readonly positions: ReadonlyMap<RemotePartition, { readonly offset: bigint; readonly sizeBytesMax: number }>
 }
 
 export class LeaderFetch {
-  /** Since when the broker has failed to serve some partition, or null. */
-  failingSinceMs: number | null = null
   readonly #services: ChannelServices
   readonly #client: ClientConnection
   readonly #leaderId: number
+  readonly #onResponse: () => void
+  /** In send order. */
+  readonly #inFlight: Request[] = []
   #peer: Promise<BrokerConnection> | null = null
-  #attempt: Attempt | null = null
-  #waiting: WaitingFetch | null = null
-  /** Wakes the fetch for a retry, or discards a response that the consumer does not collect. */
-  #timer: Timer | null = null
-  #requestsInFlight = 0
-  #failures = 0
-  #hasDiscardedNews = false
+  #waiter: { readonly resume: () => void; readonly timer: Timer } | null = null
+  #isLate = false
 
-  constructor(services: ChannelServices, client: ClientConnection, leaderId: number) {
+  constructor(services: ChannelServices, client: ClientConnection, leaderId: number, onResponse: () => void) {
     this.#services = services
     this.#client = client
     this.#leaderId = leaderId
+    this.#onResponse = onResponse
   }
 
-  get hasNews(): boolean {
-    return this.#attempt?.hasNews === true
+  /** Whether the consumer's fetch must not wait for this leader. */
+  get isSilent(): boolean {
+    return this.#isLate || this.#client.closed
   }
 
-  get isPending(): boolean {
-    return this.#attempt?.results == null
+  /** Whether a poll is in flight that returns when the leader has `minBytes` more, counting this partition. */
+  isPolling(partition: RemotePartition, minBytes: number): boolean {
+    const last = this.#inFlight.at(-1)
+    if (last === undefined || last.minBytes === 0 || last.minBytes > minBytes) return false
+    return last.positions.get(partition)?.offset === partition.nextOffset
   }
 
-  /**
-   * The last response had news but was discarded. The consumer's fetch must wait for the next one, or a slow consumer would get
-   * only the partitions that are read locally.
-   */
-  get isOverdue(): boolean {
-    return this.#hasDiscardedNews && this.isPending
+  /** Sends nothing while a read is in flight, because its response may make this request unnecessary. */
+  send(limits: PartitionLimits, bounds: Bounds): void {
+    const isBusy = this.#inFlight.length === REQUESTS_IN_FLIGHT_MAX || this.#inFlight.at(-1)?.minBytes === 0
+    if (isBusy || limits.size === 0 || this.#client.closed) return
+    const positions = new Map(
+      [...limits].map(([partition, sizeBytesMax]) => [
+        partition,
+        { offset: partition.nextOffset, sizeBytesMax },
+      ]),
+    )
+    void this.#exchange({ ...bounds, positions })
   }
 
-  /** Sends a request unless the last one still serves `fetch`. */
-  request(fetch: WaitingFetch, targets: readonly RemoteTarget[], maxBytes: number): void {
-    this.#waiting = fetch
-    const identity = identityOf(targets, fetch)
-    if (this.#attempt?.identity === identity && this.#stillServes(this.#attempt, fetch)) return
-
-    this.discard()
-    if (this.#requestsInFlight === REQUESTS_IN_FLIGHT_MAX) return
-    const { deadlineMs } = fetch
-    const attempt = { identity, deadlineMs, results: null, hasNews: false, retryMs: null, reservedBytes: 0 }
-    this.#attempt = attempt
-    void this.#send(attempt, fetch, targets, maxBytes)
-  }
-
-  /** Without a result the partition is empty, or fails with `failureCode` if the broker did not serve it. */
-  partFor({ target, topicId }: RemoteTarget, failureCode: number): FetchedPartition {
-    const results = this.#attempt?.results
-    const result = results?.get(partitionKey(topicId, target.index))
-    return result === undefined ? emptyPart(target, results == null ? 0 : failureCode) : { ...result, target }
-  }
-
-  /** Call when the consumer has its response. */
-  onResponded(): void {
-    if (this.#waiting === null) return
-    this.#waiting = null
-    this.#hasDiscardedNews = false
-    if (this.#attempt?.hasNews) this.#forget()
-  }
-
-  /** Gives up the last request or its response. */
-  discard(): void {
-    this.#hasDiscardedNews ||= this.hasNews
-    this.#forget()
-  }
-
-  close(): void {
-    this.#waiting = null
-    this.#forget()
-    this.#disconnect()
-  }
-
-  #stillServes({ results, hasNews, retryMs, deadlineMs }: Attempt, fetch: WaitingFetch): boolean {
-    if (results === null || hasNews) return true
-    if (retryMs === null) return deadlineMs >= fetch.deadlineMs
-    return this.#services.world.clock.monotonicMs() < retryMs
-  }
-
-  #forget(): void {
-    this.#timer?.cancel()
-    this.#client.releaseMemory(this.#attempt?.reservedBytes ?? 0)
-    this.#attempt = null
-  }
-
-  async #send(
-    attempt: Attempt,
-    fetch: WaitingFetch,
-    targets: readonly RemoteTarget[],
-    maxBytes: number,
-  ): Promise<void> {
-    this.#requestsInFlight++
-    const results = await this.#exchange(attempt, fetch, targets, maxBytes).catch((error: unknown) => {
-      const fields = { broker: this.#leaderId, reason: String(error) }
-      this.#services.world.log.debug('Forwarded fetch failed', fields)
-      this.#disconnect()
-      return null
+  /** Calls `resume` after the next response or failure, or when the leader has become silent. */
+  awaitResponse(resume: () => void): void {
+    assert(this.#inFlight.length > 0 && this.#waiter === null, 'one fetch waits, for a request in flight')
+    const timer = this.#services.world.clock.schedule(FORWARDED_READ_WAIT_MS, () => {
+      this.#isLate = true
+      this.#resumeWaiter()
     })
-    this.#requestsInFlight--
-
-    if (this.#attempt === attempt) this.#onResponse(attempt, results ?? new Map(), targets.length)
-    if (this.#attempt === attempt || this.#attempt === null) this.#waiting?.wake()
+    this.#waiter = { resume, timer }
   }
 
-  /** Resolves with null if the response is no longer wanted. */
-  async #exchange(
-    attempt: Attempt,
-    { request: { minBytes, isolationLevel, rackId }, deadlineMs }: WaitingFetch,
-    targets: readonly RemoteTarget[],
-    maxBytes: number,
-  ): Promise<ReadonlyMap<string, ForwardedResult> | null> {
-    // Built before the first wait, because a fetch session updates its targets in place.
-    const topics = [...Map.groupBy(targets, ({ topicId }) => topicId)].map(([topicId, ofTopic]) => ({
-      topicId,
-      partitions: ofTopic.map(({ target: { index, fetchOffset, partitionMaxBytes } }) => ({
-        partition: index,
-        fetchOffset,
-        partitionMaxBytes,
-      })),
-    }))
-    this.#peer ??= connectTo(this.#services, this.#leaderId, 'gateway', FORWARDED_FETCH_TIMEOUT_MS)
-    const peer = await this.#peer
-
-    const { principal, socket } = this.#client
-    const maxWaitMs = Math.max(0, Math.ceil(deadlineMs - this.#services.world.clock.monotonicMs()))
-    const request = {
-      maxWaitMs,
-      minBytes: Math.min(minBytes, maxBytes),
-      maxBytes,
-      isolationLevel,
-      topics,
-      rackId,
-      _unknownTaggedFields: writeForwardedClient('Fetch', { principal, address: socket.remoteAddress }),
-    }
-    const take = (response: FetchResponse): ReadonlyMap<string, ForwardedResult> | null =>
-      this.#attempt === attempt ? resultsOf(peer, response) : null
-    return await peer.request(forwardedFetch, request, take, maxWaitMs)
-  }
-
-  #onResponse(attempt: Attempt, results: ReadonlyMap<string, ForwardedResult>, expectedCount: number): void {
-    const { clock } = this.#services.world
-    const isComplete = results.size === expectedCount
-    attempt.results = results
-    attempt.hasNews = [...results.values()].some(isNews)
-    this.#failures = isComplete ? 0 : this.#failures + 1
-    this.failingSinceMs = isComplete ? null : (this.failingSinceMs ?? clock.monotonicMs())
-
-    if (attempt.hasNews) {
-      const sizeBytes = [...results.values()].reduce((sum, result) => sum + result.sizeBytes, 0)
-      attempt.reservedBytes = this.#client.reserveMemory(sizeBytes)
-      // A waiting fetch gets the response even without memory, or bulk sends at this broker would starve its consumers.
-      const holdMs = attempt.reservedBytes < sizeBytes ? 0 : FORWARDED_FETCH_HOLD_MS
-      this.#timer = clock.schedule(holdMs, () => {
-        if (this.#waiting === null) this.discard()
-      })
-    } else if (!isComplete) {
-      const delayMs = backoffMs(FORWARDED_FETCH_BACKOFF, this.#failures)
-      attempt.retryMs = clock.monotonicMs() + delayMs
-      this.#timer = clock.schedule(delayMs, () => {
-        attempt.retryMs = 0
-        this.#waiting?.wake()
-      })
-    }
-  }
-
-  #disconnect(): void {
-    // `#send` logs a failure to connect.
+  /** Fails the requests in flight. */
+  disconnect(): void {
+    // `#exchange` logs a failure to connect.
     if (this.#peer !== null) void reportedElsewhere(this.#peer.then((peer) => peer.close()))
     this.#peer = null
+  }
+
+  #resumeWaiter(): void {
+    const waiter = this.#waiter
+    this.#waiter = null
+    waiter?.timer.cancel()
+    waiter?.resume()
+  }
+
+  async #exchange(request: Request): Promise<void> {
+    const { positions, ...bounds } = request
+    const topics = [...Map.groupBy(positions, ([{ topicId }]) => topicId)].map(([topicId, ofTopic]) => ({
+      topicId,
+      partitions: ofTopic.map(([{ index }, { offset, sizeBytesMax }]) => ({
+        partition: index,
+        fetchOffset: offset,
+        partitionMaxBytes: sizeBytesMax,
+      })),
+    }))
+    const { principal, socket } = this.#client
+    const tags = writeForwardedClient('Fetch', { principal, address: socket.remoteAddress })
+
+    this.#inFlight.push(request)
+    this.#peer ??= connectTo(this.#services, this.#leaderId, 'gateway', FORWARDED_FETCH_TIMEOUT_MS)
+    try {
+      const peer = await this.#peer
+      const body = { ...bounds, topics, _unknownTaggedFields: tags }
+      await peer.request(
+        forwardedFetch,
+        body,
+        (response) => this.#apply(request, response, peer),
+        bounds.maxWaitMs,
+      )
+    } catch (error) {
+      const fields = { broker: this.#leaderId, reason: String(error) }
+      this.#services.world.log.debug('Forwarded fetch failed', fields)
+      this.disconnect()
+      for (const partition of positions.keys()) this.#fail(partition, errorCode.NETWORK_EXCEPTION)
+    }
+    this.#inFlight.splice(this.#inFlight.indexOf(request), 1)
+
+    this.#isLate = false
+    this.#onResponse()
+    this.#resumeWaiter()
+  }
+
+  #apply(
+    { positions, minBytes, maxBytes }: Request,
+    { responses }: FetchResponse,
+    peer: BrokerConnection,
+  ): void {
+    const nowMs = this.#services.world.clock.monotonicMs()
+    const unanswered = new Map(
+      [...positions].map((entry) => [`${entry[0].topicId}-${entry[0].index}`, entry]),
+    )
+    let usedBytes = 0
+    for (const { topicId, partitions } of responses)
+      for (const response of partitions) {
+        const key = `${topicId}-${response.partitionIndex}`
+        const [partition, position] = unanswered.get(key) ?? []
+        if (partition === undefined || position === undefined) continue
+        unanswered.delete(key)
+
+        // The leader may skip a partition once its response is nearly full. A poll may be old when the consumer returns.
+        const freeBytes = maxBytes - usedBytes
+        const isComplete = minBytes === 0 && freeBytes >= maxBytes * NEARLY_FULL_SHARE
+        const granted = {
+          sizeBytesMax: isComplete ? Math.min(position.sizeBytesMax, freeBytes) : 0,
+          atLeastOneBatch: usedBytes === 0,
+        }
+        usedBytes += response.records?.length ?? 0
+        const { errorCode: code } = response
+        if (NOT_SERVED.has(code) || isPeerDenial(peer, code)) this.#fail(partition, code)
+        // The response to an earlier request may have had these batches.
+        else if (position.offset === partition.nextOffset) partition.onResponse(response, granted, nowMs)
+      }
+    for (const [partition] of unanswered.values()) this.#fail(partition, errorCode.UNKNOWN_SERVER_ERROR)
+  }
+
+  #fail(partition: RemotePartition, code: number): void {
+    const nowMs = this.#services.world.clock.monotonicMs()
+    const { count = 0, sinceMs = nowMs } = partition.failure ?? {}
+    const delayMs = backoffMs(FORWARDED_FETCH_BACKOFF, count + 1)
+    partition.failure = { code, count: count + 1, sinceMs, retryMs: nowMs + delayMs }
   }
 }

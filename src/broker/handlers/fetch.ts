@@ -7,7 +7,7 @@
  * size (KIP-74). If there is no memory for that batch, the fetch waits for it as it would for records.
  *
  * A partition whose records are being loaded from tiered storage is empty in this attempt, and wakes the fetch when they arrive.
- * So is one that a gateway reads from another broker (`forwarding/fetch-forwarder.ts`).
+ * A gateway reads the partitions that it does not lead through `forwarding/fetch-forwarder.ts`.
  */
 
 import { assert } from '../../common/assert.ts'
@@ -32,8 +32,7 @@ import {
   fetchPartitions,
 } from '../fetch/partition-fetch.ts'
 import { preferredReplicaFor } from '../fetch/preferred-replica.ts'
-import { type FetchForwarder, fetchForwarderFor } from '../forwarding/fetch-forwarder.ts'
-import type { WaitingFetch } from '../forwarding/leader-fetch.ts'
+import { type FetchForwarder, fetchForwarderFor, type WaitingFetch } from '../forwarding/fetch-forwarder.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionWatcher } from '../partitions/partition-watchers.ts'
 import { type Permissions, unrestricted } from '../security/authorizer.ts'
@@ -44,8 +43,6 @@ import { type AccessTo, type Call, serve } from './common/handler.ts'
 
 /** Minimum interval between reads for a delayed consumer fetch with a large `min_bytes`. */
 const FETCH_RECHECK_MS = 10
-/** How long a consumer's fetch waits for a leader's response beyond its own wait. */
-const FORWARDED_FETCH_GRACE_MS = 1_000
 
 type OpenContext = Exclude<FetchContext, { kind: 'error' }>
 
@@ -62,7 +59,7 @@ interface WatchedPartition {
   /** The log size up to which bytes have been counted. */
   sizeBytes: number
   /**
-   * The log had bytes above the high watermark. The fetch has not counted them towards `min_bytes`, and they can become
+   * The log had bytes that the consumer could not read yet. The fetch has not counted them towards `min_bytes`, and they can become
    * readable without the log growing.
    */
   readonly hadUnreadable: boolean
@@ -123,7 +120,8 @@ function withRemoteFailures({ parts }: FetchOutcome): readonly FetchedPartition[
 
 class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, WaitingFetch {
   readonly request: FetchRequest
-  deadlineMs: number
+  readonly startMs: number
+  readonly #deadlineMs: number
   readonly #call: Call<FetchResponseInput>
   readonly #context: OpenContext
   readonly #targets: readonly FetchTarget[]
@@ -131,7 +129,6 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
   /** The request's limit. The memory budget may grant less. */
   readonly #maxBytes: number
   readonly #minBytes: number
-  readonly #startMs: number
   readonly #forwarder: FetchForwarder | null
   /** The request comes from the consumer's gateway. */
   readonly #isForwarded: boolean
@@ -142,9 +139,11 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
   #recheckTimer: Timer | null = null
   #unsubscribeClose: (() => void) | null = null
   #unsubscribeNextRequest: (() => void) | null = null
-  #newBytes = 0
+  /** The fetch reads again when its logs have grown by this much. */
+  #missingBytes = 0
   #isWakeScheduled = false
   #isReading = false
+  #isSuperseded = false
   #isDone = false
 
   constructor(
@@ -178,8 +177,8 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
         topicError: permissions === unrestricted ? null : topicAuthorizer(call, permissions),
       },
     }
-    this.#startMs = call.broker.world.clock.monotonicMs()
-    this.deadlineMs = this.#startMs + Math.max(0, request.maxWaitMs)
+    this.startMs = call.broker.world.clock.monotonicMs()
+    this.#deadlineMs = this.startMs + Math.max(0, request.maxWaitMs)
   }
 
   read(): void {
@@ -191,7 +190,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     const onRead = (outcome: FetchOutcome): void => {
       this.#isReading = false
       connection.releaseMemory(reservedBytes)
-      const waitMs = connection.closed ? 0 : this.#waitMs(outcome, reservedBytes)
+      const waitMs = connection.closed || this.#isSuperseded ? 0 : this.#waitMs(outcome, reservedBytes)
       if (waitMs > 0) this.#park(outcome, waitMs)
       else this.#respond(outcome)
     }
@@ -202,9 +201,6 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
   /** How much longer the fetch may wait for a better outcome. */
   #waitMs(outcome: FetchOutcome, reservedBytes: number): number {
     const nowMs = this.#call.broker.world.clock.monotonicMs()
-    const overdueMs = this.#forwarder?.isOverdue ? this.#startMs + FORWARDED_FETCH_GRACE_MS - nowMs : 0
-    if (overdueMs > 0) return overdueMs
-
     const hasMinBytes =
       outcome.parts.some(({ remote, sizeBytes }) => remote === 'read' && sizeBytes > 0) ||
       (outcome.sizeBytes >= this.#minBytes && !isLoading(outcome) && !hasOnlyEmptyBatches(outcome)) ||
@@ -213,20 +209,18 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     // queue for that memory, so a busy partition would otherwise starve the batch.
     const isEnough =
       outcome.mustRespondNow || (hasMinBytes && !this.#claim?.isRefused()) || this.#targets.length === 0
-    return isEnough ? 0 : this.#deadlineOf(outcome, nowMs) - nowMs
+    return isEnough ? 0 : this.#deadlineOf(outcome) - nowMs
   }
 
   /**
-   * Extends the deadline while records are loading, or a leader has yet to respond. A consumer with a short `max_wait_ms` would otherwise take the
-   * empty response for the end of the log.
+   * Extends the deadline while records are loading. A consumer with a short `max_wait_ms` would otherwise take the empty response
+   * for the end of the log. A gateway's read is not extended, because it holds up the partitions of other leaders.
    */
-  #deadlineOf(outcome: FetchOutcome, nowMs: number): number {
-    if (nowMs >= this.deadlineMs && outcome.sizeBytes === 0 && this.#forwarder?.isPending)
-      return this.deadlineMs + FORWARDED_FETCH_GRACE_MS
-    if (!isLoading(outcome)) return this.deadlineMs
+  #deadlineOf(outcome: FetchOutcome): number {
+    if (!isLoading(outcome) || (this.#isForwarded && this.#minBytes === 0)) return this.#deadlineMs
     return Math.max(
-      this.deadlineMs,
-      this.#startMs + this.#call.broker.settings.number('remote.fetch.max.wait.ms'),
+      this.#deadlineMs,
+      this.startMs + this.#call.broker.settings.number('remote.fetch.max.wait.ms'),
     )
   }
 
@@ -248,9 +242,9 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
       return
     }
 
-    this.#newBytes += sizeBytesNow - sizeBytes
+    this.#missingBytes -= sizeBytesNow - sizeBytes
     watched.sizeBytes = sizeBytesNow
-    if (this.#newBytes >= this.#minBytes || partition.replicaError(-1) !== 0) this.wake()
+    if (this.#missingBytes <= 0 || partition.replicaError(-1) !== 0) this.wake()
     else if (hadUnreadable) this.#scheduleRecheck()
   }
 
@@ -265,7 +259,8 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
   }
 
   #park(outcome: FetchOutcome, leftMs: number): void {
-    this.#newBytes = outcome.sizeBytes
+    const missingBytes = this.#minBytes - outcome.sizeBytes
+    this.#missingBytes = this.#forwarder?.shareOf(missingBytes) ?? missingBytes
     outcome.release()
     const clock = this.#call.broker.world.clock
     this.#unsubscribeClose ??= this.#call.connection.onClosed(() => this.wake())
@@ -277,11 +272,12 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     let hasAdvanced = false
     for (const part of outcome.parts) {
       if (part.partition === null) continue
-      if (typeof part.remote === 'object') void part.remote.retry.then(() => this.wake())
+      if (typeof part.remote === 'object') void part.remote.retry?.then(() => this.wake())
       const { log } = part.partition
       this.#watched.set(part.partition, {
         sizeBytes: log.sizeBytes,
-        hadUnreadable: log.highWatermark !== log.logEndOffset,
+        hadUnreadable:
+          (this.#bounds.readCommitted ? log.lastStableOffset : log.highWatermark) !== log.logEndOffset,
         highWatermark: log.highWatermark,
         leaderEpoch: part.partition.leaderEpoch,
         slot: part.partition.watchers.add(this),
@@ -296,7 +292,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     // A gateway sends its next request only if it has given up this one.
     if (this.#isForwarded)
       this.#unsubscribeNextRequest ??= this.#call.connection.onRequestWaiting(() => {
-        this.deadlineMs = 0
+        this.#isSuperseded = true
         this.wake()
       })
   }
@@ -325,7 +321,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     this.#timer?.cancel()
     this.#unsubscribeClose?.()
     this.#unsubscribeNextRequest?.()
-    this.#forwarder?.onResponded()
+    this.#forwarder?.onResponded(outcome)
     const { session } = this.#context
     const all = withRemoteFailures(outcome)
     const parts = session === null ? all : this.#partsForSession(session, all)

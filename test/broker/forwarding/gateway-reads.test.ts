@@ -1,6 +1,7 @@
 /** A gateway serves records and offsets from the true leaders. */
 import { describe, expect, it } from 'vitest'
-import { FORWARDED_FETCH_HOLD_MS } from '../../../src/broker/forwarding/leader-fetch.ts'
+import { FORWARDED_FETCH_HOLD_MS } from '../../../src/broker/forwarding/fetch-forwarder.ts'
+import { FORWARDED_READ_WAIT_MS } from '../../../src/broker/forwarding/leader-fetch.ts'
 import { errorName } from '../../../src/protocol/errors.ts'
 import { writeForwardedClient } from '../../../src/protocol/extensions/forwarding-tags.ts'
 import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
@@ -122,34 +123,48 @@ it('follows a seek, although the earlier request still waits at the leader', asy
   }
 })
 
+/** Six partitions of equal backlogs, and a consumer at node 1 that rotates them, and pauses after each response. */
+async function readBacklog({ pauseMs, fetchCount, ...request }) {
+  const replicas = [0, 1, 2, 3, 4, 5].map((partition) => [(partition % 3) + 1])
+  const { connect, run, timed, simulation } = await forwardingCluster({ replicas })
+  for (let count = 0; count < 72; count++)
+    await run(connect(1).send('<a>'.padEnd(20_000), { partition: count % 6 }))
+
+  const connection = connect(1)
+  const counts = [0, 0, 0, 0, 0, 0]
+  let longestMs = 0
+  for (let turn = 0; turn < fetchCount; turn++) {
+    const partitions = counts
+      .map((_, at) => (at + turn) % 6)
+      .map((partition) => ({ partition, fetchOffset: BigInt(counts[partition]), partitionMaxBytes: 2 ** 20 }))
+    const { result, ms } = await timed(
+      connection.poll({}, { ...request, topics: [{ topic: TOPIC, partitions }] }),
+    )
+    for (const [partition, values] of Object.entries(result)) counts[partition] += values.length
+    longestMs = Math.max(longestMs, ms)
+    await simulation.pass(pauseMs)
+  }
+  return { counts, longestMs }
+}
+
+it('does not make a consumer with a backlog wait for a large minimum', async () => {
+  const { counts, longestMs } = await readBacklog({
+    pauseMs: 0,
+    fetchCount: 12,
+    minBytes: 50_000,
+    maxBytes: 104_857,
+  })
+  expect(counts).toEqual([10, 10, 10, 10, 10, 10])
+  expect(longestMs).toBeLessThan(50)
+})
+
 it.each([10, 3 * FORWARDED_FETCH_HOLD_MS])(
-  'serves every leader to a consumer that has a local backlog and fetches every %i ms',
+  'serves all partitions alike to a consumer that fetches every %i ms',
   async (pauseMs) => {
-    const { connect, run, timed, write, simulation } = await gatewayCluster()
-    const connection = connect(1)
-    for (const partition of [0, 1, 2]) await write(partition, 'a')
-    expect(await run(connection.poll(START))).toEqual({ ...NOTHING, 0: ['a'] })
-    await simulation.pass(pauseMs + 50)
-    const { result, ms } = await timed(connection.poll(START))
-    expect(result).toEqual({ 0: ['a'], 1: ['a'], 2: ['a'] })
-    expect(ms).toBeLessThan(50)
+    const { counts } = await readBacklog({ pauseMs, fetchCount: 6, maxBytes: 70_000 })
+    expect(counts).toEqual([3, 3, 3, 3, 3, 3])
   },
 )
-
-it('shares the size limit among the leaders, and honours the minimum', async () => {
-  const { connect, run, timed, write } = await gatewayCluster()
-  for (const partition of [0, 1]) for (const value of 'abc') await write(partition, value, 1_000)
-  const connection = connect(1)
-  const both = () => run(connection.poll({ 0: 0, 1: 0 }, { maxBytes: 4_400 }))
-  await both()
-  await run(connect(1).leaders())
-  await write(2, 'x')
-  expect(await both()).toEqual({ 0: ['a', 'b'], 1: ['a', 'b'] })
-
-  const { result, ms } = await timed(connect(1).poll({ 1: 2 }, { minBytes: 2_000 }))
-  expect(result).toEqual({ 1: ['c'] })
-  expect(ms).toBeCloseTo(5_000, -2)
-})
 
 it('serves an incremental fetch session', async () => {
   const { connect, run, write } = await gatewayCluster()
@@ -213,10 +228,18 @@ it('reads the other partitions while a leader is silent', async () => {
   const connection = connect(4, 'shop')
   await write(0, 'a')
   simulation.links.cut('node-2', 'node-4')
-  const { result, ms } = await timed(connection.poll(START))
-  expect(result).toEqual({ ...NOTHING, 0: ['a'] })
-  expect(ms).toBeLessThan(50)
-  expect(await run(connection.poll({ 1: 0 }, { maxWaitMs: 0 }))).toEqual({ 1: [] })
+  const first = await timed(connection.poll(START))
+  expect(first.result).toEqual({ ...NOTHING, 0: ['a'] })
+  expect(first.ms).toBeCloseTo(FORWARDED_READ_WAIT_MS, -2)
+  expect(await run(connection.poll({ ...START, 0: 1 }, { maxWaitMs: 0 }))).toEqual(NOTHING)
+
+  // No later fetch waits for that leader, also after the request has timed out.
+  for (let count = 0; count < 30; count++) {
+    const { result, ms } = await timed(connection.poll(START))
+    expect(result[0]).toEqual(['a'])
+    expect(ms).toBeLessThan(50)
+    await simulation.pass(500)
+  }
 })
 
 it("reads its own replica only for a consumer in its rack, and only at that replica's offsets", async () => {

@@ -27,6 +27,7 @@ export async function forwardingCluster({
   settings = {},
   configs = {},
   defaultClientId = 'app',
+  replicas: assignment = null,
   ...options
 } = {}) {
   const base = await sickCluster({
@@ -40,13 +41,14 @@ export async function forwardingCluster({
   const { simulation, run } = base
   const admin = new Admin(base.client)
   const replicas =
-    options.nodes === 1
+    assignment ??
+    (options.nodes === 1
       ? [[1]]
       : [
           [1, 2, 3],
           [2, 3, 1],
           [3, 1, 2],
-        ]
+        ])
   const createTopic = () => run(admin.createTopics([{ name: TOPIC, replicas, configs }]))
   await createTopic()
   const { world } = simulation.client('app')
