@@ -28,7 +28,6 @@ import { isFollowerFetchingEnabled } from '../fetch/preferred-replica.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import type { ChannelServices } from '../peers/broker-channel.ts'
-import type { Gateway } from './gateway.ts'
 import { LeaderFetch } from './leader-fetch.ts'
 import { mayBeKafkajs } from './legacy-producer.ts'
 import { type ReadLimit, RemotePartition } from './remote-partition.ts'
@@ -47,15 +46,31 @@ export interface WaitingFetch {
   wake(): void
 }
 
+interface LastResponse {
+  readonly sentMs: number
+  readonly partitions: readonly {
+    readonly topic: string
+    readonly partition: number
+    readonly nextOffset: number
+    readonly hasRecords: boolean
+  }[]
+}
+
 interface Route {
   readonly leader: LeaderFetch
   readonly partition: RemotePartition
 }
 
+interface ForwardingGateway {
+  readonly isEnabled: boolean
+  readonly forwarders: Map<ClientConnection, FetchForwarder>
+  isChosenFor(call: Pick<FetchCall, 'clientId' | 'connection'>): boolean
+}
+
 interface ForwarderServices extends ChannelServices {
   readonly partitions: PartitionRegistry
   readonly settings: Pick<Settings, 'text'>
-  readonly legacyProducers: { readonly gateway: Pick<Gateway, 'isEnabled' | 'isChosenFor'> }
+  readonly legacyProducers: { readonly gateway: ForwardingGateway }
 }
 
 interface FetchCall {
@@ -69,20 +84,21 @@ interface FetchCall {
 const LAST_KAFKA_2_0_FETCH_VERSION = 8
 const KAFKAJS_FETCH_VERSION = 11
 
-const forwarders = new WeakMap<ClientConnection, FetchForwarder>()
-
 /** Returns null if the consumer cannot have the gateway view. */
 export function fetchForwarderFor(call: FetchCall): FetchForwarder | null {
   const { apiVersion, connection, broker } = call
   const lastVersion = mayBeKafkajs(connection) ? KAFKAJS_FETCH_VERSION : LAST_KAFKA_2_0_FETCH_VERSION
-  if (apiVersion > lastVersion || !broker.legacyProducers.gateway.isEnabled) return null
+  if (apiVersion > lastVersion || !broker.legacyProducers.gateway.isEnabled || connection.closed) return null
 
+  const { forwarders } = broker.legacyProducers.gateway
   const forwarder = forwarders.get(connection) ?? new FetchForwarder(call)
   forwarders.set(connection, forwarder)
   return forwarder
 }
 
 export class FetchForwarder {
+  /** Null while a fetch is in flight, and if this broker leads all the consumer's partitions. */
+  lastResponse: LastResponse | null = null
   readonly #services: ForwarderServices
   readonly #connection: ClientConnection
   readonly #clientId: string | null
@@ -108,6 +124,7 @@ export class FetchForwarder {
       for (const leader of this.#leaders.values()) leader.disconnect()
       this.#retryTimer?.cancel()
       this.#dropBatches()
+      broker.legacyProducers.gateway.forwarders.delete(connection)
     })
   }
 
@@ -129,6 +146,7 @@ export class FetchForwarder {
   ): void {
     const startMs = this.#services.world.clock.monotonicMs()
     this.#waiting = fetch
+    this.lastResponse = null
     this.#route(targets, fetch, params)
 
     const isPatient = fetch.request.maxWaitMs >= POLL_WAIT_MS_MIN
@@ -183,6 +201,17 @@ export class FetchForwarder {
     }
     if (offsetCount > 0) this.#bytesPerOffset = sizeBytes / offsetCount
     this.#holdBatches()
+
+    if (this.#routes.size === 0) return
+    this.lastResponse = {
+      sentMs: this.#services.world.clock.monotonicMs(),
+      partitions: parts.map(({ target, nextOffset, sizeBytes }) => ({
+        topic: target.topic,
+        partition: target.index,
+        nextOffset,
+        hasRecords: sizeBytes > 0,
+      })),
+    }
   }
 
   /** Keeps what the gateway knows of a partition if the consumer continues where its last response has ended. */

@@ -12,7 +12,9 @@ import { GATEWAY_FEATURE } from '../../coordination/metadata/features.ts'
 import type { MetadataRequest, MetadataResponseInput } from '../../protocol/messages/metadata.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Settings } from '../config/settings.ts'
+import type { ClientConnection } from '../network/client-connection.ts'
 import { BrokerChannel, type BrokerConnection, type ChannelServices } from '../peers/broker-channel.ts'
+import type { FetchForwarder } from './fetch-forwarder.ts'
 
 export interface GatewayServices extends ChannelServices {
   readonly settings: Pick<Settings, 'text'>
@@ -30,6 +32,7 @@ type PeerRequest = (connection: BrokerConnection) => Promise<unknown>
 export class Gateway {
   /** Carries the clients' requests other than Produce and Fetch to the leaders. */
   readonly channel: BrokerChannel<PeerRequest, unknown>
+  readonly forwarders = new Map<ClientConnection, FetchForwarder>()
   /** A broker that is cut off does not learn that the others have fenced it, and would keep choosing itself. */
   isCutOff = false
   readonly #services: () => GatewayServices

@@ -20,6 +20,10 @@ import { denialCode, needs } from './common/access.ts'
 import { type AccessTo, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 
+/** A consumer that has not fetched for this long is still handling its last response. */
+const BUSY_MS_MIN = 3_000
+const BUSY_CONSUMERS_MAX = 100
+
 interface TopicPartition {
   readonly topic: string
   readonly partition: number
@@ -126,6 +130,24 @@ function commitsOf(
   })
 }
 
+function busyConsumersOf(
+  { legacyProducers, world }: BrokerServices,
+  partitions: readonly TopicPartition[],
+): ExplainResponse['busyConsumers'] {
+  const consumers: ExplainResponse['busyConsumers'][number][] = []
+  for (const { lastResponse } of legacyProducers.gateway.forwarders.values()) {
+    const busyMs = Math.floor(world.clock.monotonicMs() - (lastResponse?.sentMs ?? Number.POSITIVE_INFINITY))
+    if (lastResponse === null || busyMs < BUSY_MS_MIN) continue
+    const read = within(partitions, lastResponse.partitions)
+    if (read.length > 1)
+      consumers.push({
+        busyMs: Math.min(busyMs, 2 ** 31 - 1),
+        partitions: read.map((one) => ({ ...one, nextOffset: BigInt(one.nextOffset) })),
+      })
+  }
+  return consumers.slice(0, BUSY_CONSUMERS_MAX)
+}
+
 export const explainHandler = serve(explain, access, (request, call, permissions) => {
   const { broker } = call
   const { groupId, topics } = request
@@ -145,6 +167,7 @@ export const explainHandler = serve(explain, access, (request, call, permissions
     groupEvents: groupId === null ? [] : broker.groups.history.of(groupId).map(withWireTime),
     commits: groupId === null ? [] : commitsOf(broker, groupId, partitions, nowMs),
     commitWaitPercent: groupId === null ? 0 : (broker.groups.commitWaits.waitingGroups().get(groupId) ?? 0),
+    busyConsumers: groupId === null ? [] : busyConsumersOf(broker, partitions),
     partitionEvents: partitions
       .map((id) => ({ ...id, events: broker.isrChanges.historyOf(id.topic, id.partition).map(withWireTime) }))
       .filter(({ events }) => events.length > 0),

@@ -82,6 +82,17 @@ export const explain = api({
     ),
     /** From the group's coordinator, if a member mostly waits for its commits: that share of its time. */
     commitWaitPercent: int16({ tag: 2, default: 0 }),
+    /** For a group: the consumers that have this broker as their gateway, and have not fetched for some seconds. */
+    busyConsumers: array(
+      struct({
+        busyMs: int32(),
+        /** The requested partitions of the last response. `nextOffset` is after their records. */
+        partitions: array(
+          struct({ topic: string(), partition: int32(), nextOffset: int64(), hasRecords: bool() }),
+        ),
+      }),
+      { tag: 3, default: [] },
+    ),
   },
 })
 

@@ -41,7 +41,7 @@ function generateHistory(seed: number) {
       partitionMaxBytes: random.pick([1_000, 5_000, 1_000_000, 1_000_000]),
       request: {
         isolationLevel,
-        maxWaitMs: waitSteps === 0 ? 0 : (waitSteps + 1) * STEP_MS,
+        maxWaitMs: waitSteps === 0 ? 0 : (waitSteps + 1) * 3 * STEP_MS,
         minBytes: Math.min(maxBytes, random.pick([0, 1, 1, 1, 500, 3_000, 12_000])),
         maxBytes,
       },
@@ -57,7 +57,7 @@ function describePartition({ partitionIndex, errorCode, records, abortedTransact
   return { partition: partitionIndex, error: errorName(errorCode), batches, aborted }
 }
 
-/** The consumer is connected to `nodeId`. Resolves with each response, and the step in which it arrived. */
+/** The consumer is connected to `nodeId`. Resolves with each response, and the number of writes for which it has waited. */
 async function play(history, nodeId: number, leaderOf: (partition: number) => number) {
   const replicas = PARTITIONS.map((partition) =>
     [0, 1, 2].map((at) => ((leaderOf(partition) + at - 1) % 3) + 1),
@@ -68,6 +68,7 @@ async function play(history, nodeId: number, leaderOf: (partition: number) => nu
   const writer = connect(1)
   let sequence = 0
   let isOpen = false
+  let lastOffsetInTransaction = 0
 
   async function write({ kind, partition, valueBytes }) {
     const value = 'x'.repeat(valueBytes)
@@ -75,12 +76,12 @@ async function play(history, nodeId: number, leaderOf: (partition: number) => nu
     else if (kind === 'transactional') {
       if (!isOpen) expect(await transaction.begin()).toBe('NONE')
       isOpen = true
-      expect(await writer.send(value, { ...transaction.batch, baseSequence: sequence++ })).toBeTypeOf(
-        'number',
-      )
+      lastOffsetInTransaction = await writer.send(value, { ...transaction.batch, baseSequence: sequence++ })
     } else if (isOpen) {
       isOpen = false
       expect(await transaction.end(kind === 'commit')).toBe('NONE')
+      // The marker follows the response.
+      await writer.poll({ 0: lastOffsetInTransaction }, { isolationLevel: 1 })
     }
   }
 
@@ -97,25 +98,28 @@ async function play(history, nodeId: number, leaderOf: (partition: number) => nu
       fetchOffset: BigInt(offsets[partition]),
       partitionMaxBytes,
     }))
-    const startMs = simulation.queue.nowMs
-    let endMs = null
+    let isPending = true
     const fetching = consumer
       .request(fetch, 11, { ...request, topics: [{ topic: TOPIC, partitions: wanted }] })
       .finally(() => {
-        endMs = simulation.queue.nowMs
+        isPending = false
       })
-    for (const one of during) {
-      await simulation.pass(STEP_MS - ((simulation.queue.nowMs - startMs) % STEP_MS))
-      if (endMs !== null) break
-      await run(write(one))
+    const deadlineMs = simulation.queue.nowMs + request.maxWaitMs
+    const waitForStep = () => run(Promise.race([fetching, cluster.client.pause(STEP_MS)]))
+    let writeCount = 0
+    await waitForStep()
+    for (; isPending && writeCount < during.length; writeCount++) {
+      await run(write(during[writeCount]))
+      await waitForStep()
     }
+    const step = isPending ? 'deadline' : writeCount
+    await run(fetching)
+    if (step === 'deadline') expect(simulation.queue.nowMs).toBeCloseTo(deadlineMs, -2)
 
-    const received = (await run(fetching)).responses.flatMap((topic) =>
-      topic.partitions.map(describePartition),
-    )
+    const received = (await fetching).responses.flatMap((topic) => topic.partitions.map(describePartition))
     for (const { partition, error, batches } of received)
       offsets[partition] = error === 'NONE' ? (batches.at(-1)?.[1] ?? offsets[partition] - 1) + 1 : 0
-    responses.push({ step: Math.floor((endMs - startMs) / STEP_MS), received })
+    responses.push({ step, received })
   }
   return responses
 }

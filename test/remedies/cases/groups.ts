@@ -2,7 +2,10 @@
 import assert from 'node:assert/strict'
 import { CoordinatorLink } from '../../../src/client/group/coordinator-link.ts'
 import { commitOffsets } from '../../../src/client/group/offsets.ts'
+import { fetch } from '../../../src/protocol/messages/fetch.ts'
+import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { streamsGroupHeartbeat } from '../../../src/protocol/messages/streams-group-heartbeat.ts'
+import { KafkajsConnection } from '../../../src/simulation/workload/kafkajs/connection.ts'
 import { streamsJoin, subtopology } from '../../cluster/support/typical/streams-groups.ts'
 import { classicMember } from '../../explain/classic-member.ts'
 import type { Case } from '../follow.ts'
@@ -119,6 +122,53 @@ function slowCommits(report): Case {
       await stage.settled(commitFor(20_000))
     },
   }
+}
+
+/** A kafkajs member has handled partition 1 of its last fetch, and is still busy with partition 0. */
+const slowPartition: Case = {
+  covers: ['<slow-partition-blocks>'],
+  on: ['simulated'],
+  async cause(stage) {
+    const one = await startGroup(stage)
+    for (const partition of [0, 1]) await stage.write(1, { partition })
+    const fetchers = await fetchLikeKafkajs(stage, { allowAutoTopicCreation: true })
+    await commit(stage, one, [0, 1])
+    await stage.write(1, { partition: 1 })
+    await stage.pass(5_000)
+    return fetchers
+  },
+  report: 'group',
+  finding:
+    /^slow-partition-blocks: .* Member .* and meanwhile fetches none of the new records in \S+-1\.$/,
+  remedy: /set `allowAutoTopicCreation: (\w+)`/,
+  async follow(stage, [value], fetchers) {
+    for (const fetcher of fetchers) fetcher.disconnect()
+    const restarted = await fetchLikeKafkajs(stage, { allowAutoTopicCreation: value === 'true' })
+    assert.equal(restarted.length, 2)
+    await stage.pass(5_000)
+  },
+}
+
+/** Fetches once from each leader that the metadata names. Resolves with their connections. */
+async function fetchLikeKafkajs(stage, options) {
+  const { world } = stage.simulation.client('jobs')
+  const connect = (nodeId: number) =>
+    new KafkajsConnection(world, 'jobs', { host: `node-${nodeId}`, port: 9092 })
+  const request = { topics: [{ name: stage.topic }], ...options }
+  const { topics } = await stage.settled(connect(1).request(metadata, 6, request))
+
+  const fetchers = []
+  for (const [nodeId, led] of Map.groupBy(topics[0].partitions, ({ leaderId }) => leaderId)) {
+    const partitions = led.map((one) => ({
+      partition: one.partitionIndex,
+      fetchOffset: 0n,
+      partitionMaxBytes: 2 ** 20,
+    }))
+    const body = { maxWaitMs: 5_000, minBytes: 1, topics: [{ topic: stage.topic, partitions }] }
+    fetchers.push(connect(nodeId))
+    await stage.settled(fetchers.at(-1).request(fetch, 11, body))
+  }
+  return fetchers
 }
 
 const catchUp = (stage, _, one) => commit(stage, one, [100, 100])
@@ -297,6 +347,7 @@ export const groupCases: Record<string, Case> = {
     ['doctor', 'group'].map((report) => [`slow commits in ${report}`, slowCommits(report)]),
   ),
   'too few partitions': slow('too-few-partitions', /process records concurrently/, [0], [100, 100], catchUp),
+  'a slow partition behind a gateway': slowPartition,
   'a hot partition': slow('hot-partition', /keys that spread/, [0, 1], [100, 10], async (stage, _, one) => {
     await stage.pass(WINDOW_MS)
     for (const partition of [0, 1]) await stage.write(55, { partition })

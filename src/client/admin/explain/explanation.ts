@@ -25,6 +25,7 @@ type LagCause =
   | 'consumer-stalled'
   | 'consumer-slow'
   | 'commit-waits'
+  | 'slow-partition-blocks'
   | 'too-few-partitions'
   | 'hot-partition'
 
@@ -150,6 +151,8 @@ export const REMEDIES: Readonly<Record<Cause, string | null>> = {
     'Check the member for a record that it retries forever, a blocked call, or missing commits.',
   'consumer-slow': 'Add members, or make processing faster.',
   'commit-waits': COMMIT_WAITS_REMEDY,
+  'slow-partition-blocks':
+    'In this kafkajs consumer, set `allowAutoTopicCreation: false` and a `partitionsConsumedConcurrently` above 1. It then fetches from each leader separately.',
   'too-few-partitions': 'More members would be idle. Add partitions, or process records concurrently.',
   'hot-partition': 'More members will not help. Choose keys that spread over the partitions.',
 }

@@ -8,7 +8,7 @@ import { describeGroups, type GroupDetails } from '../groups/groups.ts'
 import { listShareGroupOffsets } from '../groups/share-groups.ts'
 import type { BrokerFacts } from './broker-facts.ts'
 import { type Explanation, type Finding, findingOf, type HistoryEvent } from './explanation.ts'
-import { explainLag, type LagFacts } from './lag.ts'
+import { explainBlockedMembers, explainLag, type LagFacts } from './lag.ts'
 import { confirmedFacts } from './partitions.ts'
 
 const FREQUENT_WINDOW_MS = 10 * 60_000
@@ -127,6 +127,7 @@ export async function explainGroup(cluster: Cluster, groupId: string): Promise<G
       ...brokers.addressFindings,
       ...groupFindings(group, lag, recent),
       ...commitWaitFindings(brokers),
+      ...explainBlockedMembers(facts),
       ...partitions.flatMap((id) => explainLag(facts, id)),
     ],
     history,

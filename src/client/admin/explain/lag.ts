@@ -1,4 +1,5 @@
 /** Why a group lags in one partition. It compares the appends and the commits of about the last minute. */
+import { listFirst } from '../../../common/list-first.ts'
 import { durationText } from '../../../protocol/durations.ts'
 import { partitionName } from '../../group/partitions.ts'
 import type { TopicPartition } from '../../types.ts'
@@ -11,6 +12,7 @@ import { corruptionFinding, corruptionsOf, offlineFindings, transactionFindings 
 const SLOW_RATIO = 0.8
 /** A partition is hot if it receives this many times the mean of the topic's other partitions. */
 const HOT_RATIO = 3
+const PARTITIONS_LISTED_MAX = 5
 
 export interface LagFacts {
   readonly group: GroupDetails
@@ -44,6 +46,42 @@ function explainProgress(facts: LagFacts, leader: LeaderFacts, owner: GroupMembe
   if (isHot(leader, facts.brokers))
     return [findingOf(leader, 'hot-partition', `${message}. The other partitions receive far fewer`)]
   return [findingOf(leader, owner.assignment.length === 1 ? 'too-few-partitions' : 'consumer-slow', message)]
+}
+
+/**
+ * Finds the members that one partition keeps from fetching the others. kafkajs fetches from a broker only when it has handled that
+ * broker's whole response, and a gateway's response has all partitions.
+ *
+ * A fetch names no group. It belongs to the member that owns its partitions and has committed exactly what some of them delivered.
+ */
+export function explainBlockedMembers({ brokers, committed, owners }: LagFacts): Finding[] {
+  return brokers.responses
+    .flatMap(({ busyConsumers }) => busyConsumers)
+    .flatMap(({ busyMs, partitions }) => {
+      const read = partitions.map((id) => {
+        const name = partitionName(id)
+        const nextOffset = Number(id.nextOffset)
+        return { id, name, nextOffset, offset: committed.get(name) ?? -1, leader: brokers.leaders.get(name) }
+      })
+      const [owner, ...others] = new Set(read.map(({ name }) => owners.get(name)))
+      if (owner === undefined || others.length > 0) return []
+
+      const slow = read.filter(({ id, offset, nextOffset }) => offset < nextOffset && id.hasRecords)
+      const waiting = read.filter(
+        ({ id, offset, nextOffset, leader }) =>
+          (offset === nextOffset || (offset < 0 && !id.hasRecords && nextOffset >= 0)) &&
+          nextOffset < Number(leader?.lastStableOffset) &&
+          // Without a gateway, a partition still waits for the others of its leader.
+          slow.every((one) => one.leader?.brokerId !== leader?.brokerId),
+      )
+      if (slow[0] === undefined || waiting.length === 0) return []
+      const names = listFirst(
+        waiting.map(({ name }) => name),
+        PARTITIONS_LISTED_MAX,
+      )
+      const message = `Member ${JSON.stringify(owner.memberId)} has been handling this partition's records for ${durationText(busyMs)}, and meanwhile fetches none of the new records in ${names}`
+      return findingOf(slow[0].id, 'slow-partition-blocks', message)
+    })
 }
 
 export function explainLag(facts: LagFacts, id: TopicPartition): Finding[] {
