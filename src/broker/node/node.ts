@@ -362,7 +362,6 @@ export class Node {
 
     if (this.#mayCoordinate) {
       groups.follow(image)
-      groups.onPartitionsChanged(delta)
       parts.services.absentMembers.onMetadataChanged()
       parts.services.transactions.follow(image)
       parts.services.shares.follow(image, delta.topicsDeleted.length > 0)

@@ -179,14 +179,14 @@ async function addPartitions(
     `keys of topic ${topic} now move to other partitions, so a key's new records may be read before its old ones`,
   )
 
-  // The coordinators have committed the new partitions' start for the groups that they protect.
+  // A kafkajs group gets its start offsets only with its assignment, and no response shows which groups will.
   const { groupIds, isComplete } = await withCounter(cluster, (counter) =>
     counter.findGroupsWithoutOffset({ topic, partition: count - 1 }),
   )
   if (groupIds.length > 0)
     warn(
       terminal,
-      `these groups have no offsets for the new partitions, and skip their first records unless they start at the beginning (auto.offset.reset=earliest, or fromBeginning in kafkajs): ${listFirst(groupIds, LISTED_GROUPS_MAX)}`,
+      `these groups have no offsets for the new partitions, and skip their first records unless they start at the beginning (auto.offset.reset=earliest, or fromBeginning in kafkajs) or have committed on the topic with stock kafkajs: ${listFirst(groupIds, LISTED_GROUPS_MAX)}`,
     )
   if (!isComplete)
     warn(terminal, 'some groups could not be checked, and may skip the first records of the new partitions')

@@ -49,6 +49,8 @@ export interface TopicStart {
   readonly emptyPartitions: ReadonlyMap<number, bigint>
   /** Those of them whose offset had been reset, each with the log offset of that commit. */
   readonly resets?: ReadonlyMap<number, bigint>
+  /** The partitions that a member has been assigned since. A member may leave before the group's first commit. */
+  readonly assigned?: ReadonlySet<number>
 }
 
 /** Kafka's group states. A Dead group is simply absent. */

@@ -19,7 +19,7 @@ import {
 import { decideTopicsDeleted } from './decide/topics-deleted.ts'
 import type { GroupCommand, GroupsContext, GroupsDecision } from './decision.ts'
 import { decideAbsenceIntervalEnded } from './kafkajs/absent-members.ts'
-import { decidePartitionsAdded, decidePartitionsObserved } from './kafkajs/start-offsets.ts'
+import { decidePartitionsObserved } from './kafkajs/start-offsets.ts'
 import { decideShareGroupHeartbeat } from './share/heartbeat.ts'
 import {
   decideDeleteShareState,
@@ -76,8 +76,6 @@ export function decide(state: GroupsState, command: GroupCommand, context: Group
       return decideAbsenceIntervalEnded(state, command.groupId, context)
     case 'expire-offsets':
       return decideExpireOffsets(state, context, command.from)
-    case 'partitions-added':
-      return decidePartitionsAdded(state, command.topics, context)
     case 'partitions-observed':
       return decidePartitionsObserved(state, command, context)
     case 'topics-deleted':

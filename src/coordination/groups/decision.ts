@@ -170,7 +170,6 @@ export type GroupEvent =
   /** Every `offsets.retention.check.interval.ms`. With `from`, it continues a check at that group. */
   | { readonly type: 'expire-offsets'; readonly from?: ExpiryPosition }
   | { readonly type: 'topics-deleted'; readonly topics: readonly string[] }
-  | { readonly type: 'partitions-added'; readonly topics: readonly string[] }
   /** The present state of the topics that a kafkajs group subscribes to. */
   | {
       readonly type: 'partitions-observed'

@@ -11,7 +11,6 @@ import type {
 } from '../../../coordination/groups/decision.ts'
 import type { GroupsState } from '../../../coordination/groups/state.ts'
 import { GROUP_FEATURE, SHARE_FEATURE, STREAMS_FEATURE } from '../../../coordination/metadata/features.ts'
-import type { MetadataDelta } from '../../../coordination/metadata/image/delta.ts'
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import { OFFSETS_TOPIC } from '../../../coordination/metadata/topic-name.ts'
 import { isProblem, type Problem } from '../../../coordination/problem.ts'
@@ -126,15 +125,6 @@ export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
   override follow(image: MetadataImage, deletedTopics: readonly string[] = []): void {
     super.follow(image)
     if (deletedTopics.length > 0) this.broadcast({ type: 'topics-deleted', topics: deletedTopics })
-  }
-
-  /** Lets the groups commit the start offsets of partitions that were added to existing topics. */
-  onPartitionsChanged({ partitionsChanged, topicsCreated }: MetadataDelta): void {
-    const grown = new Set(
-      partitionsChanged.filter(({ before }) => before === undefined).map(({ topicName }) => topicName),
-    )
-    for (const { name } of topicsCreated) grown.delete(name)
-    if (grown.size > 0) this.broadcast({ type: 'partitions-added', topics: [...grown] })
   }
 }
 

@@ -9,10 +9,12 @@
  *    memory, and nothing is written for a group that never commits.
  * 2. With the first commit on a topic, those partitions get ordinary committed offsets.
  * 3. Each commit stores the partition count, so that any later coordinator recognizes the partitions that were added.
+ *
+ * A partition gets its offset only once it is assigned, because one that the group never reads would show a growing lag.
  */
 import { partitionCountTag } from '../../../protocol/extensions/group-tags.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
-import type { ClassicGroup, TopicStart } from '../classic-group.ts'
+import { type ClassicGroup, type TopicStart, usesConsumerProtocolType } from '../classic-group.ts'
 import { assignedPartitions } from '../consumer/classic-protocol.ts'
 import type { GroupEvent, GroupsContext, GroupsDecision, TopicLookup } from '../decision.ts'
 import { draftOf, type GroupDraft, noChange, toDecision } from '../draft.ts'
@@ -28,7 +30,7 @@ import {
 
 /** What a group knows of the partitions without a committed offset. */
 interface Baseline {
-  /** For the next commit to store. */
+  /** For the next commit to store. The partitions from this index on were added. */
   readonly partitionCount: number
   /** Undefined for a partition that may have records from before the group's time, or from before `reset`. */
   startOf(partition: number, reset: CommittedOffset | undefined): bigint | undefined
@@ -63,20 +65,16 @@ function resetOf(
 }
 
 /** Resets do not count. */
-function latestCommit(
+function commitsOf(
   state: GroupsState,
   groupId: string,
   topic: string,
   topics: TopicLookup,
-): CommittedOffset | undefined {
-  let latest: CommittedOffset | undefined
-  state.offsets
-    .get(groupId)
-    ?.get(topic)
-    ?.forEach((committed) => {
-      if (committed.offset >= 0n && committed.logOffset > (latest?.logOffset ?? -1n)) latest = committed
-    })
-  return latest === undefined || isOfDeletedTopic(latest, topics.idOf(topic)) ? undefined : latest
+): CommittedOffset[] {
+  const topicId = topics.idOf(topic)
+  return [...(state.offsets.get(groupId)?.get(topic)?.values() ?? [])].filter(
+    (committed) => committed.offset >= 0n && !isOfDeletedTopic(committed, topicId),
+  )
 }
 
 function observedStart(group: ClassicGroup, topic: string, topics: TopicLookup): TopicStart | undefined {
@@ -84,8 +82,10 @@ function observedStart(group: ClassicGroup, topic: string, topics: TopicLookup):
   return start?.topicId === topics.idOf(topic) ? start : undefined
 }
 
-function baselineOf(start: TopicStart | undefined, latest: CommittedOffset | undefined): Baseline {
-  const partitionCount = latest?.partitionCount || (start?.partitionCount ?? Number.POSITIVE_INFINITY)
+function baselineOf(start: TopicStart | undefined, commits: readonly CommittedOffset[]): Baseline {
+  // The latest commit has no count if an operator made it.
+  const storedCount = commits.reduce((max, commit) => Math.max(max, commit.partitionCount), 0)
+  const partitionCount = storedCount || (start?.partitionCount ?? Number.POSITIVE_INFINITY)
   const firstAdded = Math.min(partitionCount, start?.partitionCount ?? partitionCount)
   return {
     partitionCount,
@@ -100,14 +100,24 @@ function startRecords(
   state: GroupsState,
   { group, topic }: { readonly group: string; readonly topic: string },
   baseline: Baseline,
+  assigned: ReadonlySet<number>,
   commitTimestampMs: number,
   topics: TopicLookup,
 ): Map<number, GroupRecord> {
   const records = new Map<number, GroupRecord>()
+  let isGapless = true
+  let { partitionCount } = baseline
   for (const partition of uncommittedPartitions(state, group, topic, topics)) {
     const offset = baseline.startOf(partition, resetOf(state, group, topic, partition, topics))
+    if (offset === undefined) continue
     // A later record would override the offset of the open transaction.
-    if (offset === undefined || hasPendingOffset(state, group, topic, partition)) continue
+    if (!assigned.has(partition) || hasPendingOffset(state, group, topic, partition)) {
+      isGapless &&= partition < partitionCount
+      continue
+    }
+
+    // The count never passes an added partition without an offset. It rises with each record, in case a crash keeps only the first.
+    if (isGapless) partitionCount = Math.max(partitionCount, partition + 1)
     const value = {
       offset,
       leaderEpoch: -1,
@@ -115,29 +125,32 @@ function startRecords(
       commitTimestamp: BigInt(commitTimestampMs),
       expireTimestamp: -1n,
       topicId: topics.idOf(topic) ?? ZERO_UUID,
-      // The count rises with each record, so it stays true if a crash keeps only the first ones.
-      ...partitionCountTag.write(Math.max(baseline.partitionCount, partition + 1)),
+      ...partitionCountTag.write(partitionCount),
     }
     records.set(partition, { type: 'OffsetCommit', key: { group, topic, partition }, value })
   }
   return records
 }
 
-/** The start offsets that the group's earlier commits call for. They have the time of the latest, and so expire with it. */
-function dueStartRecords(
+/** Writes the start offsets that the group's earlier commits call for. They have the time of the latest, and so expire with it. */
+function appendDue(
   state: GroupsState,
-  group: ClassicGroup,
+  draft: GroupDraft,
   topic: string,
-  { topics, config }: GroupsContext,
-): GroupRecord[] {
-  const latest = config.commitsStartOffsets ? latestCommit(state, group.id, topic, topics) : undefined
-  const start = observedStart(group, topic, topics)
+  assigned: ReadonlySet<number>,
+): void {
+  const { group, context } = draft
+  const commits = commitsOf(state, group.id, topic, context.topics)
+  if (commits.length === 0) return
+  const latest = commits.reduce((one, other) => (other.logOffset > one.logOffset ? other : one))
+  const start = observedStart(group, topic, context.topics)
   // Without either, another client reads the topic.
-  if (latest === undefined || (latest.partitionCount === 0 && start === undefined)) return []
-  const baseline = baselineOf(start, latest)
-  return [
-    ...startRecords(state, { group: group.id, topic }, baseline, latest.commitTimestampMs, topics).values(),
-  ]
+  if (latest.partitionCount === 0 && start === undefined) return
+
+  const key = { group: group.id, topic }
+  const baseline = baselineOf(start, commits)
+  const records = startRecords(state, key, baseline, assigned, latest.commitTimestampMs, context.topics)
+  for (const record of records.values()) draft.records.push(record)
 }
 
 /**
@@ -169,10 +182,17 @@ export function withStartOffsets(
   if (!hasReset && state.offsets.get(groupId)?.get(topic)?.size === partitionCount)
     return withPartitionCount(records, partitionCount)
 
-  const baseline = baselineOf(start, latestCommit(state, groupId, topic, topics))
+  const baseline = baselineOf(start, commitsOf(state, groupId, topic, topics))
   const tagged = withPartitionCount(records, baseline.partitionCount)
   if (isTransactional) return tagged
-  const starts = startRecords(state, { group: groupId, topic }, baseline, nowMs, topics)
+  const starts = startRecords(
+    state,
+    { group: groupId, topic },
+    baseline,
+    start.assigned ?? new Set(),
+    nowMs,
+    topics,
+  )
   for (const partition of commits.keys()) starts.delete(partition)
   return [...tagged, ...starts.values()]
 }
@@ -205,20 +225,23 @@ export function decidePartitionsObserved(
   }
 
   const draft = draftOf({ ...group, starts }, context)
-  for (const topic of starts.keys()) append(draft, dueStartRecords(state, draft.group, topic, context))
+  onAssigned(state, draft)
   return toDecision(draft, group)
 }
 
-/** A coordinator that misses this event writes the same records when the group's members next contact it. */
-export function decidePartitionsAdded(
-  state: GroupsState,
-  topics: readonly string[],
-  context: GroupsContext,
-): GroupsDecision {
-  const records = [...state.groups.values()].flatMap((group) =>
-    topics.flatMap((topic) => dueStartRecords(state, group, topic, context)),
-  )
-  return { ...noChange, records }
+/** Writes the start offsets of the assigned partitions. Call before the assignment is stored, so that no crash keeps it without them. */
+export function onAssigned(state: GroupsState, draft: GroupDraft): void {
+  const { group, context } = draft
+  if (!context.config.commitsStartOffsets || !usesConsumerProtocolType(group)) return
+
+  const starts = group.starts && new Map(group.starts)
+  for (const [topic, assigned] of assignedByTopic(group)) {
+    appendDue(state, draft, topic, assigned)
+    const start = starts?.get(topic)
+    if (start !== undefined)
+      starts?.set(topic, { ...start, assigned: new Set([...assigned, ...(start.assigned ?? [])]) })
+  }
+  draft.group = { ...draft.group, starts }
 }
 
 /**
@@ -229,12 +252,12 @@ export function onLeaderHeartbeat(state: GroupsState, draft: GroupDraft): void {
   const { group, context } = draft
   const { topics, config } = context
   if (group.starts === null || group.phase !== 'Stable' || !config.commitsStartOffsets) return
-  for (const topic of group.starts.keys()) append(draft, dueStartRecords(state, group, topic, context))
+  for (const [topic, { assigned }] of group.starts) if (assigned) appendDue(state, draft, topic, assigned)
 
   let grownPartitionCount = 0
-  for (const [topic, assignedCount] of assignedCounts(group)) {
+  for (const [topic, assigned] of assignedByTopic(group)) {
     const count = topics.partitionCount(topic)
-    if (assignedCount < count && latestCommit(state, group.id, topic, topics) !== undefined)
+    if (assigned.size < count && commitsOf(state, group.id, topic, topics).length > 0)
       grownPartitionCount += count
   }
   // A custom assigner may leave partitions out, so the same counts cause only one rebalance.
@@ -243,14 +266,13 @@ export function onLeaderHeartbeat(state: GroupsState, draft: GroupDraft): void {
   if (grownPartitionCount > 0) prepareRebalance(draft)
 }
 
-function assignedCounts(group: ClassicGroup): Map<string, number> {
-  const counts = new Map<string, number>()
+function assignedByTopic(group: ClassicGroup): Map<string, Set<number>> {
+  const assigned = new Map<string, Set<number>>()
   for (const { assignment } of group.members.values())
-    for (const [topic, { size }] of assignedPartitions(assignment))
-      counts.set(topic, (counts.get(topic) ?? 0) + size)
-  return counts
-}
-
-function append(draft: GroupDraft, records: readonly GroupRecord[]): void {
-  for (const record of records) draft.records.push(record)
+    for (const [topic, partitions] of assignedPartitions(assignment)) {
+      const all = assigned.get(topic) ?? new Set()
+      for (const partition of partitions) all.add(partition)
+      assigned.set(topic, all)
+    }
+  return assigned
 }

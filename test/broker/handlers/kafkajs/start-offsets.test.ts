@@ -1,4 +1,5 @@
 /** A stock kafkajs consumer that starts at the end gets what arrives in empty and added partitions while it is away. */
+import kafkajs from 'kafkajs'
 import { expect, it } from 'vitest'
 import { startCluster } from '../../../../src/embedded/testing.ts'
 import {
@@ -74,6 +75,47 @@ it('reads added partitions from their beginning, long before its metadata expire
   await send(kafka, 't', 'added4', 'added5')
   await reader.received('added4', 'added5')
   expect(reader.crashes).toEqual([])
+})
+
+/** Gives the group's only member these partitions. */
+const pinnedTo = (partitions: number[]) => () => ({
+  name: 'pinned',
+  version: 0,
+  protocol: ({ topics }) => ({
+    name: 'pinned',
+    metadata: kafkajs.AssignerProtocol.MemberMetadata.encode({ version: 0, topics }),
+  }),
+  assign: async ({ members: [{ memberId }] }) => [
+    {
+      memberId,
+      memberAssignment: kafkajs.AssignerProtocol.MemberAssignment.encode({
+        version: 0,
+        assignment: { t: partitions },
+      }),
+    },
+  ],
+})
+
+it('has no offsets for the partitions that its assigner leaves out', { timeout: TIMEOUT_MS }, async () => {
+  await using cluster = await startCluster({ topics, configs })
+  const kafka = stockKafka(cluster.bootstrap)
+  const start = (...partitions: number[]) =>
+    startStockConsumer(kafka, { ...options, partitionAssigners: [pinnedTo(partitions)] })
+  const first = await start(0, 1)
+  await send(kafka, 't', 'first0')
+  await first.committed()
+  await grow(kafka, 6)
+  await send(kafka, 't', 'other2', 'added4', 'added5', 'second0')
+  await first.committed(2)
+  await first.consumer.disconnect()
+  expect(await offsetsOf(kafka)).toBe('2 0 -1 -1 -1 -1')
+
+  for (const partition of [5, 4]) {
+    await using reader = await start(partition)
+    await reader.committed()
+    expect(reader.values).toEqual([`added${partition}`])
+  }
+  expect(await offsetsOf(kafka)).toBe('2 0 -1 -1 1 1')
 })
 
 it('starts at the end again after resetOffsets and after deleteGroups', { timeout: TIMEOUT_MS }, async () => {

@@ -12,9 +12,9 @@ const RETENTION_MS = 7 * 24 * 3_600_000
 class Reader extends KafkajsGroup {
   partitionCount = 4
 
-  constructor(configs = {}) {
+  constructor(configs = {}, assignment: Record<string, number[]> = { a: [0, 1], b: [2, 3] }) {
     super({ t: 4 }, configs)
-    this.stabilize({ a: [0, 1], b: [2, 3] })
+    this.stabilize(assignment)
   }
 
   get offsets(): Record<number, number> {
@@ -41,11 +41,16 @@ class Reader extends KafkajsGroup {
     return this
   }
 
-  grow(partitionCount: number, { isNoticed = true } = {}): this {
+  grow(partitionCount: number): this {
     this.partitionCount = partitionCount
     this.setTopic('t', partitionCount)
-    if (isNoticed) this.execute({ type: 'partitions-added', topics: ['t'] })
     return this
+  }
+
+  /** A rebalance in which member a gets `partitions`, and b none. */
+  assign(partitions = Array.from({ length: this.partitionCount }, (_, index) => index)): this {
+    if (this.classic.members.has(this.idOf('b'))) this.send('leave-group', 'b')
+    return this.stabilize({ a: partitions, b: [] })
   }
 
   leave(): this {
@@ -116,9 +121,39 @@ describe('an empty partition', () => {
   })
 })
 
+describe('a partition that no member is assigned', () => {
+  const EMPTY = { 0: 0, 1: 0, 2: 0, 3: 0 }
+  const pinned = () => new Reader({}, { a: [0], b: [1] }).observe(EMPTY).commit({ 0: 5 })
+
+  it('gets no offset until it is assigned', () => {
+    const group = pinned()
+    group.beat('a')
+    expect(group.assign([0, 1]).offsets).toEqual({ 0: 5, 1: 0 })
+    expect(group.assign([0, 3]).offsets).toEqual({ 0: 5, 1: 0, 3: 0 })
+  })
+
+  it('gets none after it was added, or after a move of the coordinator', () => {
+    const group = pinned().grow(6).assign([0, 1])
+    group.reload()
+    expect(group.observe({ ...EMPTY, 4: 0 }).commit({ 0: 6 }).offsets).toEqual({ 0: 6, 1: 0 })
+  })
+
+  it('still counts as added after a later partition has got its offset', () => {
+    const group = pinned().grow(7).assign([0, 6]).commit({ 0: 6 }).assign([0, 4]).commit({ 6: 1 }).leave()
+    group.reload()
+    expect(group.assign([2, 5]).offsets).toEqual({ 0: 6, 1: 0, 4: 0, 5: 0, 6: 1 })
+  })
+
+  it("gets its offset if its member has left just before the group's first commit", () => {
+    const group = new Reader().observe(EMPTY)
+    group.send('leave-group', 'b')
+    expect(group.commit({ 0: 5 }).offsets).toEqual({ 0: 5, 1: 0, 2: 0, 3: 0 })
+  })
+})
+
 describe('an added partition', () => {
   it('gets its offset although the latest commit is a seek to the end', () => {
-    const group = new Reader().observe({}).commit({ 0: 5 }).commit({ 1: -1 }).grow(5)
+    const group = new Reader().observe({}).commit({ 0: 5 }).commit({ 1: -1 }).grow(5).assign()
     expect(group.offsets).toEqual({ 0: 5, 1: -1, 4: 0 })
   })
 
@@ -127,40 +162,47 @@ describe('an added partition', () => {
   it('starts at 0 in a group that has stopped, after a move of the coordinator', () => {
     const group = committed().leave()
     group.reload()
-    expect(group.grow(5).grow(7).offsets).toEqual({ 0: 5, 4: 0, 5: 0, 6: 0 })
+    expect(group.grow(5).grow(7).offsets).toEqual({ 0: 5 })
+    group.reload()
+    expect(group.assign().offsets).toEqual({ 0: 5, 4: 0, 5: 0, 6: 0 })
   })
 
   it('starts at 0 in a group that has committed on every partition', () => {
     const group = committed().commit({ 1: 1, 2: 2, 3: 3 }).commit({ 0: 6 }).leave()
-    expect(group.grow(5).offsets).toEqual({ 0: 6, 1: 1, 2: 2, 3: 3, 4: 0 })
+    expect(group.grow(5).assign().offsets).toEqual({ 0: 6, 1: 1, 2: 2, 3: 3, 4: 0 })
   })
 
-  it('starts at 0 if it was added while no coordinator was serving, and has records by now', () => {
-    const group = committed().grow(6, { isNoticed: false })
+  it('starts at 0 if the coordinator moves before the rebalance, and it has records by then', () => {
+    const group = committed().grow(6)
     group.reload()
-    expect(group.observe({}).offsets).toEqual({ 0: 5, 4: 0, 5: 0 })
+    expect(group.observe({}).commit({ 0: 6 }).assign().offsets).toEqual({ 0: 6, 4: 0, 5: 0 })
+  })
+
+  it('starts at 0 although an operator has moved another offset while the group was stopped', () => {
+    const group = committed().leave().grow(5).commit({ 1: 5 }, OUTSIDER)
+    group.join('a')
+    expect(group.observe({}).assign().offsets).toEqual({ 0: 5, 1: 5, 4: 0 })
   })
 
   it('starts at 0 if it was added before the first commit', () => {
-    const group = new Reader().observe({}).grow(5).observe({})
+    const group = new Reader().observe({}).grow(5).observe({}).assign()
     expect(group.offsets).toEqual({})
     expect(group.commit({ 0: 5 }).offsets).toEqual({ 0: 5, 4: 0 })
   })
 
   it('starts at 0 in a running group whose commits have no partition count', () => {
-    expect(new Reader().commit({ 0: 5 }).observe({}).grow(5).offsets).toEqual({ 0: 5, 4: 0 })
+    expect(new Reader().commit({ 0: 5 }).observe({}).grow(5).assign().offsets).toEqual({ 0: 5, 4: 0 })
   })
 
   it('gets no offset again after an operator has deleted it', () => {
-    const group = committed().grow(5).commit({ 0: 6 }).leave()
+    const group = committed().grow(5).assign().commit({ 0: 6 }).leave()
     group.request('offset-delete', 0, { topics: [{ name: 't', partitions: [{ partitionIndex: 4 }] }] })
-    expect(group.grow(6).offsets).toEqual({ 0: 6, 5: 0 })
+    expect(group.grow(6).assign().offsets).toEqual({ 0: 6, 5: 0 })
   })
 
   it("expires with the group's other offsets", () => {
-    const group = committed().leave()
-    group.advance(RETENTION_MS - 1)
-    group.grow(5).advance(1)
+    const group = committed().grow(5).assign().leave()
+    group.advance(RETENTION_MS)
     group.execute({ type: 'expire-offsets' })
     expect(group.offsets).toEqual({})
   })
@@ -171,7 +213,7 @@ describe('an added partition', () => {
     ['that was reset', () => committed().commit({ 0: -1 }).leave()],
     ['with the config off', () => committed(OFF)],
   ])('gets no offset in a group %s', (_, group) => {
-    expect(group().grow(5).offsets[4]).toBeUndefined()
+    expect(group().grow(5).assign().offsets[4]).toBeUndefined()
   })
 
   it("causes one rebalance at the leader's heartbeat, also if the assigner leaves it out", () => {
