@@ -31,6 +31,7 @@ const KEYS = 60
 const SHARES = { offsets: 0.3, abort: 0.2 }
 /** The producer from the fault phase may be fenced, or have a dead connection. Its successor must commit. */
 const RECOVERY_ATTEMPTS = 2
+const POLL_MS = 200
 const READER = { maxWaitMs: 200, maxBytes: 2_000 }
 
 class TransactionalApplication {
@@ -43,7 +44,9 @@ class TransactionalApplication {
   readonly #random: SeededRandom
   readonly #style: SendStyle
   #producer: KafkajsProducer | null = null
+  #producerCount = 0
   #count = 0
+  #lastCommitted = -1
 
   constructor(simulation: Simulation, history: KafkajsHistory, name: string, hasGateway: boolean) {
     this.#simulation = simulation
@@ -70,6 +73,17 @@ class TransactionalApplication {
     }
   }
 
+  /** Resolves when a new transaction has committed. After `run` has ended, it runs the transactions itself. */
+  async awaitCommit(): Promise<void> {
+    const serial = this.#count
+    const hasEnded = this.phase === 'recovered'
+    while (this.#lastCommitted < serial) {
+      if (hasEnded) await this.transact(true)
+      await pause(this.#world.clock, POLL_MS)
+    }
+    if (hasEnded) this.#discardProducer()
+  }
+
   async transact(wantsCommit: boolean): Promise<KafkajsTransaction> {
     const transaction: KafkajsTransaction = {
       application: this.#name,
@@ -94,7 +108,10 @@ class TransactionalApplication {
       const commits = wantsCommit && transaction.error === null
       if (commits) transaction.outcome = 'unknown'
       await producer.transactions.end(commits)
-      if (commits) transaction.outcome = 'committed'
+      if (commits) {
+        transaction.outcome = 'committed'
+        this.#lastCommitted = transaction.serial
+      }
     } catch (error) {
       recordError(error)
       this.#discardProducer()
@@ -135,10 +152,13 @@ class TransactionalApplication {
   }
 
   async #connect(): Promise<KafkajsProducer> {
+    // kafkajs cannot bootstrap past a broker with a hung disk, so each new producer lists another one first, as the manual advises.
+    const addresses = this.#simulation.nodes.map(({ host }) => ({ host, port: CLIENT_PORT }))
+    const first = this.#producerCount++ % addresses.length
     const producer = new KafkajsProducer(this.#world, {
       clientId: this.#name,
       topic: KAFKAJS_LEDGER.name,
-      bootstrap: this.#simulation.nodes.map(({ host }) => ({ host, port: CLIENT_PORT })),
+      bootstrap: [...addresses.slice(first), ...addresses.slice(0, first)],
       idempotent: false,
       allowAutoTopicCreation: this.#hasGateway,
       transactions: { transactionalId: this.#name, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS },
@@ -180,6 +200,10 @@ export class KafkajsTransactionalWorkload implements Workload {
     this.#isOver = isOver
     for (const application of this.#applications) application.phase = 'faults'
     await this.#running
+  }
+
+  async awaitProgress(): Promise<void> {
+    await Promise.all(this.#applications.map((application) => application.awaitCommit()))
   }
 }
 
