@@ -1,4 +1,4 @@
-/** The planted bugs that only producers with the retry rules of kafkajs can show. */
+/** The planted bugs that only the producers and consumers of kafkajs can show. */
 export const forwardingMutations = [
   {
     name: 'a forwarded write is acknowledged at a position that its new leader lacks',
@@ -28,5 +28,29 @@ export const forwardingMutations = [
     to: '  for (const attempt of attempts.filter(({ isExact }) => isExact)) {\n',
     invariant: 'no record is stored more often than its client sent it',
     faults: ['broken connections', 'one-way cut'],
+  },
+  {
+    name: 'a member that has lost its coordinator is not redirected',
+    file: 'src/broker/handlers/kafkajs/member-redirect.ts',
+    from: '.filter((member) => readsOnlyPartitionsOf(member, request))',
+    to: '.filter((member) => !readsOnlyPartitionsOf(member, request))',
+    invariant: 'kafkajs consumers keep running',
+    faults: [],
+  },
+  {
+    name: 'an empty partition gets no start offset',
+    file: 'src/coordination/groups/kafkajs/start-offsets.ts',
+    from: ' : start?.emptyPartitions.get(partition)',
+    to: ' : undefined',
+    invariant: 'acknowledged records reach each kafkajs group',
+    faults: ['kill'],
+  },
+  {
+    name: 'an added partition gets no start offset',
+    file: 'src/coordination/groups/kafkajs/start-offsets.ts',
+    from: 'partition >= firstAdded',
+    to: 'partition < 0',
+    invariant: 'acknowledged records reach each kafkajs group',
+    faults: [],
   },
 ]
