@@ -30,6 +30,22 @@ export const forwardingMutations = [
     faults: ['broken connections', 'one-way cut'],
   },
   {
+    name: 'a gateway continues a forwarded read although the consumer has gone back',
+    file: 'src/broker/forwarding/fetch-forwarder.ts',
+    from: 'known?.partition.fetchOffset === target.fetchOffset',
+    to: 'known !== undefined',
+    invariant: 'acknowledged records reach each kafkajs group',
+    faults: ['kill'],
+  },
+  {
+    name: 'a gateway omits the aborted transactions of a forwarded read',
+    file: 'src/broker/forwarding/remote-partition.ts',
+    from: 'this.#append(records, response.abortedTransactions ?? [])',
+    to: 'this.#append(records, [])',
+    invariant: 'kafkajs groups receive only committed records',
+    faults: [],
+  },
+  {
     name: 'a member that has lost its coordinator is not redirected',
     file: 'src/broker/handlers/kafkajs/member-redirect.ts',
     from: '.filter((member) => readsOnlyPartitionsOf(member, request))',
