@@ -219,3 +219,33 @@ it.each(HISTORIES)('does what the library does when $name', async (history) => {
   expect(await play('model', history)).toEqual(library)
   expect(library.events).toEqual(history.events)
 })
+
+/**
+ * 1. Node 3 is cut off from the other nodes, and the topic grows.
+ * 2. The coordinator starts its one rebalance for the new partition.
+ * 3. The consumer requests metadata from node 3, which still has three partitions. It keeps that for five minutes.
+ */
+async function growWhileCutOff({ admin, simulation, run, deliver }, waitMs: number) {
+  await deliver('a', 0)
+  // With this draw, kafkajs prefers node 3 for each request that any broker can serve.
+  vi.spyOn(Math, 'random').mockReturnValue(0.4)
+  for (const host of ['node-1', 'node-2']) {
+    simulation.links.cut(host, 'node-3')
+    simulation.links.cut('node-3', host)
+  }
+  await run(admin.createPartitions([{ topic: TOPIC, count: 4 }]))
+  await simulation.pass(15_000)
+  simulation.links.heal()
+  await run(new Producer(simulation.client('writer')).send(TOPIC, { partition: 3, value: 'b ' }))
+  await simulation.pass(waitMs)
+}
+
+it.fails('the library reads a partition within 30 s that was added while a node was cut off', async () => {
+  const { events } = await play('library', { script: (scene) => growWhileCutOff(scene, 30_000) })
+  expect(events).toContain('b')
+})
+
+it('the library reads that partition from its beginning once its metadata has expired', async () => {
+  const { events } = await play('library', { script: (scene) => growWhileCutOff(scene, 300_000) })
+  expect(events).toContain('b')
+})

@@ -143,8 +143,8 @@ export class Group {
         this.#joinedNames.delete(name)
         this.#options.onJoining?.()
       },
-      onJoined: (memberId, partitions) => {
-        note(`has partitions [${partitions}] as ${memberId}`)
+      onJoined: (memberId, partitions, partitionCount) => {
+        note(`has partitions [${partitions}] of ${partitionCount} known, as ${memberId}`)
         this.#joinedNames.add(name)
         hasPartitions = partitions.length > 0
       },

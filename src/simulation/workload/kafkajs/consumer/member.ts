@@ -35,7 +35,8 @@ export interface MemberOptions extends AssignmentOptions {
   readonly maxBytesPerPartition: number
   readonly maxWaitMs: number
   readonly onJoining?: () => void
-  readonly onJoined?: (memberId: string, partitions: readonly number[]) => void
+  /** `partitionCount` is that of the cached metadata. The member does not fetch the partitions beyond it. */
+  readonly onJoined?: (memberId: string, partitions: readonly number[], partitionCount: number) => void
 }
 
 const STALE_METADATA: readonly FailureType[] = [
@@ -205,7 +206,7 @@ export class Member {
       coordinator,
       partitions,
     })
-    this.#options.onJoined?.(memberId, partitions)
+    this.#options.onJoined?.(memberId, partitions, this.#partitionCount)
   }
 
   /** Round robin. A member without partitions gets no entry. */
