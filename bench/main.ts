@@ -54,6 +54,11 @@ export const bench: Suite = {
       needs: 'Linux',
       duration: MINUTES,
     },
+    'gateway-reads': {
+      summary:
+        'A kafkajs consumer with and without its gateway, under several fetch sizes, a quota and a slow handler',
+      duration: MINUTES,
+    },
     'group-settle': {
       summary: 'The time in which a KIP-848 group of ten members settles',
       duration: UNDER_A_MINUTE,
