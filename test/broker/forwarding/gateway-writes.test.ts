@@ -202,7 +202,7 @@ describe('a graceful shutdown', () => {
     let count = 1
     for (let result = 0; typeof result === 'number'; count++) {
       await simulation.pass(20)
-      staying.send('x', { partition: 1 })
+      void staying.send('x', { partition: 1 })
       result = await run(leaving.send('x'))
     }
     await run(stopping)

@@ -138,8 +138,7 @@ const slowPartition: Case = {
     return fetchers
   },
   report: 'group',
-  finding:
-    /^slow-partition-blocks: .* Member .* and meanwhile fetches none of the new records in \S+-1\.$/,
+  finding: /^slow-partition-blocks: .* Member .* and meanwhile fetches none of the new records in \S+-1\.$/,
   remedy: /set `allowAutoTopicCreation: (\w+)`/,
   async follow(stage, [value], fetchers) {
     for (const fetcher of fetchers) fetcher.disconnect()
