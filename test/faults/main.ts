@@ -26,7 +26,7 @@ export const faults: Suite = {
       duration: MINUTES,
     },
     'compose-kills': {
-      summary: 'Sends a file with kafkajs to docker compose, while each node is killed and the topic grows',
+      summary: 'Sends a file with kafkajs to docker compose, while each node is stopped and killed',
       needs: 'Docker Compose, ports 9092 to 9094, --file FILE',
       duration: MINUTES,
     },
@@ -42,6 +42,11 @@ export const faults: Suite = {
     },
     'day-two': {
       summary: 'Follows the manual on three hosts: init, an upgrade, every deploy command and a restore',
+      needs: 'Linux, root',
+      duration: MINUTES,
+    },
+    'dead-host': {
+      summary: 'Measures how long stock kafkajs waits after a host has died, with and without the remedy',
       needs: 'Linux, root',
       duration: MINUTES,
     },

@@ -22,9 +22,8 @@ interface Reader {
   readonly failed: (error: Error) => void
 }
 
-const CLIENT_ID = 'raw'
-
 export class RawConnection {
+  clientId = 'raw'
   readonly #socket: Socket
   readonly #frames: Buffer[] = []
   readonly #readers: Reader[] = []
@@ -69,7 +68,7 @@ export class RawConnection {
   /** Sends a request without waiting, and returns its correlation id. */
   post<Q extends Fields, R extends Fields>(api: Api<Q, R>, version: number, body: StructInput<Q>): number {
     const correlationId = this.#nextCorrelationId++
-    this.write(Buffer.concat(encodeRequest(api, version, correlationId, CLIENT_ID, body)))
+    this.write(Buffer.concat(encodeRequest(api, version, correlationId, this.clientId, body)))
     return correlationId
   }
 

@@ -1,10 +1,12 @@
 /**
- * Sends a text file with stock kafkajs to the cluster of `docker-compose.yml`, while each container is killed and the topic grows.
+ * Sends a text file with stock kafkajs to the cluster of `docker-compose.yml`, while each container is stopped and then
+ * killed, and the topic grows.
  *
  *   npm run faults -- compose-kills --file FILE
  *
- * It needs the ports 9092 to 9094. Both clients have their default options, so the consumer starts at the end of the topic. Once
- * it has committed, the file is sent again and again, and the consumer must get every line of every pass.
+ * It needs the ports 9092 to 9094. The producer and one group have default options, and another group has a large `minBytes`.
+ * Both start at the end of the topic. Once they have committed, the file is sent again and again, and each must get every line of
+ * every pass.
  */
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
@@ -27,7 +29,10 @@ const lines = readFileSync(file, 'utf8').split('\n')
 const project = new ComposeProject(resolve(import.meta.dirname, '../../../docker-compose.yml'))
 const config = { brokers: ['localhost:9092', 'localhost:9093', 'localhost:9094'] }
 const producer = new kafkajs.Kafka({ ...config, logLevel: kafkajs.logLevel.NOTHING }).producer()
-const group = new DefaultGroup()
+const groups = [
+  { id: 'default', options: {} },
+  { id: 'large-fetches', options: { minBytes: 500_000, maxBytes: 1_048_576 } },
+].map((one) => ({ ...one, group: new DefaultGroup() }))
 const sent: string[] = []
 const partitions = new Set<number>()
 const sluice = (node: string, ...words: string[]) => project.run('exec', '-T', node, 'sluice', ...words)
@@ -35,13 +40,17 @@ const sluice = (node: string, ...words: string[]) => project.run('exec', '-T', n
 async function killEach(): Promise<void> {
   for (const [at, node] of NODES.entries()) {
     await sluice(node, 'topic', 'add-partitions', TOPIC, String(8 + 2 * at))
-    await project.run('kill', node)
-    await pause(DOWN_MS)
-    await project.run('start', node)
-    await until('The cluster is healthy', STEP_MS_MAX, () =>
-      sluice(node, 'cluster', 'health').catch(() => null),
-    )
-    console.log(`Killed ${node}; ${sent.length} lines sent to ${partitions.size} partitions`)
+    for (const command of ['stop', 'kill']) {
+      await project.run(command, node)
+      await pause(DOWN_MS)
+      await project.run('start', node)
+      await until('The cluster is healthy', STEP_MS_MAX, () =>
+        sluice(node, 'cluster', 'health').catch(() => null),
+      )
+      console.log(
+        `After the ${command} of ${node}: ${sent.length} lines sent to ${partitions.size} partitions`,
+      )
+    }
   }
 }
 
@@ -58,30 +67,37 @@ async function send(isDone: () => boolean): Promise<void> {
     }
 }
 
-const unread = () => sent.filter((value) => !group.received.has(value)).length
+const findUnread = () =>
+  groups.flatMap(({ id, group }) => {
+    const count = sent.filter((value) => !group.received.has(value)).length
+    return count === 0 ? [] : `group ${id} did not receive ${count} lines`
+  })
 
 try {
   await project.up('--build', ...NODES)
   await sluice(NODES[0], 'topic', 'create', TOPIC, '--partitions', '6')
   await producer.connect()
-  await group.addMember('readers', config, { topics: [TOPIC] })
-  await until('The consumer has committed', STEP_MS_MAX, async () => {
+  for (const { id, options, group } of groups)
+    await group.addMember(id, { ...config, clientId: id }, { topics: [TOPIC] }, options)
+  await until('Each group has committed', STEP_MS_MAX, async () => {
     await producer.send({ topic: TOPIC, messages: [{ value: 'first', partition: 0 }] })
-    return group.commits > 0
+    return groups.every(({ group }) => group.commits > 0)
   })
 
   let isDone = false
   await Promise.all([send(() => isDone), killEach().finally(() => (isDone = true))])
-  await until('The consumer has every line', STEP_MS_MAX, () => unread() === 0).catch(console.log)
-  await Promise.all([producer.disconnect(), group.close()])
+  await until('Each group has every line', STEP_MS_MAX, () => findUnread().length === 0).catch(console.log)
+  await Promise.all([producer.disconnect(), ...groups.map(({ group }) => group.close())])
 } finally {
   await project.remove()
 }
 
-const copies = group.deliveries - group.received.size
 console.log(`${sent.length / lines.length} passes of ${lines.length} lines to ${partitions.size} partitions`)
-console.log(
-  `The consumer received ${copies} copies, and crashed ${group.crashes.length} times`,
-  group.crashes,
-)
-conclude(unread() === 0 ? [] : [`${unread()} lines were not received`], 'the consumer got every line')
+for (const { id, group } of groups) {
+  const copies = group.deliveries - group.received.size
+  console.log(
+    `Group ${id} received ${copies} copies, and crashed ${group.crashes.length} times`,
+    group.crashes,
+  )
+}
+conclude(findUnread(), 'each group got every line')

@@ -9,9 +9,15 @@ export class DefaultGroup {
   readonly #members: Consumer[] = []
 
   /** Resolves when the member has joined. */
-  async addMember(groupId: string, config: KafkaConfig, subscription: kafkajs.ConsumerSubscribeTopics) {
+  async addMember(
+    groupId: string,
+    config: KafkaConfig,
+    subscription: kafkajs.ConsumerSubscribeTopics,
+    options = {},
+  ) {
     const consumer = new kafkajs.Kafka({ logLevel: kafkajs.logLevel.NOTHING, ...config }).consumer({
       groupId,
+      ...options,
     })
     this.#members.push(consumer)
     consumer.on(consumer.events.COMMIT_OFFSETS, () => this.commits++)
