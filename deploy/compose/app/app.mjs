@@ -10,7 +10,7 @@ const read = (file) => readFileSync(file, 'utf8').trim()
 const kafka = new kafkajs.Kafka({
   clientId: 'app',
   brokers: KAFKA_BROKERS.split(','),
-  // The default gives up after about ten seconds without a cluster.
+  // The default gives up after about ten seconds without a cluster. For a dead host, also see the sysctl in the Compose file.
   retry: { initialRetryTime: 50, maxRetryTime: 500, retries: 100 },
   ...(KAFKA_USER && {
     ssl: { ca: read(KAFKA_CA_FILE) },
