@@ -28,8 +28,8 @@ afterEach(() => {
   vi.unstubAllGlobals()
 })
 
-/** Reports each request that is written to a connection, and each connection that fails. */
-function tapped(network, onRequest, onRefused) {
+/** Reports each request and each failed dial. The next request of an API in `breaks` closes its connection instead. */
+function tapped(network, onRequest, onRefused, breaks: Set<string>) {
   const connect = async (...address) => {
     const connection = await network.connect(...address).catch((error) => {
       onRefused()
@@ -40,7 +40,8 @@ function tapped(network, onRequest, onRefused) {
       const frame = Buffer.concat(buffers)
       const api = APIS[frame.readInt16BE(4)]
       if (api !== undefined) onRequest(api, `version ${frame.readInt16BE(6)}, ${frame.length} bytes`)
-      write(buffers)
+      if (api !== undefined && breaks.delete(api)) connection.destroy()
+      else write(buffers)
     }
     return connection
   }
@@ -83,7 +84,8 @@ async function play(kind: keyof typeof consumers, history) {
     firstRequests[api] ??= shape
     if (!PERIODIC_APIS.includes(api) && requests.at(-1) !== api) requests.push(api)
   }
-  const network = tapped(world.network, onRequest, refusal.resolve)
+  const breaks = new Set<string>()
+  const network = tapped(world.network, onRequest, refusal.resolve, breaks)
   const listener = {
     onRecord: (label) => void events.push(label),
     onJoined: (memberId, partitions) =>
@@ -101,7 +103,14 @@ async function play(kind: keyof typeof consumers, history) {
   }
   const deliver = (label, partition) => send(label, partition).then(() => awaitEvent(label))
   await awaitEvent('member 1 has 0,1,2')
-  await history.script({ ...cluster, send, deliver, awaitEvent, awaitRefusal: () => run(refusal.promise) })
+  await history.script({
+    ...cluster,
+    send,
+    deliver,
+    awaitEvent,
+    breaks,
+    awaitRefusal: () => run(refusal.promise),
+  })
   await run(stop())
 
   vi.unstubAllGlobals()
@@ -178,6 +187,18 @@ const HISTORIES = [
       await deliver('a', 0)
       await run(admin.createPartitions([{ topic: TOPIC, count: 4 }]))
       await deliver('b', 3)
+    },
+    events: ['member 1 has 0,1,2', 'a', 'member 1 has 0,1,2,3', 'b'],
+  },
+  {
+    name: "the leader's connection closes between its JoinGroup and its SyncGroup",
+    async script({ admin, simulation, run, deliver, breaks }) {
+      await deliver('a', 0)
+      breaks.add('Metadata')
+      const startMs = simulation.queue.nowMs
+      await run(admin.createPartitions([{ topic: TOPIC, count: 4 }]))
+      await deliver('b', 3)
+      expect(simulation.queue.nowMs - startMs).toBeLessThan(20_000)
     },
     events: ['member 1 has 0,1,2', 'a', 'member 1 has 0,1,2,3', 'b'],
   },

@@ -5,6 +5,7 @@ import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { needsGroup } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, serve } from './common/handler.ts'
+import { isKafkajsRequest } from './kafkajs/consumer-requests.ts'
 import { afterObservingPartitions } from './kafkajs/observe-partitions.ts'
 
 const access: AccessTo<typeof heartbeat> = needsGroup('READ', errorResponses.Heartbeat)
@@ -13,7 +14,13 @@ export const heartbeatHandler = serve(heartbeat, access, (request, call, permiss
   afterObservingPartitions('Heartbeat', request, call, permissions, () =>
     call.broker.groups.request(
       request.groupId,
-      (token) => ({ type: 'heartbeat', token, apiVersion: call.apiVersion, request }),
+      (token) => ({
+        type: 'heartbeat',
+        token,
+        apiVersion: call.apiVersion,
+        request,
+        mayBeKafkajs: isKafkajsRequest('Heartbeat', call),
+      }),
       (reply) => call.reply(replyBody(reply, 'heartbeat')),
     ),
   )

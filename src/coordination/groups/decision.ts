@@ -62,6 +62,7 @@ export interface SyncGroupCommand extends ClientRequest {
 export interface HeartbeatCommand extends ClientRequest {
   readonly type: 'heartbeat'
   readonly request: HeartbeatRequest
+  readonly mayBeKafkajs: boolean
 }
 
 export interface LeaveGroupCommand extends ClientRequest {

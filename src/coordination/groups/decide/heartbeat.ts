@@ -5,6 +5,7 @@ import { classicHeartbeat } from '../consumer/classic-members.ts'
 import type { GroupsContext, GroupsDecision, HeartbeatCommand } from '../decision.ts'
 import { draftOf, renewSession, replyOnly, toDecision } from '../draft.ts'
 import { markPresent } from '../kafkajs/absent-members.ts'
+import { hasAbandonedSync } from '../kafkajs/leader-rejoin.ts'
 import { onLeaderHeartbeat } from '../kafkajs/start-offsets.ts'
 import { memberOf } from '../membership.ts'
 import { heartbeatResponse } from '../responses.ts'
@@ -33,7 +34,9 @@ export function decideHeartbeat(
   // The session is suspended while the member has a parked request.
   if (member.joining === null && member.syncing === null) renewSession(draft, member)
   if (member.id === group.leaderId) onLeaderHeartbeat(state, draft)
-  const code = draft.group.phase === 'PreparingRebalance' ? errorCode.REBALANCE_IN_PROGRESS : 0
+  const mustRejoin =
+    draft.group.phase === 'PreparingRebalance' || hasAbandonedSync(group, member, command, context)
+  const code = mustRejoin ? errorCode.REBALANCE_IN_PROGRESS : 0
   draft.replies.push({ token, api: 'heartbeat', body: heartbeatResponse(code) })
   return toDecision(draft, group)
 }

@@ -5,7 +5,7 @@
  * every fetch from a former partition leader. With its defaults, a rebalance stops the group for up to 8 s.
  */
 import { type ClassicGroup, type Member, noBytes } from '../classic-group.ts'
-import type { GroupsContext, JoinGroupCommand, SyncGroupCommand } from '../decision.ts'
+import type { GroupsContext, HeartbeatCommand, JoinGroupCommand, SyncGroupCommand } from '../decision.ts'
 
 export function rejoinsInPlace(
   member: Member,
@@ -14,6 +14,21 @@ export function rejoinsInPlace(
 ): boolean {
   // kafkajs has no static members, and a static leader that restarts sends no assignment.
   return config.redirectsMembers && command.mayBeKafkajs && member.instanceId === null
+}
+
+/**
+ * A kafkajs leader requests metadata between its JoinGroup and its SyncGroup. If that fails, it resumes its fetchers and sends
+ * heartbeats in the new generation. Unless one of them fails, the group waits a whole rebalance timeout for its assignment.
+ */
+export function hasAbandonedSync(
+  group: ClassicGroup,
+  member: Member,
+  command: HeartbeatCommand,
+  { config }: GroupsContext,
+): boolean {
+  const owesAssignment =
+    group.phase === 'CompletingRebalance' && member.id === group.leaderId && member.syncing === null
+  return config.redirectsMembers && command.mayBeKafkajs && owesAssignment
 }
 
 export function changesAssignment(group: ClassicGroup, { request }: SyncGroupCommand): boolean {
