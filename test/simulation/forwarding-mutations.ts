@@ -69,4 +69,11 @@ export const forwardingMutations = [
     invariant: 'acknowledged records reach each kafkajs group',
     faults: [],
   },
+  {
+    name: 'an abort of kafkajs commits',
+    file: 'src/broker/handlers/end-txn.ts',
+    from: '      ...request,\n',
+    to: '      ...request,\n      committed: request.committed || apiVersion === 1,\n',
+    invariant: 'kafkajs transactions are whole',
+  },
 ]

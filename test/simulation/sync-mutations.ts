@@ -33,4 +33,12 @@ export const syncMutations: readonly Mutation[] = [
     from: '(error === null ? this.#file.sync(done) : done(error))',
     to: '(error === null && position < RING_POSITION ? this.#file.sync(done) : done(error))',
   },
+  {
+    name: 'DeleteRecords is confirmed before the log start is saved',
+    file: 'src/storage/log/log-start-saver.ts',
+    from: 'if (this.#isSaving || this.#savedOffset >= this.#log.state.logStartOffset) return',
+    to: 'if (this.#savedOffset >= 0) return',
+    invariant: 'deleted records stay deleted',
+    faults: ['kill all', 'power cut of all'],
+  },
 ]
