@@ -29,7 +29,11 @@ const CASES = {
     load: LARGE,
     options: { minBytes: 500_000, maxBytes: MIB, maxWaitTimeInMs: 500 },
   },
-  'Backlog, 100 ms for each batch': { load: LARGE, options: { maxBytesPerPartition: 500_000 }, handlerMs: 100 },
+  'Backlog, 100 ms for each batch': {
+    load: LARGE,
+    options: { maxBytesPerPartition: 500_000 },
+    handlerMs: 100,
+  },
   'Backlog, a quota of 1 MB/s': { load: { ...SMALL, count: 24_000 }, quota: 1_000_000 },
   'Live, defaults': { load: LIVE },
   'Live, minBytes 50 kB': { load: LIVE, options: { minBytes: 50_000, maxWaitTimeInMs: 2_000 } },

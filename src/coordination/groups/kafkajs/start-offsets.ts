@@ -82,10 +82,13 @@ function observedStart(group: ClassicGroup, topic: string, topics: TopicLookup):
   return start?.topicId === topics.idOf(topic) ? start : undefined
 }
 
+/** Returns 0 if no commit has a count. Those of other clients have none. */
+function storedCountOf(commits: readonly CommittedOffset[]): number {
+  return commits.reduce((max, commit) => Math.max(max, commit.partitionCount), 0)
+}
+
 function baselineOf(start: TopicStart | undefined, commits: readonly CommittedOffset[]): Baseline {
-  // The latest commit has no count if an operator made it.
-  const storedCount = commits.reduce((max, commit) => Math.max(max, commit.partitionCount), 0)
-  const partitionCount = storedCount || (start?.partitionCount ?? Number.POSITIVE_INFINITY)
+  const partitionCount = storedCountOf(commits) || (start?.partitionCount ?? Number.POSITIVE_INFINITY)
   const firstAdded = Math.min(partitionCount, start?.partitionCount ?? partitionCount)
   return {
     partitionCount,
@@ -171,8 +174,12 @@ export function withStartOffsets(
   const start = group && config.commitsStartOffsets ? observedStart(group, topic, topics) : undefined
   const records = [...commits.values()]
   // The record version with an expiry timestamp has no tagged fields.
-  if (start === undefined || records.some(({ value }) => value.offset < 0n || value.expireTimestamp >= 0n))
-    return records
+  if (records.some(({ value }) => value.offset < 0n || value.expireTimestamp >= 0n)) return records
+  if (start === undefined) {
+    // An operator who moves all offsets of a stopped group would otherwise erase the count, and the group would skip added partitions.
+    const storedCount = group?.members.size ? 0 : storedCountOf(commitsOf(state, groupId, topic, topics))
+    return storedCount > 0 ? withPartitionCount(records, storedCount) : records
+  }
 
   // Nearly all commits end here, without a visit to every partition.
   const partitionCount = topics.partitionCount(topic)

@@ -184,6 +184,12 @@ describe('an added partition', () => {
     expect(group.observe({}).assign().offsets).toEqual({ 0: 5, 1: 5, 4: 0 })
   })
 
+  it('starts at 0 although an operator has moved all offsets', () => {
+    const group = committed().leave().grow(5).commit({ 0: 4 }, OUTSIDER)
+    group.join('a')
+    expect(group.observe({}).assign().offsets).toEqual({ 0: 4, 4: 0 })
+  })
+
   it('starts at 0 if it was added before the first commit', () => {
     const group = new Reader().observe({}).grow(5).observe({}).assign()
     expect(group.offsets).toEqual({})
@@ -209,7 +215,7 @@ describe('an added partition', () => {
 
   it.each([
     ['of another client', () => new Reader().commit({ 0: 5 })],
-    ['that another client has taken over', () => committed().leave().commit({ 1: 5 }, OUTSIDER)],
+    ['that another client has taken over', () => committed().leave().assign().commit({ 1: 5 })],
     ['that was reset', () => committed().commit({ 0: -1 }).leave()],
     ['with the config off', () => committed(OFF)],
   ])('gets no offset in a group %s', (_, group) => {
