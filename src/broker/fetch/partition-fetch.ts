@@ -72,6 +72,8 @@ export interface FetchParams {
    */
   readonly gate?: OversizedBatchGate
   readonly readRemote?: RemoteReader
+  /** False if not even the first batch may exceed the limits. */
+  readonly atLeastOneBatch?: boolean | undefined
 }
 
 /** Reads a partition from its leader, for a response with `freeBytes` left. Returns false if this broker must read it. */
@@ -394,7 +396,7 @@ class FetchRead {
       {
         sizeBytesMax: Math.max(0, Math.min(target.partitionMaxBytes, remainingBytes)),
         upperBoundOffset,
-        atLeastOneBatch: this.#sizeBytes === 0,
+        atLeastOneBatch: this.#sizeBytes === 0 && this.#params.atLeastOneBatch !== false,
         gate: this.#sizeBytes === 0 ? this.#params.gate : undefined,
         acceptsRegion: this.#params.acceptsRegions,
         skipsEmptyBatches: reader.kind === 'consumer',

@@ -36,6 +36,7 @@ import { type ReadLimit, RemotePartition } from './remote-partition.ts'
 const REPORT_VALID_MS = 10
 /** A fetch with a shorter wait could end before a poll returns, so it relies on neither polls nor earlier reports. */
 const POLL_WAIT_MS_MIN = 100
+const ESTIMATED_ROUNDS_MAX = 3
 /** How long a gateway keeps batches for the consumer's next fetch. */
 export const FORWARDED_FETCH_HOLD_MS = 1_000
 
@@ -157,7 +158,7 @@ export class FetchForwarder {
       return partition.isExhausted && isCurrent
     }
 
-    let bytesPerOffset = this.#bytesPerOffset
+    let roundCount = 0
     const countsWhenRead = new Map<RemotePartition, number>()
     const readRemote: RemoteReader = (target, freeBytes, atLeastOneBatch, onRead) => {
       const route = this.#routes.get(target)
@@ -173,9 +174,9 @@ export class FetchForwarder {
       }
 
       const rest = targets.slice(targets.indexOf(target))
+      // If the estimate keeps proving too high, a last round requests everything that may still fit.
+      const bytesPerOffset = roundCount++ < ESTIMATED_ROUNDS_MAX ? this.#bytesPerOffset : 0
       this.#sendReads(fetch, rest, { sizeBytesMax: freeBytes, atLeastOneBatch }, bytesPerOffset, isKnown)
-      // If the estimate was too high, the second round requests everything that may still fit.
-      bytesPerOffset = 0
       route.leader.awaitResponse(() => readRemote(target, freeBytes, atLeastOneBatch, onRead))
       return true
     }
@@ -303,7 +304,12 @@ export class FetchForwarder {
       maxWaitMs: 0,
       maxBytes: Math.max(0, space.sizeBytesMax),
     }
-    for (const [leader, partitions] of reads) leader.send(partitions, bounds)
+    const first = this.#routes.get(targets[0] as FetchTarget)
+    for (const [leader, partitions] of reads)
+      leader.send(partitions, {
+        ...bounds,
+        atLeastOneBatch: space.atLeastOneBatch && leader === first?.leader,
+      })
   }
 
   #localLagOf({ topic, index, fetchOffset }: FetchTarget): number {
@@ -323,6 +329,7 @@ export class FetchForwarder {
       minBytes,
       maxBytes,
       maxWaitMs,
+      atLeastOneBatch: true,
     }
     let retryMs = Number.POSITIVE_INFINITY
 

@@ -9,7 +9,7 @@ import { assert } from '../../common/assert.ts'
 import { backoffMs } from '../../common/backoff.ts'
 import { reportedElsewhere } from '../../common/errors.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import { writeForwardedClient } from '../../protocol/extensions/forwarding-tags.ts'
+import { writeForwardedClient, writeForwardedRead } from '../../protocol/extensions/forwarding-tags.ts'
 import { type FetchRequest, type FetchResponse, fetch } from '../../protocol/messages/fetch.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { NEARLY_FULL_SHARE } from '../fetch/partition-fetch.ts'
@@ -40,7 +40,10 @@ const NOT_SERVED: ReadonlySet<number> = new Set([
 ])
 
 /** A `minBytes` of 0 makes the request a read. */
-type Bounds = Pick<FetchRequest, 'minBytes' | 'maxBytes' | 'maxWaitMs' | 'isolationLevel' | 'rackId'>
+interface Bounds
+  extends Pick<FetchRequest, 'minBytes' | 'maxBytes' | 'maxWaitMs' | 'isolationLevel' | 'rackId'> {
+  readonly atLeastOneBatch: boolean
+}
 
 /** The size limit of each partition, in the order of the consumer's fetch. */
 export type PartitionLimits = ReadonlyMap<RemotePartition, number>
@@ -117,7 +120,7 @@ export class LeaderFetch {
   }
 
   async #exchange(request: Request): Promise<void> {
-    const { positions, ...bounds } = request
+    const { positions, atLeastOneBatch, ...bounds } = request
     const topics = [...Map.groupBy(positions, ([{ topicId }]) => topicId)].map(([topicId, ofTopic]) => ({
       topicId,
       partitions: ofTopic.map(([{ index }, { offset, sizeBytesMax }]) => ({
@@ -127,7 +130,10 @@ export class LeaderFetch {
       })),
     }))
     const { principal, socket } = this.#client
-    const tags = writeForwardedClient('Fetch', { principal, address: socket.remoteAddress })
+    const tags = [
+      ...writeForwardedClient('Fetch', { principal, address: socket.remoteAddress }),
+      ...writeForwardedRead(bounds.minBytes === 0 ? { atLeastOneBatch } : null),
+    ]
 
     this.#inFlight.push(request)
     this.#peer ??= connectTo(this.#services, this.#leaderId, 'gateway', FORWARDED_FETCH_TIMEOUT_MS)
@@ -154,7 +160,7 @@ export class LeaderFetch {
   }
 
   #apply(
-    { positions, minBytes, maxBytes }: Request,
+    { positions, minBytes, maxBytes, atLeastOneBatch }: Request,
     { responses }: FetchResponse,
     peer: BrokerConnection,
   ): void {
@@ -175,7 +181,7 @@ export class LeaderFetch {
         const isComplete = minBytes === 0 && freeBytes >= maxBytes * NEARLY_FULL_SHARE
         const granted = {
           sizeBytesMax: isComplete ? Math.min(position.sizeBytesMax, freeBytes) : 0,
-          atLeastOneBatch: usedBytes === 0,
+          atLeastOneBatch: atLeastOneBatch && usedBytes === 0,
         }
         usedBytes += response.records?.length ?? 0
         const { errorCode: code } = response

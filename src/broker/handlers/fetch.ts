@@ -13,7 +13,11 @@
 import { assert } from '../../common/assert.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import { readForwardedClient } from '../../protocol/extensions/forwarding-tags.ts'
+import {
+  type ForwardedRead,
+  readForwardedClient,
+  readForwardedRead,
+} from '../../protocol/extensions/forwarding-tags.ts'
 import { type FetchRequest, type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
 import { BATCH_HEADER_BYTES, recordCount } from '../../protocol/records/batch.ts'
 import type { Timer } from '../../runtime/clock.ts'
@@ -132,6 +136,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
   readonly #forwarder: FetchForwarder | null
   /** The request comes from the consumer's gateway. */
   readonly #isForwarded: boolean
+  readonly #forwardedRead: ForwardedRead | null
   readonly #watched = new Map<Partition, WatchedPartition>()
   /** Null until the fetch meets an oversized batch. */
   #claim: BatchClaim | null = null
@@ -156,6 +161,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     this.#call = call
     this.#forwarder = fetchForwarderFor(call)
     this.#isForwarded = readForwardedClient('Fetch', request) !== null
+    this.#forwardedRead = readForwardedRead(request)
     this.#context = context
     this.#targets = context.targets
     this.#minBytes = request.minBytes
@@ -170,6 +176,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
       byTopicId: call.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS,
       acceptsRegions: call.connection.sendsRegions && !call.broker.settings.boolean('log.read.verify.enable'),
       gate: this,
+      atLeastOneBatch: this.#forwardedRead?.atLeastOneBatch,
       reader: {
         kind: 'consumer',
         acceptsFollowers: call.apiVersion >= FIRST_VERSION_WITH_RACK && !this.#isForwarded,
@@ -217,7 +224,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
    * for the end of the log. A gateway's read is not extended, because it holds up the partitions of other leaders.
    */
   #deadlineOf(outcome: FetchOutcome): number {
-    if (!isLoading(outcome) || (this.#isForwarded && this.#minBytes === 0)) return this.#deadlineMs
+    if (!isLoading(outcome) || this.#forwardedRead !== null) return this.#deadlineMs
     return Math.max(
       this.#deadlineMs,
       this.startMs + this.#call.broker.settings.number('remote.fetch.max.wait.ms'),

@@ -29,6 +29,7 @@ const ATTEMPTS_TAG = 10_002
 const IDEMPOTENT_ATTEMPTS_TAG = 10_003
 /** A follower's Fetch uses the lower tags for other things. */
 const FETCH_CLIENT_TAG = 10_004
+const FETCH_READ_TAG = 10_005
 
 const forwardContext = message({
   name: 'ForwardContext',
@@ -87,6 +88,21 @@ export function readForwardedClient(apiName: string, request: Tagged): Forwarded
   if (text === undefined) return null
   const [address = ''] = text.split(' ', 1)
   return { address, principal: text.slice(address.length + 1) }
+}
+
+/** Marks a forwarded Fetch that must not wait, not even for tiered records. */
+export interface ForwardedRead {
+  /** Whether the first batch may exceed the limits. It may not if the consumer's response already has records. */
+  readonly atLeastOneBatch: boolean
+}
+
+export function writeForwardedRead(read: ForwardedRead | null): Tags {
+  return read === null ? [] : [{ tag: FETCH_READ_TAG, data: Buffer.of(Number(read.atLeastOneBatch)) }]
+}
+
+export function readForwardedRead(request: Tagged): ForwardedRead | null {
+  const data = tagData(request, FETCH_READ_TAG)
+  return data === undefined ? null : { atLeastOneBatch: data[0] === 1 }
 }
 
 /** In a topic of a Produce request, which holds one write. */

@@ -6,7 +6,7 @@ import { forwardingCluster } from './support.ts'
 
 afterEach(() => vi.restoreAllMocks())
 
-it.fails('requests about one response from each leader if no second batch fits', async () => {
+it('requests about one response from each leader if no second batch fits', async () => {
   const maxBytes = 10_000
   const replicas = Array.from({ length: 30 }, (_, partition) => [(partition % 3) + 1])
   const { connect, run } = await forwardingCluster({ replicas })
