@@ -20,6 +20,8 @@ export interface PoolOptions {
   readonly bootstrap: readonly Address[]
   /** With false, the consumer gets the true leaders instead of a gateway. */
   readonly allowAutoTopicCreation: boolean
+  /** The topic's true partition count, if a response with fewer partitions is to expire early. */
+  readonly countPartitions?: () => number
 }
 
 const VERSIONS = {
@@ -35,6 +37,11 @@ const VERSIONS = {
   Fetch: 11,
 } as const
 const METADATA_AGE_MS_MAX = 300_000
+/**
+ * A node that is cut off can hide added partitions, and kafkajs then reads them only when that response expires. The manual lists
+ * this wait. A run is too short for it, so only such a response expires early.
+ */
+const OUTDATED_AGE_MS_MAX = 15_000
 
 export class ConnectionClosed extends Failure {
   readonly host: string
@@ -214,6 +221,7 @@ export class BrokerPool {
   async #fetchMetadata(): Promise<void> {
     const { clientId, topic: name, allowAutoTopicCreation } = this.#options
     const source = await this.#anyBroker()
+    const trueCount = this.#options.countPartitions?.() ?? 0
     const request = async () => {
       const { brokers, topics } = await source.request(metadata, {
         topics: [{ name }],
@@ -228,7 +236,8 @@ export class BrokerPool {
       ({ type }) => type === 'LEADER_NOT_AVAILABLE',
     )
 
-    this.#expiresMs = this.#world.clock.monotonicMs() + METADATA_AGE_MS_MAX
+    const ageMsMax = partitions.length < trueCount ? OUTDATED_AGE_MS_MAX : METADATA_AGE_MS_MAX
+    this.#expiresMs = this.#world.clock.monotonicMs() + ageMsMax
     this.leaders = partitions
       .sort((a, b) => a.partitionIndex - b.partitionIndex)
       .map(({ leaderId }) => leaderId)

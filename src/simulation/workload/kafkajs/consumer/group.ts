@@ -1,4 +1,5 @@
 /** An application whose processes are the kafkajs consumers of one group. The seed selects their number and options. */
+import { topicByName } from '../../../../coordination/metadata/image/image.ts'
 import { pause } from '../../../../runtime/scheduling/waiting.ts'
 import type { SeededRandom } from '../../../../runtime/seeded-random.ts'
 import type { GroupPhase, KafkajsGroup, PlacedRecord } from '../../../kafkajs-group-history.ts'
@@ -123,6 +124,7 @@ export class Group {
         ...this.#listenersOf(name),
         clientId: name,
         bootstrap: this.#simulation.nodes.map(({ host }) => ({ host, port: CLIENT_PORT })),
+        countPartitions: () => this.#countPartitions(),
         eachMessage: async (message) => {
           this.history.delivered.push(message)
           if (this.#handlerMsMax > 0) await pause(world.clock, this.#random.between(0, this.#handlerMsMax))
@@ -132,6 +134,13 @@ export class Group {
       await consumer.run()
       if (!this.#isStopped) await pause(world.clock, this.#random.between(0, SUPERVISOR_MS))
     }
+  }
+
+  #countPartitions(): number {
+    const { topic } = this.#options
+    return Math.max(
+      ...this.#simulation.nodes.map(({ image }) => topicByName(image, topic)?.partitions.size ?? 0),
+    )
   }
 
   #listenersOf(name: string): Partial<ConsumerOptions> {
