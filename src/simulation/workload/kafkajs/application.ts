@@ -95,12 +95,13 @@ export class KafkajsApplication {
     const isOrdered = hasKeys && concurrency === 1
     const isPlanned = phase === 'planned moves'
     const isUndisturbed = isPlanned && !labels.some((label) => this.#crossedClose.has(label))
-    // A stopping broker may store and fail a request of a producer that has also written to another broker.
-    const hasOneBroker = hasGateway && this.#activeMs.size === 1
+    // A stopping broker may store and fail a request if the producer has written to another broker too, but never falls idle.
+    // Holding the responses of the other brokers makes a producer without a gateway fall idle, but not one with a gateway.
+    const isDrainedExactly = hasGateway ? this.#activeMs.size === 1 : idempotent
     this.#history.sends.push({
       labels,
       isKept: hasGateway || isPlanned,
-      isExact: isUndisturbed ? hasOneBroker || idempotent : hasGateway && idempotent && isOrdered,
+      isExact: (isUndisturbed && isDrainedExactly) || (hasGateway && idempotent && isOrdered),
       isOrdered: isOrdered && (isPlanned || (hasGateway && idempotent)),
       phase,
       error,
