@@ -277,6 +277,10 @@ export class SimulatedNode {
     withoutFaults(this.disk, () => this.disk.remove(FOREIGN_FILE))
   }
 
+  get hasHungDisk(): boolean {
+    return this.#hang !== null
+  }
+
   /** Asynchronous operations of these kinds do not complete until `resumeDisk`. */
   hangDisk(operations: readonly DiskOperation[]): void {
     this.#hang = { operations, held: this.#hang?.held ?? [] }

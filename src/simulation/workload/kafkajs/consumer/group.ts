@@ -118,12 +118,15 @@ export class Group {
 
   async #supervise(name: string): Promise<void> {
     const { world } = this.#simulation.client(name)
+    const { nodes } = this.#simulation
     while (!this.#isStopped) {
       const consumer = new KafkajsConsumer(world, {
         ...this.#config,
         ...this.#listenersOf(name),
         clientId: name,
-        bootstrap: this.#simulation.nodes.map(({ host }) => ({ host, port: CLIENT_PORT })),
+        bootstrap: nodes
+          .toSorted((a, b) => Number(a.hasHungDisk) - Number(b.hasHungDisk))
+          .map(({ host }) => ({ host, port: CLIENT_PORT })),
         countPartitions: () => this.#countPartitions(),
         eachMessage: async (message) => {
           this.history.delivered.push(message)
@@ -169,6 +172,11 @@ export class Group {
         )
         const crash = { member: name, reason, restarts: restartMs !== null }
         this.history.crashes.push({ ...crash, hasPartitions, phase: this.phase })
+        // kafkajs cannot restart past a broker with a hung disk. The manual advises a new process that lists another broker first.
+        const isAtHungDisk = this.#simulation.nodes.some(
+          ({ host, hasHungDisk }) => hasHungDisk && reason.startsWith(`${host} `),
+        )
+        if (isAtHungDisk) this.#consumers.get(name)?.stop()
       },
     }
   }
