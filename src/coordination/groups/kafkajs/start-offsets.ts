@@ -87,8 +87,20 @@ function storedCountOf(commits: readonly CommittedOffset[]): number {
   return commits.reduce((max, commit) => Math.max(max, commit.partitionCount), 0)
 }
 
+/**
+ * The partitions at the end that never had a record count as added, so that they stay protected until they are assigned:
+ * 1. A topic grows to four partitions before the first commit, and the coordinator moves.
+ * 2. The new coordinator observes four partitions. The first commit arrives while only three are assigned.
+ * 3. With a stored count of four, the next coordinator would let the group skip the records that partition 3 has by then.
+ */
+function usedCountOf({ partitionCount, emptyPartitions }: TopicStart): number {
+  let count = partitionCount
+  while (count > 1 && emptyPartitions.get(count - 1) === 0n) count--
+  return count
+}
+
 function baselineOf(start: TopicStart | undefined, commits: readonly CommittedOffset[]): Baseline {
-  const partitionCount = storedCountOf(commits) || (start?.partitionCount ?? Number.POSITIVE_INFINITY)
+  const partitionCount = storedCountOf(commits) || (start ? usedCountOf(start) : Number.POSITIVE_INFINITY)
   const firstAdded = Math.min(partitionCount, start?.partitionCount ?? partitionCount)
   return {
     partitionCount,

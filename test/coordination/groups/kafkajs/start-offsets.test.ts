@@ -138,10 +138,17 @@ describe('a partition that no member is assigned', () => {
     expect(group.observe({ ...EMPTY, 4: 0 }).commit({ 0: 6 }).offsets).toEqual({ 0: 6, 1: 0 })
   })
 
+  it('starts at 0 under a later coordinator if it was the last, and had never had a record', () => {
+    const group = new Reader({}, { a: [0, 1], b: [2] }).observe({ 3: 0 }).commit({ 0: 5 })
+    expect(group.offsets).toEqual({ 0: 5 })
+    group.reload()
+    expect(group.observe({}).assign().offsets).toEqual({ 0: 5, 3: 0 })
+  })
+
   it('still counts as added after a later partition has got its offset', () => {
     const group = pinned().grow(7).assign([0, 6]).commit({ 0: 6 }).assign([0, 4]).commit({ 6: 1 }).leave()
     group.reload()
-    expect(group.assign([2, 5]).offsets).toEqual({ 0: 6, 1: 0, 4: 0, 5: 0, 6: 1 })
+    expect(group.assign([2, 5]).offsets).toEqual({ 0: 6, 1: 0, 2: 0, 4: 0, 5: 0, 6: 1 })
   })
 
   it("gets its offset if its member has left just before the group's first commit", () => {
