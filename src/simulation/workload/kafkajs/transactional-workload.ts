@@ -1,7 +1,7 @@
 /**
  * Runs applications with the transactions of kafkajs through the planned moves of `KafkajsWorkload`, and then through the faults.
  *
- * An application aborts after a failed send. It creates a new producer if a transaction cannot begin or end.
+ * An application aborts after a failed send. It creates a new producer if a transaction cannot begin or end, or if it is fenced.
  */
 import { type Cluster, committedOffsets, LATEST, lookUpOffset } from '../../../client/internal.ts'
 import { pause } from '../../../runtime/scheduling/waiting.ts'
@@ -112,6 +112,8 @@ class TransactionalApplication {
         transaction.outcome = 'committed'
         this.#lastCommitted = transaction.serial
       }
+      // The abort of a fenced producer succeeds, because it has added no partition and so sends nothing.
+      if (transaction.error === 'INVALID_PRODUCER_EPOCH') this.#discardProducer()
     } catch (error) {
       recordError(error)
       this.#discardProducer()
