@@ -89,7 +89,8 @@ const KAFKAJS_FETCH_VERSION = 11
 export function fetchForwarderFor(call: FetchCall): FetchForwarder | null {
   const { apiVersion, connection, broker } = call
   const lastVersion = mayBeKafkajs(connection) ? KAFKAJS_FETCH_VERSION : LAST_KAFKA_2_0_FETCH_VERSION
-  if (apiVersion > lastVersion || !broker.legacyProducers.gateway.isEnabled || connection.closed) return null
+  const mayHaveGateway = apiVersion <= lastVersion && broker.legacyProducers.gateway.isEnabled
+  if (connection.closed || !(mayHaveGateway || connection.sharedAddress)) return null
 
   const { forwarders } = broker.legacyProducers.gateway
   const forwarder = forwarders.get(connection) ?? new FetchForwarder(call)

@@ -1,7 +1,6 @@
 /** This broker's part in the gateway view, which `coordination/metadata/describe/gateway.ts` defines. */
 import {
   chooseGateway,
-  type GatewayClient,
   getsGatewayView,
   isGatewayClient,
   NO_GATEWAY,
@@ -24,7 +23,7 @@ export interface GatewayServices extends ChannelServices {
 /** What the gateway needs of a request. */
 export interface GatewayCall {
   readonly clientId: string | null
-  readonly connection: Pick<GatewayClient, 'listenerName'>
+  readonly connection: Pick<ClientConnection, 'listenerName' | 'sharedAddress'>
 }
 
 type PeerRequest = (connection: BrokerConnection) => Promise<unknown>
@@ -35,6 +34,8 @@ export class Gateway {
   readonly forwarders = new Map<ClientConnection, FetchForwarder>()
   /** A broker that is cut off does not learn that the others have fenced it, and would keep choosing itself. */
   isCutOff = false
+  /** The broker takes no new clients at a shared address. */
+  isStopping = false
   readonly #services: () => GatewayServices
 
   constructor(services: () => GatewayServices) {
@@ -76,6 +77,7 @@ export class Gateway {
 
   /** Whether the client would be sent here again if it refreshed its metadata. */
   isChosenFor(call: GatewayCall): boolean {
+    if (call.connection.sharedAddress) return true
     return this.isEnabled && this.#choose(call) === this.#services().config.nodeId
   }
 

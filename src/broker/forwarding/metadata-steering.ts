@@ -52,6 +52,7 @@ export function metadataSteering({ clock, producers, image, viewFor }: SteeringS
   return {
     onResponse(body, context) {
       const { api, apiVersion, connection } = context
+      if (connection.sharedAddress) return body
       if (api.key === metadata.key && apiVersion <= METADATA_VERSION_MAX && mayBeKafkajs(connection))
         return onMetadata(body as MetadataResponseInput, context)
       if (api.key === findCoordinator.key && apiVersion <= FIND_COORDINATOR_VERSION_MAX)

@@ -81,9 +81,11 @@ export class ProducerDrainer {
     this.#peers.close()
   }
 
-  /** The open connections that may be kafkajs. */
+  /** The open connections that may be kafkajs. A producer at a shared address sees one broker, and so needs no drain. */
   get #open(): LegacyProducer[] {
-    return this.#producers.all.filter(({ connection }) => mayBeKafkajs(connection) && connection.canRespond)
+    return this.#producers.all.filter(
+      ({ connection }) => mayBeKafkajs(connection) && connection.canRespond && !connection.sharedAddress,
+    )
   }
 
   /** A producer that was only pausing reconnects. By the next round, that producer is waiting for a held response. */

@@ -9,24 +9,26 @@
 
 import { KRAFT_VERSION, supportedFeatures } from '../../coordination/metadata/features.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import { isExtension, SLUICE_SOFTWARE_NAME } from '../../protocol/extensions/index.ts'
+import { isExtension, SHARED_BROKER_ID, SLUICE_SOFTWARE_NAME } from '../../protocol/extensions/index.ts'
 import { type ApiVersionsResponseInput, apiVersions } from '../../protocol/messages/api-versions.ts'
 import type { SupportedApi } from '../requests/call.ts'
 import { publicAccess } from './common/access.ts'
 import { serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
+import { maxSharedVersion } from './shared-address/routes.ts'
 
 const FIRST_VERSION_WITH_SOFTWARE_NAME = 3
 const FIRST_VERSION_WITH_ZERO_MINIMUM = 4
 const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
 
-function entries(handlers: readonly SupportedApi[]): ApiVersionsResponseInput['apiKeys'] {
+function entries(handlers: readonly SupportedApi[], isShared: boolean): ApiVersionsResponseInput['apiKeys'] {
   return handlers
     .map((handler) => ({
       apiKey: handler.api.key,
       minVersion: handler.advertised.min,
-      maxVersion: handler.advertised.max,
+      maxVersion: Math.min(handler.advertised.max, isShared ? maxSharedVersion(handler.api.name) : Infinity),
     }))
+    .filter(({ maxVersion }) => maxVersion >= 0)
     .sort((a, b) => a.apiKey - b.apiKey)
 }
 
@@ -58,15 +60,20 @@ export const apiVersionsHandler = serve(apiVersions, publicAccess(), (request, c
     connection.softwareVersion = request.clientSoftwareVersion
   }
   const wrongCluster = request.clusterId !== null && request.clusterId !== broker.quorum.clusterId
-  const wrongNode = request.nodeId >= 0 && request.nodeId !== broker.config.nodeId
+  const wrongNode =
+    request.nodeId >= 0 &&
+    request.nodeId !== (connection.sharedAddress ? SHARED_BROKER_ID : broker.config.nodeId)
+  const isShared = Boolean(connection.sharedAddress)
   call.reply({
     errorCode: wrongCluster || wrongNode ? errorCode.REBOOTSTRAP_REQUIRED : 0,
     apiKeys: entries(
       broker.handlers.filter(
         ({ api }) => !isExtension(api) || connection.softwareName === SLUICE_SOFTWARE_NAME,
       ),
+      isShared,
     ),
     throttleTimeMs: 0,
-    ...features(broker, apiVersion),
+    // Clients choose protocols by the features, and a shared address does not offer the newer ones.
+    ...(!isShared && features(broker, apiVersion)),
   })
 })

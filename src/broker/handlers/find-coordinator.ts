@@ -13,7 +13,10 @@ import {
   findCoordinator as find,
   findCoordinatorError,
 } from '../../coordination/groups/describe/find-coordinator.ts'
+import type { SharedAddress } from '../../coordination/metadata/describe/shared-address.ts'
+import { OFFSETS_TOPIC } from '../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import { SHARED_BROKER_ID } from '../../protocol/extensions/index.ts'
 import {
   type FindCoordinatorResponseInput,
   findCoordinator,
@@ -36,6 +39,19 @@ const NO_NODE = -1
 function* coordinatorsIn(response: FindCoordinatorResponseInput): Generator<number, void, void> {
   yield response.nodeId ?? NO_NODE
   for (const { nodeId } of response.coordinators ?? []) yield nodeId ?? NO_NODE
+}
+
+/** A coordinator that is moving is found too, because the requests for it wait. */
+function atSharedAddress(
+  response: FindCoordinatorResponseInput,
+  { host, port }: SharedAddress,
+  hasTopic: boolean,
+): FindCoordinatorResponseInput {
+  const isFound =
+    !response.errorCode || (hasTopic && response.errorCode === errorCode.COORDINATOR_NOT_AVAILABLE)
+  return isFound
+    ? { ...response, errorCode: 0, errorMessage: null, nodeId: SHARED_BROKER_ID, host, port }
+    : response
 }
 
 /** Only brokers look up a share coordinator. An unknown key type is left to the handler, which rejects it. */
@@ -64,10 +80,14 @@ const access: AccessTo<typeof findCoordinator> = dependsOn(({ keyType }, _permis
 
 export const findCoordinatorHandler = serve(findCoordinator, access, (request, call) => {
   const { broker, apiVersion } = call
+  const topic = request.keyType === coordinatorKind.transaction ? TRANSACTIONS_TOPIC : OFFSETS_TOPIC
   const respond = (): void => {
     const response = (): FindCoordinatorResponseInput =>
       find(broker.quorum.image, request, apiVersion, endpointView(call))
-    broker.suspectedLeaders.reply(call, response, coordinatorsIn)
+    const { sharedAddress } = call.connection
+    if (sharedAddress)
+      call.reply(atSharedAddress(response(), sharedAddress, broker.quorum.image.topicIds.has(topic)))
+    else broker.suspectedLeaders.reply(call, response, coordinatorsIn)
   }
   if (request.keyType === coordinatorKind.group) continueAfter(call, ensureOffsetsTopic(broker), respond)
   else if (request.keyType === coordinatorKind.share && broker.quorum.image.features.has('share.version'))

@@ -6,6 +6,7 @@
 import { joinGroupError } from '../../coordination/groups/responses.ts'
 import { joinGroup } from '../../protocol/messages/join-group.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
+import { clientOf } from '../requests/call.ts'
 import { needsGroup } from './common/access.ts'
 import { type AccessTo, serve } from './common/handler.ts'
 import { isKafkajsRequest } from './kafkajs/consumer-requests.ts'
@@ -32,7 +33,7 @@ export const joinGroupHandler = serve(joinGroup, access, (request, call) => {
       apiVersion,
       request,
       clientId: call.clientId ?? '',
-      clientHost: `/${call.connection.socket.remoteAddress}`,
+      clientHost: `/${clientOf(call).address}`,
       newMemberUuid: dashedUuid(broker.world.random.bytes(16)),
       mayBeKafkajs: isKafkajsRequest('JoinGroup', call),
     }),

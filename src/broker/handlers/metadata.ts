@@ -12,6 +12,7 @@ import {
   requestsAllTopics,
   usesUnsupportedTopicId,
 } from '../../coordination/metadata/describe/describe-metadata.ts'
+import { withSingleBroker } from '../../coordination/metadata/describe/shared-address.ts'
 import { isInternalTopic, topicNameProblem } from '../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
@@ -57,6 +58,7 @@ function describe(
 ): MetadataResponseInput {
   const view = clientView(call, permissions, requestsAllTopics(request, call.apiVersion))
   const response = describeMetadata(call.broker.quorum.image, request, call.apiVersion, view)
+  if (call.connection.sharedAddress) return withSingleBroker(response, call.connection.sharedAddress)
   return call.broker.legacyProducers.gateway.applyView(request, call, response)
 }
 

@@ -137,6 +137,10 @@ export class ClientConnection implements ExchangeOwner {
   /** Reported by the client in ApiVersions (KIP-511). */
   softwareName = 'unknown'
   softwareVersion = 'unknown'
+  /** The text after `;sluice.address=` in the client id. */
+  namedAddress: string | null = null
+  /** Set if the client sees the cluster as one broker at this address. Undefined before its first request. */
+  sharedAddress: { readonly host: string; readonly port: number } | null | undefined
   /** When the connection opened, a request last arrived, or a large request was admitted. */
   lastActiveMs: number
   requestsStarted = 0

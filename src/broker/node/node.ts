@@ -475,6 +475,7 @@ export class Node {
     const wasReady = this.#ready
     this.#ready = false
     this.#clusterClock.stop()
+    this.#turnSharedClientsAway()
     // Let the logs finish loading, or their clean-shutdown state or recovery work would be lost.
     if (this.#openingStorage !== null) await reportedElsewhere(this.#openingStorage)
     // Opening the quorum blocks for as long as the disk is full, so bound the wait.
@@ -493,6 +494,13 @@ export class Node {
 
     await this.#resources.close()
     this.#world.log.info('Broker stopped', { nodeId: this.#config.nodeId })
+  }
+
+  /** They reconnect to the same address, and their balancer chooses another node. */
+  #turnSharedClientsAway(): void {
+    if (this.#parts !== null) this.#parts.services.legacyProducers.gateway.isStopping = true
+    for (const connection of this.#listeners?.connections ?? [])
+      if (connection.sharedAddress) connection.halfClose()
   }
 
   async #handOver(): Promise<void> {

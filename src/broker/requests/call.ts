@@ -9,11 +9,28 @@ import type { RecordsMemory } from '../../storage/log/append/append-outcome.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { ResponsePart } from '../network/exchange.ts'
 
+export interface Client {
+  readonly principal: string
+  readonly address: string
+  readonly softwareName: string
+}
+
+/** The client whose rights and behaviour apply to a request. */
+export function clientOf({
+  forwardedFor,
+  connection,
+}: Pick<Call<never>, 'forwardedFor' | 'connection'>): Client {
+  const { principal, softwareName, socket } = connection
+  return forwardedFor ?? { principal, address: socket.remoteAddress, softwareName }
+}
+
 /** A request in flight. */
 export interface Call<Response, Services = unknown> {
   readonly apiVersion: number
   readonly clientId: string | null
   readonly connection: ClientConnection
+  /** Set if `connection` is that of a broker, which has received the request at a shared address. */
+  readonly forwardedFor?: Client | undefined
   readonly broker: Services
   /** Sends the response. `sent` is called when the socket has taken the bytes or has closed. */
   reply(body: Response, sent?: () => void): void

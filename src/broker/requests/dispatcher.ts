@@ -43,6 +43,16 @@ function logInternalError({ world }: DispatcherServices, api: Api, error: unknow
   world.log.error('Request failed with an internal error', { api: api.name, error: text })
 }
 
+const ADDRESS_SUFFIX = ';sluice.address='
+
+/** Returns the client id without its address, which is no part of the id in quotas, metrics or logs. */
+function takeNamedAddress(clientId: string | null, connection: ClientConnection): string | null {
+  const at = clientId?.indexOf(ADDRESS_SUFFIX) ?? -1
+  if (clientId === null || at < 0) return clientId
+  connection.namedAddress ??= clientId.slice(at + ADDRESS_SUFFIX.length)
+  return clientId.slice(0, at)
+}
+
 class DispatchedCall<Services extends DispatcherServices> implements Call<unknown, Services>, RequestContext {
   readonly api: Api
   readonly apiVersion: number
@@ -67,7 +77,7 @@ class DispatchedCall<Services extends DispatcherServices> implements Call<unknow
   ) {
     this.api = api
     this.apiVersion = header.apiVersion
-    this.clientId = header.clientId
+    this.clientId = takeNamedAddress(header.clientId, connection)
     this.request = request
     this.connection = connection
     this.broker = broker

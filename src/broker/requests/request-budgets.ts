@@ -47,6 +47,7 @@ const BUDGETS: Readonly<Record<string, DecodeBudget>> = {
   JoinGroup: { ...shortLists, copiedBytes: everyPartition.copiedBytes },
   SyncGroup: everyPartition,
   AbsentMembers: everyPartition,
+  ForwardRequest: everyPartition,
   LeaveGroup: everyId,
   OffsetCommit: everyPartition,
   OffsetFetch: everyPartition,

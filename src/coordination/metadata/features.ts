@@ -37,8 +37,16 @@ export const SYNCED_EPOCHS_FEATURE = 'sluice.synced.epochs'
 /** 1 lets brokers give kafkajs the gateway view, and forward its reads. */
 export const GATEWAY_FEATURE = 'sluice.gateway'
 
+/** 1 lets brokers show the cluster as one broker, and forward requests to each other's coordinators. */
+export const SHARED_ADDRESS_FEATURE = 'sluice.shared.address'
+
 /** Kafka refuses a metadata log with a feature that it does not know. So these levels are stored as configs of a private type. */
-export const PRIVATE_FEATURES: readonly string[] = [GATEWAY_FEATURE, JOURNAL_FEATURE, SYNCED_EPOCHS_FEATURE]
+export const PRIVATE_FEATURES: readonly string[] = [
+  GATEWAY_FEATURE,
+  JOURNAL_FEATURE,
+  SHARED_ADDRESS_FEATURE,
+  SYNCED_EPOCHS_FEATURE,
+]
 export const PRIVATE_FEATURE_RESOURCE_TYPE = 120
 
 /** The quorum stores this level in control records. It is not in the image. */
@@ -53,6 +61,7 @@ export const supportedFeatures: readonly FeatureRange[] = [
   { name: SHARE_FEATURE, min: 0, max: 1 },
   { name: GATEWAY_FEATURE, min: 0, max: 1 },
   { name: JOURNAL_FEATURE, min: 0, max: 1 },
+  { name: SHARED_ADDRESS_FEATURE, min: 0, max: 1 },
   { name: SYNCED_EPOCHS_FEATURE, min: 0, max: 1 },
   { name: STREAMS_FEATURE, min: 0, max: 1 },
   { name: TRANSACTION_FEATURE, min: 0, max: 2 },

@@ -8,6 +8,7 @@ import { drainProducersError } from '../../broker/handlers/drain-producers.ts'
 import { explainError } from '../../broker/handlers/explain.ts'
 import { readReplicaError } from '../../broker/handlers/read-replica.ts'
 import { replicaPushError } from '../../broker/handlers/replica-push.ts'
+import { forwardRequestError } from '../../broker/handlers/shared-address/forwarded-requests.ts'
 import { usageError } from '../../broker/handlers/usage.ts'
 import { verificationError } from '../../broker/handlers/verification.ts'
 import { describeAclsError } from '../../coordination/acls/describe-acls.ts'
@@ -20,6 +21,7 @@ import { checkNode } from '../../protocol/extensions/check-node.ts'
 import { describeHealth } from '../../protocol/extensions/describe-health.ts'
 import { drainProducers } from '../../protocol/extensions/drain-producers.ts'
 import { explain } from '../../protocol/extensions/explain.ts'
+import { forwardRequest } from '../../protocol/extensions/forward-request.ts'
 import { readReplica } from '../../protocol/extensions/read-replica.ts'
 import { replicaPush } from '../../protocol/extensions/replica-push.ts'
 import { reserveRestart } from '../../protocol/extensions/reserve-restart.ts'
@@ -166,6 +168,7 @@ export const errorResponders = {
   BackupStep: responder(backupStep, backupError),
   DrainProducers: responder(drainProducers, drainProducersError),
   ReplicaPush: responder(replicaPush, replicaPushError),
+  ForwardRequest: responder(forwardRequest, forwardRequestError),
   AbsentMembers: responder(absentMembers, absentMembersError),
   ReadReplica: responder(readReplica, readReplicaError),
   Explain: responder(explain, explainError),

@@ -14,6 +14,7 @@ import { completeReassignment } from './complete-reassignment.ts'
 import { describeHealth } from './describe-health.ts'
 import { drainProducers } from './drain-producers.ts'
 import { explain } from './explain.ts'
+import { forwardRequest } from './forward-request.ts'
 import { readReplica } from './read-replica.ts'
 import { replicaPush } from './replica-push.ts'
 import { reportLoad } from './report-load.ts'
@@ -44,9 +45,13 @@ export const extensionApis = [
   completeReassignment,
   absentMembers,
   reserveRestart,
+  forwardRequest,
 ] as unknown as readonly Api[]
 
 export const SLUICE_SOFTWARE_NAME = 'sluice'
+
+/** The only broker at a shared address. Clients keep state by broker id, so it is the same whichever nodes run. */
+export const SHARED_BROKER_ID = 1_000_000
 
 export function isExtension(api: { readonly key: number }): boolean {
   return api.key >= reportLoad.key

@@ -20,6 +20,8 @@ export interface ClusterOptions {
   readonly settings?: Readonly<Record<string, string>>
   /** Per-node configs, which override the common ones. */
   readonly settingsOf?: (node: number) => Readonly<Record<string, string>>
+  /** Further flags of `sluice start`. */
+  readonly argumentsOf?: (node: number) => readonly string[]
   /** The entry point of the build that a node runs, read at each start. Defaults to this checkout's. */
   readonly programOf?: (node: number) => string | undefined
   /** Each node's role, in node id order. By default a node has both roles. */
@@ -30,6 +32,7 @@ export class BrokerCluster {
   readonly #directory = mkdtempSync(join(tmpdir(), 'sluice-cluster-'))
   readonly #settings: Readonly<Record<string, string>>
   readonly #settingsOf: (node: number) => Readonly<Record<string, string>>
+  readonly #argumentsOf: ClusterOptions['argumentsOf']
   readonly #programOf: ClusterOptions['programOf']
   readonly #places: readonly NodeLocation[]
   readonly #roles: readonly ('broker' | 'controller')[]
@@ -45,6 +48,7 @@ export class BrokerCluster {
     this.#settings = options.settings ?? {}
     this.#settingsOf = options.settingsOf ?? (() => ({}))
     this.#programOf = options.programOf
+    this.#argumentsOf = options.argumentsOf
     this.#places = options.places ?? []
     this.#roles = options.roles ?? []
     this.#ports = [...ports]
@@ -126,7 +130,15 @@ export class BrokerCluster {
       isController: role === 'controller',
       dataDirectory: this.dataDirectory(node),
       settings: { ...this.#settings, ...this.#settingsOf(node) },
-      arguments: ['--node-id', String(node), '--quorum', this.#quorum, ...listener, ...roles],
+      arguments: [
+        '--node-id',
+        String(node),
+        '--quorum',
+        this.#quorum,
+        ...listener,
+        ...roles,
+        ...(this.#argumentsOf?.(node) ?? []),
+      ],
     })
     this.#starting.add(starting)
     try {

@@ -14,6 +14,7 @@ import { checkNode } from '../../../src/protocol/extensions/check-node.ts'
 import { describeHealth } from '../../../src/protocol/extensions/describe-health.ts'
 import { drainProducers } from '../../../src/protocol/extensions/drain-producers.ts'
 import { explain } from '../../../src/protocol/extensions/explain.ts'
+import { forwardRequest } from '../../../src/protocol/extensions/forward-request.ts'
 import { readReplica } from '../../../src/protocol/extensions/read-replica.ts'
 import { replicaPush } from '../../../src/protocol/extensions/replica-push.ts'
 import { reserveRestart } from '../../../src/protocol/extensions/reserve-restart.ts'
@@ -235,6 +236,10 @@ const adminRequests: readonly TypicalRequest[] = [
   typical(describeHealth, () => ({})),
   typical(usage, () => ({ action: usageAction.describe, toMs: 1 })),
   typical(absentMembers, () => ({ brokerId: 1, members: [] })),
+  typical(forwardRequest, () => ({
+    ...{ principal: 'User:ANONYMOUS', address: '127.0.0.1', softwareName: 'unknown', clientId: null },
+    ...{ apiKey: listGroups.key, apiVersion: 0, partitions: [], body: Buffer.alloc(0) },
+  })),
   typical(backup, () => ({ action: backupAction.status })),
   typical(drainProducers, () => ({ brokerId: 1, producers: [], clientIds: [] })),
   typical(replicaPush, (_, { topicId }) => ({

@@ -9,6 +9,7 @@ export function withOverrides<Response, Services>(
     apiVersion: call.apiVersion,
     clientId: call.clientId,
     connection: call.connection,
+    forwardedFor: call.forwardedFor,
     broker: call.broker,
     reply: overrides.reply ?? ((body, sent) => call.reply(body, sent)),
     sendInterim: (encode, sent) => call.sendInterim(encode, sent),

@@ -58,7 +58,9 @@ export function serveByCoordinator<Q extends Fields, R extends Fields>(
     return codes
   }
   const handle = (request: StructValue<Q>, call: Call<StructInput<R>>): void => {
-    const isLegacy = call.apiVersion <= LAST_LEGACY_TRANSACTION_VERSION && mayBeKafkajs(call.connection)
+    const { apiVersion, connection } = call
+    const isLegacy =
+      apiVersion <= LAST_LEGACY_TRANSACTION_VERSION && mayBeKafkajs(connection) && !connection.sharedAddress
     const producer = isLegacy ? call.broker.legacyProducers.admit(call.connection) : null
     if (producer === null) replyAsync(call, served.handle(request, call))
     else replyAsync(call, new CoordinatorRequest(served, codesIn, request, call).run(producer))

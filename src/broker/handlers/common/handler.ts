@@ -5,7 +5,7 @@ import type { Fields, StructInput, StructValue } from '../../../protocol/schema/
 import type { Api, VersionRange } from '../../../protocol/schema/message.ts'
 import type { ControllerCommand } from '../../controller/commands/command.ts'
 import type { Requester } from '../../controller/commands/envelope.ts'
-import type { Call as RequestCall, Handler as RequestHandler } from '../../requests/call.ts'
+import { clientOf, type Call as RequestCall, type Handler as RequestHandler } from '../../requests/call.ts'
 import { type Permissions, unrestricted } from '../../security/authorizer.ts'
 import { type Access, asForwardedClient, type ErrorResponse } from './access.ts'
 import type { BrokerServices } from './services.ts'
@@ -43,10 +43,10 @@ export function serve<Q extends Fields, R extends Fields>(
   const proceed =
     forwardingDenial === undefined ? authorize : asForwardedClient(api.name, forwardingDenial, authorize)
   const authorizeAndHandle = (request: StructValue<Q>, call: Call<StructInput<R>>): void => {
-    const { broker, connection } = call
-    const permissions = broker.authorizer.isEnabled
-      ? broker.authorizer.permissionsOf(connection.principal, connection.socket.remoteAddress, api.name)
-      : unrestricted
+    const { authorizer } = call.broker
+    const client = authorizer.isEnabled ? clientOf(call) : null
+    const permissions =
+      client === null ? unrestricted : authorizer.permissionsOf(client.principal, client.address, api.name)
     proceed(request, call, permissions)
   }
   return {

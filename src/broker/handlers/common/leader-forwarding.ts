@@ -37,7 +37,11 @@ export function forwardedToLeaders<Request extends ByPartition, Response extends
   api: LeaderApi<Request, Response>,
 ): LeaderApi<Request, Response>['handle'] {
   return (request, call) => {
-    if (api.isForwarded(request, call.apiVersion) && call.broker.legacyProducers.gateway.isEnabled)
+    const { apiVersion, connection, broker } = call
+    if (
+      api.isForwarded(request, apiVersion) &&
+      (connection.sharedAddress || broker.legacyProducers.gateway.isEnabled)
+    )
       replyAsync(call, serveByLeaders(api, request, call))
     else api.handle(request, call)
   }

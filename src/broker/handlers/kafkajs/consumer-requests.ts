@@ -13,7 +13,7 @@ const VERSIONS = {
 
 export function isKafkajsRequest(
   api: keyof typeof VERSIONS,
-  { apiVersion, connection }: Pick<Call<never>, 'apiVersion' | 'connection'>,
+  { apiVersion, connection, forwardedFor }: Pick<Call<never>, 'apiVersion' | 'connection' | 'forwardedFor'>,
 ): boolean {
-  return apiVersion === VERSIONS[api] && mayBeKafkajs(connection)
+  return apiVersion === VERSIONS[api] && mayBeKafkajs(forwardedFor ?? connection)
 }

@@ -27,6 +27,8 @@ const NO_SESSION_EPOCH = -1
 
 function isKafkajsFetch(context: RequestContext): boolean {
   if (context.api.key !== fetch.key || !isKafkajsRequest('Fetch', context)) return false
+  // Behind a shared address, a member does not need to find its coordinator.
+  if (context.connection.sharedAddress) return false
   const { replicaId, sessionEpoch } = context.request as FetchRequest
   return replicaId < 0 && sessionEpoch === NO_SESSION_EPOCH
 }

@@ -8,20 +8,21 @@ import { endpointView } from '../../handlers/common/client-view.ts'
 import type { Handler } from '../../handlers/common/handler.ts'
 import type { BrokerServices } from '../../handlers/common/services.ts'
 import { memberRedirect } from '../../handlers/kafkajs/member-redirect.ts'
+import { SharedAdmission } from '../../handlers/shared-address/admission.ts'
+import type { StaleMetadataGuard } from '../../health/stale-metadata-guard.ts'
 import type { ListenerSecurity } from '../../network/acceptor.ts'
 import { type ConnectionLimits, Listeners } from '../../network/listeners.ts'
 import { ClientQuotas } from '../../quotas/client-quotas.ts'
 import { ConnectionRateQuotas } from '../../quotas/connection-rate-quotas.ts'
 import { changeAudit } from '../../requests/change-audit.ts'
 import { Dispatcher } from '../../requests/dispatcher.ts'
-import type { RequestInterceptor } from '../../requests/interceptor.ts'
 import { Throttling } from '../../requests/throttling.ts'
 
 export function createListeners(
   services: BrokerServices,
   handlers: readonly Handler[],
   security: ListenerSecurity,
-  guard: RequestInterceptor,
+  guard: StaleMetadataGuard,
 ): Listeners {
   const { world, metrics, settings, quorum, authorizer, audit } = services
   const quotas = new ClientQuotas(world.clock, metrics, settings, () => quorum.image)
@@ -34,10 +35,11 @@ export function createListeners(
     image: () => quorum.image,
     viewFor: (connection) => endpointView({ broker: services, connection }),
   })
+  const admission = new SharedAdmission(services, () => guard.state === 'current')
   const dispatcher = new Dispatcher(
     services,
     handlers,
-    [guard, throttling, changeAudit(audit), memberRedirect(services), steering],
+    [admission, guard, throttling, changeAudit(audit), memberRedirect(services), steering],
     anyErrorResponse,
   )
   return new Listeners(

@@ -295,6 +295,7 @@ describe('bootstrapRecords', () => {
       ['share.version', 1],
       ['sluice.gateway', 1],
       ['sluice.journal', 1],
+      ['sluice.shared.address', 1],
       ['sluice.synced.epochs', 1],
       ['streams.version', 1],
       ['transaction.version', 2],

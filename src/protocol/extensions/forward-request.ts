@@ -1,0 +1,30 @@
+/** ForwardRequest (1021): a broker passes on a request that a client has sent to a shared address, for a coordinator to serve. */
+import { array, bytes, int16, int32, string, type Value } from '../schema/field.ts'
+import { api } from '../schema/message.ts'
+
+export const forwardRequest = api({
+  key: 1_021,
+  name: 'ForwardRequest',
+  versions: [0, 0],
+  flexibleSince: 0,
+  listeners: ['broker'],
+  request: {
+    principal: string(),
+    address: string(),
+    softwareName: string(),
+    clientId: string({ nullable: true }),
+    apiKey: int16(),
+    apiVersion: int16(),
+    // For a list: the partitions of the coordinators' topic that the response must cover.
+    partitions: array(int32()),
+    body: bytes(),
+  },
+  response: {
+    errorCode: int16(),
+    // Empty after an error.
+    body: bytes(),
+  },
+})
+
+export type ForwardedRequest = Value<typeof forwardRequest.request>
+export type ForwardedResponse = Value<typeof forwardRequest.response>

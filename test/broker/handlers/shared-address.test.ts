@@ -1,0 +1,330 @@
+/** Clients that reach the cluster through one address see one broker, and any node serves all their requests. */
+import { describe, expect, it } from 'vitest'
+import { handlers } from '../../../src/broker/handlers/index.ts'
+import { ROUTES } from '../../../src/broker/handlers/shared-address/routes.ts'
+import { encodeToBuffer } from '../../../src/protocol/codec/compile.ts'
+import { errorName } from '../../../src/protocol/errors.ts'
+import { forwardRequest } from '../../../src/protocol/extensions/forward-request.ts'
+import { SHARED_BROKER_ID } from '../../../src/protocol/extensions/index.ts'
+import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
+import { deleteGroups } from '../../../src/protocol/messages/delete-groups.ts'
+import { describeGroups } from '../../../src/protocol/messages/describe-groups.ts'
+import { endTxn } from '../../../src/protocol/messages/end-txn.ts'
+import { fetch } from '../../../src/protocol/messages/fetch.ts'
+import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
+import { heartbeat } from '../../../src/protocol/messages/heartbeat.ts'
+import { joinGroup } from '../../../src/protocol/messages/join-group.ts'
+import { listGroups } from '../../../src/protocol/messages/list-groups.ts'
+import { listTransactions } from '../../../src/protocol/messages/list-transactions.ts'
+import { metadata } from '../../../src/protocol/messages/metadata.ts'
+import { offsetCommit } from '../../../src/protocol/messages/offset-commit.ts'
+import { offsetFetch } from '../../../src/protocol/messages/offset-fetch.ts'
+import { produce } from '../../../src/protocol/messages/produce.ts'
+import { syncGroup } from '../../../src/protocol/messages/sync-group.ts'
+import { forwardingCluster, TOPIC } from '../forwarding/support.ts'
+
+const SUFFIX = ';sluice.address=localhost:19092'
+const GROUPS = ['a', 'b', 'c', 'd', 'e', 'f']
+
+/** Node 4 leads nothing and coordinates nothing. */
+async function sharedCluster(settings = {}) {
+  const cluster = await forwardingCluster({
+    extraBrokers: 1,
+    settings: { 'group.initial.rebalance.delay.ms': '0', ...settings },
+  })
+  const { run, connect } = cluster
+  const coordinatorOf = async (key: string) =>
+    (await run(connect(1).request(findCoordinator, 2, { key }))).nodeId
+  await coordinatorOf('a')
+  for (const partition of [0, 1, 2])
+    await cluster.move(
+      [0, 1, 2].map((at) => ((partition + at) % 3) + 1),
+      partition,
+      '__consumer_offsets',
+    )
+  const tunnel = (clientId = 'app', node = 4) => connect(node, `${clientId}${SUFFIX}`)
+  const log = () => cluster.simulation.transcript.lines.join('\n')
+  return { ...cluster, tunnel, coordinatorOf, log }
+}
+
+async function commit(connection, groupId: string, offset: bigint, member = {}) {
+  const topics = [{ name: TOPIC, partitions: [{ partitionIndex: 0, committedOffset: offset }] }]
+  const response = await connection.request(offsetCommit, 5, { groupId, topics, memberId: '', ...member })
+  return errorName(response.topics[0].partitions[0].errorCode)
+}
+
+function requestJoin(connection, groupId: string) {
+  const protocols = [{ name: 'any', metadata: Buffer.from('subscription') }]
+  const timeouts = { sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 60_000 }
+  return connection.request(joinGroup, 3, {
+    groupId,
+    memberId: '',
+    protocolType: 'test',
+    protocols,
+    ...timeouts,
+  })
+}
+
+async function join(connection, groupId: string) {
+  const { memberId, generationId } = await requestJoin(connection, groupId)
+  const member = { groupId, memberId, generationId }
+  const assignments = [{ memberId, assignment: Buffer.from('all') }]
+  expect(String((await connection.request(syncGroup, 3, { ...member, assignments })).assignment)).toBe('all')
+  return member
+}
+
+const outcomeOf = (request) =>
+  request.then(
+    ({ errorCode }) => errorName(errorCode ?? 0),
+    ({ kind }) => kind,
+  )
+
+it('has a route for each API, and for no other', () => {
+  expect(Object.keys(ROUTES).sort()).toEqual(handlers.map(({ api }) => api.name).sort())
+})
+
+describe('the view', () => {
+  it('has one broker at the named address, from every node and while one is down', async () => {
+    const { tunnel, run, simulation } = await sharedCluster()
+    simulation.node(3).kill()
+    const address = { nodeId: SHARED_BROKER_ID, host: 'localhost', port: 19_092 }
+    for (const node of [1, 2, 4]) {
+      const connection = tunnel('app', node)
+      const request = { topics: [{ name: TOPIC }], allowAutoTopicCreation: false }
+      const { brokers, controllerId, topics } = await run(connection.request(metadata, 6, request))
+      expect({ brokers, controllerId }).toMatchObject({ brokers: [address], controllerId: SHARED_BROKER_ID })
+      expect(topics[0].partitions).toMatchObject(
+        Array(3).fill({
+          errorCode: 0,
+          leaderId: SHARED_BROKER_ID,
+          replicaNodes: expect.arrayContaining([1, 2, 3]),
+        }),
+      )
+      for (const key of GROUPS)
+        expect(await run(connection.request(findCoordinator, 2, { key }))).toMatchObject({
+          errorCode: 0,
+          ...address,
+        })
+    }
+  })
+
+  it('offers only what any node can serve, and closes a connection that sends more', async () => {
+    const { tunnel, run, log } = await sharedCluster()
+    const connection = tunnel()
+    const software = { clientSoftwareName: 'librdkafka', clientSoftwareVersion: '2' }
+    const { apiKeys, finalizedFeatures } = await run(connection.request(apiVersions, 3, software))
+    const maxVersionOf = (key: number) => apiKeys.find(({ apiKey }) => apiKey === key)?.maxVersion
+    expect([produce, fetch, metadata, endTxn].map(({ key }) => maxVersionOf(key))).toEqual([7, 11, 6, 3])
+    const consumerGroupHeartbeatKey = 68
+    expect(maxVersionOf(consumerGroupHeartbeatKey)).toBeUndefined()
+    expect(finalizedFeatures).toEqual([])
+
+    expect(await run(outcomeOf(connection.request(metadata, 7, { topics: [] })))).toBe('closed')
+    expect(log()).toContain('Metadata version 7 is not offered there')
+    expect(await run(outcomeOf(tunnel().poll({ 0: 0 }, { replicaId: 2 })))).toBe('closed')
+  })
+
+  it.each(['', 'localhost', ':9092', 'localhost:0', 'localhost:99999', 'SSL://localhost:9092', 'a b:9092'])(
+    'is refused with a log line for the address "%s"',
+    async (address) => {
+      const { connect, run, simulation } = await forwardingCluster()
+      const connection = connect(1, `app;sluice.address=${address}`)
+      expect(await run(outcomeOf(connection.request(apiVersions, 2, {})))).toBe('closed')
+      expect(simulation.transcript.lines.join('\n')).toContain('must end in ;sluice.address=HOST:PORT')
+    },
+  )
+
+  it('is refused without forwarding, because the advertised addresses may lead to another cluster', async () => {
+    const { connect, run } = await forwardingCluster({ settings: { 'produce.forwarding.enable': 'false' } })
+    expect(await run(outcomeOf(connect(1, `app${SUFFIX}`).request(apiVersions, 2, {})))).toBe('closed')
+  })
+})
+
+it('forwards the writes and reads of any client, without gateways too, and names no other replica', async () => {
+  const { tunnel, run } = await sharedCluster({
+    'produce.gateway.mode': 'never',
+    'broker.rack': 'a',
+    'replica.selector.class': 'RackAwareReplicaSelector',
+  })
+  const connection = tunnel()
+  await run(connection.request(apiVersions, 3, { clientSoftwareName: 'java', clientSoftwareVersion: '4' }))
+  for (const partition of [0, 1, 2]) expect(await run(connection.send('<a>', { partition }))).toBe(0)
+  expect(await run(connection.poll({ 0: 0, 1: 0, 2: 0 }, { rackId: 'a' }))).toEqual({
+    0: ['a'],
+    1: ['a'],
+    2: ['a'],
+  })
+})
+
+describe('a member', () => {
+  it.each(['kill', 'stop', 'dead host'])('notices nothing of the %s of its coordinator', async (fault) => {
+    const { tunnel, run, timed, simulation, coordinatorOf } = await sharedCluster()
+    const connection = tunnel()
+    const member = await run(join(connection, 'a'))
+    const node = simulation.node(await coordinatorOf('a'))
+    if (fault === 'dead host') node.freeze(Number.MAX_SAFE_INTEGER)
+    else void node[fault]()
+
+    const { memberId, generationId: generationIdOrMemberEpoch } = member
+    for (let offset = 1n; offset < 20n; offset++) {
+      const { result, ms } = await timed(
+        commit(connection, 'a', offset, { memberId, generationIdOrMemberEpoch }),
+      )
+      expect(result).toBe('NONE')
+      expect(ms).toBeLessThan(6_000)
+      expect(await run(outcomeOf(connection.request(heartbeat, 3, member)))).toBe('NONE')
+      await simulation.pass(50)
+    }
+    const { topics } = await run(connection.request(offsetFetch, 4, { groupId: 'a', topics: null }))
+    expect(topics[0].partitions[0].committedOffset).toBe(19n)
+  })
+
+  it('waits in a long rebalance, and holds up no other client', async () => {
+    const { tunnel, run, timed } = await sharedCluster()
+    await run(join(tunnel('first'), 'a'))
+    const joining = requestJoin(tunnel('second'), 'a')
+    expect((await timed(commit(tunnel('other'), 'd', 1n))).ms).toBeLessThan(200)
+    const { result, ms } = await timed(joining)
+    expect(result).toMatchObject({ errorCode: 0, generationId: 2 })
+    expect(ms).toBeGreaterThan(25_000)
+  })
+
+  it('has its own host, and its client id without the address', async () => {
+    const { tunnel, run } = await sharedCluster()
+    await run(join(tunnel('billing'), 'a'))
+    const { groups } = await run(tunnel().request(describeGroups, 2, { groups: ['a'] }))
+    expect(groups[0].members).toMatchObject([{ clientId: 'billing', clientHost: '/app' }])
+  })
+})
+
+describe('groups of several coordinators', () => {
+  async function withGroups() {
+    const cluster = await sharedCluster()
+    for (const groupId of GROUPS)
+      expect(await cluster.run(commit(cluster.tunnel(), groupId, 1n))).toBe('NONE')
+    const list = async (node = 4) => {
+      const { errorCode, groups } = await cluster.run(cluster.tunnel('app', node).request(listGroups, 2, {}))
+      return errorCode === 0 ? groups.map(({ groupId }) => groupId).sort() : errorName(errorCode)
+    }
+    return { ...cluster, list }
+  }
+
+  it('are listed, described and deleted in one request, which the audit log has once', async () => {
+    const { tunnel, run, list, log } = await withGroups()
+    for (const node of [1, 4]) expect(await list(node)).toEqual(GROUPS)
+    const { groups } = await run(tunnel().request(describeGroups, 2, { groups: GROUPS }))
+    expect(groups).toMatchObject(GROUPS.map((groupId) => ({ groupId, errorCode: 0, groupState: 'Empty' })))
+
+    await run(tunnel().request(deleteGroups, 1, { groupsNames: ['a', 'b', 'c'] }))
+    expect(await list()).toEqual(['d', 'e', 'f'])
+    expect(log().match(/audit=change.*address=app api=DeleteGroups/g)).toHaveLength(1)
+  })
+
+  it('are all listed right after a kill, and not at all while a coordinator has no replica', async () => {
+    const { simulation, list, move } = await withGroups()
+    simulation.node(2).kill()
+    expect(await list()).toEqual(GROUPS)
+    await simulation.start()
+    await simulation.pass(3_000)
+    await move([3], 2, '__consumer_offsets')
+    simulation.node(3).kill()
+    expect(await list()).toBe('COORDINATOR_NOT_AVAILABLE')
+  })
+})
+
+it('commits a transaction through a node that has no part in it', async () => {
+  const { tunnel, run, transactional, move, read } = await sharedCluster()
+  const { batch, begin, end } = await transactional()
+  await move([2, 3, 1], 0, '__transaction_state')
+  const connection = tunnel()
+  expect(await run(begin(connection))).toBe('NONE')
+  await run(connection.send('a', { ...batch, baseSequence: 0 }))
+  const { transactionStates } = await run(
+    connection.request(listTransactions, 0, { stateFilters: [], producerIdFilters: [] }),
+  )
+  expect(transactionStates).toMatchObject([{ transactionalId: 'payments', transactionState: 'Ongoing' }])
+  expect(await run(end(true, connection))).toBe('NONE')
+  expect(await read()).toEqual(['a'])
+})
+
+it('does not send the end of a transaction again if its response is lost', async () => {
+  const { tunnel, run, transactional, move, simulation } = await sharedCluster()
+  const { begin, end } = await transactional()
+  await move([2, 3, 1], 0, '__transaction_state')
+  const connection = tunnel()
+  await run(begin(connection))
+  simulation.node(2).freeze(Number.MAX_SAFE_INTEGER)
+  expect(await run(end(true, connection))).toBe('COORDINATOR_NOT_AVAILABLE')
+  expect(await run(end(true, connection))).toBe('NONE')
+})
+
+it("applies the client's ACLs at the coordinator, and lets only a node claim its identity", async () => {
+  const { tunnel, connect, run, admin, coordinatorOf } = await sharedCluster({
+    'authorizer.class.name': 'StandardAuthorizer',
+    'allow.everyone.if.no.acl.found': 'true',
+  })
+  for (const groupId of ['a', 'b']) await run(commit(tunnel(), groupId, 1n))
+  const coordinator = connect(await coordinatorOf('b'))
+  const principal = 'User:ANONYMOUS'
+  const onCluster = { principal, resourceType: 'cluster', resourceName: 'kafka-cluster' }
+  const onGroup = { principal, resourceType: 'group', operation: 'READ' }
+  await run(
+    admin.createAcls([
+      ...[1, 2, 3, 4].map((id) => ({ ...onCluster, operation: 'ALL', host: `node-${id}` })),
+      { ...onCluster, operation: 'ALTER', host: 'client' },
+      { ...onGroup, resourceName: 'a', host: 'app' },
+      { ...onGroup, resourceName: 'b', host: 'node-4' },
+    ]),
+  )
+  expect(await run(commit(tunnel(), 'a', 2n))).toBe('NONE')
+  expect(await run(commit(tunnel(), 'b', 2n))).toBe('GROUP_AUTHORIZATION_FAILED')
+  expect((await run(tunnel().request(listGroups, 2, {}))).groups).toMatchObject([{ groupId: 'a' }])
+
+  const body = encodeToBuffer(deleteGroups.request, 1, { groupsNames: ['b'] })
+  const claim = { principal, address: 'node-4', softwareName: '', clientId: null, partitions: [], body }
+  const request = coordinator.request(forwardRequest, 0, {
+    ...claim,
+    apiKey: deleteGroups.key,
+    apiVersion: 1,
+  })
+  expect(await run(outcomeOf(request))).toBe('CLUSTER_AUTHORIZATION_FAILED')
+})
+
+it('accepts no forwarded request for an API that has no coordinator, nor a malformed one', async () => {
+  const { connect, run } = await forwardingCluster()
+  const client = { principal: 'User:a', address: 'a', softwareName: '', clientId: null, partitions: [] }
+  const forward = ({ key: apiKey }, apiVersion: number) =>
+    run(
+      outcomeOf(
+        connect(1).request(forwardRequest, 0, { ...client, apiKey, apiVersion, body: Buffer.alloc(1) }),
+      ),
+    )
+  expect(await forward(metadata, 6)).toBe('UNSUPPORTED_VERSION')
+  expect(await forward(offsetFetch, 8)).toBe('UNSUPPORTED_VERSION')
+  expect(await forward(offsetFetch, 7)).toBe('INVALID_REQUEST')
+})
+
+describe('a node turns its clients away', () => {
+  it('as soon as it begins to stop', async () => {
+    const { tunnel, connect, run, simulation } = await sharedCluster()
+    const connection = tunnel('app', 1)
+    await run(connection.send('a'))
+    await run(connect(1, 'keeps the node draining').send('a'))
+    const stopping = simulation.node(1).stop()
+    await simulation.pass(20)
+    expect(connection.isConnected).toBe(false)
+    expect(await run(outcomeOf(connection.request(apiVersions, 2, {})))).toBe('closed')
+    await run(stopping)
+  })
+
+  it('while it is cut off', async () => {
+    const { tunnel, connect, run, simulation } = await sharedCluster()
+    for (const other of ['node-1', 'node-2', 'node-3']) {
+      simulation.links.cut('node-4', other)
+      simulation.links.cut(other, 'node-4')
+    }
+    await simulation.pass(10_000)
+    expect(await run(outcomeOf(tunnel().request(apiVersions, 2, {})))).toBe('closed')
+    expect(await run(outcomeOf(connect(4).request(apiVersions, 2, {})))).toBe('NONE')
+  })
+})
