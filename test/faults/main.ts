@@ -156,6 +156,11 @@ export const faults: Suite = {
       needs: 'Linux',
       duration: '2 hours of load',
     },
+    'shared-address': {
+      summary: 'Sends, copies and reads through HAProxy while hosts die, and nodes are killed and restarted',
+      needs: 'Linux, root, HAProxy',
+      duration: MINUTES,
+    },
     'sick-nodes': {
       summary: 'Sends a file while disks fill up and syncs hang',
       needs: 'Linux, root, a C compiler',
