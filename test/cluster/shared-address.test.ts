@@ -39,6 +39,7 @@ beforeAll(async () => {
   await balance(port, ports)
   cluster = await BrokerCluster.start({
     settings: {
+      'shared.listener.name': 'SHARED',
       'group.initial.rebalance.delay.ms': '0',
       'offsets.topic.num.partitions': '3',
       'num.partitions': '6',

@@ -26,6 +26,8 @@ export interface BrokerConfig {
   readonly securityProtocols: ReadonlyMap<string, SecurityProtocol>
   /** Listener for replication. A broker that lacks it is reached on its first listener. */
   readonly interBrokerListener: string
+  /** The advertised endpoint of `shared.listener.name`. */
+  readonly sharedListener: Endpoint | null
   readonly quorum: QuorumConfig
   /** By listener name. A listener without an entry advertises the address that the client connected to. */
   readonly advertised: ReadonlyMap<string, Endpoint>

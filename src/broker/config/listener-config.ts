@@ -17,7 +17,10 @@ export function listenerConfig(
   quorum: QuorumConfig,
   protocols: SecurityProtocols,
   diagnostics: Diagnostics,
-): Pick<BrokerConfig, 'listeners' | 'securityProtocols' | 'interBrokerListener' | 'advertised'> {
+): Pick<
+  BrokerConfig,
+  'listeners' | 'securityProtocols' | 'interBrokerListener' | 'advertised' | 'sharedListener'
+> {
   const { problems } = diagnostics
   const isBroker = quorum.roles.includes('broker')
   const controllerNames = configList(statics.get('controller.listener.names')?.toUpperCase())
@@ -32,12 +35,51 @@ export function listenerConfig(
   if (isBroker && listeners.length === 0 && problems.length === 0)
     problems.push('listeners: a broker needs a listener that is not a controller listener')
   const knownNames = [...allListeners.map(({ name }) => name), ...controllerNames, quorum.listenerName]
-  return {
+  const config = {
     listeners,
     securityProtocols,
     interBrokerListener: interBrokerListenerOf(statics, securityProtocols, problems),
     advertised: advertisedListeners(statics, knownNames, diagnostics),
   }
+  return { ...config, sharedListener: isBroker ? sharedListenerOf(statics, config, problems) : null }
+}
+
+function sharedListenerOf(
+  statics: Statics,
+  {
+    securityProtocols,
+    interBrokerListener,
+    advertised,
+  }: Pick<BrokerConfig, 'securityProtocols' | 'interBrokerListener' | 'advertised'>,
+  problems: string[],
+): Endpoint | null {
+  const name = statics.get('shared.listener.name')?.trim().toUpperCase()
+  if (!name) return null
+  const report = (problem: string): null => {
+    problems.push(`shared.listener.name: ${problem}`)
+    return null
+  }
+
+  if (!securityProtocols.has(name)) return report(`there is no listener ${name}`)
+  if (name === interBrokerListener)
+    return report(
+      `brokers cannot replicate through a shared address; set inter.broker.listener.name to another listener than ${name}`,
+    )
+  // A listener without a protocol is PLAINTEXT, and would open a secured cluster to the balancer's clients.
+  const isMapped =
+    name === 'PLAINTEXT' ||
+    configList(statics.get('listener.security.protocol.map')?.toUpperCase()).some(
+      (pair) => pair.split(':')[0]?.trim() === name,
+    )
+  if (
+    securityProtocols.get(name) === 'PLAINTEXT' &&
+    !isMapped &&
+    new Set(securityProtocols.values()).size > 1
+  )
+    return report(
+      `other listeners are secured, so give ${name} its protocol in listener.security.protocol.map`,
+    )
+  return advertised.get(name) ?? report(`add the balancer's address for ${name} to advertised.listeners`)
 }
 
 function advertisedListeners(

@@ -15,6 +15,7 @@ import {
 import { withSingleBroker } from '../../coordination/metadata/describe/shared-address.ts'
 import { isInternalTopic, topicNameProblem } from '../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import { SLUICE_SOFTWARE_NAME } from '../../protocol/extensions/index.ts'
 import {
   type MetadataRequest,
   type MetadataResponseInput,
@@ -58,7 +59,9 @@ function describe(
 ): MetadataResponseInput {
   const view = clientView(call, permissions, requestsAllTopics(request, call.apiVersion))
   const response = describeMetadata(call.broker.quorum.image, request, call.apiVersion, view)
-  if (call.connection.sharedAddress) return withSingleBroker(response, call.connection.sharedAddress)
+  const { sharedAddress, softwareName } = call.connection
+  // Sluice's commands must see an offline partition, as before an unclean election.
+  if (sharedAddress) return withSingleBroker(response, sharedAddress, softwareName !== SLUICE_SOFTWARE_NAME)
   return call.broker.legacyProducers.gateway.applyView(request, call, response)
 }
 

@@ -108,6 +108,18 @@ describe('the view', () => {
     }
   })
 
+  it("shows an offline partition only to Sluice's own client", async () => {
+    const { tunnel, run, move, simulation, until, partitions } = await sharedCluster()
+    await move([3], 2)
+    simulation.node(3).kill()
+    await until('offline', 10_000, () => partitions(TOPIC)[2].leader === -1)
+    await simulation.pass(100)
+    const own = tunnel()
+    await run(own.request(apiVersions, 3, { clientSoftwareName: 'sluice', clientSoftwareVersion: '1' }))
+    expect(await run(own.leaders())).toEqual([SHARED_BROKER_ID, SHARED_BROKER_ID, 'LEADER_NOT_AVAILABLE'])
+    expect(await run(tunnel().leaders())).toEqual(Array(3).fill(SHARED_BROKER_ID))
+  })
+
   it('offers only what any node can serve, and closes a connection that sends more', async () => {
     const { tunnel, run, log } = await sharedCluster()
     const connection = tunnel()
@@ -149,7 +161,7 @@ it('forwards the writes and reads of any client, without gateways too, and names
   const connection = tunnel()
   await run(connection.request(apiVersions, 3, { clientSoftwareName: 'java', clientSoftwareVersion: '4' }))
   for (const partition of [0, 1, 2]) expect(await run(connection.send('<a>', { partition }))).toBe(0)
-  expect(await run(connection.poll({ 0: 0, 1: 0, 2: 0 }, { rackId: 'a' }))).toEqual({
+  expect(await run(connection.poll({ 0: 0, 1: 0, 2: 0 }, { rackId: 'a', currentLeaderEpoch: 0 }))).toEqual({
     0: ['a'],
     1: ['a'],
     2: ['a'],

@@ -44,9 +44,8 @@ function startNode(node: number): void {
     .filter(Boolean)
   const cwd = join(directory, String(node))
   mkdirSync(cwd, { recursive: true })
-  const checks = ['--set', 'observability.listener=:9644']
   const log = openSync(join(cwd, 'log'), 'a')
-  const command = [...networks.launcherOf(node), ...sluiceCommand([...words, ...checks])]
+  const command = [...networks.launcherOf(node), ...sluiceCommand(words)]
   nodes.set(node, launch(command, { cwd, stdio: ['ignore', log, log] }))
   closeSync(log)
 }

@@ -2,7 +2,6 @@
  * Decides with a connection's first request whether its client sees the cluster as one broker, and turns such clients away while
  * this node cannot serve them. Their balancer then leads them to another node.
  */
-import { sharesAddress } from '../../../coordination/metadata/describe/shared-address.ts'
 import { SHARED_ADDRESS_FEATURE } from '../../../coordination/metadata/features.ts'
 import { type FetchRequest, fetch } from '../../../protocol/messages/fetch.ts'
 import { RateLimitedWarning } from '../../../runtime/rate-limited-warning.ts'
@@ -52,10 +51,13 @@ export class SharedAdmission implements RequestInterceptor {
     }
     if (api.key !== fetch.key) return true
 
-    const { replicaId } = request as FetchRequest
+    const { replicaId, topics } = request as FetchRequest
     if (replicaId >= 0) return this.#refuse(call, 'brokers cannot replicate through it')
     // A leader would name a replica in the client's rack, which this client does not know.
     Object.assign(request as FetchRequest, { rackId: '' })
+    // This view has no leader epochs, but sarama sends 0 for them.
+    for (const { partitions } of topics)
+      for (const one of partitions) Object.assign(one, { currentLeaderEpoch: -1 })
     return true
   }
 
@@ -63,21 +65,19 @@ export class SharedAdmission implements RequestInterceptor {
   #chooseView(connection: RequestContext['connection']): string | null {
     const { config, quorum, legacyProducers } = this.#services
     const { listenerName, namedAddress } = connection
-    const isOffered = quorum.image.features.has(SHARED_ADDRESS_FEATURE) && legacyProducers.isEnabled
-    if (namedAddress === null) {
-      const isShared =
-        isOffered && listenerName !== config.interBrokerListener && sharesAddress(quorum.image, listenerName)
-      connection.sharedAddress = (isShared && config.advertised.get(listenerName)) || null
-      return null
+    if (namedAddress === null)
+      connection.sharedAddress = config.sharedListener?.name === listenerName ? config.sharedListener : null
+    else {
+      connection.sharedAddress = parseNamedAddress(namedAddress)
+      if (connection.sharedAddress === null)
+        return `the client id must end in ;sluice.address=HOST:PORT, and has the address ${JSON.stringify(namedAddress.slice(0, 100))}`
     }
 
-    // With the usual view, the client would connect to the advertised addresses, where another cluster may run.
-    connection.sharedAddress = parseNamedAddress(namedAddress)
-    if (connection.sharedAddress === null)
-      return `the client id must end in ;sluice.address=HOST:PORT, and has the address ${JSON.stringify(namedAddress.slice(0, 100))}`
-    return isOffered
-      ? null
-      : 'sluice.address needs produce.forwarding.enable=true, and an upgraded cluster needs: sluice cluster upgrade'
+    // The usual view is no fallback. Its addresses may lead to another cluster, or make kafkajs drop records.
+    if (connection.sharedAddress === null) return null
+    if (!quorum.image.features.has(SHARED_ADDRESS_FEATURE))
+      return 'the upgrade is not finalized; run: sluice cluster upgrade'
+    return legacyProducers.isEnabled ? null : 'it needs produce.forwarding.enable=true'
   }
 
   #refuse(call: RequestContext & Call<unknown>, reason: string): false {
