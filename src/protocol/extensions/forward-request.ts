@@ -26,5 +26,4 @@ export const forwardRequest = api({
   },
 })
 
-export type ForwardedRequest = Value<typeof forwardRequest.request>
 export type ForwardedResponse = Value<typeof forwardRequest.response>
