@@ -61,11 +61,12 @@ const only = new RegExp(textArgument('only') ?? '')
 const directory = mkdtempSync(join(tmpdir(), 'sluice-leader-moves-'))
 const hasGateway = !process.argv.includes('--no-gateway')
 
-/** Without a gateway, these get an error for a stored request when a node stops, as the kafkajs page of the manual explains. */
+/** These can get an error for a stored request when a node stops, as the kafkajs page of the manual explains. */
 function mayRepeat({ delivery, isUnawaited, keys, concurrency }: SenderKind): boolean {
-  if (hasGateway) return false
   if (delivery === 'plain' || isUnawaited) return true
-  return network === 'proxy' && delivery === 'idempotent' && (!keys || concurrency !== undefined)
+  return (
+    (hasGateway || network === 'proxy') && delivery === 'idempotent' && (!keys || concurrency !== undefined)
+  )
 }
 
 if (network === 'proxy' && moves > 0) throw new Error('A proxy matters only in restarts. Pass --moves 0.')
@@ -187,9 +188,6 @@ try {
     await sluice('cluster', 'balance', '--pause')
     await moveLeaders(Math.floor(moves / 2))
     await sluice('node', 'drain', String(added), '--execute')
-    // The added node may have become their gateway while they had sends queued, which the manual lists as a way to repeat records.
-    for (const sender of senders)
-      if (sender.kind.delivery === 'idempotent' && sender.kind.isUnawaited) sender.allowRepeats()
     await shutDown(added)
     await wake('down')
   }

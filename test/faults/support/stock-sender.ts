@@ -43,8 +43,6 @@ export class StockSender {
   readonly #lastRead = new Map<string, number>()
   readonly #running: Promise<void>[] = []
   #pendingCount = 0
-  /** The records from this number on may be repeated. */
-  #repeatableFrom = Number.POSITIVE_INFINITY
   #reordered = 0
   #isStopped = false
 
@@ -86,13 +84,6 @@ export class StockSender {
     }
   }
 
-  /** Applies to the oldest pending send, and to all later ones. */
-  allowRepeats(): void {
-    const acknowledged = new Set(this.#acknowledged)
-    this.#repeatableFrom = 0
-    while (acknowledged.has(this.#repeatableFrom)) this.#repeatableFrom++
-  }
-
   async stop(): Promise<void> {
     this.#isStopped = true
     await Promise.all(this.#running)
@@ -122,11 +113,10 @@ export class StockSender {
 
   violations({ mayRepeat, mayFail = false }): string[] {
     const { name, failures, result } = this
-    const hasRepeated = this.#copies.slice(0, this.#repeatableFrom).some((count) => count > 1)
     return [
       result.acknowledged === 0 && 'had no send acknowledged',
       result.lost > 0 && `lost ${result.lost} acknowledged records`,
-      hasRepeated && !mayRepeat && `repeated ${result.repeated} records`,
+      result.repeated > 0 && !mayRepeat && `repeated ${result.repeated} records`,
       result.reordered > 0 && `has ${result.reordered} records out of order`,
       result.failed > 0 && !mayFail && `had ${result.failed} failed sends, first: ${failures[0]}`,
     ].flatMap((text) => (text ? `${name} ${text}` : []))
