@@ -18,6 +18,7 @@ const WORKLOADS = [
   'kafkajs groups',
   'kafkajs producers',
   'kafkajs read_committed group',
+  'kafkajs transactions',
   'keyed producer with acks=-1',
   'keyed producer with acks=1',
   'member with delayed commits',
