@@ -206,8 +206,9 @@ export class SegmentFaults {
       .filter(({ original, altered }) => !original.equals(altered))
     if (batches.length === 0 || !this.#alter(node, copies, batches)) return false
 
-    if (isMisdirected && [...validBatches(foreign)].some((batch) => isOverwritten(batch.baseOffset)))
-      this.#withFittingBatches.add(directory)
+    // A batch at the start of the file also fits if it has as many offsets as the corrupt range. Recovery corrects its base offset.
+    const mayFit = [...validBatches(foreign)].some((batch) => start === 0 || isOverwritten(batch.baseOffset))
+    if (isMisdirected && mayFit) this.#withFittingBatches.add(directory)
     return true
   }
 
