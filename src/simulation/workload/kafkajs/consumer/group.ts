@@ -171,7 +171,11 @@ export class Group {
           `crashed, and ${restartMs === null ? 'stays stopped' : `restarts in ${restartMs} ms`}: ${reason}`,
         )
         const crash = { member: name, reason, restarts: restartMs !== null }
-        this.history.crashes.push({ ...crash, hasPartitions, phase: this.phase })
+        // A broker with a hung disk closes the connection of a lookup, and may be the only broker that the member knows.
+        const phase = this.#simulation.nodes.some(({ hasHungDisk }) => hasHungDisk)
+          ? 'any faults'
+          : this.phase
+        this.history.crashes.push({ ...crash, hasPartitions, phase })
         // kafkajs cannot restart past a broker with a hung disk. The manual advises a new process that lists another broker first.
         const isAtHungDisk = this.#simulation.nodes.some(
           ({ host, hasHungDisk }) => hasHungDisk && reason.startsWith(`${host} `),
