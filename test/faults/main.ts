@@ -40,6 +40,11 @@ export const faults: Suite = {
       needs: 'the connector servers',
       duration: TENS_OF_MINUTES,
     },
+    'deploy-hosts': {
+      summary: 'Runs a deployment on three hosts behind the HAProxy config that sluice init wrote',
+      needs: 'Linux, root, HAProxy',
+      duration: MINUTES,
+    },
     'day-two': {
       summary: 'Follows the manual on three hosts: init, an upgrade, every deploy command and a restore',
       needs: 'Linux, root',

@@ -36,6 +36,13 @@ export function projectDirectoryOf(deployment: Deployment): string {
     : path
 }
 
+/** Null unless `sluice init` has named the project. */
+export function networkOf(deployment: Deployment): string | null {
+  if (!deployment.isCompose) return null
+  const name = parseDocument(deployment.readText(`${deployment.path}/docker-compose.yml`)).get('name')
+  return typeof name === 'string' ? `${name}_default` : null
+}
+
 /** A copy of a node's entry in one file, with the names and host ports of another node. */
 function copyEntry(entry: Node, node: DeployedNode, template: DeployedNode): Node {
   const copy = entry.clone() as Node

@@ -9,11 +9,12 @@ import { messageOf } from '../../common/errors.ts'
 import type { PrivateFiles } from '../../runtime/private-files.ts'
 import { PLAIN_HOST } from '../cluster/restart/plan.ts'
 import { type ConnectionFlags, propertiesOf, SERVICE_HOSTS_KEY } from '../profile.ts'
-import { containerPorts, LOOPBACK } from '../security/cluster-layout.ts'
+import { type Address, containerPorts, LOOPBACK } from '../security/cluster-layout.ts'
 import { SERVICES_DIRECTORY } from '../security/compose-file.ts'
 import { CERTIFICATE_DAYS } from '../security/security.ts'
 import { OWNER_ONLY, SecurityDirectory, type SecurityWorld } from '../security/security-directory.ts'
 import { type Configs, serviceHostsOf, withProperties } from '../security/templates.ts'
+import { BALANCER_FILE, withServers } from './balancer.ts'
 import { installFiles } from './systemd.ts'
 
 export const VOTERS = 'controller.quorum.voters'
@@ -25,7 +26,7 @@ export interface DeployedNode {
   /** At which the other nodes reach it. On Compose, it is also the name of its service. */
   readonly host: string
   /** Of the listener CLIENT. */
-  readonly address: { readonly host: string; readonly port: number }
+  readonly address: Address
 }
 
 export interface NewNode {
@@ -34,10 +35,20 @@ export interface NewNode {
   readonly rack?: string | undefined
 }
 
-function advertised(configs: Configs, listener: string): { host: string; port: number } | null {
+function advertised(configs: Configs, listener: string): Address | null {
   const pattern = new RegExp(`(?:^|,)\\s*${listener}://\\[?([^,\\]]+)\\]?:(\\d+)`)
   const [, host, port] = pattern.exec(configs['advertised.listeners'] ?? '') ?? []
   return host === undefined ? null : { host, port: Number(port) }
+}
+
+function listeningPort({ listeners = '' }: Configs, listener: string): number | null {
+  const [, port] = new RegExp(`(?:^|,)\\s*${listener}://[^,]*:(\\d+)`).exec(listeners) ?? []
+  return port === undefined ? null : Number(port)
+}
+
+/** The address of the balancer, if the node is behind one. */
+function sharedAddressOf({ configs }: DeployedNode): Address | null {
+  return configs['shared.listener.name'] === 'SHARED' ? advertised(configs, 'SHARED') : null
 }
 
 export class Deployment {
@@ -122,14 +133,28 @@ export class Deployment {
     return nodes.map(({ address }) => formatAddress(address)).join()
   }
 
+  /** For applications. Null if they connect to each broker. */
+  sharedAddress(): string | null {
+    const [address] = this.nodes().flatMap((node) => sharedAddressOf(node) ?? [])
+    return address === undefined ? null : formatAddress(address)
+  }
+
+  /** What the operator must do after a change of the nodes. */
+  balancerSteps(): string[] {
+    const address = this.sharedAddress()
+    if (address === null) return []
+    const file = `${this.path}/${BALANCER_FILE}`
+    const how = this.has(file) ? `: copy ${file} to it, and reload HAProxy` : ''
+    return [`The load balancer at ${address} needs the new list of nodes${how}.`]
+  }
+
   /** For clients in the other containers of a Compose project. */
   insideBootstrap(nodes: readonly DeployedNode[] = this.nodes()): string {
     return nodes.map(({ host }) => `${host}:${containerPorts.clients}`).join()
   }
 
-  controllerAddress({ host, configs }: DeployedNode): { host: string; port: number } {
-    const [, port] = /CONTROLLER:\/\/[^,]*:(\d+)/.exec(configs.listeners ?? '') ?? []
-    return { host, port: Number(port ?? containerPorts.controller) }
+  controllerAddress({ host, configs }: DeployedNode): Address {
+    return { host, port: listeningPort(configs, 'CONTROLLER') ?? containerPorts.controller }
   }
 
   /** Throws unless the node can be written, or has been. Returns its host. */
@@ -162,8 +187,10 @@ export class Deployment {
     const directory = `${this.path}/node-${id}`
     if (files.list(directory) !== null) return this.node(id)
 
+    // All nodes have the name of the Compose project's machine, or that of the balancer.
+    const common = this.isCompose ? template.address : sharedAddressOf(template)
     const keyStore = new SecurityDirectory(this.#world, this.path).issueNode(
-      [...new Set([host, ...LOOPBACK])],
+      [...new Set([host, common?.host ?? host, ...LOOPBACK])],
       CERTIFICATE_DAYS,
     )
     const changes = {
@@ -191,7 +218,7 @@ export class Deployment {
         this.files.create(`${directory}/${name}`, content, OWNER_ONLY.file)
   }
 
-  /** Lists these nodes in the logins of the administrator and the services. */
+  /** Lists these nodes in the logins of the administrator and the services, and in the balancer's config. */
   writeBootstrap(nodes: readonly DeployedNode[]): void {
     const bootstrap = this.bootstrap(nodes)
     const before = this.readConfigs(this.adminFile)
@@ -202,6 +229,14 @@ export class Deployment {
     })
     if (this.has(this.servicesFile))
       this.editConfigs(this.servicesFile, { 'bootstrap.servers': this.insideBootstrap(nodes) })
+
+    const balancerFile = `${this.path}/${BALANCER_FILE}`
+    const servers = nodes.flatMap(({ id, host, configs }) => {
+      const port = listeningPort(configs, 'SHARED')
+      return port === null ? [] : [{ id, host, port }]
+    })
+    if (this.has(balancerFile))
+      this.files.replace(balancerFile, withServers(this.readText(balancerFile), servers))
   }
 
   /** Keeps the files under another name, which also keeps the id from being used again. */
@@ -229,9 +264,13 @@ export class Deployment {
     const controller = listeners.includes('CONTROLLER://')
       ? ''
       : `,CONTROLLER://0.0.0.0:${containerPorts.controller}`
+    // The shared address stays, even if its balancer runs on the template's host.
+    const entries = (template.configs['advertised.listeners'] ?? '').split(',')
     return {
       listeners: listeners + controller,
-      'advertised.listeners': moved(template.configs['advertised.listeners']),
+      'advertised.listeners': entries
+        .map((entry) => (/^\s*SHARED:/.test(entry) ? entry : moved(entry)))
+        .join(),
     }
   }
 }

@@ -1,6 +1,7 @@
 /** `sluice init`: the directory of `sluice security init`, with backups, metrics and the rest of the production checklist. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { formatAddress } from '../../common/address.ts'
 import { messageOf } from '../../common/errors.ts'
 import { SOFTWARE_VERSION } from '../../protocol/software-version.ts'
 import { limits } from '../../runtime/limits.ts'
@@ -13,22 +14,28 @@ import { type OutputFormat, printResult } from '../output.ts'
 import { profilePath } from '../profile.ts'
 import { promptOf } from '../safeguards.ts'
 import {
+  type Address,
   CLIENT_PORT_DEFAULT,
   CONTROLLER_PORT_OFFSET,
   composeLayout,
   hostsLayout,
   INSTALLED_DIRECTORY,
   METRICS_PORT_OFFSET,
+  REPLICATION_PORT_OFFSET,
+  SHARED_PORT_OFFSET,
 } from '../security/cluster-layout.ts'
 import { BACKUPS_DIRECTORY, CONTAINER_BACKUPS_URL, composeFile } from '../security/compose-file.ts'
 import { CERTIFICATE_DAYS, collectHosts, numberUpTo, type SecurityHost } from '../security/security.ts'
 import { type Configs, section } from '../security/templates.ts'
+import { BALANCER_FILE, balancerConfig } from './balancer.ts'
 import { LAUNCHER } from './launcher.ts'
 import { DATA_DIRECTORY, installFiles } from './systemd.ts'
 
 interface Flags {
   readonly compose?: boolean
   readonly hosts?: readonly string[]
+  readonly address?: Address
+  readonly advertise?: string
   readonly nodes?: number
   readonly backup?: string
   readonly region?: string
@@ -59,6 +66,23 @@ function matching(pattern: RegExp, expected: string): (text: string) => string {
 }
 
 const parseProject = matching(/^[a-z0-9][a-z0-9_-]*$/, 'a project name that `docker compose ls` shows')
+
+/** A name or an address at which clients can reach a machine. */
+function parseHost(text: string): string {
+  const host = text.replace(/^\[(.*)\]$/, '$1')
+  const isValid =
+    /^\w[\w.-]*$/.test(host) || (/^[\da-f:]+$/i.test(host) && URL.canParse(`//[${host}]`, 'http://a'))
+  if (!isValid || /^[0.:]+$/.test(host))
+    throw new InvalidArgumentError('expected the host name or IP address that clients use, without a port.')
+  return host
+}
+
+function parseSharedAddress(text: string): Address {
+  const [, host, port] = /^(\[.+\]|[^:]+):(\d+)$/.exec(text) ?? []
+  if (host === undefined || port === undefined)
+    throw new InvalidArgumentError('expected HOST:PORT, such as kafka.example.com:9092.')
+  return { host: parseHost(host), port: numberUpTo(65_535)(port) }
+}
 
 /** Asks a person who has not said where the cluster runs. */
 async function withAnswers(terminal: Terminal, flags: Flags): Promise<Flags> {
@@ -128,6 +152,30 @@ function checkFlags({ compose, hosts, nodes, backup, port, ...flags }: Flags, is
     throw new Error('--endpoint: expected an http or https URL without a login')
 }
 
+function checkAddresses({ hosts, address, advertise, port }: Flags): void {
+  if (hosts && advertise !== undefined)
+    throw new Error(
+      '--advertise is only for --compose; for a load balancer before the hosts, use --address HOST:PORT',
+    )
+  if (address === undefined) return
+  if (!hosts)
+    throw new Error(
+      '--address is only for --hosts; to serve other machines from Compose, use --advertise HOST',
+    )
+
+  const offsets = [
+    0,
+    SHARED_PORT_OFFSET,
+    REPLICATION_PORT_OFFSET,
+    METRICS_PORT_OFFSET,
+    CONTROLLER_PORT_OFFSET,
+  ]
+  if (hosts.includes(address.host) && offsets.includes(address.port - port))
+    throw new Error(
+      `--address: the node on ${address.host} has the port ${address.port} itself; give the load balancer another, as in ${formatAddress({ ...address, port: port + 1 })}`,
+    )
+}
+
 function productionConfigs({
   compose,
   backup,
@@ -175,7 +223,7 @@ function newProjectName(directory: string, suffix: string): string {
 }
 
 function nextSteps(dir: string, flags: Flags, image: string | undefined, { quote }: SecurityHost): string[] {
-  const { compose, project, backup } = flags
+  const { compose, project, backup, address, advertise } = flags
   const sluice = quote(`${dir.replace(/^-/, './-').replace(/\/+$/, '')}/sluice`)
   const machines =
     'Each host needs Sluice installed, systemd, and your ssh login with sudo. This is a new cluster: a host that has a node of another one is refused.'
@@ -194,6 +242,14 @@ function nextSteps(dir: string, flags: Flags, image: string | undefined, { quote
           `Backups go to ${dir}/${BACKUPS_DIRECTORY}. Mount another machine's storage there, or they share the cluster's disk.`,
         ]
       : []),
+    ...(address === undefined
+      ? []
+      : [
+          `Applications connect to ${formatAddress(address)}. Run HAProxy there, with ${dir}/${BALANCER_FILE}.`,
+        ]),
+    ...(advertise === undefined
+      ? []
+      : [`The brokers' ports are open to other machines. This machine too must reach them at ${advertise}.`]),
     ...(project === undefined ? [compose ? newCluster : machines] : takeOver),
     'Start the cluster, check it, and rehearse a restore:',
     `  ${sluice} deploy start`,
@@ -213,12 +269,15 @@ async function init(
   if (dir.trim() === '') throw new Error('the name of the directory is empty')
   const flags = await withAnswers(terminal, given)
   checkFlags(flags, isInImage)
+  checkAddresses(flags)
 
   const { OWNER_ONLY, SecurityDirectory } = await import('../security/security-directory.ts')
   const directory = new SecurityDirectory({ ...world, files }, dir)
   const { path } = directory
-  const { hosts, port, bucketCredentials } = flags
-  const layout = hosts ? hostsLayout(hosts, port) : composeLayout(flags.nodes ?? NODES_MIN, port)
+  const { hosts, port, address, bucketCredentials } = flags
+  const layout = hosts
+    ? hostsLayout(hosts, port, address)
+    : composeLayout(flags.nodes ?? NODES_MIN, port, flags.advertise)
   const project = hosts
     ? null
     : (flags.project ?? newProjectName(path, world.random.bytes(3).toString('hex')))
@@ -247,6 +306,15 @@ async function init(
       `SLUICE_IMAGE=${image}\n${flags.services ? 'COMPOSE_PROFILES=platform\n' : ''}`,
       OWNER_ONLY.file,
     )
+  if (hosts && address) {
+    const servers = hosts.map((name, index) => ({
+      id: index + 1,
+      host: name,
+      port: port + SHARED_PORT_OFFSET,
+    }))
+    const config = balancerConfig(address, port + METRICS_PORT_OFFSET, servers)
+    files.create(`${path}/${BALANCER_FILE}`, config, OWNER_ONLY.file)
+  }
   if (project !== null) files.makeDirectory(`${path}/${BACKUPS_DIRECTORY}`, BACKUPS_MODE)
 
   await printResult(terminal, flags.output, nextSteps(dir, flags, image, host), { directory: path, project })
@@ -264,6 +332,16 @@ export function addInitCommand(program: Command, context: CliContext, host: Secu
       '--hosts <hosts>',
       'run one node on each of these hosts, separated by commas; repeatable',
       collectHosts,
+    )
+    .option(
+      '--address <host:port>',
+      'on hosts, also serve clients through a load balancer at this address',
+      parseSharedAddress,
+    )
+    .option(
+      '--advertise <address>',
+      "on Compose, also serve other machines, at this machine's name or IP address",
+      parseHost,
     )
     .option(
       '--backup <url>',

@@ -17,6 +17,7 @@ import { type AclFlags, aclOf, principalOf, resourcesOf, rightsOf } from '../acc
 import { countOf, printResult } from '../output.ts'
 import { generatePassword, MOUNTED, OWNER_ONLY } from '../security/security-directory.ts'
 import { scramLogin, section } from '../security/templates.ts'
+import { networkOf } from './compose-project.ts'
 import { withLogin } from './passwords.ts'
 import type { Task, TaskFlags } from './task.ts'
 
@@ -91,7 +92,9 @@ export async function addLogin(task: Task, cluster: Cluster, name: string, flags
   const directory = `${deployment.path}/logins/${name}`
   const passwordFile = `${directory}/password`
   const bootstrap =
-    deployment.readConfigs(deployment.adminFile)['bootstrap.servers'] ?? deployment.bootstrap()
+    deployment.sharedAddress() ??
+    deployment.readConfigs(deployment.adminFile)['bootstrap.servers'] ??
+    deployment.bootstrap()
 
   // A repeated command keeps the password, and adds the rights.
   const existing = await describeUsers(cluster, name)
@@ -115,6 +118,7 @@ export async function addLogin(task: Task, cluster: Cluster, name: string, flags
   await createBindings(cluster, acls, (acl) => acl, ONCE)
 
   const inside = deployment.isCompose ? deployment.insideBootstrap() : null
+  const network = networkOf(deployment)
   const lines = [
     `User ${name} has ${countOf(acls.length, 'ACL')} from this command. Give the application the directory ${directory}, and these options:`,
     ...kafkajsOptions(name, directory, bootstrap),
@@ -122,6 +126,7 @@ export async function addLogin(task: Task, cluster: Cluster, name: string, flags
     ...(inside === null
       ? []
       : [`In a container of the project, mount that directory, and use the brokers ${inside}.`]),
+    ...(network === null ? [] : [`Any other container must also join the network ${network}.`]),
   ]
   await printResult(context.terminal, flags.output, lines, {
     user: name,

@@ -119,6 +119,7 @@ export async function addBroker(task: Task, cluster: Cluster, id: number, flags:
     [
       `Broker ${id} runs at ${address}.`,
       'The balancer moves replicas to it. To do that now: sluice cluster balance --execute',
+      ...deployment.balancerSteps(),
     ],
     { node: id, address },
   )
@@ -264,7 +265,8 @@ export async function replaceNode(
     flags.output,
     [
       `Node ${wanted.id} has replaced node ${id}. The old data is still in ${data}, and you may delete it.`,
-      `Give your applications and saved profiles the new brokers: ${bootstrap}${inside}`,
+      `Give your ${deployment.sharedAddress() === null ? 'applications and ' : ''}saved profiles the new brokers: ${bootstrap}${inside}`,
+      ...deployment.balancerSteps(),
     ],
     { ...fields, bootstrap },
   )
@@ -300,7 +302,10 @@ export async function removeBroker(
   await printResult(
     terminal,
     flags.output,
-    `Removed broker ${id}. Its old data is still in ${data}, and you may delete it.`,
+    [
+      `Removed broker ${id}. Its old data is still in ${data}, and you may delete it.`,
+      ...deployment.balancerSteps(),
+    ],
     { node: id },
   )
 }

@@ -38,11 +38,13 @@ export const CONTAINER_BACKUPS_URL = `file:///${BACKUPS_DIRECTORY}`
 const LOG_LIMITS = `
   logging: { driver: json-file, options: { max-size: 20m, max-file: '5' } }`
 
-function nodeEntry({ name }: NodeLayout, id: number, port: number, project: Project): string {
-  const ports = [`${port}:${port}`]
+function nodeEntry({ name, configs }: NodeLayout, id: number, port: number, project: Project): string {
+  // The port for clients demands TLS and a login, so only that one may face other machines.
+  const isLocal = configs['advertised.listeners']?.startsWith('CLIENT://localhost:')
+  const ports = [`${isLocal ? '127.0.0.1:' : ''}${port}:${port}`]
   const volumes = [`sluice-${id}:/data`, `./${name}:${INSTALLED_DIRECTORY}:ro,z`]
   if (project !== null) {
-    ports.push(`${port + METRICS_PORT_OFFSET}:${containerPorts.metrics}`)
+    ports.push(`127.0.0.1:${port + METRICS_PORT_OFFSET}:${containerPorts.metrics}`)
     // Not a named volume, which `down --volumes` would delete.
     volumes.push(`./${BACKUPS_DIRECTORY}:/${BACKUPS_DIRECTORY}:z`)
   }
@@ -50,7 +52,7 @@ function nodeEntry({ name }: NodeLayout, id: number, port: number, project: Proj
   sluice-${id}:
     <<: *node
     hostname: sluice-${id}
-    ports: [${ports.map((mapping) => `'127.0.0.1:${mapping}'`).join(', ')}]
+    ports: [${ports.map((mapping) => `'${mapping}'`).join(', ')}]
     volumes: [${volumes.map((volume) => `'${volume}'`).join(', ')}]
 `
 }

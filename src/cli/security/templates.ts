@@ -91,10 +91,11 @@ export function adminProperties(
     SERVICE_URL_KEYS[service as UrlService],
     url,
   ])
+  const urlHosts = Object.values(serviceUrls).map((url) => new URL(url).host)
   return [
     section("The administrator's login, for --command-config of sluice and of Kafka's tools.", login),
     section('sluice sends the password to a registry, Connect or SQL only on these hosts.', {
-      [SERVICE_HOSTS_KEY]: serviceHostsOf(bootstrap),
+      [SERVICE_HOSTS_KEY]: serviceHostsOf([bootstrap, ...urlHosts].join()),
     }),
     ...(urls.length === 0 ? [] : [section('Where sluice finds the services.', Object.fromEntries(urls))]),
   ].join('\n')

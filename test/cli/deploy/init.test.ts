@@ -5,6 +5,8 @@ import { parse } from 'yaml'
 import { connectionOptions, propertiesOf } from '../../../src/cli/profile.ts'
 import { withProperties } from '../../../src/cli/security/templates.ts'
 import { readHostFile } from '../../../src/runtime/node/files/host-files.ts'
+import { describeCertificate } from '../../../src/security/tls/key-stores.ts'
+import { accepted } from '../../broker/config/support.ts'
 import { testDirectory } from '../../support/test-directory.ts'
 import { offline, read } from './support.ts'
 
@@ -107,6 +109,13 @@ it.each([
   ['--compose --region eu-west-1', 'need --backup s3://'],
   ['--compose --backup s3://acme --endpoint https://me:secret@s3.test', 'without a login'],
   ['--compose --backup s3://acme --bucket-credentials /dev/null', 'needs the lines'],
+  ['--compose --address a:1', 'use --advertise HOST'],
+  ['--compose --advertise box:9092', 'without a port'],
+  ['--compose --advertise 0.0.0.0', 'that clients use'],
+  [`${HOSTS} --backup s3://acme --advertise box`, 'use --address HOST:PORT'],
+  [`${HOSTS} --backup s3://acme --address kafka`, 'expected HOST:PORT'],
+  [`${HOSTS} --backup s3://acme --address a,b:1`, 'that clients use'],
+  [`${HOSTS} --backup s3://acme --address a.test:9092`, 'as in a.test:9093'],
   ['--compose --retention 30', 'a time with a unit'],
   ['--compose --image $(id)', 'the name of an image'],
   ["--compose --project a'b", 'a project name'],
@@ -145,3 +154,38 @@ it('edits a properties file, and keeps what the operator wrote', () => {
     '# mine\nlist=z\npath=C:\\\\\na=\\u00e9\\u000a\nadded=3\n',
   )
 })
+
+it('writes a shared listener, its name in each certificate, and the HAProxy config of the manual', async () => {
+  const { output } = await offline(
+    `init ${root}/prod --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --backup s3://acme --address kafka.example.com:9092`,
+  )
+  expect(output).toContain(`Run HAProxy there, with ${root}/prod/haproxy.cfg`)
+  const page = read(`${import.meta.dirname}/../../../docs/operate/connecting.md`)
+  expect(read(`${root}/prod/haproxy.cfg`).replace(/^#.*\n/, '')).toBe(/```text\n(.*?)```/s.exec(page)[1])
+
+  const properties = read(`${root}/prod/node-2/server.properties`).replace(/^backup\..*/gm, '')
+  const { config } = accepted({ properties })
+  expect(config.sharedListener).toMatchObject({ host: 'kafka.example.com', port: 9092 })
+  expect(config.securityProtocols.get('SHARED')).toBe('SASL_SSL')
+  expect(describeCertificate(read(`${root}/prod/node-2/node.pem`)).alternativeNames).toContain(
+    'DNS:kafka.example.com',
+  )
+})
+
+it.each([
+  ['', '127.0.0.1:9093:9093', 'localhost:9093', 'localhost'],
+  [' --advertise box.test', '9093:9093', 'box.test:9093', 'box.test,localhost'],
+  [' --advertise fd00::1', '9093:9093', '[fd00::1]:9093', '[fd00::1],localhost'],
+])(
+  'opens only the ports for clients to other machines, with "%s"',
+  async (flags, published, address, hosts) => {
+    await offline(`init ${root}/shop --compose${flags}`)
+    const { services } = parse(read(`${root}/shop/docker-compose.yml`))
+    expect(services['sluice-2'].ports).toEqual([published, '127.0.0.1:9645:9644'])
+    expect(services.console.ports).toEqual(['127.0.0.1:8080:8080'])
+    expect(configsIn(`${root}/shop/node-2/server.properties`)['advertised.listeners']).toContain(
+      `CLIENT://${address},`,
+    )
+    expect(configsIn(`${root}/shop/admin.properties`)['sluice.service.hosts']).toBe(hosts)
+  },
+)

@@ -182,3 +182,35 @@ it('edits every file of the Compose project that the manual of 0.4.0 set up, and
   expect(Object.keys(parse(app).services.app.depends_on)).toEqual(['sluice-1', 'sluice-2'])
   expect(commands).toEqual([expect.stringMatching(`^cd ${root} && docker compose up .* sluice-4$`)])
 })
+
+it("keeps the shared address and the balancer's servers current, with the operator's changes", async () => {
+  const directory = testDirectory()
+  await offline(`init ${directory} --hosts a.test,b.test,c.test --backup s3://acme --address a.test:9093`)
+  const file = `${directory}/haproxy.cfg`
+  writeFileSync(file, `${read(file).replace('b.test:9095', '$& weight 2')}  maxconn 500\n`)
+  const deployment = open(directory)
+
+  const { configs } = deployment.writeNode({ id: 4, host: 'fd00::4' }, deployment.node(1))
+  expect(configs['advertised.listeners']).toBe(
+    'CLIENT://[fd00::4]:9092,REPLICATION://[fd00::4]:9192,SHARED://a.test:9093',
+  )
+  expect(describeCertificate(read(`${directory}/node-4/node.pem`)).alternativeNames).toContain('DNS:a.test')
+  for (const _attempt of [1, 2]) deployment.writeBootstrap(deployment.nodes().filter(({ id }) => id !== 3))
+  expect(read(file).split('\n').slice(-5, -1)).toEqual([
+    '  server node-1 a.test:9095',
+    '  server node-2 b.test:9095 weight 2',
+    '  server node-4 [fd00::4]:9095',
+    '  maxconn 500',
+  ])
+})
+
+it('serves other machines from a further broker on Compose too', async () => {
+  const directory = testDirectory()
+  await offline(`init ${directory} --compose --advertise box.test`)
+  const deployment = open(directory)
+  const node = deployment.writeNode({ id: 4 }, deployment.node(1))
+  composeProject(deployment, { quote, run: async () => {} }).define(node, deployment.node(1))
+  expect(node.address).toEqual({ host: 'box.test', port: 9095 })
+  expect(describeCertificate(read(`${directory}/node-4/node.pem`)).alternativeNames).toContain('DNS:box.test')
+  expect(parse(read(`${directory}/docker-compose.yml`)).services['sluice-4'].ports[0]).toBe('9095:9095')
+})

@@ -1,0 +1,48 @@
+/** The HAProxy config for the shared address of a deployment on hosts. */
+import { formatAddress } from '../../common/address.ts'
+import type { Address } from '../security/cluster-layout.ts'
+
+export const BALANCER_FILE = 'haproxy.cfg'
+
+/** A node's shared listener. */
+export interface BalancedNode extends Address {
+  readonly id: number
+}
+
+const SERVER_LINE = /^\s*server\s+node-(\d+)\s/
+
+function serverLine({ id, host, port }: BalancedNode): string {
+  return `  server node-${id} ${formatAddress({ host, port })}`
+}
+
+/** A test keeps this equal to the config in docs/operate/connecting.md. */
+export function balancerConfig(address: Address, checkPort: number, nodes: readonly BalancedNode[]): string {
+  return `# For HAProxy at ${formatAddress(address)}. "sluice deploy" adds and removes the servers, and keeps your other changes.
+listen kafka
+  mode tcp
+  bind ${address.host.includes(':') ? '::' : ''}:${address.port}
+  option redispatch
+  option httpchk GET /health/serving
+  timeout connect 1s
+  timeout client 15m
+  timeout server 15m
+  default-server check port ${checkPort} inter 1s fall 2 rise 2 on-marked-down shutdown-sessions
+${nodes.map(serverLine).join('\n')}
+`
+}
+
+/** Adds and removes servers until they are these nodes. A server that stays keeps its line. */
+export function withServers(config: string, nodes: readonly BalancedNode[]): string {
+  const lines = config.trimEnd().split('\n')
+  const ids = lines.map((line) => Number(SERVER_LINE.exec(line)?.[1]))
+  const lastIndex = ids.findLastIndex(Number.isInteger)
+  // The operator has named the servers differently, so their lines are not ours to change.
+  if (lastIndex < 0) return config
+
+  const added = nodes.filter(({ id }) => !ids.includes(id)).map(serverLine)
+  const edited = lines.flatMap((line, index) => {
+    const isRemoved = Number.isInteger(ids[index]) && !nodes.some(({ id }) => id === ids[index])
+    return [...(isRemoved ? [] : [line]), ...(index === lastIndex ? added : [])]
+  })
+  return `${edited.join('\n')}\n`
+}
