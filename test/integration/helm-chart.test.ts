@@ -31,6 +31,7 @@ const COMBINATIONS = {
     replicas: 5,
     config: { 'log.segment.bytes': 100_000_000, 'auto.create.topics.enable': false },
     external: ON,
+    shared: { ...ON, type: 'NodePort', host: '10.0.0.1', port: 30_090 },
     monitoring: { podMonitors: true, alerts: true, dashboard: true, labels: { release: 'prometheus' } },
     apply: { file: { topics: [{ name: 'orders' }] }, prune: true, secret: 'users' },
   },
@@ -40,6 +41,7 @@ const COMBINATIONS = {
     racks: ON,
     antiAffinity: 'required',
     config: { 'super.users': 'User:ops' },
+    shared: { ...ON, type: 'LoadBalancer', host: 'kafka.example.com', annotations: { dns: 'kafka' } },
     external: {
       ...ON,
       type: 'LoadBalancer',
@@ -118,8 +120,11 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
     const { data } = (await objectsOf(name, 'ConfigMap')).find(({ metadata }) => metadata.name === 'sluice')
     const files = { server: data['server.properties'], '/etc/sluice-key/key': 'A'.repeat(43) }
     const readFile = (path: string) => (path in files ? Buffer.from(files[path]) : null)
-    const loaded = loadConfig({ files: ['server'], environment: {}, overrides: [['node.id', '0']], readFile })
+    const [shared] = /SHARED:\/\/\w[\w.]*:\d+/.exec(await render(name)) ?? []
+    const overrides = [['node.id', '0'], ...(shared ? [['advertised.listeners', shared]] : [])]
+    const loaded = loadConfig({ files: ['server'], environment: {}, overrides, readFile })
     expect(loaded).toMatchObject({ ok: true, warnings: [] })
+    expect(loaded.config.sharedListener?.host).toBe(COMBINATIONS[name].shared?.host)
   })
 
   it.each([
@@ -294,6 +299,10 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
     [{ serviceDefaults: { serviceAccount: { create: true, name: 'a' } } }, 'both create and name'],
     [{ backup: ON }, 'need objectStore.url'],
     [{ external: { ...ON, type: 'LoadBalancer' } }, 'external.host must contain {id}'],
+    [{ shared: { ...ON, type: 'LoadBalancer', host: 'kafka' } }, 'a load balancer needs security'],
+    [{ shared: { ...ON, type: 'LoadBalancer' }, security: ON }, 'shared.host must be the name'],
+    [{ shared: { ...ON, type: 'NodePort' } }, 'set shared.port to a node port'],
+    [{ shared: { ...ON, host: '$(id)' } }, '/shared/host'],
     [{ external: ON, security: ON }, 'external.host is required'],
     [{ security: { nodeCertificateSecret: 'a' } }, 'set both'],
     [{ security: { passwordSecret: 'a' } }, 'need security.enabled=true'],

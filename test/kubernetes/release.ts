@@ -1,7 +1,7 @@
 /** The `helm` and `kubectl` command lines, for the release `sluice` in one namespace. */
 import assert from 'node:assert/strict'
 import { resolve } from 'node:path'
-import { execute } from '../support/processes.ts'
+import { execute, type Launched, launch } from '../support/processes.ts'
 import { until } from '../support/wait.ts'
 
 const CHART = resolve(import.meta.dirname, '../../deploy/helm/sluice')
@@ -56,6 +56,16 @@ export class Release {
     const json = JSON.stringify({ image: IMAGE, ...values })
     const options = ['--install', ...flags, `--timeout=${TIMEOUT_MS}ms`]
     return this.helm('upgrade', 'sluice', chart, ...options, '--set-json', json)
+  }
+
+  /** Runs the notes' command that forwards a port of this Service, until the caller ends it. */
+  async forward(service: string): Promise<Launched> {
+    const [command] = new RegExp(`kubectl .* port-forward service/${service} \\d+`).exec(
+      await this.helm('get', 'notes', 'sluice'),
+    )
+    const forward = launch(command.split(' '))
+    await forward.line(/^Forwarding from/)
+    return forward
   }
 
   sluice(...args: string[]): Promise<string> {

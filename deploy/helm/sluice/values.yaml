@@ -101,6 +101,17 @@ security:
   certificateDays: 365
   certificateRevision: 1
 
+# One Service for clients outside Kubernetes, at which the cluster appears as one broker.
+shared:
+  enabled: false
+  # Or NodePort, or LoadBalancer.
+  type: ClusterIP
+  # The address that clients dial. The default suits `kubectl port-forward`. For a NodePort, this is also the node port.
+  host: localhost
+  port: 9092
+  annotations: {}
+  loadBalancerSourceRanges: []
+
 # A Service per broker, for clients outside Kubernetes. `{id}` in `host` and `annotations` is the broker's id.
 external:
   enabled: false

@@ -38,6 +38,11 @@ annotations: {{ toJson . }}
 {{ (.Values.rollout).policy | default "safe" }}
 {{- end }}
 
+{{/* The values of `shared` as JSON, with the defaults that `helm upgrade --reuse-values` hides. */}}
+{{- define "sluice.shared" -}}
+{{ merge dict (.Values.shared | default dict) (dict "type" "ClusterIP" "host" "localhost" "port" 9092) | toJson }}
+{{- end }}
+
 {{/* A config's value. Helm would print a large number as 1e+06. */}}
 {{- define "sluice.configValue" -}}
 {{ kindIs "string" . | ternary . (toJson .) }}

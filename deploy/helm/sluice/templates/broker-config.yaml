@@ -1,5 +1,6 @@
 {{- $name := include "sluice.name" . }}
 {{- $security := .Values.security }}
+{{- $shared := include "sluice.shared" . | fromJson }}
 {{- $clients := $security.enabled | ternary "SASL_SSL" "PLAINTEXT" }}
 {{- $nodes := $security.enabled | ternary "SSL" "PLAINTEXT" }}
 {{- $voters := list }}
@@ -28,8 +29,11 @@ data:
     controller.quorum.voters={{ join "," $voters }}
     controller.listener.names=CONTROLLER
     inter.broker.listener.name=REPLICATION
-    listeners=CLIENT://:9092,REPLICATION://:9093,CONTROLLER://:9192{{ if .Values.external.enabled }},EXTERNAL://:9094{{ end }}
+    listeners=CLIENT://:9092,REPLICATION://:9093,CONTROLLER://:9192{{ if .Values.external.enabled }},EXTERNAL://:9094{{ end }}{{ if $shared.enabled }},SHARED://:9095{{ end }}
     listener.security.protocol.map=CLIENT:{{ $clients }},EXTERNAL:{{ $clients }},REPLICATION:{{ $nodes }},CONTROLLER:{{ $nodes }}
+    {{- if $shared.enabled }},SHARED:{{ $clients }}
+    shared.listener.name=SHARED
+    {{- end }}
     {{- if $security.enabled }}
     {{- include "sluice.stores" . | nindent 4 }}
     # Scaling down removes external hosts from the certificate.

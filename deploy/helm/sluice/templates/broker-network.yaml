@@ -24,6 +24,29 @@ spec:
     - { name: kafka, port: 9092 }
     - { name: replication, port: 9093 }
     - { name: controller, port: 9192 }
+{{- $shared := include "sluice.shared" . | fromJson }}
+{{- if $shared.enabled }}
+---
+# Any broker serves every request here.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-shared
+  {{- include "sluice.metadata" (dict "root" $ "annotations" $shared.annotations) | nindent 2 }}
+spec:
+  type: {{ $shared.type }}
+  selector: {{- include "sluice.brokerLabels" . | nindent 4 }}
+  ports:
+    - name: kafka
+      port: {{ $shared.port }}
+      targetPort: 9095
+      {{- if eq $shared.type "NodePort" }}
+      nodePort: {{ $shared.port }}
+      {{- end }}
+  {{- with $shared.loadBalancerSourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
+{{- end }}
 {{- if $external.enabled }}
 {{- range $id := until (int .Values.replicas) }}
 ---

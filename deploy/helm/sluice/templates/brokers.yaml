@@ -1,5 +1,6 @@
 {{- $name := include "sluice.name" . }}
 {{- $external := .Values.external }}
+{{- $shared := include "sluice.shared" . | fromJson }}
 {{- $store := .Values.objectStore }}
 {{- $placement := include "sluice.brokerPlacement" . | fromYaml }}
 {{- $values := include "sluice.podValues" (list . .Values.brokers $placement (pick .Values "initContainers")) | fromJson }}
@@ -61,6 +62,9 @@ spec:
               port=9094
               {{- end }}
               options+=(--advertise "EXTERNAL://{{ $external.host | default "$NODE_IP" | replace "{id}" "${id}" }}:$port")
+              {{- end }}
+              {{- if $shared.enabled }}
+              options+=(--advertise SHARED://{{ $shared.host }}:{{ $shared.port }})
               {{- end }}
               {{- if .Values.racks.enabled }}
               options+=(--rack "$(cat /tmp/rack)")

@@ -35,11 +35,24 @@
   {{- if and .enabled $values.security.enabled (not .host) }}
     {{- fail "external.host is required with security.enabled: the brokers' certificate must name it" }}
   {{- end }}
-  {{- if and .enabled (eq .type "NodePort") .loadBalancerSourceRanges }}
-    {{- fail "external.loadBalancerSourceRanges needs external.type=LoadBalancer: it does not restrict a NodePort" }}
+{{- end }}
+
+{{- $shared := include "sluice.shared" . | fromJson }}
+{{- range $key, $service := dict "external" $values.external "shared" $shared }}
+  {{- if and .enabled (ne .type "LoadBalancer") .loadBalancerSourceRanges }}
+    {{- fail (printf "%s.loadBalancerSourceRanges needs %s.type=LoadBalancer: it does not restrict a %s" $key $key .type) }}
   {{- end }}
   {{- if and .enabled (eq .type "LoadBalancer") (not $values.security.enabled) (not .loadBalancerSourceRanges) }}
-    {{- fail "a load balancer needs security.enabled or external.loadBalancerSourceRanges: anyone who reaches it could read and delete every topic" }}
+    {{- fail (printf "a load balancer needs security.enabled or %s.loadBalancerSourceRanges: anyone who reaches it could read and delete every topic" $key) }}
+  {{- end }}
+{{- end }}
+
+{{- with $shared }}
+  {{- if and .enabled (eq .type "LoadBalancer") (eq .host "localhost") }}
+    {{- fail "shared.host must be the name that clients dial, such as kafka.example.com: with localhost, they would leave the load balancer" }}
+  {{- end }}
+  {{- if and .enabled (eq .type "NodePort") (eq (int .port) 9092) }}
+    {{- fail "set shared.port to a node port, such as 30090, and shared.host to the address of a Kubernetes node" }}
   {{- end }}
 {{- end }}
 

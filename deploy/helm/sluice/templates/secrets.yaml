@@ -64,6 +64,8 @@ data:
 
 {{- $hosts := list "localhost" (print "*." (include "sluice.nodeDomain" .)) }}
 {{- $hosts = concat $hosts (list $name (print $name "." $namespace) (print $name "." $namespace ".svc") (print $name "." $domain)) }}
+{{- $shared := include "sluice.shared" . | fromJson }}
+{{- if $shared.enabled }}{{ $hosts = append $hosts $shared.host | uniq }}{{ end }}
 {{- if .Values.external.enabled }}
   {{- range $id := until (int .Values.replicas) }}
     {{- $hosts = append $hosts ($.Values.external.host | replace "{id}" (toString $id)) | uniq }}
