@@ -176,8 +176,13 @@ describe('an instance', () => {
   it('commits what it has returned when it is deleted, unless automatic commits are off', async () => {
     const topic = await t.topicWith(['a', 'b'])
     const committed = []
-    for (const isAutomatic of [true, 'FALSE']) {
-      const one = await instance({ 'auto.commit.enable': isAutomatic })
+    for (const configs of [
+      { 'auto.commit.enable': true },
+      { 'auto.commit.enable': 'FALSE' },
+      { 'enable.auto.commit': 'false' },
+      { 'enable.auto.commit': false, 'auto.commit.enable': true },
+    ]) {
+      const one = await instance(configs)
       await one.ok('POST /subscription', { topics: [topic] })
       await one.poll('?max_bytes=1')
       await one.ok('DELETE ')
@@ -186,7 +191,7 @@ describe('an instance', () => {
         (await t.virtual.run(t.admin.listGroups())).find(({ groupId }) => groupId === one.group)?.state,
       ).not.toBe('Stable')
     }
-    expect(committed).toEqual([[1], []])
+    expect(committed).toEqual([[1], [], [], []])
   })
 
   it('commits an offset with its metadata without having partitions', async () => {

@@ -57,7 +57,8 @@ const instanceConfigs = s.object({
   format: s.withDefault(s.choice(FORMATS), 'binary'),
   'key.format': s.optional(s.choice(FORMATS)),
   'auto.offset.reset': s.optional(s.choice(Object.keys(OFFSET_RESETS) as (keyof typeof OFFSET_RESETS)[])),
-  'auto.commit.enable': s.withDefault(s.boolean, true),
+  'auto.commit.enable': s.described('Default: true.', s.optional(s.boolean)),
+  'enable.auto.commit': s.described("The Java consumer's name of auto.commit.enable.", s.optional(s.boolean)),
   'isolation.level': s.optional(s.choice(['read_committed', 'read_uncommitted'])),
   'fetch.min.bytes': s.withDefault(s.between(-1, 1024 * 1024), 1),
   'consumer.request.timeout.ms': s.optional(s.between(0, restLimits.pollTimeoutMsMax)),
@@ -97,7 +98,8 @@ function optionsOf(
     consumer: {
       groupId,
       offsetReset: reset === undefined ? defaults.offsetReset : OFFSET_RESETS[reset],
-      autoCommit: body['auto.commit.enable'],
+      // If the two names disagree, not committing is what skips no record.
+      autoCommit: body['auto.commit.enable'] !== false && body['enable.auto.commit'] !== false,
       isolation: body['isolation.level'] ?? defaults.isolation,
       fetchMinBytes: Math.max(1, body['fetch.min.bytes']),
       maxPollRecords: restLimits.recordsPerResponseMax,
