@@ -99,7 +99,7 @@ export class Admin extends GroupAdmin {
     return this.#runner.call(
       'createTopics',
       options,
-      { ...CHANGE, ifNotExists: rule.boolean },
+      { ...CHANGE, ifNotExists: rule.boolean, includeConfigs: rule.boolean },
       async (cluster, options) => {
         const created = await topics.createTopics(
           cluster,

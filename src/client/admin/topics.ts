@@ -40,6 +40,8 @@ export interface NewTopic {
 export interface CreateTopicsOptions extends ChangeOptions {
   /** An existing topic is not an error, whatever its partitions and configs. */
   readonly ifNotExists?: boolean | undefined
+  /** Returns each topic's `configs`. With `validateOnly`, that shows the defaults that a topic would get. */
+  readonly includeConfigs?: boolean | undefined
 }
 
 export interface TopicLayout {
@@ -52,6 +54,8 @@ export interface CreatedTopic extends TopicLayout {
   readonly name: string
   /** False if the topic already existed. */
   readonly created: boolean
+  /** With `includeConfigs`, for a new topic. It is empty if the client may not describe them. */
+  readonly configs?: Readonly<Record<string, string | null>>
 }
 
 export interface NewPartitions {
@@ -191,8 +195,10 @@ export function createTopics(
       const resultOf = resultsByName('topic', response.topics, ({ name }) => name)
       return ({ name }) => {
         if (tolerated.has(name)) return { name, created: false, partitions: -1, replicationFactor: -1 }
-        const { numPartitions, replicationFactor } = resultOf(name)
-        return { name, created: true, partitions: numPartitions, replicationFactor }
+        const { numPartitions, replicationFactor, configs } = resultOf(name)
+        const topic = { name, created: true, partitions: numPartitions, replicationFactor }
+        if (!options.includeConfigs) return topic
+        return { ...topic, configs: Object.fromEntries((configs ?? []).map((one) => [one.name, one.value])) }
       }
     },
   })
