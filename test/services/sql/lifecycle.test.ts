@@ -2,6 +2,7 @@
 import { existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
+import { readRecords } from '../connect/virtual.ts'
 import { startSqlCluster, stream } from './servers.ts'
 
 describe('a persistent query', () => {
@@ -198,4 +199,47 @@ describe('a server', () => {
       await own.topicsWith('--transient.'),
     ]).toEqual([true, []])
   })
+})
+
+it.each([
+  [-1, '', '-1'],
+  [30 * 86_400_000, '', '2592000000'],
+  [3_600_000, '', '604800000'],
+  [-1, 'WITH (RETENTION_MS=86400000)', '86400000'],
+])(
+  "keeps windows for the brokers' retention of %i ms if that is longer than they need %s",
+  async (ms, clause, expected) => {
+    await using own = await startSqlCluster({ configs: { 'log.retention.ms': ms } })
+    const api = await own.start()
+    await api.execute(`${stream('s', 'k STRING KEY, n INT')}
+    CREATE TABLE w ${clause} AS SELECT k, COUNT(*) AS n FROM s WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY k;`)
+    const [{ configs }] = await own.virtual.run(
+      own.client.admin.describeConfigs([{ type: 'topic', name: 'W' }]),
+    )
+    expect(configs['retention.ms'].value).toBe(expected)
+  },
+)
+
+it("looks up the rows of a capture in Connect's default JSON, and needs a later command version only for what is new", async () => {
+  await using own = await startSqlCluster()
+  const api = await own.start()
+  const envelope = (field: string, type: string, value: unknown) =>
+    JSON.stringify({ schema: { type: 'struct', fields: [{ type, field }] }, payload: { [field]: value } })
+  await own.virtual.run(own.client.admin.createTopics([{ name: 'shops', partitions: 3 }]))
+  const rows = [1, 2, 3, 4].map((id) => [id, `shop ${id}`])
+  await own.send(
+    'shops',
+    rows.map(([id, name]) => ({ key: envelope('id', 'int32', id), value: envelope('name', 'string', name) })),
+  )
+
+  await api.execute(
+    "CREATE SOURCE TABLE shops (id INT PRIMARY KEY, name STRING) WITH (KAFKA_TOPIC='shops', FORMAT='JSON');",
+  )
+  await own.virtual.until(async () =>
+    expect(await api.rows('SELECT * FROM shops WHERE id IN (1, 2, 3, 4);')).toEqual(rows),
+  )
+
+  await api.execute("CREATE TABLE copy WITH (FORMAT='JSON_CONNECT') AS SELECT * FROM shops;")
+  const commands = await readRecords(own.virtual, own.client, (await own.topicsWith('--commands'))[0])
+  expect(commands.flatMap(({ value }) => /^\{"version":(\d)/.exec(value)?.[1] ?? [])).toEqual(['1', '2'])
 })

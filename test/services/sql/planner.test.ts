@@ -119,7 +119,8 @@ ${x('a INT', ", WINDOW_TYPE='SESSION', WINDOW_SIZE='1 DAY'")} ==> ! and only for
 ${x('a INT', ", WINDOW_TYPE='HOPPING', WINDOW_SIZE='0 DAYS'")} ==> ! must be a duration
 ${x('a INT', ", TIMESTAMP='b'")} ==> ! The TIMESTAMP column \`B\` does not exist
 ${x('a INT', ", TIMESTAMP='a'")} ==> ! must be a BIGINT, TIMESTAMP or STRING, not INTEGER
-${x('a STRING', ", TIMESTAMP='a'")} ==> ! TIMESTAMP_FORMAT must be set
+${x('a STRING', ", TIMESTAMP='a'")} ==> ok
+${x('a BIGINT', ", TIMESTAMP='a', TIMESTAMP_FORMAT='yyyy'")} ==> ! TIMESTAMP_FORMAT applies only
 ${x('a STRING', ", TIMESTAMP='a', TIMESTAMP_FORMAT='YYYY'")} ==> ! TIMESTAMP_FORMAT: The pattern letters YYYY
 ${x('k BOOLEAN KEY')} ==> ! The format KAFKA does not support this type
 ${x('k INT KEY, l INT KEY')} ==> ! The format KAFKA holds one column

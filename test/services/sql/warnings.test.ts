@@ -163,6 +163,23 @@ it('warns once of rows beyond their budget', async () => {
   expect(queryDescription.warnings).toMatchObject([{ kind: 'row-budget' }])
 })
 
+it('warns of records that match no column, under a result and in a persistent query', async () => {
+  await api.execute(stream('renamed', 'n INT'))
+  await send('renamed', Array(2).fill({ value: '{"m":1}' }))
+  const reason =
+    'The record at renamed-0 offset 0: none of its fields ("m") matches a column (`N`), so all are null.'
+  expect(await warningsOf('SELECT * FROM renamed;')).toEqual([
+    { kind: 'misread', count: 2, message: `2 records may have been misread; the first: ${reason}` },
+  ])
+
+  const id = await create('CREATE STREAM renamed_copy AS SELECT * FROM renamed;')
+  await virtual.until(async () =>
+    expect((await api.execute(`EXPLAIN ${id};`))[0].queryDescription.warnings).toMatchObject([
+      { kind: 'misread', message: reason },
+    ]),
+  )
+})
+
 it('warns once of records that have expired when they are written', async () => {
   await api.execute(stream('history', 'n INT'))
   const ids = [

@@ -5,7 +5,7 @@ import { quoteName, type SqlType } from '../types/sql-types.ts'
 import type { Source } from './source.ts'
 
 /** Raise it when a command or a plan gets a form that this version would misread. */
-export const COMMAND_VERSION = 1
+const COMMAND_VERSION = 2
 
 export interface PersistentQuery {
   readonly id: string
@@ -51,6 +51,15 @@ export const EMPTY_CATALOG: Catalog = {
   sources: new Map(),
   types: new Map(),
   queries: new Map(),
+}
+
+/** The lowest version that describes the changes, so that only a statement with a new feature stops the servers of an earlier release. */
+export function versionFor(changes: readonly Change[]): number {
+  const needsVersion2 = ({ keyFormat, valueFormat, timestamp, columns }: Source): boolean =>
+    [keyFormat.name, valueFormat.name].includes('JSON_CONNECT') ||
+    (timestamp?.pattern === null &&
+      columns.some(({ name, type }) => name === timestamp.column && type.kind === 'STRING'))
+  return changes.some(({ of, value }) => of === 'sources' && value !== null && needsVersion2(value)) ? 2 : 1
 }
 
 /** Returns `catalog` itself if another command came first. */

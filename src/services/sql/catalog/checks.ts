@@ -66,8 +66,8 @@ export function timestampOf(clause: WithClause, columns: readonly Field[]): Sour
     throw new SqlError(
       `The TIMESTAMP column must be a BIGINT, TIMESTAMP or STRING, not ${printType(column.type)}`,
     )
-  if ((kind === 'STRING') !== (pattern !== null))
-    throw new SqlError('TIMESTAMP_FORMAT must be set if the TIMESTAMP column is a STRING, and only then')
+  if (kind !== 'STRING' && pattern !== null)
+    throw new SqlError('TIMESTAMP_FORMAT applies only if the TIMESTAMP column is a STRING')
 
   try {
     if (pattern !== null) checkTimePattern(parseTimePattern(pattern), 'parse')

@@ -128,6 +128,7 @@ export async function declaredSource(
     timestamp: timestampOf(clause, columns),
     isReadOnly: statement.isReadOnly,
     isDerived: false,
+    usesRecordSchemas: true,
     statement: text,
   })
 }

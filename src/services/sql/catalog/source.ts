@@ -31,6 +31,13 @@ export interface Source {
   readonly isReadOnly: boolean
   /** Created with AS SELECT. */
   readonly isDerived: boolean
+  /**
+   * Its records are read in the units of their schemas, and JSON in Connect's envelope is opened. Absent up to release 0.5.0, whose
+   * queries have state with the keys and times as they were read then.
+   */
+  readonly usesRecordSchemas?: boolean | undefined
+  /** The names of the columns in the order of stored rows, if OR REPLACE has added one before others. */
+  readonly storedOrder?: readonly string[] | undefined
   readonly statement: string
 }
 
@@ -58,10 +65,31 @@ export function columnsOf({ columns }: Pick<Source, 'columns'>, role: SourceColu
   return columns.filter((column) => column.role === role)
 }
 
+/** A column that was added later comes later, so that the rows which queries have stored keep their positions. */
+export function storedColumnsOf({ columns, storedOrder = [] }: Source): SourceColumn[] {
+  const positionOf = ({ name }: SourceColumn): number =>
+    storedOrder.includes(name) ? storedOrder.indexOf(name) : storedOrder.length
+  return columns.toSorted((a, b) => positionOf(a) - positionOf(b))
+}
+
+/** Whether the columns are meant for the envelope itself: they name its parts, or take any JSON. */
+function holdsEnvelope({ isUnwrapped }: Format, fields: readonly Field[], side: Side): boolean {
+  const type = isUnwrapped ? (fields[0]?.type ?? STRING) : structType(fields)
+  if (type.kind !== 'STRUCT') return side === 'value' && (type.kind === 'STRING' || type.kind === 'MAP')
+  return type.fields.every(({ name }) => /^(schema|payload)$/i.test(name))
+}
+
 export function layoutOf(source: Source, side: Side): Layout {
+  const { usesRecordSchemas = false, timestamp } = source
+  const fields = columnsOf(source, side)
+  const format = source[`${side}Format`]
+  const time = fields.find(({ name, type }) => name === timestamp?.column && type.kind === 'BIGINT')
   return {
-    format: source[`${side}Format`],
-    fields: columnsOf(source, side),
+    format,
+    fields,
+    side,
+    usesJsonSchemas: usesRecordSchemas && !holdsEnvelope(format, fields, side),
+    timeColumn: usesRecordSchemas && side === 'value' ? time?.name : undefined,
     subject: `${source.topic}-${side}`,
   }
 }

@@ -4,6 +4,7 @@ import { whenReady, windowedSerializer } from '../../../streams/encoding/windowe
 import type { Windowed } from '../../../streams/record.ts'
 import { windows } from '../../../streams/windows.ts'
 import type { KeyWindow } from '../catalog/source.ts'
+import { EvaluationError } from '../errors.ts'
 import type { RowSerializer } from '../formats/format.ts'
 import type { Output } from '../planner/plan.ts'
 import type { Row, SqlValue } from '../types/sql-types.ts'
@@ -38,4 +39,22 @@ export function keySerializer(
     plain,
     window.sizeMs === null ? windows.session({ gapMs: 0 }) : windows.tumbling({ sizeMs: window.sizeMs }),
   ) as Serializer<Key>
+}
+
+/** For `rows` that end with the window's start and end. */
+export function windowFieldsSerializer(rows: RowSerializer, columnCount: number): Serializer<Key> {
+  const keyOf = (row: Row | null): Key => {
+    const [startMs, endMs] = row?.slice(columnCount) ?? []
+    if (typeof startMs !== 'number' || typeof endMs !== 'number')
+      throw new EvaluationError('A windowed key needs the fields WINDOWSTART and WINDOWEND')
+    return { key: keyOfRow((row as Row).slice(0, columnCount)), startMs, endMs }
+  }
+  return {
+    serialize(windowed, context) {
+      const { key, startMs, endMs } = windowed as Windowed<SqlValue>
+      const columns = columnCount === 1 ? [key] : (key as Row)
+      return rows.serialize([...columns, startMs, endMs], context)
+    },
+    deserialize: (bytes, context) => whenReady(rows.deserialize(bytes, context), keyOf),
+  }
 }

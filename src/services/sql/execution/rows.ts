@@ -10,17 +10,19 @@ import { BudgetError, RowBudget, VALUE_COST } from '../expressions/budget.ts'
 import { compileCall } from '../expressions/calls.ts'
 import type { Column, Evaluator, Scope } from '../expressions/compiled.ts'
 import { compile } from '../expressions/compiler.ts'
+import { mismatchOf } from '../formats/row-notes.ts'
 import type { ScalarFunction } from '../functions/definition.ts'
 import type { FunctionLibrary } from '../functions/library.ts'
 import { parseTimePattern } from '../functions/time-patterns.ts'
 import type { Step, StepOf } from '../planner/plan.ts'
 import type { Expression } from '../syntax/ast.ts'
 import { columnsIn, NULL_LITERAL, printExpression, sameExpression } from '../syntax/expressions.ts'
-import type { Row, SqlValue } from '../types/sql-types.ts'
+import { quoteName, type Row, type SqlValue } from '../types/sql-types.ts'
+import { parseTimestamp } from '../types/text.ts'
 import { boundsOfKey, type Key, keyOfRow, rowOfKey } from './keys.ts'
 
-/** A record that was skipped, an expression or a write that `failed`, a row beyond its `budget`, or something else that affects the result. */
-export type ReportKind = 'unreadable' | 'failed' | 'budget' | 'input'
+/** A record that was skipped or probably `misread`, an expression or a write that `failed`, a row beyond its `budget`, or something else that affects the result. */
+export type ReportKind = 'unreadable' | 'misread' | 'failed' | 'budget' | 'input'
 
 export interface Environment {
   readonly functions: FunctionLibrary
@@ -145,6 +147,31 @@ export function rowReader(
   }
 }
 
+const YEAR_10000_MS = Date.UTC(10_000, 0)
+
+function misreadingOf({ timestamp }: Source, { value, timestampMs }: InputRecord): string | undefined {
+  if (timestamp !== null && timestampMs >= YEAR_10000_MS)
+    return `its event time ${timestampMs} is after the year 9999. If the topic's schema has ${quoteName(timestamp.column)} in a finer unit than milliseconds, declare that column as a TIMESTAMP`
+  return value === null ? undefined : mismatchOf(value)
+}
+
+/** `rowReader` for the input of a query. It reports a record whose declaration is probably wrong. */
+export function inputReader(
+  { source, columns }: StepOf<'source'>,
+  { report }: Environment,
+): (record: InputRecord, position: Position | null) => Row {
+  const read = rowReader(source, columns)
+  return (record, position) => {
+    const reason = misreadingOf(source, record)
+    if (reason !== undefined)
+      report(
+        `The record at ${source.topic}-${position?.partition} offset ${position?.offset}: ${reason}.`,
+        'misread',
+      )
+    return read(record, position)
+  }
+}
+
 export class TimestampError extends EvaluationError {}
 
 /** Null if the source uses the record's own timestamp. A tombstone keeps that. */
@@ -153,11 +180,14 @@ export function timestampReader(source: Source): ((record: InputRecord) => numbe
   const { column: name, pattern } = source.timestamp
   const read = rowReader(source, [{ name }])
   const parser = pattern === null ? null : parseTimePattern(pattern)
+  const parse = (text: string): number => (parser === null ? parseTimestamp(text) : parser.parse(text, UTC))
+  // A serializer that knows the column's unit has appended the time in milliseconds.
+  const convertedIndex = columnsOf(source, 'value').length
   return (record) => {
-    const [value = null] = read(record, null)
+    const value = record.value?.[convertedIndex] ?? read(record, null)[0] ?? null
     if (value === null && record.value === null) return record.timestampMs
     try {
-      const ms = parser !== null && value !== null ? parser.parse(value as string, UTC) : Number(value ?? -1)
+      const ms = typeof value === 'string' ? parse(value) : Number(value ?? -1)
       if (ms < 0 || !Number.isSafeInteger(ms)) throw new EvaluationError(`it is ${value}`)
       return ms
     } catch (error) {

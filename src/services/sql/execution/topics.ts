@@ -1,22 +1,33 @@
 /** The topic of a stream or table, with its serializers. */
 import type { Topic } from '../../../client/index.ts'
-import { columnsOf, layoutOf, type Source } from '../catalog/source.ts'
+import { columnsOf, layoutOf, type Source, WINDOW_COLUMNS } from '../catalog/source.ts'
 import type { RowSerializer } from '../formats/format.ts'
 import { noColumns } from '../formats/plain.ts'
 import type { SchemaStore } from '../formats/schema-store.ts'
-import { openReader, openWriter } from '../formats/serializers.ts'
+import { type Layout, openReader, openWriter } from '../formats/serializers.ts'
 import type { InsertedRow } from '../planner/insert-values.ts'
-import type { Row } from '../types/sql-types.ts'
-import { type Key, keyOfRow, keySerializer } from './keys.ts'
+import { type Row, TIMESTAMP } from '../types/sql-types.ts'
+import { type Key, keyOfRow, keySerializer, windowFieldsSerializer } from './keys.ts'
 
 export type RowTopic = Topic<Key, Row | null>
 
+/** Connect's converters cannot read the bytes of a window after a key, so in their format the bounds are fields. */
+const hasWindowFields = ({ keyFormat, window }: Source): boolean =>
+  window !== null && keyFormat.name === 'JSON_CONNECT'
+
+function keyLayoutOf(source: Source): Layout {
+  const layout = layoutOf(source, 'key')
+  if (!hasWindowFields(source)) return layout
+  const bounds = WINDOW_COLUMNS.map(({ name }) => ({ name, type: TIMESTAMP }))
+  return { ...layout, fields: [...layout.fields, ...bounds] }
+}
+
 function topicOf(source: Source, keys: RowSerializer, value: RowSerializer): RowTopic {
-  return {
-    name: source.topic,
-    key: keySerializer(keys, columnsOf(source, 'key').length, source.window),
-    value,
-  }
+  const columnCount = columnsOf(source, 'key').length
+  const key = hasWindowFields(source)
+    ? windowFieldsSerializer(keys, columnCount)
+    : keySerializer(keys, columnCount, source.window)
+  return { name: source.topic, key, value }
 }
 
 /** A source without value columns still tells a record from a tombstone. */
@@ -25,7 +36,7 @@ export function readableTopic(source: Source, schemas: SchemaStore): RowTopic {
     columnsOf(source, 'value').length === 0
       ? { ...noColumns, deserialize: () => [] }
       : openReader(layoutOf(source, 'value'), schemas)
-  return topicOf(source, openReader(layoutOf(source, 'key'), schemas), value)
+  return topicOf(source, openReader(keyLayoutOf(source), schemas), value)
 }
 
 export async function writableTopic(
@@ -35,7 +46,7 @@ export async function writableTopic(
 ): Promise<RowTopic> {
   return topicOf(
     source,
-    await openWriter(layoutOf(source, 'key'), schemas, choice),
+    await openWriter(keyLayoutOf(source), schemas, choice),
     await openWriter(layoutOf(source, 'value'), schemas, choice),
   )
 }

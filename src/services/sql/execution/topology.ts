@@ -25,9 +25,9 @@ import {
   explosionBudgetOf,
   flattening,
   type InputRecord,
+  inputReader,
   rekeying,
   rowFunction,
-  rowReader,
   TimestampError,
   timestampReader,
 } from './rows.ts'
@@ -113,9 +113,10 @@ class Compiler {
     }
   }
 
-  #read({ source, columns }: StepOf<'source'>): RowStream {
+  #read(step: StepOf<'source'>): RowStream {
+    const { source } = step
     const { schemas } = this.#environment
-    const read = rowReader(source, columns)
+    const read = inputReader(step, this.#environment)
     const timestamp = timestampReader(source) ?? undefined
     return this.builder
       .stream<Key, Row | null>(readableTopic(source, schemas), { timestamp })

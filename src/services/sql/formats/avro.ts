@@ -18,6 +18,7 @@ import {
   TIME,
   TIMESTAMP,
 } from '../types/sql-types.ts'
+import { countOf, MEANINGS } from './connect-types.ts'
 import { DEBEZIUM_TYPES, mapShape, type Shape } from './shape.ts'
 
 export const AVRO_NAMESPACE = 'io.confluent.ksql.avro_schemas'
@@ -34,6 +35,13 @@ const LEAVES = {
   bytes: BYTES,
   fixed: BYTES,
 }
+
+/** The logical types that the codec leaves as integers. */
+const COUNTS: ReadonlyMap<unknown, Shape> = new Map([
+  ['time-micros', countOf(TIME, 1_000n)],
+  ['local-timestamp-micros', countOf(TIMESTAMP, 1_000n)],
+  ['local-timestamp-nanos', countOf(TIMESTAMP, 1_000_000n)],
+])
 
 function kindOfValue(value: unknown): string {
   if (typeof value !== 'object') return typeof value
@@ -74,11 +82,12 @@ function leafShape(type: Exclude<AvroType, { kind: 'union' | 'array' | 'map' | '
   if (logical?.kind === 'decimal')
     return { kind: 'leaf', type: decimalType(logical.precision, logical.scale) }
   if (logical?.kind === 'timestamp') {
-    // A TIMESTAMP would drop microseconds.
+    // An inferred TIMESTAMP would drop microseconds.
     const isMs = logical.nanosPerUnit === 1_000_000n
     return {
       kind: 'leaf',
       type: isMs ? TIMESTAMP : BIGINT,
+      meaning: isMs ? undefined : countOf(TIMESTAMP, 1_000_000n / logical.nanosPerUnit),
       decode: ({ epochNanos }: Timestamp) => (isMs ? Number : BigInt)(epochNanos / logical.nanosPerUnit),
     }
   }
@@ -88,6 +97,9 @@ function leafShape(type: Exclude<AvroType, { kind: 'union' | 'array' | 'map' | '
     type: name === 'date' ? DATE : name === 'time-millis' ? TIME : LEAVES[type.kind],
     isFloat32: type.kind === 'float',
     inferredType: DEBEZIUM_TYPES.get(type.properties['connect.name']),
+    meaning:
+      MEANINGS.get(type.properties['connect.name']) ??
+      (type.kind === 'long' ? COUNTS.get(type.properties.logicalType) : undefined),
   }
 }
 
@@ -108,6 +120,7 @@ function shapeOf(type: AvroType): Shape {
     case 'record':
       return {
         kind: 'struct',
+        meaning: MEANINGS.get(type.fullName),
         fields: () =>
           [...type.fields.values()].map((field) => ({
             name: field.name,

@@ -19,6 +19,7 @@ export const FORMAT_NAMES = [
   'DELIMITED',
   'JSON',
   'JSON_SR',
+  'JSON_CONNECT',
   'AVRO',
   'PROTOBUF',
   'PROTOBUF_NOSR',
@@ -39,6 +40,17 @@ export interface Format {
   readonly nullable?: 'OPTIONAL' | 'WRAPPER' | undefined
 }
 
+/** The columns of a key or a value, and how to read them. */
+export interface RowLayout {
+  readonly format: Format
+  readonly fields: readonly Field[]
+  readonly side?: Side
+  /** Reads JSON in the units of its schema, which is in its envelope or in the registry. */
+  readonly usesJsonSchemas?: boolean | undefined
+  /** The column that holds event time. See `eventTimeField`. */
+  readonly timeColumn?: string | undefined
+}
+
 /** A row that is null is a tombstone, or the absence of a key. */
 export type RowSerializer = Serializer<Row | null>
 
@@ -46,11 +58,16 @@ export function schemaTypeOf({ name }: Pick<Format, 'name'>): SchemaType | null 
   return name === 'JSON_SR' ? 'JSON' : name === 'AVRO' || name === 'PROTOBUF' ? name : null
 }
 
+/** Whether a field of a record finds its column by name, and not by position or number. */
+export function matchesByName({ name, isUnwrapped }: Format): boolean {
+  return !isUnwrapped && (name === 'AVRO' || name.startsWith('JSON'))
+}
+
 /** Whether a format can write a single column as the field of a record (wrapped), and as itself (unwrapped). */
 export function wrappingsOf(name: FormatName): { readonly wrapped: boolean; readonly unwrapped: boolean } {
   return {
     wrapped: !['KAFKA', 'NONE', 'DELIMITED'].includes(name),
-    unwrapped: name !== 'NONE' && !name.startsWith('PROTOBUF'),
+    unwrapped: name !== 'NONE' && name !== 'JSON_CONNECT' && !name.startsWith('PROTOBUF'),
   }
 }
 

@@ -17,6 +17,7 @@ import {
   TIME,
   TIMESTAMP,
 } from '../types/sql-types.ts'
+import { CONNECT_PREFIX as LOGICAL, MEANINGS } from './connect-types.ts'
 import { DEBEZIUM_TYPES, mapShape, type Shape } from './shape.ts'
 
 interface Schema {
@@ -34,7 +35,6 @@ interface Schema {
   readonly 'connect.parameters'?: Readonly<Record<string, string>>
 }
 
-const LOGICAL = 'org.apache.kafka.connect.data.'
 const TITLES: ReadonlyMap<unknown, SqlType> = new Map([
   [`${LOGICAL}Date`, DATE],
   [`${LOGICAL}Time`, TIME],
@@ -56,7 +56,7 @@ function leafType(schema: Schema, type: string | undefined): SqlType {
   return connectType === 'bytes' ? BYTES : STRING
 }
 
-/** Only for inference: JSON is read and written by the types of the columns. */
+/** For inference, and for the meanings of values. Otherwise JSON is read and written by the types of the columns. */
 export function jsonSchemaShape(text: string, dependencies: readonly Dependency[]): Shape {
   const follow = (reference: string, document: Schema): [Schema, Schema] => {
     const [name = '', pointer = ''] = reference.split('#')
@@ -93,7 +93,8 @@ export function jsonSchemaShape(text: string, dependencies: readonly Dependency[
     const type = types.length === 1 ? types[0] : undefined
     if (type === 'array')
       return { kind: 'array', item: inner(schema.items), isMap: schema['connect.type'] === 'map' }
-    if (type !== 'object') return { kind: 'leaf', type: leafType(schema, type) }
+    const meaning = MEANINGS.get(schema.title)
+    if (type !== 'object') return { kind: 'leaf', type: leafType(schema, type), meaning }
     if (schema.properties === undefined)
       return mapShape({ kind: 'leaf', type: STRING }, inner(schema.additionalProperties))
     const properties = Object.entries(schema.properties).sort(
@@ -101,6 +102,7 @@ export function jsonSchemaShape(text: string, dependencies: readonly Dependency[
     )
     return {
       kind: 'struct',
+      meaning,
       fields: () => properties.map(([name, property]) => ({ name, shape: inner(property) })),
     }
   }

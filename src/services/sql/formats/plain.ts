@@ -1,10 +1,8 @@
-/** The formats that need no schema: KAFKA, DELIMITED, JSON and NONE. */
+/** The formats that need no schema: KAFKA, DELIMITED and NONE. */
 import { parse } from 'csv-parse/sync'
-import { isFramed, readFrame } from '../../../serde/framing.ts'
 import { JsonNumber } from '../../../serde/json.ts'
 import { EvaluationError, SqlError } from '../errors.ts'
-import { jsonReader, rowParser } from '../types/json-readers.ts'
-import { jsonWriter, objectWriter } from '../types/json-writers.ts'
+import { jsonReader } from '../types/json-readers.ts'
 import {
   type Field,
   isNested,
@@ -109,34 +107,6 @@ export function delimitedSerializer(format: Format, fields: readonly Field[]): R
       if (cells.length !== fields.length)
         throw new EvaluationError(`Expected ${fields.length} fields, but found ${cells.length}`)
       return readers.map((read, index) => (cells[index] === '' ? null : read(cells[index] as string)))
-    },
-  }
-}
-
-/** It also reads JSON_SR, whose frame cannot be the start of JSON. */
-export function jsonSerializer(format: Format, fields: readonly Field[]): RowSerializer {
-  refuseTypes(
-    format,
-    fields,
-    'maps whose keys are not STRING',
-    (type) => type.kind === 'MAP' && type.key.kind !== 'STRING',
-  )
-  const writeValue = format.isUnwrapped ? jsonWriter((fields[0] as Field).type, 'numbers') : null
-  const parseRow = rowParser(fields, format.isUnwrapped)
-  const writeRow = objectWriter(fields, 'numbers')
-  return {
-    serialize: (row) => Buffer.from(writeValue ? writeValue(row?.[0] ?? null) : writeRow(row as Row)),
-    deserialize(bytes) {
-      if (!isFramed(bytes)) return parseRow(bytes.toString())
-      try {
-        return parseRow(readFrame(bytes).payload.toString())
-      } catch (cause) {
-        if (!(cause instanceof SyntaxError)) throw cause
-        throw new EvaluationError(
-          'It starts with a schema id, and is not JSON. Its format may be AVRO or PROTOBUF.',
-          { cause },
-        )
-      }
     },
   }
 }

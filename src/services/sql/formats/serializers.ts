@@ -1,24 +1,32 @@
 /** Opens the serializer of any format. */
 import { rethrowClaimed } from '../../../common/failures.ts'
 import { parseAvroSchema } from '../../../serde/avro/avro-schema.ts'
-import { readFrame, writeFrame } from '../../../serde/framing.ts'
+import { isFramed, readFrame, writeFrame } from '../../../serde/framing.ts'
 import { parseProtobufSchema } from '../../../serde/protobuf/protobuf-schema.ts'
 import { InvalidSchemaError, type ParsedSchema, SerdeError } from '../../../serde/schema.ts'
 import { EvaluationError, SqlError } from '../errors.ts'
+import { readJson } from '../types/json-readers.ts'
 import { jsonWriter } from '../types/json-writers.ts'
-import { type Field, printField, type Row, type SqlType, type SqlValue } from '../types/sql-types.ts'
+import { type Field, printField, type Row, type SqlType, typesIn } from '../types/sql-types.ts'
 import { avroSchemaText, avroShape } from './avro.ts'
-import { type Format, type RowSerializer, refuseTypes, schemaTypeOf, wrappingOf } from './format.ts'
+import {
+  type Format,
+  type RowLayout,
+  type RowSerializer,
+  refuseTypes,
+  schemaTypeOf,
+  wrappingOf,
+} from './format.ts'
+import { jsonSerializer, schemaJsonReader } from './json.ts'
 import { jsonSchemaShape, jsonSchemaText } from './json-schema.ts'
-import { delimitedSerializer, jsonSerializer, kafkaSerializer, noColumns } from './plain.ts'
+import { delimitedSerializer, kafkaSerializer, noColumns } from './plain.ts'
 import { protobufSchemaText, protobufShape } from './protobuf.ts'
+import { eventTimeField, noteIfUnmatched } from './row-notes.ts'
 import type { RegisteredSchema, SchemaStore } from './schema-store.ts'
-import { inferType, readerOf, type Shape, spellingOf, writerOf } from './shape.ts'
+import { inferType, readerOf, type Shape, soleFieldFor, spellingOf, writerOf } from './shape.ts'
 
 /** The key or the value of one topic. */
-export interface Layout {
-  readonly format: Format
-  readonly fields: readonly Field[]
+export interface Layout extends RowLayout {
   readonly subject: string
 }
 
@@ -41,13 +49,13 @@ export function typeOfSchema(schema: RegisteredSchema, format: Format): SqlType 
 }
 
 /** The schema that describes the columns. */
-export function schemaTextOf({ format, fields }: Omit<Layout, 'subject'>): string {
+export function schemaTextOf({ format, fields }: RowLayout): string {
   const { type } = wrappingOf(format, fields)
   if (format.name === 'JSON_SR') return jsonSchemaText(type)
   return format.name === 'AVRO' ? avroSchemaText(type, format.schemaName) : protobufSchemaText(fields, format)
 }
 
-function parseOwnSchema(layout: Omit<Layout, 'subject'>): ParsedSchema {
+function parseOwnSchema(layout: RowLayout): ParsedSchema {
   const { format, fields } = layout
   refuseTypes(
     format,
@@ -67,7 +75,7 @@ function parseOwnSchema(layout: Omit<Layout, 'subject'>): ParsedSchema {
 /** The index of the first message, which every payload with a registry starts with. */
 const FIRST_MESSAGE = Buffer.of(0)
 
-function protobufWithoutRegistry(layout: Omit<Layout, 'subject'>): RowSerializer {
+function protobufWithoutRegistry(layout: RowLayout): RowSerializer {
   const codec = parseOwnSchema(layout).codec()
   const { type, toRow, fromRow } = wrappingOf(layout.format, layout.fields)
   const read = readerOf(protobufShape(codec), type)
@@ -92,7 +100,8 @@ export function protobufMessages(fields: readonly Field[]): {
 }
 
 /** Null for a format that needs the registry even to read. */
-function localSerializer({ format, fields }: Omit<Layout, 'subject'>): RowSerializer | null {
+function localSerializer(layout: RowLayout): RowSerializer | null {
+  const { format, fields } = layout
   if (fields.length === 0) return noColumns
   switch (format.name) {
     case 'NONE':
@@ -105,7 +114,8 @@ function localSerializer({ format, fields }: Omit<Layout, 'subject'>): RowSerial
       return delimitedSerializer(format, fields)
     case 'JSON':
     case 'JSON_SR':
-      return jsonSerializer(format, fields)
+    case 'JSON_CONNECT':
+      return jsonSerializer(layout)
     case 'PROTOBUF_NOSR':
       return protobufWithoutRegistry({ format, fields })
     default:
@@ -114,35 +124,84 @@ function localSerializer({ format, fields }: Omit<Layout, 'subject'>): RowSerial
 }
 
 /** Throws if the format cannot hold the columns. */
-export function checkLayout(layout: Omit<Layout, 'subject'>): void {
+export function checkLayout(layout: RowLayout): void {
   if (localSerializer(layout) === null && layout.format.schemaId === undefined) parseOwnSchema(layout)
 }
 
 const WRITER_SCHEMAS_MAX = 1_000
 
+type Fields = Record<string, unknown>
+type Decoder = (payload: Buffer) => Row | null
+
+/** Reads what a codec has decoded with a schema of this shape. */
+function decodedReader(layout: RowLayout, shape: Shape): (value: unknown) => Row | null {
+  const { type, toRow } = wrappingOf(layout.format, layout.fields)
+  const sole = layout.side === 'key' && shape.meaning === undefined ? soleFieldFor(shape, type) : undefined
+  if (sole !== undefined) {
+    const read = decodedReader(layout, sole.shape)
+    return (struct) => read((struct as Fields | null)?.[sole.name])
+  }
+
+  const read = readerOf(shape, type)
+  const time = eventTimeField(layout, shape)
+  const names = shape.kind === 'struct' ? shape.fields().map(({ name }) => name) : []
+  return (value) => {
+    const columns = toRow(read(value))
+    if (columns === null) return null
+    const row = time ? [...columns, time.read((value as Fields)[time.name])] : columns
+    noteIfUnmatched(row, layout, () => names)
+    return row
+  }
+}
+
+async function binaryDecoder(layout: Layout, schemas: SchemaStore, id: number | string): Promise<Decoder> {
+  const { format, subject } = layout
+  const schema = typeof id === 'number' ? await schemas.byId(id, subject) : null
+  if (schema?.parsed.schemaType !== schemaTypeOf(format))
+    throw new EvaluationError(`The registry has no ${format.name} schema with the id ${id}`)
+  const decoders = new Map<string | undefined, Decoder>()
+  return (payload) => {
+    const message = schema.parsed.messageOf?.(payload)
+    if (!decoders.has(message)) {
+      const codec = schema.parsed.codec(message)
+      const read = decodedReader(layout, shapeOf(schema, message))
+      decoders.set(message, (bytes) => read(codec.decode(bytes)))
+    }
+    return decoders.get(message)?.(payload) ?? null
+  }
+}
+
+/** JSON is also readable without its schema: if there is no registry, the id is unknown, or the schema has no shape. */
+async function jsonDecoder(
+  layout: Layout,
+  schemas: SchemaStore,
+  id: number | string,
+): Promise<Decoder | null> {
+  try {
+    const schema = typeof id === 'number' ? await schemas.byId(id, layout.subject) : null
+    if (schema?.parsed.schemaType !== 'JSON') return null
+    const read = schemaJsonReader(layout, shapeOf(schema, undefined))
+    return (payload) => read(readJson(payload.toString()))
+  } catch (error) {
+    if (error instanceof SqlError) return null
+    throw error
+  }
+}
+
+/** Whether a schema could change how JSON is read. Other queries go on while the registry is down. */
+function needsJsonSchema({ usesJsonSchemas = false, side, timeColumn, fields }: RowLayout): boolean {
+  const kinds = fields.flatMap(({ type }) => [...typesIn(type)].map(({ kind }) => kind))
+  const hasUnits = kinds.some((kind) => ['TIME', 'TIMESTAMP', 'DECIMAL', 'DOUBLE'].includes(kind))
+  return usesJsonSchemas && (hasUnits || side === 'key' || timeColumn !== undefined)
+}
+
 /** Each record is read with the schema that it was written with. Only the first record of a schema is asynchronous. */
 function registryReader(
-  { format, fields, subject }: Layout,
-  schemas: SchemaStore,
-): RowSerializer['deserialize'] {
-  const { type, toRow } = wrappingOf(format, fields)
-  type Decoder = (payload: Buffer) => Row | null
+  openDecoder: (id: number | string) => Promise<Decoder>,
+): (bytes: Buffer) => Row | null | Promise<Row | null> {
   const decoders = new Map<number | string, Decoder | Promise<Decoder>>()
-
   const open = async (id: number | string): Promise<Decoder> => {
-    const schema = typeof id === 'number' ? await schemas.byId(id, subject) : null
-    if (schema?.parsed.schemaType !== schemaTypeOf(format))
-      throw new EvaluationError(`The registry has no ${format.name} schema with the id ${id}`)
-    const readers = new Map<string | undefined, (payload: Buffer) => SqlValue>()
-    const decode: Decoder = (payload) => {
-      const message = schema.parsed.messageOf?.(payload)
-      if (!readers.has(message)) {
-        const codec = schema.parsed.codec(message)
-        const read = readerOf(shapeOf(schema, message), type)
-        readers.set(message, (bytes) => read(codec.decode(bytes)))
-      }
-      return toRow(readers.get(message)?.(payload) ?? null)
-    }
+    const decode = await openDecoder(id)
     decoders.set(id, decode)
     return decode
   }
@@ -180,7 +239,14 @@ export function openReader(layout: Layout, schemas: SchemaStore): RowSerializer 
     throw new Error(`The serializer of ${layout.subject} only reads`)
   }
   if (local !== null && layout.format.name !== 'JSON_SR') return local
-  return { serialize, deserialize: local?.deserialize ?? registryReader(layout, schemas) }
+  if (local === null)
+    return { serialize, deserialize: registryReader((id) => binaryDecoder(layout, schemas, id)) }
+  if (!needsJsonSchema(layout)) return { serialize, deserialize: local.deserialize }
+
+  const readPlain = (bytes: Buffer): Row | null =>
+    local.deserialize(bytes, { topic: '', field: 'value' }) as Row | null
+  const readFramed = registryReader(async (id) => (await jsonDecoder(layout, schemas, id)) ?? readPlain)
+  return { serialize, deserialize: (bytes) => (isFramed(bytes) ? readFramed : readPlain)(bytes) }
 }
 
 /**

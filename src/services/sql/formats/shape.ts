@@ -10,6 +10,7 @@ import {
   arrayType,
   DATE,
   type Field,
+  isNested,
   mapType,
   printType,
   type SqlMap,
@@ -30,8 +31,13 @@ export interface ShapeField {
   readonly refusesNull?: boolean
 }
 
-/** `decode` and `encode` convert from and to what the codec uses, if that differs. They never receive null. */
-export type Shape = { decode?(value: never): unknown; encode?(value: never): unknown } & (
+export type Shape = {
+  /** `decode` and `encode` convert from and to what the codec uses, if that differs. They never receive null. */
+  decode?(value: never): unknown
+  encode?(value: never): unknown
+  /** The leaf that the value stands for, such as the TIMESTAMP of a count of microseconds. See `meaningFor`. */
+  readonly meaning?: Shape | undefined
+} & (
   | {
       readonly kind: 'leaf'
       readonly type: SqlType
@@ -100,7 +106,7 @@ function entriesType({ key, value }: { key: SqlType; value: SqlType }): SqlType 
   )
 }
 
-function fieldFor<Named extends { readonly name: string }>(
+export function fieldFor<Named extends { readonly name: string }>(
   fields: readonly Named[],
   name: string,
 ): Named | undefined {
@@ -108,6 +114,20 @@ function fieldFor<Named extends { readonly name: string }>(
     fields.find((field) => field.name === name) ??
     fields.find((field) => field.name.toUpperCase() === name.toUpperCase())
   )
+}
+
+/** The meaning applies to a column of its type. Any other, such as a BIGINT for microseconds, gets the value as it is stored. */
+export function meaningFor({ meaning }: Shape, { kind }: SqlType): Shape | undefined {
+  if (meaning?.kind !== 'leaf') return undefined
+  return meaning.type.kind === kind || (meaning.type.kind === 'DECIMAL' && kind === 'DOUBLE')
+    ? meaning
+    : undefined
+}
+
+/** The only field of a struct that is read as a column which is not nested, as the key `{"id":7}` of a captured row is. */
+export function soleFieldFor(shape: Shape, type: SqlType): ShapeField | undefined {
+  const fields = shape.kind === 'struct' && !isNested(type) ? shape.fields() : []
+  return fields.length === 1 ? fields[0] : undefined
 }
 
 /** Only a record that has a value there fails, so that the other columns of a mismatched schema stay usable. */
@@ -161,7 +181,8 @@ function bareReader(shape: Shape, type: SqlType): (value: never) => SqlValue {
 }
 
 export function readerOf(shape: Shape, type: SqlType): (value: unknown) => SqlValue {
-  const read = bareReader(shape, type)
+  const meaning = meaningFor(shape, type)
+  const read = meaning ? readerOf(meaning, type) : bareReader(shape, type)
   return (value) =>
     value === null || value === undefined
       ? null
@@ -203,7 +224,8 @@ function bareWriter(shape: Shape, type: SqlType): (value: never) => unknown {
 }
 
 export function writerOf(shape: Shape, type: SqlType): (value: SqlValue) => unknown {
-  const write = bareWriter(shape, type)
+  const meaning = meaningFor(shape, type)
+  const write = meaning ? writerOf(meaning, type) : bareWriter(shape, type)
   return (value) => {
     if (value === null) return null
     const written = write(value as never)

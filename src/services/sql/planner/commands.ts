@@ -22,7 +22,7 @@ import type { Plan } from './plan.ts'
 import { namedSource, type PlannerInput, Planning, readSource } from './relation.ts'
 import { planSelect, type Selection, sourceNamesOf } from './select.ts'
 import { type NewTopic, planTopic, type TopicLookup } from './topics.ts'
-import { changedStep, checkReplacement, checkUpgrade } from './upgrade.ts'
+import { changedStep, checkUpgrade, replacementOf } from './upgrade.ts'
 
 export interface CommandInput {
   readonly text: string
@@ -123,13 +123,13 @@ function checkName(
 
 async function createSource(statement: CreateSource, input: CommandInput): Promise<PlannedCommand> {
   const { catalog, functions, config } = input
-  const source = await declaredSource(statement, input.text, config, input.schemas)
-  const old = catalog.sources.get(source.name)
-  if (statement.orReplace && source.isReadOnly)
+  const declared = await declaredSource(statement, input.text, config, input.schemas)
+  const old = catalog.sources.get(declared.name)
+  if (statement.orReplace && declared.isReadOnly)
     throw new SqlError('CREATE SOURCE does not support OR REPLACE')
   if (old?.isDerived)
     throw new SqlError(`Cannot replace ${describeKind(old)} without a query, because it was created with one`)
-  if (old !== undefined) checkReplacement(old, source)
+  const source = old === undefined ? declared : replacementOf(old, declared)
 
   const newTopic = await planTopic(
     source,
@@ -165,8 +165,10 @@ function planReplacing(
   input: PlannerInput,
 ): Selection {
   const selection = planSelect(query, false, input)
-  const columns = [...selection.keys, ...selection.step.columns]
-  const keepsOldColumns = old?.columns.some(({ name }, index) => columns[index]?.name !== name) ?? false
+  const startsWithOld = ({ keys, step }: Selection): boolean =>
+    old?.columns.every(({ name }, index) => [...keys, ...step.columns][index]?.name === name) ?? true
+  const keepsOldColumns =
+    !startsWithOld(selection) && startsWithOld(planSelect(query, false, { ...input, keepsOldColumns: true }))
   const replan = (keepsOldJoins: boolean): Selection =>
     planSelect(query, false, { ...input, keepsOldColumns, keepsOldJoins })
   const continues = ({ step }: Selection): boolean =>
@@ -188,11 +190,11 @@ async function createAsSelect(statement: CreateAsSelect, input: CommandInput): P
     replaced?.plan,
     await plannerInput(statement.query, input),
   )
-  const sink = await derivedSource(statement, input.text, selection, config, input.schemas, old)
-  if (selection.sources.some(({ topic }) => topic === sink.topic))
-    throw new SqlError(`The query would write to topic ${sink.topic}, which it reads`)
+  const derived = await derivedSource(statement, input.text, selection, config, input.schemas, old)
+  if (selection.sources.some(({ topic }) => topic === derived.topic))
+    throw new SqlError(`The query would write to topic ${derived.topic}, which it reads`)
 
-  if (old !== undefined) checkReplacement(old, sink)
+  const sink = old === undefined ? derived : replacementOf(old, derived)
   if (replaced !== undefined) checkUpgrade(replaced.plan.root, selection.step)
 
   const id = replaced?.id ?? queryId(sink.kind === 'TABLE' ? 'CTAS' : 'CSAS', sink.name, catalog)

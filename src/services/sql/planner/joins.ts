@@ -53,10 +53,11 @@ function checkSides([left, right]: Sides<Relation>, keys: Sides<Expression>, { k
     throw new SqlError('Windowed sources are joined on their keys')
 }
 
-/** Whether the other side can be sent to where these keys are. With a registry, a key's bytes include a schema id, which may differ. */
+/** Whether the other side can be sent to where these keys are. A key's bytes may include a schema or its id, which may differ. */
 function isUsable(partitioning: Relation['partitioning']): boolean {
   if (partitioning === null || partitioning.isForeign) return false
-  return partitioning.format === null || schemaTypeOf(partitioning.format) === null
+  const { format } = partitioning
+  return format === null || (schemaTypeOf(format) === null && format.name !== 'JSON_CONNECT')
 }
 
 function sameFormat(a: Format | null | undefined, b: Format | null | undefined): boolean {

@@ -2,7 +2,7 @@
 import type { Catalog } from '../catalog/catalog.ts'
 import { checkKeyTypes } from '../catalog/checks.ts'
 import type { Config } from '../catalog/declared-source.ts'
-import { columnsOf, PSEUDO_COLUMNS, type Source, WINDOW_COLUMNS } from '../catalog/source.ts'
+import { columnsOf, PSEUDO_COLUMNS, type Source, storedColumnsOf, WINDOW_COLUMNS } from '../catalog/source.ts'
 import { SqlError } from '../errors.ts'
 import { RowBudget } from '../expressions/budget.ts'
 import type { Column, Scope } from '../expressions/compiled.ts'
@@ -72,9 +72,8 @@ export function namedSource(source: Source, alias: string, listsWindow: boolean)
   const keys = columnsOf(source, 'key')
   const others = source.columns.filter(({ role }) => role !== 'key')
   const bounds = source.window === null ? [] : WINDOW_COLUMNS
-  // ALTER appends columns, so those are last, and stored rows keep their positions.
   const pseudo = PSEUDO_COLUMNS.filter(({ name }) => !keys.some((key) => key.name === name))
-  const columns = [...pseudo, ...bounds, ...keys, ...others].map(({ name, type }) => ({
+  const columns = [...pseudo, ...bounds, ...storedColumnsOf(source)].map(({ name, type }) => ({
     source: alias,
     name,
     type,

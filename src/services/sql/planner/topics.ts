@@ -21,6 +21,8 @@ export interface NewTopic {
   /** Undefined for the cluster's default. */
   readonly replicas: number | undefined
   readonly configs: Readonly<Record<string, string>>
+  /** Its `retention.ms` is only the least that it needs, so a longer default of the brokers applies instead. */
+  readonly prefersLongerRetention?: boolean
 }
 
 /** Windows that can still be queried or updated must not be deleted. Kafka's default retention is the least. */
@@ -70,5 +72,6 @@ export async function planTopic(
       'cleanup.policy': policy,
       ...(retention !== undefined && { 'retention.ms': String(retention) }),
     },
+    prefersLongerRetention: retention !== undefined && retentionMs === undefined,
   }
 }

@@ -8,7 +8,7 @@ import type { Rights } from '../../common/security/rights.ts'
 import { Shares } from '../../common/security/shares.ts'
 import type { SubjectGuard } from '../../common/security/subject-guard.ts'
 import type { ServiceWorld } from '../../common/world.ts'
-import { type Catalog, COMMAND_VERSION } from '../catalog/catalog.ts'
+import { type Catalog, versionFor } from '../catalog/catalog.ts'
 import type { Config } from '../catalog/declared-source.ts'
 import { layoutOf, type Source } from '../catalog/source.ts'
 import { SqlError } from '../errors.ts'
@@ -19,7 +19,7 @@ import type { SchemaStore } from '../formats/schema-store.ts'
 import type { FunctionLibrary } from '../functions/library.ts'
 import { type CommandStatement, type PlannedCommand, planCommand } from '../planner/commands.ts'
 import { checkWritable, type InsertedRow } from '../planner/insert-values.ts'
-import type { TopicLookup } from '../planner/topics.ts'
+import type { NewTopic, TopicLookup } from '../planner/topics.ts'
 import type { Applications } from './applications.ts'
 import { authorizeCommand, authorizePlanning, guarded } from './authorization.ts'
 import type { CommandLog } from './command-log.ts'
@@ -134,7 +134,7 @@ export class Engine implements EngineParts {
       await authorizeCommand(planned, catalog, rights)
 
       await this.#prepare(planned, catalog, schemas)
-      const command = { version: COMMAND_VERSION, base: catalog.sequence, id, statement: text, changes }
+      const command = { version: versionFor(changes), base: catalog.sequence, id, statement: text, changes }
       if (!(await this.commands.submit(command))) continue
 
       await this.queries.settled()
@@ -153,19 +153,29 @@ export class Engine implements EngineParts {
       )
 
     await registerSchemas(planned, schemas)
-    if (newTopic) {
-      const { replicas, ...topic } = newTopic
-      await this.client.admin.createTopics(
-        [{ ...topic, ...(replicas !== undefined && { replicationFactor: replicas }) }],
-        { ifNotExists: true },
-      )
-    }
+    if (newTopic) await this.#createTopic(newTopic)
     if (isNewQuery)
       await this.applications.commitStart(
         this.applications.idOf(query),
         query.plan.root,
         new Map(Object.entries(query.properties)),
       )
+  }
+
+  async #createTopic({ replicas, prefersLongerRetention, configs, ...layout }: NewTopic): Promise<void> {
+    const { admin } = this.client
+    const topic = { ...layout, ...(replicas !== undefined && { replicationFactor: replicas }) }
+    const { 'retention.ms': leastMs, ...others } = configs
+    const [trial] = prefersLongerRetention
+      ? await admin.createTopics([{ ...topic, configs: others }], {
+          ifNotExists: true,
+          validateOnly: true,
+          includeConfigs: true,
+        })
+      : []
+    const defaultMs = Number(trial?.configs?.['retention.ms'])
+    const keepsDefault = defaultMs < 0 || defaultMs > Number(leastMs)
+    await admin.createTopics([{ ...topic, configs: keepsDefault ? others : configs }], { ifNotExists: true })
   }
 
   async #deleteData(source: Source): Promise<void> {

@@ -95,6 +95,7 @@ export class QueryRun {
       report: (message, kind) => {
         this.processingLog.report(message)
         if (kind === 'budget') this.health.warn(OVER_BUDGET)
+        if (kind === 'misread' && !this.health.warningCounts.has(kind)) this.health.warn({ kind, message })
       },
       onWrite: (timestampMs) => this.#expiry?.onWrite(timestampMs),
     }

@@ -6,7 +6,7 @@ import type { Problem, StreamsEvent, Warning, WarningKind } from '../../../strea
 /** As JSON. */
 export type QueryProblem = Omit<Problem, 'error'>
 
-type QueryWarningKind = WarningKind | 'output-expired' | 'row-budget'
+type QueryWarningKind = WarningKind | 'output-expired' | 'row-budget' | 'misread'
 
 const ENTRIES_KEPT = 10
 

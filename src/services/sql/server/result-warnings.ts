@@ -14,6 +14,7 @@ const countOf = (count: number, noun: string): string =>
 
 const SUMMARIES: Readonly<Record<ReportKind, (count: number) => string>> = {
   unreadable: (count) => `${countOf(count, 'record')} could not be read`,
+  misread: (count) => `${countOf(count, 'record')} may have been misread`,
   failed: (count) => `${countOf(count, 'expression')} failed`,
   budget: (count) => `The budget of a row ended ${countOf(count, 'evaluation')}`,
   input: (count) => `The input had ${countOf(count, 'problem')}`,

@@ -8,7 +8,7 @@ import { RecordError, StoreUnavailableError } from '../../../streams/errors.ts'
 import { dropOf } from '../../../streams/tasks/drops.ts'
 import { inputDecoder } from '../../../streams/tasks/input.ts'
 import type { Key } from '../execution/keys.ts'
-import { type InputRecord, rowReader, timestampReader } from '../execution/rows.ts'
+import { type InputRecord, inputReader, timestampReader } from '../execution/rows.ts'
 import { readableTopic } from '../execution/topics.ts'
 import { failurePolicy, type TopologyEnvironment } from '../execution/topology.ts'
 import type { StepOf } from '../planner/plan.ts'
@@ -72,10 +72,11 @@ export async function scanTopic(client: Client, topic: string, options: ScanOpti
 /** The rows of a source step. A null row is a tombstone. */
 export async function* sourceRows(
   records: RecordBatches,
-  { source, columns, isTable }: StepOf<'source'>,
+  step: StepOf<'source'>,
   environment: TopologyEnvironment,
   clock: Clock,
 ): AsyncIterable<(readonly [Key, Row | null])[]> {
+  const { source, isTable } = step
   const decode = inputDecoder(
     {
       ...readableTopic(source, environment.schemas),
@@ -83,7 +84,7 @@ export async function* sourceRows(
     } as never,
     source.topic,
   )
-  const read = rowReader(source, columns)
+  const read = inputReader(step, environment)
   const actionFor = failurePolicy(environment)
 
   for await (const batch of records) {

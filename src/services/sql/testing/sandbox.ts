@@ -4,11 +4,11 @@ import { TestDriver } from '../../../streams/test-driver.ts'
 import {
   applyCommand,
   type Catalog,
-  COMMAND_VERSION,
   type Command,
   EMPTY_CATALOG,
   type PersistentQuery,
   requireSource,
+  versionFor,
 } from '../catalog/catalog.ts'
 import type { Config } from '../catalog/declared-source.ts'
 import { SqlError } from '../errors.ts'
@@ -112,7 +112,7 @@ export class Sandbox {
     await registerSchemas(planned, schemas)
 
     const command: Command = {
-      version: COMMAND_VERSION,
+      version: versionFor(changes),
       base: catalog.sequence,
       id,
       statement: text,

@@ -117,18 +117,24 @@ export function jsonReader(type: SqlType, leaf = exactLeaf): JsonReader {
   return (json) => (json === null || json === undefined ? null : read(json))
 }
 
-/** Reads an object as a row, or with `isUnwrapped` any JSON as the one column. `JSON.parse` is several times faster, so it is tried first. */
+/** Reads an object as a row, or with `isUnwrapped` any JSON as the one column. */
+export function rowJsonReader(
+  fields: readonly Field[],
+  isUnwrapped: boolean,
+  leaf = exactLeaf,
+): (json: Json) => SqlValue[] | null {
+  const single = jsonReader((fields[0] as Field).type, leaf)
+  const read = isUnwrapped ? (json: Json) => [single(json)] : objectReader(fields, leaf)
+  return (json) => (json === null ? null : read(json))
+}
+
+/** `rowJsonReader` for text. `JSON.parse` is several times faster, so it is tried first. */
 export function rowParser(
   fields: readonly Field[],
   isUnwrapped: boolean,
 ): (text: string) => SqlValue[] | null {
-  const readerWith = (leaf: LeafReader): ((json: Json) => SqlValue[] | null) => {
-    const single = jsonReader((fields[0] as Field).type, leaf)
-    const read = isUnwrapped ? (json: Json) => [single(json)] : objectReader(fields, leaf)
-    return (json) => (json === null ? null : read(json))
-  }
-  const exact = readerWith(exactLeaf)
-  const parsed = readerWith(parsedLeaf)
+  const exact = rowJsonReader(fields, isUnwrapped)
+  const parsed = rowJsonReader(fields, isUnwrapped, parsedLeaf)
   if (fields.some(({ type }) => [...typesIn(type)].some(({ kind }) => kind === 'DECIMAL')))
     return (text) => exact(readJson(text))
   return (text) => {

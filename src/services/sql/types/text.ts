@@ -64,7 +64,7 @@ function printMap(map: SqlMap, type: TypeOf<'MAP'>): string {
 
 /** Null fields are left out, as in Kafka Connect. */
 function printStruct(struct: Struct, { fields }: TypeOf<'STRUCT'>): string {
-  const present = fields.filter(({ name }) => struct[name] !== null)
+  const present = fields.filter(({ name }) => (struct[name] ?? null) !== null)
   const entries = present.map(({ name, type }) => `${name}=${printValue(struct[name] ?? null, type)}`)
   return `Struct{${entries.join(',')}}`
 }

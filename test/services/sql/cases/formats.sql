@@ -122,3 +122,10 @@ CREATE STREAM one AS SELECT k, n FROM s;
 ASSERT STREAM s WITH (FORMAT='JSON and AVRO', WRAP_SINGLE_VALUE=FALSE);
 ASSERT STREAM two WITH (KAFKA_TOPIC='out-TWO', WRAP_SINGLE_VALUE=TRUE);
 ASSERT STREAM one WITH (WRAP_SINGLE_VALUE=TRUE);
+
+--@test: JSON_CONNECT writes each record with its schema, also a key of one column
+CREATE STREAM s (k INT KEY, v DECIMAL(3, 2)) WITH (KAFKA_TOPIC='t', FORMAT='JSON_CONNECT');
+CREATE STREAM payloads WITH (VALUE_FORMAT='JSON') AS SELECT k, EXTRACTJSONFIELD(k, '$.payload') AS key_json, EXTRACTJSONFIELD(v, '$.schema.fields[0].name') AS type FROM text;
+INSERT INTO s VALUES (1, 9.90);
+ASSERT VALUES payloads (key_json, type) VALUES ('{"K":1}', 'org.apache.kafka.connect.data.Decimal');
+ASSERT VALUES s VALUES (1, 9.90);

@@ -3,7 +3,7 @@ import { type Data, DataError, isStruct, logicalTypeOf, type Schema, type Struct
 import { parseExactJson, printExactJson } from '../exact-json.ts'
 import { readValue, writeValue } from '../json-data.ts'
 import { decodeUtf8 } from '../simple.ts'
-import { registryConverter } from './converter.ts'
+import { type Format, registryConverter } from './converter.ts'
 import { allOptional, outlineOf, readOpenValue } from './open-json-schema.ts'
 
 const OPTIONS = { isDecimalNumeric: true, replacesNull: false }
@@ -107,12 +107,16 @@ function connectSchemaOf(json: Data | undefined): Schema | null {
   )
 }
 
-export const jsonSchemaConverter = registryConverter('io.confluent.connect.json.JsonSchemaConverter', {
-  schemaType: 'JSON',
-  writer: (schema) => ({
+export function jsonSchemaWriter(schema: Schema): ReturnType<Format['writer']> {
+  return {
     text: printExactJson(jsonSchemaOf({ ...schema, optional: false })),
     toValue: (data) => parseExactJson(writeValue(schema, data, OPTIONS)),
-  }),
+  }
+}
+
+export const jsonSchemaConverter = registryConverter('io.confluent.connect.json.JsonSchemaConverter', {
+  schemaType: 'JSON',
+  writer: jsonSchemaWriter,
   reader(writer, keepsUnmapped) {
     const declared = parseExactJson(writer.canonical)
     const mapped = connectSchemaOf(keepsUnmapped ? outlineOf(declared) : declared)

@@ -1,0 +1,63 @@
+/** The logical types of Kafka Connect and Debezium, whose values say nothing of their unit or scale without the schema's name. */
+import { Decimal } from '../../../serde/values.ts'
+import { DAY_MS, floorModulo } from '../../common/java/time-zone.ts'
+import { type SqlType, TIME, TIMESTAMP } from '../types/sql-types.ts'
+import { parseTimestamp, printTimestamp } from '../types/text.ts'
+import type { Shape } from './shape.ts'
+
+export const CONNECT_PREFIX = 'org.apache.kafka.connect.data.'
+
+/** A column has milliseconds, so reading rounds down. */
+export function countOf(type: SqlType, unitsPerMs: bigint): Shape {
+  return {
+    kind: 'leaf',
+    type,
+    decode: (count: bigint) => Number(count / unitsPerMs - (count % unitsPerMs < 0n ? 1n : 0n)),
+    encode: (ms: number) => BigInt(ms) * unitsPerMs,
+  }
+}
+
+const MIDNIGHT: Shape = {
+  kind: 'leaf',
+  type: TIMESTAMP,
+  decode: (days: number) => days * DAY_MS,
+  encode: (ms: number) => Math.floor(ms / DAY_MS),
+}
+
+/** What a value stands for, by the name of its Connect schema. */
+export const MEANINGS: ReadonlyMap<unknown, Shape> = new Map<unknown, Shape>([
+  [`${CONNECT_PREFIX}Date`, MIDNIGHT],
+  ['io.debezium.time.Date', MIDNIGHT],
+  ['io.debezium.time.MicroTime', countOf(TIME, 1_000n)],
+  ['io.debezium.time.NanoTime', countOf(TIME, 1_000_000n)],
+  ['io.debezium.time.MicroTimestamp', countOf(TIMESTAMP, 1_000n)],
+  ['io.debezium.time.NanoTimestamp', countOf(TIMESTAMP, 1_000_000n)],
+  [
+    'io.debezium.time.ZonedTimestamp',
+    {
+      kind: 'leaf',
+      type: TIMESTAMP,
+      decode: parseTimestamp,
+      encode: (ms: number) => `${printTimestamp(ms)}Z`,
+    },
+  ],
+  [
+    'io.debezium.time.ZonedTime',
+    {
+      kind: 'leaf',
+      type: TIME,
+      decode: (text: string) => floorModulo(parseTimestamp(`1970-01-01T${text}`), DAY_MS),
+      encode: (ms: number) => `${printTimestamp(ms).slice(11)}Z`,
+    },
+  ],
+  [
+    'io.debezium.data.VariableScaleDecimal',
+    {
+      kind: 'leaf',
+      // Each value has its own scale, and only the column limits it.
+      type: { kind: 'DECIMAL', precision: 64, scale: 0 },
+      decode: ({ scale, value }: { scale: number; value: Buffer }) => Decimal.fromBytes(value, scale),
+      encode: (decimal: Decimal) => ({ scale: decimal.scale, value: decimal.toBytes() }),
+    },
+  ],
+])

@@ -1,0 +1,45 @@
+/** What a serializer knows about a row besides its columns. */
+import { excerpt } from '../../../common/errors.ts'
+import { quoteName, type Row, type SqlValue, TIMESTAMP } from '../types/sql-types.ts'
+import type { RowLayout } from './format.ts'
+import { fieldFor, meaningFor, readerOf, type Shape } from './shape.ts'
+
+const NAMES_SHOWN = 5
+
+const unmatched = new WeakMap<Row, string>()
+
+const listed = (names: readonly string[]): string =>
+  names.slice(0, NAMES_SHOWN).join(', ') + (names.length > NAMES_SHOWN ? ', …' : '')
+
+/** The row stays, as in ksqlDB, because a query may only count it. */
+export function noteIfUnmatched(
+  row: Row,
+  { format, fields }: RowLayout,
+  namesOf: () => readonly string[],
+): void {
+  if (format.isUnwrapped || row.some((value) => value !== null)) return
+  const names = namesOf()
+  if (names.length === 0 || names.some((name) => fieldFor(fields, name) !== undefined)) return
+  const own = listed(names.map((name) => excerpt(name)))
+  const columns = listed(fields.map(({ name }) => quoteName(name)))
+  unmatched.set(row, `none of its fields (${own}) matches a column (${columns}), so all are null`)
+}
+
+/** Why a value that a serializer has returned is all null, if it matched no column. */
+export function mismatchOf(row: Row): string | undefined {
+  return unmatched.get(row)
+}
+
+/**
+ * The field of the event time, if the schema gives it a unit. A BIGINT column keeps the stored count, so the serializer appends the
+ * time in milliseconds to the row.
+ */
+export function eventTimeField(
+  { timeColumn, format }: RowLayout,
+  shape: Shape,
+): { readonly name: string; readonly shape: Shape; read(stored: unknown): SqlValue } | undefined {
+  if (timeColumn === undefined || format.isUnwrapped || shape.kind !== 'struct') return undefined
+  const field = fieldFor(shape.fields(), timeColumn)
+  if (field === undefined || meaningFor(field.shape, TIMESTAMP) === undefined) return undefined
+  return { ...field, read: readerOf(field.shape, TIMESTAMP) }
+}
