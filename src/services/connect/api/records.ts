@@ -49,6 +49,8 @@ export interface SinkRecord extends ConnectRecord {
   readonly topicId?: string | undefined
   readonly key: Data
   readonly keySchema: Schema | null
+  /** The key ends with bytes that its converter cannot read, such as a window. So records with different keys may have the same `key`. */
+  readonly hasKeySuffix?: boolean | undefined
   readonly valueSchema: Schema | null
   readonly headers: readonly Header[]
   /** As it was consumed. A transform may change `topic`, so track offsets by `original.topic`. It retains its whole fetch. */

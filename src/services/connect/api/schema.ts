@@ -71,6 +71,8 @@ export type Schema =
 export interface SchemaAndValue {
   readonly schema: Schema | null
   readonly value: Data
+  /** Bytes follow the value that are no part of it. */
+  readonly hasSuffix?: boolean
 }
 
 export type TimeUnit = 'millis' | 'micros' | 'nanos'

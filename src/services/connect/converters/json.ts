@@ -11,6 +11,7 @@ import {
   type Schema,
   type SchemaAndValue,
 } from '../api/index.ts'
+import { endsLikeWindow, WINDOWED_KEY_ADVICE } from '../api/windowed-keys.ts'
 import { parseExactJson, printExactJson } from './exact-json.ts'
 import { type JsonOptions, readSchema, readValue, writerOf, writeSchema } from './json-data.ts'
 import { decodeUtf8, NULL_VALUE } from './simple.ts'
@@ -22,6 +23,8 @@ const PAYLOAD = ',"payload":'
 
 /** Data that is not JSON at all usually has the wrong converter, and then so has every record. */
 function adviceFor(bytes: Buffer, role: Role): string {
+  if (role === 'key' && !isFramed(bytes) && endsLikeWindow(bytes))
+    return `If the keys are those of a windowed result, they end with the window's bytes. ${WINDOWED_KEY_ADVICE}, with key.converter=ByteArrayConverter`
   if (isFramed(bytes) && bytes[0] === 0)
     return `If a registry's serializer wrote the ${role}s, set ${role}.converter to AvroConverter, ProtobufConverter or JsonSchemaConverter`
   if (!isUtf8(bytes) || bytes.includes(0))
@@ -36,7 +39,9 @@ function explainSyntax(bytes: Buffer, role: Role): DataError | null {
     return null
   } catch (error) {
     const isMeantAsJson = /^\s*[[{]/.test(bytes.toString('latin1', 0, 100))
-    return isMeantAsJson ? null : new DataError(`${messageOf(error)}. ${adviceFor(bytes, role)}`)
+    return isMeantAsJson && !(role === 'key' && endsLikeWindow(bytes))
+      ? null
+      : new DataError(`${messageOf(error)}. ${adviceFor(bytes, role)}`)
   }
 }
 
@@ -55,7 +60,7 @@ function envelopeReader(options: JsonOptions, role: Role): (text: string) => Sch
     const envelope = parseExactJson(text)
     if (!isStruct(envelope) || Object.keys(envelope).sort().join() !== 'payload,schema')
       throw new DataError(
-        `With schemas.enable=true, a ${role} needs exactly the fields "schema" and "payload". For plain JSON, set ${role}.converter.schemas.enable=false`,
+        `With schemas.enable=true, a ${role} needs exactly the fields "schema" and "payload". For plain JSON, set ${role}.converter.schemas.enable=false. SQL writes both fields with FORMAT='JSON_CONNECT'`,
       )
     const payload = envelope.payload ?? null
     if (envelope.schema === null) return { schema: null, value: payload }

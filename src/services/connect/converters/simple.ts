@@ -13,6 +13,7 @@ import {
   schemas,
   toText,
 } from '../api/index.ts'
+import { endsLikeWindow } from '../api/windowed-keys.ts'
 import { printExactJson } from './exact-json.ts'
 import { checkInt64, checkSmallInteger, mismatch } from './values.ts'
 
@@ -39,7 +40,7 @@ export const stringConverter = defineConverter({
     },
     LEFTOVERS,
   ),
-  create(config) {
+  create(config, { isKey }) {
     const encoding = config['converter.encoding'] === 'ISO-8859-1' ? 'latin1' : 'utf8'
     return {
       serialize(_topic, schema, value) {
@@ -47,7 +48,11 @@ export const stringConverter = defineConverter({
         const text = toText(schema, value)
         return encoding === 'utf8' ? text : Buffer.from(text.replace(/[\u0100-\u{10ffff}]/gu, '?'), encoding)
       },
-      deserialize: (_topic, bytes) => ({ schema: STRING, value: bytes?.toString(encoding) ?? null }),
+      deserialize(_topic, bytes) {
+        const text = { schema: STRING, value: bytes?.toString(encoding) ?? null }
+        // The bytes of a window are no UTF-8, and those of two windows may decode to the same text.
+        return isKey && encoding === 'utf8' && endsLikeWindow(bytes) ? { ...text, hasSuffix: true } : text
+      },
     }
   },
 })

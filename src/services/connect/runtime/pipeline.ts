@@ -146,6 +146,8 @@ export class Pipeline implements RecordCodec {
       if (result === null) return null
       if (checkNulls && isRowRebuilt(record, result)) checkNulls(record.topic, record.valueSchema)
       record = result
+      if ((given as SinkRecord).hasKeySuffix && step.className.endsWith('.ValueToKey'))
+        record = { ...record, hasKeySuffix: false } as SinkRecord
     }
     return record
   }
@@ -233,6 +235,7 @@ export class Pipeline implements RecordCodec {
       timestampMs: timestampMs < 0 ? undefined : timestampMs,
       key: key.value,
       keySchema: key.schema,
+      ...(key.hasSuffix && { hasKeySuffix: true }),
       value: value.value,
       valueSchema: value.schema,
       headers,

@@ -1,5 +1,6 @@
-/** The JDBC source in a worker, in virtual time. */
+/** The JDBC connectors in a worker, in virtual time. */
 import { expect, it } from 'vitest'
+import { writeFrame } from '../../../../src/serde/framing.ts'
 import { startRegistry } from '../../../../src/services/registry/registry.ts'
 import { startVirtual } from '../../virtual.ts'
 import { readRecords, startWorker } from '../virtual.ts'
@@ -117,3 +118,64 @@ it('names a table that stays locked, also while it reads the others', async () =
   await untilIds('a', [1, 3])
   expect(await subjects()).toEqual([])
 })
+
+it.each([
+  ['AvroConverter', 'have bytes after their value'],
+  ['StringConverter', 'have bytes after their value'],
+  ['JsonConverter', "they end with the window's bytes"],
+])(
+  'refuses to key rows by a windowed key in %s, and stores every window with the remedy',
+  async (converter, reason) => {
+    const database = new FakePostgres('CREATE TABLE totals (k TEXT, start BIGINT, PRIMARY KEY (k, start))')
+    await using virtual = await startVirtual()
+    const registry = await virtual.start(startRegistry)
+    const { worker } = await start(virtual)
+    const { id } = (await registry.call('POST /subjects/totals-key/versions', { schema: '"string"' })).body
+    const key = {
+      AvroConverter: writeFrame(id, Buffer.from('\x02a')),
+      StringConverter: 'a',
+      JsonConverter: '"a"',
+    }[converter]
+    const fields = [
+      { field: 'k', type: 'string' },
+      { field: 'start', type: 'int64' },
+    ]
+    const records = [1_800_000_000_000, 1_800_003_600_000].map((start) => ({
+      key: Buffer.concat([Buffer.from(key), Buffer.from(start.toString(16).padStart(16, '0'), 'hex')]),
+      value: JSON.stringify({ schema: { type: 'struct', fields }, payload: { k: 'a', start } }),
+    }))
+    await virtual.run(virtual.client().producer().send('totals', records))
+
+    const sink = {
+      ...LOGIN,
+      'connector.class': 'JdbcSink',
+      topics: 'totals',
+      'insert.mode': 'upsert',
+      'key.converter': converter,
+      'key.converter.schema.registry.url': registry.url,
+      'value.converter': 'JsonConverter',
+    }
+    await worker.create('by-key', { ...sink, 'pk.mode': 'record_key', 'pk.fields': 'k' })
+    const [{ trace }] = (await worker.tasksAre('by-key', 'FAILED')).tasks
+    expect({ trace, rows: database.sql('SELECT * FROM totals') }).toEqual({
+      trace: expect.stringMatching(`${reason}.*JSON_CONNECT.*AS_VALUE`),
+      rows: [],
+    })
+
+    const byValue = { ...sink, 'pk.mode': 'record_value', 'pk.fields': 'k,start' }
+    const remedies = {
+      AvroConverter: {},
+      StringConverter: {
+        'pk.mode': 'record_key',
+        transforms: 'key',
+        'transforms.key.type': 'ValueToKey',
+        'transforms.key.fields': 'k,start',
+      },
+      JsonConverter: { 'key.converter': 'ByteArrayConverter' },
+    }
+    await worker.create('by-value', { ...byValue, ...remedies[converter] })
+    await virtual.until(() =>
+      expect(database.sql('SELECT * FROM totals')).toEqual(['a 1800000000000', 'a 1800003600000']),
+    )
+  },
+)

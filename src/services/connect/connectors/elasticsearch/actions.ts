@@ -1,5 +1,6 @@
 /** Turns a record into an action of the bulk API. */
 import { DataError, Decimal, type SinkRecord } from '../../api/index.ts'
+import { refuseWindowedKey } from '../../api/windowed-keys.ts'
 import type { ElasticsearchConfig } from './config.ts'
 import { toJson } from './documents.ts'
 
@@ -28,7 +29,9 @@ export function indexOf(topic: string, config: ElasticsearchConfig): string {
   return name === '.' || name === '..' ? name.replaceAll('.', 'dot') : name
 }
 
-function idOf({ key }: SinkRecord): string {
+function idOf(record: SinkRecord): string {
+  const { key } = record
+  refuseWindowedKey(record, 'the ValueToKey transform, or set key.ignore=true')
   if (key === null || key === '')
     throw new DataError('The key is the id of the document, but it is empty; set key.ignore=true')
   if (typeof key === 'object' && !(key instanceof Decimal))

@@ -2,6 +2,7 @@
 
 import { avroTypeOf } from '../../../../serde/avro/avro-schema.ts'
 import { branchesByKind, type ValueKind } from '../../../../serde/avro/logical-types.ts'
+import { checkPayload } from '../../../../serde/avro/payload-check.ts'
 import {
   type AvroType,
   nameOf,
@@ -320,6 +321,11 @@ export function avroReader(type: AvroType, keepsUnmapped = false): Reader {
 export const avroConverter = registryConverter(`${NAMESPACE}.AvroConverter`, {
   schemaType: 'AVRO',
   writer: avroWriter,
+  sizeOf(writer, payload) {
+    const type = avroTypeOf(writer)
+    // Plain bytes are written without their length.
+    return type.kind === 'bytes' ? payload.length : checkPayload(type, payload)
+  },
   reader(writer, keepsUnmapped) {
     const reader = avroReader(avroTypeOf(writer), keepsUnmapped)
     const codec = writer.codec()

@@ -48,6 +48,8 @@ export interface Format {
   writer(schema: Schema): { readonly text: string; toValue(data: Data): unknown }
   /** See the config `keep.unmapped.values`. */
   reader(writer: ParsedSchema, keepsUnmapped: boolean): Decode
+  /** The bytes that the payload's value takes, for a format whose reader ignores any after them. */
+  sizeOf?(writer: ParsedSchema, payload: Buffer): number
 }
 
 const STRATEGIES = ['TopicNameStrategy', 'RecordNameStrategy', 'TopicRecordNameStrategy'].map(
@@ -129,9 +131,7 @@ class RegistryConverter implements FramingConverter {
             throw new DataError(
               `Schema ${id} is of type ${writer.schemaType}, not ${this.#format.schemaType}`,
             )
-          return cached(this.#decoders, id, () =>
-            this.#format.reader(writer, this.#config['keep.unmapped.values']),
-          )(payload)
+          return cached(this.#decoders, id, () => this.#decoder(writer))(payload)
         })
     )
   }
@@ -141,6 +141,16 @@ class RegistryConverter implements FramingConverter {
     const writer = await schemaOfFrame(this.#registry, id, `${topic}-${this.#field}`)
     const header = original.subarray(0, original.length - payload.length)
     return Buffer.concat([header, writer.codec().encode(this.#format.writer(schema).toValue(value))])
+  }
+
+  #decoder(writer: ParsedSchema): Decode {
+    const { sizeOf } = this.#format
+    const decode = this.#format.reader(writer, this.#config['keep.unmapped.values'])
+    if (this.#field === 'value' || sizeOf === undefined) return decode
+    return (payload) => {
+      const key = decode(payload)
+      return sizeOf(writer, payload) < payload.length ? { ...key, hasSuffix: true } : key
+    }
   }
 
   async #encoder(topic: string, schema: Schema, first: Data): Promise<(data: Data) => Buffer> {

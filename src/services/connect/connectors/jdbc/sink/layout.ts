@@ -14,6 +14,7 @@ import {
   type StructSchema,
   schemas,
 } from '../../../api/index.ts'
+import { refuseWindowedKey } from '../../../api/windowed-keys.ts'
 import type { Database } from '../database/database.ts'
 import type { TableId } from '../database/dialect.ts'
 import type { RowRecord } from './change-events.ts'
@@ -36,7 +37,8 @@ export interface Layout {
 }
 
 const KAFKA_COLUMNS = ['__connect_topic', '__connect_partition', '__connect_offset']
-const SCHEMA_ADVICE = 'use Avro, Protobuf, JSON Schema, or the JSON converter with schemas.enable=true'
+const SCHEMA_ADVICE =
+  "use Avro, Protobuf, JSON Schema, or the JSON converter with schemas.enable=true, for which SQL has FORMAT='JSON_CONNECT'"
 
 /** Selects all fields if `names` is empty. */
 function fieldColumns(schema: StructSchema, part: 'key' | 'value', names: readonly string[] = []): Column[] {
@@ -47,7 +49,8 @@ function fieldColumns(schema: StructSchema, part: 'key' | 'value', names: readon
   })
 }
 
-function keyColumns({ key, keySchema, valueSchema }: SinkRecord, config: SinkConfig): Column[] {
+function keyColumns(first: SinkRecord, config: SinkConfig): Column[] {
+  const { key, keySchema, valueSchema } = first
   const names = config['pk.fields']
   switch (config['pk.mode']) {
     case 'none':
@@ -65,6 +68,7 @@ function keyColumns({ key, keySchema, valueSchema }: SinkRecord, config: SinkCon
       return fieldColumns(valueSchema as StructSchema, 'value', names)
     case 'record_key':
       if (key === null) throw new DataError('The key is null, but pk.mode is record_key')
+      refuseWindowedKey(first, 'pk.mode=record_value')
       if (keySchema === null) throw new DataError(`The key has no schema; ${SCHEMA_ADVICE}`)
       if (keySchema.type === 'struct') return fieldColumns(keySchema, 'key', names)
       if (names.length !== 1) throw new Error('The key is a single value, so pk.fields must name one column')
@@ -120,6 +124,7 @@ export function hasSameLayout(a: RowRecord, b: RowRecord): boolean {
     a.isFromEnvelope === b.isFromEnvelope &&
     a.unchanged?.join() === b.unchanged?.join() &&
     a.keySchema === b.keySchema &&
+    a.hasKeySuffix === b.hasKeySuffix &&
     a.valueSchema === b.valueSchema &&
     (a.key === null) === (b.key === null) &&
     (a.value === null) === (b.value === null)
