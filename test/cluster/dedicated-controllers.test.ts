@@ -53,7 +53,8 @@ test('creates a topic, produces and consumes after the active controller and a b
   const create = (topic: string) =>
     admin.createTopics({ topics: [{ topic, numPartitions: 2, replicationFactor: 2 }] })
   expect(await create('before')).toBe(true)
-  const producer = kafka.producer()
+  // A broker that dies before it has connected to the new controller is fenced only when its session times out.
+  const producer = kafka.producer({ retry: { retries: 30 } })
   await producer.connect()
   const send = (value: string) => producer.send({ topic: 'before', acks: -1, messages: [{ value }] })
   await send('one')
