@@ -23,6 +23,16 @@ const SIZE_BYTES = 4
  */
 const PIPELINED_FRAMES_PER_SLAB = 3
 
+/** `start` is the four bytes that were taken for a size. */
+function foreignProtocolHint(start: string): string {
+  if (start === 'PROX' || start === '\r\n\r\n')
+    return '; this is a PROXY header, so turn the PROXY protocol off in the load balancer'
+  if (start.startsWith('\x16\x03')) return '; this is a TLS handshake, but the listener does not use TLS'
+  return /^(GET |HEAD|POST|PUT |OPTI|PRI )$/.test(start)
+    ? '; this is HTTP, so send health checks to observability.listener'
+    : ''
+}
+
 export class FrameReceiver {
   readonly #pool: SlabPool
   readonly #sink: FrameSink
@@ -75,7 +85,10 @@ export class FrameReceiver {
       const size = buffer.readInt32BE(this.#start)
       if (size < 0 || size > this.#frameSizeBytesMax()) {
         this.#broken = true
-        this.#sink.malformed(`frame size ${size} is outside the range 0 to ${this.#frameSizeBytesMax()}`)
+        const hint = foreignProtocolHint(buffer.toString('latin1', this.#start, this.#start + SIZE_BYTES))
+        this.#sink.malformed(
+          `frame size ${size} is outside the range 0 to ${this.#frameSizeBytesMax()}${hint}`,
+        )
         return
       }
       const frameEnd = this.#start + SIZE_BYTES + size

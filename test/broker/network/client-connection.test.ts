@@ -34,6 +34,7 @@ function open(memoryBytesMax = 1_000_000) {
       endOfTurn: (callback) => turns.push(callback),
     },
     log: silentLog,
+    malformedFrames: { warn() {} },
     slabs: new SlabPool(),
     memory,
     arrivals,
