@@ -206,8 +206,8 @@ export class ForwardQueue {
       write.errorCode = response?.errorCode ?? errorCode.NOT_LEADER_OR_FOLLOWER
       write.position = response?.position ?? write.position
       write.attempts = response?.attempts ?? write.attempts
-      // If the leader did not respond, fail the write at once unless the client may be kafkajs. Other clients retry correctly.
-      const isInDoubt = responses !== null && response === undefined && !write.mayBeKafkajs
+      // If the leader did not respond, a client that can reach the next leader itself decides whether to retry.
+      const isInDoubt = responses !== null && response === undefined && !write.mustNotFailEarly
       if (!isInDoubt && this.#router.mayRetry(write)) hasFailed = true
       else write.settle(response)
     }

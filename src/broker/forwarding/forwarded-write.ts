@@ -47,6 +47,11 @@ export interface ForwardedWrite {
   readonly isSettled: boolean
   readonly sizeBytes: number
   readonly mayBeKafkajs: boolean
+  /**
+   * The client's own retry is the last resort. kafkajs's can drop records. At a shared address, later writes of the connection would
+   * reach the next leader first, and librdkafka would then repeat this one under a new epoch.
+   */
+  readonly mustNotFailEarly: boolean
   readonly isIdempotent: boolean
   /** The monotonic time at which the client's request arrived. */
   readonly arrivedMs: number

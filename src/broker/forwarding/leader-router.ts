@@ -154,7 +154,7 @@ export class LeaderRouter {
     this.#outages.set(partition, { sinceMs, lastMs: nowMs })
     if (nowMs - sinceMs < Math.min(this.waitMsMax, limits.forwardWaitMsShort)) return true
     // Another gateway may reach the leader that this one cannot.
-    return write.mayBeKafkajs && nowMs - sinceMs < this.waitMsMax && !write.origin.hasOtherGateway
+    return write.mustNotFailEarly && nowMs - sinceMs < this.waitMsMax && !write.origin.hasOtherGateway
   }
 
   /** Call when a retried write has succeeded. */

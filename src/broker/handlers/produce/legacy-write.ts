@@ -77,6 +77,10 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
     this.arrivedMs = origin.producer?.producedMs ?? Number.POSITIVE_INFINITY
   }
 
+  get mustNotFailEarly(): boolean {
+    return this.mayBeKafkajs || Boolean(this.origin.call.connection.sharedAddress)
+  }
+
   /** Takes over what the forwarding broker knows of the write. */
   readForwardingTags(data: TopicData['partitionData'][number]): void {
     const { world, legacyProducers } = this.origin.call.broker
