@@ -25,6 +25,7 @@ interface Flags {
   readonly nodeId?: string
   readonly listen?: string[]
   readonly advertise?: string[]
+  readonly sharedAddress?: string
   readonly dataDir?: string[]
   readonly config?: string[]
   readonly quorum?: string
@@ -50,6 +51,7 @@ function overridesOf(flags: Flags): [string, string][] {
   if (flags.nodeId !== undefined) overrides.push(['node.id', flags.nodeId])
   if (flags.listen !== undefined) overrides.push(['listeners', toListeners(flags.listen)])
   if (flags.advertise !== undefined) overrides.push(['advertised.listeners', toListeners(flags.advertise)])
+  if (flags.sharedAddress !== undefined) overrides.push(['shared.address', flags.sharedAddress])
   if (flags.dataDir !== undefined) overrides.push(['log.dirs', flags.dataDir.join(',')])
   if (flags.quorum !== undefined) overrides.push(['controller.quorum.voters', flags.quorum])
   if (flags.roles !== undefined)
@@ -107,6 +109,10 @@ export function addStartCommand(program: Command, start: (options: StartOptions)
       collectText,
     )
     .option('--advertise <endpoint>', '[NAME://]HOST:PORT to advertise to clients, repeatable', collectText)
+    .option(
+      '--shared-address <address>',
+      'HOST:PORT of a load balancer, whose clients are served on port 9095 (shared.address)',
+    )
     .option('--data-dir <dir>', 'log directory (log.dirs), repeatable', collectText)
     .option(
       '--quorum <voters>',

@@ -2,13 +2,16 @@
 import { type SecurityProtocol, usesTls } from '../../security/security-protocol.ts'
 import type { BrokerConfig } from './broker-config.ts'
 import { configList } from './config-list.ts'
-import { type Endpoint, endpointsOf, isWildcardHost } from './endpoints.ts'
+import { DEFAULT_LISTENER, type Endpoint, endpointsOf, isWildcardHost, parseEndpoint } from './endpoints.ts'
 import type { QuorumConfig } from './quorum-config.ts'
 import type { SecurityProtocols } from './security-protocols.ts'
 import type { Diagnostics } from './sources/config-entry.ts'
 import { tlsSettings } from './tls-settings.ts'
 
 type Statics = ReadonlyMap<string, string>
+
+/** The port of the listener that `shared.address` adds. */
+const SHARED_PORT = 9095
 
 /** `allListeners` includes the controller listeners. */
 export function listenerConfig(
@@ -27,6 +30,11 @@ export function listenerConfig(
   const listeners = allListeners.filter(
     (endpoint) => isBroker && !controllerNames.includes(endpoint.name) && endpoint !== quorum.listener,
   )
+  const shared = isBroker ? sharedEndpointOf(statics, problems) : null
+  const [first] = listeners
+  if (shared !== null && first !== undefined && !listeners.some(({ name }) => name === shared.name))
+    listeners.push({ name: shared.name, host: first.host, port: SHARED_PORT })
+
   const securityProtocols = new Map(listeners.map(({ name }) => [name, protocols.resolveForClients(name)]))
   for (const [name, protocol] of securityProtocols) {
     const settings = usesTls(protocol) ? tlsSettings(statics, name, protocol) : null
@@ -34,14 +42,38 @@ export function listenerConfig(
   }
   if (isBroker && listeners.length === 0 && problems.length === 0)
     problems.push('listeners: a broker needs a listener that is not a controller listener')
-  const knownNames = [...allListeners.map(({ name }) => name), ...controllerNames, quorum.listenerName]
+  const knownNames = [
+    ...[...allListeners, ...listeners].map(({ name }) => name),
+    ...controllerNames,
+    quorum.listenerName,
+  ]
   const config = {
     listeners,
     securityProtocols,
     interBrokerListener: interBrokerListenerOf(statics, securityProtocols, problems),
     advertised: advertisedListeners(statics, knownNames, diagnostics),
   }
+  if (shared !== null) config.advertised.set(shared.name, shared)
   return { ...config, sharedListener: isBroker ? sharedListenerOf(statics, config, problems) : null }
+}
+
+function sharedListenerName(statics: Statics): string | undefined {
+  return (
+    statics.get('shared.listener.name')?.trim().toUpperCase() ||
+    (statics.get('shared.address')?.trim() ? 'SHARED' : undefined)
+  )
+}
+
+function sharedEndpointOf(statics: Statics, problems: string[]): Endpoint | null {
+  const text = statics.get('shared.address')?.trim()
+  const name = sharedListenerName(statics)
+  if (!text || name === undefined) return null
+  const parsed = parseEndpoint(text)
+  const isValid =
+    parsed.ok && !text.includes('/') && parsed.value.port > 0 && !isWildcardHost(parsed.value.host)
+  if (!isValid) problems.push(`shared.address: "${text}" is not the HOST:PORT that clients dial`)
+  // A placeholder avoids the follow-up error of a missing listener.
+  return { ...(parsed.ok ? parsed.value : DEFAULT_LISTENER), name }
 }
 
 function sharedListenerOf(
@@ -53,10 +85,12 @@ function sharedListenerOf(
   }: Pick<BrokerConfig, 'securityProtocols' | 'interBrokerListener' | 'advertised'>,
   problems: string[],
 ): Endpoint | null {
-  const name = statics.get('shared.listener.name')?.trim().toUpperCase()
-  if (!name) return null
+  const name = sharedListenerName(statics)
+  if (name === undefined) return null
   const report = (problem: string): null => {
-    problems.push(`shared.listener.name: ${problem}`)
+    problems.push(
+      `${statics.has('shared.listener.name') ? 'shared.listener.name' : 'shared.address'}: ${problem}`,
+    )
     return null
   }
 

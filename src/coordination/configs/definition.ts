@@ -228,6 +228,7 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'replica.push.enable': { type: 'BOOLEAN', default: 'true' },
   'restarted.leader.wait.ms': { type: 'INT', default: '5000', valid: '[-1,...]' },
   'sasl.plain.scram.users.enable': { type: 'BOOLEAN', default: 'false', update: 'read-only' },
+  'shared.address': { type: 'STRING', default: null, update: 'read-only' },
   'shared.listener.name': { type: 'STRING', default: null, update: 'read-only' },
   'schema.registry.topic': { type: 'STRING', default: '_schemas', valid: 'non-empty string', internal: true },
   'security.downgrade.enable': { type: 'BOOLEAN', default: 'false', update: 'read-only' },

@@ -155,8 +155,10 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
     'Producers that a node remembers, counted once per partition. With `0`, it [follows the heap](resource-limits.md#producer-state).',
   'proxied.listeners':
     'Plaintext listeners behind [a proxy](../build/kafkajs.md#restarts-without-a-gateway) that their advertised address does not reveal.',
+  'shared.address':
+    '`HOST:PORT` of [a load balancer](../operate/connecting.md#a-load-balancer). Adds the listener `SHARED` on port 9095, unless `listeners` has it.',
   'shared.listener.name':
-    'Listener on which the cluster appears as one broker, behind [a load balancer](../operate/connecting.md#a-load-balancer).',
+    'Listener on which the cluster appears as one broker. Default: `SHARED` with `shared.address`, and any listener on which all brokers advertise one address.',
   'remote.fetch.max.wait.ms':
     'Time a fetch without records waits for tiered ones, if its own wait is shorter.',
   'remote.list.offsets.request.timeout.ms': 'Longest search for a timestamp in tiered storage.',

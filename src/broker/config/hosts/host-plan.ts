@@ -124,9 +124,10 @@ function furtherBroker(config: BrokerConfig, id: number, ports: Ports): HostBrok
   return { id, listeners, directories, configs }
 }
 
-/** An advertised port moves as far as the port that it stands for. */
+/** An advertised port moves as far as the port that it stands for, unless all brokers share it. */
 function listenerConfigs(config: BrokerConfig, listeners: readonly Endpoint[]): Config[] {
   const advertised = [...config.advertised.values()].flatMap((endpoint) => {
+    if (endpoint.name === config.sharedListener?.name) return [endpoint]
     const named = config.listeners.filter(({ name }) => name === endpoint.name)
     const bound = named.find(({ port }) => port === endpoint.port) ?? named[0]
     const moved = bound && listeners[config.listeners.indexOf(bound)]

@@ -113,6 +113,7 @@ function singleNodeConfigProblems(entries: ConfigEntries): string[] {
       case 'advertised.listeners':
         return configList(value).some((endpoint) => !endpoint.includes('://:'))
       case 'broker.id':
+      case 'shared.address':
         return true
       case 'node.id':
         return origin === COMMAND_LINE
