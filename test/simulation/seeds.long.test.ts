@@ -21,6 +21,7 @@ const WORKLOADS = [
   'kafkajs transactions',
   'keyed producer with acks=-1',
   'keyed producer with acks=1',
+  'load balancer',
   'member with delayed commits',
   'node changes',
   'pipeline in a group',

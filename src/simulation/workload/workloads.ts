@@ -10,6 +10,7 @@ import type { FaultAtlas } from '../nemesis/fault-atlas.ts'
 import { JOBS } from '../share-history.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedTiering } from '../tiered-storage.ts'
+import { Balancer } from './balancer.ts'
 import { CommittingGroup } from './committing-group.ts'
 import { DelayedCommitter } from './delayed-committer.ts'
 import { ErraticMember } from './erratic-member.ts'
@@ -53,6 +54,7 @@ const SHARED_SHARE = 0.3
 const JOB_QUEUE_SHARE = 0.25
 const KAFKAJS_GROUPS_SHARE = 0.35
 const LEDGER_GROUP_SHARE = 0.5
+const BALANCER_SHARE = 0.35
 const REREAD_MS = 3_000
 const GROUP_READERS = ['r0', 'r1', 'r2']
 const TIMEOUTS = { requestTimeoutMs: 2_000, connectTimeoutMs: 1_000 }
@@ -255,7 +257,12 @@ export function workloadsOf(
   const hasKafkajsGroups = simulation.random.stream('has kafkajs groups').chance(KAFKAJS_GROUPS_SHARE)
   const hasLedgerGroup =
     topics.includes(KAFKAJS_LEDGER) && simulation.random.stream('has ledger group').chance(LEDGER_GROUP_SHARE)
+  const hasBalancer =
+    (hasKafkajsGroups || topics.includes(KAFKAJS)) &&
+    simulation.random.stream('has balancer').chance(BALANCER_SHARE)
+  const balancer = hasBalancer ? new Balancer(simulation) : null
   return [
+    ...(balancer === null ? [] : [balancer]),
     loads.committingGroup(),
     ...(drawn.chance(ON_SHARE) ? ['m0', 'm1', 'm2'].map((name) => loads.member(name)) : []),
     ...(drawn.chance(ON_SHARE) ? ['blue', 'red'].map((name) => loads.topicAdmin(name)) : []),
@@ -265,12 +272,12 @@ export function workloadsOf(
     ...(sharesTopics ? loads.groupReaders() : []),
     ...(hasTransactions(topics) ? transactionalWorkloads(simulation, history) : []),
     // These may kill a node while they prepare, so they come before the planned moves of the kafkajs producers.
-    ...(hasKafkajsGroups ? [new KafkajsGroups(simulation, history.kafkajsGroups)] : []),
+    ...(hasKafkajsGroups ? [new KafkajsGroups(simulation, history.kafkajsGroups, balancer)] : []),
     ...(topics.includes(KAFKAJS_LEDGER)
-      ? [new KafkajsTransactionalWorkload(simulation, history.kafkajs)]
+      ? [new KafkajsTransactionalWorkload(simulation, history.kafkajs, balancer)]
       : []),
     ...(hasLedgerGroup ? [new KafkajsLedgerGroup(simulation, history.kafkajsGroups)] : []),
-    ...(topics.includes(KAFKAJS) ? [new KafkajsWorkload(simulation, history.kafkajs)] : []),
+    ...(topics.includes(KAFKAJS) ? [new KafkajsWorkload(simulation, history.kafkajs, balancer)] : []),
     ...(hasJobQueue ? [shareWorkload(simulation, history.share)] : []),
     ...(tiering === null ? [] : tieringWorkloads(tiering, topics, hasJobQueue, loads)),
   ]

@@ -6,6 +6,7 @@ import type { SeededRandom } from '../../../runtime/seeded-random.ts'
 import type { KafkajsHistory, KafkajsSend } from '../../kafkajs-history.ts'
 import { CLIENT_PORT } from '../../simulated-node.ts'
 import type { Simulation } from '../../simulation.ts'
+import { accessOf, type Balancer } from '../balancer.ts'
 import { KafkajsError } from './connection.ts'
 import { KafkajsProducer } from './producer.ts'
 
@@ -15,6 +16,7 @@ export interface ApplicationOptions {
   readonly idempotent: boolean
   /** It has the default options of kafkajs, and so the gateway view. */
   readonly hasGateway: boolean
+  readonly balancer?: Balancer | null
   readonly hasKeys: boolean
   /** The number of loops that each await a send. */
   readonly concurrency: number
@@ -42,17 +44,17 @@ export class KafkajsApplication {
 
   constructor(simulation: Simulation, history: KafkajsHistory, options: ApplicationOptions) {
     const { name, topic, idempotent, hasGateway } = options
-    const { world } = simulation.client(name)
+    const { world, clientId, bootstrap } = accessOf(simulation, name, options.balancer)
     this.options = options
     this.#clock = world.clock
     this.#random = simulation.random.stream(`records of ${name}`)
     this.#history = history
     this.producer = new KafkajsProducer(world, {
-      clientId: name,
+      clientId,
       topic,
       idempotent,
       allowAutoTopicCreation: hasGateway,
-      bootstrap: simulation.nodes.map(({ host }) => ({ host, port: CLIENT_PORT })),
+      bootstrap: bootstrap ?? simulation.nodes.map(({ host }) => ({ host, port: CLIENT_PORT })),
       onSent: (batch, brokerId) => {
         history.sentBatches.push(batch)
         this.#onSent(batch.labels, brokerId)
@@ -94,7 +96,9 @@ export class KafkajsApplication {
     }
     const isOrdered = hasKeys && concurrency === 1
     const isPlanned = phase === 'planned moves'
-    const isUndisturbed = isPlanned && !labels.some((label) => this.#crossedClose.has(label))
+    // A stopping broker closes the connections of a shared address at once, so any send may cross the close.
+    const isUndisturbed =
+      isPlanned && !this.options.balancer && !labels.some((label) => this.#crossedClose.has(label))
     // A stopping broker may store and fail a request if the producer has written to another broker too, but never falls idle.
     // Holding the responses of the other brokers makes a producer without a gateway fall idle, but not one with a gateway.
     const isDrainedExactly = hasGateway ? this.#activeMs.size === 1 : idempotent

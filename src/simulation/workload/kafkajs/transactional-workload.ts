@@ -10,6 +10,7 @@ import type { KafkajsHistory, KafkajsTransaction } from '../../kafkajs-history.t
 import { CLIENT_PORT } from '../../simulated-node.ts'
 import type { Simulation } from '../../simulation.ts'
 import { FINAL_READER, TransactionHistory } from '../../transaction-history.ts'
+import { accessOf, type Balancer, type ClientAccess } from '../balancer.ts'
 import { KAFKAJS_LEDGER, partitionsOf } from '../topics.ts'
 import { CommittedReader } from '../transactions/committed-reader.ts'
 import type { Workload } from '../workload.ts'
@@ -40,6 +41,7 @@ class TransactionalApplication {
   readonly #history: KafkajsHistory
   readonly #name: string
   readonly #hasGateway: boolean
+  readonly #access: ClientAccess
   readonly #world: ProducerWorld
   readonly #random: SeededRandom
   readonly #style: SendStyle
@@ -48,12 +50,21 @@ class TransactionalApplication {
   #count = 0
   #lastCommitted = -1
 
-  constructor(simulation: Simulation, history: KafkajsHistory, name: string, hasGateway: boolean) {
+  constructor(
+    simulation: Simulation,
+    history: KafkajsHistory,
+    name: string,
+    hasGateway: boolean,
+    balancer: Balancer | null = null,
+  ) {
     this.#simulation = simulation
     this.#history = history
     this.#name = name
     this.#hasGateway = hasGateway
-    this.#world = simulation.client(name).world
+    this.#access = accessOf(simulation, name, balancer)
+    this.#world = this.#access.world
+    // A stopping node closes the connections of a shared address, and kafkajs does not retry a transaction's requests.
+    if (balancer !== null) this.phase = 'faults'
     this.#random = simulation.random.stream(`transactions of ${name}`)
     this.#style = hasGateway ? this.#random.pick(GATEWAY_STYLES) : 'awaited'
   }
@@ -155,10 +166,11 @@ class TransactionalApplication {
 
   async #connect(): Promise<KafkajsProducer> {
     // kafkajs cannot bootstrap past a broker with a hung disk, so each new producer lists another one first, as the manual advises.
-    const addresses = this.#simulation.nodes.map(({ host }) => ({ host, port: CLIENT_PORT }))
+    const addresses =
+      this.#access.bootstrap ?? this.#simulation.nodes.map(({ host }) => ({ host, port: CLIENT_PORT }))
     const first = this.#producerCount++ % addresses.length
     const producer = new KafkajsProducer(this.#world, {
-      clientId: this.#name,
+      clientId: this.#access.clientId,
       topic: KAFKAJS_LEDGER.name,
       bootstrap: [...addresses.slice(first), ...addresses.slice(0, first)],
       idempotent: false,
@@ -183,9 +195,9 @@ export class KafkajsTransactionalWorkload implements Workload {
   #isOver = (): boolean => false
   #running: Promise<unknown> = Promise.resolve()
 
-  constructor(simulation: Simulation, history: KafkajsHistory) {
+  constructor(simulation: Simulation, history: KafkajsHistory, balancer: Balancer | null = null) {
     this.#applications = [
-      new TransactionalApplication(simulation, history, 'kafkajs-transactional', true),
+      new TransactionalApplication(simulation, history, 'kafkajs-transactional', true, balancer),
       new TransactionalApplication(simulation, history, 'kafkajs-direct-transactional', false),
     ]
   }

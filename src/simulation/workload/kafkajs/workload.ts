@@ -10,6 +10,7 @@ import type { SeededRandom } from '../../../runtime/seeded-random.ts'
 import { awaitFullIsr } from '../../final-state.ts'
 import type { KafkajsHistory } from '../../kafkajs-history.ts'
 import type { Simulation } from '../../simulation.ts'
+import type { Balancer } from '../balancer.ts'
 import { KAFKAJS, KAFKAJS_LEDGER, TRANSACTION_STATE } from '../topics.ts'
 import type { Workload } from '../workload.ts'
 import { KafkajsApplication } from './application.ts'
@@ -37,7 +38,7 @@ export class KafkajsWorkload implements Workload {
   readonly #operator: Cluster
   readonly #applications: readonly KafkajsApplication[]
 
-  constructor(simulation: Simulation, history: KafkajsHistory) {
+  constructor(simulation: Simulation, history: KafkajsHistory, balancer: Balancer | null = null) {
     const random = simulation.random.stream('kafkajs')
     this.#simulation = simulation
     this.#random = random
@@ -46,6 +47,7 @@ export class KafkajsWorkload implements Workload {
       (kind) =>
         new KafkajsApplication(simulation, history, {
           ...kind,
+          balancer: kind.hasGateway ? balancer : null,
           topic: KAFKAJS.name,
           hasKeys: random.chance(0.5),
           concurrency: random.pick(CONCURRENCY),

@@ -5,6 +5,7 @@ import type { SeededRandom } from '../../../../runtime/seeded-random.ts'
 import type { GroupPhase, KafkajsGroup, PlacedRecord } from '../../../kafkajs-group-history.ts'
 import { CLIENT_PORT } from '../../../simulated-node.ts'
 import type { Simulation } from '../../../simulation.ts'
+import { accessOf, type Balancer } from '../../balancer.ts'
 import type { Offsets } from './assignment.ts'
 import { type ConsumerOptions, KafkajsConsumer } from './consumer.ts'
 import { DEFAULT_RETRY } from './retries.ts'
@@ -12,6 +13,7 @@ import { DEFAULT_RETRY } from './retries.ts'
 export interface GroupOptions {
   readonly id: string
   readonly topic: string
+  readonly balancer?: Balancer | null
   /** The seed selects it by default. */
   readonly fromBeginning?: boolean
   /** A member is about to forget its positions. */
@@ -117,16 +119,18 @@ export class Group {
   }
 
   async #supervise(name: string): Promise<void> {
-    const { world } = this.#simulation.client(name)
+    const { world, clientId, bootstrap } = accessOf(this.#simulation, name, this.#options.balancer)
     const { nodes } = this.#simulation
     while (!this.#isStopped) {
       const consumer = new KafkajsConsumer(world, {
         ...this.#config,
         ...this.#listenersOf(name),
-        clientId: name,
-        bootstrap: nodes
-          .toSorted((a, b) => Number(a.hasHungDisk) - Number(b.hasHungDisk))
-          .map(({ host }) => ({ host, port: CLIENT_PORT })),
+        clientId,
+        bootstrap:
+          bootstrap ??
+          nodes
+            .toSorted((a, b) => Number(a.hasHungDisk) - Number(b.hasHungDisk))
+            .map(({ host }) => ({ host, port: CLIENT_PORT })),
         countPartitions: () => this.#countPartitions(),
         eachMessage: async (message) => {
           this.history.delivered.push(message)

@@ -11,6 +11,7 @@ import { awaitFullIsr } from '../../../final-state.ts'
 import type { GroupPhase, KafkajsGroupHistory, PlacedRecord } from '../../../kafkajs-group-history.ts'
 import { currentAssignment } from '../../../nemesis/partition-copies.ts'
 import type { Simulation } from '../../../simulation.ts'
+import type { Balancer } from '../../balancer.ts'
 import { OFFSETS } from '../../topics.ts'
 import type { Workload } from '../../workload.ts'
 import { Group } from './group.ts'
@@ -44,15 +45,15 @@ export class KafkajsGroups implements Workload {
   #writing: Promise<void> | null = null
   #consuming: Promise<unknown> | null = null
 
-  constructor(simulation: Simulation, history: KafkajsGroupHistory) {
+  constructor(simulation: Simulation, history: KafkajsGroupHistory, balancer: Balancer | null = null) {
     this.#simulation = simulation
     this.#random = simulation.random.stream('kafkajs groups')
     this.#cluster = simulation.client(TOPIC, CLIENT)
-    this.#producer = new Producer(this.#cluster)
+    this.#producer = new Producer(balancer?.client('writer', CLIENT) ?? this.#cluster)
     const onJoining = (): void => this.#beginPartition()
     this.#groups = this.#random
       .pick(GROUP_IDS)
-      .map((id) => new Group(simulation, { id, topic: TOPIC, onJoining }))
+      .map((id) => new Group(simulation, { id, topic: TOPIC, balancer, onJoining }))
     history.groups.push(...this.#groups.map((group) => group.history))
   }
 
