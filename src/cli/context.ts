@@ -7,11 +7,12 @@
 import { LOGIN_HINT } from '../admin-tools/login-hint.ts'
 import { ClientError } from '../client/index.ts'
 import { type ClientWorld, Cluster, type ClusterOptions } from '../client/internal.ts'
+import { formatAddress } from '../common/address.ts'
 import { messageOf } from '../common/errors.ts'
 import { limits } from '../runtime/limits.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import type { EndpointAccess } from '../security/sasl/oauth-endpoint.ts'
-import { CLEAR_LINE, escapeControls, type OutputFormat } from './output.ts'
+import { CLEAR_LINE, escapeControls, type OutputFormat, warn } from './output.ts'
 import { type ConnectionFlags, connectionOptions, reportFallback } from './profile.ts'
 import { SIGNAL_EXIT_CODES, STOP_SIGNALS, Stopped, UnfinishedWork } from './unfinished-work.ts'
 
@@ -39,6 +40,19 @@ export function readConnection(
   return connectionOptions(flags, terminal.environment, { readFile: () => null, ...world }, onFallback)
 }
 
+/** Each fork of the cluster finds the tunnel again, and the user reads of it once. */
+function tunnelNotice(terminal: Terminal): ClusterOptions['onTunnel'] {
+  let isReported = false
+  return ({ address, unusable }) => {
+    if (!isReported)
+      warn(
+        terminal,
+        `the advertised address ${formatAddress(unusable)} does not lead to this cluster from here, so all requests go through ${formatAddress(address)}`,
+      )
+    isReported = true
+  }
+}
+
 /** Connects to the cluster, runs `work`, reports any failure and disconnects. */
 export async function withCluster(
   context: CliContext,
@@ -53,6 +67,7 @@ export async function withCluster(
       ...options,
       clientId: 'sluice-cli',
       retryMs: RETRY_MS,
+      onTunnel: tunnelNotice(terminal),
     })
     await work(cluster, options)
   } catch (error) {

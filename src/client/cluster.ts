@@ -9,6 +9,7 @@
  * The bootstrap addresses always stay candidates, so the client finds a cluster whose brokers have all moved (KIP-899).
  */
 
+import { formatAddress } from '../common/address.ts'
 import { type Backoff, backoffMs, withJitter } from '../common/backoff.ts'
 import { evictOldest } from '../common/collections/evict-oldest.ts'
 import { errorCode } from '../protocol/errors.ts'
@@ -30,6 +31,7 @@ import { Bootstrap } from './network/bootstrap.ts'
 import type { BrokerConnection, ConnectionOptions } from './network/connection.ts'
 import { ConnectionPool } from './network/connection-pool.ts'
 import type { Remedies } from './network/remedies.ts'
+import { findTunnel, type Tunnel } from './network/tunnel.ts'
 
 export interface ClientWorld {
   readonly clock: Clock
@@ -73,6 +75,8 @@ export interface ClusterOptions {
   readonly customSasl?: CustomSaslOptions | undefined
   /** Logs in again at least this long before a SASL session ends. */
   readonly reauthenticationMarginMs?: number | undefined
+  /** @internal If set, a bootstrap address that proves to be a tunnel is used for every request, and reported here. */
+  readonly onTunnel?: ((tunnel: Tunnel) => void) | undefined
 }
 
 export interface Node {
@@ -95,7 +99,7 @@ export interface Leadership {
 export interface Lane {
   connection(nodeId: number): Promise<BrokerConnection>
   /** For a broker that the metadata may not list, such as a fenced one. */
-  connectionTo(address: Pick<Node, 'host' | 'port'>): Promise<BrokerConnection>
+  connectionTo(node: Omit<Node, 'rack'>): Promise<BrokerConnection>
   /** Pending requests fail with CLOSED. */
   close(): Promise<void>
 }
@@ -130,8 +134,11 @@ export class Cluster {
   readonly calendar: Clock
   /** Opens the same cluster again, with connections and metadata of its own. The caller closes it. */
   readonly fork: () => Cluster
-  readonly #bootstrap: Bootstrap
-  readonly #connectionOptions: ConnectionOptions
+  #bootstrap: Bootstrap
+  /** All pools share this object, so they all use a tunnel's client id. */
+  readonly #connectionOptions: ConnectionOptions & { clientId: string }
+  readonly #onTunnel: ClusterOptions['onTunnel']
+  #tunnelCheck: Promise<void> | null = null
   readonly #retryMs: number
   readonly #pool: ConnectionPool
   readonly #lanePools = new Set<ConnectionPool>()
@@ -171,6 +178,7 @@ export class Cluster {
       advertiserOf: (host, port) =>
         this.nodes.find((node) => node.host === host && node.port === port)?.nodeId,
     }
+    this.#onTunnel = options.onTunnel
     this.#retryMs = options.retryMs ?? 15_000
     this.#pool = this.#newPool()
   }
@@ -269,8 +277,23 @@ export class Cluster {
 
   /** Returns a connection to a broker, or to any broker if `nodeId` is null. */
   async connection(nodeId: number | null): Promise<BrokerConnection> {
-    if (nodeId === null || nodeId === ANY_NODE) return this.#anyConnection()
-    return this.#connectTo(nodeId, this.#pool)
+    if (nodeId !== null && nodeId !== ANY_NODE) return this.#connectTo(nodeId, this.#pool)
+    if (this.#onTunnel === undefined) return this.#anyConnection()
+
+    // The check precedes all metadata, so no request can reach another cluster at an advertised address.
+    const connection = await this.#anyConnection()
+    this.#tunnelCheck ??= this.#maybeUseTunnel(connection)
+    await this.#tunnelCheck
+    return connection.isOpen ? connection : this.#anyConnection()
+  }
+
+  async #maybeUseTunnel(connection: BrokerConnection): Promise<void> {
+    const tunnel = await findTunnel(this.world, this.#connectionOptions, connection)
+    if (tunnel === null) return
+    this.#connectionOptions.clientId = tunnel.clientId
+    this.#bootstrap = new Bootstrap([formatAddress(tunnel.address)], undefined)
+    connection.close()
+    this.#onTunnel?.(tunnel)
   }
 
   /** The lane shares this cluster's metadata, and closes with it at the latest. */
@@ -280,7 +303,7 @@ export class Cluster {
     else this.#lanePools.add(pool)
     return {
       connection: (nodeId) => this.#connectTo(nodeId, pool),
-      connectionTo: ({ host, port }) => pool.connect(host, port),
+      connectionTo: (node) => this.#dial(node, pool),
       close: () => {
         this.#lanePools.delete(pool)
         return pool.close()
@@ -304,7 +327,15 @@ export class Cluster {
     }
     if (node === undefined)
       throw new ClientError('BROKER_NOT_AVAILABLE', `broker ${nodeId} is not in the cluster metadata`, true)
-    return pool.connect(node.host, node.port)
+    return this.#dial(node, pool)
+  }
+
+  /** Behind a shared address each node has a connection of its own, which names it. */
+  #dial({ nodeId, host, port }: Omit<Node, 'rack'>, pool: ConnectionPool): Promise<BrokerConnection> {
+    const isShared = this.nodes.some(
+      (other) => other.nodeId !== nodeId && other.host === host && other.port === port,
+    )
+    return pool.connect(host, port, isShared ? nodeId : undefined)
   }
 
   /**

@@ -111,36 +111,39 @@ async function createFixture(admin: Session): Promise<Fixture> {
   return { admin, topicId, otherTopicId, freshName: () => FRESH_PREFIX + randomUUID() }
 }
 
+/** Where `alice` connects, and the ApiVersions request with which she begins. */
+interface Entry {
+  readonly address: string
+  readonly handshake?: object
+}
+
 export class Matrix {
-  readonly #address: string
+  readonly #entry: Entry
   readonly #fixture: Fixture
   readonly advertised: ReadonlyMap<number, { readonly minVersion: number; readonly maxVersion: number }>
 
-  private constructor(address: string, fixture: Fixture, advertised: Matrix['advertised']) {
-    this.#address = address
+  private constructor(entry: Entry, fixture: Fixture, advertised: Matrix['advertised']) {
+    this.#entry = entry
     this.#fixture = fixture
     this.advertised = advertised
   }
 
   /** `address` is a SASL_PLAINTEXT listener with the PLAIN users `admin`, a super user, and `alice`. */
-  static async open(address: string): Promise<Matrix> {
+  static async open(address: string, entry: Entry = { address }): Promise<Matrix> {
     const admin = await Session.logIn(address, 'admin')
-    const { apiKeys } = await admin.send(apiVersions, 0, {})
-    return new Matrix(
-      address,
-      await createFixture(admin),
-      new Map(apiKeys.map((entry) => [entry.apiKey, entry])),
-    )
+    using probe = new Session(entry.address)
+    const { apiKeys } = await probe.send(apiVersions, entry.handshake ? 3 : 0, entry.handshake ?? {})
+    return new Matrix(entry, await createFixture(admin), new Map(apiKeys.map((one) => [one.apiKey, one])))
   }
 
   async run(row: Row): Promise<Cell[]> {
     const cells: Cell[] = []
     for (const { situation, acls, expected } of situationsOf(row)) {
       await this.#fixture.admin.setAcls(acls)
-      using user = await Session.logIn(this.#address, 'alice')
+      using user = await Session.logIn(this.#entry.address, 'alice', this.#entry.handshake)
       for (const version of this.versionsOf(row)) {
         const request = { api: row.api, version, body: (await row.request(version, this.#fixture)) as Struct }
-        using newcomer = row.isLogin ? new Session(this.#address) : null
+        using newcomer = row.isLogin ? new Session(this.#entry.address) : null
         if (row.api.key === saslAuthenticate.key)
           await newcomer?.send(saslHandshake, 1, { mechanism: 'PLAIN' })
         const response = await (newcomer ?? user).wire.send(request)

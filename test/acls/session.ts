@@ -3,6 +3,7 @@
 import type { Acl, ResourceType } from '../../src/coordination/acls/acl.ts'
 import { everyAcl } from '../../src/coordination/acls/acl-filter.ts'
 import { aclOperation, aclPatternType, aclPermission, aclResourceType } from '../../src/protocol/acl-codes.ts'
+import { apiVersions } from '../../src/protocol/messages/api-versions.ts'
 import { createAcls } from '../../src/protocol/messages/create-acls.ts'
 import { createTopics } from '../../src/protocol/messages/create-topics.ts'
 import { deleteAcls } from '../../src/protocol/messages/delete-acls.ts'
@@ -47,8 +48,9 @@ export class Session {
   }
 
   /** With SASL/PLAIN. The password is the user's name. */
-  static async logIn(address: string, user: string): Promise<Session> {
+  static async logIn(address: string, user: string, handshake?: object): Promise<Session> {
     const session = new Session(address)
+    if (handshake) await session.send(apiVersions, 3, handshake)
     await session.send(saslHandshake, 1, { mechanism: 'PLAIN' })
     const login = await session.send(saslAuthenticate, 2, { authBytes: Buffer.from(`\0${user}\0${user}`) })
     if (login.errorCode !== 0) throw new Error(`${user} cannot log in: ${login.errorMessage}`)

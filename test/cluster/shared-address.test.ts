@@ -39,7 +39,6 @@ beforeAll(async () => {
   await balance(port, ports)
   cluster = await BrokerCluster.start({
     settings: {
-      'shared.listener.name': 'SHARED',
       'group.initial.rebalance.delay.ms': '0',
       'offsets.topic.num.partitions': '3',
       'num.partitions': '6',
@@ -69,7 +68,7 @@ it('serves the commands for topics, records and groups', async () => {
     (await outputOf('consume notes --group readers --from-beginning --max-messages 3')).match(/^[abc]$/gm),
   ).toHaveLength(3)
   expect(await outputOf('export')).toContain('replicationFactor: 3')
-  expect((await sluice('cluster upgrade')).output).toContain("use a node's own address")
+  expect(await outputOf('cluster health')).toMatch(/^Healthy\n\n/)
   expect(await outputOf('group list')).toContain('readers')
   expect(await outputOf('group describe readers')).toContain('notes')
 }, 60_000)
@@ -104,6 +103,16 @@ it('loses nothing of a kafkajs producer without topic creation, while each node 
     await vi.waitFor(async () => expect(await tryExecute(health)).toMatchObject({ code: 0 }), WAIT)
   }
 }, 180_000)
+
+it.each([
+  ['GET /health HTTP/1.1\r\n\r\n', 'send health checks to observability.listener'],
+  ['PROXY TCP4 10.0.0.1 10.0.0.2 1 2\r\n', 'turn the PROXY protocol off'],
+])('logs what is wrong with a balancer that sends %j', async (text, remedy) => {
+  connect(cluster.portOf(1), '127.0.0.1')
+    .on('error', () => {})
+    .end(text)
+  await vi.waitFor(() => expect(cluster.node(1).errors()).toContain(remedy), WAIT)
+})
 
 it('serves a tunnel to one node, which the brokers know nothing of', async () => {
   const port = await freePort()

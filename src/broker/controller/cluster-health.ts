@@ -57,6 +57,7 @@ export interface HealthReport {
   readonly quorumProblem: string | null
   /** What is left of a restore or recovery, and conflicts with nodes of another history. */
   readonly historyProblems: readonly string[]
+  readonly addressProblems: readonly string[]
   readonly brokenLinks: readonly BrokenLinkReport[]
   readonly nodes: readonly NodeHealth[]
   readonly partitions: PartitionHealth['unhealthy']
@@ -70,6 +71,7 @@ export interface LocalFacts {
   /** This node's impairments, including those that the controller could not record. */
   readonly impairments: () => readonly Impairment[]
   readonly brokenLinks: () => readonly BrokenLinkReport[]
+  readonly addressProblems: () => readonly string[]
   readonly leaderRebalancing: () => LeaderRebalancing
 }
 
@@ -200,6 +202,7 @@ export class ClusterHealth {
     return {
       quorumProblem,
       historyProblems: [...this.#quorum.historyProblems(), ...replicas.problems],
+      addressProblems: this.#local.addressProblems(),
       brokenLinks: this.#local.brokenLinks(),
       nodes,
       partitions: unhealthy,

@@ -2,7 +2,7 @@
 import {
   chooseGateway,
   getsGatewayView,
-  isGatewayClient,
+  KAFKAJS_METADATA_VERSION,
   NO_GATEWAY,
   withDistinctAddresses,
   withGateway,
@@ -60,13 +60,13 @@ export class Gateway {
     )
   }
 
-  /** Returns `response` unchanged if the client has no gateway. */
+  /** Returns `response` unchanged unless the client may be kafkajs. */
   applyView(
     request: MetadataRequest,
     call: GatewayCall & { readonly apiVersion: number },
     response: MetadataResponseInput,
   ): MetadataResponseInput {
-    if (!isGatewayClient(request, call.apiVersion, this.#mode) || !this.isEnabled) return response
+    if (call.apiVersion !== KAFKAJS_METADATA_VERSION || !this.isEnabled) return response
     const { quorum, config } = this.#services()
     // An idempotent producer first requests all topics, and keeps the connections that it makes from that response.
     const view = getsGatewayView(request, call.apiVersion, this.#mode)

@@ -10,10 +10,11 @@
 import { KRAFT_VERSION, supportedFeatures } from '../../coordination/metadata/features.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { isExtension, SHARED_BROKER_ID, SLUICE_SOFTWARE_NAME } from '../../protocol/extensions/index.ts'
+import { readNamedNode, writeNamedNode } from '../../protocol/extensions/named-node-tag.ts'
 import { type ApiVersionsResponseInput, apiVersions } from '../../protocol/messages/api-versions.ts'
 import type { SupportedApi } from '../requests/call.ts'
 import { publicAccess } from './common/access.ts'
-import { serve } from './common/handler.ts'
+import { type Call, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 import { maxSharedVersion } from './shared-address/routes.ts'
 
@@ -21,12 +22,21 @@ const FIRST_VERSION_WITH_SOFTWARE_NAME = 3
 const FIRST_VERSION_WITH_ZERO_MINIMUM = 4
 const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
 
-function entries(handlers: readonly SupportedApi[], isShared: boolean): ApiVersionsResponseInput['apiKeys'] {
+function entries(
+  handlers: readonly SupportedApi[],
+  connection: Call<never>['connection'],
+): ApiVersionsResponseInput['apiKeys'] {
   return handlers
+    .filter(({ api }) => !isExtension(api) || connection.softwareName === SLUICE_SOFTWARE_NAME)
     .map((handler) => ({
       apiKey: handler.api.key,
       minVersion: handler.advertised.min,
-      maxVersion: Math.min(handler.advertised.max, isShared ? maxSharedVersion(handler.api.name) : Infinity),
+      maxVersion: Math.min(
+        handler.advertised.max,
+        connection.sharedAddress
+          ? maxSharedVersion(handler.api.name, connection.namedNodeId !== null)
+          : Infinity,
+      ),
     }))
     .filter(({ maxVersion }) => maxVersion >= 0)
     .sort((a, b) => a.apiKey - b.apiKey)
@@ -63,17 +73,14 @@ export const apiVersionsHandler = serve(apiVersions, publicAccess(), (request, c
   const wrongNode =
     request.nodeId >= 0 &&
     request.nodeId !== (connection.sharedAddress ? SHARED_BROKER_ID : broker.config.nodeId)
-  const isShared = Boolean(connection.sharedAddress)
+  // Clients choose protocols by the features of the handshake, and a shared address does not offer the newer ones.
+  const isHandshake = connection.namedNodeId === null || readNamedNode(request._unknownTaggedFields) !== null
+  const hidesFeatures = connection.sharedAddress && isHandshake
   call.reply({
     errorCode: wrongCluster || wrongNode ? errorCode.REBOOTSTRAP_REQUIRED : 0,
-    apiKeys: entries(
-      broker.handlers.filter(
-        ({ api }) => !isExtension(api) || connection.softwareName === SLUICE_SOFTWARE_NAME,
-      ),
-      isShared,
-    ),
+    apiKeys: entries(broker.handlers, connection),
     throttleTimeMs: 0,
-    // Clients choose protocols by the features, and a shared address does not offer the newer ones.
-    ...(!isShared && features(broker, apiVersion)),
+    ...(connection.namedNodeId !== null && { _unknownTaggedFields: writeNamedNode(connection.namedNodeId) }),
+    ...(!hidesFeatures && features(broker, apiVersion)),
   })
 })

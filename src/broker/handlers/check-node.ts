@@ -1,11 +1,14 @@
 /** CheckNode (1016): Sluice's API for `sluice doctor`. It needs no controller, so it responds without a quorum too. */
 
+import { formatAddress } from '../../common/address.ts'
 import { listFirst } from '../../common/list-first.ts'
 import { COMMIT_WAITS_REMEDY } from '../../common/reports/commit-waits.ts'
+import { listenerAddress } from '../../coordination/metadata/describe/shared-address.ts'
 import { GATEWAY_FEATURE } from '../../coordination/metadata/features.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { checkNode, Findings } from '../../protocol/extensions/check-node.ts'
 import { SOFTWARE_VERSION } from '../../protocol/software-version.ts'
+import { usesTls } from '../../security/security-protocol.ts'
 import { checkConfigs, checkVoterCount } from '../checklist/config-checks.ts'
 import { checkCertificates, checkDisk, checkLimits } from '../checklist/machine-checks.ts'
 import { checkBucket, checkHosts, checkTopics } from '../checklist/metadata-checks.ts'
@@ -67,6 +70,13 @@ function checkCommitWaits(findings: Findings, { groups }: BrokerServices, permis
   )
 }
 
+function sharedAddressesOf({ config, quorum }: BrokerServices): { address: string; usesTls: boolean }[] {
+  return [...config.securityProtocols].flatMap(([name, protocol]) => {
+    const address = listenerAddress(quorum.image, config, name)
+    return address === null ? [] : { address: formatAddress(address), usesTls: usesTls(protocol) }
+  })
+}
+
 // The findings reveal configs.
 export const checkNodeHandler = serve(
   checkNode,
@@ -105,6 +115,7 @@ export const checkNodeHandler = serve(
         wallMs: world.clock.wallMs(),
         nodeFindings: node.all,
         clusterFindings: cluster.all,
+        sharedAddresses: sharedAddressesOf(call.broker),
       }),
     )
   },

@@ -84,8 +84,8 @@ export const findCoordinatorHandler = serve(findCoordinator, access, (request, c
   const respond = (): void => {
     const response = (): FindCoordinatorResponseInput =>
       find(broker.quorum.image, request, apiVersion, endpointView(call))
-    const { sharedAddress } = call.connection
-    if (sharedAddress)
+    const { sharedAddress, namedNodeId } = call.connection
+    if (sharedAddress && namedNodeId === null)
       call.reply(atSharedAddress(response(), sharedAddress, broker.quorum.image.topicIds.has(topic)))
     else broker.suspectedLeaders.reply(call, response, coordinatorsIn)
   }

@@ -59,8 +59,8 @@ import { tokenHandlers } from './security/delegation-tokens.ts'
 import { saslHandlers } from './security/sasl.ts'
 import { scramHandlers } from './security/scram-credentials.ts'
 import { shareHandlers } from './share/index.ts'
-import { routedToCoordinators } from './shared-address/coordinator-routing.ts'
 import { forwardRequestHandler } from './shared-address/forwarded-requests.ts'
+import { routedAtSharedAddress } from './shared-address/request-routing.ts'
 import { syncGroupHandler } from './sync-group.ts'
 import { txnOffsetCommitHandler } from './txn-offset-commit.ts'
 import { unregisterBrokerHandler } from './unregister-broker.ts'
@@ -138,4 +138,4 @@ export const handlers: readonly Handler[] = [
   ...quotaHandlers,
   ...tokenHandlers,
   ...shareHandlers,
-].map(routedToCoordinators)
+].map(routedAtSharedAddress)

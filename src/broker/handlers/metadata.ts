@@ -15,7 +15,6 @@ import {
 import { withSingleBroker } from '../../coordination/metadata/describe/shared-address.ts'
 import { isInternalTopic, topicNameProblem } from '../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import { SLUICE_SOFTWARE_NAME } from '../../protocol/extensions/index.ts'
 import {
   type MetadataRequest,
   type MetadataResponseInput,
@@ -59,9 +58,8 @@ function describe(
 ): MetadataResponseInput {
   const view = clientView(call, permissions, requestsAllTopics(request, call.apiVersion))
   const response = describeMetadata(call.broker.quorum.image, request, call.apiVersion, view)
-  const { sharedAddress, softwareName } = call.connection
-  // Sluice's commands must see an offline partition, as before an unclean election.
-  if (sharedAddress) return withSingleBroker(response, sharedAddress, softwareName !== SLUICE_SOFTWARE_NAME)
+  const { sharedAddress, namedNodeId } = call.connection
+  if (sharedAddress) return namedNodeId === null ? withSingleBroker(response, sharedAddress) : response
   return call.broker.legacyProducers.gateway.applyView(request, call, response)
 }
 
@@ -102,7 +100,7 @@ async function createAndDescribe(
 }
 
 export const metadataHandler = serve(metadata, checkedByHandler(), (request, call, permissions) => {
-  call.broker.loopbackHint.onMetadataRequest(call.connection)
+  if (!call.connection.sharedAddress) call.broker.loopbackHint.onMetadataRequest(call.connection)
   const missing = missingTopics(request, call).filter(({ name }) =>
     permissions.allows('DESCRIBE', 'Topic', name),
   )

@@ -15,6 +15,7 @@ import { limits } from '../../runtime/limits.ts'
 import type { Log } from '../../runtime/log.ts'
 import type { Counter } from '../../runtime/metrics/metrics.ts'
 import type { Connection } from '../../runtime/network.ts'
+import type { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
 import { ANONYMOUS } from '../../security/security-protocol.ts'
 import type { OversizedBatches } from '../../storage/log/read/oversized-batches.ts'
 import type { SaslSession } from '../security/sasl-session.ts'
@@ -28,6 +29,7 @@ import type { Slab, SlabPool } from './slab-pool.ts'
 export interface ConnectionHost {
   readonly clock: Clock
   readonly log: Log
+  readonly malformedFrames: Pick<RateLimitedWarning, 'warn'>
   readonly slabs: SlabPool
   readonly memory: MemoryBudget
   readonly arrivals: LargeRequestAdmission
@@ -139,8 +141,10 @@ export class ClientConnection implements ExchangeOwner {
   softwareVersion = 'unknown'
   /** The text after `;sluice.address=` in the client id. */
   namedAddress: string | null = null
-  /** Set if the client sees the cluster as one broker at this address. Undefined before its first request. */
+  /** Set if the client reaches the whole cluster at this address. Undefined before its first request. */
   sharedAddress: { readonly host: string; readonly port: number } | null | undefined
+  /** At a shared address: the node that Sluice's own client has named, or -1 for any. With null, the client sees one broker. */
+  namedNodeId: number | null = null
   /** When the connection opened, a request last arrived, or a large request was admitted. */
   lastActiveMs: number
   requestsStarted = 0
@@ -188,7 +192,10 @@ export class ClientConnection implements ExchangeOwner {
     this.#progress = new SendProgress(socket, this.lastActiveMs)
     this.#receiver = new FrameReceiver(
       host.slabs,
-      { frame: (bytes, slab) => this.#onFrame(bytes, slab), malformed: (reason) => this.close(reason) },
+      {
+        frame: (bytes, slab) => this.#onFrame(bytes, slab),
+        malformed: (reason) => this.#onMalformed(reason),
+      },
       sasl === null
         ? host.frameSizeBytesMax
         : () => Math.min(host.frameSizeBytesMax(), sasl.frameSizeBytesMax),
@@ -427,6 +434,11 @@ export class ClientConnection implements ExchangeOwner {
     this.#progress.onSent(this.#host.clock.monotonicMs())
     this.#startQueued()
     this.updateFlowControl()
+  }
+
+  #onMalformed(reason: string): void {
+    this.#host.malformedFrames.warn({ peer: this.socket.remoteAddress, listener: this.listenerName, reason })
+    this.close(reason)
   }
 
   #onFrame(bytes: Buffer, slab: Slab): void {

@@ -4,6 +4,7 @@ import type { Timer } from '../../runtime/clock.ts'
 import { limits, memoryBudget, UNLIMITED } from '../../runtime/limits.ts'
 import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { Connection, Listener } from '../../runtime/network.ts'
+import { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
 import type { World } from '../../runtime/world.ts'
 import { OversizedBatches } from '../../storage/log/read/oversized-batches.ts'
 import type { Endpoint } from '../config/endpoints.ts'
@@ -40,6 +41,9 @@ export interface RequestDispatcher {
   outlivesClient(frame: Buffer): boolean
   dispatch(connection: ClientConnection, exchange: Exchange): void
 }
+
+/** A misdirected health check repeats for as long as the node runs. */
+const MALFORMED_RATE = { linesMax: 3, windowMs: 60_000 }
 
 type ListenersWorld = Pick<World, 'clock' | 'log' | 'container'> & {
   readonly network: Pick<World['network'], 'listen'>
@@ -98,6 +102,12 @@ export class Listeners {
     this.#host = {
       clock: world.clock,
       log: world.log,
+      malformedFrames: new RateLimitedWarning(
+        world.clock,
+        world.log,
+        'Closed a connection that sent no valid Kafka request',
+        MALFORMED_RATE,
+      ),
       slabs: new SlabPool(),
       memory: this.#memory,
       arrivals: this.#arrivals,
@@ -227,6 +237,11 @@ export class Listeners {
 
   get connections(): ReadonlySet<ClientConnection> {
     return this.#connections
+  }
+
+  /** Like `stopListening`, for one listener. */
+  stopListeningOn(name: string): void {
+    for (const { endpoint, listener } of this.#listeners) if (endpoint.name === name) void listener.close()
   }
 
   /** Refuses new connections. The open ones are still served. */

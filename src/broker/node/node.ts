@@ -499,6 +499,9 @@ export class Node {
   /** They reconnect to the same address, and their balancer chooses another node. */
   #turnSharedClientsAway(): void {
     if (this.#parts !== null) this.#parts.services.legacyProducers.gateway.isStopping = true
+    // A balancer tries the next node at once if its connection is refused. Its checks would take seconds.
+    if (this.#config.sharedListener !== null)
+      this.#listeners?.stopListeningOn(this.#config.sharedListener.name)
     for (const connection of this.#listeners?.connections ?? [])
       if (connection.sharedAddress) connection.halfClose()
   }

@@ -5,11 +5,13 @@
  * ApiVersions gets a response at any version (KIP-511). An exception from a handler is a bug: it is logged and closes
  * only that connection.
  */
+
 import { stackOf } from '../../common/errors.ts'
 import type { DecodeBudget } from '../../protocol/codec/budget.ts'
 import { compile } from '../../protocol/codec/compile.ts'
 import { Reader } from '../../protocol/codec/reader.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import { ADDRESS_SUFFIX } from '../../protocol/extensions/index.ts'
 import { replicaPush } from '../../protocol/extensions/replica-push.ts'
 import { decodeRequestHeader, encodeResponse, peekApiKey, type RequestHeader } from '../../protocol/header.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
@@ -42,8 +44,6 @@ function logInternalError({ world }: DispatcherServices, api: Api, error: unknow
   const text = stackOf(error)
   world.log.error('Request failed with an internal error', { api: api.name, error: text })
 }
-
-const ADDRESS_SUFFIX = ';sluice.address='
 
 /** Returns the client id without its address, which is no part of the id in quotas, metrics or logs. */
 function takeNamedAddress(clientId: string | null, connection: ClientConnection): string | null {

@@ -1,5 +1,11 @@
 /** Collects the findings of all brokers, and adds those that only a comparison of the brokers shows. */
-import { brokerError, type Cluster, clusterHealth, healthProblems } from '../../client/internal.ts'
+import {
+  brokerError,
+  type Cluster,
+  type ClusterOptions,
+  clusterHealth,
+  healthProblems,
+} from '../../client/internal.ts'
 import {
   type CheckNodeResponse,
   checkNode,
@@ -9,6 +15,7 @@ import {
 import { withTimeout } from '../../runtime/scheduling/waiting.ts'
 import { fetchUpgradePlan } from '../cluster/cluster.ts'
 import { describeError } from '../context.ts'
+import { checkSharedAddresses } from './shared-address-check.ts'
 import { checkThrottles } from './throttle-check.ts'
 
 /** For each of the three rounds: health, the brokers' checks and the feature levels. */
@@ -117,7 +124,7 @@ export function mergeFindings(findings: readonly PlacedFinding[]): PlacedFinding
   }))
 }
 
-export async function checkCluster(cluster: Cluster): Promise<Checkup> {
+export async function checkCluster(cluster: Cluster, options: ClusterOptions): Promise<Checkup> {
   const health = await clusterHealth(cluster, TIMEOUT_MS, 'on-trouble')
   const findings = new Findings()
   for (const problem of healthProblems(health))
@@ -143,6 +150,12 @@ export async function checkCluster(cluster: Cluster): Promise<Checkup> {
   await Promise.all(running.map(({ nodeId }) => attempt(`Node ${nodeId}`, checkBroker(nodeId))))
 
   compareClocks(findings, reports)
+  await checkSharedAddresses(
+    findings,
+    cluster,
+    options,
+    reports.flatMap(({ sharedAddresses }) => sharedAddresses),
+  )
   // A broker that has not responded would only time out again.
   if (versions.size === running.length)
     await attempt('The feature levels', checkUpgrades(findings, cluster, versions))

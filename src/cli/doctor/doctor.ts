@@ -97,8 +97,8 @@ export function addDoctorCommand(program: Command, context: CliContext, checkCon
     .action(async (flags: Flags) => {
       const { config, set } = flags
       if (config === undefined && set === undefined)
-        return withCluster(context, flags, async (cluster) =>
-          report(context.terminal, await checkCluster(cluster), flags),
+        return withCluster(context, flags, async (cluster, options) =>
+          report(context.terminal, await checkCluster(cluster, options), flags),
         )
       if ((flags.bootstrap ?? flags.commandConfig ?? flags.profile) !== undefined)
         command.error(

@@ -1,7 +1,7 @@
 /** The fetch loop for one broker, with one request in flight on its own connection. It also looks up start offsets. */
 import { bestEffort } from '../../common/errors.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import { fetch } from '../../protocol/messages/fetch.ts'
+import { type FetchRequestInput, fetch } from '../../protocol/messages/fetch.ts'
 import { listOffsets } from '../../protocol/messages/list-offsets.ts'
 import { brokerError, ClientError } from '../client-error.ts'
 import type { Lane } from '../cluster.ts'
@@ -15,6 +15,8 @@ import type { PartitionUpdates } from './partition-updates.ts'
 
 /** The last version that names topics, for brokers whose metadata has no topic ids. */
 const VERSION_BY_NAME = 12
+/** The first version with the epoch of the last fetched record. A shared address offers only earlier ones. */
+const FETCHED_EPOCH_VERSION = 12
 const RESPONSE_MARGIN_MS = 10_000
 /** The longest wait of a fetch that omits a partition, which may become fetchable at any moment. */
 const PARTIAL_WAIT_MS = 100
@@ -31,6 +33,14 @@ const SESSION_ERRORS: readonly number[] = [
 function timestampOf({ lookup }: PartitionState): bigint {
   if (typeof lookup === 'object' && lookup !== null) return BigInt(lookup.timestampMs)
   return lookup === 'earliest' ? EARLIEST : LATEST
+}
+
+function withoutFetchedEpochs(request: FetchRequestInput): FetchRequestInput {
+  const topics = request.topics.map((topic) => ({
+    ...topic,
+    partitions: topic.partitions.map((partition) => ({ ...partition, lastFetchedEpoch: -1 })),
+  }))
+  return { ...request, topics }
 }
 
 export class BrokerFetcher {
@@ -177,7 +187,11 @@ export class BrokerFetcher {
       body.maxWaitMs > 2 * LONG_POLL_CHECK_MS ? new Map(states.map((one) => [one, one.version])) : null
     publish?.('consumer:fetch-start', () => ({ nodeId }))
     const connection = await this.#lane.connection(nodeId)
-    const request = connection.request(fetch, body, { versionMax, timeoutMs: waitMs + RESPONSE_MARGIN_MS })
+    const hasEpochs = connection.versionOf(fetch, FETCHED_EPOCH_VERSION) === FETCHED_EPOCH_VERSION
+    const request = connection.request(fetch, hasEpochs ? body : withoutFetchedEpochs(body), {
+      versionMax,
+      timeoutMs: waitMs + RESPONSE_MARGIN_MS,
+    })
     const response = await (versions === null ? request : this.#unlessOutdated(request, versions))
     if (response === null) return
     publish?.('consumer:fetch', () => ({ nodeId, durationMs: clock.monotonicMs() - startMs }))

@@ -27,9 +27,10 @@ export class ConnectionPool {
     this.#onLost = onLost
   }
 
-  connect(host: string, port: number): Promise<BrokerConnection> {
+  /** `nodeId` chooses among the nodes behind a shared address. */
+  connect(host: string, port: number, nodeId?: number): Promise<BrokerConnection> {
     if (this.#closed) return Promise.reject(new ClientError('CLOSED', 'the client is closed', false))
-    const key = `${host}:${port}`
+    const key = `${host}:${port} ${nodeId}`
     const known = this.#connections.get(key)
     if (known !== undefined) return known
     const forget = (): void => {
@@ -47,7 +48,7 @@ export class ConnectionPool {
     }
     const { network, clock } = this.#world
     this.#dialling.add(reject)
-    BrokerConnection.open(network, clock, host, port, this.#options, forget, dialled)
+    BrokerConnection.open(network, clock, host, port, { ...this.#options, nodeId }, forget, dialled)
       .finally(() => {
         this.#dialling.delete(reject)
         if (handshaking !== null) this.#handshaking.delete(handshaking)

@@ -7,6 +7,8 @@
 
 import { totalBytes } from '../../common/collections/total-bytes.ts'
 import { compile } from '../../protocol/codec/compile.ts'
+import type { Tagged } from '../../protocol/extensions/forwarding-tags.ts'
+import { readNamedNode, writeNamedNode } from '../../protocol/extensions/named-node-tag.ts'
 import { decodeResponse, encodeRequest } from '../../protocol/header.ts'
 import { int32Counter } from '../../protocol/int32-counter.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
@@ -27,6 +29,8 @@ import { Throttle } from './throttle.ts'
 export interface ConnectionOptions extends DialOptions {
   readonly clientId: string
   readonly requestTimeoutMs: number
+  /** The node to reach behind a shared address. Default: any. */
+  readonly nodeId?: number | undefined
   readonly sasl?: { readonly options: SaslOptions | CustomSaslOptions; readonly random: Random } | undefined
   readonly reauthenticationMarginMs?: number | undefined
   readonly publish?: ((event: string, message: () => object) => void) | undefined
@@ -44,7 +48,8 @@ const HANDSHAKE_VERSION = 3
 const CLOSE_TIMEOUT_MS = 1_000
 /** The first two bytes of a TLS alert, which a TLS listener sends in response to a plaintext request. */
 const TLS_ALERT = 0x1503
-const SOFTWARE_NAME = 'sluice'
+
+export const SOFTWARE = { clientSoftwareName: 'sluice', clientSoftwareVersion: SOFTWARE_VERSION }
 
 export class BrokerConnection {
   readonly host: string
@@ -69,6 +74,7 @@ export class BrokerConnection {
   #session: Session | null = null
   #responseCount = 0
   #isEstablished = false
+  #isShared = false
   readonly #onLost: () => void
 
   private constructor(
@@ -142,6 +148,11 @@ export class BrokerConnection {
 
   get isOpen(): boolean {
     return this.#lost === null
+  }
+
+  /** Whether every node is reached through this connection's address. */
+  get isShared(): boolean {
+    return this.#isShared
   }
 
   /** The monotonic time at which the broker's latest throttle ends or ended. */
@@ -246,7 +257,8 @@ export class BrokerConnection {
 
   /** A listener that expects another security protocol just closes. How far the connection got suggests which. */
   #closeHint(): string {
-    const { tls, sasl } = this.#options
+    const { tls, sasl, nodeId } = this.#options
+    if (nodeId !== undefined) return `; it may not reach node ${nodeId}`
     if (this.#responseCount === 0)
       return tls === undefined
         ? `; if the listener uses TLS, ${this.#remedies.enableTls}`
@@ -256,10 +268,11 @@ export class BrokerConnection {
   }
 
   async #negotiateVersions(): Promise<void> {
-    const body = { clientSoftwareName: SOFTWARE_NAME, clientSoftwareVersion: SOFTWARE_VERSION }
-    let response = await this.#exchange(apiVersions, HANDSHAKE_VERSION, body, this.#options.requestTimeoutMs)
-    if (response.errorCode !== 0)
-      response = await this.#exchange(apiVersions, 0, body, this.#options.requestTimeoutMs)
+    const { nodeId = -1, requestTimeoutMs } = this.#options
+    const body = { ...SOFTWARE, _unknownTaggedFields: writeNamedNode(nodeId) }
+    let response = await this.#exchange(apiVersions, HANDSHAKE_VERSION, body, requestTimeoutMs)
+    if (response.errorCode !== 0) response = await this.#exchange(apiVersions, 0, SOFTWARE, requestTimeoutMs)
+    this.#isShared = readNamedNode((response as Tagged)._unknownTaggedFields) !== null
     for (const { apiKey, minVersion, maxVersion } of response.apiKeys)
       this.#brokerVersions.set(apiKey, { min: minVersion, max: maxVersion })
     for (const { name, maxVersionLevel } of response.finalizedFeatures)

@@ -1,6 +1,6 @@
 /** CheckNode (1016): a broker checks itself and its metadata against the production checklist, for `sluice doctor`. */
 
-import { array, float64, int16, int32, string, struct, type Value } from '../schema/field.ts'
+import { array, bool, float64, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 /** In the order of the report. Pipelines name them in `--skip`. */
@@ -21,6 +21,7 @@ export const CHECKS = [
   'monitoring',
   'upgrades',
   'clients',
+  'shared-address',
 ] as const
 export type Check = (typeof CHECKS)[number]
 
@@ -50,6 +51,8 @@ export const checkNode = api({
     nodeFindings: array(finding, { default: [] }),
     /** About the metadata. Brokers with equal configs return the same. */
     clusterFindings: array(finding, { default: [] }),
+    /** The caller checks these, because a broker never connects to a balancer. */
+    sharedAddresses: array(struct({ address: string(), usesTls: bool() }), { tag: 0, default: [] }),
   },
 })
 

@@ -81,6 +81,8 @@ export const describeHealth = api({
       struct({ fromNodeId: int32(), toNodeId: int32(), port: string(), address: string(), reason: string() }),
       { tag: 3, default: [] },
     ),
+    /** Addresses that several brokers advertise, and that are not served as shared addresses. */
+    addressProblems: array(string(), { tag: 4, default: [] }),
   },
 })
 

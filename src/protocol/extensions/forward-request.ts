@@ -1,4 +1,4 @@
-/** ForwardRequest (1021): a broker passes on a request that a client has sent to a shared address, for a coordinator to serve. */
+/** ForwardRequest (1021): a broker passes on a request that a client has sent to a shared address, for another node to serve. */
 import { array, bytes, int16, int32, string, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 

@@ -50,6 +50,9 @@ export const extensionApis = [
 
 export const SLUICE_SOFTWARE_NAME = 'sluice'
 
+/** In a client id, precedes the HOST:PORT that the client wants as its shared address. */
+export const ADDRESS_SUFFIX = ';sluice.address='
+
 /** The only broker at a shared address. Clients keep state by broker id, so it is the same whichever nodes run. */
 export const SHARED_BROKER_ID = 1_000_000
 

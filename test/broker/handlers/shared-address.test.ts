@@ -6,6 +6,7 @@ import { encodeToBuffer } from '../../../src/protocol/codec/compile.ts'
 import { errorName } from '../../../src/protocol/errors.ts'
 import { forwardRequest } from '../../../src/protocol/extensions/forward-request.ts'
 import { SHARED_BROKER_ID } from '../../../src/protocol/extensions/index.ts'
+import { writeNamedNode } from '../../../src/protocol/extensions/named-node-tag.ts'
 import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
 import { deleteGroups } from '../../../src/protocol/messages/delete-groups.ts'
 import { describeGroups } from '../../../src/protocol/messages/describe-groups.ts'
@@ -13,6 +14,7 @@ import { endTxn } from '../../../src/protocol/messages/end-txn.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
 import { heartbeat } from '../../../src/protocol/messages/heartbeat.ts'
+import { initProducerId } from '../../../src/protocol/messages/init-producer-id.ts'
 import { joinGroup } from '../../../src/protocol/messages/join-group.ts'
 import { listGroups } from '../../../src/protocol/messages/list-groups.ts'
 import { listTransactions } from '../../../src/protocol/messages/list-transactions.ts'
@@ -108,15 +110,21 @@ describe('the view', () => {
     }
   })
 
-  it("shows an offline partition only to Sluice's own client", async () => {
+  it('shows the true leaders, and an offline partition, only to a client that names a node', async () => {
     const { tunnel, run, move, simulation, until, partitions } = await sharedCluster()
     await move([3], 2)
     simulation.node(3).kill()
     await until('offline', 10_000, () => partitions(TOPIC)[2].leader === -1)
     await simulation.pass(100)
     const own = tunnel()
-    await run(own.request(apiVersions, 3, { clientSoftwareName: 'sluice', clientSoftwareVersion: '1' }))
-    expect(await run(own.leaders())).toEqual([SHARED_BROKER_ID, SHARED_BROKER_ID, 'LEADER_NOT_AVAILABLE'])
+    await run(
+      own.request(apiVersions, 3, {
+        clientSoftwareName: 'sluice',
+        clientSoftwareVersion: '1',
+        _unknownTaggedFields: writeNamedNode(-1),
+      }),
+    )
+    expect(await run(own.leaders())).toEqual([1, 2, 'LEADER_NOT_AVAILABLE'])
     expect(await run(tunnel().leaders())).toEqual(Array(3).fill(SHARED_BROKER_ID))
   })
 
@@ -166,6 +174,27 @@ it('forwards the writes and reads of any client, without gateways too, and names
     1: ['a'],
     2: ['a'],
   })
+})
+
+it('keeps the pipelined writes of an idempotent client in order while their leader is silent', async () => {
+  const { tunnel, run, simulation, read } = await sharedCluster()
+  const connection = tunnel()
+  await run(
+    connection.request(apiVersions, 3, { clientSoftwareName: 'librdkafka', clientSoftwareVersion: '2' }),
+  )
+  const { producerId, producerEpoch } = await run(
+    connection.request(initProducerId, 1, { transactionalId: null, transactionTimeoutMs: 0 }),
+  )
+  const send = (baseSequence: number) =>
+    connection.send(`v${baseSequence}`, { producerId, producerEpoch, baseSequence })
+  await run(send(0))
+
+  simulation.node(1).freeze(Number.MAX_SAFE_INTEGER)
+  const inDoubt = send(1)
+  await simulation.pass(100)
+  // After OUT_OF_ORDER_SEQUENCE_NUMBER, librdkafka would send the first write again under a new epoch.
+  expect(await run(Promise.all([inDoubt, send(2)]))).toEqual([1, 2])
+  expect(await read()).toEqual(['v0', 'v1', 'v2'])
 })
 
 describe('a member', () => {

@@ -39,6 +39,7 @@ export function endpointView(call: Caller): EndpointView {
     nodeId: broker.config.nodeId,
     listenerName,
     dialled: advertised ? null : connectedAddress(call),
+    sharedAddress: connection.sharedAddress,
   }
 }
 

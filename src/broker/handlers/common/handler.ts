@@ -74,11 +74,9 @@ export function serveByController<Q extends Fields, R extends Fields>(
   })
 }
 
-export function requesterOf({
-  connection,
-  clientId,
-}: Pick<Call<never>, 'connection' | 'clientId'>): Requester {
-  return { principal: connection.principal, clientId, clientAddress: connection.socket.remoteAddress }
+export function requesterOf(call: Pick<Call<never>, 'connection' | 'forwardedFor' | 'clientId'>): Requester {
+  const { principal, address } = clientOf(call)
+  return { principal, clientId: call.clientId, clientAddress: address }
 }
 
 /** Responds with the promise's result. A rejection is handled as in `continueAfter`. */

@@ -11,6 +11,7 @@ import { limits } from '../../../runtime/limits.ts'
 import { pause } from '../../../runtime/scheduling/waiting.ts'
 import { isPeerDenial } from '../../forwarding/forwarded-write.ts'
 import type { BrokerConnection } from '../../peers/broker-channel.ts'
+import { clientOf } from '../../requests/call.ts'
 import { withOverrides } from './call-overrides.ts'
 import { type Call, replyAsync } from './handler.ts'
 
@@ -104,12 +105,12 @@ async function serveAt<Request extends ByPartition, Response extends Results>(
   request: Request,
   call: Call<Response>,
 ): Promise<Response | null> {
-  const { broker, connection, apiVersion } = call
+  const { broker, apiVersion } = call
   if (brokerId === broker.config.nodeId)
     return await new Promise<Response>((reply) => api.handle(request, withOverrides(call, { reply })))
 
-  const client = { principal: connection.principal, address: connection.socket.remoteAddress }
-  const tagged = { ...request, _unknownTaggedFields: writeForwardedClient(api.name, client) }
+  const { principal, address } = clientOf(call)
+  const tagged = { ...request, _unknownTaggedFields: writeForwardedClient(api.name, { principal, address }) }
   const send = async (peer: BrokerConnection): Promise<Response | null> => {
     const response = await api.forward(peer, tagged, apiVersion)
     const isDenied = partitionsOf(response as Results).some(({ item }) => isPeerDenial(peer, item.errorCode))

@@ -2,8 +2,12 @@
  * Decides with a connection's first request whether its client sees the cluster as one broker, and turns such clients away while
  * this node cannot serve them. Their balancer then leads them to another node.
  */
-import { SHARED_ADDRESS_FEATURE } from '../../../coordination/metadata/features.ts'
+import { listenerAddress, sharingObstacle } from '../../../coordination/metadata/describe/shared-address.ts'
+import type { Tagged } from '../../../protocol/extensions/forwarding-tags.ts'
+import { readNamedNode } from '../../../protocol/extensions/named-node-tag.ts'
+import { apiVersions } from '../../../protocol/messages/api-versions.ts'
 import { type FetchRequest, fetch } from '../../../protocol/messages/fetch.ts'
+import { metadata } from '../../../protocol/messages/metadata.ts'
 import { RateLimitedWarning } from '../../../runtime/rate-limited-warning.ts'
 import { type Address, parseEndpoint } from '../../config/endpoints.ts'
 import type { Call } from '../../requests/call.ts'
@@ -41,9 +45,16 @@ export class SharedAdmission implements RequestInterceptor {
     const isFirst = connection.sharedAddress === undefined
     const problem = isFirst ? this.#chooseView(connection) : null
     if (problem !== null) return this.#refuse(call, problem)
-    if (connection.sharedAddress === null) return true
+    if (connection.sharedAddress === null) {
+      // The client connected before a second broker had registered, or before the upgrade was finalized.
+      const isOutdated = api.key === metadata.key && this.#addressOf(connection.listenerName) !== null
+      if (isOutdated) call.disconnect('the listener has become a shared address')
+      return !isOutdated
+    }
 
-    if (apiVersion > maxSharedVersion(api.name))
+    if (isFirst && api.key === apiVersions.key)
+      connection.namedNodeId = readNamedNode((request as Tagged)._unknownTaggedFields)
+    if (apiVersion > maxSharedVersion(api.name, connection.namedNodeId !== null))
       return this.#refuse(call, `${api.name} version ${apiVersion} is not offered there`)
     if (!this.#isMetadataCurrent() || (isFirst && this.#services.legacyProducers.gateway.isStopping)) {
       call.disconnect('this node does not serve a shared address now')
@@ -63,10 +74,8 @@ export class SharedAdmission implements RequestInterceptor {
 
   /** Returns why the client cannot have the view that it has requested, or null. */
   #chooseView(connection: RequestContext['connection']): string | null {
-    const { config, quorum, legacyProducers } = this.#services
     const { listenerName, namedAddress } = connection
-    if (namedAddress === null)
-      connection.sharedAddress = config.sharedListener?.name === listenerName ? config.sharedListener : null
+    if (namedAddress === null) connection.sharedAddress = this.#addressOf(listenerName)
     else {
       connection.sharedAddress = parseNamedAddress(namedAddress)
       if (connection.sharedAddress === null)
@@ -74,10 +83,18 @@ export class SharedAdmission implements RequestInterceptor {
     }
 
     // The usual view is no fallback. Its addresses may lead to another cluster, or make kafkajs drop records.
-    if (connection.sharedAddress === null) return null
-    if (!quorum.image.features.has(SHARED_ADDRESS_FEATURE))
-      return 'the upgrade is not finalized; run: sluice cluster upgrade'
-    return legacyProducers.isEnabled ? null : 'it needs produce.forwarding.enable=true'
+    return connection.sharedAddress === null ? null : this.#obstacle
+  }
+
+  /** A listener that is not declared as shared keeps the usual view until every node can serve the other. */
+  #addressOf(listenerName: string): Address | null {
+    const { config, quorum } = this.#services
+    const isAvailable = this.#obstacle === null || config.sharedListener?.name === listenerName
+    return isAvailable ? listenerAddress(quorum.image, config, listenerName) : null
+  }
+
+  get #obstacle(): string | null {
+    return sharingObstacle(this.#services.quorum.image, this.#services.legacyProducers.isEnabled)
   }
 
   #refuse(call: RequestContext & Call<unknown>, reason: string): false {

@@ -1,4 +1,4 @@
-/** Serves a request of a shared address's client on the node that has its coordinator. That may be the node that received it. */
+/** Serves a request of a shared address's client on its coordinator, or on the node that the client has named. That may be the node that received it. */
 import { OFFSETS_TOPIC } from '../../../coordination/metadata/topic-name.ts'
 import { compile, encodeToBuffer } from '../../../protocol/codec/compile.ts'
 import { Reader } from '../../../protocol/codec/reader.ts'
@@ -8,7 +8,7 @@ import { requestBudget } from '../../requests/request-budgets.ts'
 import { needsCluster } from '../common/access.ts'
 import { withOverrides } from '../common/call-overrides.ts'
 import { type Call, type Handler, replyAsync, serve } from '../common/handler.ts'
-import { maxSharedVersion, ROUTES } from './routes.ts'
+import { isForwardable, maxSharedVersion, ROUTES } from './routes.ts'
 
 const NO_BODY = Buffer.alloc(0)
 
@@ -37,10 +37,10 @@ export const forwardRequestHandler = serve(
   needsCluster('CLUSTER_ACTION', forwardRequestError),
   ({ principal, address, softwareName, clientId, apiKey, apiVersion, partitions, body }, call) => {
     const handler = call.broker.handlers.find(({ api }) => api.key === apiKey) as Handler | undefined
-    const place = handler && ROUTES[handler.api.name]?.at
-    const isForwardable = place === 'coordinator' || place === 'all nodes'
     const maxVersion =
-      handler && isForwardable ? Math.min(handler.versions.max, maxSharedVersion(handler.api.name)) : -1
+      handler && isForwardable(handler.api.name)
+        ? Math.min(handler.versions.max, maxSharedVersion(handler.api.name, true))
+        : -1
     if (handler === undefined || apiVersion < handler.versions.min || apiVersion > maxVersion) {
       call.reply(forwardRequestError(null, errorCode.UNSUPPORTED_VERSION))
       return

@@ -2,6 +2,9 @@
  * Where each API is served for a client of a shared address, and up to which version.
  *
  * The newer versions would need leader epochs, leader hints or KIP-890, none of which one broker can offer for many.
+ *
+ * Sluice's own client names a node in its handshake, and sees the true brokers and the topics' ids. Its requests that concern one
+ * node go to that node.
  */
 import { OFFSETS_TOPIC } from '../../../coordination/metadata/topic-name.ts'
 import { TRANSACTIONS_TOPIC } from '../../coordinators/transactions/add-partitions.ts'
@@ -28,26 +31,28 @@ export interface ListRoute {
 }
 
 /** The handlers themselves forward to the leaders and to the controller. */
-export type Route = { readonly maxVersion?: number } & (
-  | { readonly at: 'here' | 'leaders' | 'controller' | 'nowhere' }
-  | CoordinatorRoute
-  | ListRoute
-)
+export type Route = {
+  readonly maxVersion?: number
+  /** Replaces the route, and lifts its limit on versions, for a client that has named a node. */
+  readonly ifNamed?: 'here' | 'named node'
+} & ({ readonly at: 'here' | 'leaders' | 'controller' | 'nowhere' } | CoordinatorRoute | ListRoute)
 
 const here: Route = { at: 'here' }
 const controller: Route = { at: 'controller' }
 const nowhere: Route = { at: 'nowhere' }
+const perNode = { ifNamed: 'named node' } as const
+const onlyPerNode: Route = { ...nowhere, ...perNode }
 const group: CoordinatorRoute = { at: 'coordinator', topic: OFFSETS_TOPIC, key: 'groupId' }
 const transaction: CoordinatorRoute = { at: 'coordinator', topic: TRANSACTIONS_TOPIC, key: 'transactionalId' }
 const inTransaction: Route = { ...transaction, isSentOnce: true, maxVersion: 3 }
 
 export const ROUTES: Readonly<Record<string, Route>> = {
-  ApiVersions: here,
+  ApiVersions: { ...here, ...perNode },
   SaslHandshake: here,
   SaslAuthenticate: here,
-  Metadata: { at: 'here', maxVersion: 6 },
+  Metadata: { at: 'here', maxVersion: 6, ifNamed: 'here' },
   FindCoordinator: { at: 'here', maxVersion: 3 },
-  DescribeConfigs: here,
+  DescribeConfigs: { ...here, ...perNode },
   ListConfigResources: here,
   DescribeAcls: here,
   DescribeClientQuotas: here,
@@ -55,11 +60,11 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   DescribeDelegationToken: here,
   DescribeQuorum: here,
   ListPartitionReassignments: here,
-  DescribeHealth: here,
+  DescribeHealth: { ...here, ...perNode },
 
   Produce: { at: 'leaders', maxVersion: 7 },
   Fetch: { at: 'leaders', maxVersion: 11 },
-  ListOffsets: { at: 'leaders', maxVersion: 3 },
+  ListOffsets: { at: 'leaders', maxVersion: 3, ...perNode },
   DeleteRecords: { at: 'leaders', maxVersion: 1 },
 
   JoinGroup: { ...group, isLongPoll: true },
@@ -78,19 +83,20 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   EndTxn: inTransaction,
   DescribeTransactions: { ...transaction, key: 'transactionalIds', results: 'transactionStates' },
 
-  ListGroups: { at: 'all nodes', topic: OFFSETS_TOPIC, results: 'groups', key: 'groupId' },
+  ListGroups: { at: 'all nodes', topic: OFFSETS_TOPIC, results: 'groups', key: 'groupId', ...perNode },
   ListTransactions: {
     at: 'all nodes',
     topic: TRANSACTIONS_TOPIC,
     results: 'transactionStates',
     key: 'transactionalId',
+    ...perNode,
   },
 
   CreateTopics: controller,
   DeleteTopics: controller,
   CreatePartitions: controller,
-  AlterConfigs: controller,
-  IncrementalAlterConfigs: controller,
+  AlterConfigs: { ...controller, ...perNode },
+  IncrementalAlterConfigs: { ...controller, ...perNode },
   CreateAcls: controller,
   DeleteAcls: controller,
   AlterClientQuotas: controller,
@@ -108,36 +114,36 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   ReserveRestart: controller,
 
   // Clients fall back to Metadata.
-  DescribeCluster: nowhere,
-  DescribeTopicPartitions: nowhere,
+  DescribeCluster: { ...nowhere, ifNamed: 'here' },
+  DescribeTopicPartitions: { ...nowhere, ifNamed: 'here' },
 
   // These need topic ids in Metadata.
   ConsumerGroupHeartbeat: nowhere,
-  ConsumerGroupDescribe: nowhere,
+  ConsumerGroupDescribe: onlyPerNode,
   StreamsGroupHeartbeat: nowhere,
-  StreamsGroupDescribe: nowhere,
+  StreamsGroupDescribe: onlyPerNode,
   ShareGroupHeartbeat: nowhere,
-  ShareGroupDescribe: nowhere,
+  ShareGroupDescribe: onlyPerNode,
   ShareFetch: nowhere,
   ShareAcknowledge: nowhere,
-  DescribeShareGroupOffsets: nowhere,
-  AlterShareGroupOffsets: nowhere,
-  DeleteShareGroupOffsets: nowhere,
+  DescribeShareGroupOffsets: onlyPerNode,
+  AlterShareGroupOffsets: onlyPerNode,
+  DeleteShareGroupOffsets: onlyPerNode,
 
-  // These concern one node, and a client cannot choose it.
-  OffsetForLeaderEpoch: nowhere,
-  DescribeProducers: nowhere,
-  WriteTxnMarkers: nowhere,
-  DescribeLogDirs: nowhere,
-  AlterReplicaLogDirs: nowhere,
-  CheckNode: nowhere,
-  Explain: nowhere,
-  Usage: nowhere,
-  Backup: nowhere,
-  ManageBucket: nowhere,
-  VerifyReplica: nowhere,
-  DigestReplica: nowhere,
-  DiscardCorrupt: nowhere,
+  // These concern one node, and other clients cannot choose it.
+  OffsetForLeaderEpoch: onlyPerNode,
+  DescribeProducers: onlyPerNode,
+  WriteTxnMarkers: onlyPerNode,
+  DescribeLogDirs: onlyPerNode,
+  AlterReplicaLogDirs: onlyPerNode,
+  CheckNode: onlyPerNode,
+  Explain: onlyPerNode,
+  Usage: onlyPerNode,
+  Backup: onlyPerNode,
+  ManageBucket: onlyPerNode,
+  VerifyReplica: onlyPerNode,
+  DigestReplica: onlyPerNode,
+  DiscardCorrupt: onlyPerNode,
 
   // Only brokers send these.
   AbsentMembers: nowhere,
@@ -154,7 +160,14 @@ export const ROUTES: Readonly<Record<string, Route>> = {
 }
 
 /** Returns -1 for an API that a shared address does not offer. */
-export function maxSharedVersion(apiName: string): number {
+export function maxSharedVersion(apiName: string, namesNode: boolean): number {
   const route = ROUTES[apiName] ?? nowhere
+  if (namesNode && route.ifNamed !== undefined) return Number.POSITIVE_INFINITY
   return route.at === 'nowhere' ? -1 : (route.maxVersion ?? Number.POSITIVE_INFINITY)
+}
+
+/** Whether ForwardRequest may carry the API. */
+export function isForwardable(apiName: string): boolean {
+  const { at, ifNamed } = ROUTES[apiName] ?? nowhere
+  return at === 'coordinator' || at === 'all nodes' || ifNamed === 'named node'
 }

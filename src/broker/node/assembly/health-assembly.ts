@@ -1,6 +1,7 @@
 /** Constructs the parts that watch the health of this node and of the cluster. */
 
 import { healthLimits } from '../../../coordination/health/limits.ts'
+import { addressProblems } from '../../../coordination/metadata/describe/shared-address.ts'
 import type { ControllerLease } from '../../controller/broker-side/controller-lease.ts'
 import { ClusterHealth } from '../../controller/cluster-health.ts'
 import type { Controller } from '../../controller/controller.ts'
@@ -84,6 +85,8 @@ export function assembleHealth(
   const cluster = new ClusterHealth(quorum, config, world, {
     impairments: () => node.impairments,
     brokenLinks: () => [...quorum.brokenLinks, ...probes.unreachable],
+    addressProblems: () =>
+      addressProblems(quorum.image, config, settings.boolean('produce.forwarding.enable')),
     leaderRebalancing: () => ({
       isEnabled: settings.boolean('auto.leader.rebalance.enable'),
       intervalMs: settings.number('leader.imbalance.check.interval.seconds') * 1_000,

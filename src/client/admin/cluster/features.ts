@@ -1,16 +1,14 @@
 /** Admin operations on the cluster's feature levels (KIP-584). */
 
-import { SHARED_BROKER_ID } from '../../../protocol/extensions/index.ts'
 import { apiVersions } from '../../../protocol/messages/api-versions.ts'
 import { updateFeatures as updateFeaturesApi } from '../../../protocol/messages/update-features.ts'
-import { SOFTWARE_VERSION } from '../../../protocol/software-version.ts'
-import { brokerError, ClientError } from '../../client-error.ts'
+import { brokerError } from '../../client-error.ts'
 import type { Cluster } from '../../cluster.ts'
+import { SOFTWARE } from '../../network/connection.ts'
 import { type ChangeOptions, checked, TIMEOUT_MS } from '../batch.ts'
 
 const UPGRADE = 1
 const SAFE_DOWNGRADE = 2
-const SOFTWARE = { clientSoftwareName: 'sluice', clientSoftwareVersion: SOFTWARE_VERSION }
 
 export interface FeatureDescription {
   readonly name: string
@@ -23,12 +21,6 @@ export interface FeatureDescription {
 export async function describeFeatures(cluster: Cluster): Promise<FeatureDescription[]> {
   const brokers = await cluster.retrying(async () => {
     await cluster.refresh([])
-    if (cluster.nodes.some(({ nodeId }) => nodeId === SHARED_BROKER_ID))
-      throw new ClientError(
-        'UNSUPPORTED',
-        "a shared address shows no features; use a node's own address",
-        false,
-      )
     return Promise.all(
       cluster.nodes.map(async ({ nodeId }) => {
         const response = await cluster.request(nodeId, apiVersions, SOFTWARE)

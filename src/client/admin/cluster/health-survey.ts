@@ -40,7 +40,7 @@ const downIdsOf = ({ nodes }: Report): number[] =>
   nodes.filter(({ isUp }) => !isUp).map(({ nodeId }) => nodeId)
 
 async function askBroker(cluster: Cluster, lane: Lane, broker: Broker): Promise<Outcome> {
-  const connection = await lane.connectionTo(broker)
+  const connection = await lane.connectionTo({ ...broker, nodeId: broker.brokerId })
   const report = await connection.request(describeHealth, {})
   if (report.errorCode !== 0)
     throw brokerError(report.errorCode, `broker ${broker.brokerId}`, report.errorMessage)

@@ -45,6 +45,7 @@ export interface HealthFacts
   > {
   readonly unwritableCount?: number
   readonly historyProblems?: readonly string[]
+  readonly addressProblems?: readonly string[]
   readonly corruptions?: DescribeHealthResponse['corruptions']
   readonly impairedPartitions?: DescribeHealthResponse['impairedPartitions']
   readonly nodes: readonly {
@@ -88,6 +89,7 @@ export function healthProblems(health: HealthFacts): string[] {
   return [
     ...(health.quorumProblem === null ? [] : [health.quorumProblem]),
     ...(health.historyProblems ?? []),
+    ...(health.addressProblems ?? []),
     ...downProblems(health.nodes),
     ...health.nodes.flatMap(({ nodeId, linkProblem }) =>
       linkProblem ? [`Node ${nodeId} is running, but ${linkProblem}.`] : [],

@@ -14,6 +14,8 @@ export interface EndpointView {
   readonly listenerName: string
   /** The address that the client connected to, if this listener has no advertised address. Otherwise null. */
   readonly dialled: { readonly host: string; readonly port: number } | null
+  /** Set if the client reaches every broker at this address. */
+  readonly sharedAddress?: { readonly host: string; readonly port: number } | null | undefined
 }
 
 /** Returns undefined if the broker does not have the listener. */
@@ -21,6 +23,7 @@ export function clientEndpoint(
   broker: BrokerImage,
   view: EndpointView,
 ): { readonly host: string; readonly port: number } | undefined {
+  if (view.sharedAddress) return { host: view.sharedAddress.host, port: view.sharedAddress.port }
   if (view.dialled !== null && broker.id === view.nodeId) return view.dialled
   const endPoint = broker.endPoints.find(({ name }) => name === view.listenerName)
   if (endPoint === undefined) return undefined

@@ -25,7 +25,7 @@ export interface GatewayClient {
  * `mode` is `produce.gateway.mode`. By default, kafkajs's producers and consumers allow the creation of topics. Its admin never
  * does, and programs read the leaders from it.
  */
-export function isGatewayClient(request: MetadataRequest, apiVersion: number, mode: string | null): boolean {
+function isGatewayClient(request: MetadataRequest, apiVersion: number, mode: string | null): boolean {
   if (apiVersion !== KAFKAJS_METADATA_VERSION) return false
   return mode === 'always' || (mode === 'auto' && request.allowAutoTopicCreation)
 }
@@ -80,7 +80,8 @@ export function withGateway(response: MetadataResponseInput, gatewayId: number):
 }
 
 /**
- * Lists only one of the brokers that share an address, and replaces the ids of the others with its id.
+ * Lists only one of the brokers that share an address, and replaces the ids of the others with its id. This protects kafkajs while
+ * that address cannot be served as a shared address, as in a rolling upgrade. Health reports why (`shared-address.ts`).
  *
  * 1. Brokers 1 and 2 both advertise the address from which a kafkajs producer bootstraps. Broker 1 is its gateway.
  * 2. kafkajs uses its bootstrap connection for both, and gives it the id of the last. A later response does not correct that id.

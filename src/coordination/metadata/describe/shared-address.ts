@@ -1,31 +1,92 @@
 /** The view of a cluster through one address: a single broker that leads every partition and coordinates everything. */
+import { formatAddress } from '../../../common/address.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { SHARED_BROKER_ID } from '../../../protocol/extensions/index.ts'
 import type { MetadataResponseInput } from '../../../protocol/messages/metadata.ts'
+import { SHARED_ADDRESS_FEATURE } from '../features.ts'
+import type { MetadataImage } from '../image/image.ts'
 
 export interface SharedAddress {
   readonly host: string
   readonly port: number
 }
 
+/** What a node's config adds to the metadata. */
+export interface ListenerFacts {
+  readonly interBrokerListener: string
+  /** The advertised endpoint of `shared.listener.name`. */
+  readonly sharedListener: (SharedAddress & { readonly name: string }) | null
+}
+
+/** Returns why no client can have a shared address, or null. `isForwarding` is `produce.forwarding.enable`. */
+export function sharingObstacle(image: MetadataImage, isForwarding: boolean): string | null {
+  if (!image.features.has(SHARED_ADDRESS_FEATURE))
+    return 'the upgrade is not finalized; run: sluice cluster upgrade'
+  return isForwarding ? null : 'it needs produce.forwarding.enable=true'
+}
+
+/**
+ * The shared address of a listener: the declared one, or the one that all of several brokers advertise there, unless they replicate
+ * through it. Fenced brokers count, so the result does not change while nodes are down. All must agree, because a new broker may
+ * have the address of one that it has replaced.
+ */
+export function listenerAddress(
+  image: MetadataImage,
+  node: ListenerFacts,
+  listenerName: string,
+): SharedAddress | null {
+  if (listenerName === node.sharedListener?.name) return node.sharedListener
+  if (listenerName === node.interBrokerListener) return null
+  const [first, ...others] = [...image.brokers.values()].flatMap(({ endPoints }) =>
+    endPoints.filter(({ name }) => name === listenerName),
+  )
+  const isCommon =
+    others.length > 0 && others.every(({ host, port }) => host === first?.host && port === first.port)
+  return isCommon ? (first ?? null) : null
+}
+
+/** One sentence for each address that several running brokers advertise, but at which they do not appear as one. */
+export function addressProblems(image: MetadataImage, node: ListenerFacts, isForwarding: boolean): string[] {
+  const obstacleOn = (listenerName: string): string | null => {
+    if (listenerName === node.interBrokerListener)
+      return 'they replicate through that listener; give each its own address there, and set shared.address'
+    const isShared = listenerAddress(image, node, listenerName) !== null
+    return isShared
+      ? sharingObstacle(image, isForwarding)
+      : 'other brokers advertise other addresses there; give all the same, or each its own'
+  }
+
+  const advertised = [...image.brokers.values()]
+    .filter(({ fenced }) => !fenced)
+    .flatMap(({ id, endPoints }) => endPoints.map((endPoint) => ({ id, ...endPoint })))
+  const byAddress = Map.groupBy(advertised, (one) => `${formatAddress(one)} on the listener ${one.name}`)
+  return [...byAddress].flatMap(([address, [first, ...others]]) => {
+    const obstacle = first !== undefined && others.length > 0 ? obstacleOn(first.name) : null
+    if (first === undefined || obstacle === null) return []
+    const ids = [first, ...others].map(({ id }) => id).sort((a, b) => a - b)
+    return [
+      `Brokers ${ids.join(', ')} all advertise ${address}, and cannot appear as one broker: ${obstacle}.`,
+    ]
+  })
+}
+
 /**
  * The replicas stay, because tools read the replication factor from them, and clients accept replicas that are not listed as brokers.
  *
- * With `hidesOffline`, a partition without a leader has no error. kafkajs would discard the whole response, and the node that
+ * A partition without a leader has no error. kafkajs would discard the whole response, and the node that
  * receives the partition's requests waits for a leader.
  */
 export function withSingleBroker(
   response: MetadataResponseInput,
   address: SharedAddress,
-  hidesOffline: boolean,
 ): MetadataResponseInput {
   const topics = response.topics.map((topic) => ({
     ...topic,
-    partitions: topic.partitions?.map((partition) =>
-      partition.errorCode === errorCode.LEADER_NOT_AVAILABLE && !hidesOffline
-        ? partition
-        : { ...partition, errorCode: errorCode.NONE, leaderId: SHARED_BROKER_ID },
-    ),
+    partitions: topic.partitions?.map((partition) => ({
+      ...partition,
+      errorCode: errorCode.NONE,
+      leaderId: SHARED_BROKER_ID,
+    })),
   }))
   const brokers = [{ nodeId: SHARED_BROKER_ID, host: address.host, port: address.port, rack: null }]
   return { ...response, brokers, controllerId: SHARED_BROKER_ID, topics }

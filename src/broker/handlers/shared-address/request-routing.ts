@@ -1,5 +1,5 @@
 /**
- * Takes the requests of a shared address's clients to their coordinators, and repeats them while a coordinator moves.
+ * Takes the requests of a shared address's clients to other nodes, and repeats them while a coordinator moves.
  *
  * A client's connection has one request in flight, and at most one connection to each other node. So a JoinGroup that waits for
  * minutes holds up no other client.
@@ -10,6 +10,9 @@ import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { compile, encodeToBuffer } from '../../../protocol/codec/compile.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { forwardRequest } from '../../../protocol/extensions/forward-request.ts'
+import type { Tagged } from '../../../protocol/extensions/forwarding-tags.ts'
+import { readNamedNode } from '../../../protocol/extensions/named-node-tag.ts'
+import { apiVersions } from '../../../protocol/messages/api-versions.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
 import { pause } from '../../../runtime/scheduling/waiting.ts'
@@ -18,14 +21,14 @@ import { connectTo } from '../../peers/broker-request.ts'
 import { clientOf } from '../../requests/call.ts'
 import { type ErrorFinder, errorFinder } from '../../requests/response-errors.ts'
 import { anyErrorResponse } from '../any-error-response.ts'
-import { type Call, type Handler, replyAsync } from '../common/handler.ts'
+import { type Call, continueAfter, type Handler } from '../common/handler.ts'
 import { serveHere } from './forwarded-requests.ts'
-import { type CoordinatorRoute, type ListRoute, ROUTES } from './routes.ts'
+import { type CoordinatorRoute, isForwardable, type ListRoute, ROUTES } from './routes.ts'
 
 const CONNECT_TIMEOUT_MS = 2_000
-/** How long a coordinator may take to respond, and how long a rebalance may keep it from that. */
+/** How long a coordinator may take to respond, and how long a rebalance or a named node's work may last. */
 const RESPONSE_WAIT_MS = 10_000
-const REBALANCE_WAIT_MS = 3_600_000
+const LONG_WAIT_MS = 3_600_000
 /** How often a request in flight checks that its node is still the coordinator. A dead host closes no connection. */
 const MOVE_CHECK_MS = 250
 
@@ -43,25 +46,33 @@ type Attempt = Body | 'not-served' | 'lost'
 /** By client connection, and then by node id. */
 const peersByClient = new WeakMap<Call<never>['connection'], Map<number, BrokerConnection>>()
 
-export function routedToCoordinators(handler: Handler): Handler {
+export function routedAtSharedAddress(handler: Handler): Handler {
   const route = ROUTES[handler.api.name]
-  if (route?.at !== 'coordinator' && route?.at !== 'all nodes') return handler
+  if (route === undefined || !isForwardable(handler.api.name)) return handler
 
   const findErrors = errorFinder(handler.api)
-  const handle: Handler['handle'] = (request, call) => {
-    if (!call.connection.sharedAddress) {
-      handler.handle(request, call)
-      return
-    }
+  const forward = (request: Body, call: Call<unknown>): Promise<unknown> | null => {
+    const { namedNodeId } = call.connection
     const routed = new RoutedRequest(handler, findErrors, call)
-    replyAsync(
-      call,
-      route.at === 'coordinator'
-        ? routed.toCoordinators(route, request as Body)
-        : routed.toAll(route, request as Body),
-    )
+    if (namedNodeId !== null && route.ifNamed === 'named node')
+      return namedNodeId < 0 || isHandshake(handler, request) ? null : routed.toNode(namedNodeId, request)
+    if (route.at === 'coordinator') return routed.toCoordinators(route, request)
+    return route.at === 'all nodes' ? routed.toAll(route, request) : null
+  }
+  const handle: Handler['handle'] = (request, call) => {
+    const pending = call.connection.sharedAddress ? forward(request as Body, call) : null
+    if (pending === null) handler.handle(request, call)
+    else
+      continueAfter(call, pending, (response) =>
+        response === null ? call.disconnect('the named node has not responded') : call.reply(response),
+      )
   }
   return { ...handler, handle }
+}
+
+/** Its response lists the versions of this connection, not those of the named node. */
+function isHandshake({ api }: Handler, request: Tagged): boolean {
+  return api.key === apiVersions.key && readNamedNode(request._unknownTaggedFields) !== null
 }
 
 class RoutedRequest {
@@ -75,6 +86,15 @@ class RoutedRequest {
     this.#handler = handler
     this.#findErrors = findErrors
     this.#call = call
+  }
+
+  /** Resolves with null if the node has not responded. The client has its own timeout, as on a connection to that node. */
+  async toNode(nodeId: number, request: Body): Promise<Body | null> {
+    const isFenced = (): boolean => this.#call.broker.quorum.image.brokers.get(nodeId)?.fenced !== false
+    // A node that was fenced all along may still respond, and say why.
+    const wasFenced = isFenced()
+    const outcome = await this.#attempt(nodeId, request, [], LONG_WAIT_MS, () => wasFenced || !isFenced())
+    return typeof outcome === 'string' ? null : outcome
   }
 
   async toCoordinators(route: CoordinatorRoute, request: Body): Promise<unknown> {
@@ -127,7 +147,7 @@ class RoutedRequest {
     }
     return this.#retrying(request, isSentOnce === true, () => {
       const nodeId = locate()
-      const waitMs = isLongPoll ? REBALANCE_WAIT_MS : RESPONSE_WAIT_MS
+      const waitMs = isLongPoll ? LONG_WAIT_MS : RESPONSE_WAIT_MS
       return this.#attempt(nodeId, request, [], waitMs, () => locate() === nodeId)
     })
   }
@@ -137,7 +157,7 @@ class RoutedRequest {
   }
 
   async #retrying(request: Body, isSentOnce: boolean, attempt: () => Promise<Attempt>): Promise<Body> {
-    const { broker, connection, apiVersion } = this.#call
+    const { broker, connection } = this.#call
     const { clock } = broker.world
     for (let retries = 0; ; retries++) {
       const outcome = connection.closed ? 'not-served' : await attempt()
@@ -145,16 +165,18 @@ class RoutedRequest {
 
       this.#deadlineMs ??= clock.monotonicMs() + limits.forwardWaitMsMax
       if (connection.closed || clock.monotonicMs() >= this.#deadlineMs || (outcome === 'lost' && isSentOnce))
-        return typeof outcome === 'string'
-          ? (anyErrorResponse(
-              this.#handler.api,
-              request,
-              errorCode.COORDINATOR_NOT_AVAILABLE,
-              apiVersion,
-            ) as Body)
-          : outcome
+        return typeof outcome === 'string' ? this.#unavailable(request) : outcome
       await pause(clock, backoffMs(limits.forwardBackoff, retries))
     }
+  }
+
+  #unavailable(request: Body): Body {
+    return anyErrorResponse(
+      this.#handler.api,
+      request,
+      errorCode.COORDINATOR_NOT_AVAILABLE,
+      this.#call.apiVersion,
+    ) as Body
   }
 
   #isMoving(response: Body): boolean {
@@ -219,7 +241,7 @@ class RoutedRequest {
     if (open?.isClosed === false) return open
     const peer = await connectTo(broker, nodeId, 'coordinator', CONNECT_TIMEOUT_MS).catch(
       (error: unknown) => {
-        broker.world.log.debug('Cannot connect to a coordinator', { broker: nodeId, reason: String(error) })
+        broker.world.log.debug('Cannot forward a request', { broker: nodeId, reason: String(error) })
         return null
       },
     )
