@@ -28,6 +28,7 @@ const faultScenarios = (seed: number): string[] => [
   `net-split --seed ${seed}`,
   `broken-links --seed ${seed}`,
   'kill-loop',
+  'shared-address',
   'sick-nodes',
   'transfers',
   'day-two',

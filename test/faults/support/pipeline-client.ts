@@ -1,17 +1,30 @@
 /**
- * Runs an idempotent producer, a transactional copier and a group of stock kafkajs, with default options.
+ * Runs an idempotent producer, a transactional copier and a group of stock kafkajs, with default options. The NAME `replacement`
+ * selects `sluice/kafkajs`. With the variables CA_FILE and PASSWORD, it logs in as NAME. CLIENT_ID is optional too.
  *
  *   node pipeline-client.ts ADDRESS NAME
  *
  * Numbers go to NAME-in and are copied to NAME-out, and the group reads both. It prints `acked VALUE`,
  * `read TOPIC POSITION VALUE` and `event KIND DETAIL`. The producer stops when standard input ends.
  */
+import { readFileSync } from 'node:fs'
 import kafkajs from 'kafkajs'
 import { pause } from './script.ts'
 
 const [address, name] = process.argv.slice(2)
 const [source, target] = [`${name}-in`, `${name}-out`]
-const kafka = new kafkajs.Kafka({ brokers: [address], logLevel: kafkajs.logLevel.NOTHING })
+const { CA_FILE, CLIENT_ID, PASSWORD } = process.env
+const login = CA_FILE && {
+  ssl: { ca: readFileSync(CA_FILE) },
+  sasl: { mechanism: 'scram-sha-512', username: name, password: PASSWORD },
+}
+const { Kafka } = name === 'replacement' ? await import('../../../src/kafkajs/index.ts') : kafkajs
+const kafka = new Kafka({
+  clientId: CLIENT_ID,
+  brokers: [address],
+  logLevel: kafkajs.logLevel.NOTHING,
+  ...login,
+})
 
 async function join(role: string, topics: string[]): Promise<kafkajs.Consumer> {
   const consumer = kafka.consumer({ groupId: `${name}-${role}` })
