@@ -1,6 +1,6 @@
 /** The ACL matrix at a shared address, through a node that is neither leader, coordinator nor controller. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { writeNamedNode } from '../../src/protocol/extensions/named-node-tag.ts'
+import { writeNamedNode } from '../../src/protocol/extensions/handshake-tags.ts'
 import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { freePort } from '../cluster/support/free-port.ts'
 import { Matrix, rows, titleOf } from './matrix.ts'

@@ -6,6 +6,7 @@ import { DefaultGroup } from '../faults/support/default-group.ts'
 import { tryExecute } from '../support/processes.ts'
 import { sluiceCommand } from '../support/sluice.ts'
 import { BrokerCluster } from './support/broker-cluster.ts'
+import { startBroker } from './support/broker-process.ts'
 import { freePort } from './support/free-port.ts'
 
 const WAIT = { timeout: 60_000, interval: 100 }
@@ -124,4 +125,21 @@ it('serves a tunnel to one node, which the brokers know nothing of', async () =>
   await admin.createTopics({ topics: [{ topic: 'tunnelled', numPartitions: 3 }] })
   expect((await admin.describeCluster()).brokers).toMatchObject([{ port }])
   expect(await admin.fetchTopicOffsets('tunnelled')).toMatchObject(Array(3).fill({ high: '0' }))
+}, 60_000)
+
+it('writes nothing to another cluster with the same id, which has the advertised address', async () => {
+  const settings = { 'cluster.id': 'MkU3OEVBNTcwNTJENDM2Qg' }
+  const local = await startBroker({ settings })
+  onTestFinished(() => local.close())
+  const remote = await startBroker({ settings, arguments: ['--advertise', local.bootstrap] })
+  onTestFinished(() => remote.close())
+  const run = (words: string, { bootstrap }, input = '') =>
+    tryExecute(sluiceCommand(words, bootstrap), { input })
+  for (const broker of [local, remote]) await run('topic create notes', broker)
+
+  expect((await run('produce notes', remote, 'a\n')).stderr).toContain(
+    'does not lead to this cluster from here',
+  )
+  const read = async (broker) => (await run('consume notes --from-beginning', broker)).stdout
+  expect({ local: await read(local), remote: await read(remote) }).toEqual({ local: '', remote: 'a\n' })
 }, 60_000)

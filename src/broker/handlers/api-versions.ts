@@ -7,11 +7,14 @@
  * gets REBOOTSTRAP_REQUIRED (version 5, KIP-1242).
  */
 
+import { javaHashCode } from '../../coordination/coordinator-partition.ts'
+import { sharingObstacle } from '../../coordination/metadata/describe/shared-address.ts'
 import { KRAFT_VERSION, supportedFeatures } from '../../coordination/metadata/features.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import { readNamedNode, writeIncarnations, writeNamedNode } from '../../protocol/extensions/handshake-tags.ts'
 import { isExtension, SHARED_BROKER_ID, SLUICE_SOFTWARE_NAME } from '../../protocol/extensions/index.ts'
-import { readNamedNode, writeNamedNode } from '../../protocol/extensions/named-node-tag.ts'
 import { type ApiVersionsResponseInput, apiVersions } from '../../protocol/messages/api-versions.ts'
+import type { UnknownTaggedField } from '../../protocol/schema/field.ts'
 import type { SupportedApi } from '../requests/call.ts'
 import { publicAccess } from './common/access.ts'
 import { type Call, serve } from './common/handler.ts'
@@ -20,6 +23,8 @@ import { maxSharedVersion } from './shared-address/routes.ts'
 
 const FIRST_VERSION_WITH_SOFTWARE_NAME = 3
 const FIRST_VERSION_WITH_ZERO_MINIMUM = 4
+/** Several, because a node may not have learned of a restart yet. */
+const INCARNATIONS_LISTED_MAX = 3
 const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
 
 function entries(
@@ -59,6 +64,16 @@ function features(broker: BrokerServices, version: number): Partial<ApiVersionsR
   }
 }
 
+function handshakeTags({ broker, connection: { namedNodeId } }: Call<never>): readonly UnknownTaggedField[] {
+  const { image } = broker.quorum
+  if (sharingObstacle(image, broker.legacyProducers.isEnabled) !== null) return []
+  const listed = [...image.brokers.values()].sort((a, b) => a.id - b.id).slice(0, INCARNATIONS_LISTED_MAX)
+  return [
+    ...(namedNodeId === null ? [] : writeNamedNode(namedNodeId)),
+    ...writeIncarnations(listed.map(({ incarnationId }) => javaHashCode(incarnationId))),
+  ]
+}
+
 export const apiVersionsHandler = serve(apiVersions, publicAccess(), (request, call) => {
   const { broker, apiVersion, connection } = call
   if (apiVersion >= FIRST_VERSION_WITH_SOFTWARE_NAME) {
@@ -74,13 +89,13 @@ export const apiVersionsHandler = serve(apiVersions, publicAccess(), (request, c
     request.nodeId >= 0 &&
     request.nodeId !== (connection.sharedAddress ? SHARED_BROKER_ID : broker.config.nodeId)
   // Clients choose protocols by the features of the handshake, and a shared address does not offer the newer ones.
-  const isHandshake = connection.namedNodeId === null || readNamedNode(request._unknownTaggedFields) !== null
-  const hidesFeatures = connection.sharedAddress && isHandshake
+  const isOwnHandshake = readNamedNode(request._unknownTaggedFields) !== null
+  const hidesFeatures = connection.sharedAddress && (connection.namedNodeId === null || isOwnHandshake)
   call.reply({
     errorCode: wrongCluster || wrongNode ? errorCode.REBOOTSTRAP_REQUIRED : 0,
     apiKeys: entries(broker.handlers, connection),
     throttleTimeMs: 0,
-    ...(connection.namedNodeId !== null && { _unknownTaggedFields: writeNamedNode(connection.namedNodeId) }),
+    _unknownTaggedFields: isOwnHandshake ? handshakeTags(call) : [],
     ...(!hidesFeatures && features(broker, apiVersion)),
   })
 })

@@ -8,7 +8,7 @@
 import { totalBytes } from '../../common/collections/total-bytes.ts'
 import { compile } from '../../protocol/codec/compile.ts'
 import type { Tagged } from '../../protocol/extensions/forwarding-tags.ts'
-import { readNamedNode, writeNamedNode } from '../../protocol/extensions/named-node-tag.ts'
+import { readIncarnations, readNamedNode, writeNamedNode } from '../../protocol/extensions/handshake-tags.ts'
 import { decodeResponse, encodeRequest } from '../../protocol/header.ts'
 import { int32Counter } from '../../protocol/int32-counter.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
@@ -74,7 +74,7 @@ export class BrokerConnection {
   #session: Session | null = null
   #responseCount = 0
   #isEstablished = false
-  #isShared = false
+  #handshakeTags: Tagged['_unknownTaggedFields']
   readonly #onLost: () => void
 
   private constructor(
@@ -152,7 +152,17 @@ export class BrokerConnection {
 
   /** Whether every node is reached through this connection's address. */
   get isShared(): boolean {
-    return this.#isShared
+    return readNamedNode(this.#handshakeTags) !== null
+  }
+
+  get offersSharedAddress(): boolean {
+    return readIncarnations(this.#handshakeTags).length > 0
+  }
+
+  /** Needs no login. Always false for a cluster that offers no shared address. */
+  leadsToClusterOf(other: BrokerConnection): boolean {
+    const incarnations = readIncarnations(other.#handshakeTags)
+    return readIncarnations(this.#handshakeTags).some((one) => incarnations.includes(one))
   }
 
   /** The monotonic time at which the broker's latest throttle ends or ended. */
@@ -272,7 +282,7 @@ export class BrokerConnection {
     const body = { ...SOFTWARE, _unknownTaggedFields: writeNamedNode(nodeId) }
     let response = await this.#exchange(apiVersions, HANDSHAKE_VERSION, body, requestTimeoutMs)
     if (response.errorCode !== 0) response = await this.#exchange(apiVersions, 0, SOFTWARE, requestTimeoutMs)
-    this.#isShared = readNamedNode((response as Tagged)._unknownTaggedFields) !== null
+    this.#handshakeTags = (response as Tagged)._unknownTaggedFields
     for (const { apiKey, minVersion, maxVersion } of response.apiKeys)
       this.#brokerVersions.set(apiKey, { min: minVersion, max: maxVersion })
     for (const { name, maxVersionLevel } of response.finalizedFeatures)

@@ -3,14 +3,12 @@
  * A client id that names the tunnel makes it a shared address, at which one node serves every request.
  */
 import { formatAddress } from '../../common/address.ts'
-import { describeHealth } from '../../protocol/extensions/describe-health.ts'
 import { ADDRESS_SUFFIX } from '../../protocol/extensions/index.ts'
-import { apiVersions } from '../../protocol/messages/api-versions.ts'
-import { type MetadataResponse, metadata } from '../../protocol/messages/metadata.ts'
+import { metadata } from '../../protocol/messages/metadata.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { Network } from '../../runtime/network.ts'
 import type { Address } from './address.ts'
-import { type BrokerConnection, type ConnectionOptions, SOFTWARE } from './connection.ts'
+import type { BrokerConnection, ConnectionOptions } from './connection.ts'
 import { ConnectionPool } from './connection-pool.ts'
 
 export interface Tunnel {
@@ -30,8 +28,6 @@ const PROBE_TIMEOUT_MS = 1_500
 const PROBES_MAX = 5
 /** A tunnel has one port, so two advertised addresses that work rule it out. */
 const ADDRESSES_NEEDED = 2
-/** From this version a broker compares the cluster id in ApiVersions (KIP-1242). */
-const CLUSTER_ID_VERSION = 5
 
 /** Resolves with null if the advertised addresses work, or if the cluster cannot serve a tunnel. Never rejects. */
 export async function findTunnel(
@@ -39,15 +35,18 @@ export async function findTunnel(
   options: ConnectionOptions,
   bootstrap: BrokerConnection,
 ): Promise<Tunnel | null> {
-  const isSluice = bootstrap.versionOf(describeHealth) !== null
-  const view = isSluice ? await fetchView(bootstrap) : null
-  const unusable = view === null ? null : await findUnusable(world, options, bootstrap, view)
+  if (!bootstrap.offersSharedAddress) return null
+  // The caller's own request reports a failure.
+  const view = await bootstrap
+    .request(metadata, { topics: [], allowAutoTopicCreation: false })
+    .catch(() => null)
+  const unusable = await findUnusable(world, options, bootstrap, view?.brokers ?? [])
   if (unusable === null) return null
 
   const address = { host: bootstrap.host, port: bootstrap.port }
   const clientId = `${options.clientId}${ADDRESS_SUFFIX}${formatAddress(address)}`
   const pool = new ConnectionPool(world, { ...options, clientId }, () => {})
-  // An earlier release ignores the suffix.
+  // A node that is cut off refuses the suffix. It can still report that through the plain connection.
   const isServed = await pool.connect(address.host, address.port).then(
     ({ isShared }) => isShared,
     () => false,
@@ -56,26 +55,12 @@ export async function findTunnel(
   return isServed ? { address, clientId, unusable } : null
 }
 
-/** Needs no login. Every release of Sluice has the version that can tell. */
-export async function leadsToCluster(
-  connection: BrokerConnection,
-  clusterId: string | null,
-): Promise<boolean> {
-  if (connection.versionOf(apiVersions, CLUSTER_ID_VERSION) !== CLUSTER_ID_VERSION) return false
-  return (await connection.request(apiVersions, { ...SOFTWARE, clusterId })).errorCode === 0
-}
-
-/** The caller's own request reports a failure. */
-function fetchView(connection: BrokerConnection): Promise<MetadataResponse | null> {
-  return connection.request(metadata, { topics: [], allowAutoTopicCreation: false }).catch(() => null)
-}
-
 /** Resolves with null as soon as enough addresses work. The probes do not log in, because another cluster may respond. */
 async function findUnusable(
   world: TunnelWorld,
   options: ConnectionOptions,
-  bootstrap: Address,
-  { brokers, clusterId }: MetadataResponse,
+  bootstrap: BrokerConnection,
+  brokers: readonly Address[],
 ): Promise<Address | null> {
   const unproven = new Map(brokers.map((broker) => [formatAddress(broker), broker]))
   const unprovenMax = Math.max(0, unproven.size - ADDRESSES_NEEDED)
@@ -90,7 +75,7 @@ async function findUnusable(
   const { promise: decided, resolve: decide } = Promise.withResolvers<void>()
   const timer = world.clock.schedule(PROBE_TIMEOUT_MS, decide)
   const probes = [...unproven].slice(0, PROBES_MAX).map(async ([key, { host, port }]) => {
-    if (await leadsToCluster(await pool.connect(host, port), clusterId)) unproven.delete(key)
+    if ((await pool.connect(host, port)).leadsToClusterOf(bootstrap)) unproven.delete(key)
     if (unproven.size <= unprovenMax) decide()
   })
   await Promise.race([decided, Promise.allSettled(probes)])

@@ -104,16 +104,17 @@ async function awaitReady(): Promise<void> {
   await pause(5_000)
 }
 
-function administer(words: string, input?: string): Promise<string> {
+function administer(words: string): Promise<string> {
   const login = IS_SECURE ? ` --command-config ${join(deployment, 'admin.properties')}` : ''
-  return execute(sluiceCommand(words + login, address), { input })
+  return execute(sluiceCommand(words + login, address))
 }
 
 async function startPipeline(name: string, command: readonly string[]): Promise<Pipeline> {
   for (const topic of [`${name}-in`, `${name}-out`]) await administer(`topic create ${topic} --partitions 6`)
   if (!IS_SECURE) return new Pipeline(name, command, address)
 
-  await administer(`user create ${name} --password-file -`, PASSWORD)
+  writeFileSync(join(directory, 'password'), PASSWORD)
+  await administer(`user create ${name} --password-file ${join(directory, 'password')}`)
   const resources = `--topic ${name}- --group ${name}- --transactional-id ${name}- --prefix`
   await administer(`acl add ${name} --producer --consumer ${resources}`)
   return new Pipeline(name, command, address, { CA_FILE: join(deployment, 'ca.pem'), PASSWORD })

@@ -4,7 +4,7 @@
  */
 import { listenerAddress, sharingObstacle } from '../../../coordination/metadata/describe/shared-address.ts'
 import type { Tagged } from '../../../protocol/extensions/forwarding-tags.ts'
-import { readNamedNode } from '../../../protocol/extensions/named-node-tag.ts'
+import { readNamedNode } from '../../../protocol/extensions/handshake-tags.ts'
 import { apiVersions } from '../../../protocol/messages/api-versions.ts'
 import { type FetchRequest, fetch } from '../../../protocol/messages/fetch.ts'
 import { metadata } from '../../../protocol/messages/metadata.ts'
