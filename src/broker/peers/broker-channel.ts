@@ -36,6 +36,8 @@ export function atMostVersion<Q extends Fields, R extends Fields>(api: Api<Q, R>
 }
 
 export interface ConnectOptions {
+  /** See `PeerConnectionOptions`. */
+  readonly resetsRequests?: boolean
   readonly brokerId: number
   readonly clientId: string
   readonly connectTimeoutMs: number

@@ -28,6 +28,7 @@ export async function connectTo(
     clientId: `broker-${config.nodeId}-${name}`,
     connectTimeoutMs: timeoutMs,
     responseTimeoutMs: timeoutMs,
+    resetsRequests: true,
   })
 }
 

@@ -38,6 +38,8 @@ export interface PeerConnectionOptions {
   readonly connectTimeoutMs: number
   /** How long the peer may send nothing, on top of the request's own wait. Read for each request. */
   readonly responseTimeoutMs: number
+  /** A request in flight is reset with the connection. After a plain close, the kernel would deliver it when a cut link heals. */
+  readonly resetsRequests?: boolean
   /** Like the `onResponse` of a request. If it throws, the connection closes. */
   readonly onPush?: (push: Push, memory: RecordsMemory) => void
 }
@@ -268,7 +270,8 @@ export class PeerConnection {
     if (this.#failure !== null) return
     this.#failure = error
     this.#reauthentication?.cancel()
-    this.#socket.destroy()
+    if (this.#options.resetsRequests && this.#inFlight.length > 0) this.#socket.abort()
+    else this.#socket.destroy()
     this.#receiver.close()
     for (const request of this.#inFlight.splice(0)) {
       request.timeout.cancel()

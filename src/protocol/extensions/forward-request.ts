@@ -1,5 +1,5 @@
 /** ForwardRequest (1021): a broker passes on a request that a client has sent to a shared address, for another node to serve. */
-import { array, bytes, int16, int32, string, type Value } from '../schema/field.ts'
+import { array, bytes, int16, int32, int64, string, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const forwardRequest = api({
@@ -9,6 +9,9 @@ export const forwardRequest = api({
   flexibleSince: 0,
   listeners: ['broker'],
   request: {
+    // The sender.
+    brokerId: int32({ default: -1 }),
+    brokerEpoch: int64({ default: -1n }),
     principal: string(),
     address: string(),
     softwareName: string(),

@@ -299,6 +299,29 @@ it('does not send the end of a transaction again if its response is lost', async
   expect(await run(end(true, connection))).toBe('NONE')
 })
 
+it('ignores the end of a transaction that arrives from a dead node during the next one', async () => {
+  const { tunnel, run, transactional, move, simulation, read } = await sharedCluster()
+  const { batch, begin, end } = await transactional()
+  await move([2, 3, 1], 0, '__transaction_state')
+  const first = tunnel()
+  await run(begin(first))
+  simulation.links.cut('node-4', 'node-2')
+  const lost = end(true, first).catch(({ kind }) => kind)
+  await simulation.pass(100)
+  simulation.node(4).kill()
+  expect(await run(lost)).toBe('closed')
+
+  const second = tunnel('app', 1)
+  expect(await run(end(true, second))).toBe('NONE')
+  await simulation.pass(5_000)
+  await run(begin(second))
+  await run(second.send('aborted', { ...batch, baseSequence: 0 }))
+  simulation.links.heal()
+  await simulation.pass(500)
+  expect(await run(end(false, second))).toBe('NONE')
+  expect(await read()).toEqual([])
+})
+
 it("applies the client's ACLs at the coordinator, and lets only a node claim its identity", async () => {
   const { tunnel, connect, run, admin, coordinatorOf } = await sharedCluster({
     'authorizer.class.name': 'StandardAuthorizer',

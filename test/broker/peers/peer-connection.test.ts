@@ -1,5 +1,5 @@
 /** Response timeouts of a follower's connection. */
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { SlabPool } from '../../../src/broker/network/slab-pool.ts'
 import { PeerConnection } from '../../../src/broker/peers/peer-connection.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
@@ -21,6 +21,8 @@ class Leader {
   readonly late: Array<(bytes: Buffer) => void> = []
   frame: Buffer = Buffer.alloc(0)
   isLeft = false
+  /** Of the follower's socket. */
+  abort = vi.fn()
   /** Starts with the last request. */
   readonly received = Buffer.alloc(1_024)
   readonly #greeting: number
@@ -29,15 +31,22 @@ class Leader {
     this.#greeting = greeting
   }
 
-  async connection(): Promise<PeerConnection> {
+  async connection(more = {}): Promise<PeerConnection> {
     await this.#network.of('leader').listen('leader', 9092, (socket) => this.#accept(socket))
-    const world = { clock: this.clock, network: this.#network.of('follower') }
+    const network = this.#network.of('follower')
+    const connect = async (...address) => {
+      const socket = await network.connect(...address)
+      this.abort = vi.spyOn(socket, 'abort')
+      return socket
+    }
+    const world = { clock: this.clock, network: { ...network, connect } }
     const options = {
       brokerId: 1,
       clusterId: 'our-cluster',
       clientId: 'follower',
       connectTimeoutMs: 100,
       responseTimeoutMs: PATIENCE_MS,
+      ...more,
     }
     return this.run(PeerConnection.open(world, new SlabPool(), 'leader', 9092, options))
   }
@@ -110,4 +119,16 @@ it('names its cluster, and says so if a broker of another responds', async () =>
   const leader = new Leader(errorCode.REBOOTSTRAP_REQUIRED)
   await expect(leader.connection()).rejects.toThrow('another broker responds at this address')
   expect(leader.received.includes('our-cluster')).toBe(true)
+})
+
+it('resets a connection whose request is given up, if it must not arrive later', async () => {
+  const leader = new Leader()
+  const connection = await leader.connection({ resetsRequests: true })
+  const request = connection.request(
+    apiVersions,
+    { clientSoftwareName: 'a', clientSoftwareVersion: '1' },
+    () => null,
+  )
+  await expect(leader.run(request)).rejects.toThrow('no response')
+  expect(leader.abort).toHaveBeenCalledOnce()
 })

@@ -1,4 +1,5 @@
 /** Serves a request of a shared address's client on its coordinator, or on the node that the client has named. That may be the node that received it. */
+import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import { OFFSETS_TOPIC } from '../../../coordination/metadata/topic-name.ts'
 import { compile, encodeToBuffer } from '../../../protocol/codec/compile.ts'
 import { Reader } from '../../../protocol/codec/reader.ts'
@@ -31,11 +32,27 @@ export function serveHere(
   return new Promise((reply) => handle(request, withOverrides(call, { reply })))
 }
 
+/**
+ * The kernel of a killed node delivers its last requests when a cut link heals. By then the client has gone on through another node,
+ * and the end of one transaction would end the next.
+ */
+function isLate(
+  apiName: string,
+  sender: { readonly brokerId: number; readonly brokerEpoch: bigint },
+  image: MetadataImage,
+): boolean {
+  const route = ROUTES[apiName]
+  if (route?.at !== 'coordinator' || !route.isSentOnce) return false
+  const broker = image.brokers.get(sender.brokerId)
+  return broker?.epoch !== sender.brokerEpoch || broker.fenced
+}
+
 /** ForwardRequest (1021). The node that received the request counts it for quotas, metrics and the audit log of changes. */
 export const forwardRequestHandler = serve(
   forwardRequest,
   needsCluster('CLUSTER_ACTION', forwardRequestError),
-  ({ principal, address, softwareName, clientId, apiKey, apiVersion, partitions, body }, call) => {
+  (envelope, call) => {
+    const { principal, address, softwareName, clientId, apiKey, apiVersion, partitions, body } = envelope
     const handler = call.broker.handlers.find(({ api }) => api.key === apiKey) as Handler | undefined
     const maxVersion =
       handler && isForwardable(handler.api.name)
@@ -52,6 +69,11 @@ export const forwardRequestHandler = serve(
     )
     if (!request.ok) {
       call.reply(forwardRequestError(null, errorCode.INVALID_REQUEST))
+      return
+    }
+
+    if (isLate(api.name, envelope, call.broker.quorum.image)) {
+      call.reply(forwardRequestError(null, errorCode.STALE_BROKER_EPOCH))
       return
     }
 

@@ -209,7 +209,17 @@ class RoutedRequest {
     }
     checkLater()
     const body = encodeToBuffer(api.request, apiVersion, request as never)
-    const envelope = { ...clientOf(this.#call), clientId, apiKey: api.key, apiVersion, partitions, body }
+    const brokerId = broker.config.nodeId
+    const sender = { brokerId, brokerEpoch: broker.quorum.image.brokers.get(brokerId)?.epoch ?? -1n }
+    const envelope = {
+      ...sender,
+      ...clientOf(this.#call),
+      clientId,
+      apiKey: api.key,
+      apiVersion,
+      partitions,
+      body,
+    }
     const response = await peer
       .request(
         forwardRequest,
