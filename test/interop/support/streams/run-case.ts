@@ -139,7 +139,10 @@ export function runCase({ steps, inputs }): string[] {
     )
   }
   for (const [id, node] of nodes.entries()) (node.toStream?.() ?? node).to?.(topic(`out${id}`))
-  const driver = new TestDriver(builder.build())
+  const topology = builder.build()
+  // In Kafka Streams, a record that is dropped on its way releases no held result. Sluice's own tests cover that difference.
+  for (const { node } of topology.graph.sources.values()) node.setsTime = true
+  const driver = new TestDriver(topology)
   return inputs.map((input) => {
     const [, source, key, value, timestampMs] = input
       .split(' ')
