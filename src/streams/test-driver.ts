@@ -17,9 +17,11 @@ import type { KeyValueStore } from './state/key-value-store.ts'
 import type { StoreDefinition } from './state/store-definition.ts'
 import type { FailurePolicy } from './tasks/failures.ts'
 import { type Input, inputDecoder } from './tasks/input.ts'
+import { InputTime, PartitionClock } from './tasks/input-time.ts'
 import type { Output } from './tasks/outbox.ts'
 import { emptyCounts, type RecordCounts, TaskProcessor } from './tasks/task-processor.ts'
-import { isInternal, type Source, topicOf } from './topology/graph.ts'
+import { type GraphNode, isInternal, type Source, topicOf } from './topology/graph.ts'
+import { timePathsOf } from './topology/time-paths.ts'
 import type { Topology } from './topology/topology.ts'
 
 export interface TestDriverOptions {
@@ -80,6 +82,9 @@ export class TestDriver {
   readonly #unread = new Map<string, ConsumerRecord[]>()
   readonly #endOffsets: Map<string, number>
   readonly #bytes: ReadonlyMap<string, BufferedStore>
+  readonly #time: InputTime<GraphNode>
+  /** By topic, the time that the input has brought there, with or without a record. */
+  readonly #topicTimes = new Map<string, number>()
   #wallMs: number
   #onAsyncSettled = (): void => {}
 
@@ -97,12 +102,16 @@ export class TestDriver {
       [...sources.values()].map((source) => [topicOf(applicationId, source.name), { source, queue: [] }]),
     )
 
+    const clocks = new Map([...sources.values()].map(({ node }) => [node, new PartitionClock()]))
+    // A test chooses its timestamps without regard to the clock.
+    this.#time = new InputTime(clocks, () => Number.POSITIVE_INFINITY)
     const host = {
       applicationId,
       onError,
       maxFutureMs,
       partition: 0,
       counts: this.counts,
+      time: this.#time,
       partitionCountOf: () => 1,
       bytesOf: (store: StoreDefinition) => this.#bytes.get(store.name) as BufferedStore,
       wallMs: () => this.#wallMs,
@@ -147,6 +156,17 @@ export class TestDriver {
     runNow(this.#drain())
   }
 
+  /** @internal The time that has reached an output, or -1. */
+  timeOf(topic: string): number {
+    return this.#topicTimes.get(topic) ?? -1
+  }
+
+  /** @internal Brings a writer's time to an input. */
+  async passTime(topic: string, timeMs: number): Promise<void> {
+    const source = this.#topology.graph.sources.get(topic)
+    if (source?.timestamp === undefined) await runLater(this.#passTime(topic, timeMs))
+  }
+
   /** Returns a state store of the topology, by its definition or its name. */
   store<Store>(definition: StoreDefinition<Store>): Store
   store<Store = KeyValueStore<unknown, unknown>>(name: string): Store
@@ -173,7 +193,24 @@ export class TestDriver {
         this.#append({ topic, record: { key: keyBytes, value: valueBytes, timestampMs, headers } }),
       )
       yield* this.#drain()
+      const node = this.#inputs.get(topic)?.source.node
+      if (node !== undefined) yield* this.#passTime(topic, this.#time.timeOf(node))
     }
+  }
+
+  /** Carries time across the repartition topics, as the watermarks of an application do. */
+  *#passTime(topic: string, timeMs: number): Steps {
+    const { nodes, sources, lookups } = this.#topology.graph
+    const node = sources.get(topic)?.node
+    if (timeMs <= this.timeOf(topic)) return
+    this.#topicTimes.set(topic, timeMs)
+    if (node === undefined || lookups.has(topic)) return
+
+    this.#processor.passTime(node, timeMs)
+    yield* this.#drain()
+    for (const next of timePathsOf(nodes, node).topics)
+      if (isInternal(next.topic) || !sources.has(next.topic))
+        yield* this.#passTime(next.topic, timeMs - next.delayMs)
   }
 
   *#read<Key, Value>({

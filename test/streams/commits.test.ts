@@ -114,7 +114,11 @@ describe('a commit', () => {
     expect([received.length, await offsets(CHANGELOG), offset]).toEqual([4_600, [2_500], 2_500])
     expect(await committed()).toMatchObject({
       offset: 4_600,
-      metadata: JSON.stringify({ streamTimeMs: 4_599, changelogs: { [topicId.slice(0, 8)]: 2_500 } }),
+      metadata: JSON.stringify({
+        streamTimeMs: 4_599,
+        changelogs: { [topicId.slice(0, 8)]: 2_500 },
+        time: { at: [4_599, 4_599] },
+      }),
     })
   })
 

@@ -10,10 +10,10 @@ import { TimeQueue } from '../../src/streams/state/time-queue.ts'
 import { describeDrops } from '../../src/streams/tasks/drops.ts'
 import { needsWatermark } from '../../src/streams/topology/upstream.ts'
 import { Pacer } from '../../src/streams/watermarks/pacer.ts'
+import { NO_TIME } from '../../src/streams/watermarks/round.ts'
 import { TaskWatermark } from '../../src/streams/watermarks/task-watermark.ts'
-import { UpstreamProgress } from '../../src/streams/watermarks/upstream-progress.ts'
 import { windows } from '../../src/streams/windows.ts'
-import { clicks, names, out, topologyOf } from './support.ts'
+import { clicks, out, topologyOf } from './support.ts'
 
 const DAY_MS = 86_400_000
 const metadataOf = (streamTimeMs, watermarkMs = streamTimeMs, drops = []) =>
@@ -135,79 +135,6 @@ it.each([
   expect(all.map((one) => needsWatermark(all, one, () => taskCount))).toEqual(expected)
 })
 
-describe('the progress upstream', () => {
-  /** A round has, by topic, each partition's end, committed offset, stream time and watermark. */
-  function follow(build) {
-    const topology = topologyOf(build)
-    const own = topology.subTopologies.find(({ stores }) => stores.some((store) => store.watermark))
-    const short = (name) => name.replace(/^~|-repartition$/g, '')
-    const progress = new UpstreamProgress(topology, own, (name) =>
-      [0, 1].map((partition) => ({ topic: short(name), partition })),
-    )
-    return (facts, latest = { windows: -1, history: -1 }) => {
-      const round = { commits: new Map(), ends: new Map(), sharedMs: new Map() }
-      for (const [topic, partitions] of Object.entries(facts))
-        for (const [partition, [end, offset, ...times]] of partitions.entries()) {
-          if (end !== null) round.ends.set(`${topic}-${partition}`, end)
-          if (offset !== undefined)
-            round.commits.set(`${topic}-${partition}`, { offset, metadata: metadataOf(...times) })
-        }
-      return { ...progress.onRound(round, latest), round }
-    }
-  }
-  const direct = (builder) => inWindows(through(builder.stream(clicks), 'a'))
-  const chained = (builder) => inWindows(through(through(builder.stream(clicks), 'a'), 'b'))
-  const DONE = [5, 5, 100]
-
-  it.each([
-    ['has caught up', [3, 3, 20], 100],
-    ['is empty', [0], 100],
-    ['has unread input', [4, 3, 20], 20],
-    ['has not started', [1], -1],
-    ['is offline', [null, 3, 20], 20],
-  ])('a round after it has seen a time, if another partition %s', (_, other, expected) => {
-    const next = follow(direct)
-    expect([0, 1].map(() => next({ clicks: [DONE, other] }).watermarks.windows)).toEqual([-1, expected])
-  })
-
-  it('passes a partition that has committed what it had at an earlier probe', () => {
-    const next = follow(direct)
-    next({ clicks: [DONE, [3, 3, 20]] })
-    expect(next({ clicks: [DONE, [4, 3, 20]] }).watermarks.windows).toBe(20)
-    expect(next({ clicks: [DONE, [5, 4, 21]] }).watermarks.windows).toBe(100)
-  })
-
-  it('reaches the times of its own tasks', () => {
-    const next = follow(direct)
-    next({ clicks: [DONE, [0]] }, { windows: 150, history: 200 })
-    expect(next({ clicks: [DONE, [0]] }).watermarks).toEqual({ windows: 150, history: 200 })
-  })
-
-  it.each([
-    ['has caught up', [2, 2, 50], 100],
-    ['has unread input', [3, 2, 50, 40], 40],
-    ['has not closed its own windows', [2, 2, 50, 40], 40],
-  ])('through a task that %s', (_, middle, expected) => {
-    const next = follow(chained)
-    const facts = { clicks: [DONE, [0]], a: [DONE, middle] }
-    next(facts)
-    expect(next(facts).watermarks.windows).toBe(expected)
-  })
-
-  it('lets a stream go on once its table has caught up with a probe, however old', () => {
-    const next = follow((builder) => {
-      const table = through(through(builder.stream(names), 'a'), 'b').toTable({ asOf: 'exact' })
-      builder.stream(clicks).join(table, () => 1)
-    })
-    const first = next({ names: [[5, 0, 1], [0]], a: [[0], [0]] })
-    for (let end = 6; end < 30; end++)
-      expect(next({ names: [[end, 4, 1], [0]], a: [[4, 4, 1], [0]] }).joinable).toBe(null)
-
-    expect(next({ names: [[30, 5, 1], [0]], a: [[5, 4, 1], [0]] }).joinable).toBe(null)
-    expect(next({ names: [[31, 5, 1], [0]], a: [[9, 5, 1], [0]] }).joinable).toBe(first.round.ends)
-  })
-})
-
 describe("a task's watermark", () => {
   /** It has fetched all its records. */
   function queueOf(name: string, times: number[], isLookup = false) {
@@ -223,11 +150,17 @@ describe("a task's watermark", () => {
     ends: endsOf(ends),
     watermarks: { windows: timeMs, history: timeMs },
     joinable: joinable && endsOf(joinable),
+    shared: NO_TIME,
+    isAhead: false,
+    cause: { offset: timeMs },
   })
+  const isFuture = (timeMs) => timeMs > 1_000
+  const watermarkOf = (queues, watermarkMs, time = { hasPresent: true, isFuture }) =>
+    new TaskWatermark(queues, new Set(['~a', '~t']), time, { watermarkMs })
 
   it('rises when the task has read what was written before, and not beyond its stream time', () => {
     const queue = queueOf('~a', [1, 2])
-    const watermark = new TaskWatermark([queue], 5)
+    const watermark = watermarkOf([queue], 5)
     for (const [ends, timeMs] of [
       [{}, 99],
       [{ '~a': 1 }, 20],
@@ -241,7 +174,7 @@ describe("a task's watermark", () => {
       return step
     })
     expect(steps).toEqual([
-      { windows: 5, history: 5, needsProgress: true },
+      { windows: 5, history: -1, needsProgress: true },
       { windows: 20, history: 20, needsProgress: true },
       { windows: 30, history: 40, needsProgress: false },
     ])
@@ -250,7 +183,7 @@ describe("a task's watermark", () => {
   it('holds a stream until its table is ready, and the history until the stream has passed it', () => {
     const stream = queueOf('s', [1, 2])
     const table = queueOf('~t', [50], true)
-    const watermark = new TaskWatermark([stream, table], -1)
+    const watermark = watermarkOf([stream, table], -1)
     const next = () => {
       watermark.updateJoinable()
       const queue = watermark.nextQueue()
@@ -259,13 +192,50 @@ describe("a task's watermark", () => {
     }
     expect([next(), next(), watermark.needsProgress(-1)]).toEqual(['~t', null, true])
 
-    watermark.onLookup(50)
+    for (const timeMs of [50, 2_000, 40]) watermark.onLookup(timeMs)
     watermark.onProgress(progressOf({ '~t': 1 }, 50, { s: 1 }))
     expect([next(), next(), watermark.updateTargets(1).history]).toEqual(['s', null, 1])
 
     watermark.onProgress(progressOf({ '~t': 1 }, 50, { s: 2 }))
     expect([next(), watermark.needsProgress(1), watermark.updateTargets(2).history]).toEqual(['s', true, 50])
     expect(watermark.needsProgress(2)).toBe(false)
+  })
+
+  it('reaches a shared time, and remembers the record that has raised it', () => {
+    const watermark = watermarkOf([queueOf('~a', [])], 5)
+    const apply = (timeMs, offset) => {
+      watermark.onProgress({ ...progressOf({ '~a': 0 }, timeMs), shared: { timeMs: 50 }, cause: { offset } })
+      return [watermark.updateTargets(1).windows, watermark.advancedBy, watermark.needsProgress(1)]
+    }
+    expect([apply(20, 1), apply(20, 2), apply(50, 3)]).toEqual([
+      [20, { offset: 1 }, true],
+      [20, { offset: 1 }, true],
+      [50, { offset: 3 }, false],
+    ])
+  })
+
+  it.each([
+    [false, 2_000],
+    [true, 5],
+  ])(
+    'takes a time that is ahead of the clock unless it has read the present (%s)',
+    (hasPresent, expected) => {
+      const watermark = watermarkOf([queueOf('~a', [])], 5, { hasPresent, isFuture })
+      const shared = { timeMs: 2_000, isAhead: true }
+      watermark.onProgress({ ...progressOf({ '~a': 0 }, 2_000), shared, isAhead: true })
+      expect([watermark.updateTargets(5).windows, watermark.needsProgress(5)]).toEqual([expected, false])
+    },
+  )
+
+  it("keeps a table's history for an unread stream that has begun in the future", () => {
+    const watermark = watermarkOf([queueOf('s', [1])], -1, { hasPresent: false, isFuture })
+    watermark.onProgress(progressOf({}, 50))
+    expect(watermark.updateTargets(2_000).history).toBe(-1)
+  })
+
+  it('takes a record from the future in the turn of the next one of the present', () => {
+    const first = (...times) => nextQueue([queueOf('a', times), queueOf('b', [7])], isFuture).topic
+    expect([first(2_000, 3_000, 5), first(2_000, 9), first(2_000)]).toEqual(['a', 'b', 'b'])
   })
 
   it("takes a table's row before a stream's record of the same time", () => {

@@ -196,17 +196,16 @@ describe('an event time far in the future', () => {
     return { ...cluster, ...instance, topology }
   }
 
-  it('is reported, also after a restart', async () => {
-    const { world, streams, eventsOf, close, start, topology } = await windowing({})
-    expect(eventsOf('warning')).toMatchObject([
-      { kind: 'future-timestamp', topic: 'clicks', offset: 1 },
-      { kind: 'records-dropped', reason: 'late', count: 1, offset: 2 },
-    ])
-    expect(streams.metrics()).toMatchObject({ dropped: { late: 1 }, warnings: { 'future-timestamp': 1 } })
+  it('is reported, and makes no record of the present late, also after a restart', async () => {
+    const { world, streams, eventsOf, close, start, send, topology } = await windowing({})
+    expect(eventsOf('warning')).toMatchObject([{ kind: 'future-timestamp', topic: 'clicks', offset: 1 }])
+    expect(streams.metrics()).toMatchObject({ dropped: { late: 0 }, warnings: { 'future-timestamp': 1 } })
     await close()
     const second = start(topology())
+    await send(clicks, { key: 'a', value: world.nowMs })
     await world.advance('2s')
-    expect(second.warnings()).toEqual([containing('An earlier record has an event time far in the future')])
+    expect(second.warnings()).toEqual([containing('An earlier record has an event time in the future')])
+    expect(second.streams.metrics()).toMatchObject({ processed: 1, dropped: { late: 0 } })
   })
 
   it('follows the policy past maxFutureMs, and makes no record late', async () => {

@@ -130,7 +130,6 @@ describe('a window after a repartitioning', () => {
 describe('a window whose task gets no later record', () => {
   // The key `a` belongs in partition 0, and `d` in partition 1.
   const click = (value, timestampMs) => ({ key: 'k', value, partition: 0, timestampMs })
-  const timestamp = ({ timestampMs }) => (timestampMs === 99 ? 4e15 : timestampMs)
   const finalsOf = (grouped) =>
     grouped
       .windowedBy(windows.tumbling({ sizeMs: 10 }))
@@ -139,7 +138,7 @@ describe('a window whose task gets no later record', () => {
       .toStream()
   const counting = (next = (finals) => finals) =>
     topologyOf((builder) =>
-      next(finalsOf(builder.stream(clicks, { timestamp }).groupBy((_key, value) => value)))
+      next(finalsOf(builder.stream(clicks).groupBy((_key, value) => value)))
         .selectKey(({ key, startMs }) => `${key}@${startMs}`)
         .to(out),
     )
@@ -177,13 +176,10 @@ describe('a window whose task gets no later record', () => {
     expect(received).toEqual(['k=1', 'k=2'])
   })
 
-  it.each([
-    ['a record of the far future', {}, 99],
-    ['the clock, with idleTimeoutMs', { idleTimeoutMs: 60_000 }, 11],
-  ])('is not closed by a task that follows %s', async (_, options, laterMs) => {
+  it('is not closed by a task that follows the clock, with idleTimeoutMs', async () => {
     const { world, start, send, until, received } = await simulated(TOPICS, CONFIGS)
-    start(counting(), options)
-    await send(clicks, click('a', 1), click('d', 2), click('a', laterMs))
+    start(counting(), { idleTimeoutMs: 60_000 })
+    await send(clicks, click('a', 1), click('d', 2), click('a', 11))
     await until(() => received.length > 0)
     await world.advance('500ms')
 

@@ -35,7 +35,11 @@ type Callback = (...values: never[]) => unknown
 type Windowing = JoinWindow & StreamJoinOptions
 /** A stream whose keys are those of `Key`, with or without null. */
 type Joinable<Key, Value> = KStream<N<Key>, Value> | KStream<N<Key> | null, Value>
-type StoreList = { readonly stores?: readonly StoreDefinition[] }
+type StoreList = {
+  readonly stores?: readonly StoreDefinition[]
+  /** @internal The processor forwards each record at once, with its own timestamp. */
+  readonly keepsTime?: boolean
+}
 
 /** A table that every instance holds in full, so that a stream can look up any key. */
 export interface GlobalKTable<Key, Value> {
@@ -163,10 +167,10 @@ export class KStream<in out Key, Value> {
   /** Like `process`, for a processor that forwards only keys of its own partition. Its output needs no repartitioning. */
   processValues<V>(
     factory: ProcessorFactory<Key, Value, Key, V>,
-    { stores = [] }: StoreList = {},
+    { stores = [], keepsTime = false }: StoreList = {},
   ): KStream<Key, V> {
     return new KStream(
-      process(this.plan, factory as ProcessorFactory<unknown, unknown, unknown, unknown>, stores),
+      process(this.plan, factory as ProcessorFactory<unknown, unknown, unknown, unknown>, stores, keepsTime),
     )
   }
 

@@ -11,7 +11,7 @@ import { copartition, partitioned } from './topics.ts'
 
 export interface ProcessorContext<Key, Value> {
   readonly partition: number
-  /** The greatest timestamp that the task has seen, or -1. */
+  /** The greatest timestamp that the task has seen, or -1. One that is ahead of the clock may not count yet. */
   readonly streamTimeMs: number
   /** Where the current record was read. Null in a punctuation. */
   readonly source: RecordSource | null
@@ -45,6 +45,7 @@ export function process(
   stream: StreamPlan,
   factory: ProcessorFactory<unknown, unknown, unknown, unknown>,
   definitions: readonly StoreDefinition[],
+  keepsTime: boolean,
 ): StreamPlan {
   // A store is only meaningful if all records of a key reach it.
   const input = definitions.length > 0 ? partitioned(stream, { keepsNullKeys: true }) : stream
@@ -100,7 +101,9 @@ export function process(
       close: () => processor.close?.(),
     }
   }
-  return withNode(input, 'process', create, definitions)
+  const processed = withNode(input, 'process', create, definitions)
+  processed.node.setsTime = !keepsTime
+  return processed
 }
 
 /** Passes the first record with each key and id. A duplicate does not extend the time for which the id is remembered. */

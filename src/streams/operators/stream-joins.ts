@@ -66,6 +66,10 @@ class Unmatched {
     this.#nextScan = store.mark('next-scan')
   }
 
+  get latestMs(): number {
+    return this.#streamTime.latestMs
+  }
+
   /** Returns the stream time of both sides. */
   observe(timeMs: number): number {
     this.#streamTime.observe(timeMs)
@@ -152,7 +156,9 @@ function joinSide(
   const emitClosed = (): void => unmatched?.emitClosed([own, other], graceMs, context, null)
   return {
     advanceTime(timeMs) {
-      unmatched?.observe(timeMs)
+      // A record that has reached the join has had its scan.
+      if (unmatched === null || timeMs <= unmatched.latestMs) return
+      unmatched.observe(timeMs)
       emitClosed()
     },
     onWatermark: emitClosed,
@@ -241,6 +247,8 @@ export function joinStreams(
       used,
     )
   const joined = merge([node(left, [leftSide, rightSide]), node(right, [rightSide, leftSide])])
+  // An unmatched record waits for its window, and then up to another one for the next scan.
+  if (waits) joined.node.holdMs = 2 * (Math.max(beforeMs, afterMs) + graceMs + 1)
   joined.node.usesNullKeys = kind !== 'inner'
   return joined
 }

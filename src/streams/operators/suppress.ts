@@ -193,6 +193,8 @@ export function suppress(table: TablePlan, suppression: Suppression, options: Ma
     (context) => suppressor(context, context.store(store), delayMs, maxRows, isFinal),
     [store],
   )
+  // A window's result has the timestamp of its last record.
+  plan.node.holdMs = delayMs + (isFinal && windows !== null && 'sizeMs' in windows ? windows.sizeMs : 0)
   return {
     ...plan,
     reader() {

@@ -49,7 +49,10 @@ function addSource(graph: Graph, label: string, topic: Omit<Source, 'node'>): St
   const { name } = topic
   const known = graph.sources.get(name)
   const fields = ['key', 'value', 'timestamp', 'offsetReset'] as const
-  if (known !== undefined && (isInternal(name) || fields.some((field) => known[field] !== topic[field])))
+  const differs = (other: Source): boolean =>
+    fields.some((field) => other[field] !== topic[field]) ||
+    String(other.writtenBy) !== String(topic.writtenBy)
+  if (known !== undefined && (isInternal(name) || differs(known)))
     throw new TopologyError(
       isInternal(name)
         ? `Two repartition topics have the name ${name.slice(1)}`
@@ -71,7 +74,11 @@ export function source(graph: Graph, topic: Topic<unknown, unknown>, options: So
   const { timestamp, offsetReset } = options
   if (![undefined, 'earliest', 'latest'].includes(offsetReset))
     throw new TopologyError("offsetReset must be 'earliest' or 'latest'")
-  return addSource(graph, labelOf(topic.name), { ...topic, timestamp, offsetReset })
+  const writtenBy =
+    options.writtenBy === undefined
+      ? undefined
+      : [options.writtenBy].flat().map((id) => checkedName('writtenBy', id))
+  return addSource(graph, labelOf(topic.name), { ...topic, timestamp, offsetReset, writtenBy })
 }
 
 export function sink(stream: StreamPlan, target: Sink): void {

@@ -24,16 +24,22 @@ import type { StoreDefinition } from '../state/store-definition.ts'
 import { DropLedger, type Drops } from '../tasks/drops.ts'
 import { FUTURE_WARNING_MS } from '../tasks/future-guard.ts'
 import type { Input } from '../tasks/input.ts'
+import { type Advance, InputTime, latestOf, PartitionClock, timeOfStream } from '../tasks/input-time.ts'
 import type { Output } from '../tasks/outbox.ts'
 import { type RecordCounts, TaskProcessor, type Watermarks } from '../tasks/task-processor.ts'
 import type { TopicCatalog } from '../topics/catalog.ts'
 import type { PlacementCheck } from '../topics/placement-check.ts'
 import type { TopicWatch } from '../topics/topic-watch.ts'
-import { isInternal, type RecordSource, topicOf } from '../topology/graph.ts'
+import { type GraphNode, isInternal, type RecordSource, topicOf } from '../topology/graph.ts'
 import type { SubTopology } from '../topology/sub-topology.ts'
 import type { Topology } from '../topology/topology.ts'
 import { TaskWatermark } from '../watermarks/task-watermark.ts'
-import { changelogKey, decodeCommitMetadata, encodeCommitMetadata } from './commit-metadata.ts'
+import {
+  type CommitMetadata,
+  changelogKey,
+  decodeCommitMetadata,
+  encodeCommitMetadata,
+} from './commit-metadata.ts'
 import { InputQueue, nextQueue } from './input-queues.ts'
 import type { StorePartition } from './local-state.ts'
 import type { StreamsConfig } from './options.ts'
@@ -52,7 +58,8 @@ export interface TaskServices {
   readonly status: Status
   readonly spans: ConsumerSpans
   readonly placement: PlacementCheck
-  hasWatermark(subTopology: SubTopology): boolean
+  /** Null if the sub-topology has no watermark. */
+  coveredInputsOf(subTopology: SubTopology): ReadonlySet<string> | null
   globalBytesOf(definition: StoreDefinition): BufferedStore
   onAsyncSettled(): void
 }
@@ -106,6 +113,11 @@ export class ActiveTask {
   #hasWarnedOfFuture = false
   #committedStreamTimeMs = -1
   #committedWatermarkMs = -1
+  #committedAdvance: Advance | undefined
+  #time = new InputTime<GraphNode>(new Map(), () => 0)
+  readonly #isFuture = (timestampMs: number): boolean => this.#time.isFuture(timestampMs)
+  /** Time has advanced since the last commit, although no offset may have. */
+  #hasClockPassed = false
   /** The watermarks that the processor has reached. */
   #reached: Watermarks | null = null
   #drops = new DropLedger()
@@ -165,7 +177,8 @@ export class ActiveTask {
   }
 
   get hasAdvanced(): boolean {
-    // The tasks downstream wait for its watermark.
+    // The tasks downstream wait for its time and its watermark.
+    if (this.#hasClockPassed) return true
     if (this.watermark !== null && (this.processor?.watermarkMs ?? -1) > this.#committedWatermarkMs)
       return true
     return this.queues.some(
@@ -200,20 +213,26 @@ export class ActiveTask {
 
   /** Starts the restore. `committed` may include the offsets of other tasks. */
   onCommittedOffsets(committed: readonly PartitionOffset[]): void {
+    const { clock } = this.#services
     const own = this.queues.flatMap((queue) => {
       const found = committed.find(
         ({ topic, partition }) => topic === queue.topic && partition === queue.partition,
       )
+      const { time, streamTimeMs } = decodeCommitMetadata([found?.metadata ?? ''])
       queue.committedOffset = found?.offset ?? null
+      queue.clock = new PartitionClock(time ?? timeOfStream(streamTimeMs, clock.wallMs()))
       return found ?? []
     })
 
-    const { streamTimeMs, watermarkMs, drops, changelogs } = decodeCommitMetadata(
+    const { streamTimeMs, watermarkMs, advancedBy, drops, changelogs } = decodeCommitMetadata(
       own.map(({ metadata }) => metadata ?? ''),
     )
     this.committedOffsets = own
     this.#committedStreamTimeMs = streamTimeMs
     this.#committedWatermarkMs = watermarkMs
+    this.#committedAdvance = advancedBy
+    const clocks = this.#streams.map((queue) => [queue.source.node, queue.clock] as const)
+    this.#time = new InputTime(new Map(clocks), () => clock.wallMs())
     this.#drops = new DropLedger(drops)
     for (const store of this.stores)
       this.#services.restorer.follow(store, changelogs[changelogKey(store.topicId)])
@@ -239,7 +258,7 @@ export class ActiveTask {
       const start = isAdded ? 'earliest' : (source.offsetReset ?? 'earliest')
       consumer.seek({ topic, partition, offset: committedOffset ?? start })
     }
-    const aheadMs = this.#committedStreamTimeMs - clock.wallMs()
+    const aheadMs = Math.max(...this.queues.map((queue) => queue.clock.ahead?.[1][0] ?? -1)) - clock.wallMs()
     if (aheadMs > (config.maxFutureMs ?? FUTURE_WARNING_MS)) this.#onFuture(null)
 
     const host = {
@@ -250,19 +269,24 @@ export class ActiveTask {
       checkWrite: (topic: string, record: ProducerRecord) => topics.limits.of(topic).check(record),
       partition: this.#partition,
       counts,
+      time: this.#time,
+      onRewind: () => this.watermark?.rewind(),
       spans: this.#services.spans,
       partitionCountOf: (topic: string) => catalog.get(topic)?.partitionCount ?? 0,
       bytesOf: (definition: StoreDefinition) =>
         this.stores.find((store) => store.definition === definition)?.bytes ?? globalBytesOf(definition),
       wallMs: () => clock.wallMs(),
-      onDrop: (drop: Drops) => {
+      onDrop: (dropped: Drops) => {
+        const advancedBy = dropped.reason === 'late' ? this.#findAdvance() : undefined
+        const drop = advancedBy === undefined ? dropped : { ...dropped, advancedBy }
         this.#drops.add(drop)
         this.#services.status.onDrop(drop)
       },
       onAsyncSettled,
     }
-    if (this.#services.hasWatermark(this.subTopology))
-      this.watermark = new TaskWatermark(this.queues, this.#committedWatermarkMs)
+    const covered = this.#services.coveredInputsOf(this.subTopology)
+    const committed = { watermarkMs: this.#committedWatermarkMs, advancedBy: this.#committedAdvance }
+    if (covered !== null) this.watermark = new TaskWatermark(this.queues, covered, this.#time, committed)
     this.#reached = this.watermark?.targets ?? null
     this.processor = new TaskProcessor(
       this.subTopology.nodes,
@@ -370,6 +394,7 @@ export class ActiveTask {
     const { idleTimeoutMs } = this.#services.config
     if (processor === null || !this.hasPosition || this.#stop !== null) return
     processor.punctuateWallClock()
+    this.#countPassedRecords(processor)
 
     if (idleTimeoutMs === undefined || processor.streamTimeMs < 0) return
     if (processor.hasAsyncWork || this.queues.some(({ hasUnread }) => hasUnread)) {
@@ -383,27 +408,41 @@ export class ActiveTask {
     processor.advanceStreamTime(this.#idle.streamTimeMs + Math.floor(nowMs - this.#idle.sinceMs))
   }
 
+  /** Unread records may be earlier than one that was ahead of the clock, and that the clock has passed since. */
+  #countPassedRecords(processor: TaskProcessor): void {
+    if (this.queues.every(({ clock }) => clock.ahead === undefined)) return
+    if (processor.hasAsyncWork || this.queues.some(({ hasUnread }) => hasUnread)) return
+    for (const { clock, source } of this.queues) {
+      if (!clock.countPassed(this.#services.clock.wallMs())) continue
+      this.#hasClockPassed = true
+      processor.onClockPassed(source.node)
+    }
+  }
+
   /** `changelogEnds` has the new end of each changelog that this commit wrote to. */
   offsetsToCommit(changelogEnds: ReadonlyMap<TaskStore, number>): OffsetToCommit[] {
     const ends = this.stores.map((store) => [
       changelogKey(store.topicId),
       changelogEnds.get(store) ?? store.backend.checkpoint?.offset ?? 0,
     ])
-    const metadata = encodeCommitMetadata({
+    const ofTask: CommitMetadata = {
       streamTimeMs: this.processor?.streamTimeMs ?? -1,
       watermarkMs: this.processor?.watermarkMs ?? -1,
+      advancedBy: this.watermark?.advancedBy,
       drops: this.#drops.all,
       changelogs: Object.fromEntries(ends),
+    }
+    return this.queues.flatMap(({ topic, topicId, partition, nextOffset: offset, clock }) => {
+      const metadata = encodeCommitMetadata({ ...ofTask, time: clock.time })
+      return offset === null ? [] : [{ topic, topicId, partition, offset, metadata }]
     })
-    return this.queues.flatMap(({ topic, topicId, partition, nextOffset: offset }) =>
-      offset === null ? [] : [{ topic, topicId, partition, offset, metadata }],
-    )
   }
 
   onCommitted(changelogEnds: ReadonlyMap<TaskStore, number>): void {
     const wallMs = this.#services.clock.wallMs()
     this.hasCommitted ||= this.hasUncommitted
     this.hasSent = false
+    this.#hasClockPassed = false
     this.#committedWatermarkMs = this.processor?.watermarkMs ?? -1
     this.committedOffsets = this.offsetsToCommit(changelogEnds)
     for (const { topic } of this.committedOffsets) this.#services.topics.onCommitted(topic)
@@ -421,10 +460,26 @@ export class ActiveTask {
     processor?.close()
   }
 
+  get #streams(): InputQueue[] {
+    return this.queues.filter(({ isLookup }) => !isLookup)
+  }
+
+  /** The record that has advanced the task's time. With `idleTimeoutMs`, the clock may have taken it further. */
+  #findAdvance(): Advance | undefined {
+    const upstream = this.watermark?.advancedBy
+    if (upstream !== undefined) return upstream
+    const latest = this.#streams.flatMap(({ topic, partition, clock }) => {
+      const [timestampMs, offset] = latestOf(clock.time, !this.#time.hasPresent) ?? [-1, -1]
+      return offset < 0 ? [] : { topic, partition, offset, timestampMs }
+    })
+    return latest.sort((a, b) => b.timestampMs - a.timestampMs)[0]
+  }
+
   #nextQueue(): InputQueue | null {
     const stop = this.#stop
     if (stop === 'at-once') return null
-    const queue = this.watermark === null ? nextQueue(this.queues) : this.watermark.nextQueue()
+    const queue =
+      this.watermark === null ? nextQueue(this.queues, this.#isFuture) : this.watermark.nextQueue()
     if (stop === null || queue?.topic !== stop.topic) return queue
     return (queue.nextOffset ?? 0) < stop.offset ? queue : null
   }
@@ -438,7 +493,7 @@ export class ActiveTask {
       raw === null
         ? 'An earlier record'
         : `The record at offset ${raw.offset} of ${raw.topic}-${raw.partition}`
-    const message = `${culprit} has an event time far in the future, which is now the stream time of task ${this.id}. Windows drop the records after it as late.`
+    const message = `${culprit} has an event time in the future. Beside records of the present, it closes no window of task ${this.id} until the clock reaches it.`
     const { status } = this.#services
     if (raw !== null) status.warnOnce({ kind: 'future-timestamp', message, ...position })
     else if (!status.warnings['future-timestamp']) status.warn({ kind: 'future-timestamp', message })

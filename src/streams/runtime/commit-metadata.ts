@@ -1,11 +1,16 @@
 /** What a task stores with its committed offsets. A tool that resets the offsets clears it. */
 import type { PartitionOffset } from '../../client/index.ts'
 import { DropLedger, type Drops } from '../tasks/drops.ts'
+import type { Advance, PartitionTime } from '../tasks/input-time.ts'
 
 export interface CommitMetadata {
   readonly streamTimeMs: number
   /** Up to release 0.4.0 it is absent, and equals the stream time. */
   readonly watermarkMs: number
+  /** Of the partition that it is committed with. Up to release 0.5.0 it is absent. */
+  readonly time?: PartitionTime | undefined
+  /** The record that has raised the watermark, which may be in a topic upstream. */
+  readonly advancedBy?: Advance | undefined
   /** What the task has dropped since its first start. Up to release 0.4.0 it is absent. */
   readonly drops: readonly Drops[]
   /** The end of each changelog at this commit, by `changelogKey`. A restore must reach it. */
@@ -24,23 +29,28 @@ export function encodeCommitMetadata({
   streamTimeMs,
   changelogs,
   watermarkMs,
+  time,
+  advancedBy,
   drops,
 }: CommitMetadata): string {
   const metadata = {
     streamTimeMs,
     changelogs,
     ...(watermarkMs !== streamTimeMs && { watermarkMs }),
+    time,
+    advancedBy,
     ...(drops.length > 0 && { drops }),
   }
   const text = JSON.stringify(metadata)
   return text.length <= LENGTH_MAX ? text : JSON.stringify({ ...metadata, changelogs: {} })
 }
 
-/** Merges the metadata of a task's partitions, and ignores what another program wrote. */
+/** Merges the metadata of a task's partitions, and ignores what another program wrote. `time` is the last partition's. */
 export function decodeCommitMetadata(texts: readonly string[]): CommitMetadata {
   let streamTimeMs = -1
   let watermarkMs = -1
   let drops: readonly Drops[] = []
+  let last: Partial<CommitMetadata> = {}
   const changelogs: Record<string, number> = {}
   for (const text of texts.filter((one) => one.startsWith('{"streamTimeMs":'))) {
     const metadata = JSON.parse(text) as Partial<CommitMetadata> &
@@ -48,10 +58,11 @@ export function decodeCommitMetadata(texts: readonly string[]): CommitMetadata {
     streamTimeMs = Math.max(streamTimeMs, metadata.streamTimeMs)
     watermarkMs = Math.max(watermarkMs, metadata.watermarkMs ?? metadata.streamTimeMs)
     drops = metadata.drops ?? drops
+    last = metadata
     for (const [key, offset] of Object.entries(metadata.changelogs))
       changelogs[key] = Math.max(offset, changelogs[key] ?? 0)
   }
-  return { streamTimeMs, watermarkMs, drops, changelogs }
+  return { streamTimeMs, watermarkMs, time: last.time, advancedBy: last.advancedBy, drops, changelogs }
 }
 
 /** What all tasks of a group have dropped. */

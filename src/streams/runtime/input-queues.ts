@@ -1,6 +1,7 @@
 /** The fetched records of a task's partitions. The record with the lowest timestamp goes first. */
 import type { ConsumerBatch, ConsumerRecord, PartitionProgress, TopicPartition } from '../../client/index.ts'
 import { type Input, inputDecoder } from '../tasks/input.ts'
+import { PartitionClock } from '../tasks/input-time.ts'
 import type { Source } from '../topology/graph.ts'
 
 /** A partition is paused while this many of its records wait. */
@@ -12,6 +13,8 @@ interface Decoding {
   readonly count: number
   inputs: readonly Input[] | null
 }
+
+export type IsFuture = (timestampMs: number) => boolean
 
 export class InputQueue implements TopicPartition {
   readonly topic: string
@@ -27,11 +30,15 @@ export class InputQueue implements TopicPartition {
   failure: Error | null = null
   /** Null if the group has no offset. */
   committedOffset: number | null = null
+  /** How far its records have advanced event time. */
+  clock = new PartitionClock()
   /** The records that the broker has beyond the queue. Null while that is unknown. */
   lag: number | null = null
   readonly #decode: ReturnType<typeof inputDecoder>
   #inputs: Input[] = []
   #index = 0
+  /** The records from the head up to here are ahead of the clock. */
+  #presentIndex = 0
   readonly #decoding: Decoding[] = []
   #firstOffset: number | null = null
   #position: number | null = null
@@ -112,6 +119,16 @@ export class InputQueue implements TopicPartition {
     return { topic, partition, offset, leaderEpoch: -1, timestampMs, key: null, value: null, headers: [] }
   }
 
+  /** The time that orders its head among the task's. A record from the future must not hold up those of the present behind it. */
+  orderMs(isFuture: IsFuture): number {
+    const timeAt = (index: number): number => this.#inputs[index]?.record?.timestampMs ?? -1
+    const headMs = timeAt(this.#index)
+    if (!isFuture(headMs)) return headMs
+    this.#presentIndex = Math.max(this.#presentIndex, this.#index)
+    while (isFuture(timeAt(this.#presentIndex))) this.#presentIndex++
+    return this.#presentIndex < this.#inputs.length ? timeAt(this.#presentIndex) : headMs
+  }
+
   shift(): Input {
     return this.#inputs[this.#index++] as Input
   }
@@ -121,19 +138,23 @@ export class InputQueue implements TopicPartition {
     for (let [first] = this.#decoding; first?.inputs; [first] = this.#decoding) {
       this.#inputs = this.#inputs.slice(this.#index).concat(first.inputs)
       this.#index = 0
+      this.#presentIndex = 0
       this.#decoding.shift()
     }
   }
 }
 
 /** Returns none while an empty queue has records on their way, because those may be earlier (KIP-695). */
-export function nextQueue(queues: readonly InputQueue[]): InputQueue | null {
+export function nextQueue(
+  queues: readonly InputQueue[],
+  isFuture: IsFuture = () => false,
+): InputQueue | null {
   let chosen: InputQueue | null = null
   let lowestMs = Number.POSITIVE_INFINITY
   for (const queue of queues) {
     const { head } = queue
     if (head === undefined && queue.hasUnread) return null
-    const timestampMs = head === undefined ? Number.POSITIVE_INFINITY : (head.record?.timestampMs ?? -1)
+    const timestampMs = head === undefined ? Number.POSITIVE_INFINITY : queue.orderMs(isFuture)
     // A row goes before a stream's record of the same time.
     if (timestampMs > lowestMs || (timestampMs === lowestMs && !(queue.isLookup && head))) continue
     chosen = queue

@@ -46,9 +46,9 @@ export interface TaskMetrics {
   readonly role: 'running' | 'restoring' | 'standby'
   /** The input offsets that are not committed, or for the other roles the changelog's. Null if that is unknown. */
   readonly lag: number | null
-  /** The greatest timestamp that it has seen. */
+  /** The greatest timestamp that it has seen. One that is ahead of the clock may not count yet. */
   readonly streamTimeMs: number | null
-  /** A window is open until this passes its end and its grace. After a repartitioning, it may be behind stream time. */
+  /** A window is open until this passes its end and its grace. After a repartitioning or another application, it may be behind stream time. */
   readonly watermarkMs: number | null
 }
 
@@ -103,7 +103,7 @@ export class Instance {
       consumer: this.#consumer,
       restorer: this.#restorer,
       placement: new PlacementCheck(topology.graph, catalog, (warning) => status.warnOnce(warning)),
-      hasWatermark: (subTopology) => this.#watermarks.follows(subTopology),
+      coveredInputsOf: (subTopology) => this.#watermarks.coveredInputsOf(subTopology),
       globalBytesOf: (definition) => this.#globalOf(definition)?.bytes as BufferedStore,
       onAsyncSettled: () => this.loop.wake(),
     }
@@ -136,19 +136,24 @@ export class Instance {
   /** The instance as a whole comes first. */
   reports(state: StreamsState): UnitReport[] {
     const { failure } = this.#topics
-    const { failure: watermarkFailure } = this.#watermarks
+    const { failure: watermarkFailure, blocker } = this.#watermarks
     const [waitsFor = null] = [
       ...(failure === null ? [] : [`it cannot check its topics: ${failure}`]),
       ...(watermarkFailure === null
         ? []
-        : [`it cannot fetch its group's offsets, so no window closes: ${watermarkFailure}`]),
+        : [`it cannot fetch the progress upstream, so no window closes: ${watermarkFailure}`]),
       ...this.#globals.flatMap(
         (table) => table.waitsFor ?? this.#topics.obstacleOf({ topic: table.topic, partition: 0 }) ?? [],
       ),
       ...(state === 'rebalancing' ? ['it waits for its group to rebalance'] : []),
     ]
     const progress = this.#globals.reduce((sum, table) => sum + table.progress, 0)
-    return [{ task: null, progress, waitsFor }, ...this.#tasks.reports(this.loop.waitsFor)]
+    // The tasks may go on reading, so their progress says nothing about this.
+    const problem =
+      blocker === null || waitsFor !== null
+        ? undefined
+        : ({ kind: 'stalled', task: null, message: `Event time stands still: ${blocker}` } as const)
+    return [{ task: null, progress, waitsFor, problem }, ...this.#tasks.reports(this.loop.waitsFor)]
   }
 
   get taskMetrics(): TaskMetrics[] {

@@ -10,6 +10,7 @@ import type { StateDirectory } from '../state/state-directory.ts'
 import { checkedName, type Storage } from '../state/store-definition.ts'
 import type { Drops } from '../tasks/drops.ts'
 import type { FailurePolicy } from '../tasks/failures.ts'
+import type { WritersOf } from '../watermarks/stages.ts'
 import type { StreamsEvent } from './events.ts'
 
 export interface QueryEndpoint {
@@ -53,6 +54,8 @@ export interface StreamsOptions {
   readonly onEvent?: ((event: StreamsEvent) => void) | undefined
   /** @internal Receives each dropped record at once. */
   readonly onDrop?: ((drop: Drops) => void) | undefined
+  /** @internal Replaces `writtenBy`, for a service whose applications come and go. A topic's first writer needs a restart. */
+  readonly writersOf?: WritersOf | undefined
   /** @internal For a service that has lowered `replicationFactor` to the brokers that were running. */
   readonly wantedReplicas?: number | undefined
   /** @internal Replaces the disk, in a simulation. */
@@ -90,6 +93,7 @@ const RULES: OptionRules<StreamsOptions> = {
   queries: rule.object,
   onEvent: rule.function,
   onDrop: rule.function,
+  writersOf: rule.function,
   wantedReplicas: rule.integer(1),
   stateDirectory: rule.object,
   queryTransport: rule.function,

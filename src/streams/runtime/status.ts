@@ -28,7 +28,7 @@ interface Wait {
 
 const CHECK_INTERVAL_MS = 1_000
 /** Work may take 10 s to be noticed, and a stall must show within 30 s. A normal rebalance takes a session timeout. */
-const STALL_MS = 18_000
+export const STALL_MS = 18_000
 /** Work that is repeated waits for something else at every check, which would flood the log. */
 const REASON_INTERVAL_MS = 30_000
 /** Between the warnings of one reason for dropping records, whose cause may well last. */

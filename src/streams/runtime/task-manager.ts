@@ -3,6 +3,7 @@
 import type { ConsumerBatch, PartitionOffset, PositionReset } from '../../client/index.ts'
 import { type Condition, isRetriableError, partitionName } from '../../client/internal.ts'
 import { backoffMs } from '../../common/backoff.ts'
+import { holdsResults } from '../topology/time-paths.ts'
 import type { Topology } from '../topology/topology.ts'
 import { ActiveTask, type TaskServices } from './active-task.ts'
 import { type Assignment, NO_TASKS, type Subscription } from './assignor.ts'
@@ -181,7 +182,7 @@ export class TaskManager {
 
   /** Null if the task has no work. */
   #waitOf(
-    { queues, stores, processor, watermark, lag }: ActiveTask,
+    { subTopology, queues, stores, processor, watermark, lag }: ActiveTask,
     loopWaitsFor: string | null,
   ): string | null {
     const { topics, restorer } = this.#services
@@ -190,14 +191,20 @@ export class TaskManager {
       ...stores.flatMap((store) => restorer.waitOf(store) ?? []),
     ]
     if (obstacle !== undefined) return obstacle
-    if (lag === 0) return null
+    if (lag === 0) {
+      // With a watermark, the instance reports this, also of a partition upstream.
+      const waiting = holdsResults(subTopology) && watermark === null ? queues : []
+      const open = waiting.find((queue) => topics.hasTransactionAt(queue, queue.nextOffset ?? 0))
+      if (open === undefined) return null
+      return `its results wait for an open transaction at offset ${open.nextOffset} of ${partitionName(open)}`
+    }
 
     const decoding = queues.find(({ isDecoding }) => isDecoding)
     if (decoding !== undefined)
       return `it waits for a deserializer of ${partitionName(decoding)}, which may be calling a schema registry`
     if (processor?.hasAsyncWork) return 'it waits for an asynchronous call'
     if (loopWaitsFor === null && watermark?.waitsForTable)
-      return 'it waits for the tasks that repartition the table of its join'
+      return 'it waits for the tasks that write the table of its join'
     return loopWaitsFor ?? `it waits for the records of ${queues.map(partitionName).join(', ')}`
   }
 

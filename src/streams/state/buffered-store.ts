@@ -155,6 +155,11 @@ export class BufferedStore {
     for (const time of this.#times.values()) time.setWatermark(watermarkMs)
   }
 
+  rewind(): void {
+    this.#watermarkMs = -1
+    for (const time of this.#times.values()) time.rewind()
+  }
+
   /** What the next commit must add to the changelog. */
   pendingWrites(): readonly Write[] {
     for (const [key, { value }] of this.#marks)

@@ -31,6 +31,13 @@ export class EventTime {
     if (reachedMs > this.#time.value) this.#time.value = reachedMs
   }
 
+  /** Takes the time back, until the watermark reaches it again. */
+  rewind(): void {
+    this.#ahead.value = this.latestMs
+    this.#time.value = -1
+    this.#watermarkMs = -1
+  }
+
   setWatermark(watermarkMs: number): void {
     this.#watermarkMs = watermarkMs
     this.observe(this.#ahead.value)

@@ -28,6 +28,7 @@ export class Segments {
   /** Everything before this key is deleted. A scan from the start would have to pass all those tombstones. */
   #cursor: Bytes
   #cleanBeforeMs = 0
+  #scannedToMs = 0
 
   /** `onDeleted` receives each expired key without its segment's prefix. */
   constructor(
@@ -80,6 +81,12 @@ export class Segments {
     this.#storedSegmentMs.value = this.#segmentMs
     this.clock.observe(timestampMs)
     const liveSegmentMs = this.#startOf(this.liveFromMs)
+    // The clock was rewound, so there may be new entries before the cursor.
+    if (liveSegmentMs < this.#scannedToMs) {
+      this.#cursor = this.#keyspace
+      this.#cleanBeforeMs = 0
+    }
+    this.#scannedToMs = liveSegmentMs
     if (liveSegmentMs <= this.#cleanBeforeMs) return
 
     let count = 0

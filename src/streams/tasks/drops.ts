@@ -1,5 +1,6 @@
 /** Counts the records that the results lack, by reason, and keeps the last of each as an example. */
 import type { DropReason, RecordSource } from '../topology/graph.ts'
+import type { Advance } from './input-time.ts'
 
 /** The last two are failed records that `onError` has skipped. Dropping a duplicate is an operator's purpose, like filtering. */
 export type LossReason = Exclude<DropReason, 'duplicate'> | 'undecodable' | 'unprocessable'
@@ -11,6 +12,8 @@ export interface Drops extends RecordSource {
   readonly timestampMs: number
   /** When that record was dropped. */
   readonly wallMs: number
+  /** For a late record, the input that had advanced time, if that is known. */
+  readonly advancedBy?: Advance
 }
 
 const CAUSES: Readonly<Record<LossReason, string>> = {
@@ -29,12 +32,22 @@ export function dropOf(
   return { reason, count: 1, topic, partition, offset, timestampMs, wallMs }
 }
 
-export function describeDrops({ reason, count, topic, partition, offset, timestampMs }: Drops): string {
+/** A valid timestamp may be beyond the range of a date. */
+const describeTime = (timestampMs: number): string =>
+  `, with the event time ${new Date(timestampMs).toJSON() ?? timestampMs}`
+
+const describePlace = ({ topic, partition, offset }: RecordSource): string =>
+  `at offset ${offset} of ${topic}-${partition}`
+
+export function describeDrops(drops: Drops): string {
+  const { reason, count, timestampMs, advancedBy } = drops
   const subject = count === 1 ? '1 record was' : `${count.toLocaleString('en-US')} records were`
-  // A valid timestamp may be beyond the range of a date.
-  const time =
-    reason === 'late' ? `, with the event time ${new Date(timestampMs).toJSON() ?? timestampMs}` : ''
-  return `${subject} dropped ${CAUSES[reason]}; the last is at offset ${offset} of ${topic}-${partition}${time}`
+  const time = reason === 'late' ? describeTime(timestampMs) : ''
+  const cause =
+    advancedBy === undefined
+      ? ''
+      : `. Time was advanced by the record ${describePlace(advancedBy)}${describeTime(advancedBy.timestampMs)}`
+  return `${subject} dropped ${CAUSES[reason]}; the last is ${describePlace(drops)}${time}${cause}`
 }
 
 export class DropLedger {

@@ -1,4 +1,4 @@
-/** Watches for event times far in the future. One of them advances its task's stream time, and makes the records after it late. */
+/** Watches for event times far in the future. Such a record stays in its windows until the clock gets there. */
 import type { ConsumerRecord } from '../../client/index.ts'
 import { FutureTimestampError } from '../errors.ts'
 
@@ -10,8 +10,8 @@ export interface FutureOptions {
   onFuture?(raw: ConsumerRecord): void
 }
 
-/** Kafka's default for `message.timestamp.after.max.ms`. */
-export const FUTURE_WARNING_MS = 3_600_000
+/** More than the skew of clocks that are synchronized at all. */
+export const FUTURE_WARNING_MS = 60_000
 
 export class FutureGuard {
   readonly #options: FutureOptions

@@ -9,11 +9,13 @@ import type { StreamRecord } from '../record.ts'
 import type { BufferedStore } from '../state/buffered-store.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
 import type { DropReason, GraphNode, NodeContext, Operator } from '../topology/graph.ts'
+import { type TimePaths, timePathsOf } from '../topology/time-paths.ts'
 import { AsyncLane } from './async-lane.ts'
 import { type Drops, dropOf, type LossReason } from './drops.ts'
 import { type FailurePolicy, handleFailure } from './failures.ts'
 import { FutureGuard, type FutureOptions } from './future-guard.ts'
 import type { Input } from './input.ts'
+import type { InputTime } from './input-time.ts'
 import { Outbox, type OutboxOptions, type Output } from './outbox.ts'
 import { Punctuations } from './punctuations.ts'
 
@@ -33,11 +35,15 @@ export interface TaskHost extends OutboxOptions, FutureOptions {
   readonly partition: number
   readonly onError?: FailurePolicy | undefined
   readonly counts: RecordCounts
+  /** By source. */
+  readonly time: InputTime<GraphNode>
   readonly spans?: ConsumerSpans
   bytesOf(definition: StoreDefinition): BufferedStore
   wallMs(): number
   /** Called once for a record, however many windows it has missed. */
   onDrop?(drop: Drops): void
+  /** The first record of the present has taken time back. */
+  onRewind?(): void
   /** `runContinuations` has work. */
   onAsyncSettled(): void
 }
@@ -72,6 +78,10 @@ export class TaskProcessor {
   readonly #lanes: AsyncLane<Origin>[] = []
   readonly #punctuations = { 'stream-time': new Punctuations(), 'wall-clock': new Punctuations() }
   readonly #future: FutureGuard
+  /** For each source that leads to held results, its path and the time that has gone along it. */
+  readonly #paths = new Map<GraphNode, { readonly nodes: TimePaths['nodes']; passedMs: number }>()
+  /** Without a watermark, what limits the stores' time while a record is ahead of the clock. */
+  #ceilingMs = Number.POSITIVE_INFINITY
   #isForwardingHeld = false
   #streamTimeMs: number
   #watermarkMs: number
@@ -94,12 +104,19 @@ export class TaskProcessor {
     this.#nodes = nodes
     this.#streamTimeMs = streamTimeMs
     this.#watermarkMs = watermarkMs
-    for (const node of nodes) this.#setWatermarks(node, { windows: watermarkMs, history: watermarkMs })
+    const history = watermarkMs === Number.POSITIVE_INFINITY ? watermarkMs : -1
+    for (const node of nodes) this.#setWatermarks(node, { windows: watermarkMs, history })
+    this.#updateCeiling()
+    const children = new Set(nodes.flatMap((node) => node.children))
+    for (const source of nodes.filter((node) => !children.has(node))) {
+      const paths = timePathsOf(nodes, source)
+      if (paths.nodes.length > 0) this.#paths.set(source, { nodes: paths.nodes, passedMs: -1 })
+    }
     // Children first, so that each node can hold its children's operators.
     for (const node of nodes.toReversed()) this.#operators.set(node, node.create(this.#contextOf(node)))
   }
 
-  /** The greatest timestamp so far, or -1. */
+  /** The greatest timestamp that counts so far, or -1. */
   get streamTimeMs(): number {
     return this.#streamTimeMs
   }
@@ -134,13 +151,14 @@ export class TaskProcessor {
 
     this.#raw = raw
     this.#timestampMs = record.timestampMs
-    if (record.timestampMs > this.#streamTimeMs && !isLookup) this.#streamTimeMs = record.timestampMs
+    const hasCeilingRisen = !isLookup && this.#observe(source, record.timestampMs, raw.offset)
     const span = this.#host.spans?.startProcess(raw) ?? null
     this.#span = span
     try {
       const operator = this.#operators.get(source)
       if (span === null) operator?.process(record)
       else span.run(() => operator?.process(record))
+      if (this.#paths.size > 0) this.#releaseResults(hasCeilingRisen)
     } catch (error) {
       span?.fail(errorTypeOf(error))
       this.#fail('process', raw, error)
@@ -164,6 +182,7 @@ export class TaskProcessor {
           const step = within(origin.span, continuation)
           if (origin.isHeld) this.#runHeld(step)
           else step()
+          this.#releaseResults(this.#updateCeiling())
         } catch (error) {
           this.#fail('process', origin.raw, error)
         }
@@ -175,12 +194,31 @@ export class TaskProcessor {
     this.#punctuate('wall-clock', this.#host.wallMs())
   }
 
+  /** The clock has passed records that were ahead of it. */
+  onClockPassed(source: GraphNode): void {
+    this.#streamTimeMs = Math.max(this.#streamTimeMs, this.#host.time.timeOf(source))
+    this.#punctuate('stream-time', this.#streamTimeMs)
+    this.#releaseResults(this.#updateCeiling())
+  }
+
+  /** Brings a time to the held results behind a source. It may be that of a record that was dropped upstream. */
+  passTime(source: GraphNode, timeMs: number): void {
+    const path = this.#paths.get(source)
+    if (path === undefined || timeMs <= path.passedMs) return
+    path.passedMs = timeMs
+    for (const { node, delayMs } of path.nodes) this.#operators.get(node)?.advanceTime?.(timeMs - delayMs)
+  }
+
   /** Closes windows without a record. Parents go first, so that what they emit is not late for their children. */
   advanceStreamTime(timeMs: number): void {
     if (timeMs <= this.#streamTimeMs) return
     this.#streamTimeMs = timeMs
+    const hasCeilingRisen = this.#updateCeiling()
     this.#punctuate('stream-time', timeMs)
-    for (const node of this.#nodes) this.#operators.get(node)?.advanceTime?.(timeMs)
+    for (const node of this.#nodes) {
+      this.#operators.get(node)?.advanceTime?.(timeMs)
+      if (hasCeilingRisen) this.#operators.get(node)?.onWatermark?.()
+    }
   }
 
   /**
@@ -222,6 +260,52 @@ export class TaskProcessor {
   close(): void {
     for (const lane of this.#lanes) lane.close()
     for (const node of this.#nodes) this.#operators.get(node)?.close?.()
+  }
+
+  /** Returns whether the ceiling has risen. */
+  #observe(source: GraphNode, timestampMs: number, offset: number): boolean {
+    const { time } = this.#host
+    const isFirstPresent = !time.hasPresent && !time.isFuture(timestampMs)
+    const rewinds = isFirstPresent && time.isFuture(this.#streamTimeMs) && time.isUnreached
+    time.observe(source, timestampMs, offset)
+    if (rewinds) this.#rewind()
+    this.#streamTimeMs = Math.max(this.#streamTimeMs, time.timeOf(source))
+    return this.#updateCeiling()
+  }
+
+  /** The input only seemed to be wholly in the future: a fast clock's records were its first. */
+  #rewind(): void {
+    this.#streamTimeMs = -1
+    if (this.#watermarkMs !== Number.POSITIVE_INFINITY) this.#watermarkMs = -1
+    // The next update sets the stores' watermarks, whatever its value.
+    this.#ceilingMs = -1
+    for (const path of this.#paths.values()) path.passedMs = -1
+    for (const store of this.#nodes.flatMap(({ stores }) => stores)) {
+      if (store.watermark === null) continue
+      // A store reads its times when it opens.
+      this.store(store)
+      this.#host.bytesOf(store).rewind()
+    }
+    this.#host.onRewind?.()
+  }
+
+  #updateCeiling(): boolean {
+    if (this.#watermarkMs !== Number.POSITIVE_INFINITY) return false
+    const ceilingMs = this.#host.time.hasDeferred ? this.#streamTimeMs : Number.POSITIVE_INFINITY
+    if (ceilingMs === this.#ceilingMs) return false
+    const hasRisen = ceilingMs > this.#ceilingMs
+    if (hasRisen && this.hasAsyncWork) return false
+    this.#ceilingMs = ceilingMs
+    for (const node of this.#nodes)
+      this.#setWatermarks(node, { windows: ceilingMs, history: Number.POSITIVE_INFINITY })
+    return hasRisen
+  }
+
+  /** Every record advances time, also one that an operator has dropped. Time must not overtake the records in an asynchronous operator. */
+  #releaseResults(hasCeilingRisen: boolean): void {
+    if (hasCeilingRisen) for (const node of this.#nodes) this.#operators.get(node)?.onWatermark?.()
+    if (this.hasAsyncWork) return
+    for (const source of this.#paths.keys()) this.passTime(source, this.#host.time.timeOf(source))
   }
 
   #setWatermarks({ stores }: GraphNode, watermarks: Watermarks): void {

@@ -7,6 +7,7 @@ import type { Warning } from '../runtime/events.ts'
 import type { StreamsConfig } from '../runtime/options.ts'
 import { isInternal, type TopicName, topicOf } from '../topology/graph.ts'
 import type { Topology } from '../topology/topology.ts'
+import { shapesOf } from '../watermarks/stages.ts'
 import { describeExisting, type TopicCatalog } from './catalog.ts'
 import { checkOffsets, fetchCommittedTopics, withCommits } from './lost-offsets.ts'
 import { findLostTopics } from './lost-topics.ts'
@@ -140,7 +141,8 @@ export async function prepareTopics(
   // First, so that a reset finds every topic even if this instance dies now.
   const firstInputs = withCommits(noted, committed)
   const remaining = new Map([...known].filter(([name]) => !orphans.includes(name)))
-  const planned = identified(manifest, applicationId, remaining, firstInputs)
+  const staged = { ...manifest, stages: shapesOf(topology, config, (sub) => taskCountOf(sub, counts)) }
+  const planned = identified(staged, applicationId, remaining, firstInputs)
   await updateManifest(client, applicationId, previous, planned)
 
   const created = await createMissing(client, [
@@ -157,7 +159,7 @@ export async function prepareTopics(
     client,
     applicationId,
     planned,
-    identified(manifest, applicationId, created, firstInputs),
+    identified(staged, applicationId, created, firstInputs),
   )
 
   const withHistory = [...inputs].map(([name, facts]) => {

@@ -10,6 +10,7 @@ import type { Warning } from '../runtime/events.ts'
 import { STATE_FORMAT_VERSION } from '../state/state-directory.ts'
 import { isInternal } from '../topology/graph.ts'
 import type { Topology } from '../topology/topology.ts'
+import type { StageShape } from '../watermarks/stages.ts'
 import type { TopicCatalog, TopicFacts } from './catalog.ts'
 
 export interface ManifestEntry {
@@ -27,6 +28,8 @@ export interface Manifest {
   readonly entries: readonly ManifestEntry[]
   /** By name. Release 0.1.0 omits it. */
   readonly inputs?: FirstInputs
+  /** How event time passes through the application, for those that read its outputs. Releases up to 0.5.0 omit it. */
+  readonly stages?: readonly StageShape[]
 }
 
 /** Each input's present id, how many of its partitions existed when the application first started, and whether it has had offsets. */

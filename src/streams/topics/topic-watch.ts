@@ -7,6 +7,7 @@ import { replicationFactorMax } from '../../common/hosts.ts'
 import type { StreamsConfig } from '../runtime/options.ts'
 import type { Status } from '../runtime/status.ts'
 import { isInternal, topicOf } from '../topology/graph.ts'
+import { holdsResults } from '../topology/time-paths.ts'
 import type { Topology } from '../topology/topology.ts'
 import { fetchOffsets, isGone, type TopicCatalog } from './catalog.ts'
 import { changelogOf } from './internal-topics.ts'
@@ -48,6 +49,8 @@ export class TopicWatch {
   /** These have no limits until the broker has refused a record. */
   readonly #unreadableConfigs = new Set<string>()
   readonly #endOffsets = new Map<string, number>()
+  /** Fetched before the last stable offsets, if the topology holds results back. */
+  #highWatermarks: ReadonlyMap<string, number> = new Map()
   /** The inputs that the manifest does not know to have offsets, and whether they have by now. */
   readonly #newInputs = new Map<string, boolean>()
   #topics: ReadonlyMap<string, TopicDetails> = new Map()
@@ -77,6 +80,12 @@ export class TopicWatch {
   /** The last stable offset at the last check. It is known even if the partition is paused, or its fetches hang. */
   endOffsetOf(partition: TopicPartition): number | undefined {
     return this.#endOffsets.get(partitionName(partition))
+  }
+
+  /** Whether a transaction that starts at `offset` was open at the last check. */
+  hasTransactionAt(partition: TopicPartition, offset: number): boolean {
+    const name = partitionName(partition)
+    return this.#endOffsets.get(name) === offset && (this.#highWatermarks.get(name) ?? 0) > offset
   }
 
   /** Why the partition could not be read at the last check. */
@@ -125,13 +134,15 @@ export class TopicWatch {
   }
 
   async #fetchAll(isFull: boolean): Promise<void> {
-    const { cluster, catalog, assigned } = this.#parts
+    const { cluster, topology, catalog, assigned } = this.#parts
     const found = await existingOnly(this.#admin.describeTopics([...catalog.keys()], ONCE))
     const topics = new Map(found.map((details) => [details.name, details]))
     this.#topics = topics
     await this.#checkIdentities(topics)
     if (isFull) await Promise.all([this.#fetchLimits(), this.#checkReplicas(topics)])
 
+    if (topology.subTopologies.some(holdsResults))
+      this.#highWatermarks = await fetchOffsets(cluster, assigned(), 'latest')
     const ends = await fetchOffsets(cluster, assigned(), 'latest', { isolation: 'read_committed' })
     for (const [name, offset] of ends) this.#endOffsets.set(name, offset)
     if (isFull) await this.#checkChangelogStarts(topics)

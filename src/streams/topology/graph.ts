@@ -17,7 +17,7 @@ export interface RecordSource {
 /** One task's instance of a node. */
 export interface Operator {
   process(record: StreamRecord): void
-  /** The input is idle, and stream time advances without a record. */
+  /** Time has advanced, perhaps without a record that reaches this operator. */
   advanceTime?(streamTimeMs: number): void
   /** The watermark of its stores has risen, so it emits what has closed. */
   onWatermark?(): void
@@ -62,6 +62,10 @@ export interface GraphNode {
   readonly sinks: Sink[]
   /** Set on left and outer joins, which have a result for a record without a key. */
   usesNullKeys: boolean
+  /** It may give its records other timestamps, so the time of its input says nothing about them. */
+  setsTime: boolean
+  /** How far the results that it holds back may be behind the time of its input. */
+  holdMs: number
   create(context: NodeContext): Operator
 }
 
@@ -83,6 +87,8 @@ export interface SourceOptions<Key = unknown, Value = unknown> {
   readonly timestamp?: ((record: StreamRecord<Key | null, Value | null>) => number) | undefined
   /** Where the application starts if it has no committed offset. Default: `earliest`. */
   readonly offsetReset?: 'earliest' | 'latest' | undefined
+  /** The `applicationId` of each application that writes the topic. Windows then wait for their progress, as after a repartitioning. */
+  readonly writtenBy?: string | readonly string[] | undefined
 }
 
 export interface Source extends Topic<unknown, unknown>, SourceOptions {
@@ -151,6 +157,8 @@ export class Graph {
       stores: [],
       sinks: [],
       usesNullKeys: false,
+      setsTime: false,
+      holdMs: 0,
       create,
     }
     for (const parent of parents) parent.children.push(node)

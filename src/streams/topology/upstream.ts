@@ -1,6 +1,7 @@
 /** Which sub-topologies feed which, through repartition topics. */
 import { isInternal, type TopicName } from './graph.ts'
 import type { SubTopology } from './sub-topology.ts'
+import { holdsResults } from './time-paths.ts'
 
 export function topicsReadBy({ sources }: SubTopology): TopicName[] {
   return sources.map(({ name }) => name)
@@ -20,13 +21,19 @@ export function upstreamOf(all: readonly SubTopology[], topics: readonly TopicNa
   return [...reached]
 }
 
-/** Whether its input mixes the records of several tasks, and its own stores or those downstream depend on their order. */
+/**
+ * Whether its input mixes the records of several tasks, and its own stores or those downstream depend on their order. Held results also
+ * need the time of the records that a task upstream has dropped.
+ */
 export function needsWatermark(
   all: readonly SubTopology[],
   own: SubTopology,
   taskCountOf: (subTopology: SubTopology) => number,
+  hasWriters: (topic: TopicName) => boolean = isInternal,
 ): boolean {
+  if (holdsResults(own) && topicsReadBy(own).some(hasWriters)) return true
   const mixes = (reader: SubTopology): boolean => {
+    if (topicsReadBy(reader).some((topic) => !isInternal(topic) && hasWriters(topic))) return true
     const taskCount = writersOf(all, topicsReadBy(reader)).reduce((sum, one) => sum + taskCountOf(one), 0)
     return taskCount > (reader.sources.length === 1 ? 1 : 0)
   }
@@ -39,5 +46,8 @@ export function needsWatermark(
 
 /** The same for any sub-topology, before the partition counts are known. */
 export function mayNeedWatermarks(all: readonly SubTopology[]): boolean {
-  return all.some((one) => needsWatermark(all, one, () => Number.POSITIVE_INFINITY))
+  const named = all.flatMap(({ sources }) => sources).filter(({ writtenBy }) => writtenBy !== undefined)
+  const hasWriters = (topic: TopicName): boolean =>
+    isInternal(topic) || named.some(({ name }) => name === topic)
+  return all.some((one) => needsWatermark(all, one, () => Number.POSITIVE_INFINITY, hasWriters))
 }

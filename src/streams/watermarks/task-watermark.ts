@@ -1,9 +1,10 @@
-/** Applies the progress upstream to one task, as that reads its repartition topics. */
+/** Applies the progress upstream to one task, as that reads the topics that those tasks write. */
 import { partitionName } from '../../client/internal.ts'
-import { type InputQueue, nextQueue } from '../runtime/input-queues.ts'
+import { type InputQueue, type IsFuture, nextQueue } from '../runtime/input-queues.ts'
+import type { Advance, InputTime } from '../tasks/input-time.ts'
 import type { Watermarks } from '../tasks/task-processor.ts'
-import { isInternal } from '../topology/graph.ts'
-import type { Ends, Progress } from './upstream-progress.ts'
+import { type Ends, NO_TIME } from './round.ts'
+import type { Progress } from './upstream-progress.ts'
 
 /** Half an hour of rounds. Beyond that, a task that lags only skips steps. */
 const BARRIERS_MAX = 10_000
@@ -18,7 +19,7 @@ class Barriers<Value> {
   readonly #waiting: { readonly offsets: readonly (number | undefined)[]; readonly value: Value }[] = []
 
   constructor(queues: readonly InputQueue[]) {
-    this.#queues = queues.filter(({ source }) => isInternal(source.name))
+    this.#queues = queues
   }
 
   get isNeeded(): boolean {
@@ -45,21 +46,39 @@ export class TaskWatermark {
   targets: Watermarks
   /** The latest event time of its tables since it started. */
   latestLookupMs = -1
+  /** The record that has raised the target. */
+  advancedBy: Advance | undefined
+  readonly #time: Pick<InputTime<unknown>, 'hasPresent' | 'isFuture'>
+  readonly #isFuture: IsFuture
+  /** The streams without writers. */
+  readonly #uncovered: readonly InputQueue[]
   readonly #streams: readonly InputQueue[]
   readonly #lookups: readonly InputQueue[]
-  readonly #watermarks: Barriers<Watermarks>
+  readonly #watermarks: Barriers<Pick<Progress, 'watermarks' | 'isAhead' | 'cause'>>
   readonly #permits: Barriers<readonly (number | undefined)[]>
   /** For each of the streams, the offset below which the tables are ready for its records. */
   #joinable: readonly number[]
-  /** The latest stream time of its sub-topology's tasks, if they close their windows together. */
-  #sharedMs = -1
+  /** The time of its stage, if the tasks close their windows together. */
+  #shared = NO_TIME
 
-  constructor(queues: readonly InputQueue[], watermarkMs: number) {
-    this.targets = { windows: watermarkMs, history: watermarkMs }
+  /** `covered` has the names of the sources with writers. */
+  constructor(
+    queues: readonly InputQueue[],
+    covered: ReadonlySet<string>,
+    time: Pick<InputTime<unknown>, 'hasPresent' | 'isFuture'>,
+    { watermarkMs, advancedBy }: { readonly watermarkMs: number; readonly advancedBy?: Advance | undefined },
+  ) {
+    const isCovered = ({ source }: InputQueue): boolean => covered.has(source.name)
+    this.advancedBy = advancedBy
+    this.#time = time
+    this.#isFuture = (timestampMs) => time.isFuture(timestampMs)
+    // A history keeps its own time, which may be behind a watermark that is ahead of the clock.
+    this.targets = { windows: watermarkMs, history: -1 }
     this.#streams = queues.filter(({ isLookup }) => !isLookup)
     this.#lookups = queues.filter(({ isLookup }) => isLookup)
-    this.#watermarks = new Barriers(this.#streams)
-    this.#permits = new Barriers(this.#lookups)
+    this.#uncovered = this.#streams.filter((queue) => !isCovered(queue))
+    this.#watermarks = new Barriers(this.#streams.filter(isCovered))
+    this.#permits = new Barriers(this.#lookups.filter(isCovered))
     this.#joinable = this.#streams.map(() => (this.#permits.isNeeded ? 0 : Number.POSITIVE_INFINITY))
   }
 
@@ -79,19 +98,24 @@ export class TaskWatermark {
   /** Tables go first. Their history gives each record of a stream the row of its own time. */
   nextQueue(): InputQueue | null {
     if (this.#lookups.some(({ hasUnread }) => hasUnread)) return nextQueue(this.#lookups)
-    const queue = nextQueue(this.#streams)
+    const queue = nextQueue(this.#streams, this.#isFuture)
     return queue !== null && this.#isJoinable(queue) ? queue : null
   }
 
-  onProgress({ ends, watermarks, joinable }: Progress, sharedMs = -1): void {
-    this.#sharedMs = sharedMs
-    this.#watermarks.add(ends, watermarks)
+  onProgress({ ends, watermarks, joinable, shared, isAhead, cause }: Progress): void {
+    this.#shared = shared
+    this.#watermarks.add(ends, { watermarks, isAhead, cause })
     if (joinable !== null && this.#permits.isNeeded)
       this.#permits.add(ends, offsetsOf(this.#streams, joinable))
   }
 
   onLookup(timestampMs: number): void {
-    if (timestampMs > this.latestLookupMs) this.latestLookupMs = timestampMs
+    if (timestampMs > this.latestLookupMs && !this.#isFuture(timestampMs)) this.latestLookupMs = timestampMs
+  }
+
+  rewind(): void {
+    this.targets = { windows: -1, history: -1 }
+    this.advancedBy = undefined
   }
 
   updateJoinable(): void {
@@ -101,17 +125,31 @@ export class TaskWatermark {
 
   /** Every record that has left the queues must have passed all operators. */
   updateTargets(streamTimeMs: number): Watermarks {
-    // An input that is not repartitioned has come as far as stream time.
-    const hasOwnInput = this.#streams.some(({ source, hasUnread }) => hasUnread && !isInternal(source.name))
-    const ownMs = hasOwnInput ? streamTimeMs : Number.POSITIVE_INFINITY
+    // An input without writers has come as far as stream time.
+    const hasOwnInput = this.#uncovered.some(({ hasUnread }) => hasUnread)
+    const presentMs = this.#time.hasPresent ? streamTimeMs : -1
+    const ownMs = hasOwnInput ? presentMs : Number.POSITIVE_INFINITY
     const latestMs = Math.max(streamTimeMs, this.#sharedMs)
-    for (const passed of this.#watermarks.takePassed())
+    for (const { watermarks, isAhead, cause } of this.#watermarks.takePassed()) {
+      if (this.#isTakenBack(isAhead)) continue
+      // Beyond stream time, it would let the next records close windows before a round has checked them.
+      const windows = Math.min(watermarks.windows, latestMs)
+      if (windows > this.targets.windows) this.advancedBy = cause ?? undefined
       this.targets = {
-        // Beyond stream time, it would let the next records close windows before a round has checked them.
-        windows: Math.max(this.targets.windows, Math.min(passed.windows, latestMs)),
-        history: Math.max(this.targets.history, Math.min(passed.history, ownMs)),
+        windows: Math.max(this.targets.windows, windows),
+        history: Math.max(this.targets.history, Math.min(watermarks.history, ownMs)),
       }
+    }
     return this.targets
+  }
+
+  get #sharedMs(): number {
+    return this.#isTakenBack(this.#shared.isAhead) ? -1 : this.#shared.timeMs
+  }
+
+  /** The task has read a record of the present since a round found only records ahead of the clock. */
+  #isTakenBack(isAhead: boolean): boolean {
+    return isAhead && this.#time.hasPresent
   }
 
   #isJoinable(queue: InputQueue): boolean {

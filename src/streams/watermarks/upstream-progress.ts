@@ -1,150 +1,199 @@
 /**
- * Derives a sub-topology's watermark from what the tasks upstream have committed. No record carries it, so it needs nothing of those
- * tasks but their usual commits, and an idle one need not even run.
+ * Derives a stage's watermark from what the tasks upstream have committed, in this application or in another. No record carries it, so it
+ * needs nothing of those tasks but their usual commits, and an idle one need not even run.
  *
  * 1. A probe notes the latest event time, and a round later the end of every input. Whatever is appended after that is newer.
- * 2. A task that has committed those ends holds nothing back. Any other holds the watermark at the time that it has committed.
- * 3. Each round fetches the commits first, and the ends after them. So what those commits wrote to a repartition topic is below that
- *    round's end, and the watermark applies to a task that has read up to there.
+ * 2. A task that has committed those ends, and the results that were due by then, holds nothing back. Any other holds the watermark at the
+ *    time that it has committed.
+ * 3. Each round fetches the commits first, and the ends after them. So what those commits wrote to a topic is below that round's end, and
+ *    the watermark applies to a task that has read up to there.
  */
-import type { PartitionOffset } from '../../client/index.ts'
+import type { TopicPartition } from '../../client/index.ts'
 import { partitionName } from '../../client/internal.ts'
-import { type CommitMetadata, decodeCommitMetadata } from '../runtime/commit-metadata.ts'
 import type { Watermarks } from '../tasks/task-processor.ts'
-import { isInternal, type TopicName } from '../topology/graph.ts'
-import type { SubTopology } from '../topology/sub-topology.ts'
-import type { Topology } from '../topology/topology.ts'
-import { topicsReadBy, upstreamOf, writersOf } from '../topology/upstream.ts'
+import { type Ends, NO_TIME, type Round, type StageTime } from './round.ts'
+import { type Stage, type StageInput, stagesBehind, timeSourcesOf } from './stages.ts'
 
-/** By `partitionName`. A partition whose end could not be fetched is absent. */
-export type Ends = ReadonlyMap<string, number>
-
-export interface Round {
-  /** By `partitionName`. */
-  readonly commits: ReadonlyMap<string, PartitionOffset>
-  readonly ends: Ends
-  /** For each sub-topology whose tasks close their windows together, the latest stream time among them. */
-  readonly sharedMs: ReadonlyMap<SubTopology, number>
-}
-
-/** It applies to a task once that has read its repartition topics up to `ends`. */
-export interface Progress {
+/** It applies to a task once that has read the topics with writers up to `ends`. */
+export interface Progress extends Omit<StageTime, 'timeMs'> {
   readonly ends: Ends
   readonly watermarks: Watermarks
   /** The tables had no unread input that is older than the streams' records below these offsets. */
   readonly joinable: Ends | null
+  /** The time that the stage's tasks share. */
+  readonly shared: StageTime
 }
 
 interface UpstreamTask {
-  readonly subTopology: SubTopology
-  readonly inputs: readonly { readonly name: string; readonly topic: TopicName }[]
+  readonly stage: Stage
+  readonly inputs: readonly { readonly input: StageInput; readonly partition: TopicPartition }[]
+}
+
+/** An input with writers. */
+interface Link {
+  readonly tasks: readonly UpstreamTask[]
+  /** The links behind it that it does not feed in turn. */
+  readonly earlier: readonly StageInput[]
+  /** It and the other links of its cycle. A record may pass all of them, so their ends are taken together, once for each. */
+  readonly together: readonly StageInput[]
 }
 
 interface Probe {
+  readonly time: StageTime
   readonly latest: Watermarks
   readonly ends: Ends
-  /** For each repartition topic, the ends after its writers had caught up with the probe. */
-  readonly settled: Map<TopicName, Ends>
+  /** For each link, the ends after its writers had caught up with the probe. They are final after the last pass. */
+  readonly links: Map<StageInput, { readonly ends: Ends; readonly passesLeft: number }>
+  /** For each task that has caught up, the watermark that it was to reach then. */
+  readonly dueMs: Map<UpstreamTask, number>
 }
 
-/** Instances commit at different moments, so a round rarely finds that all have caught up with the last probe. */
-const PROBES_MAX = 8
+/** Tasks commit at different moments, so a round rarely finds that all have caught up with the last probe. */
+const PROBES_MAX = 16
+
+function tasksOf(stage: Stage): UpstreamTask[] {
+  const inputs = stage.inputs.flatMap((input) => input.partitions.map((partition) => ({ input, partition })))
+  const byTask = Map.groupBy(inputs, ({ partition }) => partition.partition)
+  return [...byTask.values()].map((ofTask) => ({ stage, inputs: ofTask }))
+}
+
+const linksOf = (stages: readonly Stage[]): StageInput[] =>
+  stages.flatMap(({ inputs }) => inputs).filter(({ writers }) => writers !== null)
 
 export class UpstreamProgress {
-  /** Those that write its streams. */
-  readonly writers: readonly SubTopology[]
-  /** By repartition topic, the tasks whose records reach it. */
-  readonly #tasksBehind = new Map<TopicName, readonly UpstreamTask[]>()
+  readonly #own: Stage
+  readonly #links = new Map<StageInput, Link>()
   readonly #streamTasks: readonly UpstreamTask[]
   readonly #tableTasks: readonly UpstreamTask[]
   /** Those that it also feeds. Their watermarks wait for its own. */
-  readonly #cycle: readonly SubTopology[]
+  readonly #cycle: readonly Stage[]
+  /** The stages whose watermark bounds the records still to come, and how far those may be behind it. */
+  readonly #delaysMs = new Map<Stage, number>()
   #probes: Probe[] = []
-  #latest: Watermarks = { windows: -1, history: -1 }
+  #next: Pick<Probe, 'time' | 'latest'> = { time: NO_TIME, latest: { windows: -1, history: -1 } }
 
-  constructor(
-    { graph, subTopologies: all }: Topology,
-    own: SubTopology,
-    partitionsOf: (topic: TopicName) => readonly { readonly topic: string; readonly partition: number }[],
-  ) {
-    const topics = topicsReadBy(own)
-    const upstream = upstreamOf(all, topics)
-    const tasks = upstream.flatMap((subTopology) => {
-      const inputs = topicsReadBy(subTopology).flatMap((topic) =>
-        partitionsOf(topic).map((one) => ({ name: partitionName(one), topic, partition: one.partition })),
-      )
-      const byTask = Map.groupBy(inputs, ({ partition }) => partition)
-      return [...byTask.values()].map((ofTask): UpstreamTask => ({ subTopology, inputs: ofTask }))
-    })
-    const tasksBehind = (names: readonly TopicName[]): UpstreamTask[] => {
-      const feeding = upstreamOf(all, names)
-      return tasks.filter(({ subTopology }) => feeding.includes(subTopology))
+  constructor(own: Stage) {
+    const upstream = stagesBehind(own.inputs)
+    const tasks = upstream.flatMap(tasksOf)
+    const tasksIn = (stages: readonly Stage[]): UpstreamTask[] =>
+      tasks.filter(({ stage }) => stages.includes(stage))
+    this.#own = own
+    this.#cycle = upstream.filter((other) => stagesBehind(other.inputs).includes(own))
+
+    // A join in the cycle may wait for this one, which therefore must not wait for it.
+    const mayWait = (stage: Stage): boolean =>
+      this.#cycle.includes(stage) && stage.inputs.some(({ isLookup }) => isLookup)
+    const { true: tables = [], false: streams = [] } = Object.groupBy(
+      own.inputs,
+      ({ isLookup }) => `${isLookup}`,
+    )
+    this.#streamTasks = tasksIn(stagesBehind(streams))
+    this.#tableTasks = tasksIn(stagesBehind(tables, mayWait))
+
+    for (const input of linksOf(upstream).reverse()) {
+      const behind = stagesBehind([input], mayWait)
+      const links = linksOf(behind)
+      const earlier = links.filter((other) => !linksOf(stagesBehind([other])).includes(input))
+      const together = [...new Set([input, ...links.filter((other) => !earlier.includes(other))])]
+      this.#links.set(input, { tasks: tasksIn(behind), earlier, together })
     }
 
-    const streams = topics.filter((topic) => !graph.lookups.has(topic))
-    for (const topic of upstream.flatMap(topicsReadBy).filter(isInternal))
-      this.#tasksBehind.set(topic, tasksBehind([topic]))
-    this.#streamTasks = tasksBehind(streams)
-    this.#tableTasks = tasksBehind(topics.filter((topic) => graph.lookups.has(topic)))
-    this.writers = writersOf(all, streams)
-    this.#cycle = upstream.filter((other) => upstreamOf(all, topicsReadBy(other)).includes(own))
+    const sources = timeSourcesOf(own)
+    for (const stage of upstream) {
+      const inputs = stage.inputs.filter(({ isLookup }) => !isLookup)
+      // The stream time of a task that reads the output of several is ahead of its unread records.
+      const isOrdered = stage.hasWatermark || inputs.every(({ writers }) => writers === null)
+      const isLocal = stage.application.applicationId === own.application.applicationId
+      if (isLocal || (isOrdered && inputs.every((input) => sources.has(input))))
+        this.#delaysMs.set(stage, Math.max(0, ...inputs.map((input) => sources.get(input)?.delayMs ?? 0)))
+    }
   }
 
-  /** `latest` has the latest event times of this instance's tasks. */
-  onRound(round: Round, latest: Watermarks): Progress {
-    const { commits, ends } = round
-    const committed = this.#streamTasks.map((task) => ({
-      task,
-      ...decodeCommitMetadata(task.inputs.map(({ name }) => commits.get(name)?.metadata ?? '')),
-    }))
-    this.#probes.push({ latest: this.#latest, ends, settled: new Map() })
+  /** `lookupMs` is the latest event time in the tables of this instance's tasks. */
+  onRound(round: Round, lookupMs: number): Progress {
+    const { ends } = round
+    const links = new Map(
+      [...this.#links].map(([input, { together }]) => [input, { ends, passesLeft: together.length }]),
+    )
+    this.#probes.push({ ...this.#next, ends, links, dueMs: new Map() })
 
+    const time = round.timeOf(this.#own)
     const watermarks = { windows: -1, history: -1 }
+    let cause = time.cause
     let joinable: Ends | null = null
     const open: Probe[] = []
     for (const probe of this.#probes) {
-      const hasCaughtUp = (task: UpstreamTask): boolean => caughtUp(task, probe, round)
-      for (const [topic, tasks] of this.#tasksBehind)
-        if (!probe.settled.has(topic) && tasks.every(hasCaughtUp)) probe.settled.set(topic, ends)
-
-      const heldMs = Math.min(
-        ...committed.map((one) => this.#holdOf(one.task, one, hasCaughtUp(one.task), round)),
-      )
+      this.#settleLinks(probe, round)
+      const isBehind = (task: UpstreamTask): boolean => !this.#isDone(task, probe, round)
+      const heldMs = Math.min(...this.#streamTasks.filter(isBehind).map((task) => this.#holdOf(task, round)))
+      // A record of the present has taken the probe's time back.
+      const latest = probe.time.isAhead && !time.isAhead ? { windows: -1, history: -1 } : probe.latest
+      if (Math.min(heldMs, latest.windows) > watermarks.windows) cause = probe.time.cause
       for (const kind of ['windows', 'history'] as const)
-        watermarks[kind] = Math.max(watermarks[kind], Math.min(heldMs, probe.latest[kind]))
-      if (this.#tableTasks.every(hasCaughtUp)) joinable = probe.ends
-      if (joinable !== probe.ends || heldMs < probe.latest.history) open.push(probe)
+        watermarks[kind] = Math.max(watermarks[kind], Math.min(heldMs, latest[kind]))
+      if (!this.#tableTasks.some(isBehind)) joinable = probe.ends
+      if (joinable !== probe.ends || heldMs < Math.max(latest.windows, latest.history)) open.push(probe)
     }
     // The oldest stays, so that a stream advances beside a table that never catches up with a recent probe.
     if (open.length > PROBES_MAX) open.splice(1, 1)
     this.#probes = open
 
-    // The writers' times count too, so that the watermark can rise while this instance's tasks lag.
-    const written = committed.filter(({ task }) => this.writers.includes(task.subTopology))
-    const windows = Math.max(latest.windows, ...written.map(({ streamTimeMs }) => streamTimeMs))
-    this.#latest = { windows, history: Math.max(windows, latest.history) }
-    return { ends, watermarks, joinable }
+    // A table is read before its stream, so history that it has dropped would be lost before time is taken back.
+    const history = Math.max(time.isAhead ? -1 : time.timeMs, lookupMs)
+    this.#next = { time, latest: { windows: time.timeMs, history } }
+    const shared = this.#own.sharesTime ? time : NO_TIME
+    return { ends, watermarks, joinable, shared, cause, isAhead: time.isAhead }
   }
 
-  /** A task whose watermark is behind its stream time, or a time that it shares, may still emit results, although it has no input. */
-  #holdOf(
-    { subTopology }: UpstreamTask,
-    committed: CommitMetadata,
-    hasCaughtUp: boolean,
-    round: Round,
-  ): number {
-    const { streamTimeMs, watermarkMs } = committed
-    if (this.#cycle.includes(subTopology)) return hasCaughtUp ? Number.POSITIVE_INFINITY : streamTimeMs
-    const finalMs = Math.max(streamTimeMs, round.sharedMs.get(subTopology) ?? -1)
-    return hasCaughtUp && watermarkMs >= finalMs ? Number.POSITIVE_INFINITY : watermarkMs
+  #settleLinks(probe: Probe, round: Round): void {
+    const passesOf = (input: StageInput): number => probe.links.get(input)?.passesLeft ?? 0
+    const hasPassed = (task: UpstreamTask): boolean =>
+      hasRead(task, round, (input) => probe.links.get(input)?.ends ?? probe.ends) &&
+      this.#hasReleased(task, probe, round)
+    for (const [input, { tasks, earlier, together }] of this.#links) {
+      const passesLeft = passesOf(input) - 1
+      if (passesLeft < 0 || earlier.some((other) => passesOf(other) > 0) || !tasks.every(hasPassed)) continue
+      for (const link of together) probe.links.set(link, { ends: round.ends, passesLeft })
+    }
+  }
+
+  #isDone(task: UpstreamTask, probe: Probe, round: Round): boolean {
+    const endsOf = (input: StageInput): Ends => {
+      const link = probe.links.get(input)
+      return link === undefined ? probe.ends : link.passesLeft > 0 ? round.ends : link.ends
+    }
+    return hasRead(task, round, endsOf) && this.#hasReleased(task, probe, round)
+  }
+
+  /** A task that has read its input may still emit results, when its own watermark rises. */
+  #hasReleased(task: UpstreamTask, probe: Probe, round: Round): boolean {
+    const { stage, inputs } = task
+    if (!stage.holdsResults || this.#cycle.includes(stage)) return true
+    const nowDueMs = Math.max(...inputs.map(({ partition }) => round.dueMsOf(stage, partition)))
+    // Under a steady load, the task never reaches the latest time.
+    const dueMs = Math.min(nowDueMs, probe.dueMs.get(task) ?? nowDueMs)
+    probe.dueMs.set(task, dueMs)
+    return inputs.some(({ partition }) => round.commitOf(stage, partition).watermarkMs >= dueMs)
+  }
+
+  #holdOf({ stage, inputs }: UpstreamTask, round: Round): number {
+    const delayMs = this.#delaysMs.get(stage)
+    const kind = this.#cycle.includes(stage) ? 'streamTimeMs' : 'watermarkMs'
+    const timeMs = Math.max(...inputs.map(({ partition }) => round.commitOf(stage, partition)[kind]))
+    // Records of the present may follow those that are ahead of the clock.
+    return delayMs === undefined || timeMs > round.wallMs ? -1 : timeMs - delayMs
   }
 }
 
-function caughtUp({ inputs }: UpstreamTask, probe: Probe, round: Round): boolean {
-  return inputs.every(({ name, topic }) => {
-    const ends = isInternal(topic) ? (probe.settled.get(topic) ?? round.ends) : probe.ends
+function hasRead(
+  { stage, inputs }: UpstreamTask,
+  round: Round,
+  endsOf: (input: StageInput) => Ends,
+): boolean {
+  return inputs.every(({ input, partition }) => {
+    const name = partitionName(partition)
     // An end that was unknown is at most the present one.
-    const end = ends.get(name) ?? round.ends.get(name) ?? Number.POSITIVE_INFINITY
-    return (round.commits.get(name)?.offset ?? 0) >= end
+    const end = endsOf(input).get(name) ?? round.ends.get(name) ?? Number.POSITIVE_INFINITY
+    return round.commitOf(stage, partition).offset >= end
   })
 }

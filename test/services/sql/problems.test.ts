@@ -194,7 +194,7 @@ describe('a persistent query', () => {
   })
 
   it.each([
-    ['warns of', {}, { warnings_total: 1, late_records_total: 1 }],
+    ['warns of', {}, { warnings_total: 1, late_records_total: 0 }],
     [
       'skips',
       { 'ksql.timestamp.max.future.ms': '60000' },

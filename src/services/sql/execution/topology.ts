@@ -120,10 +120,13 @@ class Compiler {
     const timestamp = timestampReader(source) ?? undefined
     return this.builder
       .stream<Key, Row | null>(readableTopic(source, schemas), { timestamp })
-      .processValues<Row | null>((context) => ({
-        process: (record) =>
-          context.forward({ key: record.key, value: record.value && read(record, context.source) }),
-      }))
+      .processValues<Row | null>(
+        (context) => ({
+          process: (record) =>
+            context.forward({ key: record.key, value: record.value && read(record, context.source) }),
+        }),
+        { keepsTime: true },
+      )
   }
 
   #repartition({ name, input, format, keyTypes, window }: StepOf<'repartition'>): RowStream {
@@ -229,19 +232,22 @@ async function writeTo(
   const choice = sink.isDerived ? 'own' : 'latest'
   const topic = (await writableTopic(sink, environment.schemas, choice)) as Topic<NonNullable<Key>, Row>
   const timestampOf = timestampReader(sink)
-  const stamped = rows.processValues<Row | null>((context) => ({
-    process(record) {
-      try {
-        const timestampMs = timestampOf?.(record as InputRecord) ?? record.timestampMs
-        environment.onWrite?.(timestampMs)
-        context.forward({ key: record.key, value: recordValue(sink, record.value), timestampMs })
-      } catch (error) {
-        if (!(error instanceof TimestampError) || throwsOnInvalidTimestamps(environment)) throw error
-        environment.report(error.message)
-        context.drop('unprocessable')
-      }
-    },
-  }))
+  const stamped = rows.processValues<Row | null>(
+    (context) => ({
+      process(record) {
+        try {
+          const timestampMs = timestampOf?.(record as InputRecord) ?? record.timestampMs
+          environment.onWrite?.(timestampMs)
+          context.forward({ key: record.key, value: recordValue(sink, record.value), timestampMs })
+        } catch (error) {
+          if (!(error instanceof TimestampError) || throwsOnInvalidTimestamps(environment)) throw error
+          environment.report(error.message)
+          context.drop('unprocessable')
+        }
+      },
+    }),
+    { keepsTime: timestampOf === null },
+  )
 
   if (root.window === null) return stamped.to(topic)
   // All windows of a key go to one partition, as in Kafka Streams.

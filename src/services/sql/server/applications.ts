@@ -12,9 +12,10 @@ import type { StreamsOptions } from '../../../streams/runtime/options.ts'
 import { Streams } from '../../../streams/streams.ts'
 import { manifestTopicOf } from '../../../streams/topics/manifest.ts'
 import { executeReset, planReset } from '../../../streams/topics/reset.ts'
+import type { Writer } from '../../../streams/watermarks/stages.ts'
 import type { ServiceContext } from '../../common/service.ts'
 import type { ServiceWorld } from '../../common/world.ts'
-import type { Catalog, PersistentQuery } from '../catalog/catalog.ts'
+import { type Catalog, EMPTY_CATALOG, type PersistentQuery } from '../catalog/catalog.ts'
 import type { Config } from '../catalog/declared-source.ts'
 import {
   buildTopology,
@@ -37,6 +38,8 @@ export function startOf({ isTable }: Step, config: Config): 'earliest' | 'latest
 export class Applications {
   /** Its client id is this server's URL, so that a group's members show where a query runs. Set once that is known. */
   cluster: Cluster | null = null
+  /** The latest, which says what writes each topic. */
+  catalog = EMPTY_CATALOG
   readonly #client: Client
   readonly #config: SqlConfig
   readonly #peers: Peers
@@ -59,6 +62,19 @@ export class Applications {
 
   idOf({ id, epoch }: PersistentQuery): string {
     return `${this.#config.prefix}query.${id}.${epoch}`
+  }
+
+  /** A query's output mixes the times of several partitions, also after the query has been terminated. Null for any other topic. */
+  writersOf(topic: string): Writer[] | null {
+    const { queries, sources } = this.catalog
+    const writers = [...queries.values()]
+      .filter(({ plan }) => plan.sink?.topic === topic)
+      .map((query) => ({
+        applicationId: this.idOf(query),
+        name: `${query.isPaused ? 'the paused ' : ''}query ${query.id}`,
+      }))
+    const isDerived = (): boolean => [...sources.values()].some((one) => one.isDerived && one.topic === topic)
+    return writers.length > 0 || isDerived() ? writers : null
   }
 
   transientId(): string {
@@ -115,6 +131,7 @@ export class Applications {
       onTaskError: 'halt',
       onEvent,
       onDrop: environment.onDrop,
+      writersOf: (topic) => this.writersOf(topic),
       queryTransport: (execute) => this.#peers.transportOf(applicationId, execute),
     }
     return new Streams(await buildTopology(plan, environment, consume), options)

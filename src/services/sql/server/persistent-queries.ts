@@ -66,12 +66,16 @@ export class QueryRun {
   readonly #catchUp: CatchUp
   readonly #drops: DropWatch
   readonly #expiry: ExpiryWatch | null
+  /** The inputs that no query wrote when it started. */
+  readonly unwrittenTopics: readonly string[]
 
   /** It starts after `previous`, which may hold the state directory. */
   constructor(query: PersistentQuery, services: QueryServices, previous: Promise<void> | undefined) {
     const { applications, client, functions, schemas, clock, log } = services
     const { root, sink } = query.plan
+    const sourceTopics = stepsOf(root).flatMap((step) => (step.kind === 'source' ? step.source.topic : []))
     this.query = query
+    this.unwrittenTopics = sourceTopics.filter((topic) => applications.writersOf(topic) === null)
     this.processingLog = new ProcessingLog(query.id, clock, log)
     this.health = new QueryHealth(query.id, clock, log)
     this.#expiry =
@@ -84,7 +88,7 @@ export class QueryRun {
       client,
       clock,
       applicationId: applications.idOf(query),
-      sourceTopics: stepsOf(root).flatMap((step) => (step.kind === 'source' ? step.source.topic : [])),
+      sourceTopics,
       signal: this.#stop.signal,
     })
 
@@ -231,9 +235,11 @@ export class PersistentQueries {
   }
 
   /** Starts, restarts and stops queries until they are those of the catalog. */
-  follow({ queries }: Catalog): void {
+  follow(catalog: Catalog): void {
+    const { queries } = catalog
     const { applications, log } = this.#services
     if (this.#isClosed) return
+    applications.catalog = catalog
 
     for (const [id, run] of this.runs) {
       if (queries.get(id)?.epoch === run.query.epoch) continue
@@ -247,7 +253,10 @@ export class PersistentQueries {
     }
     for (const [id, query] of queries) {
       const old = this.runs.get(id)
-      if (old?.query !== query) this.runs.set(id, new QueryRun(query, this.#services, old?.stop()))
+      // A task decides when it starts which of its inputs a watermark covers.
+      const hasNewWriter = old?.unwrittenTopics.some((topic) => applications.writersOf(topic) !== null)
+      if (old?.query !== query || hasNewWriter)
+        this.runs.set(id, new QueryRun(query, this.#services, old?.stop()))
     }
   }
 

@@ -165,6 +165,8 @@ export class Sandbox {
         const records = this.recordsOf(topic).slice(position)
         positions.set(topic, position + records.length)
         for (const record of records) await driver.pipeAsync(rawTopic(topic), record)
+        const writers = [...this.#running.values()].filter((other) => other.query.plan.sink?.topic === topic)
+        for (const writer of writers) await driver.passTime(topic, writer.driver.timeOf(topic))
         hasWorked ||= records.length > 0
       }
       const { sink } = query.plan

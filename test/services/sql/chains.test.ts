@@ -1,0 +1,140 @@
+/** A chain of queries has the result of one, and says what it waits for. In virtual time. */
+import { afterAll, expect, it } from 'vitest'
+import { Sandbox } from '../../../src/services/sql/testing/sandbox.ts'
+import { EARLIEST } from './api.ts'
+import { run } from './sandbox.ts'
+import { startSqlCluster } from './servers.ts'
+
+const own = await startSqlCluster({ configs: { 'group.initial.rebalance.delay.ms': 0 } })
+const { virtual, client, send } = own
+const api = await own.start()
+afterAll(() => own[Symbol.asyncDispose]())
+
+const MINUTE_MS = 60_000
+const START_MS = Math.floor(virtual.clock.wallMs() / MINUTE_MS - 240) * MINUTE_MS
+const BY_MINUTE = 'WINDOW TUMBLING (SIZE 1 MINUTE)'
+
+const on = (topic, partitions = 3) => `WITH (KAFKA_TOPIC='${topic}', PARTITIONS=${partitions}, FORMAT='JSON')`
+const generate = (length, make) => Array.from({ length }, (_, index) => make(index))
+const at = (partition, seconds, value) => ({
+  partition,
+  timestampMs: START_MS + seconds * 1_000,
+  value: JSON.stringify(value),
+})
+const create = async (sql) =>
+  (await api.execute(sql, EARLIEST)).map(({ commandStatus }) => commandStatus.queryId)
+const explain = async (id) => (await api.execute(`EXPLAIN ${id};`))[0].queryDescription
+
+/** Returns a list that follows the values of a topic. */
+function watch(topic) {
+  const rows = []
+  void (async () => {
+    for await (const { value } of client.consumer({ topics: [topic] })) rows.push(JSON.parse(value))
+  })().catch(() => {
+    // The cluster has stopped.
+  })
+  return rows
+}
+const totalOf = (rows) => rows.reduce((sum, { N }) => sum + N, 0)
+
+async function until(condition) {
+  for (let waitedMs = 0; !(await condition()); waitedMs += 250) {
+    if (waitedMs > 30_000) throw new Error(`Timed out: ${condition}`)
+    await virtual.pass(250)
+  }
+}
+
+it('joins a table that the same script builds, and counts the whole backlog two queries on', async () => {
+  await api.execute(`CREATE STREAM customer_rows (id INT, country STRING) ${on('customer_rows')};
+    CREATE STREAM orders (customer INT) ${on('orders')};`)
+  await send(
+    'customer_rows',
+    generate(3_000, (id) => at(id % 3, -3_600, { id, country: `c${id % 7}` })),
+  )
+  // Two busy partitions and a quiet one. The last order closes the windows of the others.
+  await send(
+    'orders',
+    generate(3_000, (n) => at(n % 50 === 0 ? 2 : n % 2, n, { customer: 2_999 - n })),
+  )
+  await send('orders', [at(0, 4_000, { customer: 0 })])
+  const ids = await create(`
+    CREATE TABLE customers AS SELECT id, LATEST_BY_OFFSET(country) AS country FROM customer_rows GROUP BY id;
+    CREATE STREAM enriched AS SELECT o.customer, c.country FROM orders o JOIN customers c ON o.customer = c.id;
+    CREATE STREAM by_country AS SELECT * FROM enriched PARTITION BY country;
+    CREATE TABLE totals AS SELECT country, COUNT(*) AS n FROM by_country ${BY_MINUTE} GROUP BY country EMIT FINAL;`)
+
+  const totals = watch('TOTALS')
+  await until(() => totalOf(totals) === 3_000)
+  expect(await explain(ids.at(-1))).toMatchObject({ state: 'RUNNING', warnings: [] })
+  await api.execute('TERMINATE ALL;')
+})
+
+const ALERT = `CREATE STREAM errors AS SELECT * FROM requests WHERE status = 500;
+  CREATE TABLE alerts AS SELECT status, COUNT(*) AS n FROM errors ${BY_MINUTE} GROUP BY status EMIT FINAL;`
+
+it('holds a reader for a paused writer, names that, and goes on when it is terminated', async () => {
+  const [, writer, reader] = await create(`CREATE STREAM requests (status INT) ${on('requests')}; ${ALERT}`)
+  const alerts = watch('ALERTS')
+  await send('requests', [at(0, 1, { status: 500 }), at(1, 2, { status: 500 }), at(2, 70, { status: 200 })])
+  await until(() => alerts.length > 0)
+
+  await api.execute(`PAUSE ${writer};`)
+  await virtual.pass(1_000)
+  await send('requests', [at(0, 71, { status: 500 })])
+  await send('ERRORS', [at(0, 72, { status: 500 }), at(0, 130, { status: 500 })])
+  await until(async () => (await explain(reader)).state === 'ERROR')
+  expect((await explain(reader)).problems).toMatchObject([
+    {
+      kind: 'stalled',
+      message: `Event time stands still: it waits for the paused query ${writer} to read requests-0 from offset 1`,
+    },
+  ])
+  expect(alerts).toEqual([{ N: 2 }])
+
+  await api.execute(`TERMINATE ${writer};`)
+  await until(async () => alerts.length === 2 && (await explain(reader)).state === 'RUNNING')
+  expect(alerts).toEqual([{ N: 2 }, { N: 1 }])
+  await api.execute('TERMINATE ALL;')
+})
+
+it('follows writers that are added later, also in a cycle', async () => {
+  await api.execute(`CREATE STREAM seeds (hops INT) ${on('seeds')}; CREATE STREAM ping (hops INT) ${on('ping')};
+    CREATE STREAM pong (hops INT) ${on('pong')};`)
+  await send(
+    'seeds',
+    generate(300, (n) => at(n % 30 === 0 ? 0 : 1, n, { hops: 0 })),
+  )
+  await send('seeds', [at(2, 400, { hops: 9 })])
+  const [reader] = await create(`
+    CREATE TABLE laps AS SELECT hops, COUNT(*) AS n FROM ping ${BY_MINUTE} GROUP BY hops EMIT FINAL;
+    INSERT INTO pong SELECT * FROM ping WHERE hops = 0;
+    INSERT INTO ping SELECT hops + 1 AS hops FROM pong;
+    INSERT INTO ping SELECT * FROM seeds;`)
+
+  const laps = watch('LAPS')
+  await until(() => totalOf(laps) === 600)
+  expect((await explain(reader)).warnings).toEqual([])
+  await api.execute('TERMINATE ALL;')
+})
+
+it('takes no time from a writer that gives its records other timestamps', async () => {
+  const [, , reader] = await create(`CREATE STREAM uploads (t BIGINT, k INT) ${on('uploads')};
+    CREATE STREAM readings WITH (TIMESTAMP='t') AS SELECT * FROM uploads;
+    CREATE TABLE minutes AS SELECT k, COUNT(*) AS n FROM readings ${BY_MINUTE} GROUP BY k EMIT FINAL;`)
+  const minutes = watch('MINUTES')
+  for (const seconds of [1, 2, 61]) {
+    await send('uploads', [{ value: JSON.stringify({ t: START_MS + seconds * 1_000, k: 1 }) }])
+    await virtual.pass(2_000)
+  }
+  await until(() => minutes.length > 0)
+  expect([minutes, (await explain(reader)).warnings]).toEqual([[{ N: 2 }], []])
+})
+
+it('passes time between the queries of a test too', async () => {
+  const sandbox = await run(
+    `CREATE STREAM requests (status INT) ${on('requests')}; ${ALERT}
+    INSERT INTO requests (ROWTIME, status) VALUES (1, 500); INSERT INTO requests (ROWTIME, status) VALUES (60000, 200);`,
+    new Sandbox(),
+  )
+  expect(sandbox.recordsOf('ALERTS').map(({ value }) => String(value))).toEqual(['{"N":1}'])
+})
