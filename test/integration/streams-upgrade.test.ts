@@ -32,12 +32,12 @@ afterAll(directory.remove)
 /** Each round pays the orders of the round before, so every match of the join needs state that another process wrote. */
 async function startShop() {
   const cluster = await startCluster({
-    topics: ['orders', 'payments'].map((name) => ({ name, partitions: 3 })),
+    topics: ['orders', 'payments', 'finals'].map((name) => ({ name, partitions: 3 })),
   })
   const client = new Client({ bootstrap: cluster.bootstrap })
   onTestFinished(() => client.close().then(() => cluster.close()))
   const producer = client.producer()
-  const results = { counts: [], hourly: [], paid: [] }
+  const results = { counts: [], hourly: [], paid: [], finals: [] }
   let count = 0
 
   const recordsFrom = (first: number) =>
@@ -76,6 +76,17 @@ async function startShop() {
       count += ROUND_ORDERS
     },
     settle: () => expect.poll(found, WAIT).toEqual(expected()),
+    /** An order that the first query of a chain drops closes the window of the second. */
+    async closeWindow() {
+      await producer.send('orders', {
+        key: 'last',
+        value: '{"shop":"none"}',
+        timestampMs: START_MS + HOUR_MS,
+      })
+      await expect
+        .poll(() => results.finals.map(({ value }) => JSON.parse(value).N), WAIT)
+        .toEqual(SHOPS.map(() => count / SHOPS.length))
+    },
   }
 }
 
@@ -161,7 +172,9 @@ const SQL = `
   CREATE STREAM payments (order_id STRING KEY, shop STRING) WITH (KAFKA_TOPIC='payments', VALUE_FORMAT='JSON');
   CREATE TABLE counts WITH (KAFKA_TOPIC='counts') AS SELECT shop, COUNT(*) AS n FROM orders GROUP BY shop;
   CREATE TABLE hourly WITH (KAFKA_TOPIC='hourly') AS SELECT shop, COUNT(*) AS n FROM orders WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY shop;
-  CREATE STREAM paid WITH (KAFKA_TOPIC='paid') AS SELECT id, o.shop FROM orders o JOIN payments WITHIN 1 HOUR ON id = order_id;`
+  CREATE STREAM paid WITH (KAFKA_TOPIC='paid') AS SELECT id, o.shop FROM orders o JOIN payments WITHIN 1 HOUR ON id = order_id;
+  CREATE STREAM by_shop AS SELECT * FROM orders WHERE shop <> 'none' PARTITION BY shop;
+  CREATE TABLE finals WITH (KAFKA_TOPIC='finals') AS SELECT shop, COUNT(*) AS n FROM by_shop WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY shop EMIT FINAL;`
 
 it.each(RELEASES)('continues the SQL queries of %s', TEST, async (commit) => {
   const release = join(directory.path, commit)
@@ -193,4 +206,7 @@ it.each(RELEASES)('continues the SQL queries of %s', TEST, async (commit) => {
     }
   }
   await upgrade(shop, start, async () => (await queries()).map(({ consumerGroupId }) => consumerGroupId))
+
+  await start('new', 'first')
+  await shop.closeWindow()
 })

@@ -5,6 +5,8 @@ export const MINUTE_MS = 60_000
 const START_MS = Date.UTC(2024, 11, 31, 12)
 /** The records from here on only close the windows before them. */
 export const END_MS = START_MS + 240 * MINUTE_MS
+/** Twenty minutes after the simulated clock's start. */
+const FAST_MS = Date.UTC(2025, 0, 1, 0, 20)
 /** No record is more than this behind an earlier one, unless the seed has late records. */
 export const DISORDER_MS = MINUTE_MS
 
@@ -22,8 +24,11 @@ export const COLUMNS = {
 }
 export const isTable = (topic: string) => COLUMNS[topic].length === 2
 
-/** Returns batches, each of either tables or streams. `lagMs` lists how far some orders are behind the one before in their partition. */
-export function generateInput(random, lagsMs: readonly number[]) {
+/**
+ * Returns batches, each of either tables or streams. `lagMs` lists how far some orders are behind the one before in their partition. With
+ * `hasFastClock`, a few orders are ahead of the simulated clock.
+ */
+export function generateInput(random, lagsMs: readonly number[], hasFastClock: boolean) {
   let seconds = 0
   let n = 0
   // The milliseconds differ, so that no two records are exactly a window apart.
@@ -56,14 +61,28 @@ export function generateInput(random, lagsMs: readonly number[]) {
     batches.push(updates, withStragglers)
   }
 
-  // A window closes in a task that gets a later record. An outer join may need two.
+  // No table has this id, so a join's result does not depend on when it reads these orders.
+  const id = IDS + 1
+  const fast = () => ({
+    topic: 'orders',
+    id,
+    timestampMs: FAST_MS + ++n * 1_000,
+    value: { n, buyer: id, shop: 0, amount: 99 },
+  })
+  if (hasFastClock) {
+    if (random.chance(0.5)) batches.splice(1, 0, [fast(), fast()])
+    for (const batch of batches.slice(2))
+      if (!isTable(batch[0].topic) && random.chance(0.5)) batch.splice(random.below(batch.length), 0, fast())
+  }
+
+  // A window closes in a task that gets a later record, although no filter passes it. An outer join may need two.
   for (const hours of [0, 1]) {
     const closers = ['orders', 'payments'].flatMap((topic) =>
       [...Array(IDS + 2).keys()].map((id) => ({
         topic,
         id,
         timestampMs: END_MS + hours * 60 * MINUTE_MS + ++n,
-        value: { n, buyer: id, shop: id % SHOPS, amount: 99 },
+        value: { n, buyer: id, shop: id % SHOPS, amount: 0 },
       })),
     )
     batches.push(closers)

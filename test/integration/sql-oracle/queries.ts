@@ -1,16 +1,19 @@
 /**
  * Generates queries, each in Sluice's SQL and in DuckDB's. Both have the same value columns. With `closes`, the results of the records that
- * only close windows are left out.
+ * only close windows are left out. `where` is a filter on the orders, and `cut` is the query as two statements.
  */
 import { DISORDER_MS, END_MS, MINUTE_MS } from './inputs.ts'
 
 const minutes = (ms: number) => `${ms / MINUTE_MS} MINUTES`
 const struct = (id: string) => `STRUCT(id := ${id})`
 const OPEN = `ts < ${END_MS}`
+/** Half of them leave most windows and partitions without a record. */
+const condition = (random) => `amount > ${random.pick([random.below(30), 80 + random.below(15)])}`
 
 function filter(random) {
   const where = `amount > ${random.below(90)} AND shop <> ${random.below(4)}`
   return {
+    where,
     sluice: `STREAM AS SELECT k, n, amount * 2 AS twice FROM orders WHERE ${where}`,
     duckDb: `SELECT n, amount * 2 FROM orders WHERE ${where}`,
   }
@@ -37,9 +40,10 @@ function windowed(
   const column = random.pick(['id', 'shop', 'shop', 'buyer'])
   const key = column === 'id' ? 'k' : column
   const graceMs = isOrdered ? random.pick([0, MINUTE_MS]) : 2 * DISORDER_MS
-  const where = `amount > ${random.below(30)}`
+  const where = condition(random)
   return {
     closes: true,
+    where,
     sluice: `TABLE AS SELECT ${key}, WINDOWSTART AS ws, ${AGGREGATES} FROM orders
       WINDOW ${window}, GRACE PERIOD ${minutes(graceMs)}) WHERE ${where} GROUP BY ${key}
       EMIT ${random.pick(['CHANGES', 'FINAL'])}`,
@@ -119,10 +123,18 @@ function tableJoin(random) {
 function tableJoinInWindows(random) {
   const { sluice, duckDb } = lookup(random)
   const sizeMs = 10 * MINUTE_MS
+  const where = condition(random)
+  const window = `WINDOW TUMBLING (SIZE ${minutes(sizeMs)}, GRACE PERIOD 0 SECONDS)`
+  const emit = `EMIT ${random.pick(['CHANGES', 'FINAL'])}`
   return {
     sluice: `TABLE AS SELECT t.region, WINDOWSTART AS ws, COUNT(*) AS c, SUM(o.n) AS total FROM orders o JOIN ${sluice}
-      WINDOW TUMBLING (SIZE ${minutes(sizeMs)}, GRACE PERIOD 0 SECONDS) GROUP BY t.region`,
-    duckDb: `SELECT o.ts - o.ts % ${sizeMs} AS ws, COUNT(*), SUM(o.n) FROM ${duckDb} WHERE t.n IS NOT NULL GROUP BY t.region, ws`,
+      ${window} WHERE ${where} GROUP BY t.region ${emit}`,
+    cut: [
+      `STREAM AS SELECT t.k, t.region AS region, o.n AS n FROM orders o JOIN ${sluice} WHERE ${where}`,
+      `TABLE AS SELECT region, WINDOWSTART AS ws, COUNT(*) AS c, SUM(n) AS total FROM joined ${window} GROUP BY region ${emit}`,
+    ],
+    duckDb: `SELECT o.ts - o.ts % ${sizeMs} AS ws, COUNT(*), SUM(o.n) FROM ${duckDb}
+      WHERE t.n IS NOT NULL AND ${where} GROUP BY t.region, ws`,
   }
 }
 

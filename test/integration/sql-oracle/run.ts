@@ -1,5 +1,5 @@
 /**
- * Runs a seed's queries on simulated servers, and compares their final results with DuckDB's.
+ * Runs a seed's queries on simulated servers, each as one statement and as a chain, and compares their final results with DuckDB's.
  *
  *   node test/integration/sql-oracle/run.ts FIRST_SEED COUNT
  */
@@ -9,6 +9,7 @@ import { SeededRandom } from '../../../src/runtime/seeded-random.ts'
 import { EARLIEST } from '../../services/sql/api.ts'
 import { startSqlCluster } from '../../services/sql/servers.ts'
 import { converse } from '../iceberg/lake.ts'
+import { chainOf, creationOf } from './chains.ts'
 import { COLUMNS, DISORDER_MS, duckDbTables, END_MS, generateInput, isTable, MINUTE_MS } from './inputs.ts'
 import { generateQueries } from './queries.ts'
 
@@ -66,8 +67,10 @@ export async function runSeed(seed: number, oracle): Promise<string[]> {
   const setUp = setUpOf(seed)
   const lagsMs = random.pick([[], [], [], [], [DISORDER_MS], [DISORDER_MS, LATE_MS]])
   const hasLate = lagsMs.includes(LATE_MS)
-  const batches = generateInput(random, lagsMs)
-  const queries = generateQueries(random, { isOrdered: lagsMs.length === 0, hasLate })
+  const hasFastClock = random.chance(0.5)
+  const batches = generateInput(random, lagsMs, hasFastClock)
+  const singles = generateQueries(random, { isOrdered: lagsMs.length === 0, hasLate })
+  const queries = [...singles, ...singles]
   const [, ...results] = await oracle(duckDbTables(batches.flat()), ...queries.map(({ duckDb }) => duckDb))
   const expected = results.map(sorted)
 
@@ -103,8 +106,10 @@ export async function runSeed(seed: number, oracle): Promise<string[]> {
   })()
 
   if (!setUp.isLive) await send(batches.flat())
-  const creations = queries.map(
-    ({ sluice }, index) => `CREATE ${sluice.replace(' ', ` ${outputs[index]} `)};`,
+  const creations = queries.map((query, index) =>
+    index < singles.length
+      ? creationOf(outputs[index], query.sluice)
+      : chainOf(random, outputs[index], query, setUp.isPartitioned).join('\n'),
   )
   await servers[0].execute([...Object.keys(COLUMNS).map(declarationOf), ...creations].join('\n'), EARLIEST)
 
@@ -141,13 +146,17 @@ export async function runSeed(seed: number, oracle): Promise<string[]> {
     const wrong = [...queries.keys()].filter((index) => !isDeepStrictEqual(found[index], expected[index]))
     const [{ queryDescriptions }] = await servers[0].execute('SHOW QUERIES EXTENDED;')
     return queryDescriptions.flatMap(({ sinks: [sink], warnings, queryErrors }) => {
-      const index = outputs.indexOf(sink)
-      const isExcused = ({ message }) => hasLate && message.includes('after the grace period')
+      // A link of a chain is named after the chain's output.
+      const index = outputs.indexOf(sink.split('_')[0])
+      const isLate = ({ message }) => hasLate && message.includes('after the grace period')
+      const isExcused = (warning) => isLate(warning) || (hasFastClock && warning.kind === 'future-timestamp')
       const unexpected = warnings.filter((warning) => !isExcused(warning))
-      if (unexpected.length === 0 && (warnings.length > 0 || !wrong.includes(index))) return []
+      const isWrong = sink === outputs[index] && wrong.includes(index) && !warnings.some(isLate)
+      if (unexpected.length === 0 && !isWrong) return []
       const absent = (rows, others) => rows.filter((row) => !others.includes(row)).slice(0, 5)
       const facts = {
         setUp,
+        hasFastClock,
         counts: [found[index].length, expected[index].length],
         missing: absent(expected[index], found[index]),
         extra: absent(found[index], expected[index]),
