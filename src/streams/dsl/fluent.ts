@@ -165,10 +165,8 @@ export class KStream<in out Key, Value> {
   }
 
   /** Like `process`, for a processor that forwards only keys of its own partition. Its output needs no repartitioning. */
-  processValues<V>(
-    factory: ProcessorFactory<Key, Value, Key, V>,
-    { stores = [], keepsTime = false }: StoreList = {},
-  ): KStream<Key, V> {
+  processValues<V>(factory: ProcessorFactory<Key, Value, Key, V>, options: StoreList = {}): KStream<Key, V> {
+    const { stores = [], keepsTime = false } = options
     return new KStream(
       process(this.plan, factory as ProcessorFactory<unknown, unknown, unknown, unknown>, stores, keepsTime),
     )
