@@ -411,7 +411,10 @@ export class ActiveTask {
   /** Unread records may be earlier than one that was ahead of the clock, and that the clock has passed since. */
   #countPassedRecords(processor: TaskProcessor): void {
     if (this.queues.every(({ clock }) => clock.ahead === undefined)) return
-    if (processor.hasAsyncWork || this.queues.some(({ hasUnread }) => hasUnread)) return
+    // A busy producer whose clock is a little fast always has unread records.
+    const mayHavePresent = (queue: InputQueue): boolean =>
+      queue.hasUnread && !this.#isFuture(queue.orderMs(this.#isFuture))
+    if (processor.hasAsyncWork || this.queues.some(mayHavePresent)) return
     for (const { clock, source } of this.queues) {
       if (!clock.countPassed(this.#services.clock.wallMs())) continue
       this.#hasClockPassed = true
