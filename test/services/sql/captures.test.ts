@@ -110,6 +110,20 @@ it('takes event time from an inferred column of microseconds, which stays exact'
   expect(await rowsOf(await captured('AVRO', sql), 'R')).toEqual([`Struct{ID=7}: ${AT_MS} ${AT_MS}456`])
 })
 
+it("inserts in the units of a topic's Avro schema, and refuses that in JSON_SR", async () => {
+  const schema = struct({ at: schemas.timestamp('micros', { optional: true }), zoned: ROW.fields[1].schema })
+  const insert = (format: string) =>
+    captured(
+      format,
+      `CREATE STREAM t (at TIMESTAMP, zoned TIMESTAMP) ${on('t', `VALUE_FORMAT='${format}'`)};
+      CREATE STREAM stored ${on('t', `VALUE_FORMAT='${format}'`)};
+      INSERT INTO t VALUES ('1970-01-01T00:00:01', '1970-01-01T00:00:02');`,
+      schema,
+    )
+  expect((await rowsOf(await insert('AVRO'), 'STORED'))[0]).toBe(': 1000000 1970-01-01T00:00:02.000Z')
+  await expect(insert('JSON_SR')).rejects.toThrow('have other units than the columns')
+})
+
 describe('an envelope', () => {
   const copy = (columns: string) =>
     `CREATE STREAM t (${columns}) ${on('t')}; CREATE STREAM r AS SELECT * FROM t;`

@@ -240,6 +240,9 @@ it("looks up the rows of a capture in Connect's default JSON, and needs a later 
   )
 
   await api.execute("CREATE TABLE copy WITH (FORMAT='JSON_CONNECT') AS SELECT * FROM shops;")
+  await own.virtual.until(async () =>
+    expect(await api.rows('SELECT * FROM copy WHERE id IN (1, 2, 3, 4);')).toEqual(rows),
+  )
   const commands = await readRecords(own.virtual, own.client, (await own.topicsWith('--commands'))[0])
   expect(commands.flatMap(({ value }) => /^\{"version":(\d)/.exec(value)?.[1] ?? [])).toEqual(['1', '2'])
 })

@@ -6,9 +6,9 @@ import { jsonReader, readJson, rowJsonReader, rowParser } from '../types/json-re
 import { jsonWriter, objectWriter } from '../types/json-writers.ts'
 import { type Field, isNested, type Row, type SqlType } from '../types/sql-types.ts'
 import { envelopeReader, envelopeWriter } from './envelope.ts'
+import { eventTimeField, noteIfUnmatched, soleKeyField } from './field-matching.ts'
 import { type RowLayout, type RowSerializer, refuseTypes, wrappingOf } from './format.ts'
-import { eventTimeField, noteIfUnmatched } from './row-notes.ts'
-import { fieldFor, inferType, meaningFor, type Shape, soleFieldFor } from './shape.ts'
+import { fieldFor, inferType, meaningFor, type Shape } from './shape.ts'
 
 /** It may change its argument. */
 type Adapter = (json: Json) => Json
@@ -66,11 +66,16 @@ function adapterOf(shape: Shape, type: SqlType): Adapter | null {
 
 const propertiesOf = (json: Json): string[] => (isJsonObject(json) ? Object.keys(json) : [])
 
+/** Whether a column's values are not in the record as plain JSON has them. */
+export function hasOtherUnits({ format, fields }: RowLayout, shape: Shape): boolean {
+  return adapterOf(shape, wrappingOf(format, fields).type) !== null
+}
+
 /** Reads the JSON of records that were written with `shape`. */
 export function schemaJsonReader(layout: RowLayout, shape: Shape): (json: Json) => Row | null {
   const { format, fields } = layout
   const { type } = wrappingOf(format, fields)
-  const sole = layout.side === 'key' && shape.meaning === undefined ? soleFieldFor(shape, type) : undefined
+  const sole = soleKeyField(layout, shape)
   if (sole !== undefined) {
     const read = schemaJsonReader(layout, sole.shape)
     return (json) => read(isJsonObject(json) ? (json[sole.name] ?? null) : json)

@@ -9,6 +9,7 @@ import { readJson } from '../types/json-readers.ts'
 import { jsonWriter } from '../types/json-writers.ts'
 import { type Field, printField, type Row, type SqlType, typesIn } from '../types/sql-types.ts'
 import { avroSchemaText, avroShape } from './avro.ts'
+import { eventTimeField, noteIfUnmatched, soleKeyField } from './field-matching.ts'
 import {
   type Format,
   type RowLayout,
@@ -17,13 +18,12 @@ import {
   schemaTypeOf,
   wrappingOf,
 } from './format.ts'
-import { jsonSerializer, schemaJsonReader } from './json.ts'
+import { hasOtherUnits, jsonSerializer, schemaJsonReader } from './json.ts'
 import { jsonSchemaShape, jsonSchemaText } from './json-schema.ts'
 import { delimitedSerializer, kafkaSerializer, noColumns } from './plain.ts'
 import { protobufSchemaText, protobufShape } from './protobuf.ts'
-import { eventTimeField, noteIfUnmatched } from './row-notes.ts'
 import type { RegisteredSchema, SchemaStore } from './schema-store.ts'
-import { inferType, readerOf, type Shape, soleFieldFor, spellingOf, writerOf } from './shape.ts'
+import { inferType, readerOf, type Shape, spellingOf, writerOf } from './shape.ts'
 
 /** The key or the value of one topic. */
 export interface Layout extends RowLayout {
@@ -136,7 +136,7 @@ type Decoder = (payload: Buffer) => Row | null
 /** Reads what a codec has decoded with a schema of this shape. */
 function decodedReader(layout: RowLayout, shape: Shape): (value: unknown) => Row | null {
   const { type, toRow } = wrappingOf(layout.format, layout.fields)
-  const sole = layout.side === 'key' && shape.meaning === undefined ? soleFieldFor(shape, type) : undefined
+  const sole = soleKeyField(layout, shape)
   if (sole !== undefined) {
     const read = decodedReader(layout, sole.shape)
     return (struct) => read((struct as Fields | null)?.[sole.name])
@@ -171,7 +171,7 @@ async function binaryDecoder(layout: Layout, schemas: SchemaStore, id: number | 
   }
 }
 
-/** JSON is also readable without its schema: if there is no registry, the id is unknown, or the schema has no shape. */
+/** Null if the schema changes nothing or is not available. JSON is then read by the columns alone, which is faster. */
 async function jsonDecoder(
   layout: Layout,
   schemas: SchemaStore,
@@ -180,7 +180,10 @@ async function jsonDecoder(
   try {
     const schema = typeof id === 'number' ? await schemas.byId(id, layout.subject) : null
     if (schema?.parsed.schemaType !== 'JSON') return null
-    const read = schemaJsonReader(layout, shapeOf(schema, undefined))
+    const shape = shapeOf(schema, undefined)
+    if (!hasOtherUnits(layout, shape) && !soleKeyField(layout, shape) && !eventTimeField(layout, shape))
+      return null
+    const read = schemaJsonReader(layout, shape)
     return (payload) => read(readJson(payload.toString()))
   } catch (error) {
     if (error instanceof SqlError) return null
@@ -220,11 +223,16 @@ function registryReader(
   }
 }
 
-function registryWriter({ format, fields }: Layout, schema: RegisteredSchema): (row: Row | null) => Buffer {
+function registryWriter(layout: Layout, schema: RegisteredSchema): (row: Row | null) => Buffer {
+  const { format, fields, subject } = layout
   const { type, fromRow } = wrappingOf(format, fields)
   const message = format.name === 'PROTOBUF' ? format.schemaName : undefined
   const shape = shapeOf(schema, message)
   if (format.name === 'JSON_SR') {
+    if (layout.usesJsonSchemas && hasOtherUnits(layout, shape))
+      throw new SqlError(
+        `Cannot write JSON for subject ${subject}, whose times or decimals have other units than the columns. Declare those columns as they are inferred.`,
+      )
     const write = jsonWriter(type, 'numbers', spellingOf(shape))
     return (row) => writeFrame(schema.id, Buffer.from(write(fromRow(row as Row))))
   }

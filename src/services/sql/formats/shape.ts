@@ -10,7 +10,6 @@ import {
   arrayType,
   DATE,
   type Field,
-  isNested,
   mapType,
   printType,
   type SqlMap,
@@ -122,12 +121,6 @@ export function meaningFor({ meaning }: Shape, { kind }: SqlType): Shape | undef
   return meaning.type.kind === kind || (meaning.type.kind === 'DECIMAL' && kind === 'DOUBLE')
     ? meaning
     : undefined
-}
-
-/** The only field of a struct that is read as a column which is not nested, as the key `{"id":7}` of a captured row is. */
-export function soleFieldFor(shape: Shape, type: SqlType): ShapeField | undefined {
-  const fields = shape.kind === 'struct' && !isNested(type) ? shape.fields() : []
-  return fields.length === 1 ? fields[0] : undefined
 }
 
 /** Only a record that has a value there fails, so that the other columns of a mismatched schema stay usable. */

@@ -1,8 +1,8 @@
-/** What a serializer knows about a row besides its columns. */
+/** How the fields of a record's schema fit the columns, beyond matching by name. Every format with a schema uses it. */
 import { excerpt } from '../../../common/errors.ts'
-import { quoteName, type Row, type SqlValue, TIMESTAMP } from '../types/sql-types.ts'
+import { isNested, quoteName, type Row, type SqlValue, TIMESTAMP } from '../types/sql-types.ts'
 import type { RowLayout } from './format.ts'
-import { fieldFor, meaningFor, readerOf, type Shape } from './shape.ts'
+import { fieldFor, meaningFor, readerOf, type Shape, type ShapeField } from './shape.ts'
 
 const NAMES_SHOWN = 5
 
@@ -42,4 +42,11 @@ export function eventTimeField(
   const field = fieldFor(shape.fields(), timeColumn)
   if (field === undefined || meaningFor(field.shape, TIMESTAMP) === undefined) return undefined
   return { ...field, read: readerOf(field.shape, TIMESTAMP) }
+}
+
+/** The only field of a key that is declared as one plain column, as the key `{"id":7}` of a captured row can be. */
+export function soleKeyField({ side, format, fields }: RowLayout, shape: Shape): ShapeField | undefined {
+  const isPlainKey = side === 'key' && format.isUnwrapped && fields.every(({ type }) => !isNested(type))
+  const own = isPlainKey && shape.kind === 'struct' && shape.meaning === undefined ? shape.fields() : []
+  return own.length === 1 ? own[0] : undefined
 }
