@@ -68,7 +68,8 @@ export interface SinkHarness extends Harness {
   readonly committed: Map<string, PartitionOffset>
   /** Opens new partitions first. The defaults are topic `test`, partition 0 and the next offset. */
   put(
-    records: readonly (Partial<ConnectRecord> & { readonly offset?: number; readonly topicId?: string })[],
+    records: readonly (Partial<ConnectRecord> &
+      Partial<Pick<SinkRecord, 'offset' | 'topicId' | 'hasKeySuffix'>>)[],
   ): Promise<void>
   /** Returns the offsets that the worker would commit. */
   commit(isClosing?: boolean): Promise<readonly PartitionOffset[]>
@@ -290,9 +291,19 @@ export async function testSink<Config>(
 
         const place = { topic, partition, offset, timestampMs }
         const original = { ...place, leaderEpoch: -1, key: null, value: null, headers: [] }
-        const { keySchema = null, valueSchema = null, headers = [], topicId } = input
+        const { keySchema = null, valueSchema = null, headers = [], topicId, hasKeySuffix } = input
         if (offset < effects.limitOf(place))
-          records.push({ ...place, topicId, key, keySchema, value, valueSchema, headers, original })
+          records.push({
+            ...place,
+            topicId,
+            key,
+            keySchema,
+            value,
+            valueSchema,
+            headers,
+            original,
+            ...(hasKeySuffix && { hasKeySuffix }),
+          })
       }
       await task.put(records)
     },

@@ -458,3 +458,12 @@ it("gives an index that was deleted its mapping and its topic's id again", async
   await sink.put(record)
   expect(sink.server.indices.get('t').mappings).toEqual(mappings)
 })
+
+it('refuses a windowed key as the id, also if errors are tolerated', async () => {
+  const sink = await start({}, { toleratesErrors: true })
+  await sink.put(doc('a', 1, { hasKeySuffix: true }))
+  expect({ ids: sink.ids(), halts: sink.halts }).toMatchObject({
+    ids: [],
+    halts: [{ error: { message: expect.stringContaining('would overwrite each other') } }],
+  })
+})
