@@ -58,6 +58,7 @@ export class Connectors {
         worker_id = '',
         trace,
         problems,
+        figures,
         version = null,
       } = this.#worker.statuses.get(key) ?? {}
       const ageMs = commitAgeMs(this.#worker.statuses.get(key), this.#worker.world.clock.wallMs())
@@ -69,11 +70,12 @@ export class Connectors {
         worker_id,
         ...(trace && showsErrors && { trace }),
         ...(shown && { problems: shown }),
+        ...(figures && { figures }),
         ...(ageMs !== null && { last_commit_age_ms: ageMs }),
         version,
       }
     }
-    const tasks = stored.tasks.map((_, id) => ({ id, ...statusOf(statusKeys.task(name, id)) }))
+    const tasks = stored.tasks.map((_, id) => ({ id, figures: {}, ...statusOf(statusKeys.task(name, id)) }))
     return { name, connector: statusOf(statusKeys.connector(name)), tasks, type: this.typeOf(stored) }
   }
 

@@ -97,12 +97,25 @@ const problem = s.named(
   'Problem',
   s.object({ kind: s.choice(PROBLEM_KINDS), subject: s.string, message: s.string }),
 )
+const figures = s.named(
+  'TaskFigures',
+  s.object({
+    skipped_records: s.optional(s.natural),
+    last_skipped_ms: s.optional(s.natural),
+    delay_ms: s.optional(s.natural),
+    retained_wal_bytes: s.optional(s.integer),
+    snapshot: s.optional(
+      s.object({ rows: s.natural, tables: s.natural, topic: s.string, complete: s.boolean }),
+    ),
+  }),
+)
 const state = {
   state: s.choice(['UNASSIGNED', 'RUNNING', 'PAUSED', 'STOPPED', 'FAILED', 'RESTARTING']),
   worker_id: s.string,
   trace: s.optional(s.string),
   problems: s.optional(s.array(problem)),
   last_commit_age_ms: s.optional(s.natural),
+  figures: s.optional(figures),
   version: s.nullable(s.string),
 }
 export const taskStatus = s.named('TaskStatus', s.object({ id: s.natural, ...state }))

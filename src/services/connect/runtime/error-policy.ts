@@ -110,6 +110,7 @@ export class ErrorPolicy {
   /** `message` says which record, and why. */
   onSkipped(message: string, hasDeadLetter: boolean): void {
     this.#metrics.count('records_skipped_total')
+    this.#metrics.figures.last_skipped_ms = Math.floor(this.#clock.wallMs())
     this.#skippedCount++
     if (this.#config['errors.log.enable'] || this.#clock.monotonicMs() >= this.#nextLogMs) {
       this.#nextLogMs = this.#clock.monotonicMs() + LOG_INTERVAL_MS

@@ -1,6 +1,7 @@
 /** The worker's metrics. A task's series disappear when it stops or moves to another worker. */
 import { Counter, Gauge, type Registry } from '../../../runtime/node/metrics/prom-client.ts'
 import type { Properties } from '../api/index.ts'
+import type { Figures } from '../storage/status-state.ts'
 
 const COUNTERS = {
   records_read_total: 'Records that a source has polled or a sink has consumed.',
@@ -13,6 +14,8 @@ const COUNTERS = {
 } as const
 
 export interface TaskMetrics {
+  /** What the task's status shows, for those who do not scrape the workers. */
+  readonly figures: Figures
   count(name: keyof typeof COUNTERS, amount?: number): void
   setGauge(name: string, help: string, value: number, labels?: Properties): void
   remove(): void
@@ -59,9 +62,16 @@ export class ConnectMetrics {
   forTask(connector: string, task: number): TaskMetrics {
     const own = { connector, task: String(task) }
     const removers = new Map<string, () => void>()
+    const figures: Figures = {}
     return {
-      count: (name, amount = 1) => this.#counters.get(name)?.inc(own, amount),
+      figures,
+      count: (name, amount = 1) => {
+        this.#counters.get(name)?.inc(own, amount)
+        if (name === 'records_skipped_total')
+          figures.skipped_records = (figures.skipped_records ?? 0) + amount
+      },
       setGauge: (name, help, value, extra = {}) => {
+        if (name === 'cdc_retained_wal_bytes') figures.retained_wal_bytes = value
         const labels = { ...extra, ...own }
         const gauge =
           this.#gauges.get(name) ??

@@ -19,6 +19,7 @@ import {
 } from '../api/index.ts'
 import { describeFields } from '../api/records.ts'
 import { type CodecContext, ENCODED, type VerifiableTask } from '../api/verification.ts'
+import { trackCapture } from './capture-progress.ts'
 import { createDeadLetterTopic, deadLetterTopicOf } from './dead-letters.ts'
 import type { EncodedRecord, Step } from './pipeline.ts'
 import type { Part, SourceBatch } from './source-batch.ts'
@@ -78,6 +79,7 @@ class SourceRunner {
       }
 
       metrics.count('records_read_total', records.length)
+      trackCapture(metrics.figures, records)
       const batch = this.#failures.admit(records)
       if (records.length === 0) await pause(worker.world.clock, EMPTY_POLL_MS, run.signal)
       await run.health.watch('the converters', this.#convert(batch))

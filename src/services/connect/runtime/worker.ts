@@ -5,6 +5,7 @@
  * workers need no credentials to call each other.
  */
 
+import { isDeepStrictEqual } from 'node:util'
 import { abortable } from '../../../client/internal.ts'
 import { reportedElsewhere } from '../../../common/errors.ts'
 import { SOFTWARE_VERSION } from '../../../protocol/software-version.ts'
@@ -51,10 +52,13 @@ interface Unit {
   supervisor: Supervisor | null
   status: Status | null
   problems: readonly Problem[]
+  nextFiguresMs: number
 }
 
 /** A former owner's last write can overwrite a status, so the owner compares and repeats its own. */
 const STATUS_CHECK_MS = 2_000
+/** Each change of the figures is a record in the status topic. */
+const FIGURES_INTERVAL_MS = 10_000
 /** A status must fit in a record. The log and the metric have the rest. */
 const STORED_PROBLEMS_MAX = 100
 
@@ -184,6 +188,7 @@ export class Worker {
       supervisor: null,
       status: null,
       problems: [],
+      nextFiguresMs: 0,
     }
     const report: Report = (state, trace, problems = [], lastCommitMs = unit.status?.last_commit_ms) => {
       if (state === 'RESTARTING' && task !== null) unit.metrics.count('task_restarts_total')
@@ -194,6 +199,7 @@ export class Worker {
         trace,
         ...(problems.length > 0 && { problems: problems.slice(0, STORED_PROBLEMS_MAX) }),
         ...(lastCommitMs !== undefined && { last_commit_ms: lastCommitMs }),
+        ...(unit.status?.figures && { figures: unit.status.figures }),
         worker_id: this.#workerId,
         generation: this.#assignment.generation,
         version,
@@ -238,7 +244,7 @@ export class Worker {
     const state = isRestarting ? 'RESTARTING' : 'UNASSIGNED'
     const published = this.#publish(
       key,
-      exists ? { ...status, state, trace: null, problems: undefined } : null,
+      exists ? { ...status, state, trace: null, problems: undefined, figures: undefined } : null,
     )
     await reportedElsewhere(abortable(published, timeoutSignal(this.#context.world.clock, STATUS_CHECK_MS)))
   }
@@ -254,12 +260,29 @@ export class Worker {
     this.#publishing.delete(key)
   }
 
+  #updateFigures(key: string, unit: Unit): void {
+    const { status, metrics } = unit
+    const nowMs = this.#context.world.clock.monotonicMs()
+    if (
+      status === null ||
+      nowMs < unit.nextFiguresMs ||
+      isDeepStrictEqual(metrics.figures, status.figures ?? {})
+    )
+      return
+    unit.nextFiguresMs = nowMs + FIGURES_INTERVAL_MS
+    unit.status = { ...status, figures: structuredClone(metrics.figures) }
+    this.#context.statuses.own.set(key, unit.status)
+  }
+
   #repairStatuses(): void {
-    for (const [key, { status }] of this.#units) {
+    for (const [key, unit] of this.#units) {
+      this.#updateFigures(key, unit)
+      const { status } = unit
       const stored = this.#context.statuses.statuses.get(key)
       const isStored =
         stored?.state === status?.state &&
         stored?.trace === status?.trace &&
+        isDeepStrictEqual(stored?.figures, status?.figures) &&
         stored?.worker_id === this.#workerId
       if (status !== null && !isStored && !this.#publishing.has(key)) void this.#publish(key, status)
     }

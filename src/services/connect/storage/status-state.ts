@@ -16,6 +16,17 @@ export interface Problem {
   readonly message: string
 }
 
+/** What a task has done since it started. */
+export interface Figures {
+  skipped_records?: number
+  last_skipped_ms?: number
+  /** Between the commit of a capture's last change and its reading. */
+  delay_ms?: number
+  retained_wal_bytes?: number
+  /** `tables` includes the one that is being read, whose topic is `topic`. */
+  snapshot?: { rows: number; tables: number; topic: string; complete: boolean }
+}
+
 export interface Status {
   readonly state: State
   readonly trace: string | null
@@ -23,6 +34,8 @@ export interface Status {
   readonly problems?: readonly Problem[] | undefined
   /** Only for a sink that reports its commits. */
   readonly last_commit_ms?: number
+  /** Only if there are any. They are up to ten seconds old. */
+  readonly figures?: Figures | undefined
   readonly worker_id: string
   readonly generation: number
   readonly version: string | null

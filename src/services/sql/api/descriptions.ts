@@ -74,6 +74,18 @@ export function runningQuery(
   }
 }
 
+/** For SHOW QUERIES, which also says what a running query has dropped or warned of. */
+export async function listedQuery(query: PersistentQuery, engine: Engine): Promise<RunningQuery> {
+  const run = engine.queries.runs.get(query.id)
+  const [warnings = [], droppedCount] = await Promise.all([run?.fetchWarnings(), run?.fetchDroppedCount()])
+  return {
+    ...runningQuery(query, engine),
+    consumerGroupId: engine.applications.idOf(query),
+    droppedCount,
+    lastWarning: warnings.toSorted((a, b) => a.timestamp - b.timestamp).at(-1),
+  }
+}
+
 async function offsetSummary(
   query: PersistentQuery,
   { client, applications }: Engine,

@@ -58,6 +58,9 @@ const runningQuery = s.named(
     queryType,
     state: queryState,
     problem: optionalText,
+    consumerGroupId: optionalText,
+    droppedCount: s.optional(s.natural),
+    lastWarning: s.optional(s.object({ timestamp: s.integer, kind: s.string, message: s.string })),
   }),
 )
 

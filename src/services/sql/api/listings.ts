@@ -22,7 +22,7 @@ import {
 import { PROPERTIES } from '../session.ts'
 import type { Listing, SourceKind, Statement } from '../syntax/ast.ts'
 import type { StatementContext } from './context.ts'
-import { queryDescription, runningQuery, schemaInfo, sourceDescription, sourceInfo } from './descriptions.ts'
+import { listedQuery, queryDescription, schemaInfo, sourceDescription, sourceInfo } from './descriptions.ts'
 import type { Entity, QueryDescription, RunningQuery } from './entities.ts'
 
 /** What applies to a property that neither the session nor the server sets. */
@@ -98,7 +98,8 @@ async function listQueries(isExtended: boolean, context: StatementContext): Prom
       state: 'RUNNING',
     }),
   )
-  return { '@type': 'queries', queries: [...queries.map((query) => runningQuery(query, engine)), ...pushed] }
+  const persistent = await Promise.all(queries.map((query) => listedQuery(query, engine)))
+  return { '@type': 'queries', queries: [...persistent, ...pushed] }
 }
 
 async function listTopics(

@@ -65,6 +65,9 @@ export interface RunningQuery {
   readonly queryType: string
   readonly state: string
   readonly problem?: string | undefined
+  readonly consumerGroupId?: string
+  readonly droppedCount?: number
+  readonly lastWarning?: { readonly timestamp: number; readonly kind: string; readonly message: string }
   readonly queryString: string
   readonly sources?: readonly string[]
   readonly sinks: readonly string[]

@@ -169,6 +169,10 @@ export class QueryRun {
     return [...this.health.warnings, ...dropped]
   }
 
+  async fetchDroppedCount(): Promise<number> {
+    return (await this.#drops.fetch()).reduce((total, { count }) => total + count, 0)
+  }
+
   stop(): Promise<void> {
     this.#expiry?.close()
     this.#stop.abort()

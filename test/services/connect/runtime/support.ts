@@ -107,6 +107,7 @@ export class TaskBench {
     const all = asText({ name: 'c', 'connector.class': 'Test', ...properties })
     const config = requireValid(await inspectConnector(all, worker))
     const metrics = {
+      figures: {},
       count: (name, amount = 1) => void (this.counts[name] = (this.counts[name] ?? 0) + amount),
     }
 
