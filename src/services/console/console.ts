@@ -25,6 +25,7 @@ import { addConnectRoutes } from './routes/connect.ts'
 import { addDenialsRoute } from './routes/denials.ts'
 import { addGroupRoutes } from './routes/groups.ts'
 import { addLoginRoutes } from './routes/login.ts'
+import { addPipelinesRoute } from './routes/pipelines.ts'
 import { addRecordRoutes } from './routes/records.ts'
 import { Router } from './routes/router.ts'
 import { addScanRoutes } from './routes/scans.ts'
@@ -76,6 +77,7 @@ function addRoutes(
   }
   if (connect && connectors) addConnectRoutes(router, connect, connectors)
   if (sql !== null) addSqlRoutes(router, sql, scans)
+  if (connectors !== null || sql !== null) addPipelinesRoute(router, connectors, sql)
 }
 
 export function startConsole(context: ServiceContext): Promise<RunningService> {

@@ -33,7 +33,7 @@ it('fills the console', { timeout: 180_000 }, async () => {
     ['/topics/demo-payments?from=live', 'Records', /Avro/],
     ['/groups', 'Groups', /Stable/],
     ['/schemas', 'Subjects', /^demo-payments-valueAvro/],
-    ['/sql/queries', 'Queries', /RUNNING/],
+    ['/sql/queries', 'Queries', /Running/],
     ['/connectors', 'Connectors', /Running/],
     ['/replicas', 'Replicas by broker', /^demo-orders/],
   ]) {

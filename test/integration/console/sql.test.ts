@@ -55,7 +55,7 @@ SELECT * FROM totals EMIT CHANGES;`)
 })
 
 it('draws the graph, and describes a query', async () => {
-  await visit.see('table on TOTALS')
+  await visit.see('topic: table TOTALS')
   await visit.checkAccessibility()
   await visit.page.getByRole('link', { name: /^CTAS_TOTALS/ }).click()
   await visit.heading('Plan').waitFor()

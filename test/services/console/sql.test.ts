@@ -54,6 +54,56 @@ it('runs statements only with ALTER on the cluster, and lists them with DESCRIBE
   expect(await ada.run('SHOW STREAMS;')).toBe(403)
 })
 
+it('pauses, resumes and terminates a query with the rights of those statements, and shows its warnings only with them', async () => {
+  const [ada, bob] = await Promise.all(['ada', 'bob'].map((user) => logIn(user)))
+  await ada.run(`CREATE STREAM nulls (k STRING) WITH (KAFKA_TOPIC='nulls', PARTITIONS=1, VALUE_FORMAT='JSON');
+    CREATE TABLE counted AS SELECT k, COUNT(*) AS n FROM nulls GROUP BY k; INSERT INTO nulls VALUES (NULL)`)
+  const stepOf = async (user) =>
+    (await user.get('pipelines')).body.steps.find(({ id }) => id.startsWith('query CTAS_COUNTED'))
+  await expect
+    .poll(() => stepOf(ada), { timeout: 20_000 })
+    .toMatchObject({
+      dropped: 1,
+      attention: {
+        severity: 'warning',
+        message: expect.stringContaining('1 record was dropped for a null key'),
+      },
+    })
+  const { name: id, attention } = await stepOf(bob)
+  expect(attention.message).toMatch(/^It has a warning\. The details can quote records/)
+  expect((await bob.get('sql/query/status', { id })).body).toMatchObject({
+    warnings: [],
+    withheld: expect.any(String),
+  })
+
+  const control = async (user, action: string, query = id) =>
+    (await user.post('sql/query/control', { id: query, action })).status
+  const readOnly = await logIn('ada', { 'read.only': 'true' })
+  const masked = await logIn('ada', { 'mask.a.topics': 'nulls', 'mask.a.fields': 'k' })
+  expect({
+    withoutRight: await control(bob, 'terminate'),
+    readOnly: await control(readOnly, 'terminate'),
+    masked: await control(masked, 'terminate'),
+    keyword: await control(ada, 'terminate', 'ALL'),
+    secondStatement: await control(ada, 'pause', `${id}\`; TERMINATE \`${id}`),
+    state: (await stepOf(ada)).state,
+  }).toEqual({
+    withoutRight: 403,
+    readOnly: 403,
+    masked: 403,
+    keyword: 404,
+    secondStatement: 404,
+    state: 'RUNNING',
+  })
+
+  const states = []
+  for (const action of ['pause', 'resume', 'terminate']) {
+    expect(await control(ada, action)).toBe(200)
+    states.push((await stepOf(ada))?.state)
+  }
+  expect(states).toEqual(['PAUSED', 'RUNNING', undefined])
+})
+
 it("has no API for a caller's own rights on a server that does not check them", async () => {
   const statusOf = async (path: string) => (await fetch(server.url + path)).status
   expect([await statusOf('/info'), await statusOf('/as-caller/info')]).toEqual([200, 404])

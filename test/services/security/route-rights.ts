@@ -132,6 +132,7 @@ const webConsole = [
   [/\/(features|cluster|cluster\/(charts|trouble))$/, []],
   [/\/cluster\/outage$/, INSPECT, { lists: '"isKnown":true' }],
   [/\/topic\/retention$/, ['DESCRIBE_CONFIGS topic $'], { input: topic, lists: 'cleanupPolicy' }],
+  [/\/topics\/retention$/, [DESCRIBE, 'DESCRIBE_CONFIGS topic $'], { lists: '$' }],
   [/\/topic\/schemas$/, [READ], { input: topic, lists: '$-value' }],
   [/\/topic\/losses$/, [DESCRIBE], { input: topic, lists: 'deletes 1 record' }],
   [/\/topic\/empty$/, ['DELETE topic $'], { input: topic }],
@@ -203,7 +204,8 @@ const webConsole = [
 
   [/\/(connectors|plugins)$/, VIEWER],
   [/\/sql$/, [READ], { hasStream: true, lists: '$' }],
-  [/\/sql\/query$/, [], { input: { id: '$' }, fails: 404 }],
+  [/\/sql\/query(\/\w+)?$/, [], { input: { id: '$', action: 'pause' }, fails: 404 }],
+  [/\/pipelines$/, [READ], { hasStream: true, lists: '$' }],
   [/\/plugin$/, VIEWER, { input: { name: 'FileStreamSink' } }],
   [/\/connector$/, VIEWER, { input: { name: '$' }, fails: 404 }],
   [/\/connector\/validate$/, ALTER, { input: { name: '$', config: {} } }],

@@ -6,6 +6,7 @@ import { consoleLimits } from '../limits.ts'
 import * as connect from './connect.ts'
 import { ABILITY_SCOPES, COMPATIBILITY_LEVELS } from './constants.ts'
 import { at, connectorName, name, partition, strings, subject, text } from './fields.ts'
+import { pipelinesView } from './pipelines.ts'
 import * as records from './records.ts'
 import * as sql from './sql.ts'
 import * as views from './views.ts'
@@ -95,7 +96,15 @@ export const ENDPOINTS = {
   'cluster/charts': query(
     'Get the recent throughput, lag and disk use',
     {},
-    s.object({ throughput: views.chart, lag: views.chart, disk: views.chart }),
+    s.object({
+      throughput: views.chart,
+      lag: views.chart,
+      disk: views.chart,
+      lags: s.described(
+        'The groups that lag most in the last sample, the highest first.',
+        s.array(s.object({ groupId: s.string, lag: s.integer })),
+      ),
+    }),
   ),
   'cluster/placement': query(
     'Show the replicas by broker',
@@ -121,7 +130,12 @@ export const ENDPOINTS = {
     value: s.nullable(text),
   }),
 
-  topics: query('List the topics', {}, s.array(views.topicSummary)),
+  topics: query('List the topics', {}, s.array(views.listedTopic)),
+  'topics/retention': query(
+    'List the retention of the topics whose configs the user may describe',
+    {},
+    s.array(s.object({ name: s.string, ...views.retentionView.fields })),
+  ),
   topic: query('Describe a topic', topic, views.topicDetails),
   'topic/warnings': query("List the warnings about a topic's replication", topic, strings),
   'topic/retention': query(
@@ -274,8 +288,19 @@ export const ENDPOINTS = {
     produces: ['text/csv'],
   },
 
+  pipelines: query('List the connectors, queries and topics that records pass through', {}, pipelinesView),
+
   sql: query('List the streams, tables, queries and functions', {}, sql.sqlOverview),
   'sql/query': query('Describe a persistent query', { id: name }, s.array(sql.section)),
+  'sql/query/status': query(
+    "Get a persistent query's problems, warnings and plan",
+    { id: name },
+    sql.queryView,
+  ),
+  'sql/query/control': command('Pause, resume or terminate a persistent query', {
+    id: name,
+    action: s.choice(['pause', 'resume', 'terminate']),
+  }),
   // Whether read-only mode refuses it depends on the statements.
   'sql/run': {
     ...post('Run SQL, and stream its results', sql.sqlRunInput, sql.sqlRunEvent),

@@ -8,11 +8,13 @@ import { at, integers, name, nameOfAtMost, partition, stringOrNull, text } from 
 const HEADERS_MAX = 1_000
 const PARTITIONS_MAX = 100_000
 
+const format = s.choice(['text', 'json', 'binary', 'number', 'avro', 'protobuf', 'json-schema'])
+
 /** A key, a value or a header's value. */
 const payload = s.named(
   'Payload',
   s.object({
-    format: s.choice(['text', 'json', 'binary', 'number', 'avro', 'protobuf', 'json-schema']),
+    format,
     /** Hexadecimal for `binary`, and JSON for the registry's formats. */
     text: s.string,
     schemaId: s.optional(s.integer),
@@ -20,6 +22,14 @@ const payload = s.named(
     message: s.optional(s.string),
     /** Why the bytes are shown as binary, although they seem to name a schema or a decoder was chosen. */
     problem: s.optional(s.string),
+    /** For a key that seems to end with a window: the key before it, and the window. Only a session has its end. */
+    window: s.optional(
+      s.object({
+        key: s.object({ format, text: s.string }),
+        startMs: s.integer,
+        endMs: s.optional(s.integer),
+      }),
+    ),
   }),
 )
 export type Payload = s.Infer<typeof payload>

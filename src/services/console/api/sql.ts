@@ -8,6 +8,20 @@ export const section = s.named(
   s.union(s.object({ title, lines: strings }), s.object({ title, columns: strings, rows: s.array(strings) })),
 )
 
+const entry = s.object({ timestamp: s.integer, message: s.string })
+
+export const queryView = s.object({
+  state: s.string,
+  canTerminate: s.described('The query of a SOURCE TABLE ends only with its table.', s.boolean),
+  problems: s.described('Why it does not advance now.', strings),
+  warnings: s.array(entry),
+  pastErrors: s.array(entry),
+  processingLog: s.array(entry),
+  withheld: s.described('Why those four are empty for this user.', stringOrNull),
+  sections: s.described('The rest of EXPLAIN.', s.array(section)),
+})
+export type QueryView = s.Infer<typeof queryView>
+
 export const sqlOverview = s.object({
   sources: s.array(
     s.object({
@@ -31,6 +45,9 @@ export const sqlOverview = s.object({
       sinkKafkaTopics: s.optional(strings),
       statusCount: s.optional(s.record(s.integer)),
       problem: s.optional(s.string),
+      consumerGroupId: s.optional(s.string),
+      droppedCount: s.optional(s.integer),
+      lastWarning: s.optional(s.object({ ...entry.fields, kind: s.string })),
     }),
   ),
   functions: strings,

@@ -156,6 +156,15 @@ export const topicSummary = s.object({
 })
 export type TopicSummary = s.Infer<typeof topicSummary>
 
+export const listedTopic = s.object({
+  ...topicSummary.fields,
+  rate: s.described(
+    'Offsets per second, over the last minute. Null for an internal topic.',
+    s.nullable(s.number),
+  ),
+})
+export type ListedTopic = s.Infer<typeof listedTopic>
+
 export const topicView = s.object({ ...topicSummary.fields, partitions: s.array(partitionView) })
 export type TopicView = s.Infer<typeof topicView>
 

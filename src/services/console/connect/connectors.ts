@@ -2,9 +2,18 @@
 
 import { connectorPath } from '../../../admin-tools/connect-client.ts'
 import { overallState, type UnitStatus } from '../../../admin-tools/connector-state.ts'
+import { sum } from '../../../admin-tools/partial-results.ts'
 import type { ConsumerRecord } from '../../../client/index.ts'
 import { HttpError } from '../../common/http/errors.ts'
-import { defineConfig, HIDDEN, key, type RestoreScope, Secrets, scrub } from '../../connect/console-entry.ts'
+import {
+  defineConfig,
+  type Figures,
+  HIDDEN,
+  key,
+  type RestoreScope,
+  Secrets,
+  scrub,
+} from '../../connect/console-entry.ts'
 import type {
   ConfigProblem,
   ConnectorConfig,
@@ -22,6 +31,8 @@ interface WireState extends UnitStatus {
   readonly worker_id: string
   readonly trace?: string
   readonly last_commit_age_ms?: number
+  readonly figures?: Figures
+  readonly problems?: readonly { readonly kind: string; readonly message: string }[]
 }
 
 interface WireStatus {
@@ -50,6 +61,14 @@ interface WireValidation {
     } | null
   }[]
 }
+
+export interface LinkedConnector extends ConnectorSummary {
+  readonly topics: readonly string[]
+  /** It exists only for a sink. */
+  readonly groupId: string
+}
+
+const REQUESTS_IN_FLIGHT_MAX = 8
 
 /** In a path, a name of dots would resolve as another path. */
 const NO_PLUGIN = /^\.{0,2}$/
@@ -82,6 +101,20 @@ function keyOf(key: WireKey, choices: readonly string[] = []): PluginKey {
   }
 }
 
+/** A capture has one task, so only the skipped records are added up. */
+function figuresOf(tasks: readonly WireState[]): NonNullable<ConnectorSummary['figures']> {
+  const all = tasks.flatMap(({ figures }) => figures ?? [])
+  const { delay_ms: delayMs, retained_wal_bytes: retainedWalBytes, snapshot } = all[0] ?? {}
+  const skipTimes = all.flatMap((figures) => figures.last_skipped_ms ?? [])
+  return {
+    skippedCount: sum(all.map((figures) => figures.skipped_records ?? 0)),
+    lastSkippedMs: skipTimes.length > 0 ? Math.max(...skipTimes) : undefined,
+    delayMs,
+    retainedWalBytes,
+    snapshot,
+  }
+}
+
 function summaryOf(
   { name, type, connector, tasks }: WireStatus,
   plugin: string,
@@ -105,6 +138,7 @@ function summaryOf(
     ...stateOf(connector),
     overall: overallState({ connector, tasks }),
     tasks: tasks.map((task) => ({ id: task.id, ...stateOf(task) })),
+    ...(tasks.some(({ figures }) => figures) && { figures: figuresOf(tasks) }),
   }
 }
 
@@ -120,12 +154,18 @@ export class Connectors {
   }
 
   /** Without traces, which could quote a secret. */
-  async list(): Promise<ConnectorSummary[]> {
-    type Expanded = Record<string, { status?: WireStatus; info?: { config: ConnectorConfig } }>
-    const all = await this.#call<Expanded>('GET', '/connectors?expand=status&expand=info')
-    return Object.values(all).flatMap(({ status, info }) =>
-      status ? [summaryOf(status, pluginOf(info?.config ?? {}), () => null)] : [],
-    )
+  async list(showsProblems = false): Promise<ConnectorSummary[]> {
+    return (await this.#fetchAll(showsProblems)).map(({ summary }) => summary)
+  }
+
+  async listLinked(showsProblems: boolean): Promise<LinkedConnector[]> {
+    const all = await this.#fetchAll(showsProblems)
+    const linked: LinkedConnector[] = []
+    for (let start = 0; start < all.length; start += REQUESTS_IN_FLIGHT_MAX) {
+      const some = all.slice(start, start + REQUESTS_IN_FLIGHT_MAX)
+      linked.push(...(await Promise.all(some.map(({ summary, config }) => this.#link(summary, config)))))
+    }
+    return linked
   }
 
   async describe(name: string, showsTraces: boolean): Promise<ConnectorView> {
@@ -220,6 +260,31 @@ export class Connectors {
     await this.#call('GET', connectorPath(name))
     const { config, hide } = await this.#withPasswords(name, submitted, 'any-address')
     await this.#call('PUT', connectorPath(name, '/config'), config).catch(rethrow(hide))
+  }
+
+  /** Only Sluice's worker reports problems, and it has removed the secrets from them. */
+  async #fetchAll(showsProblems: boolean): Promise<{ summary: ConnectorSummary; config: ConnectorConfig }[]> {
+    type Expanded = Record<string, { status?: WireStatus; info?: { config: ConnectorConfig } }>
+    const all = await this.#call<Expanded>('GET', '/connectors?expand=status&expand=info')
+    return Object.values(all).flatMap(({ status, info: { config } = { config: {} } }) => {
+      if (status === undefined) return []
+      const [first] = showsProblems ? status.tasks.flatMap(({ problems = [] }) => problems) : []
+      const summary = summaryOf(status, pluginOf(config), () => null)
+      return [{ summary: first ? { ...summary, problem: first.message } : summary, config }]
+    })
+  }
+
+  /** The worker lists each topic that a connector has ever used, so a sink's own list takes precedence. */
+  async #link(summary: ConnectorSummary, config: ConnectorConfig): Promise<LinkedConnector> {
+    const { name, type } = summary
+    const groupId = config['consumer.override.group.id']?.trim() || `connect-${name}`
+    const listed = type === 'sink' ? (config.topics?.match(/[^,\s]+/g) ?? []) : []
+    if (listed.length > 0) return { ...summary, groupId, topics: [...new Set(listed)] }
+
+    // A connector may just have been deleted, and Kafka's worker can have the tracking of topics switched off.
+    type Topics = Record<string, { topics: string[] }>
+    const used = await this.#call<Topics>('GET', connectorPath(name, '/topics')).catch(() => null)
+    return { ...summary, groupId, topics: used?.[name]?.topics ?? [] }
   }
 
   async #keysOf(plugin: string): Promise<PluginKey[]> {

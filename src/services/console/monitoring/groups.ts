@@ -1,7 +1,7 @@
 /** Reads the groups that a user may describe, with their committed offsets and lag. */
 
 import { availableOffsets, succeeded, sum } from '../../../admin-tools/partial-results.ts'
-import { serviceOfGroup } from '../../../admin-tools/service-state.ts'
+import { serviceOfGroup, serviceOfTopic } from '../../../admin-tools/service-state.ts'
 import { ClientError, type GroupListing } from '../../../client/index.ts'
 import {
   Admin,
@@ -17,7 +17,7 @@ import { orNull } from '../errors.ts'
 import { consoleLimits } from '../limits.ts'
 
 export interface GroupSnapshot extends GroupSummary {
-  /** The sum of the committed offsets, and how many there are. Null if they were not read. */
+  /** The sum of the committed offsets, and how many there are, without a query's repartition topics. Null if they were not read. */
   readonly committed: { readonly total: number; readonly count: number } | null
   /** The topics that `lag` does not cover in full. */
   readonly missingTopics: readonly string[]
@@ -62,6 +62,7 @@ export async function loadGroups(cluster: Cluster): Promise<GroupSnapshot[]> {
   const ends = await availableOffsets(admin, [...partitions.values()], 'latest')
   return listed.map(({ groupId, state, protocolType, type }) => {
     const committed = offsets.get(groupId)
+    const inputs = committed?.filter(({ topic }) => serviceOfTopic(topic) === null)
     const assigned = members.get(groupId)?.flatMap(({ assignment }) => assignment) ?? []
     const lags = committed?.map((one) => lagOf(one, ends.get(partitionName(one)))) ?? []
     return {
@@ -73,9 +74,7 @@ export async function loadGroups(cluster: Cluster): Promise<GroupSnapshot[]> {
       memberCount: members.get(groupId)?.length ?? null,
       topics: [...new Set([...(committed ?? []), ...assigned].map(({ topic }) => topic))].sort(),
       lag: lags.some((lag) => lag !== null) ? sum(lags) : null,
-      committed: committed
-        ? { total: sum(committed.map(({ offset }) => offset)), count: committed.length }
-        : null,
+      committed: inputs ? { total: sum(inputs.map(({ offset }) => offset)), count: inputs.length } : null,
       missingTopics: (committed ?? [])
         .filter((one) => !ends.has(partitionName(one)))
         .map(({ topic }) => topic),

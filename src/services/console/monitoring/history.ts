@@ -6,6 +6,9 @@ import { consoleLimits } from '../limits.ts'
 import type { GroupSnapshot } from './groups.ts'
 import { isUserTopic, type TopicsSnapshot } from './topics.ts'
 
+/** A sink commits once a minute by default, so a shorter mean would mostly be zero. */
+const RECENT_MS = 60_000
+
 /** The highest of many named values. */
 class Highest {
   readonly total: number
@@ -19,6 +22,10 @@ class Highest {
     this.#isComplete = this.#values.size === nonZero.length
   }
 
+  get entries(): [string, number | null][] {
+    return [...this.#values]
+  }
+
   get(name: string): number | null {
     return this.#values.has(name) || !this.#isComplete ? (this.#values.get(name) ?? null) : 0
   }
@@ -29,7 +36,8 @@ interface Sample {
   readonly timeMs: number
   /** Records per second, by topic. */
   readonly produced?: Highest | undefined
-  readonly consumed?: number | undefined
+  /** By group. */
+  readonly consumed?: Highest | undefined
   readonly lag?: Highest | undefined
   readonly totalLag?: number | undefined
   readonly diskBytes?: ReadonlyMap<number, number | null>
@@ -84,7 +92,7 @@ export class History {
     this.#append({
       timeMs,
       produced: previous ? ratesOf(previous.ends, ends, seconds) : undefined,
-      consumed: previous?.commits && commits ? ratesOf(previous.commits, commits, seconds).total : undefined,
+      consumed: previous?.commits && commits ? ratesOf(previous.commits, commits, seconds) : undefined,
       ...(groups && lagsOf(groups, topics)),
       diskBytes: new Map(brokers.map(({ id, sizeBytes }) => [id, sizeBytes])),
     })
@@ -95,16 +103,36 @@ export class History {
   }
 
   throughput(): Chart {
-    return this.#chart({ Produced: ({ produced }) => produced?.total, Committed: ({ consumed }) => consumed })
+    return this.#chart({
+      Produced: ({ produced }) => produced?.total,
+      Committed: ({ consumed }) => consumed?.total,
+    })
   }
 
   topicThroughput(topic: string): Chart {
     return this.#chart({ Produced: ({ produced }) => produced?.get(topic) })
   }
 
+  /** Null for an internal topic, and for one that has not been sampled twice. */
+  topicRate(topic: string): number | null {
+    return this.#previous?.ends.has(topic) ? this.#recentMean(({ produced }) => produced?.get(topic)) : null
+  }
+
+  groupRate(groupId: string): number | null {
+    return this.#previous?.commits?.has(groupId)
+      ? this.#recentMean(({ consumed }) => consumed?.get(groupId))
+      : null
+  }
+
   /** Of all groups, unless one is named. */
   lag(groupId?: string): Chart {
     return this.#chart({ Lag: ({ lag, totalLag }) => (groupId === undefined ? totalLag : lag?.get(groupId)) })
+  }
+
+  /** The parts of the last value of `lag()`. */
+  latestLags(): { groupId: string; lag: number }[] {
+    const lags = this.#samples.at(-1)?.lag?.entries ?? []
+    return lags.flatMap(([groupId, lag]) => (lag === null ? [] : { groupId, lag }))
   }
 
   disk(): Chart {
@@ -114,6 +142,22 @@ export class History {
         [...ids].map((id) => [`Broker ${id}`, ({ diskBytes }: Sample) => diskBytes?.get(id)]),
       ),
     )
+  }
+
+  #recentMean(read: (sample: Sample) => number | null | undefined): number | null {
+    const samples = this.#samples
+    const sinceMs = (samples.at(-1)?.timeMs ?? 0) - RECENT_MS
+    let weighted = 0
+    let totalMs = 0
+    for (let index = samples.length - 1; index > 0; index--) {
+      const sample = samples[index] as Sample
+      if (sample.timeMs <= sinceMs) break
+      const rate = read(sample) ?? null
+      const spanMs = rate === null ? 0 : sample.timeMs - (samples[index - 1] as Sample).timeMs
+      weighted += (rate ?? 0) * spanMs
+      totalMs += spanMs
+    }
+    return totalMs > 0 ? weighted / totalMs : null
   }
 
   #append(sample: Sample): void {

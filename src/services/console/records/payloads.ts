@@ -13,6 +13,7 @@ import { sourceTopicOf } from './dead-letters.ts'
 import { decodeAs, plainPayload, plainText } from './decoders.ts'
 import { flatMembers } from './json-text.ts'
 import { Mask, type MaskRule } from './masks.ts'
+import { windowOf } from './windowed-keys.ts'
 
 export interface PayloadSources {
   readonly registry: RegistryClient | null
@@ -147,7 +148,12 @@ export class Payloads {
     // Another decoder would show the bytes that the mask hides.
     if (mask !== null) return mask[part](this.#recognize(bytes))
     const decoder = this.#decoderOf(part)
-    return decoder === 'auto' ? this.#recognize(bytes) : decodeAs(decoder, bytes)
+    if (decoder !== 'auto') return decodeAs(decoder, bytes)
+
+    const payload = this.#recognize(bytes)
+    const mayHaveWindow = part === 'key' && bytes.length <= consoleLimits.previewLengthMax
+    const window = mayHaveWindow ? windowOf(bytes, (key) => this.#recognize(key)) : undefined
+    return window === undefined ? payload : { ...payload, window }
   }
 
   #recognize(bytes: Buffer): Payload {

@@ -175,7 +175,12 @@ export function addClusterRoutes(add: AddEndpoint, services: readonly Feature[])
   })
   add('cluster/charts', async ({ session }) => {
     const { history } = session.monitor
-    return { throughput: history.throughput(), lag: history.lag(), disk: history.disk() }
+    return {
+      throughput: history.throughput(),
+      lag: history.lag(),
+      disk: history.disk(),
+      lags: history.latestLags(),
+    }
   })
   add('cluster/placement', async ({ session, input }) =>
     placementView(await session.monitor.topics.get(), input),

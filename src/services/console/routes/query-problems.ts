@@ -8,9 +8,11 @@ export const WITHHELD =
 export async function fetchOverview(client: SqlClient, maySeeRecords: boolean): Promise<SqlOverview> {
   const overview = await readOverview(client)
   if (maySeeRecords) return overview
-  const queries = overview.queries.map((query) =>
-    query.problem ? { ...query, problem: `It has a problem. ${WITHHELD}` } : query,
-  )
+  const queries = overview.queries.map(({ problem, lastWarning, ...query }) => ({
+    ...query,
+    ...(problem && { problem: `It has a problem. ${WITHHELD}` }),
+    ...(lastWarning && { lastWarning: { ...lastWarning, message: `It has a warning. ${WITHHELD}` } }),
+  }))
   return { ...overview, queries }
 }
 

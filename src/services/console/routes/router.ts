@@ -35,7 +35,18 @@ type Handler<Name extends Endpoint, Of> = (
 ) => Promise<(OutputOf<Name> extends null ? unknown : OutputOf<Name>) | Verbatim | typeof RESPONDED>
 
 /** The fields that name a command's object in the log. No other field is logged. */
-const OBJECT_FIELDS = ['topic', 'group', 'subject', 'name', 'config', 'user', 'principal', 'transactionalId']
+const OBJECT_FIELDS = [
+  'topic',
+  'group',
+  'subject',
+  'name',
+  'config',
+  'user',
+  'principal',
+  'transactionalId',
+  'id',
+  'action',
+]
 
 function isEqual(secret: string, given: unknown): boolean {
   const expected = Buffer.from(secret)

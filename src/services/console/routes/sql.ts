@@ -28,7 +28,7 @@ import {
   UnreachableServerError,
 } from '../../sql/console-entry.ts'
 import type { OutputOf } from '../api/endpoints.ts'
-import type { SqlRunEvent, SqlRunInput } from '../api/sql.ts'
+import type { QueryView, SqlRunEvent, SqlRunInput } from '../api/sql.ts'
 import type { ScanSlots } from '../records/scan-slots.ts'
 import type { Session } from '../sessions/session.ts'
 import type { SqlAccess } from '../sessions/sql-access.ts'
@@ -37,6 +37,8 @@ import type { Call, Router } from './router.ts'
 import { StreamedResponse } from './streamed-response.ts'
 
 const TIMEOUT_MS = 10_000
+/** TERMINATE returns once the query's internal topics are deleted. */
+const CONTROL_TIMEOUT_MS = 60_000
 const STATEMENTS_MAX = 1_000
 const READING = ['SELECT', 'PRINT', 'SHOW', 'LIST', 'DESCRIBE', 'EXPLAIN', ...SESSION_KEYWORDS]
 /** A statement without a keyword starts with a variable, which could be either. */
@@ -111,41 +113,88 @@ async function run(
   }
 }
 
-async function explainQuery(
+const quoted = (id: string): string => `\`${id.replaceAll('`', '``')}\``
+
+async function fetchDescription(
   { input, session }: Call<{ readonly id: string }>,
   client: SqlClient,
-  maySeeRecords: boolean,
-): Promise<OutputOf<'sql/query'>> {
-  const ksql = `EXPLAIN \`${input.id.replaceAll('`', '``')}\`;`
+): Promise<QueryDescription> {
+  const ksql = `EXPLAIN ${quoted(input.id)};`
   const [entity]: unknown[] = await client.statement({ ksql }, timeoutSignal(session.clock, TIMEOUT_MS))
-  const query = (entity as { queryDescription: QueryDescription }).queryDescription
-  if (maySeeRecords) return querySections(query)
-  return [
-    ...querySections(withoutRecords(query)),
-    { lines: [`Problems, errors and the processing log are left out. ${WITHHELD}`] },
-  ]
+  return (entity as { queryDescription: QueryDescription }).queryDescription
+}
+
+const LEFT_OUT = `Problems, errors and the processing log are left out. ${WITHHELD}`
+
+function explanationOf(query: QueryDescription, maySeeRecords: boolean): OutputOf<'sql/query'> {
+  return maySeeRecords
+    ? querySections(query)
+    : [...querySections(withoutRecords(query)), { lines: [LEFT_OUT] }]
+}
+
+function viewOf(query: QueryDescription, maySeeRecords: boolean): QueryView {
+  const {
+    problems = [],
+    warnings = [],
+    queryErrors,
+    processingLog = [],
+  } = maySeeRecords ? query : withoutRecords(query)
+  const [facts, ...sections] = querySections(withoutRecords(query))
+  const current = new Set(problems.map(({ message }) => message))
+  return {
+    state: query.state ?? 'RUNNING',
+    canTerminate: query.sinks.length > 0,
+    problems: problems.map(({ message, server }) =>
+      server === undefined ? message : `On ${server}: ${message}`,
+    ),
+    warnings: warnings
+      .map(({ timestamp, message }) => ({ timestamp, message }))
+      .sort((a, b) => a.timestamp - b.timestamp),
+    pastErrors: queryErrors
+      .map(({ timestamp, errorMessage: message }) => ({ timestamp, message }))
+      .filter(({ message }) => !current.has(message)),
+    processingLog,
+    withheld: maySeeRecords ? null : LEFT_OUT,
+    sections: facts === undefined ? sections : sections.toSpliced(1, 0, { ...facts, title: 'Details' }),
+  }
+}
+
+/** Calls `read` with the login that shows the user what they may see. */
+export async function readCatalog<Result>(
+  router: Router,
+  access: SqlAccess,
+  session: Session,
+  read: (client: SqlClient, maySeeRecords: boolean) => Promise<Result>,
+): Promise<Result> {
+  if (await session.rights.hasOnCluster('DESCRIBE_CONFIGS'))
+    return await read(access.asConsole, await router.maySeeRecords(session)).catch((error) =>
+      rethrow(error, false),
+    )
+
+  router.refuseIfMasked('SQL')
+  // The server shows a user only the queries whose input they may read.
+  return await read(await access.asUser(session), true).catch((error) => rethrow(error, true))
 }
 
 export function addSqlRoutes(router: Router, access: SqlAccess, shared: Shared): void {
   const add = router.requiring('request')
-  const readCatalog = async <Result>(
-    session: Session,
-    read: (client: SqlClient, maySeeRecords: boolean) => Promise<Result>,
-  ): Promise<Result> => {
-    if (await session.rights.hasOnCluster('DESCRIBE_CONFIGS'))
-      return await read(access.asConsole, await router.maySeeRecords(session)).catch((error) =>
-        rethrow(error, false),
+  const describing =
+    <View>(present: (query: QueryDescription, maySeeRecords: boolean) => View) =>
+    (call: Call<{ readonly id: string }>): Promise<View> =>
+      readCatalog(router, access, call.session, async (client, maySeeRecords) =>
+        present(await fetchDescription(call, client), maySeeRecords),
       )
 
-    router.refuseIfMasked('SQL')
-    // The server shows a user only the queries whose input they may read.
-    return await read(await access.asUser(session), true).catch((error) => rethrow(error, true))
-  }
-
-  add('sql', ({ session }) => readCatalog(session, fetchOverview))
-  add('sql/query', (call) =>
-    readCatalog(call.session, (client, maySeeRecords) => explainQuery(call, client, maySeeRecords)),
-  )
+  add('sql', ({ session }) => readCatalog(router, access, session, fetchOverview))
+  add('sql/query', describing(explanationOf))
+  add('sql/query/status', describing(viewOf))
+  add('sql/query/control', async ({ input: { id, action }, session }) => {
+    router.refuseIfMasked('Running SQL')
+    const client = await access.forStatements(session)
+    await client
+      .statement({ ksql: `${action} ${quoted(id)};` }, timeoutSignal(session.clock, CONTROL_TIMEOUT_MS))
+      .catch((error) => rethrow(error, client !== access.asConsole))
+  })
   add('sql/run', async (call) => {
     router.refuseIfMasked('Running SQL')
     const client = await access.forStatements(call.session)

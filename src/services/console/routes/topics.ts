@@ -2,8 +2,9 @@
 
 import { describeTopicDeletion } from '../../../admin-tools/impact/losses.ts'
 import { withCounter } from '../../../admin-tools/impact/record-counter.ts'
-import { type Admin, ClientError } from '../../../client/index.ts'
-import { explainTopic, fetchRestartWarnings } from '../../../client/internal.ts'
+import { succeeded } from '../../../admin-tools/partial-results.ts'
+import { type Admin, ClientError, type ResourceConfigs } from '../../../client/index.ts'
+import { explainTopic, fetchRestartWarnings, ONCE } from '../../../client/internal.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { RetentionView } from '../api/views.ts'
 import { orNull } from '../errors.ts'
@@ -11,8 +12,9 @@ import { loadTopics } from '../monitoring/topics.ts'
 import type { MaskRule } from '../records/masks.ts'
 import type { AddEndpoint } from './router.ts'
 
-async function fetchRetention(admin: Admin, name: string): Promise<RetentionView> {
-  const [described] = await admin.describeConfigs([{ type: 'topic', name }])
+const CONFIGS_PER_REQUEST = 500
+
+function retentionOf(described: ResourceConfigs | undefined): RetentionView {
   const read = (config: string): string => described?.configs[config]?.value ?? '-1'
   return {
     cleanupPolicy: read('cleanup.policy'),
@@ -34,7 +36,24 @@ async function emptyTopic(admin: Admin, topic: string): Promise<void> {
 export function addTopicRoutes(add: AddEndpoint, masks: readonly MaskRule[]): void {
   add('topics', async ({ session }) => {
     const { topics } = await session.monitor.topics.get()
-    return topics.map(({ partitions: _, ...summary }) => summary)
+    const { history } = session.monitor
+    return topics.map(({ partitions: _, ...summary }) => ({
+      ...summary,
+      rate: history.topicRate(summary.name),
+    }))
+  })
+  add('topics/retention', async ({ session, admin }) => {
+    const { topics } = await session.monitor.topics.get()
+    const resources = topics.map(({ name }) => ({ type: 'topic' as const, name }))
+    const retentions = []
+    // A topic has dozens of configs, so one response for all would hold much memory.
+    for (let start = 0; start < resources.length; start += CONFIGS_PER_REQUEST) {
+      const described = await succeeded(
+        admin.describeConfigs(resources.slice(start, start + CONFIGS_PER_REQUEST), ONCE),
+      )
+      retentions.push(...described.map((one) => ({ name: one.name, ...retentionOf(one) })))
+    }
+    return retentions
   })
   add('topic', async ({ session, admin, input }) => {
     // It throws the reason if the topic is missing or forbidden.
@@ -43,7 +62,9 @@ export function addTopicRoutes(add: AddEndpoint, masks: readonly MaskRule[]): vo
     if (topic === undefined) throw new HttpError(404, `Topic ${input.topic} does not exist.`)
     return { ...topic, isMasked: masks.some(({ covers }) => covers(topic.name)) }
   })
-  add('topic/retention', ({ admin, input }) => fetchRetention(admin, input.topic).catch(orNull))
+  add('topic/retention', ({ admin, input }) =>
+    admin.describeConfigs([{ type: 'topic', name: input.topic }]).then(([one]) => retentionOf(one), orNull),
+  )
   add('topic/warnings', ({ session, input }) =>
     fetchRestartWarnings(session.cluster, [{ name: input.topic }]),
   )

@@ -11,6 +11,7 @@ import type { TopicView, Trouble } from '../api/views.ts'
 import type { Connectors } from '../connect/connectors.ts'
 import { mapConsoleError, orNull, UnreachableServiceError } from '../errors.ts'
 import { consoleLimits } from '../limits.ts'
+import { connectorAttention, queryAttention } from '../monitoring/attention.ts'
 import type { Session } from '../sessions/session.ts'
 import { fetchOverview } from './query-problems.ts'
 import type { Router } from './router.ts'
@@ -22,14 +23,6 @@ export interface TroubleSources {
   /** It is set where the services are optional, so one that is not running is only mentioned. */
   readonly hint: string | undefined
 }
-
-const CONNECTOR_SEVERITIES = new Map<string, Trouble['severity']>([
-  ['FAILED', 'bad'],
-  ['DEGRADED', 'bad'],
-  ['STALLED', 'bad'],
-  ['RESTARTING', 'warning'],
-  ['WARNING', 'warning'],
-])
 
 function topicTrouble({ name, partitionCount, offlineCount, notWritableCount }: TopicView): Trouble[] {
   const share = (count: number): string => `${count} of ${partitionCount} partitions`
@@ -91,26 +84,27 @@ async function brokerTrouble({ cluster, monitor }: Session): Promise<Trouble[]> 
   ]
 }
 
-async function connectorTrouble(connectors: Connectors): Promise<Trouble[]> {
-  return (await connectors.list()).flatMap(({ name, overall, tasks }): Trouble[] => {
-    const severity = CONNECTOR_SEVERITIES.get(overall)
-    const failedCount = tasks.filter(({ state }) => state === 'FAILED').length
-    const message =
-      failedCount > 0 ? `${failedCount} of ${tasks.length} tasks failed.` : `Its state is ${overall}.`
-    return severity === undefined ? [] : [{ kind: 'connector', name, severity, message }]
+async function connectorTrouble(
+  connectors: Connectors,
+  maySeeRecords: Promise<boolean>,
+  nowMs: number,
+): Promise<Trouble[]> {
+  return (await connectors.list(await maySeeRecords)).flatMap((connector): Trouble[] => {
+    const attention = connectorAttention(connector, nowMs)
+    return attention === null ? [] : [{ kind: 'connector', name: connector.name, ...attention }]
   })
 }
 
-async function queryTrouble(sql: SqlClient, maySeeRecords: Promise<boolean>): Promise<Trouble[]> {
+async function queryTrouble(
+  sql: SqlClient,
+  maySeeRecords: Promise<boolean>,
+  nowMs: number,
+): Promise<Trouble[]> {
   const { queries } = await fetchOverview(sql, await maySeeRecords)
-  return queries
-    .filter(({ queryType, state, problem }) => queryType === 'PERSISTENT' && (state === 'ERROR' || problem))
-    .map(({ id, state, problem }) => ({
-      kind: 'query',
-      name: id,
-      severity: state === 'ERROR' ? 'bad' : 'warning',
-      message: problem || `Its state is ${state}.`,
-    }))
+  return queries.flatMap((query): Trouble[] => {
+    const attention = query.queryType === 'PERSISTENT' ? queryAttention(query, nowMs) : null
+    return attention === null ? [] : [{ kind: 'query', name: query.id, ...attention }]
+  })
 }
 
 export function addTroubleRoute(router: Router, { registry, connectors, sql, hint }: TroubleSources): void {
@@ -129,9 +123,13 @@ export function addTroubleRoute(router: Router, { registry, connectors, sql, hin
     const maySeeServices =
       (connectors !== null || sql !== null) &&
       (await session.rights.hasOnCluster('DESCRIBE_CONFIGS').catch(orNull)) === true
+    const nowMs = session.clock.wallMs()
     const found = await Promise.all([
-      ask('Connect', maySeeServices && connectors && connectorTrouble(connectors)),
-      ask('SQL', maySeeServices && sql && queryTrouble(sql, router.maySeeRecords(session))),
+      ask(
+        'Connect',
+        maySeeServices && connectors && connectorTrouble(connectors, router.maySeeRecords(session), nowMs),
+      ),
+      ask('SQL', maySeeServices && sql && queryTrouble(sql, router.maySeeRecords(session), nowMs)),
       ask('Schema Registry', registry?.listSchemaTypes().then(() => []) ?? null),
       brokerTrouble(session),
     ])

@@ -1,5 +1,6 @@
 /** Numbers, times and names as text. */
-import type { TopicPartition } from '../../api/views.ts'
+import type { Payload } from '../../api/records.ts'
+import type { RetentionView, TopicPartition } from '../../api/views.ts'
 
 export const UNKNOWN = '–'
 
@@ -19,6 +20,8 @@ export const count = (value: number | null): string => (value === null ? UNKNOWN
 
 export const compact = (value: number | null): string =>
   value === null ? UNKNOWN : (value < 1_000 ? exact : short).format(value)
+
+export const perSecond = (value: number | null): string => (value === null ? UNKNOWN : `${compact(value)}/s`)
 
 export const countOf = (value: number, noun: string): string =>
   `${count(value)} ${noun}${value === 1 ? '' : 's'}`
@@ -66,4 +69,19 @@ export function indentJson(text: string): string {
 export function sumOf<Row>(rows: readonly Row[], value: (row: Row) => number | null): number | null {
   const values = rows.map(value).filter((one) => one !== null)
   return values.length === 0 ? null : values.reduce((total, one) => total + one, 0)
+}
+
+export function retentionText(retention: RetentionView | null | undefined): string {
+  if (!retention) return UNKNOWN
+  const policies = retention.cleanupPolicy.split(/\s*,\s*/)
+  const limits = policies.includes('delete')
+    ? [retention.ms >= 0 && duration(retention.ms), retention.bytes >= 0 && bytes(retention.bytes)]
+    : []
+  return [policies.includes('compact') && 'Compacted', ...limits].filter(Boolean).join(', ') || 'Forever'
+}
+
+/** Only a session's key has its end. */
+export function windowText({ startMs, endMs }: NonNullable<Payload['window']>): string {
+  const bounds = endMs === undefined ? [startMs] : [startMs, endMs]
+  return bounds.map((ms) => localTime(ms).replace(/\.000$/, '')).join(' to ')
 }

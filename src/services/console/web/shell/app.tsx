@@ -3,7 +3,7 @@
 import { useMutation } from '@tanstack/react-query'
 import { SearchX } from 'lucide-react'
 import { Component, type ReactNode, useEffect, useRef } from 'react'
-import type { Feature, SessionView } from '../../api/views.ts'
+import type { SessionView } from '../../api/views.ts'
 import { loadSession, sessionStore, useFeatures } from '../lib/api.ts'
 import { useSegments } from '../lib/location.ts'
 import { closeDialog, DialogHost } from '../ui/dialogs.tsx'
@@ -12,7 +12,7 @@ import { Empty, Failure, Loaded, Loading } from '../ui/states.tsx'
 import { Toasts } from '../ui/toasts.tsx'
 import { LoginPage } from './login.tsx'
 import { OutageBanner } from './outage.tsx'
-import { PAGES } from './pages.ts'
+import { isOffered, PAGES, type PageDefinition } from './pages.ts'
 import { Sidebar } from './sidebar.tsx'
 
 /** It also catches a script that an upgrade of the console has removed, which a reload fixes. */
@@ -37,10 +37,10 @@ function NotFound() {
   )
 }
 
-function WithFeature({ feature, children }: { readonly feature: Feature; readonly children: ReactNode }) {
+function WithFeature({ page, children }: { readonly page: PageDefinition; readonly children: ReactNode }) {
   return (
     <Loaded query={useFeatures()}>
-      {(features) => (features.includes(feature) ? children : <NotFound />)}
+      {(features) => (isOffered(page, features) ? children : <NotFound />)}
     </Loaded>
   )
 }
@@ -53,7 +53,7 @@ function Content() {
   if (page === undefined) return <NotFound />
   const content =
     name === undefined ? <page.Index /> : page.Detail ? <page.Detail name={name} tab={tab} /> : <NotFound />
-  return page.feature ? <WithFeature feature={page.feature}>{content}</WithFeature> : content
+  return page.features ? <WithFeature page={page}>{content}</WithFeature> : content
 }
 
 function Shell({ session }: { readonly session: SessionView }) {

@@ -17,6 +17,7 @@ import {
   SquareTerminal,
   UserRound,
   Users,
+  Workflow,
 } from 'lucide-react'
 import type { ComponentType } from 'react'
 import type { Feature } from '../../api/views.ts'
@@ -34,6 +35,7 @@ import { ConnectorsPage } from '../pages/connect/connectors.tsx'
 import { PluginPage, PluginsPage } from '../pages/connect/plugins.tsx'
 import { GroupPage } from '../pages/groups/group.tsx'
 import { GroupsPage } from '../pages/groups/groups.tsx'
+import { PipelinesPage } from '../pages/pipelines/graph.tsx'
 import { SubjectPage } from '../pages/schemas/subject.tsx'
 import { SubjectsPage } from '../pages/schemas/subjects.tsx'
 import { SqlPage, SqlTabPage } from '../pages/sql/sql.tsx'
@@ -45,11 +47,15 @@ export interface PageDefinition {
   readonly id: string
   readonly title: string
   readonly icon: LucideIcon
-  /** Without this feature, the page is hidden. */
-  readonly feature?: Feature
+  /** Without any of these features, the page is hidden. */
+  readonly features?: readonly Feature[]
   readonly Index: ComponentType
   /** For `/id/name/tab`. */
   readonly Detail?: ComponentType<{ readonly name: string; readonly tab: string }>
+}
+
+export function isOffered({ features }: PageDefinition, offered: readonly Feature[]): boolean {
+  return features?.some((feature) => offered.includes(feature)) ?? true
 }
 
 /** By section of the navigation. */
@@ -66,18 +72,25 @@ export const PAGES: Readonly<Record<string, readonly PageDefinition[]>> = {
       id: 'schemas',
       title: 'Schemas',
       icon: FileBraces,
-      feature: 'registry',
+      features: ['registry'],
       Index: SubjectsPage,
       Detail: SubjectPage,
     },
-    { id: 'sql', title: 'SQL', icon: SquareTerminal, feature: 'sql', Index: SqlPage, Detail: SqlTabPage },
+    { id: 'sql', title: 'SQL', icon: SquareTerminal, features: ['sql'], Index: SqlPage, Detail: SqlTabPage },
+    {
+      id: 'pipelines',
+      title: 'Pipelines',
+      icon: Workflow,
+      features: ['sql', 'connect'],
+      Index: PipelinesPage,
+    },
   ],
   Connect: [
     {
       id: 'connectors',
       title: 'Connectors',
       icon: Cable,
-      feature: 'connect',
+      features: ['connect'],
       Index: ConnectorsPage,
       Detail: ConnectorPage,
     },
@@ -85,7 +98,7 @@ export const PAGES: Readonly<Record<string, readonly PageDefinition[]>> = {
       id: 'plugins',
       title: 'Plugins',
       icon: Puzzle,
-      feature: 'connect',
+      features: ['connect'],
       Index: PluginsPage,
       Detail: PluginPage,
     },
@@ -95,7 +108,7 @@ export const PAGES: Readonly<Record<string, readonly PageDefinition[]>> = {
     { id: 'acls', title: 'ACLs', icon: ShieldCheck, Index: AclsPage },
     { id: 'quotas', title: 'Quotas', icon: Gauge, Index: QuotasPage },
     { id: 'transactions', title: 'Transactions', icon: GitCommitHorizontal, Index: TransactionsPage },
-    { id: 'backups', title: 'Backups', icon: DatabaseBackup, feature: 'backup', Index: BackupsPage },
-    { id: 'usage', title: 'Usage', icon: ChartColumn, feature: 'usage', Index: UsagePage },
+    { id: 'backups', title: 'Backups', icon: DatabaseBackup, features: ['backup'], Index: BackupsPage },
+    { id: 'usage', title: 'Usage', icon: ChartColumn, features: ['usage'], Index: UsagePage },
   ],
 }

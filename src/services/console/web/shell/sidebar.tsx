@@ -10,7 +10,7 @@ import logo from '../logo.svg'
 import { Button } from '../ui/controls.tsx'
 import { Badge } from '../ui/layout.tsx'
 import { ClusterField } from './clusters.tsx'
-import { PAGES } from './pages.ts'
+import { isOffered, PAGES } from './pages.ts'
 import { ThemeButton } from './theme.tsx'
 
 export function Brand() {
@@ -28,7 +28,7 @@ export function Sidebar({ session, pageId }: { readonly session: SessionView; re
   const sections = Object.entries(PAGES)
     .map(([section, pages]) => ({
       section,
-      pages: pages.filter(({ feature }) => feature === undefined || features.includes(feature)),
+      pages: pages.filter((page) => isOffered(page, features)),
     }))
     .filter(({ pages }) => pages.length > 0)
   return (

@@ -48,7 +48,7 @@ function Charts() {
 
 export function OverviewPage() {
   const query = useApi('cluster', {}, { refreshMs: 2_000 })
-  const groups = useApi('groups', {}, { refreshMs: 10_000 }).data?.filter(({ service }) => service === null)
+  const groups = useApi('groups', {}, { refreshMs: 5_000 }).data
   const trouble = useApi('cluster/trouble', {}, { refreshMs: 5_000 }).data ?? []
   return (
     <Page
@@ -71,7 +71,7 @@ export function OverviewPage() {
                 'Brokers up': `${cluster.brokers.filter(({ isUp }) => isUp).length} of ${cluster.brokers.length}`,
                 Topics: count(cluster.topicCount - cluster.serviceTopicCount),
                 'Partitions, with internal ones': count(cluster.totalPartitionCount),
-                Groups: count(groups?.length ?? null),
+                Groups: count(groups?.filter(({ service }) => service === null).length ?? null),
                 'Data on disk': bytes(sumOf(cluster.brokers, ({ sizeBytes }) => sizeBytes)),
               }}
             />

@@ -1,11 +1,15 @@
 /** The overview's lists of what needs attention. */
 import { Link } from 'wouter'
+import type { PipelineStep } from '../../../api/pipelines.ts'
 import type { GroupSummary, Trouble } from '../../../api/views.ts'
-import { visible } from '../../lib/format.ts'
+import { useApi } from '../../lib/api.ts'
+import { count, sumOf, visible } from '../../lib/format.ts'
 import { pathOf } from '../../lib/location.ts'
 import { Badge, Card } from '../../ui/layout.tsx'
-import { GroupTable } from '../groups/groups.tsx'
-import { queryPath } from '../sql/graph.tsx'
+import { type Column, Table } from '../../ui/table.tsx'
+import { GROUP_COLUMNS } from '../groups/groups.tsx'
+import { NameLink } from '../links.tsx'
+import { queryPath, StepLink, useSteps } from '../pipelines/steps.tsx'
 
 const TROUBLE_MAX = 20
 const GROUPS_MAX = 5
@@ -51,12 +55,36 @@ export function TroubleCard({ trouble }: { readonly trouble: readonly Trouble[] 
   )
 }
 
+type LagRow = GroupSummary & { readonly step: PipelineStep | undefined }
+
+const LAG_COLUMNS: readonly Column<LagRow>[] = [
+  {
+    title: 'Name',
+    value: ({ groupId, step }) => step?.name ?? groupId,
+    cell: ({ groupId, step }) =>
+      step ? <StepLink step={step} /> : <NameLink page="groups" name={groupId} />,
+  },
+  { title: 'Kind', width: 110, isOptional: true, value: ({ step }) => step?.kind ?? 'group' },
+  ...GROUP_COLUMNS.filter(({ title }) => ['State', 'Topics', 'Members', 'Total lag'].includes(title)),
+]
+
+/** It has the sample of the lag's chart, with the groups of queries, so that the two add up. */
 export function LaggingGroups({ groups }: { readonly groups: readonly GroupSummary[] }) {
-  const lagging = groups.filter(({ lag }) => lag).sort((a, b) => (b.lag ?? 0) - (a.lag ?? 0))
-  if (lagging.length === 0) return null
+  const { lags = [], lag: chart } = useApi('cluster/charts', {}).data ?? {}
+  const stepsByGroup = new Map([...useSteps().values()].map((step) => [step.groupId, step]))
+  const rows = lags.slice(0, GROUPS_MAX).flatMap(({ groupId, lag }): LagRow[] => {
+    const group = groups.find((one) => one.groupId === groupId)
+    return group ? [{ ...group, lag, step: stepsByGroup.get(groupId) }] : []
+  })
+  if (rows.length === 0) return null
+
+  // The chart has a gap while a group's lag is unknown.
+  const total = chart?.series[0]?.values.at(-1) ?? null
+  const rest = (total ?? 0) - (sumOf(rows, ({ lag }) => lag) ?? 0)
+  const summary = `${count(total)} in all${rest > 0 ? `, with ${count(rest)} in other groups` : ''}`
   return (
-    <Card title="Groups that lag most">
-      <GroupTable groups={lagging.slice(0, GROUPS_MAX)} empty={null} />
+    <Card title="Groups that lag most" tools={total !== null && <span className="muted end">{summary}</span>}>
+      <Table label="Groups" rows={rows} columns={LAG_COLUMNS} keyOf={({ groupId }) => groupId} empty={null} />
     </Card>
   )
 }

@@ -2,11 +2,13 @@
 
 import type { ConnectorOffset, ConnectorView, UnitState } from '../../../api/connect.ts'
 import { useApi } from '../../lib/api.ts'
-import { duration, UNKNOWN, visible } from '../../lib/format.ts'
+import { bytes, countOf, duration, UNKNOWN, visible } from '../../lib/format.ts'
 import { pathOf } from '../../lib/location.ts'
 import { Card, Figures, Page, Tabs } from '../../ui/layout.tsx'
 import { Empty, Loaded, Notice } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
+import { StepTopics } from '../pipelines/step-topics.tsx'
+import { StepState, stepFigures, useSteps } from '../pipelines/steps.tsx'
 import { ConnectorActions, ResetOffsets, RestartTask } from './actions.tsx'
 import { runningTasks, StateBadge, shortName } from './states.tsx'
 import { isVerifiable, Verification } from './verification.tsx'
@@ -38,6 +40,27 @@ function Trace({ title, unit: { state, trace } }: { readonly title: string; read
 function lastCommitOf({ tasks }: ConnectorView): Record<string, string> {
   const ages = tasks.flatMap(({ lastCommitAgeMs }) => lastCommitAgeMs ?? [])
   return ages.length === 0 ? {} : { 'Last commit': `${duration(Math.min(...ages))} ago` }
+}
+
+function captureFiguresOf({ figures }: ConnectorView): Record<string, string> {
+  const { retainedWalBytes, snapshot } = figures ?? {}
+  return {
+    ...(snapshot && {
+      Snapshot: `${countOf(snapshot.rows, 'row')}, ${snapshot.complete ? 'done' : 'running'}`,
+    }),
+    ...(retainedWalBytes !== undefined && { 'Retained WAL': bytes(retainedWalBytes) }),
+  }
+}
+
+function SnapshotProgress({ connector: { figures } }: Props) {
+  if (figures?.snapshot?.complete !== false) return null
+  const { rows, tables, topic } = figures.snapshot
+  return (
+    <Notice tone="info" title="Snapshot">
+      It has read {countOf(rows, 'row')}, and is at table {tables}, for topic {visible(topic)}. Changes follow
+      when it is done.
+    </Notice>
+  )
 }
 
 function Tasks({ connector }: Props) {
@@ -117,16 +140,20 @@ function Offsets({ connector: { name, state } }: Props) {
 
 export function ConnectorPage({ name, tab }: { readonly name: string; readonly tab: string }) {
   const query = useApi('connector', { name })
+  const steps = useSteps()
+  const id = `connector ${name}`
   return (
     <Page
       title={name}
       parent={{ title: 'Connectors', path: '/connectors' }}
-      badges={query.data && <StateBadge state={query.data.overall} />}
+      badges={query.data && <StepState state={query.data.overall} step={steps.get(id)} />}
       actions={query.data && <ConnectorActions connector={query.data} />}
     >
       <Loaded query={query}>
         {(connector) => (
           <>
+            <SnapshotProgress connector={connector} />
+            <Figures items={{ ...stepFigures(steps.get(id)), ...captureFiguresOf(connector) }} />
             <Figures
               items={{
                 'Running tasks': runningTasks(connector),
@@ -140,7 +167,16 @@ export function ConnectorPage({ name, tab }: { readonly name: string; readonly t
               path={pathOf('connectors', name)}
               current={tab}
               tabs={[
-                { id: '', title: 'Tasks', content: <Tasks connector={connector} /> },
+                {
+                  id: '',
+                  title: 'Tasks',
+                  content: (
+                    <>
+                      <Tasks connector={connector} />
+                      <StepTopics id={id} steps={steps} />
+                    </>
+                  ),
+                },
                 { id: 'config', title: 'Config', content: <Config connector={connector} /> },
                 { id: 'offsets', title: 'Offsets', content: <Offsets connector={connector} /> },
                 ...(isVerifiable(connector)

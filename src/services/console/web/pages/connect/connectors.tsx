@@ -1,6 +1,7 @@
 /** The list of connectors. */
 import { Cable, Plus } from 'lucide-react'
 import type { ConnectorSummary } from '../../../api/connect.ts'
+import type { PipelineStep } from '../../../api/pipelines.ts'
 import { useApi } from '../../lib/api.ts'
 import { countOf } from '../../lib/format.ts'
 import { SearchBox, useSearchFilter } from '../../ui/controls.tsx'
@@ -9,10 +10,13 @@ import { Card, Page } from '../../ui/layout.tsx'
 import { Empty, Loaded } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
 import { NameLink } from '../links.tsx'
+import { StepState, stepColumns, useSteps } from '../pipelines/steps.tsx'
 import { EditConnector } from './edit.tsx'
-import { runningTasks, StateBadge, shortName } from './states.tsx'
+import { runningTasks, shortName } from './states.tsx'
 
-const COLUMNS: readonly Column<ConnectorSummary>[] = [
+type Row = ConnectorSummary & { readonly step: PipelineStep | undefined }
+
+const COLUMNS: readonly Column<Row>[] = [
   {
     title: 'Connector',
     value: ({ name }) => name,
@@ -22,19 +26,22 @@ const COLUMNS: readonly Column<ConnectorSummary>[] = [
     title: 'State',
     width: 130,
     value: ({ overall }) => overall,
-    cell: ({ overall }) => <StateBadge state={overall} />,
+    cell: ({ overall, step }) => <StepState state={overall} step={step} />,
   },
   { title: 'Running tasks', width: 140, isOptional: true, value: runningTasks },
   { title: 'Type', width: 100, isOptional: true, value: ({ type }) => type },
   { title: 'Plugin', isOptional: true, value: ({ plugin }) => shortName(plugin) },
+  ...stepColumns<Row>(({ step }) => step),
 ]
 
 export function ConnectorsPage() {
   const query = useApi('connectors', {})
+  const steps = useSteps()
   const matches = useSearchFilter()
   const rows = query.data
     ?.filter(({ name, plugin }) => matches(name, plugin))
     .sort((a, b) => a.name.localeCompare(b.name))
+    .map((connector) => ({ ...connector, step: steps.get(`connector ${connector.name}`) }))
   const tools = (
     <>
       <SearchBox label="Search connectors" />

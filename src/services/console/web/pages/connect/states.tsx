@@ -1,4 +1,4 @@
-/** The states of connectors and tasks. */
+/** The states of connectors, tasks and queries. */
 import type { ConnectorSummary } from '../../../api/connect.ts'
 import { visible } from '../../lib/format.ts'
 import { Badge, type Tone } from '../../ui/layout.tsx'
@@ -10,6 +10,7 @@ const TONES: Readonly<Record<string, Tone>> = {
   RESTARTING: 'warning',
   DEGRADED: 'bad',
   FAILED: 'bad',
+  ERROR: 'bad',
   PAUSED: 'info',
 }
 

@@ -19,7 +19,7 @@ export function GroupState({ state }: { readonly state: string }) {
   )
 }
 
-const COLUMNS: readonly Column<GroupSummary>[] = [
+export const GROUP_COLUMNS: readonly Column<GroupSummary>[] = [
   {
     title: 'Name',
     value: ({ groupId }) => groupId,
@@ -46,7 +46,13 @@ export function GroupTable({
   readonly empty: ReactNode
 }) {
   return (
-    <Table label="Groups" rows={groups} columns={COLUMNS} keyOf={({ groupId }) => groupId} empty={empty} />
+    <Table
+      label="Groups"
+      rows={groups}
+      columns={GROUP_COLUMNS}
+      keyOf={({ groupId }) => groupId}
+      empty={empty}
+    />
   )
 }
 

@@ -2,7 +2,7 @@
 import { ChevronDown, ChevronRight } from 'lucide-react'
 import { Link } from 'wouter'
 import type { Payload, RecordPreview } from '../../../api/records.ts'
-import { bytes, localTime, UNKNOWN, visible } from '../../lib/format.ts'
+import { bytes, localTime, UNKNOWN, visible, windowText } from '../../lib/format.ts'
 import { urlWith, useParameter } from '../../lib/location.ts'
 import { Button, Checkbox } from '../../ui/controls.tsx'
 import { JsonText } from '../../ui/json-text.tsx'
@@ -62,6 +62,13 @@ function isPlain({ format }: Payload): boolean {
 
 function Preview({ payload }: { readonly payload: Payload | null }) {
   if (payload === null) return <i className="muted">null</i>
+  if (payload.window)
+    return (
+      <div className="windowed-key">
+        <span>{visible(payload.window.key.text)}</span>{' '}
+        <time title="The window">{windowText(payload.window)}</time>
+      </div>
+    )
   const text = visible(payload.text.replace(/\s+/g, ' '))
   const isJson = payload.format !== 'text' && payload.format !== 'binary'
   return (
@@ -87,7 +94,9 @@ function fieldColumn(path: string, index: number): Column<RecordPreview> {
 
 function keyWidth(records: readonly RecordPreview[]): number {
   const widthOf = ({ key }: RecordPreview): number =>
-    (key?.text ?? 'null').length * WIDTHS.character + (key === null || isPlain(key) ? 0 : WIDTHS.badge)
+    key?.window
+      ? WIDTHS.keyMax
+      : (key?.text ?? 'null').length * WIDTHS.character + (key === null || isPlain(key) ? 0 : WIDTHS.badge)
   const widest = records.reduce((max, record) => Math.max(max, widthOf(record)), 4 * WIDTHS.character)
   return Math.min(WIDTHS.keyMax, Math.ceil(widest) + WIDTHS.keyPadding)
 }

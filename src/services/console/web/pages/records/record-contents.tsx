@@ -2,7 +2,7 @@
 import { Copy } from 'lucide-react'
 import { Link } from 'wouter'
 import type { Payload, PayloadFormat, RecordView } from '../../../api/records.ts'
-import { indentJson, visible } from '../../lib/format.ts'
+import { indentJson, visible, windowText } from '../../lib/format.ts'
 import { pathOf } from '../../lib/location.ts'
 import { Button } from '../../ui/controls.tsx'
 import { Editor } from '../../ui/editor.tsx'
@@ -40,7 +40,7 @@ export function PayloadSection({
   readonly topic: string
   readonly payload: Payload | null
 }) {
-  const { format = 'text', text = '', schemaId, message, problem } = payload ?? {}
+  const { format = 'text', text = '', schemaId, message, problem, window } = payload ?? {}
   const isJson = format !== 'text' && format !== 'binary'
   // Browsers offer the clipboard only on localhost and over TLS.
   const canCopy = payload !== null && 'clipboard' in navigator
@@ -63,6 +63,12 @@ export function PayloadSection({
           />
         )}
       </header>
+      {window && (
+        <p className="muted">
+          It ends like a windowed key: <code>{visible(window.key.text)}</code> in the window from{' '}
+          {windowText(window)}.
+        </p>
+      )}
       {problem && <Notice tone="warning">{problem}</Notice>}
       {payload && (
         <Editor

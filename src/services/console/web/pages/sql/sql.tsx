@@ -1,15 +1,17 @@
 /** The SQL page: the editor, the streams and tables, the queries and their graph. */
 import type { ReactNode } from 'react'
 import { Link } from 'wouter'
+import type { PipelineStep } from '../../../api/pipelines.ts'
 import type { SqlOverview } from '../../../api/sql.ts'
 import { useApi } from '../../lib/api.ts'
 import { visible } from '../../lib/format.ts'
-import { Badge, Card, Page, Tabs } from '../../ui/layout.tsx'
+import { Card, Page, Tabs } from '../../ui/layout.tsx'
 import { Empty, Loaded } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
 import { NameLink } from '../links.tsx'
-import { Graph, queryPath } from './graph.tsx'
-import { Sections } from './results.tsx'
+import { Pipelines } from '../pipelines/graph.tsx'
+import { queryPath, StepState, stepColumns, useSteps } from '../pipelines/steps.tsx'
+import { QueryPage } from './query.tsx'
 import { Workbench } from './workbench.tsx'
 
 const SOURCE_COLUMNS: readonly Column<SqlOverview['sources'][number]>[] = [
@@ -40,7 +42,9 @@ const SOURCE_COLUMNS: readonly Column<SqlOverview['sources'][number]>[] = [
   },
 ]
 
-const QUERY_COLUMNS: readonly Column<SqlOverview['queries'][number]>[] = [
+type QueryRow = SqlOverview['queries'][number] & { readonly step: PipelineStep | undefined }
+
+const QUERY_COLUMNS: readonly Column<QueryRow>[] = [
   {
     title: 'Query',
     value: ({ id }) => id,
@@ -49,15 +53,18 @@ const QUERY_COLUMNS: readonly Column<SqlOverview['queries'][number]>[] = [
   },
   {
     title: 'State',
-    width: 130,
+    width: 120,
     value: ({ state }) => state,
-    cell: ({ state }) => (
-      <Badge tone={state === 'RUNNING' ? 'good' : state === 'ERROR' ? 'bad' : 'warning'}>{state}</Badge>
-    ),
+    cell: ({ state, step }) => <StepState state={state} step={step} />,
+  },
+  ...stepColumns<QueryRow>(({ step }) => step),
+  {
+    title: 'Problem',
+    isOptional: true,
+    value: ({ problem = '', step }) => step?.attention?.message ?? problem,
   },
   { title: 'Reads', isOptional: true, value: ({ sources = [] }) => sources.join(', ') },
   { title: 'Writes', isOptional: true, value: ({ sinks }) => sinks.join(', ') },
-  { title: 'Problem', isOptional: true, value: ({ problem = '' }) => problem },
 ]
 
 const NO_SOURCES = (
@@ -83,36 +90,32 @@ const sourcesOf = ({ sources }: SqlOverview) => (
     empty={NO_SOURCES}
   />
 )
-const queriesOf = ({ queries }: SqlOverview) => (
-  <Table
-    label="Queries"
-    rows={queries}
-    columns={QUERY_COLUMNS}
-    keyOf={({ id }) => id}
-    empty={<Empty title="No queries" />}
-  />
-)
-const graphOf = (overview: SqlOverview) =>
-  overview.sources.length === 0 ? NO_SOURCES : <Graph overview={overview} />
+
+function Queries({ queries }: Pick<SqlOverview, 'queries'>) {
+  const steps = useSteps()
+  return (
+    <Table
+      label="Queries"
+      rows={queries.map((query) => ({ ...query, step: steps.get(`query ${query.id}`) }))}
+      columns={QUERY_COLUMNS}
+      keyOf={({ id }) => id}
+      empty={<Empty title="No queries" />}
+    />
+  )
+}
+
+const queriesOf = ({ queries }: SqlOverview) => <Queries queries={queries} />
 
 export function SqlPage({ current = '' }: { readonly current?: string }) {
   const tabs = [
     { id: '', title: 'Editor', content: <Workbench /> },
     { id: 'sources', title: 'Streams and tables', content: <WithOverview>{sourcesOf}</WithOverview> },
     { id: 'queries', title: 'Queries', content: <WithOverview>{queriesOf}</WithOverview> },
-    { id: 'graph', title: 'Graph', content: <WithOverview>{graphOf}</WithOverview> },
+    { id: 'graph', title: 'Graph', content: <Pipelines /> },
   ]
   return (
     <Page title="SQL">
       <Tabs path="/sql" current={current} tabs={tabs} />
-    </Page>
-  )
-}
-
-function QueryPage({ id }: { readonly id: string }) {
-  return (
-    <Page title={id} parent={{ title: 'Queries', path: '/sql/queries' }}>
-      <Loaded query={useApi('sql/query', { id })}>{(sections) => <Sections sections={sections} />}</Loaded>
     </Page>
   )
 }

@@ -1,9 +1,9 @@
 /** The page of one topic. */
 
 import { Eraser, Plus, Send, Trash } from 'lucide-react'
-import type { PartitionView, RetentionView, TopicDetails, TopicView } from '../../../api/views.ts'
+import type { PartitionView, TopicDetails, TopicView } from '../../../api/views.ts'
 import { useApi, useFeature } from '../../lib/api.ts'
-import { bytes, count, duration, UNKNOWN } from '../../lib/format.ts'
+import { bytes, count, retentionText } from '../../lib/format.ts'
 import { pathOf } from '../../lib/location.ts'
 import { ChartCard } from '../../ui/chart.tsx'
 import { Action } from '../../ui/dialogs.tsx'
@@ -101,15 +101,6 @@ function Diagnosis({ topic }: { readonly topic: string }) {
       )}
     </Loaded>
   )
-}
-
-function retentionText(retention: RetentionView | null | undefined): string {
-  if (!retention) return UNKNOWN
-  const policies = retention.cleanupPolicy.split(/\s*,\s*/)
-  const limits = policies.includes('delete')
-    ? [retention.ms >= 0 && duration(retention.ms), retention.bytes >= 0 && bytes(retention.bytes)]
-    : []
-  return [policies.includes('compact') && 'Compacted', ...limits].filter(Boolean).join(', ') || 'Forever'
 }
 
 function tabsOf(topic: TopicDetails, hasRegistry: boolean, canExplain: boolean): Tab[] {

@@ -1,9 +1,9 @@
 /** The list of topics. */
 
 import { Plus } from 'lucide-react'
-import type { TopicSummary } from '../../../api/views.ts'
+import type { ListedTopic, RetentionView, TopicSummary } from '../../../api/views.ts'
 import { useApi } from '../../lib/api.ts'
-import { bytes, count, countOf } from '../../lib/format.ts'
+import { bytes, count, countOf, perSecond, retentionText } from '../../lib/format.ts'
 import { SearchBox, useSearchFilter } from '../../ui/controls.tsx'
 import { Action } from '../../ui/dialogs.tsx'
 import { Badge, Card, Page } from '../../ui/layout.tsx'
@@ -26,12 +26,15 @@ export function TopicHealth({
   return <Badge tone="good">In sync</Badge>
 }
 
-const COLUMNS: readonly Column<TopicSummary>[] = [
+type Row = ListedTopic & { readonly retention: RetentionView | undefined }
+
+const COLUMNS: readonly Column<Row>[] = [
   { title: 'Name', value: ({ name }) => name, cell: ({ name }) => <NameLink page="topics" name={name} /> },
   {
     title: 'Replication',
     width: 180,
     isOptional: true,
+    priority: 2,
     value: ({ offlineCount, unavailableCount, notWritableCount, underReplicatedCount }) =>
       -(offlineCount + unavailableCount + notWritableCount + underReplicatedCount),
     cell: (topic) => <TopicHealth topic={topic} />,
@@ -50,7 +53,24 @@ const COLUMNS: readonly Column<TopicSummary>[] = [
     isOptional: true,
     value: ({ replicationFactor }) => replicationFactor,
   },
-  { title: 'Records', kind: 'number', width: 140, isOptional: true, value: ({ recordCount }) => recordCount },
+  { title: 'Retention', width: 150, isOptional: true, value: ({ retention }) => retentionText(retention) },
+  {
+    title: 'Rate',
+    kind: 'number',
+    width: 90,
+    isOptional: true,
+    priority: 1,
+    value: ({ rate }) => rate,
+    cell: ({ rate }) => perSecond(rate),
+  },
+  {
+    title: 'Records',
+    kind: 'number',
+    width: 130,
+    isOptional: true,
+    priority: 1,
+    value: ({ recordCount }) => recordCount,
+  },
   {
     title: 'Size',
     kind: 'number',
@@ -73,9 +93,11 @@ export function TopicsPage() {
   const query = useApi('topics', {}, { refreshMs: 5_000 })
   const showsInternal = useShowsInternal()
   const matches = useSearchFilter()
-  const rows = query.data?.filter(
-    ({ name, isInternal, service }) => (showsInternal || !(isInternal || service)) && matches(name),
-  )
+  const retentions = useApi('topics/retention', {}, { refreshMs: 30_000 }).data
+  const retentionsByName = new Map(retentions?.map((retention) => [retention.name, retention]))
+  const rows = query.data
+    ?.filter(({ name, isInternal, service }) => (showsInternal || !(isInternal || service)) && matches(name))
+    .map((topic) => ({ ...topic, retention: retentionsByName.get(topic.name) }))
   const hasTiered = query.data?.some(({ remoteBytes }) => remoteBytes !== null)
   const tools = (
     <>

@@ -1,0 +1,103 @@
+/** What the console says of queries and connectors that drop, wait and fail. In virtual time. */
+import { afterAll, expect, it } from 'vitest'
+import { startConsole } from '../../../src/services/console/console.ts'
+import { plainPayload } from '../../../src/services/console/records/decoders.ts'
+import { windowOf } from '../../../src/services/console/records/windowed-keys.ts'
+import { startWorker } from '../connect/virtual.ts'
+import { conforming } from '../openapi.ts'
+import { startSqlCluster, stream } from '../sql/servers.ts'
+
+const own = await startSqlCluster()
+const { virtual, client, send } = own
+const sql = await own.start()
+const worker = await startWorker(virtual, { 'allowed.directories': own.directory })
+const service = await virtual.start(startConsole, { 'sql.url': sql.url, 'connect.url': worker.url })
+afterAll(() => own[Symbol.asyncDispose]())
+
+const get = async (path: string) => (await conforming(service.call)(`GET /api/${path}`)).body
+const troubleOf = async (name: string) => (await get('cluster/trouble')).filter((one) => one.name === name)
+const stepOf = async (name: string) => (await get('pipelines')).steps.find((step) => step.name === name)
+
+it("shows a query's error while it lasts, and then as a past one", async () => {
+  await sql.execute(stream('sizes', 'text STRING'))
+  await virtual.run(
+    client.admin.createTopics([{ name: 'small', partitions: 1, configs: { 'max.message.bytes': 500 } }]),
+  )
+  const [{ commandStatus }] = await sql.execute(
+    "CREATE STREAM copy WITH (KAFKA_TOPIC='small') AS SELECT * FROM sizes;",
+  )
+  const { queryId: id } = commandStatus
+  const text = Array.from({ length: 900 }, (_, index) => index.toString(36)).join()
+  await send('sizes', { value: JSON.stringify({ text }) })
+
+  const status = () => get(`sql/query/status?id=${id}`)
+  await virtual.until(async () =>
+    expect(await status()).toMatchObject({
+      state: 'ERROR',
+      problems: [expect.stringContaining('small')],
+      pastErrors: [],
+    }),
+  )
+  expect(await troubleOf(id)).toMatchObject([{ kind: 'query', severity: 'bad' }])
+
+  await virtual.run(
+    client.admin.alterConfigs([{ type: 'topic', name: 'small', set: { 'max.message.bytes': 100_000 } }]),
+  )
+  await virtual.until(
+    async () =>
+      expect(await status()).toMatchObject({
+        state: 'RUNNING',
+        problems: [],
+        pastErrors: expect.arrayContaining([expect.anything()]),
+      }),
+    120_000,
+  )
+  expect(await troubleOf(id)).toEqual([])
+})
+
+it('counts the dead letters of a running sink, and lists it as needing attention', async () => {
+  await send('letters', Array(3).fill({ value: 'no JSON' }))
+  await worker.create('archive', {
+    'connector.class': 'FileStreamSink',
+    topics: 'letters',
+    file: `${own.directory}/letters`,
+    'value.converter': 'JsonConverter',
+    'errors.tolerance': 'all',
+    'errors.deadletterqueue.topic.name': 'dead',
+  })
+  const attention = { severity: 'warning', message: 'It has skipped 3 records.' }
+  await virtual.until(async () =>
+    expect(await stepOf('archive')).toMatchObject({
+      kind: 'sink',
+      state: 'RUNNING',
+      dropped: 3,
+      inputs: ['topic letters'],
+      attention,
+    }),
+  )
+  expect(await troubleOf('archive')).toEqual([{ kind: 'connector', name: 'archive', ...attention }])
+})
+
+it('says which service is missing from the graph', async () => {
+  const alone = await virtual.start(startConsole, { 'sql.url': sql.url, 'connect.url': `${sql.url}/none` })
+  const { steps, omissions } = (await alone.call('GET /api/pipelines')).body
+  expect({ kinds: [...new Set(steps.map(({ kind }) => kind))], omissions }).toEqual({
+    kinds: ['query', 'topic'],
+    omissions: [expect.stringMatching(/^Connectors are missing\. /)],
+  })
+})
+
+it('finds the window after a key only where the bytes are a likely time', () => {
+  const keyWith = (...times: number[]) =>
+    Buffer.concat([
+      Buffer.from('oslo'),
+      ...times.map((ms) => Buffer.from(ms.toString(16).padStart(16, '0'), 'hex')),
+    ])
+  const [startMs, endMs] = [Date.UTC(2026, 0), Date.UTC(2026, 1)]
+  const key = { format: 'text', text: 'oslo' }
+  expect(
+    [keyWith(startMs), keyWith(endMs, startMs), keyWith(7), keyWith(startMs).subarray(4)].map((bytes) =>
+      windowOf(bytes, plainPayload),
+    ),
+  ).toEqual([{ key, startMs }, { key, startMs, endMs }, undefined, undefined])
+})
