@@ -126,7 +126,7 @@ it('lists connectors and plugins, and deletes after asking', async () => {
     .click()
   await visit.see(/Values: .*bulk/)
   await visit.click('Connectors')
-  await eventually(async () => (await visit.cells('Connectors'))[0]).toEqual([
+  await eventually(async () => (await visit.cells('Connectors'))[0]?.slice(0, 5)).toEqual([
     NAME,
     'Running',
     '1 of 1',

@@ -5,8 +5,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { eventually } from '../../../support/wait.ts'
 
 const VARYING = ['worker_id', 'version', 'commit', 'message', 'trace']
-/** Only Java adds `task.class`, and only Sluice `head`. */
-const OWN = ['task.class', 'head']
+/** Only Java adds `task.class`, and only Sluice `head` and `figures`. */
+const OWN = ['task.class', 'head', 'figures']
 
 export async function runRestCalls(worker, directory: string, id: string) {
   const results = []
