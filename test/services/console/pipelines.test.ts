@@ -18,7 +18,15 @@ const get = async (path: string) => (await conforming(service.call)(`GET /api/${
 const troubleOf = async (name: string) => (await get('cluster/trouble')).filter((one) => one.name === name)
 const stepOf = async (name: string) => (await get('pipelines')).steps.find((step) => step.name === name)
 
-it("shows a query's error while it lasts, and then as a past one", async () => {
+/** Problems take 20 s to show, and each request to the console makes several to the services. */
+async function eventually(check: () => Promise<unknown>): Promise<void> {
+  await virtual.until(async () => {
+    await virtual.pass(2_000)
+    await check()
+  }, 120_000)
+}
+
+it("shows a query's error while it lasts, and then as a past one", { timeout: 180_000 }, async () => {
   await sql.execute(stream('sizes', 'text STRING'))
   await virtual.run(
     client.admin.createTopics([{ name: 'small', partitions: 1, configs: { 'max.message.bytes': 500 } }]),
@@ -31,7 +39,7 @@ it("shows a query's error while it lasts, and then as a past one", async () => {
   await send('sizes', { value: JSON.stringify({ text }) })
 
   const status = () => get(`sql/query/status?id=${id}`)
-  await virtual.until(async () =>
+  await eventually(async () =>
     expect(await status()).toMatchObject({
       state: 'ERROR',
       problems: [expect.stringContaining('small')],
@@ -43,19 +51,40 @@ it("shows a query's error while it lasts, and then as a past one", async () => {
   await virtual.run(
     client.admin.alterConfigs([{ type: 'topic', name: 'small', set: { 'max.message.bytes': 100_000 } }]),
   )
-  await virtual.until(
-    async () =>
-      expect(await status()).toMatchObject({
-        state: 'RUNNING',
-        problems: [],
-        pastErrors: expect.arrayContaining([expect.anything()]),
-      }),
-    120_000,
+  await eventually(async () =>
+    expect(await status()).toMatchObject({
+      state: 'RUNNING',
+      problems: [],
+      pastErrors: expect.arrayContaining([expect.anything()]),
+    }),
   )
   expect(await troubleOf(id)).toEqual([])
 })
 
-it('counts the dead letters of a running sink, and lists it as needing attention', async () => {
+it('names the paused query that another one waits for', { timeout: 180_000 }, async () => {
+  const [, writer, reader] = (
+    await sql.execute(`${stream('visits', 'k STRING KEY, n INT')}
+      CREATE STREAM passed AS SELECT * FROM visits;
+      CREATE TABLE finals AS SELECT k, COUNT(*) AS n FROM passed WINDOW TUMBLING (SIZE 1 SECOND) GROUP BY k EMIT FINAL;`)
+  ).map(({ commandStatus }) => commandStatus.queryId)
+  await send('visits', { key: 'a', value: '{"n":1}' })
+  await virtual.pass(5_000)
+  await sql.execute(`PAUSE ${writer};`)
+  await virtual.pass(2_000)
+  await send('visits', { key: 'a', value: '{"n":2}' })
+
+  const message = expect.stringContaining(`waits for the paused query ${writer}`)
+  await eventually(async () => expect(await troubleOf(reader)).toMatchObject([{ message }]))
+  expect([await stepOf(writer), await stepOf(reader)]).toMatchObject([
+    { state: 'PAUSED', lag: 1 },
+    { attention: { message } },
+  ])
+  await sql.execute(`TERMINATE ${reader}; TERMINATE ${writer};`)
+})
+
+it('counts the dead letters of a running sink, and lists it as needing attention', {
+  timeout: 180_000,
+}, async () => {
   await send('letters', Array(3).fill({ value: 'no JSON' }))
   await worker.create('archive', {
     'connector.class': 'FileStreamSink',
@@ -66,7 +95,7 @@ it('counts the dead letters of a running sink, and lists it as needing attention
     'errors.deadletterqueue.topic.name': 'dead',
   })
   const attention = { severity: 'warning', message: 'It has skipped 3 records.' }
-  await virtual.until(async () =>
+  await eventually(async () =>
     expect(await stepOf('archive')).toMatchObject({
       kind: 'sink',
       state: 'RUNNING',

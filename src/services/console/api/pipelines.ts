@@ -28,4 +28,3 @@ export const pipelinesView = s.object({
   steps: s.array(step),
   omissions: s.described('Why the steps of a service are missing.', strings),
 })
-export type PipelinesView = s.Infer<typeof pipelinesView>
