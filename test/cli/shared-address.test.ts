@@ -67,6 +67,22 @@ describe('a listener on which all brokers advertise one address', () => {
     expect([await brokersOf(early), await brokersOf(early)]).toEqual(['closed', [SHARED_BROKER_ID]])
   })
 
+  it('is closed on the demoted end of a broken link, except to a tunnel', async () => {
+    const { world, simulation, brokersOf } = await start(SHARED)
+    simulation.links.block({ from: 'node-2', to: 'node-1', port: 9092 })
+    simulation.links.block({ from: 'node-1', to: 'node-2', port: 9092 })
+    await world.advance('20s')
+    const { nodes } = JSON.parse((await sluiceIn(world, 'cluster health -o json')).output)
+    const at = (nodeId: number, clientId = 'app') =>
+      brokersOf(
+        new KafkajsConnection(world.client('app').world, clientId, { host: `node-${nodeId}`, port: 7000 }),
+      )
+    const [demoted] = nodes.filter(({ impairments }) => impairments.length > 0)
+    for (const { nodeId } of nodes)
+      expect(await at(nodeId)).toEqual(nodeId === demoted.nodeId ? 'closed' : [SHARED_BROKER_ID])
+    expect(await at(demoted.nodeId, 'app;sluice.address=localhost:1')).toEqual([SHARED_BROKER_ID])
+  })
+
   it('keeps the usual view without forwarding, and fails health', async () => {
     const { brokersOf, problems } = await start(SHARED, { 'produce.forwarding.enable': false })
     expect(await brokersOf()).not.toContain(SHARED_BROKER_ID)

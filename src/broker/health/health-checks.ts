@@ -20,6 +20,7 @@ type NodeCheck = (node: NodeHealth) => string | null
 export const HEALTH_PATHS = [
   '/readyz',
   '/health/serving',
+  '/health/shared-address',
   '/health/in-sync',
   '/health/safe-to-restart',
 ] as const
@@ -28,6 +29,9 @@ export type HealthPath = (typeof HEALTH_PATHS)[number]
 const NOT_READY = 'not ready'
 
 const fenced: NodeCheck = ({ isUp }) => (isUp ? null : 'fenced')
+
+const demoted: NodeCheck = ({ impairments }) =>
+  impairments.find(({ cause }) => cause === 'broker-unreachable')?.message ?? null
 
 const catchingUp: NodeCheck = ({ isRejoining, outOfSyncCount }) => {
   if (isRejoining) return 'cannot vote yet with its new disk'
@@ -64,6 +68,8 @@ export class HealthChecks {
     if (path === '/health/safe-to-restart') return this.#restartVerdict(report, all)
     const problem = report.quorumProblem ?? this.#firstProblem(report, required, fenced)
     if (problem !== null || path === '/health/serving') return { problem }
+    if (path === '/health/shared-address')
+      return { problem: this.#firstProblem(report, [this.#nodeId], demoted) }
 
     // The ISRs still contain a crashed broker until it is fenced.
     const crashed: NodeCheck = ({ isUp }) => (isUp ? NOT_READY : null)

@@ -22,7 +22,7 @@ listen kafka
   mode tcp
   bind ${address.host.includes(':') ? '::' : ''}:${address.port}
   option redispatch
-  option httpchk GET /health/serving
+  option httpchk GET /health/shared-address
   timeout connect 1s
   timeout client 15m
   timeout server 15m

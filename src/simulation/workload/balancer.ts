@@ -3,11 +3,12 @@
  * connections of a node that has failed two checks. Its clients name its address in their ids, so any listener serves them.
  */
 import { Cluster, type ClusterOptions } from '../../client/internal.ts'
+import { hasBrokenLink } from '../../coordination/metadata/describe/shared-address.ts'
 import { ADDRESS_SUFFIX } from '../../protocol/extensions/index.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import type { Connection, Network } from '../../runtime/network.ts'
 import { pause, withTimeout } from '../../runtime/scheduling/waiting.ts'
-import { CLIENT_PORT } from '../simulated-node.ts'
+import { CLIENT_PORT, type SimulatedNode } from '../simulated-node.ts'
 import type { Simulation } from '../simulation.ts'
 import { KafkajsConnection } from './kafkajs/connection.ts'
 import type { Workload } from './workload.ts'
@@ -94,12 +95,12 @@ export class Balancer implements Workload {
   async #watch(): Promise<void> {
     for (;;) {
       await pause(this.#world.clock, CHECK_MS)
-      for (const { host } of this.#simulation.nodes) void this.#check(host)
+      for (const node of this.#simulation.nodes) void this.#check(node)
     }
   }
 
-  /** Stands in for `/health/serving`, because the virtual network has no HTTP. */
-  async #check(host: string): Promise<void> {
+  /** Stands in for `/health/shared-address`, because the virtual network has no HTTP. */
+  async #check({ id, host, image }: SimulatedNode): Promise<void> {
     const { clientId } = this.admit('check', this.#world)
     const probe = new KafkajsConnection(this.#world, clientId, { host, port: CLIENT_PORT })
     const passed = await withTimeout(
@@ -108,7 +109,7 @@ export class Balancer implements Workload {
       probe.request(apiVersions, 2, {}),
       () => new Error('timeout'),
     ).then(
-      () => true,
+      () => !hasBrokenLink(image, id),
       () => false,
     )
     probe.disconnect()

@@ -1,5 +1,6 @@
 /** The HTTP checks in states that a real cluster passes too quickly to observe. */
 import { expect, it } from 'vitest'
+import { HealthChecks } from '../../../src/broker/health/health-checks.ts'
 import { serveObservability } from '../../../src/broker/node/observability.ts'
 
 const PATHS = ['/readyz', '/health/serving', '/health/in-sync', '/health/safe-to-restart']
@@ -79,3 +80,15 @@ it.each([
     })
   },
 )
+
+it("fails only a balancer's check on a node that is demoted for a broken link", () => {
+  const impairments = [{ cause: 'broker-unreachable', message: 'broker 2 cannot connect to its Kafka port' }]
+  const health = { report: () => ({ quorumProblem: null, nodes: [{ nodeId: 1, isUp: true, impairments }] }) }
+  const checks = new HealthChecks(
+    1,
+    { staying: [], leaving: [], startLater: false },
+    { boolean: () => false },
+  )
+  expect(checks.check('/health/serving', health)).toEqual({ problem: null })
+  expect(checks.check('/health/shared-address', health)).toEqual({ problem: impairments[0].message })
+})

@@ -2,7 +2,11 @@
  * Decides with a connection's first request whether its client sees the cluster as one broker, and turns such clients away while
  * this node cannot serve them. Their balancer then leads them to another node.
  */
-import { listenerAddress, sharingObstacle } from '../../../coordination/metadata/describe/shared-address.ts'
+import {
+  hasBrokenLink,
+  listenerAddress,
+  sharingObstacle,
+} from '../../../coordination/metadata/describe/shared-address.ts'
 import type { Tagged } from '../../../protocol/extensions/forwarding-tags.ts'
 import { readNamedNode } from '../../../protocol/extensions/handshake-tags.ts'
 import { apiVersions } from '../../../protocol/messages/api-versions.ts'
@@ -56,7 +60,7 @@ export class SharedAdmission implements RequestInterceptor {
       connection.namedNodeId = readNamedNode((request as Tagged)._unknownTaggedFields)
     if (apiVersion > maxSharedVersion(api.name, connection.namedNodeId !== null))
       return this.#refuse(call, `${api.name} version ${apiVersion} is not offered there`)
-    if (!this.#isMetadataCurrent() || (isFirst && this.#services.legacyProducers.gateway.isStopping)) {
+    if (!this.#serves(connection, isFirst)) {
       call.disconnect('this node does not serve a shared address now')
       return false
     }
@@ -70,6 +74,13 @@ export class SharedAdmission implements RequestInterceptor {
     for (const { partitions } of topics)
       for (const one of partitions) Object.assign(one, { currentLeaderEpoch: -1 })
     return true
+  }
+
+  #serves({ namedAddress }: RequestContext['connection'], isFirst: boolean): boolean {
+    const { quorum, config, legacyProducers } = this.#services
+    if (!this.#isMetadataCurrent() || (isFirst && legacyProducers.gateway.isStopping)) return false
+    // A tunnel leads to no other node, so its clients keep what this one can reach.
+    return namedAddress !== null || !hasBrokenLink(quorum.image, config.nodeId)
   }
 
   /** Returns why the client cannot have the view that it has requested, or null. */

@@ -3,6 +3,7 @@ import { formatAddress } from '../../../common/address.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { SHARED_BROKER_ID } from '../../../protocol/extensions/index.ts'
 import type { MetadataResponseInput } from '../../../protocol/messages/metadata.ts'
+import { hasImpairment, impairmentsOf } from '../../health/impairments.ts'
 import { SHARED_ADDRESS_FEATURE } from '../features.ts'
 import type { MetadataImage } from '../image/image.ts'
 
@@ -43,6 +44,11 @@ export function listenerAddress(
   const isCommon =
     others.length > 0 && others.every(({ host, port }) => host === first?.host && port === first.port)
   return isCommon ? (first ?? null) : null
+}
+
+/** The controller has demoted one end of each broken link. That broker cannot forward to every leader, and the others can. */
+export function hasBrokenLink(image: MetadataImage, brokerId: number): boolean {
+  return hasImpairment(impairmentsOf(image), brokerId, 'broker-unreachable')
 }
 
 /** One sentence for each address that several running brokers advertise, but at which they do not appear as one. */
