@@ -53,7 +53,7 @@ export class Group {
   readonly #options: GroupOptions
   readonly #random: SeededRandom
   readonly #config
-  readonly #handlerMsMax: number
+  #handlerMsMax: number
   readonly #names: readonly string[]
   readonly #consumers = new Map<string, KafkajsConsumer>()
   readonly #joinedNames = new Set<string>()
@@ -108,6 +108,8 @@ export class Group {
 
   /** Stops the members once they have reached these records, or skipped them. */
   async stopAfter(records: readonly PlacedRecord[]): Promise<void> {
+    // A slow handler could need longer for the backlog of a long run than the wait lasts.
+    this.#handlerMsMax = 0
     const clock = this.#simulation.clientClock()
     const endMs = clock.monotonicMs() + DELIVERY_MS_MAX
     const isReached = ({ partition, offset }: PlacedRecord): boolean =>
