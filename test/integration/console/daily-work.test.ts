@@ -71,9 +71,13 @@ afterAll(async () => {
   await Promise.all([cluster?.close(), second?.close()])
 })
 
-it('shows the groups that lag most', async () => {
+it("shows the groups that lag most, also a query's", async () => {
   await visit.heading('Groups that lag most').waitFor()
-  expect(await visit.cells('Groups')).toMatchObject([{ 0: 'billing', 5: '260' }])
+  expect(await visit.cells('Groups')).toMatchObject([
+    { 0: '_sluice-sql-default_--query.Q.1', 5: '300' },
+    { 0: 'billing', 5: '260' },
+  ])
+  await visit.see('560 in all')
 })
 
 it('finds a word, decodes keys, and shows fields as columns', async () => {
