@@ -187,7 +187,8 @@ export const faults: Suite = {
     },
     transfers: { summary: 'Kills nodes and the exactly-once example in turn', duration: MINUTES },
     tunnel: {
-      summary: 'Sends, copies and reads through one port of ssh -L, beside another cluster at the advertised addresses',
+      summary:
+        'Sends, copies and reads through one port of ssh -L, beside another cluster at the advertised addresses',
       needs: 'Linux, root, sshd',
       duration: MINUTES,
     },
