@@ -1,7 +1,7 @@
 /** What advances event time, how it passes between applications, and what an application says while it waits. In virtual time. */
 import { describe, expect, it } from 'vitest'
 import { TestDriver, windows } from '../../src/streams/index.ts'
-import { clicks, names, out, simulated, topic, topologyOf } from './support.ts'
+import { clicks, names, ONE_PARTITION, out, simulated, topic, topologyOf } from './support.ts'
 
 const middle = topic('middle')
 const TOPICS = [...['clicks', 'names', 'middle'].map((name) => ({ name, partitions: 2 })), 'out']
@@ -51,7 +51,7 @@ const LAYOUTS = [
   ],
 ]
 
-describe.each(LAYOUTS)('a window %s', (_, startAll) => {
+describe.each(LAYOUTS)('a window %s', (layout, startAll) => {
   async function started() {
     const cluster = await simulated(TOPICS, CONFIGS)
     const baseMs = Math.floor(cluster.world.nowMs / MINUTE_MS - 1) * MINUTE_MS
@@ -124,13 +124,12 @@ describe.each(LAYOUTS)('a window %s', (_, startAll) => {
     await world.advance('1s')
     await send('ok', 15)
 
+    const name = layout === 'in its partition' ? 'an open transaction' : 'the open transaction "slow"'
     await until(() => problems().length > 0)
     expect(problems()).toMatchObject([
       {
         kind: 'stalled',
-        message: expect.stringMatching(
-          / (an open transaction|the open transaction "slow") at offset 1 of clicks-0/,
-        ),
+        message: expect.stringContaining(`${name} at offset 1 of clicks-0`),
       },
     ])
     end.resolve()
@@ -179,6 +178,14 @@ describe('the test driver', () => {
     driver.pipe(clicks, ...at(0, 'error', 1), ...at(0, 'ok', 7))
     expect(driver.read(out)).toMatchObject([{ value: 'none' }])
   })
+})
+
+it('closes a window after a single task at once, and also for a record that this task has dropped', async () => {
+  const { start, send, until, received } = await simulated(ONE_PARTITION, CONFIGS)
+  await send(clicks, ...at(0, 'error', 1, 11, 2), ...at(0, 'ok', 20))
+  const { streams } = start(topologyOf((builder) => countAll(errors(builder.stream(clicks)))))
+  await until(() => received.length === 2)
+  expect([received, streams.metrics().dropped.late]).toEqual([['0=1', '10=1'], 1])
 })
 
 it('lets no time overtake the records in an asynchronous call', async () => {
@@ -284,6 +291,32 @@ describe('the reader of another application', () => {
     await admin('deleteTopics', ['clicks'])
     await until(() => instance.problems().some(({ message }) => message.includes('cannot list')))
     expect(await messageOf(instance, until)).toContain('the end of clicks-0, an input of application first')
+  })
+
+  it('names a stopped writer although it holds no results, but no transaction of its own input', async () => {
+    const { world, client, start, send, until } = await simulated(TOPICS, CONFIGS)
+    const first = start(writer(rekeyed), { applicationId: 'first' })
+    const updates = (builder) =>
+      builder
+        .stream(middle, { writtenBy: 'first' })
+        .groupByKey()
+        .windowedBy(windows.tumbling({ sizeMs: 10 }))
+        .count()
+    const instance = start(topologyOf(updates))
+    await until(() => first.streams.state === 'running' && instance.streams.state === 'running')
+    await first.close()
+    const producer = client.producer({ transactionalId: 'slow', transactionTimeoutMs: MINUTE_MS })
+    const end = Promise.withResolvers()
+    const done = producer.transaction((open) => open.send(middle, at(0, 1, 1)).then(() => end.promise))
+    await world.advance('25s')
+    expect(instance.problems()).toEqual([])
+
+    await send(clicks, ...at(1, 1, 2))
+    await world.advance('15s')
+    expect(instance.problems()).toEqual([])
+    expect(await messageOf(instance, until)).toContain('application first to read clicks-1 from offset 0')
+    end.resolve()
+    await world.settled(done)
   })
 
   it('refuses an invalid name', () => {

@@ -63,6 +63,11 @@ function follow(builds) {
 const DONE = [5, 5, 100]
 const direct = { own: (builder) => inWindows(through(builder.stream(clicks), 'a')) }
 const copy = (builder) => builder.stream(clicks).to(a)
+const joiningWriter = (builder) =>
+  builder
+    .stream(clicks)
+    .join(builder.table(names), () => 1)
+    .to(a)
 const reader = (options?) => (builder) => finals(from(builder, a, 'first', options))
 
 describe.each([
@@ -75,6 +80,7 @@ describe.each([
     ['has unread input', [4, 3, 20], 20],
     ['has not started', [1], -1],
     ['is offline', [null, 3, 20], 20],
+    ['has unread input, and is at the time of the clock', [4, 3, NOW_MS], NOW_MS],
     [
       'has read only the future so far',
       [
@@ -202,11 +208,6 @@ describe("a stage's time", () => {
       .stream(clicks)
       .processValues(() => ({ process() {} }))
       .to(a)
-  const joining = (builder) =>
-    builder
-      .stream(clicks)
-      .join(builder.table(names), () => 1)
-      .to(a)
   const lookingUp = (builder) =>
     finals(from(builder, a, 'first').join(builder.table(b, { writtenBy: 'second' }), () => 1))
 
@@ -217,7 +218,7 @@ describe("a stage's time", () => {
       { first: (builder) => finals(builder.stream(clicks)).to(a), own: reader() },
       88,
     ],
-    ["is not that of a writer's table", { first: joining, own: reader() }, 100],
+    ["is not that of a writer's table", { first: joiningWriter, own: reader() }, 100],
     [
       'is not that of the writer of its table',
       { first: copy, second: (builder) => builder.stream(names).to(b), own: lookingUp },
@@ -252,6 +253,20 @@ describe("a stage's time", () => {
     ].map(({ cause }) => cause && `${cause.topic} ${cause.offset}`)
     expect(causes).toEqual(['clicks 0', 'a 8', 'clicks 0', null])
   })
+})
+
+it('finds nothing due in a task that holds no results, and no more than its own time in one that shares none', () => {
+  const dueMsOf = (middle) => {
+    const { stage, roundOf } = follow({
+      first: copy,
+      second: (builder) => middle(from(builder, a, 'first'), builder).to(b),
+      own: (builder) => finals(from(builder, b, 'second')),
+    })
+    const [second] = stage.inputs[0].writers
+    return roundOf({ clicks: [DONE], a: [[1, 1, 50, 1]] }).dueMsOf(second, { topic: 'a', partition: 0 })
+  }
+  const merging = (stream, builder) => finals(stream.merge(builder.stream(names)))
+  expect([(stream) => stream, merging, finals].map(dueMsOf)).toEqual([-1, 50, 100])
 })
 
 describe('a stream', () => {
@@ -321,4 +336,22 @@ it('finds what has held time back for long, the farthest first', () => {
     ['first 1 no-end', 'second 0 held'],
     ['first 1 no-end'],
   ])
+})
+
+it('tells a writer that reads its table first from one that has stopped', () => {
+  const { stage, roundOf } = follow({ first: joiningWriter, own: reader() })
+  const blockers = new Blockers(stage)
+  const at = (nowMs, offset) =>
+    blockers
+      .onRound(roundOf({ clicks: [[9, 0, -1]], names: [[9, offset, 1]] }), nowMs, 10)
+      .map(({ isBusy }) => isBusy)
+  expect([at(0, 1), at(10, 9), at(20, 9)]).toEqual([[], [true], [false]])
+})
+
+it('does not wait for the held results of a stage that it feeds', () => {
+  const { settled } = follow({
+    first: (builder) => finals(from(builder, b, 'own').merge(builder.stream(clicks))).to(a),
+    own: (builder) => finals(from(builder, a, 'first')).to(b),
+  })
+  expect(settled({ clicks: [[5, 5, 100, 1]], a: [[1, 1, 200, 1]] })).toBe(200)
 })

@@ -33,7 +33,7 @@ import type { TopicWatch } from '../topics/topic-watch.ts'
 import { type GraphNode, isInternal, type RecordSource, topicOf } from '../topology/graph.ts'
 import type { SubTopology } from '../topology/sub-topology.ts'
 import type { Topology } from '../topology/topology.ts'
-import { TaskWatermark } from '../watermarks/task-watermark.ts'
+import { type Following, TaskWatermark } from '../watermarks/task-watermark.ts'
 import {
   type CommitMetadata,
   changelogKey,
@@ -58,8 +58,7 @@ export interface TaskServices {
   readonly status: Status
   readonly spans: ConsumerSpans
   readonly placement: PlacementCheck
-  /** Null if the sub-topology has no watermark. */
-  coveredInputsOf(subTopology: SubTopology): ReadonlySet<string> | null
+  followingOf(subTopology: SubTopology): Following | null
   globalBytesOf(definition: StoreDefinition): BufferedStore
   onAsyncSettled(): void
 }
@@ -99,7 +98,7 @@ export class ActiveTask {
   readonly stores: readonly TaskStore[]
   /** Null until the stores are restored. */
   processor: TaskProcessor | null = null
-  /** Null if its windows close by stream time, or it has not started. */
+  /** Null if it follows no task upstream, or has not started. */
   watermark: TaskWatermark | null = null
   /** What the group has for its partitions. */
   committedOffsets: readonly PartitionOffset[] = []
@@ -118,7 +117,7 @@ export class ActiveTask {
   readonly #isFuture = (timestampMs: number): boolean => this.#time.isFuture(timestampMs)
   /** Time has advanced since the last commit, although no offset may have. */
   #hasClockPassed = false
-  /** The watermarks that the processor has reached. */
+  /** The watermarks that the processor has reached. Null if its windows close by stream time. */
   #reached: Watermarks | null = null
   #drops = new DropLedger()
   /** Since when no record has arrived, and the stream time then. */
@@ -277,17 +276,18 @@ export class ActiveTask {
         this.stores.find((store) => store.definition === definition)?.bytes ?? globalBytesOf(definition),
       wallMs: () => clock.wallMs(),
       onDrop: (dropped: Drops) => {
-        const advancedBy = dropped.reason === 'late' ? this.#findAdvance() : undefined
+        const advancedBy = dropped.reason === 'late' ? this.#findAdvance(dropped.timestampMs) : undefined
         const drop = advancedBy === undefined ? dropped : { ...dropped, advancedBy }
         this.#drops.add(drop)
         this.#services.status.onDrop(drop)
       },
       onAsyncSettled,
     }
-    const covered = this.#services.coveredInputsOf(this.subTopology)
+    const following = this.#services.followingOf(this.subTopology)
     const committed = { watermarkMs: this.#committedWatermarkMs, advancedBy: this.#committedAdvance }
-    if (covered !== null) this.watermark = new TaskWatermark(this.queues, covered, this.#time, committed)
-    this.#reached = this.watermark?.targets ?? null
+    if (following !== null)
+      this.watermark = new TaskWatermark(this.queues, following.covered, this.#time, committed)
+    if (following?.hasWatermark) this.#reached = this.watermark?.targets ?? null
     this.processor = new TaskProcessor(
       this.subTopology.nodes,
       host,
@@ -359,6 +359,7 @@ export class ActiveTask {
 
     try {
       processor.advanceStreamTime(targets.windows)
+      if (this.#reached === null) return
       processor.advanceWatermarks(targets, (this.queues[0] as InputQueue).placeholderAt(targets.windows))
     } catch (error) {
       // No record follows that could end a halt.
@@ -468,9 +469,9 @@ export class ActiveTask {
   }
 
   /** The record that has advanced the task's time. With `idleTimeoutMs`, the clock may have taken it further. */
-  #findAdvance(): Advance | undefined {
+  #findAdvance(lateMs: number): Advance | undefined {
     const upstream = this.watermark?.advancedBy
-    if (upstream !== undefined) return upstream
+    if (upstream !== undefined && upstream.timestampMs > lateMs) return upstream
     const latest = this.#streams.flatMap(({ topic, partition, clock }) => {
       const [timestampMs, offset] = latestOf(clock.time, !this.#time.hasPresent) ?? [-1, -1]
       return offset < 0 ? [] : { topic, partition, offset, timestampMs }

@@ -103,7 +103,7 @@ export class Instance {
       consumer: this.#consumer,
       restorer: this.#restorer,
       placement: new PlacementCheck(topology.graph, catalog, (warning) => status.warnOnce(warning)),
-      coveredInputsOf: (subTopology) => this.#watermarks.coveredInputsOf(subTopology),
+      followingOf: (subTopology) => this.#watermarks.followingOf(subTopology),
       globalBytesOf: (definition) => this.#globalOf(definition)?.bytes as BufferedStore,
       onAsyncSettled: () => this.loop.wake(),
     }

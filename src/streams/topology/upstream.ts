@@ -1,7 +1,6 @@
 /** Which sub-topologies feed which, through repartition topics. */
 import { isInternal, type TopicName } from './graph.ts'
 import type { SubTopology } from './sub-topology.ts'
-import { holdsResults } from './time-paths.ts'
 
 export function topicsReadBy({ sources }: SubTopology): TopicName[] {
   return sources.map(({ name }) => name)
@@ -21,17 +20,13 @@ export function upstreamOf(all: readonly SubTopology[], topics: readonly TopicNa
   return [...reached]
 }
 
-/**
- * Whether its input mixes the records of several tasks, and its own stores or those downstream depend on their order. Held results also
- * need the time of the records that a task upstream has dropped.
- */
+/** Whether its input mixes the records of several tasks, and its own stores or those downstream depend on their order. */
 export function needsWatermark(
   all: readonly SubTopology[],
   own: SubTopology,
   taskCountOf: (subTopology: SubTopology) => number,
   hasWriters: (topic: TopicName) => boolean = isInternal,
 ): boolean {
-  if (holdsResults(own) && topicsReadBy(own).some(hasWriters)) return true
   const mixes = (reader: SubTopology): boolean => {
     if (topicsReadBy(reader).some((topic) => !isInternal(topic) && hasWriters(topic))) return true
     const taskCount = writersOf(all, topicsReadBy(reader)).reduce((sum, one) => sum + taskCountOf(one), 0)

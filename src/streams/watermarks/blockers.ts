@@ -11,6 +11,8 @@ export interface Blocker {
   readonly offset: number
   /** `no-end`: its end cannot be listed. `unread`: its task has not read it. `held`: its task has not emitted what is due. */
   readonly kind: 'no-end' | 'unread' | 'held'
+  /** Its task is reading another input first, such as the table of a join. */
+  readonly isBusy: boolean
 }
 
 export class Blockers {
@@ -27,6 +29,12 @@ export class Blockers {
     const previous = this.#since
     this.#since = new Map()
     const blockers: Blocker[] = []
+    const hasLasted = (...facts: readonly unknown[]): boolean => {
+      const key = facts.join(' ')
+      const sinceMs = previous.get(key) ?? nowMs
+      this.#since.set(key, sinceMs)
+      return nowMs - sinceMs >= limitMs
+    }
     for (const stage of this.#stages)
       for (const partition of stage.inputs.flatMap(({ partitions }) => partitions)) {
         const { offset, watermarkMs } = round.commitOf(stage, partition)
@@ -34,11 +42,11 @@ export class Blockers {
         const kind = end === undefined ? 'no-end' : offset < end ? 'unread' : 'held'
         if (kind === 'held' && watermarkMs >= round.dueMsOf(stage, partition)) continue
 
-        const progress = kind === 'held' ? watermarkMs : offset
-        const key = `${stage.application.applicationId} ${partitionName(partition)} ${kind} ${progress}`
-        const sinceMs = previous.get(key) ?? nowMs
-        this.#since.set(key, sinceMs)
-        if (nowMs - sinceMs >= limitMs) blockers.push({ stage, partition, offset, kind })
+        const place = [stage.application.applicationId, partitionName(partition), kind]
+        const offsets = stage.inputs.map(({ topic }) => round.commitOf(stage, { ...partition, topic }).offset)
+        const isBusy = kind === 'unread' && !hasLasted(...place, 'task', ...offsets)
+        if (hasLasted(...place, kind === 'held' ? watermarkMs : offset))
+          blockers.push({ stage, partition, offset, kind, isBusy })
       }
     return blockers
   }

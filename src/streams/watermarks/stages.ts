@@ -37,7 +37,7 @@ export interface StageShape {
   readonly holdsResults: boolean
   /** The tasks of any other stage close windows by their stream time. */
   readonly hasWatermark: boolean
-  /** Its tasks close their windows together. Otherwise one without later records would hold its results for good. */
+  /** Its tasks take on the latest time here or upstream. Otherwise one without later records would hold its results for good. */
   readonly sharesTime: boolean
 }
 

@@ -6,6 +6,13 @@ import type { Watermarks } from '../tasks/task-processor.ts'
 import { type Ends, NO_TIME } from './round.ts'
 import type { Progress } from './upstream-progress.ts'
 
+export interface Following {
+  /** The names of the sources with writers. */
+  readonly covered: ReadonlySet<string>
+  /** False after a single task, whose order needs no waiting. The target then only adds the time of what that task has dropped. */
+  readonly hasWatermark: boolean
+}
+
 /** Half an hour of rounds. Beyond that, a task that lags only skips steps. */
 const BARRIERS_MAX = 10_000
 

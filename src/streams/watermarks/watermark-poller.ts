@@ -16,6 +16,7 @@ import { Pacer } from './pacer.ts'
 import { Pipeline } from './pipeline.ts'
 import { type Commit, Round } from './round.ts'
 import { hasWriters, type Stage, type StageShape, shapesOf, stagesBehind } from './stages.ts'
+import type { Following } from './task-watermark.ts'
 import { UpstreamProgress } from './upstream-progress.ts'
 
 /** Also how much later than a newer record of another partition a record may be appended, and still count as unread. */
@@ -48,7 +49,7 @@ export class WatermarkPoller {
   readonly #running: () => readonly ActiveTask[]
   readonly #lifetime: Condition
   readonly #pipeline: Pipeline
-  /** Of the sub-topologies that have a watermark. */
+  /** Of the sub-topologies that follow the progress upstream. */
   readonly #shapes: ReadonlyMap<SubTopology, StageShape>
   /** The inputs that had writers when the instance started. */
   readonly #written: ReadonlySet<string>
@@ -68,7 +69,7 @@ export class WatermarkPoller {
     const countOf = (name: string): number =>
       catalog.get(topicOf(config.applicationId, name))?.partitionCount ?? 0
     const shapes = shapesOf(topology, config, (one) => Math.max(...topicsReadBy(one).map(countOf)))
-    const followed = all.filter(({ id }) => shapes[id]?.hasWatermark)
+    const followed = all.filter(({ id }) => shapes[id]?.hasWatermark || shapes[id]?.sharesTime)
     const streamsOf = (one: SubTopology): string[] =>
       topicsReadBy(one).filter((name) => !graph.lookups.has(name))
 
@@ -83,9 +84,10 @@ export class WatermarkPoller {
     this.pacer = new Pacer(followed.map((one) => writersOf(all, streamsOf(one))))
   }
 
-  /** The inputs that a watermark covers. Null if the sub-topology's tasks close windows by their stream time. */
-  coveredInputsOf(subTopology: SubTopology): ReadonlySet<string> | null {
-    return this.#shapes.has(subTopology) ? this.#written : null
+  /** Null if the sub-topology's tasks need only their own input. */
+  followingOf(subTopology: SubTopology): Following | null {
+    const shape = this.#shapes.get(subTopology)
+    return shape === undefined ? null : { covered: this.#written, hasWatermark: shape.hasWatermark }
   }
 
   /** Resolves after `close`, or at once if no sub-topology needs it. */
@@ -204,7 +206,8 @@ export class WatermarkPoller {
     const stable = await fetchOffsets(this.#cluster, unread, 'latest', { isolation: 'read_committed' })
     const isInTransaction = ({ kind, partition, offset }: Blocker): boolean =>
       kind === 'unread' && offset >= (stable.get(partitionName(partition)) ?? Number.POSITIVE_INFINITY)
-    const first = blockers.find((one) => one.kind === 'no-end' || isInTransaction(one) || !this.#isOwn(one))
+    const isStopped = (blocker: Blocker): boolean => !this.#isOwn(blocker) && !blocker.isBusy
+    const first = blockers.find((one) => one.kind === 'no-end' || isInTransaction(one) || isStopped(one))
     if (first === undefined) {
       this.blocker = null
       return
