@@ -35,6 +35,15 @@ function fail(terminal: Terminal, problems: readonly string[]): never {
   return terminal.exit(1)
 }
 
+/** Docker creates the source of a bind mount as root. */
+function ownerHints(error: unknown): string[] {
+  const userId = process.getuid?.()
+  if (userId === undefined || !messageOf(error).includes('cannot be used: EACCES')) return []
+  return [
+    `This node runs as user id ${userId}. Give it the directory, or in a container the one that is mounted there: chown -R ${userId} DIRECTORY`,
+  ]
+}
+
 export function hostConfigSources(
   { environment }: Terminal,
   { configFiles, overrides }: StartOptions,
@@ -141,7 +150,7 @@ export async function startBrokerProcess(
   } catch (error) {
     // A shutdown aborts the start, which is not a failure.
     if (stoppingSinceMs !== null) return
-    fail(terminal, [messageOf(error)])
+    fail(terminal, [messageOf(error), ...ownerHints(error)])
   }
 
   for (const { host, port } of broker.endpoints)

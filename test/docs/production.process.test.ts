@@ -31,6 +31,7 @@ it('has no findings, until a kafkajs producer without a gateway connects and a c
     const text = readFileSync(file, 'utf8')
       .replaceAll('/etc/sluice', directoryOf(id))
       .replace('/var/lib/sluice', `${root}/${id}`)
+      .replace('/mnt/bucket', `${root}/bucket`)
       .replaceAll('://:', `://127.0.0.${id}:`)
       .replace('listener=:', `listener=127.0.0.${id}:`)
     writeFileSync(file, text)
@@ -49,7 +50,7 @@ it('has no findings, until a kafkajs producer without a gateway connects and a c
   })
   const text = page
     .replaceAll('10.0.0.', '127.0.0.')
-    .replace(/s3:\/\/acme.*/, `file://${root}/bucket --port ${port} --profile prod`)
+    .replace(/s3:\/\/acme.*/, `file:///mnt/bucket --port ${port} --profile prod`)
     // How full this machine's disk is lies outside the test.
     .replace(/doctor(\nReady.*)/, 'doctor --skip disk$1…')
   await new PageFollower([text], options).follow('Set up the cluster', async (command) => {

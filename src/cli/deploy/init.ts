@@ -24,12 +24,17 @@ import {
   REPLICATION_PORT_OFFSET,
   SHARED_PORT_OFFSET,
 } from '../security/cluster-layout.ts'
-import { BACKUPS_DIRECTORY, CONTAINER_BACKUPS_URL, composeFile } from '../security/compose-file.ts'
+import {
+  BACKUPS_DIRECTORY,
+  CONTAINER_BACKUPS_URL,
+  composeFile,
+  DOCKER_HOST_NAME,
+} from '../security/compose-file.ts'
 import { CERTIFICATE_DAYS, collectHosts, numberUpTo, type SecurityHost } from '../security/security.ts'
 import { type Configs, section } from '../security/templates.ts'
 import { BALANCER_FILE, balancerConfig } from './balancer.ts'
 import { LAUNCHER } from './launcher.ts'
-import { DATA_DIRECTORY, installFiles } from './systemd.ts'
+import { DATA_DIRECTORY, HIDDEN_DIRECTORIES, installFiles, SHARED_USER_ID } from './systemd.ts'
 
 interface Flags {
   readonly compose?: boolean
@@ -141,8 +146,6 @@ function checkFlags({ compose, hosts, nodes, backup, port, ...flags }: Flags, is
     throw new Error(
       `with --compose, --backup takes a bucket. For a directory, leave it out, and mount the storage at DIR/${BACKUPS_DIRECTORY}`,
     )
-  if (`${backup}/`.startsWith(`file://${DATA_DIRECTORY}/`))
-    throw new Error(`--backup must be outside ${DATA_DIRECTORY}, which holds a node's data`)
   if (!isBucket && (flags.region ?? flags.endpoint ?? flags.bucketCredentials) !== undefined)
     throw new Error('--region, --endpoint and --bucket-credentials need --backup s3://BUCKET/PREFIX')
   if (
@@ -150,6 +153,33 @@ function checkFlags({ compose, hosts, nodes, backup, port, ...flags }: Flags, is
     !(/^https?:\/\/[^@\s]+$/.test(flags.endpoint) && URL.canParse(flags.endpoint))
   )
     throw new Error('--endpoint: expected an http or https URL without a login')
+}
+
+/** The directory of a `file://` backup. */
+function backupDirectoryOf({ backup }: Flags): string | undefined {
+  return backup?.startsWith('file://') ? backup.slice('file://'.length) : undefined
+}
+
+/** Refuses the places that the nodes cannot reach, although the operator can. */
+function checkBackupPlace(flags: Flags, { files }: SecurityHost): void {
+  const directory = backupDirectoryOf(flags)
+  const isBelow = (parent: string): boolean =>
+    directory !== undefined && `${files.absolutePath(directory)}/`.startsWith(`${parent}/`)
+  if (isBelow(DATA_DIRECTORY))
+    throw new Error(`--backup must be outside ${DATA_DIRECTORY}, which holds a node's data`)
+  const hidden = HIDDEN_DIRECTORIES.find(isBelow)
+  if (hidden !== undefined)
+    throw new Error(
+      `--backup: the service cannot see ${hidden}; mount the storage elsewhere, as in file:///mnt/backups`,
+    )
+
+  // On hosts, that can be a gateway on each of them.
+  const url = flags.compose && flags.endpoint !== undefined ? new URL(flags.endpoint) : null
+  if (url === null || !/^(localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])$/.test(url.hostname)) return
+  const port = url.port && `:${url.port}`
+  throw new Error(
+    `--endpoint: in a node's container, ${url.hostname} is that container. For a server on this machine that listens on all addresses, use ${url.protocol}//${DOCKER_HOST_NAME}${port}. For a service of the project, use its name`,
+  )
 }
 
 function checkAddresses({ hosts, address, advertise, port }: Flags): void {
@@ -225,6 +255,7 @@ function newProjectName(directory: string, suffix: string): string {
 function nextSteps(dir: string, flags: Flags, image: string | undefined, { quote }: SecurityHost): string[] {
   const { compose, project, backup, address, advertise } = flags
   const sluice = quote(`${dir.replace(/^-/, './-').replace(/\/+$/, '')}/sluice`)
+  const shared = backupDirectoryOf(flags)
   const machines =
     'Each host needs Sluice installed, systemd, and your ssh login with sudo. This is a new cluster: a host that has a node of another one is refused.'
   const newCluster =
@@ -242,6 +273,11 @@ function nextSteps(dir: string, flags: Flags, image: string | undefined, { quote
           `Backups go to ${dir}/${BACKUPS_DIRECTORY}. Mount another machine's storage there, or they share the cluster's disk.`,
         ]
       : []),
+    ...(shared === undefined
+      ? []
+      : [
+          `Mount ${shared} on each host. The nodes run as user id ${SHARED_USER_ID}, so give it to them: chown ${SHARED_USER_ID} ${quote(shared)}`,
+        ]),
     ...(address === undefined
       ? []
       : [
@@ -270,6 +306,7 @@ async function init(
   const flags = await withAnswers(terminal, given)
   checkFlags(flags, isInImage)
   checkAddresses(flags)
+  checkBackupPlace(flags, host)
 
   const { OWNER_ONLY, SecurityDirectory } = await import('../security/security-directory.ts')
   const directory = new SecurityDirectory({ ...world, files }, dir)
@@ -282,19 +319,25 @@ async function init(
     ? null
     : (flags.project ?? newProjectName(path, world.random.bytes(3).toString('hex')))
   const image = flags.image ?? (flags.compose || isInImage ? `sluice:${SOFTWARE_VERSION}` : undefined)
+  if (image !== undefined && path.includes(':'))
+    throw new Error(
+      `Docker cannot mount a path with a colon; choose another directory, such as ${path.replaceAll(':', '-')}`,
+    )
   const configs = productionConfigs(flags)
+  const userId = backupDirectoryOf(flags) === undefined ? undefined : SHARED_USER_ID
+  const reachesHost = flags.endpoint?.includes(`//${DOCKER_HOST_NAME}`) === true
   const backupKey = `${world.random.bytes(BACKUP_KEY_BYTES).toString('base64')}\n`
 
   await directory.create(layout, {
     validDays: CERTIFICATE_DAYS,
-    composeFile: project === null ? null : composeFile(layout.nodes, port, project),
+    composeFile: project === null ? null : composeFile(layout.nodes, port, project, reachesHost),
     profileFile: flags.profile === undefined ? null : profilePath(terminal.environment, flags.profile),
     production: {
       properties: `\n${section('Topics keep records this long unless they say otherwise. A restore point is written every minute.', configs)}`,
       files: {
         'backup.key': backupKey,
         ...(bucketCredentials && { [CREDENTIALS_FILE]: readCredentials(host, bucketCredentials) }),
-        ...(hosts && installFiles(configs)),
+        ...(hosts && installFiles(configs, userId)),
       },
     },
   })

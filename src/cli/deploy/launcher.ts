@@ -36,7 +36,7 @@ done </dev/null &
 
 # The container sees the files of this directory and of the current one.
 work=$PWD
-if [ "$work" = / ]; then work=$directory; fi
+case $work in / | *:*) work=$directory ;; esac
 if [ "$work" = "$directory" ]; then set -- "$image" "$@"; else set -- --volume "$work:$work" "$image" "$@"; fi
 if [ -t 0 ] && [ -t 1 ]; then set -- --tty "$@"; fi
 docker run --rm --interactive --pull never --no-healthcheck --log-driver none --network host \\

@@ -3,6 +3,10 @@ import { INSTALLED_DIRECTORY } from '../security/cluster-layout.ts'
 import type { Configs } from '../security/templates.ts'
 
 export const DATA_DIRECTORY = '/var/lib/sluice'
+/** For nodes that share a directory, in which each reads the others' private files. */
+export const SHARED_USER_ID = 9_092
+/** The unit hides these from the node. */
+export const HIDDEN_DIRECTORIES = ['/home', '/root', '/run/user', '/tmp', '/var/tmp']
 
 /** The package and the image have no `deploy` directory. A test keeps this equal to deploy/systemd/sluice.service. */
 const UNIT = `# One Sluice node. See docs/operate/systemd.md.
@@ -56,6 +60,8 @@ const INSTALL = `#!/bin/sh
 # Installs this directory on the node's host, and starts the node. Run it there as root. It replaces no file of an installed node.
 set -eu
 cd "$(dirname "$0")"
+# Red Hat's sudo does not search that directory, but systemd does.
+PATH=$PATH:/usr/local/bin
 fail() { echo "$1. Nothing was changed." >&2; exit 1; }
 command -v sluice >/dev/null || fail "The sluice command is not installed for all users of this host"
 
@@ -79,20 +85,22 @@ systemctl enable --now sluice
 `
 
 /** Where a node on a host keeps its data. Without a config, that is below the unit's working directory. */
-export function dataDirectoriesOf(configs: Configs): string[] {
-  const logs = configs['log.dirs'] ?? configs['log.dir'] ?? DATA_DIRECTORY
+export function dataDirectoriesOf(configs: Configs, preset = DATA_DIRECTORY): string[] {
+  const logs = configs['log.dirs'] ?? configs['log.dir'] ?? preset
   const listed = `${logs},${configs['metadata.log.dir'] ?? ''}`.split(',').map((path) => path.trim())
   return [...new Set(listed.filter((path) => path !== ''))]
 }
 
-/** `configs` are the node's. */
-export function installFiles(configs: Configs): Record<string, string> {
+/** `configs` are the node's. Without `userId`, each host picks one. */
+export function installFiles(configs: Configs, userId?: number): Record<string, string> {
   const [, bucket] = /^file:\/\/(\/.+)/.exec(configs['object.store.url'] ?? '') ?? []
   const writable = [...dataDirectoriesOf(configs), ...(bucket === undefined ? [] : [bucket])]
     .filter((path) => path.startsWith('/') && path !== DATA_DIRECTORY)
-    .map((path) => `ReadWritePaths=${JSON.stringify(path).replaceAll('%', '%%')}\n`)
+    .map((path) => JSON.stringify(path).replaceAll('%', '%%'))
+  const lines = (key: string): string => writable.map((path) => `${key}=${path}\n`).join('')
+  const unit = UNIT.replace('StartLimit', () => `${lines('RequiresMountsFor')}StartLimit`)
   return {
-    'install.sh': INSTALL,
-    'sluice.service': UNIT.replace('ProtectHome', () => `${writable.join('')}ProtectHome`),
+    'install.sh': userId === undefined ? INSTALL : INSTALL.replace('useradd', `useradd --uid ${userId}`),
+    'sluice.service': unit.replace('ProtectHome', () => `${lines('ReadWritePaths')}ProtectHome`),
   }
 }

@@ -35,6 +35,9 @@ type Project = string | null
 export const BACKUPS_DIRECTORY = 'backups'
 export const CONTAINER_BACKUPS_URL = `file:///${BACKUPS_DIRECTORY}`
 
+/** The name under which the containers reach the machine that runs them. */
+export const DOCKER_HOST_NAME = 'host.docker.internal'
+
 const LOG_LIMITS = `
   logging: { driver: json-file, options: { max-size: 20m, max-file: '5' } }`
 
@@ -97,7 +100,12 @@ export function publishedServiceUrls(file: string): Partial<Record<UrlService, s
   return Object.fromEntries(urls)
 }
 
-export function composeFile(nodes: readonly NodeLayout[], port: number, project: Project = null): string {
+export function composeFile(
+  nodes: readonly NodeLayout[],
+  port: number,
+  project: Project = null,
+  reachesHost = false,
+): string {
   const names = nodes.map((_, index) => `sluice-${index + 1}`)
   // All ports of a project move together, so that a host can run several.
   const shift = project === null ? 0 : port - CLIENT_PORT_DEFAULT
@@ -108,6 +116,8 @@ export function composeFile(nodes: readonly NodeLayout[], port: number, project:
   const image = `\${SLUICE_IMAGE:${project === null ? '-sluice' : '?set it in .env'}}`
   const naming = `# The volumes are named after the project, so the cluster keeps its data if this directory moves.\nname: '${project}'\n\n`
   const logLimits = project === null ? '' : LOG_LIMITS
+  // Only Docker Desktop defines that name by itself.
+  const extraHosts = reachesHost ? `\n  extra_hosts: ['${DOCKER_HOST_NAME}:host-gateway']` : ''
   return `# Clients on this machine: see admin.properties. Clients in other containers: sluice-1:${containerPorts.clients}.
 # Each node mounts only its own directory, so no container sees ca.key. The image has a health check.
 # \`--profile platform\` adds the services, with TLS: the console at https://localhost:${8080 + shift}, the Schema Registry at ${8081 + shift}, the REST Proxy at ${8082 + shift},
@@ -116,7 +126,7 @@ ${project === null ? '' : naming}x-node: &node
   image: ${image}
   # Built from a checkout. A registry may hold something else under that name.
   pull_policy: never
-  restart: unless-stopped${logLimits}
+  restart: unless-stopped${logLimits}${extraHosts}
   # A graceful shutdown syncs every log, which can take longer than the default of 10 s.
   stop_grace_period: 1m
   environment:

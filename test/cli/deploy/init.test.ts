@@ -44,7 +44,9 @@ it('gives each host the backups, the retention, the keys and the shipped unit, i
 
 it('lets the service write to a shared directory, whatever its name', async () => {
   await offline(['init', `${root}/prod`, ...HOSTS.split(' '), '--backup', 'file:///mnt/a "b" 100%$&'])
-  expect(read(`${root}/prod/node-1/sluice.service`)).toContain('\nReadWritePaths="/mnt/a \\"b\\" 100%%$&"\n')
+  for (const key of ['ReadWritePaths', 'RequiresMountsFor'])
+    expect(read(`${root}/prod/node-1/sluice.service`)).toContain(`\n${key}="/mnt/a \\"b\\" 100%%$&"\n`)
+  expect(read(`${root}/prod/node-1/install.sh`)).toContain('useradd --uid 9092 ')
 })
 
 it('gives each Compose project its own name, limits on logs, guarded metrics and the URLs of its services', async () => {
@@ -109,6 +111,10 @@ it.each([
   ['--compose --region eu-west-1', 'need --backup s3://'],
   ['--compose --backup s3://acme --endpoint https://me:secret@s3.test', 'without a login'],
   ['--compose --backup s3://acme --bucket-credentials /dev/null', 'needs the lines'],
+  [`${HOSTS} --backup file:///home/me/backups`, 'cannot see /home'],
+  [`${HOSTS} --backup file:///mnt/../tmp`, 'cannot see /tmp'],
+  ['--compose --backup s3://acme --endpoint http://localhost:8333', 'use http://host.docker.internal:8333'],
+  ['--compose --backup s3://acme --endpoint https://[::1]', 'use https://host.docker.internal.'],
   ['--compose --address a:1', 'use --advertise HOST'],
   ['--compose --advertise box:9092', 'without a port'],
   ['--compose --advertise 0.0.0.0', 'that clients use'],
@@ -123,6 +129,17 @@ it.each([
   const { exitCode, errors } = await offline(`init ${root}/prod ${flags}`.trim())
   expect({ exitCode, errors }).toEqual({ exitCode: 1, errors: expect.stringContaining(problem) })
   expect(existsSync(`${root}/prod`)).toBe(false)
+})
+
+it('refuses a directory that Docker cannot mount', async () => {
+  expect((await offline(`init ${root}/a:b --compose`)).errors).toContain(`such as ${root}/a-b`)
+  expect(readdirSync(root)).toEqual([])
+})
+
+it("lets the nodes resolve the name of Docker's host, if the bucket is there", async () => {
+  await offline(`init ${root}/shop --compose --backup s3://acme --endpoint http://host.docker.internal:8333`)
+  const { services } = parse(read(`${root}/shop/docker-compose.yml`), { merge: true })
+  expect(services['sluice-3'].extra_hosts).toEqual(['host.docker.internal:host-gateway'])
 })
 
 it('never overwrites a directory, and saves no profile in a container', async () => {

@@ -5,7 +5,7 @@
  */
 
 import { randomUUID } from 'node:crypto'
-import { link, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
+import { chmod, link, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { withBlame } from '../../../common/failures.ts'
 import type { Clock } from '../../clock.ts'
@@ -17,6 +17,9 @@ const CALLS_MAX = 2
 /** A crash may leave such a file. Listings show it, so that it is swept like any unreferenced object. */
 const PARTIAL_SUFFIX = '.partial'
 
+const GROUP_SHARED = 0o2020
+const GROUP_SHARED_MODE = 0o2775
+
 const isMissing = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ENOENT'
 
 async function syncDirectory(path: string): Promise<void> {
@@ -26,6 +29,14 @@ async function syncDirectory(path: string): Promise<void> {
 
 const renameIfAbsent: typeof rename = (from, to) => link(from, to).finally(() => rm(from))
 
+/** A setgid directory that its group may write is meant for that group, whose members must be able to delete what is below it. */
+async function inheritGroupAccess(outermost: string, innermost: string): Promise<void> {
+  const { mode } = await stat(dirname(outermost))
+  if ((mode & GROUP_SHARED) !== GROUP_SHARED) return
+  for (let path = innermost; path.length >= outermost.length; path = dirname(path))
+    await chmod(path, GROUP_SHARED_MODE)
+}
+
 async function writeDurably(
   path: string,
   suffix: string,
@@ -33,6 +44,8 @@ async function writeDurably(
   publish: typeof rename,
 ): Promise<void> {
   const created = await mkdir(dirname(path), { recursive: true })
+  // Some file systems have no modes, and the object matters more.
+  if (created !== undefined) await inheritGroupAccess(created, dirname(path)).catch(() => {})
   const file = await open(path + suffix, 'w', 0o640)
   try {
     for (const chunk of chunks) await file.writeFile(chunk)
