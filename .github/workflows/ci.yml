@@ -19,7 +19,7 @@ jobs:
       fail-fast: false
       matrix:
         stage: >-
-          ${{ fromJSON(github.event_name == 'schedule' && '["nightly", "kubernetes"]'
+          ${{ fromJSON(github.event_name == 'schedule' && '["nightly", "kubernetes", "deployments"]'
           || '["check", "unit", "cluster", "processes", "simulation", "integration", "changed"]') }}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
@@ -30,7 +30,7 @@ jobs:
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
           node-version: 20
-      - if: contains(fromJSON('["integration", "changed", "nightly", "kubernetes"]'), matrix.stage)
+      - if: contains(fromJSON('["integration", "changed", "nightly", "kubernetes", "deployments"]'), matrix.stage)
         uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
       # The installers of the integration tests need root.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run "$STAGE"

@@ -111,7 +111,7 @@ export function buildProgram(host: ProgramHost): Command {
   program.commandsGroup('Backup and recovery:')
   addBackupCommands(program, context, host.openBucket)
   addBucketCommands(program, context)
-  addRestoreCommand(program, context, host.openBucket)
+  addRestoreCommand(program, context, host.openBucket, host.security)
   addRecoverCommand(program, context, host.recover)
 
   addServices(program.commandsGroup('Services:'), context, host)

@@ -42,6 +42,18 @@ export async function confirmLosses(
   return !flags.dryRun
 }
 
+/** For a change that a script must demand. Resolves to false in a dry run. `command` is the running one with `--execute`. */
+export async function confirmDisaster(
+  terminal: Terminal,
+  flags: PlanFlags,
+  command: string,
+): Promise<boolean> {
+  if (flags.dryRun || flags.execute) return !flags.dryRun
+  if (promptOf(terminal) === undefined) throw new Error(`nothing was changed. To do this, run:\n  ${command}`)
+  await askToContinue(terminal)
+  return true
+}
+
 export function printUndo(
   terminal: Terminal,
   flags: ConnectionFlags,

@@ -33,5 +33,5 @@ export const openHostBucket: OpenBucket = async (options, keyFile) => {
     log: silentLog,
     objects: nodeObjectStores(clock),
   }
-  return openBucket(world, options, key)
+  return { ...openBucket(world, options, key), objects: world.objects.open(options) }
 }

@@ -58,7 +58,7 @@ const SINGLE = [
 /** These run until they are stopped, or print a format of their own. */
 const WITHOUT_OUTPUT = /^((\w+ )?start|demo|mirror|sql test|schema types|wire \w+|completion)$/
 const OFFLINE =
-  /^(start|init|deploy [\w-]+|sql test|restore|recover|security \w+|log dump|wire \w+|profile list|completion|version)$/
+  /^(start|init|deploy [\w-]+|sql test|restore|recover|backup probe|security \w+|log dump|wire \w+|profile list|completion|version)$/
 
 it('lets every flag that names things add to them, and says so in its help', () => {
   expect(flags.length).toBeGreaterThan(900)

@@ -40,8 +40,13 @@ export const faults: Suite = {
       needs: 'the connector servers',
       duration: TENS_OF_MINUTES,
     },
+    'deploy-compose': {
+      summary: 'Loses one, two and all volumes of a Compose deployment, and follows what deploy start prints',
+      needs: 'Linux, root, Docker, CONNECTOR_SERVERS',
+      duration: MINUTES,
+    },
     'deploy-hosts': {
-      summary: 'Runs a deployment on three hosts behind the HAProxy config that sluice init wrote',
+      summary: 'The same on three hosts, behind the HAProxy config that sluice init wrote',
       needs: 'Linux, root, HAProxy',
       duration: MINUTES,
     },

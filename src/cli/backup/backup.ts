@@ -31,6 +31,7 @@ import {
 } from './bucket.ts'
 import { lossAmount, printLosses } from './losses.ts'
 import { partialPointWarning, stalenessText } from './partial-points.ts'
+import { addProbeCommand } from './probe.ts'
 
 type Points = Pick<Bucket, 'list' | 'verify'>
 
@@ -247,4 +248,5 @@ export function addBackupCommands(program: Command, context: CliContext, open: O
     ),
     verify,
   )
+  addProbeCommand(backup, context, open)
 }

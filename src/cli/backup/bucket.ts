@@ -3,7 +3,7 @@
 import { type Command, Option } from 'commander'
 import type { PointChoice, RestorePointListing } from '../../client/internal.ts'
 import type { Loss } from '../../common/reports/restore-losses.ts'
-import type { ObjectStoreOptions } from '../../runtime/objects/object-store.ts'
+import type { ObjectStore, ObjectStoreOptions } from '../../runtime/objects/object-store.ts'
 import { parseStoreOptions } from '../../runtime/objects/store-options.ts'
 import type { CliContext } from '../context.ts'
 import { parseDuration, parseTime } from '../grammar/values.ts'
@@ -77,6 +77,7 @@ export interface RestorePlan {
 }
 
 export interface Bucket {
+  readonly objects: ObjectStore
   list(): Promise<{ readonly points: readonly RestorePointListing[]; readonly warnings: readonly string[] }>
   verify(
     choice: PointChoice,

@@ -10,6 +10,7 @@ import { parseWholeNumber } from '../grammar/values.ts'
 import { countOf, type OutputFormat, printResult, sizeText, table, warn } from '../output.ts'
 import { perSecond, withProgress } from '../progress.ts'
 import { askToContinue } from '../safeguards.ts'
+import type { SecurityHost } from '../security/security.ts'
 import { Stopped, withAccount } from '../unfinished-work.ts'
 import {
   type BucketFlags,
@@ -108,7 +109,8 @@ function printWarnings({ terminal }: CliContext, plan: RestorePlan, flags: Flags
       terminal,
       `${sizeText(tieredBytes)} stay in tiered storage. Start the nodes with the same object.store.url and key, and keep its objects.`,
     )
-  if (writerAgeMs !== null)
+  // `deploy restore` has looked at the nodes, and says what it found.
+  if (writerAgeMs !== null && !terminal.environment.SLUICE_NODES_SURVEYED)
     warn(
       terminal,
       `A cluster wrote to this bucket ${Math.round(writerAgeMs / 1_000)} s ago, and may still run with newer records. If one node has lost its disk, do not restore: start it on an empty directory, and it copies from the others.`,
@@ -138,8 +140,26 @@ async function executePlan(context: CliContext, plan: RestorePlan, flags: Flags)
   )
 }
 
-async function restore(context: CliContext, open: OpenBucket, flags: Flags): Promise<void> {
+/** The script of a deployment runs this program in a container, which keeps only two directories when it ends. */
+function checkLasting({ terminal }: CliContext, security: SecurityHost, directory: string): void {
+  const { SLUICE_SHELL_RELAY: relay, SLUICE_DEPLOYMENT: deployment } = terminal.environment
+  if (!relay || !deployment) return
+  const { files, quote } = security
+  const path = `${files.absolutePath(directory)}/`
+  if ([deployment, terminal.workingDirectory].some((mounted) => path.startsWith(`${mounted}/`))) return
+  throw new Error(
+    `${directory} is in a container that ends with this command, so nothing was restored. To restore the cluster:\n  ${quote(`${deployment}/sluice`)} deploy restore`,
+  )
+}
+
+async function restore(
+  context: CliContext,
+  open: OpenBucket,
+  security: SecurityHost,
+  flags: Flags,
+): Promise<void> {
   const { terminal } = context
+  if (flags.execute) checkLasting(context, security, flags.dataDir)
   const { dataDir: directory, nodeId, clusterId, execute = false, output } = flags
   const bucket = await bucketOf(context, open, flags.from, flags)
   const plan = await bucket.plan(choiceOf(context, flags), {
@@ -193,7 +213,12 @@ async function restore(context: CliContext, open: OpenBucket, flags: Flags): Pro
   await printResult(terminal, output, summary, fields)
 }
 
-export function addRestoreCommand(program: Command, context: CliContext, open: OpenBucket): void {
+export function addRestoreCommand(
+  program: Command,
+  context: CliContext,
+  open: OpenBucket,
+  security: SecurityHost,
+): void {
   const command = program.command('restore').description('restore a cluster from the bucket of its backup')
   withBucketFlags(command, new Option('--from <url>', "the cluster's object.store.url").makeOptionMandatory())
   withPointFlags(command)
@@ -221,6 +246,6 @@ export function addRestoreCommand(program: Command, context: CliContext, open: O
     .addOption(storeTimeoutOption())
     .addOption(outputOption())
   withPlanFlags(command, 'restore; without it, only show what would be restored').action((flags: Flags) =>
-    restore(context, open, flags),
+    restore(context, open, security, flags),
   )
 }

@@ -4,6 +4,7 @@ import { clusterHealth, healthProblems, numberOrNull, restartVerdict } from '../
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { countOf, escapeControls, jsonText, table } from '../output.ts'
+import { healthAdvice, withAdvice } from './health-advice.ts'
 
 type Health = Awaited<ReturnType<typeof clusterHealth>>
 
@@ -25,7 +26,7 @@ function sortedPartitions({ partitions }: Health): Health['partitions'] {
   )
 }
 
-function healthText(health: Health, problems: readonly string[]): string {
+function healthText(health: Health, problems: readonly string[], advice: readonly string[]): string {
   const byHost = Map.groupBy(health.nodes, ({ nodeId, hostId }) => hostId ?? nodeId)
   const hasHosts = health.nodes.some(({ hostId }) => hostId !== null)
   const nodes = [...byHost.values()].flat().map((node) => ({
@@ -63,6 +64,7 @@ function healthText(health: Health, problems: readonly string[]): string {
     ...(health.quorumProblem === null
       ? []
       : [`The metadata of node ${health.reportingNodeId} may be stale.`]),
+    ...advice,
   ]
   return [
     `${verdict.join('\n')}\n`,
@@ -79,7 +81,9 @@ export function addHealthCommand(parent: Command, context: CliContext, name = 'h
     context,
   ).action((flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
-      const health = await clusterHealth(cluster, TIMEOUT_MS, 'always')
+      const health = await clusterHealth(cluster, TIMEOUT_MS, 'always').catch((error: unknown) => {
+        throw withAdvice(context, error)
+      })
       const problems = healthProblems(health)
       const { throttleTimeMs: _, errorCode: __, errorMessage: ___, ...fields } = health
       const ageMs = health.newestRestorePointAgeMs
@@ -94,7 +98,9 @@ export function addHealthCommand(parent: Command, context: CliContext, name = 'h
         newestRestorePointAgeMs: ageMs < 0 ? null : ageMs,
       }
       await terminal.write(
-        flags.output === 'table' ? healthText(health, problems) : `${jsonText(json, flags.output)}\n`,
+        flags.output === 'table'
+          ? healthText(health, problems, healthAdvice(context, health))
+          : `${jsonText(json, flags.output)}\n`,
       )
       if (problems.length > 0) terminal.setExitCode(1)
     }),

@@ -5,13 +5,15 @@ import { BROKER_ID_STEP } from '../../common/hosts.ts'
 import { withRightFlags } from '../access/acl-selection.ts'
 import { type OpenBucket, withBucketFlags, withPointFlags } from '../backup/bucket.ts'
 import { type CliContext, describeError, withCluster } from '../context.ts'
-import { outputOption } from '../grammar/flags.ts'
+import { outputOption, withPlanFlags } from '../grammar/flags.ts'
+import { collectText } from '../grammar/repetition.ts'
 import { parsePositiveDuration, parseWholeNumber } from '../grammar/values.ts'
 import { withLossFlags } from '../safeguards.ts'
+import { SSH_DEFAULT } from './machines.ts'
 import type { Task, TaskFlags, TaskHost } from './task.ts'
 
 const TIMEOUT_MS = 600_000
-const SSH_DEFAULT = 'ssh -o ConnectTimeout=10 {host} sudo'
+const DISASTER_HELP = 'do not ask at a terminal; a script needs it'
 
 function parseNodeId(text: string): number {
   const id = parseWholeNumber(text)
@@ -73,11 +75,35 @@ export function addDeployCommands(
   }
   const nodeChanges = (): Promise<typeof import('./node-changes.ts')> => import('./node-changes.ts')
 
-  withSshFlag(
-    define('start', 'start the nodes that are not running, and wait until the cluster is healthy'),
-  ).action((flags) =>
-    asAdmin(flags, async (task, cluster) => (await nodeChanges()).start(task, cluster, flags)),
+  withSshFlag(define('start', 'start the nodes that are not running, and wait until the cluster is healthy'))
+    .option('--new-cluster', 'start an empty cluster although the backup has the data of an earlier one')
+    .action((flags) =>
+      asAdmin(flags, async (task, cluster) => (await import('./start.ts')).start(task, cluster, flags)),
+    )
+  withPlanFlags(
+    withPointFlags(withSshFlag(define('restore', 'replace the data of all nodes with a restore point'))),
+    DISASTER_HELP,
   )
+    .option(
+      '-c, --config <key=value>',
+      'replace a config of all topics, or of some with pattern:key=value; repeatable',
+      collectText,
+    )
+    .option('--accept-loss', 'go on past missing and corrupt objects')
+    .option('--restart', 'discard an interrupted restore instead of resuming it')
+    .option('--discard-data', "delete the nodes' data without a last restore point")
+    .action((flags) =>
+      asAdmin(flags, async (task, cluster) => (await import('./restore.ts')).restore(task, cluster, flags)),
+    )
+  withPlanFlags(
+    withSshFlag(define('recover', 'continue with the data that is left after most voters have lost theirs')),
+    DISASTER_HELP,
+  )
+    .option('--node <id>', 'the voter to continue from (default: the one with the newest data)', parseNodeId)
+    .option('--accept-loss', 'go on although some partitions lack records')
+    .action((flags) =>
+      asAdmin(flags, async (task, cluster) => (await import('./recover.ts')).recover(task, cluster, flags)),
+    )
   withRightFlags(define('add-login', "create an application's user and ACLs, and print its kafkajs options"))
     .argument('<name>', 'the user')
     .option('--prefix', 'the names are prefixes')

@@ -1,10 +1,13 @@
 /** Nodes that run as the services `sluice-N` of a Compose project. */
 import { type Document, isMap, isScalar, isSeq, type Node, parseDocument, visit } from 'yaml'
 import { messageOf } from '../../common/errors.ts'
-import { SERVICE_HOSTS } from '../security/compose-file.ts'
+import { DOCKER_HOST_NAME, SERVICE_HOSTS } from '../security/compose-file.ts'
 import type { DeployedNode, Deployment } from './deployment.ts'
-import { emptyingScript, type Machines, type MachineTools } from './machines.ts'
+import { emptyingScript, type Machines, type MachineTools, runScript } from './machines.ts'
+import { dataDirectoriesOf } from './systemd.ts'
 
+const DATA_VOLUME = '/data'
+const LOG_LINES = 3
 const DEFAULT_FILES = ['docker-compose.yml', 'docker-compose.override.yml']
 
 /** The files that `COMPOSE_FILE` lists in a directory's .env. */
@@ -89,11 +92,74 @@ function removeEntry(document: Document, { host }: DeployedNode): boolean {
   return isChanged
 }
 
-export function composeProject(deployment: Deployment, { run, quote }: MachineTools): Machines {
+const serviceOf = ({ id }: DeployedNode): string => `sluice-${id}`
+
+type ProjectSteps = Pick<
+  Machines,
+  'startStore' | 'startApplications' | 'stopApplications' | 'resetServices' | 'showLogs' | 'locateStore'
+>
+
+/** The steps that concern the project as a whole, which may have the operator's own services. */
+function projectSteps(
+  deployment: Deployment,
+  { run, exchange, quote }: MachineTools,
+  enter: string,
+): ProjectSteps {
+  const nodes = (): string[] => deployment.nodes().map(serviceOf)
+  // An S3-compatible server can be one of those services.
+  const endpoint = deployment.nodes()[0]?.configs['object.store.endpoint'] ?? ''
+  const [, store] = /^\w+:\/\/([\w-]+)(?:[:/]|$)/.exec(endpoint) ?? []
+  const ifDefined = (service: string, script: string): string =>
+    `${enter} && if docker compose --profile platform config --services | grep -qx ${service}; then ${script}; fi`
+
+  return {
+    async startStore() {
+      if (store !== undefined)
+        await run(ifDefined(store, `docker compose up --detach --wait --no-recreate ${store}`))
+    },
+    startApplications: (timeoutMs) =>
+      run(
+        `${enter} && docker compose up --detach --wait --wait-timeout ${Math.ceil(timeoutMs / 1_000)} --no-recreate`,
+      ),
+    stopApplications: () =>
+      run(
+        `${enter} && all=$(docker compose --profile platform ps --services) && others=$(echo "$all" | grep -vxE ${quote([...nodes(), store ?? ''].join('|'))} || true) && ` +
+          'if [ -n "$others" ]; then docker compose --profile platform stop $others; fi',
+      ),
+    resetServices: () =>
+      run(
+        ifDefined(
+          'sql',
+          `COMPOSE_PROGRESS=quiet docker compose --profile platform run --rm --no-deps -T sql rm -rf ${DATA_VOLUME}/sql </dev/null`,
+        ),
+      ),
+    async showLogs() {
+      const names = nodes().join(' ')
+      const list = `docker compose ps --all --services --status exited --status restarting ${names}`
+      const exited = await exchange(
+        `${enter} && docker compose logs --tail ${LOG_LINES} ${names} >&2 && ${list}`,
+        '',
+      )
+      return exited.trim() === ''
+    },
+    async locateStore(url) {
+      if (!url.startsWith('http:')) return url
+      const format = quote('{{range .NetworkSettings.Networks}}{{.IPAddress}} {{end}}')
+      const inspect = `docker inspect --format ${format} $(docker compose ps --quiet ${store})`
+      const [address] = store === undefined ? [] : (await exchange(ifDefined(store, inspect), '')).split(/\s/)
+      return address
+        ? url.replace(`//${store}`, `//${address}`)
+        : url.replace(`//${DOCKER_HOST_NAME}`, '//localhost')
+    },
+  }
+}
+
+export function composeProject(deployment: Deployment, tools: MachineTools): Machines {
+  const { run, quote } = tools
   const directory = projectDirectoryOf(deployment)
-  const inProject = (script: string): Promise<void> => run(`cd ${quote(directory)} && ${script}`)
+  const enter = `cd ${quote(directory)}`
+  const inProject = (script: string): Promise<void> => run(`${enter} && ${script}`)
   const compose = (words: string): Promise<void> => inProject(`docker compose ${words}`)
-  const serviceOf = ({ id }: DeployedNode): string => `sluice-${id}`
 
   /** Edits every file of the project, because a node's backups or limits may be in an override. It keeps the operator's changes. */
   const editFiles = (edit: (document: Document) => boolean): void => {
@@ -120,8 +186,23 @@ export function composeProject(deployment: Deployment, { run, quote }: MachineTo
           { cause },
         )
       }),
-    startAll: (timeoutMs) =>
-      compose(`up --detach --wait --wait-timeout ${Math.ceil(timeoutMs / 1_000)} --no-recreate`),
+    ...projectSteps(deployment, tools, enter),
+    startNodes(nodes) {
+      const services = nodes.map(serviceOf).join(' ')
+      const up = `up --detach --no-recreate ${services}`
+      // A stopped container cannot start once `down` has removed its network. `rm` spares running containers and all volumes.
+      return compose(up).catch(() => compose(`rm --force ${services} && docker compose ${up}`))
+    },
+    prepare: async () => {},
+    runBeside(node, action, script) {
+      // A second container with the node's host name could receive the connections of its peers.
+      const service = serviceOf(node)
+      const isRunning = `docker compose ps --services --status running </dev/null | grep -qx ${service}`
+      const shell = `${enter} && if ${isRunning}; then verb=exec; else verb='run --rm --no-deps'; fi && COMPOSE_PROGRESS=quiet docker compose $verb -T ${service} sh -es`
+      // A node keeps using the volume if that has its data, whatever its config says.
+      const directories = new Set([...dataDirectoriesOf(node.configs, DATA_VOLUME), DATA_VOLUME])
+      return runScript(tools, shell, [...directories], script, `${action} failed on node ${node.id}`)
+    },
     define: (node, template) => editFiles((document) => addEntry(document, node, template)),
     start: (node) => compose(`up --detach --no-deps --no-recreate ${serviceOf(node)}`),
     stop: (node) => compose(`stop ${serviceOf(node)}`),
@@ -130,7 +211,7 @@ export function composeProject(deployment: Deployment, { run, quote }: MachineTo
     saveVoters: async () => {},
     describeData: (node) => `the volume of ${serviceOf(node)}`,
     emptyData: (node) =>
-      compose(`run --rm --no-deps -T ${serviceOf(node)} sh -ec ${quote(emptyingScript('/data', quote))}`),
+      compose(`run --rm --no-deps -T ${serviceOf(node)} sh -ec ${quote(emptyingScript(DATA_VOLUME, quote))}`),
     runAsNode: (node, script, inputFile) =>
       compose(`exec -T ${serviceOf(node)} sh -ec ${quote(script)} < ${quote(inputFile)}`),
     restartServices: () =>

@@ -128,6 +128,11 @@ export class Deployment {
     return node
   }
 
+  voterIds(): number[] {
+    const voters = this.nodes()[0]?.configs[VOTERS] ?? ''
+    return voters.split(',').map((entry) => Number.parseInt(entry, 10))
+  }
+
   /** For clients on the operator's machine. */
   bootstrap(nodes: readonly DeployedNode[] = this.nodes()): string {
     return nodes.map(({ address }) => formatAddress(address)).join()

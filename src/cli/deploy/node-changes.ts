@@ -1,5 +1,5 @@
 /**
- * Starts a deployment, adds and removes a broker, and replaces a node by one with another id and address.
+ * Adds and removes a broker, and replaces a node by one with another id and address.
  *
  * Each step looks at the cluster first, so that a repeated command continues where the last one stopped.
  */
@@ -11,54 +11,19 @@ import {
   cordon,
   describeTopics,
   drainPlan,
-  isLoginRefused,
   ONCE,
   removeNode,
 } from '../../client/internal.ts'
 import { formatAddress } from '../../common/address.ts'
-import { describeError } from '../context.ts'
 import { countOf, printResult, warn } from '../output.ts'
 import { confirmLosses, type PlanFlags } from '../safeguards.ts'
 import { withAccount } from '../unfinished-work.ts'
 import { type DeployedNode, type NewNode, VOTERS } from './deployment.ts'
-import { fetchHealth, fetchHealthProblem, type Task, type TaskFlags } from './task.ts'
+import { fetchHealth, type Task, type TaskFlags } from './task.ts'
 
 export type NodeFlags = TaskFlags & Omit<NewNode, 'id'>
 
-/** A new cluster creates its first users shortly after it starts. */
-const LOGIN_PATIENCE_MS = 15_000
 const REPEAT = (): string[] => ['To continue, repeat the command.']
-
-export async function start(task: Task, cluster: Cluster, { output }: TaskFlags): Promise<void> {
-  const { deployment, context } = task
-  const { clock } = context.world
-  const ids = deployment.nodes().map(({ id }) => id)
-  await withAccount(context.terminal, REPEAT, async (signal) => {
-    await task.machines(signal).startAll(task.timeoutMs)
-
-    let firstRefusalMs: number | null = null
-    let isLockedOut = false
-    await task.waitFor('the cluster is healthy', signal, () =>
-      fetchHealthProblem(cluster, ids).catch((error: unknown) => {
-        if (!isLoginRefused(error)) throw error
-        firstRefusalMs ??= clock.monotonicMs()
-        isLockedOut = clock.monotonicMs() - firstRefusalMs > LOGIN_PATIENCE_MS
-        return isLockedOut ? null : describeError(error)
-      }),
-    )
-    if (isLockedOut)
-      throw new Error(
-        `the cluster runs, but refuses the password in admin.properties, as after the restore of an older point. Set a new one:\n  ${task.command('change-password', 'admin')}`,
-      )
-  })
-  // One of them says that this is a new cluster beside the backup of another, as after a restore that failed.
-  for (const warning of (await fetchHealth(cluster)).warnings) warn(context.terminal, warning)
-  const bootstrap = deployment.bootstrap()
-  await printResult(context.terminal, output, `The cluster is healthy, at ${bootstrap}`, {
-    nodeIds: ids,
-    bootstrap,
-  })
-}
 
 async function fetchNode(
   cluster: Cluster,

@@ -49,9 +49,9 @@ export async function withLogin<T>(
   }
 }
 
-function savedAdminPassword({ deployment }: Task): string | undefined {
-  if (!deployment.has(deployment.adminFile)) return undefined
-  const configs = deployment.readConfigs(deployment.adminFile)
+function savedPassword({ deployment }: Task, file: string): string | undefined {
+  if (!deployment.has(file)) return undefined
+  const configs = deployment.readConfigs(file)
   return configs['sasl.password'] ?? /password\s*=\s*"(.*?)"/.exec(configs[JAAS] ?? '')?.[1]
 }
 
@@ -80,7 +80,6 @@ async function setAsAdmin(
 
 async function setAsNode(task: Task, user: string, passwordFile: string, signal: AbortSignal): Promise<void> {
   const machines = task.machines(signal)
-  task.note('The administrator cannot log in, so a node sets the password.')
   // The first command reads its input only if the user exists.
   const script = `sluice user alter ${user} --execute || sluice user create ${user}`
   for (const node of task.deployment.nodes())
@@ -94,6 +93,45 @@ async function setAsNode(task: Task, user: string, passwordFile: string, signal:
       )
     }
   throw new Error('no node could set the password')
+}
+
+function isRefused(task: Task, username: string, password: string): Promise<boolean> {
+  return withLogin(task, { username, password }, async () => false).catch((error: unknown) =>
+    isLoginRefused(error) ? true : Promise.reject(error),
+  )
+}
+
+/** A restored cluster has the passwords of its point's time. This gives the administrator and the services those of the directory. */
+export async function restorePasswords(task: Task, signal: AbortSignal): Promise<void> {
+  const { files, path, adminFile, servicesFile } = task.deployment
+  for (const [user, file] of [
+    [ADMIN, adminFile],
+    [SERVICES_USER, servicesFile],
+  ] as const) {
+    const password = savedPassword(task, file)
+    if (password === undefined || !(await isRefused(task, user, password))) continue
+
+    task.note(`Giving ${user} the password in ${file} again.`)
+    const passwordFile = `${path}/.${user}.password`
+    files.remove(passwordFile)
+    files.create(passwordFile, `${password}\n`, OWNER_ONLY.file)
+    await setAsNode(task, user, passwordFile, signal).finally(() => files.remove(passwordFile))
+    await task.waitFor('the password works', signal, () =>
+      withLogin(task, { username: user, password }, async () => null),
+    )
+  }
+}
+
+/** The names of the directory's logins that the cluster does not accept. */
+export async function findRefusedLogins(task: Task): Promise<string[]> {
+  const { deployment } = task
+  const refused: string[] = []
+  for (const name of deployment.files.list(`${deployment.path}/logins`) ?? []) {
+    const file = `${deployment.path}/logins/${name}/password`
+    if (deployment.has(file) && (await isRefused(task, name, deployment.readText(file).trim())))
+      refused.push(name)
+  }
+  return refused
 }
 
 /** The saved profiles that are copies of a login. */
@@ -168,14 +206,16 @@ export async function changePassword(
     deployment.files.create(pendingFile, `${generatePassword(world.random)}\n`, OWNER_ONLY.file)
   }
   const password = deployment.readText(pendingFile).trim()
-  const adminPasswords = [savedAdminPassword(task) ?? [], isAdmin ? password : []].flat()
+  const adminPasswords = [savedPassword(task, deployment.adminFile) ?? [], isAdmin ? password : []].flat()
 
   const account = (): string[] => [
     `The cluster may already have the password in ${pendingFile}. To finish, repeat the command.`,
   ]
   const files = await withAccount(terminal, account, async (signal) => {
-    if (!(await setAsAdmin(task, user, password, adminPasswords)))
+    if (!(await setAsAdmin(task, user, password, adminPasswords))) {
+      task.note('The administrator cannot log in, so a node sets the password.')
       await setAsNode(task, user, pendingFile, signal)
+    }
     await task.waitFor('the new password works', signal, () =>
       withLogin(task, { username: user, password }, async () => null),
     )

@@ -79,12 +79,13 @@ async function fetchSource(cluster: Cluster): Promise<Source> {
 }
 
 /** Reads the bucket as a node would, with the files of the deployment in place of the node's. */
-function openOwnBucket(
-  { deployment }: Task,
+async function openOwnBucket(
+  task: Task,
   open: OpenBucket,
   flags: BucketFlags,
   sourceUrl: string | null,
 ): Promise<Bucket> {
+  const { deployment } = task
   const [file = ''] = deployment.serverFiles()
   const configs = deployment.readConfigs(file)
   const nodeDirectory = file.slice(0, file.lastIndexOf('/'))
@@ -104,10 +105,9 @@ function openOwnBucket(
   const keyFile =
     flags.keyFile ??
     [`${home}/backup.key`, text('backup.key.file')].find((path) => path && deployment.has(path))
-  return open(
-    { ...others, url, endpoint: flags.endpoint ?? endpoint, region: flags.region ?? region },
-    keyFile,
-  )
+  const isInside = deployment.isCompose && endpoint !== undefined
+  const reachable = flags.endpoint ?? (isInside ? await task.machines().locateStore(endpoint) : endpoint)
+  return await open({ ...others, url, endpoint: reachable, region: flags.region ?? region }, keyFile)
 }
 
 /** Throws at a batch that a broker could not serve. */

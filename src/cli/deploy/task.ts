@@ -6,9 +6,10 @@ import { type CliContext, describeError } from '../context.ts'
 import type { OutputFormat } from '../output.ts'
 import { withProgress } from '../progress.ts'
 import type { SecurityHost } from '../security/security.ts'
+import { OWNER_ONLY } from '../security/security-directory.ts'
 import { composeProject } from './compose-project.ts'
 import { Deployment } from './deployment.ts'
-import type { Machines } from './machines.ts'
+import { type Machines, SSH_DEFAULT } from './machines.ts'
 import { sshHosts } from './ssh-hosts.ts'
 
 export interface TaskFlags {
@@ -24,12 +25,15 @@ export interface TaskHost {
 }
 
 export const HEALTH_TIMEOUT_MS = 10_000
+/** For a cluster that may well be down. */
+const PROBE_TIMEOUT_MS = 3_000
 const POLL_MS = 300
 
 export class Task {
   readonly context: CliContext
   readonly deployment: Deployment
   readonly timeoutMs: number
+  readonly quote: (word: string) => string
   readonly #host: TaskHost
   readonly #flags: TaskFlags
 
@@ -41,6 +45,7 @@ export class Task {
     this.context = context
     this.deployment = new Deployment({ ...context.world, files }, flags.dir ?? preset)
     this.timeoutMs = flags.timeout ?? 0
+    this.quote = host.security.quote
     this.#host = host
     this.#flags = flags
   }
@@ -58,7 +63,20 @@ export class Task {
       signal?.throwIfAborted()
       if (failure !== null) throw new Error(`this command failed with ${failure}: ${commandLine}`)
     }
-    const tools = { run, quote: this.#host.security.quote }
+    // The shell may be that of the container's host, which shares only files with this process.
+    const exchange = async (commandLine: string, input: string): Promise<string> => {
+      const { files } = deployment
+      const directory = `${deployment.path}/.exchange.${this.context.world.random.bytes(4).toString('hex')}`
+      files.makeDirectory(directory, OWNER_ONLY.directory)
+      try {
+        files.create(`${directory}/in`, input, OWNER_ONLY.file)
+        await run(`{ ${commandLine}; } <${this.quote(`${directory}/in`)} >${this.quote(`${directory}/out`)}`)
+        return deployment.readText(`${directory}/out`)
+      } finally {
+        files.remove(directory)
+      }
+    }
+    const tools = { run, exchange, quote: this.quote }
     return deployment.isCompose
       ? composeProject(deployment, tools)
       : sshHosts(deployment, tools, this.#flags.ssh ?? '')
@@ -67,10 +85,21 @@ export class Task {
   /** A `deploy` command on the same directory, for the user to paste. */
   command(...words: readonly string[]): string {
     const { path } = this.deployment
-    const { quote, shellCommand } = this.#host.security
+    const { ssh = SSH_DEFAULT } = this.#flags
+    const all = ['deploy', ...words, ...(ssh === SSH_DEFAULT ? [] : ['--ssh', ssh])]
     return this.deployment.has(`${path}/sluice`)
-      ? [`${path}/sluice`, 'deploy', ...words].map(quote).join(' ')
-      : shellCommand(['deploy', ...words, '--dir', path])
+      ? [`${path}/sluice`, ...all].map(this.quote).join(' ')
+      : this.#host.security.shellCommand([...all, '--dir', path])
+  }
+
+  /** The running command with a further flag, for the user to paste. */
+  repeat(flag: string): string {
+    const { path } = this.deployment
+    const words = [...this.context.terminal.arguments, flag]
+    return this.context.terminal.environment.SLUICE_DEPLOYMENT === path &&
+      this.deployment.has(`${path}/sluice`)
+      ? [`${path}/sluice`, ...words].map(this.quote).join(' ')
+      : this.#host.security.shellCommand(words)
   }
 
   note(text: string): void {
@@ -106,12 +135,17 @@ export async function fetchHealthProblem(cluster: Cluster, ids: readonly number[
   return absent === undefined ? (healthProblems(health)[0] ?? null) : `node ${absent} has not joined`
 }
 
+/** Null if no broker responds. */
+export function tryFetchHealth(cluster: Cluster): Promise<Awaited<ReturnType<typeof clusterHealth>> | null> {
+  return clusterHealth(cluster, PROBE_TIMEOUT_MS, 'on-trouble').catch(() => null)
+}
+
 /** Throws without a quorum, when every change of the nodes would make things worse. */
 export async function fetchHealth(cluster: Cluster): ReturnType<typeof clusterHealth> {
   const health = await cluster.retrying(() => clusterHealth(cluster, HEALTH_TIMEOUT_MS))
   if (health.quorumProblem !== null)
     throw new Error(
-      `${health.quorumProblem.replace(/\.$/, '')}. Start the nodes that still have their data. If most have lost it, see "Two of three nodes are lost" in docs/operate/operations.md`,
+      `${health.quorumProblem.replace(/\.$/, '')}. Run "sluice deploy start", which starts the nodes, or says what their disks need`,
     )
   return health
 }

@@ -9,6 +9,8 @@ export type Effect = 'reads' | 'changes' | 'destroys' | 'runs'
 export const COMMANDS_BY_EFFECT: Readonly<Record<Effect, readonly string[]>> = {
   destroys: [
     'demo',
+    'deploy restore',
+    'deploy recover',
     'deploy remove-broker',
     'deploy replace-node',
     'deploy replace-disk',
@@ -70,6 +72,7 @@ export const COMMANDS_BY_EFFECT: Readonly<Record<Effect, readonly string[]>> = {
     'quota set',
     'quota remove',
     'backup create',
+    'backup probe',
     'bucket adopt',
     'bucket revoke-loss',
     'schema register',

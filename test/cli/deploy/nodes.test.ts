@@ -97,7 +97,7 @@ it('stops no second node, and changes nothing without a quorum', async () => {
   await world.kill(2)
   await world.advance(15_000)
   for (const words of ['replace-disk 2 --accept-loss', 'replace-node 2 --with 4', 'add-broker 4'])
-    expect((await deploy(words)).errors, words).toContain('Two of three nodes are lost')
+    expect((await deploy(words)).errors, words).toContain('sluice deploy start')
   expect(changes).toEqual([])
 })
 

@@ -9,7 +9,7 @@
 import assert from 'node:assert/strict'
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { PageFollower, printedCommands } from '../../docs/page-follower.ts'
+import { PageFollower } from '../../docs/page-follower.ts'
 import { ROOT, read } from '../../docs/pages.ts'
 import { type Launched, launch } from '../../support/processes.ts'
 import { buildRelease, LAST_RELEASE } from '../../support/releases.ts'
@@ -22,8 +22,8 @@ const IDS = [1, 2, 3, 4, 5]
 const WAIT_MS = 120_000
 const isOldDirectory = wordArgument('directory', ['release']) !== null
 
-// The checklist refuses data in /tmp.
-const root = mkdtempSync('/var/tmp/sluice-day-two-')
+// The unit hides /tmp and /var/tmp, so `init` refuses backups there.
+const root = mkdtempSync('/opt/sluice-day-two-')
 chmodSync(root, 0o755)
 const directory = join(root, 'prod')
 const bucket = `file://${root}/bucket`
@@ -113,22 +113,12 @@ async function setUp(oldProgram: string): Promise<void> {
   await run('sluice deploy start --dir prod')
 }
 
-/** Restores a point from before the last change of the password, and follows the advice for that. */
+/** Restores a point from before the last change of the password. */
 async function restore(ids: readonly number[]): Promise<void> {
   await stopApp()
   const point = await json('backup create')
   await run('./sluice deploy change-password admin')
-  for (const id of ids) await onHost(id, 'systemctl stop sluice && find /var/lib/sluice -mindepth 1 -delete')
-  const options = `--from ${bucket} --key-file /etc/sluice/backup.key --point ${point.id} --data-dir /var/lib/sluice`
-  await onHost(
-    ids[0],
-    `setpriv --reuid sluice --regid sluice --clear-groups sluice restore ${options} --execute`,
-  )
-
-  const { code, stderr } = await pages.attempt('./sluice deploy start')
-  assert.equal(code, 1, stderr)
-  await run(printedCommands(stderr).at(-1))
-  await run('./sluice deploy start')
+  await run(`./sluice deploy restore --point ${point.id} --execute`)
   startApp('app-2', ids)
 }
 

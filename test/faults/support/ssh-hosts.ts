@@ -3,11 +3,12 @@
  *
  * `ssh`, `sudo` and `systemctl` are stand-ins. The first enters a host's namespaces, and the last runs the unit's `ExecStart` as its `User`.
  */
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { type Launched, launch, tryExecuteSync } from '../../support/processes.ts'
 import { NodeNetworks } from './node-networks.ts'
 
 const SYSTEMCTL = `#!/bin/sh
+PATH=$PATH:/usr/local/bin
 unit=/etc/systemd/system/sluice.service
 runs() { [ -f /etc/sluice.pid ] && grep -qs '^State:.[^Z]' /proc/$(cat /etc/sluice.pid)/status; }
 start() {
@@ -40,7 +41,10 @@ export class SshHosts {
     this.#networks = new NodeNetworks(count)
     this.bin = `${root}/bin`
     mkdirSync(this.bin)
-    this.writeCommand('sudo', '#!/bin/sh\nexec "$@"\n')
+    mkdirSync(`${root}/sbin`)
+    symlinkSync(`${this.bin}/systemctl`, `${root}/sbin/systemctl`)
+    // As on Red Hat, it does not search /usr/local/bin, where the hosts have `sluice`.
+    this.writeCommand('sudo', `#!/bin/sh\nPATH=${root}/sbin:/sbin:/bin:/usr/sbin:/usr/bin exec "$@"\n`)
     this.writeCommand('systemctl', SYSTEMCTL)
     this.writeCommand(
       'ssh',
@@ -67,6 +71,7 @@ exec nsenter --target $pid --net --mount env -i PATH="$PATH" sh -c "$*"
     for (const name of ['lib', 'layer']) mkdirSync(`${home}/${name}`, { recursive: true })
     const script = `cd ${home}; mount -t tmpfs none layer; mkdir layer/upper layer/work
 mount -t overlay overlay -o lowerdir=/etc,upperdir=${home}/layer/upper,workdir=${home}/layer/work /etc
+mount -t tmpfs none /usr/local/bin; ln -s ${this.bin}/sluice /usr/local/bin
 mount --bind lib /var/lib; mkdir -p /etc/systemd/system; echo $$ >pid; echo booted; exec sleep infinity`
     const holder = launch([...this.#networks.launcherOf(id), 'unshare', '--mount', 'sh', '-ec', script])
     this.#holders.push(holder)
