@@ -38,6 +38,7 @@ const COMBINATIONS = {
   secure: {
     services,
     security: ON,
+    logins: { app: [{ topic: 'orders', roles: ['producer'] }] },
     racks: ON,
     antiAffinity: 'required',
     config: { 'super.users': 'User:ops' },
@@ -278,8 +279,50 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
     expect(text.match(/kind: ServiceAccount(, name: \w+)?/g)).toEqual(['kind: ServiceAccount, name: own'])
   })
 
+  it('publishes the authority without a key', async () => {
+    const { data } = (await objectsOf('secure', 'ConfigMap')).find(
+      ({ metadata }) => metadata.name === 'sluice-ca-certificate',
+    )
+    expect(data).toEqual({
+      'ca.crt': expect.stringMatching(/^-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----\n$/),
+    })
+  })
+
+  it.each([
+    [{ topics: [] }, ['topics'], undefined],
+    [{ users: [{ name: 'own' }] }, ['users'], ['own', 'app']],
+    [{ users: { own: {} } }, ['users'], ['app', 'own']],
+  ])(
+    'adds the logins only to the sections of %j that pruning reads anyway',
+    async (file, sections, users) => {
+      const values = { security: ON, logins: COMBINATIONS.secure.logins, apply: { prune: true, file } }
+      const { data } = parseAllDocuments(
+        await helm(['template', '--show-only', 'templates/apply.yaml'], values),
+      )
+        .map((document) => document.toJS())
+        .find(({ kind }) => kind === 'ConfigMap')
+      const pruned = JSON.parse(data['cluster.json'])
+      const names = pruned.users?.map?.(({ name }) => name) ?? (pruned.users && Object.keys(pruned.users))
+      expect({ sections: Object.keys(pruned), users: names }).toEqual({ sections, users })
+      expect(JSON.parse(data['logins.json']).acls).toEqual([
+        { principal: 'app', topic: 'orders', roles: ['producer'] },
+      ])
+    },
+  )
+
+  it('replaces the health check of an upgrade that recovers', async () => {
+    const text = await helm(['template', 'sluice', '--is-upgrade'], { recover: { from: 0 } })
+    const jobs = parseAllDocuments(text)
+      .map((document) => document.toJS())
+      .filter((object) => object?.kind === 'Job')
+    expect(jobs.map(({ metadata }) => metadata.name).sort()).toEqual(
+      ['check-recovery', 'pre-rollback', 'recover-1', 'test'].map((name) => `sluice-${name}`),
+    )
+    expect(text).toContain('resourceNames: ["sluice-0","sluice-1","sluice-2"], verbs: [delete]')
+  })
+
   it('generates no secret that is supplied', async () => {
-    expect(await objectsOf('secure', 'Secret')).toHaveLength(4)
+    expect(await objectsOf('secure', 'Secret')).toHaveLength(5)
     expect(await objectsOf('supplied', 'Secret')).toEqual([])
   })
 
@@ -297,6 +340,11 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
     [{ extraVolumeMounts: [{ name: 'a', mountPath: '/data/' }] }, '/extraVolumeMounts/0/mountPath'],
     [{ fullnameOverride: 'A b' }, '/fullnameOverride'],
     [{ serviceDefaults: { serviceAccount: { create: true, name: 'a' } } }, 'both create and name'],
+    [{ recover: { from: 3 } }, 'a pod from 0 to 2'],
+    [{ recover: { from: 0 } }, 'needs helm upgrade'],
+    [{ recover: { acceptLoss: true } }, 'needs recover.from'],
+    [{ logins: { app: [] } }, 'logins needs security.enabled'],
+    [{ logins: { admin: [] }, security: ON }, 'is a super user'],
     [{ backup: ON }, 'need objectStore.url'],
     [{ external: { ...ON, type: 'LoadBalancer' } }, 'external.host must contain {id}'],
     [{ shared: { ...ON, type: 'LoadBalancer', host: 'kafka' } }, 'a load balancer needs security'],

@@ -20,7 +20,7 @@ let login: Partial<KafkaConfig>
 async function install(): Promise<void> {
   await release.deploy({ ...values, shared: { enabled: true } })
   login = {
-    ssl: { ca: await release.secret('sluice-node-tls', 'ca.crt') },
+    ssl: { ca: (await release.get('configmap', 'sluice-ca-certificate')).data['ca.crt'] },
     sasl: {
       mechanism: 'scram-sha-512',
       username: 'admin',

@@ -24,6 +24,7 @@ const values = {
     keySecret: 'key',
   },
   backup: { enabled: true },
+  logins: { app: [{ topic: 'orders', roles: ['producer'] }] },
   tiering: { enabled: true },
   config: { 'log.retention.check.interval.ms': 1_000, 'remote.log.manager.task.interval.ms': 1_000 },
 }
@@ -51,6 +52,15 @@ async function writeAndBackUp(): Promise<void> {
   await release.sluice('backup', 'verify')
 }
 
+async function rehearse(): Promise<void> {
+  await release.kubectl('create', 'job', 'rehearsal', '--from=cronjob/sluice-rehearsal')
+  await eventually(
+    'the rehearsal ends',
+    async () => (await release.get('job', 'rehearsal')).status.conditions?.length > 0,
+  )
+  assert.match(await release.kubectl('logs', 'job/rehearsal'), /^orders +4000 .*The rehearsal passed/ms)
+}
+
 async function loseCluster(): Promise<void> {
   await assert.rejects(release.deploy(restoring), /restore.enabled needs a new cluster/)
   await release.uninstall()
@@ -59,7 +69,7 @@ async function loseCluster(): Promise<void> {
 }
 
 async function failToRestore(): Promise<void> {
-  await release.deploy({ ...values, restore: { enabled: true, args: ['--topic=misspelt'] } }, [])
+  await release.deploy({ ...values, restore: { enabled: true, args: ['--topic=misspelt'] } }, ['--no-hooks'])
   await eventually('the restore fails', () =>
     restoreLog().then(
       (log) => log.includes('misspelt'),
@@ -75,7 +85,7 @@ async function failToRestore(): Promise<void> {
 
 /** The console becomes ready only if its restored user can log in. */
 async function restore(): Promise<void> {
-  await release.deploy({ ...restoring, rollout: { policy: 'manual' } }, [])
+  await release.deploy({ ...restoring, rollout: { policy: 'manual' } }, ['--no-hooks'])
   await release.kubectl('delete', 'pods', '--all')
   await release.deploy(restoring)
   console.log(await restoreLog())
@@ -89,6 +99,13 @@ async function restore(): Promise<void> {
     `for topic in orders history; do cmp <(${RECORDS}) <(timeout 120 sluice consume $topic --max 4000); done`,
   )
   await release.sluice('backup', 'create')
+
+  // The new release has generated another password than the point has.
+  const password = await release.secret('sluice-login-app', 'password')
+  await release.shell(`
+    printf '%s\\n' security.protocol=SASL_SSL sasl.mechanism=SCRAM-SHA-512 sasl.username=app sasl.password=${password} \\
+      ssl.truststore.type=PEM ssl.truststore.location=/etc/sluice/ca.crt bootstrap.servers=sluice:9092 >/tmp/app
+    sluice topic describe orders --command-config /tmp/app`)
 }
 
 /** `restore.enabled` is still set, and must not take the cluster back to the backup. */
@@ -110,6 +127,7 @@ proxy.listen(S3_PORT, HOST)
 try {
   await timeStep('Install', install)
   await timeStep('Write, tier and back up', writeAndBackUp)
+  await timeStep('Rehearse', rehearse)
   await timeStep('Lose the cluster', loseCluster)
   await timeStep('A failed restore starts no broker', failToRestore)
   await timeStep('Restore', restore)

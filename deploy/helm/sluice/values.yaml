@@ -123,6 +123,10 @@ external:
   annotations: {}
   loadBalancerSourceRanges: []
 
+# Applications' users, each with its ACLs, such as `billing: [{ topic: orders, group: billing, roles: [consumer] }]`.
+# The Secret RELEASE-sluice-login-USER gets a generated `password`.
+logins: {}
+
 # Topics, users, ACLs, quotas, schemas and connectors, which `sluice apply` sets after each installation and upgrade.
 apply:
   # The content of its file, such as `topics: [{ name: orders, partitions: 6 }]`.
@@ -151,6 +155,8 @@ objectStore:
   keySecret: ""
 backup:
   enabled: false
+  # When to rehearse a restore, in cron's format. Without it, you start each rehearsal.
+  rehearsalSchedule: ""
 tiering:
   enabled: false
 # Starts a new cluster from a backup. It never changes a volume that has data.
@@ -160,6 +166,12 @@ restore:
   from: ""
   # More flags of `sluice restore`, such as [--point=ID].
   args: []
+# After most voters have lost their volumes. Pass it to one upgrade only.
+recover:
+  # The id of the voter whose volume has survived.
+  from: null
+  # Go on although some partitions have no complete replica left.
+  acceptLoss: false
 
 monitoring:
   # These two need the Prometheus Operator.

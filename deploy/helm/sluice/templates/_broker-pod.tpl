@@ -20,7 +20,7 @@ serviceAccountName: {{ include "sluice.serviceAccount" . | quote }}
 {{- end }}
 
 {{/*
-What a broker shares with the restore: its volumes, and its access to the bucket. This continues the container's `env`.
+What a broker shares with the restore and the rehearsal: its volumes, and its access to the bucket. This continues the container's `env`.
 */}}
 {{- define "sluice.brokerAccess" -}}
 {{- $store := .Values.objectStore }}
@@ -43,4 +43,18 @@ volumeMounts:
   - { name: store, mountPath: /etc/sluice-store }
   {{- end }}
   {{- include "sluice.entries" .Values.extraVolumeMounts | nindent 2 }}
+{{- end }}
+
+{{/* The volumes of sluice.brokerAccess, except `data`. Takes `root`. */}}
+{{- define "sluice.brokerVolumes" -}}
+{{- $values := .root.Values -}}
+{{ include "sluice.nodeVolumes" . }}
+- { name: probe, configMap: { name: {{ include "sluice.name" .root }}-probe } }
+{{- with $values.objectStore.credentialsSecret }}
+- { name: store, secret: { secretName: {{ . }}, defaultMode: 0440 } }
+{{- end }}
+{{- with $values.objectStore.keySecret }}
+- { name: key, secret: { secretName: {{ . }}, defaultMode: 0440 } }
+{{- end }}
+{{ include "sluice.entries" $values.extraVolumes }}
 {{- end }}

@@ -43,6 +43,12 @@ annotations: {{ toJson . }}
 {{ merge dict (.Values.shared | default dict) (dict "type" "ClusterIP" "host" "localhost" "port" 9092) | toJson }}
 {{- end }}
 
+{{/* The bytes of a size, which Kubernetes may have spelt differently, as 1536Mi for 1.5Gi. */}}
+{{- define "sluice.bytes" -}}
+{{- $units := dict "" 1.0 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "Ki" 1024.0 "Mi" 1048576.0 "Gi" 1073741824.0 "Ti" 1099511627776.0 "Pi" 1125899906842624.0 "m" 0.001 }}
+{{- mulf (regexFind "^[0-9.]+" .) (get $units (regexFind "[A-Za-z]*$" .) | default 0) | ceil | int64 }}
+{{- end }}
+
 {{/* A config's value. Helm would print a large number as 1e+06. */}}
 {{- define "sluice.configValue" -}}
 {{ kindIs "string" . | ternary . (toJson .) }}

@@ -1,10 +1,11 @@
 {{/*
-Runs `script` as a Helm hook, with the rights of a node. Takes `root`, `name`, `hook` and `script`, and optionally `weight`,
-`retries`, `isConfigOptional`, a `configMap` to mount and a `secret` and `env` for its environment.
+Runs `script` with the rights of a node. Takes `root`, `name` and `script`, and optionally a Helm `hook`, `weight`, `retries`,
+`isConfigOptional`, a `configMap` to mount, a `secret` and `env` for its environment, and an `apiAccount` for calls to Kubernetes.
 */}}
 {{- define "sluice.job" -}}
 {{- $resources := dict "requests" (dict "cpu" "100m" "memory" "128Mi") "limits" (dict "memory" "512Mi") }}
 {{- $values := include "sluice.podValues" (list .root (dict "resources" $resources) .root.Values.jobs) | fromJson }}
+{{- with .apiAccount }}{{ $_ := set $values "serviceAccountName" . }}{{ end }}
 {{- $pod := dict "root" .root "values" $values -}}
 apiVersion: batch/v1
 kind: Job
@@ -13,7 +14,7 @@ metadata:
   {{- $hook := dict "helm.sh/hook" .hook "helm.sh/hook-weight" (.weight | default 0 | toString) }}
   {{- $_ := set $hook "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
   {{- $_ := set $hook "helm.sh/hook-output-log-policy" "hook-failed" }}
-  {{- include "sluice.metadata" (dict "root" .root "annotations" $hook) | nindent 2 }}
+  {{- include "sluice.metadata" (dict "root" .root "annotations" (empty .hook | ternary dict $hook)) | nindent 2 }}
 spec:
   backoffLimit: {{ .retries | default 0 }}
   activeDeadlineSeconds: 3600
@@ -44,6 +45,9 @@ spec:
           volumeMounts:
             - { name: tmp, mountPath: /tmp }
             - { name: config, mountPath: /etc/sluice }
+            {{- if .apiAccount }}
+            - { name: api, mountPath: /run/api }
+            {{- end }}
             {{- if .configMap }}
             - { name: job, mountPath: /etc/sluice-job }
             {{- end }}
@@ -51,6 +55,9 @@ spec:
       volumes:
         {{- include "sluice.nodeVolumes" . | nindent 8 }}
         {{- include "sluice.entries" $values.extraVolumes | nindent 8 }}
+        {{- if .apiAccount }}
+        {{- include "sluice.apiVolume" . | nindent 8 }}
+        {{- end }}
         {{- with .configMap }}
         - { name: job, configMap: { name: {{ . }} } }
         {{- end }}

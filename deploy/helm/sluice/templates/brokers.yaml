@@ -1,12 +1,13 @@
 {{- $name := include "sluice.name" . }}
 {{- $external := .Values.external }}
 {{- $shared := include "sluice.shared" . | fromJson }}
-{{- $store := .Values.objectStore }}
 {{- $placement := include "sluice.brokerPlacement" . | fromYaml }}
 {{- $values := include "sluice.podValues" (list . .Values.brokers $placement (pick .Values "initContainers")) | fromJson }}
 {{- $pod := dict "root" . "values" $values }}
 {{- $restores := (.Values.restore).enabled | default false }}
 {{- $facts := dict "sluice/voters" (toString .Values.voters) "sluice/security" (toString .Values.security.enabled) "sluice/restore" (toString $restores) }}
+{{- $recovery := include "sluice.recoveryToken" . }}
+{{- with $recovery }}{{ $_ := set $facts "sluice/recovery" . }}{{ end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -35,11 +36,14 @@ spec:
       {{- include "sluice.podSpec" $pod | nindent 6 }}
       # A controlled shutdown moves the leaders and syncs every log.
       terminationGracePeriodSeconds: 120
-      {{- if or $values.initContainers .Values.racks.enabled $restores }}
+      {{- if or $values.initContainers .Values.racks.enabled $restores $recovery }}
       initContainers:
         {{- include "sluice.initContainers" $pod | nindent 8 }}
         {{- if .Values.racks.enabled }}
         {{- include "sluice.rackContainer" $pod | nindent 8 }}
+        {{- end }}
+        {{- if $recovery }}
+        {{- include "sluice.recoverContainer" $pod | nindent 8 }}
         {{- end }}
         {{- if $restores }}
         {{- include "sluice.restoreContainer" $pod | nindent 8 }}
@@ -102,18 +106,10 @@ spec:
             timeoutSeconds: 10
             failureThreshold: 6
       volumes:
-        {{- include "sluice.nodeVolumes" $pod | nindent 8 }}
-        - { name: probe, configMap: { name: {{ $name }}-probe } }
-        {{- with $store.credentialsSecret }}
-        - { name: store, secret: { secretName: {{ . }}, defaultMode: 0440 } }
-        {{- end }}
-        {{- with $store.keySecret }}
-        - { name: key, secret: { secretName: {{ . }}, defaultMode: 0440 } }
-        {{- end }}
+        {{- include "sluice.brokerVolumes" $pod | nindent 8 }}
         {{- if .Values.racks.enabled }}
-        {{- include "sluice.rackVolume" . | nindent 8 }}
+        {{- include "sluice.apiVolume" . | nindent 8 }}
         {{- end }}
-        {{- include "sluice.entries" .Values.extraVolumes | nindent 8 }}
   # These are immutable, so they get no common labels or annotations.
   volumeClaimTemplates:
     - apiVersion: v1

@@ -24,6 +24,26 @@
   {{- fail "restore.from and restore.args need restore.enabled=true: without it a new cluster starts empty" }}
 {{- end }}
 
+{{- if not (kindIs "invalid" ($values.recover).from) }}
+  {{- if ge (int $values.recover.from) (int $values.voters) }}
+    {{- fail (printf "recover.from must be a voter: a pod from 0 to %d" (sub $values.voters 1)) }}
+  {{- end }}
+  {{- if or .Release.IsInstall ($values.restore).enabled }}
+    {{- fail "recover.from needs helm upgrade of the release that has the volumes, without restore.enabled" }}
+  {{- end }}
+{{- else if ($values.recover).acceptLoss }}
+  {{- fail "recover.acceptLoss needs recover.from, the id of the pod whose volume is left" }}
+{{- end }}
+
+{{- range $user, $_ := $values.logins }}
+  {{- if not $values.security.enabled }}
+    {{- fail "logins needs security.enabled=true: without it the cluster has no users" }}
+  {{- end }}
+  {{- if has $user (list "admin" "sluice-services") }}
+    {{- fail (printf "logins.%s is a super user: choose another name" $user) }}
+  {{- end }}
+{{- end }}
+
 {{- if and ($values.serviceDefaults.serviceAccount).create ($values.serviceDefaults.serviceAccount).name }}
   {{- fail "serviceDefaults.serviceAccount cannot have both create and name: each service would create the same account" }}
 {{- end }}
@@ -83,6 +103,15 @@
   {{- if and $isOldChart .spec.updateStrategy.rollingUpdate (eq (include "sluice.rolloutPolicy" $) "manual") }}
     {{- $patch := `{"spec":{"updateStrategy":{"rollingUpdate":null}}}` }}
     {{- fail (printf "rollout.policy=manual cannot replace the previous chart's update strategy. First run this, which restarts nothing: kubectl --namespace %s patch statefulset %s --patch '%s'" .metadata.namespace .metadata.name $patch) }}
+  {{- end }}
+  {{- $claim := (first .spec.volumeClaimTemplates).spec }}
+  {{- $size := $claim.resources.requests.storage }}
+  {{- $orphan := printf "kubectl --namespace %s delete statefulset %s --cascade=orphan" .metadata.namespace .metadata.name }}
+  {{- if ne (include "sluice.bytes" $size) (include "sluice.bytes" $values.storage.size) }}
+    {{- fail (printf "Kubernetes does not let storage.size change from %s. To grow the volumes, raise the size of each claim data-%s-N with kubectl edit. Then run this, which stops no pod, and repeat the upgrade: %s" $size .metadata.name $orphan) }}
+  {{- end }}
+  {{- if ne ($claim.storageClassName | default "") $values.storage.className }}
+    {{- fail (printf "Kubernetes does not let storage.className change from %q. To use the new class for new volumes, run this, which stops no pod, and repeat the upgrade: %s" ($claim.storageClassName | default "") $orphan) }}
   {{- end }}
   {{- $security := get .metadata.annotations "sluice/security" }}
   {{- if ne $security (toString $values.security.enabled) }}

@@ -27,7 +27,7 @@
     - { name: api, mountPath: /run/api }
 {{- end }}
 
-{{- define "sluice.rackVolume" -}}
+{{- define "sluice.apiVolume" -}}
 - name: api
   projected:
     sources:

@@ -15,6 +15,7 @@ until report=$(sluice cluster health 2>&1); do
     echo "$report"
     echo "No broker was restarted, because the cluster is not healthy."
     echo "If this change is the repair, apply it with helm upgrade and rollout.policy=manual."
+    echo "If most voters have lost their volumes, upgrade with recover.from=ID, the pod whose volume is left."
     {{- if .isRollback }}
     echo "Helm leaves this rollback pending, which blocks upgrades. Repeat it when the cluster is healthy, or discard it:"
     echo "kubectl --namespace {{ .root.Release.Namespace }} delete secret --selector owner=helm,name={{ .root.Release.Name }},status=pending-rollback"
@@ -51,7 +52,8 @@ spec:
   ports: [{ name: kafka, port: 9092 }]
 
 {{- if eq $policy "safe" }}
-{{- range $hook := list "pre-upgrade" "pre-rollback" }}
+{{- /* A recovery begins with an unhealthy cluster. */}}
+{{- range $hook := include "sluice.startsRecovery" . | empty | ternary (list "pre-upgrade" "pre-rollback") (list "pre-rollback") }}
 {{- $script := include "sluice.healthScript" (dict "root" $ "isRollback" (eq $hook "pre-rollback")) }}
 ---
 {{ include "sluice.job" (dict "root" $ "name" $hook "hook" $hook "weight" -1 "script" $script "isConfigOptional" true) }}

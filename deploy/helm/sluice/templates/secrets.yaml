@@ -43,6 +43,7 @@ data:
   services: {{ dig "data" "services" (randAlphaNum 32 | b64enc) $existing }}
 {{- end }}
 
+{{- $caCertificate := "" }}
 {{- if and $security.enabled (not $security.nodeCertificateSecret) }}
 {{- $ca := dict }}
 {{- with lookup "v1" "Secret" $namespace (print $name "-ca") }}
@@ -50,6 +51,7 @@ data:
 {{- else }}
   {{- $ca = genCA (print $name "-ca") 3650 }}
 {{- end }}
+{{- $caCertificate = $ca.Cert }}
 ---
 # No pod mounts this.
 apiVersion: v1
@@ -81,4 +83,18 @@ data:
 {{- end }}
 ---
 {{ include "sluice.certificate" (dict "root" . "ca" $ca "name" (print $name "-service-tls") "commonName" "sluice-service" "hosts" $hosts) }}
+{{- else if $security.enabled }}
+{{- $caCertificate = lookup "v1" "Secret" $namespace $security.nodeCertificateSecret | dig "data" "ca.crt" "" | b64dec }}
+{{- end }}
+
+{{- with $caCertificate }}
+---
+# For clients. The nodes' Secret also has it, but beside the key of a super user.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-ca-certificate
+  {{- include "sluice.metadata" (dict "root" $) | nindent 2 }}
+data:
+  ca.crt: {{ quote . }}
 {{- end }}
