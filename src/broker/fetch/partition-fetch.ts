@@ -93,6 +93,8 @@ export type FetchReader =
       readonly preferredReplica: (partition: Partition, fetchOffset: number) => number
       /** Returns an error code unless the client may read the topic. Null if it may read all topics. */
       readonly topicError: ((target: FetchTarget) => number) | null
+      /** False if another broker may have taken over this one's partitions without its knowledge. */
+      readonly holdsLease: () => boolean
     }
   | {
       readonly kind: 'replica'
@@ -358,12 +360,14 @@ class FetchRead {
 
     // An offset between the high watermark and the log end is in range, and the fetch waits.
     if (fetchOffset > log.logEndOffset || fetchOffset < source.logStartOffset) {
-      // In two cases the log has yet to reach a valid offset, so the consumer must retry and not reset:
+      // In three cases the log has yet to reach a valid offset, so the consumer must retry and not reset:
       // - The leader redirected the consumer to this follower, which lags (KIP-392).
+      // - This leader is cut off, and the consumer has read on from its successor. kafkajs sends no leader epoch that would show that.
       // - The topic is being restored, and a group's offsets are restored before the records.
       const isBehind =
         fetchOffset > log.logEndOffset &&
-        (!partition.isLeader || (reader.kind === 'consumer' && partition.isRestoring))
+        (!partition.isLeader ||
+          (reader.kind === 'consumer' && (partition.isRestoring || !reader.holdsLease())))
       this.#fail(target, isBehind ? errorCode.OFFSET_NOT_AVAILABLE : errorCode.OFFSET_OUT_OF_RANGE, next)
       return
     }

@@ -182,6 +182,13 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
         acceptsFollowers: call.apiVersion >= FIRST_VERSION_WITH_RACK && !this.#isForwarded,
         preferredReplica: preferredReplicaFor(call.broker, request.rackId),
         topicError: permissions === unrestricted ? null : topicAuthorizer(call, permissions),
+        holdsLease: () => {
+          const { controllerLease, settings, world } = call.broker
+          return controllerLease.holds(
+            world.clock.monotonicMs(),
+            settings.number('broker.session.timeout.ms'),
+          )
+        },
       },
     }
     this.startMs = call.broker.world.clock.monotonicMs()

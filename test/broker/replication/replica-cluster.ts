@@ -137,6 +137,7 @@ export class ReplicaNode {
       settings: this.settings,
       handlers,
       authorizer: { isEnabled: false },
+      controllerLease: { holds: () => true },
       legacyProducers: { isEnabled: false },
       partitions: this.registry,
       fetchSessions: new FetchSessions(random, () => 100),
