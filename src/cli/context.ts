@@ -47,7 +47,7 @@ function tunnelNotice(terminal: Terminal): ClusterOptions['onTunnel'] {
     if (!isReported)
       warn(
         terminal,
-        `the advertised address ${formatAddress(unusable)} does not lead to this cluster from here, so all requests go through ${formatAddress(address)}`,
+        `the advertised address ${formatAddress(unusable)} is unreachable or leads to another cluster, so all requests go through ${formatAddress(address)}`,
       )
     isReported = true
   }

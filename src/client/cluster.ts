@@ -158,6 +158,8 @@ export class Cluster {
   #controllerId = ANY_NODE
   #clusterId: string | null = null
   #hasConnected = false
+  /** A shared address has responded. All metadata begins on such a connection, so this is known before any node is. */
+  #isShared = false
   #closed = false
 
   constructor(world: ClientWorld, options: ClusterOptions, remedies?: Remedies) {
@@ -332,10 +334,7 @@ export class Cluster {
 
   /** Behind a shared address each node has a connection of its own, which names it. */
   #dial({ nodeId, host, port }: Omit<Node, 'rack'>, pool: ConnectionPool): Promise<BrokerConnection> {
-    const isShared = this.nodes.some(
-      (other) => other.nodeId !== nodeId && other.host === host && other.port === port,
-    )
-    return pool.connect(host, port, isShared ? nodeId : undefined)
+    return pool.connect(host, port, this.#isShared ? nodeId : undefined)
   }
 
   /**
@@ -575,14 +574,17 @@ export class Cluster {
       // The handler above has recorded each failure.
       const connected = await this.#raceWithTimeout([failed, Promise.any(dialled).catch(() => null)])
       this.#hasConnected ||= connected !== null
+      this.#isShared ||= connected?.isShared === true
       if (connected !== null) return connected
       if (isLoginRefused(failure)) throw failure
       this.#rotation = Math.max(this.#rotation, rotation + index + 1)
     }
-    return Promise.any(dialled).catch(() => {
+    const late = await Promise.any(dialled).catch(() => {
       this.#bootstrap.invalidate()
       throw failure
     })
+    this.#isShared ||= late.isShared
+    return late
   }
 
   async #discover(): Promise<void> {

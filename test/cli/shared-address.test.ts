@@ -4,6 +4,7 @@ import { Client } from '../../src/client/index.ts'
 import { Cluster } from '../../src/client/internal.ts'
 import { openSimulation } from '../../src/embedded/virtual/open-simulation.ts'
 import { SHARED_BROKER_ID } from '../../src/protocol/extensions/index.ts'
+import { describeConfigs } from '../../src/protocol/messages/describe-configs.ts'
 import { metadata } from '../../src/protocol/messages/metadata.ts'
 import { hostTurn } from '../../src/runtime/node/timers/host-turn.ts'
 import { KafkajsConnection } from '../../src/simulation/workload/kafkajs/connection.ts'
@@ -138,6 +139,31 @@ describe('a listener on which all brokers advertise one address', () => {
     expect((await outside('log dirs')).errors).toContain('it may not reach node 3')
   })
 
+  it('leads a new client to the coordinator, which is the only node that it knows', async () => {
+    const { world } = await start(SHARED)
+    for (const groupId of ['a', 'b', 'c']) {
+      const client = new Client(new Cluster(world.client('app').world, { bootstrap: [SHARED()] }))
+      await expect(world.settled(client.admin.describeGroups([groupId]))).rejects.toThrow(
+        /GROUP_ID_NOT_FOUND|does not exist/,
+      )
+    }
+  })
+
+  it("describes the configs of the one broker, as Debezium's schema history needs", async () => {
+    const { world, kafkajs } = await start(SHARED)
+    const resources = [
+      {
+        resourceType: 4,
+        resourceName: String(SHARED_BROKER_ID),
+        configurationKeys: ['default.replication.factor'],
+      },
+    ]
+    const { results } = await world.settled(
+      kafkajs().request(describeConfigs, 2, { resources, includeSynonyms: false }),
+    )
+    expect(results).toMatchObject([{ errorCode: 0, configs: [{ name: 'default.replication.factor' }] }])
+  })
+
   it('is no problem to explain', async () => {
     const { outside } = await start(SHARED)
     expect((await outside('explain topic orders')).output).toMatch(
@@ -170,7 +196,7 @@ describe('a listener on which all brokers advertise one address', () => {
 
 describe('a tunnel', () => {
   const NOTICE =
-    /^Warning: the advertised address \S+ does not lead to this cluster from here, so all requests go through node-2:7000\n/
+    /^Warning: the advertised address \S+ is unreachable or leads to another cluster, so all requests go through node-2:7000\n/
 
   it.each([
     ['refuse connections', (id: number) => `node-${id}:1`],

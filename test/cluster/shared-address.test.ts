@@ -137,9 +137,7 @@ it('writes nothing to another cluster with the same id, which has the advertised
     tryExecute(sluiceCommand(words, bootstrap), { input })
   for (const broker of [local, remote]) await run('topic create notes', broker)
 
-  expect((await run('produce notes', remote, 'a\n')).stderr).toContain(
-    'does not lead to this cluster from here',
-  )
+  expect((await run('produce notes', remote, 'a\n')).stderr).toContain('leads to another cluster')
   const read = async (broker) => (await run('consume notes --from-beginning', broker)).stdout
   expect({ local: await read(local), remote: await read(remote) }).toEqual({ local: '', remote: 'a\n' })
 }, 60_000)

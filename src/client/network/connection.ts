@@ -271,7 +271,7 @@ export class BrokerConnection {
     if (nodeId !== undefined) return `; it may not reach node ${nodeId}`
     if (this.#responseCount === 0)
       return tls === undefined
-        ? `; if the listener uses TLS, ${this.#remedies.enableTls}`
+        ? `; if the listener uses TLS, ${this.#remedies.enableTls}; behind a load balancer, no node may be serving`
         : `; if the listener requires a client certificate, ${this.#remedies.supplyCertificate}`
     if (this.#responseCount > 1 || sasl !== undefined || this.#pending.size === 0) return ''
     return `; if the listener uses SASL, ${this.#remedies.enableSasl(tls !== undefined)}`

@@ -6,6 +6,7 @@
  */
 
 import { errorCode } from '../../../protocol/errors.ts'
+import { SHARED_BROKER_ID } from '../../../protocol/extensions/index.ts'
 import type {
   DescribeConfigsRequest,
   DescribeConfigsResponseInput,
@@ -178,7 +179,8 @@ function brokerRows(
     return set.map((key) => brokerRow(key, layers, synonyms, false)).filter((row) => row !== undefined)
   }
   if (!/^-?\d+$/.test(name)) return invalidRequest(`Broker id must be an integer, but it is: ${name}`)
-  if (Number(name) !== view.nodeId) {
+  // Tools such as Debezium read the defaults of the one broker that a shared address lists.
+  if (Number(name) !== view.nodeId && Number(name) !== SHARED_BROKER_ID) {
     const expected = `expected ${view.nodeId} or empty string, but received ${name}`
     return invalidRequest(`Unexpected broker id, ${expected}`)
   }
