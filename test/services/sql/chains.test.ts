@@ -97,6 +97,31 @@ it('holds a reader for a paused writer, names that, and goes on when it is termi
   await api.execute('TERMINATE ALL;')
 })
 
+it('warns the client of a push query that waits for a paused writer', async () => {
+  const [, , writer] = await create(`CREATE STREAM offers (id INT, cents INT) ${on('offers', 1)};
+    CREATE STREAM sales (item INT) ${on('sales', 1)};
+    CREATE TABLE prices AS SELECT id, LATEST_BY_OFFSET(cents) AS cents FROM offers GROUP BY id;`)
+  const prices = watch('PRICES')
+  await send('offers', [at(0, 1, { id: 1, cents: 100 })])
+  await until(() => prices.length > 0)
+  await api.execute(`PAUSE ${writer};`)
+  await virtual.pass(1_000)
+  await send('offers', [at(0, 2, { id: 1, cents: 250 })])
+  await send('sales', [at(0, 3, { item: 1 })])
+
+  const push = await api.open('/query?warnings=true', {
+    ksql: 'SELECT cents FROM sales JOIN prices ON item = id EMIT CHANGES LIMIT 1;',
+    streamsProperties: EARLIEST,
+  })
+  await until(() => push.text.includes('"warning"'))
+  expect(push.text).toContain(`it waits for the paused query ${writer} to read offers-0 from offset 1`)
+
+  await api.execute(`RESUME ${writer};`)
+  await until(() => push.hasEnded)
+  expect(push.text).toContain('"columns":[250]')
+  await api.execute('TERMINATE ALL;')
+})
+
 it('follows writers that are added later, also in a cycle', async () => {
   await api.execute(`CREATE STREAM seeds (hops INT) ${on('seeds')}; CREATE STREAM ping (hops INT) ${on('ping')};
     CREATE STREAM pong (hops INT) ${on('pong')};`)

@@ -78,6 +78,8 @@ export async function pushFromApplication(
   const failure = Promise.withResolvers<Error>()
   const onEvent = (event: StreamsEvent): void => {
     if (event.type === 'problem' && event.error !== undefined) failure.resolve(event.error)
+    // The query goes on when a wait ends, such as one for a paused writer. A single task may only be waiting for a slow client.
+    else if (event.type === 'problem' && event.task === null) environment.report(event.message, 'input')
     if (event.type === 'warning' && event.kind !== 'records-dropped')
       environment.report(event.message, 'input')
   }
