@@ -189,6 +189,11 @@ export class Cluster {
     return [...this.#nodes.values()]
   }
 
+  /** Whether all nodes are reached through one address. */
+  get isShared(): boolean {
+    return this.#isShared
+  }
+
   get isClosed(): boolean {
     return this.#closed
   }

@@ -13,6 +13,7 @@ import { checkConfigs, checkVoterCount } from '../checklist/config-checks.ts'
 import { checkCertificates, checkDisk, checkLimits } from '../checklist/machine-checks.ts'
 import { checkBucket, checkHosts, checkTopics } from '../checklist/metadata-checks.ts'
 import { checkPeers } from '../checklist/peer-checks.ts'
+import { LOOPBACK_HOST } from '../config/quorum-exposure.ts'
 import { listClientIds, mayBeKafkajs, shortClientId } from '../forwarding/legacy-producer.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { needsNamedRight } from './common/access.ts'
@@ -70,10 +71,13 @@ function checkCommitWaits(findings: Findings, { groups }: BrokerServices, permis
   )
 }
 
+/** A loopback address is for a tunnel or for the nodes' own machines, and means something else on the caller's. */
 function sharedAddressesOf({ config, quorum }: BrokerServices): { address: string; usesTls: boolean }[] {
   return [...config.securityProtocols].flatMap(([name, protocol]) => {
     const address = listenerAddress(quorum.image, config, name)
-    return address === null ? [] : { address: formatAddress(address), usesTls: usesTls(protocol) }
+    return address === null || LOOPBACK_HOST.test(address.host)
+      ? []
+      : { address: formatAddress(address), usesTls: usesTls(protocol) }
   })
 }
 

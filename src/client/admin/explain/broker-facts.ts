@@ -104,8 +104,7 @@ export async function collectFacts(
     leaders.map((leader) => [partitionName(leader), { ...leader, windowMs }] as const),
   )
 
-  const { isShared } = await cluster.connection(null)
-  const problems = isShared ? [] : findAddressProblems(cluster, failures)
+  const problems = cluster.isShared ? [] : findAddressProblems(cluster, failures)
   const unreachable = problems.flatMap(({ brokerIds }) => brokerIds)
   const unreachablePartitions = topics.flatMap(({ name, partitions }) =>
     partitions
