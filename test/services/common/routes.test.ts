@@ -200,6 +200,7 @@ describe('the OpenAPI document', () => {
       'connector/offsets',
       'connector/verification',
       'sql/query',
+      'sql/query/status',
     ])
   })
 })
