@@ -19,6 +19,8 @@ export const CASES: Record<string, Case> = {
 
 /** By a text that only that entry of the inventory has. */
 export const NOT_STAGED: Record<string, string> = {
+  'Point the load balancer at': 'The stages have no load balancer.',
+  'Check the load balancer': 'The stages have no load balancer.',
   'different versions': 'It needs nodes of two releases.',
   'a version without backups': 'It needs a node of an old release.',
   '<poll-timeout>': 'Only a Java consumer reports it. The remedy is that of rebalance-timeout.',
