@@ -1,9 +1,10 @@
 /** Clients that reach the cluster through one address see one broker, and any node serves all their requests. */
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { handlers } from '../../../src/broker/handlers/index.ts'
 import { ROUTES } from '../../../src/broker/handlers/shared-address/routes.ts'
 import { encodeToBuffer } from '../../../src/protocol/codec/compile.ts'
 import { errorName } from '../../../src/protocol/errors.ts'
+import { describeHealth } from '../../../src/protocol/extensions/describe-health.ts'
 import { forwardRequest } from '../../../src/protocol/extensions/forward-request.ts'
 import { writeNamedNode } from '../../../src/protocol/extensions/handshake-tags.ts'
 import { SHARED_BROKER_ID } from '../../../src/protocol/extensions/index.ts'
@@ -141,18 +142,24 @@ describe('the view', () => {
 
     expect(await run(outcomeOf(connection.request(metadata, 7, { topics: [] })))).toBe('closed')
     expect(log()).toContain('Metadata version 7 is not offered there')
-    expect(await run(outcomeOf(tunnel().poll({ 0: 0 }, { replicaId: 2 })))).toBe('closed')
+    expect(await run(outcomeOf(tunnel().poll({ 0: 0 }, { replicaId: 0 })))).toBe('closed')
   })
 
-  it.each(['', 'localhost', ':9092', 'localhost:0', 'localhost:99999', 'SSL://localhost:9092', 'a b:9092'])(
-    'is refused with a log line for the address "%s"',
-    async (address) => {
-      const { connect, run, simulation } = await forwardingCluster()
-      const connection = connect(1, `app;sluice.address=${address}`)
-      expect(await run(outcomeOf(connection.request(apiVersions, 2, {})))).toBe('closed')
-      expect(simulation.transcript.lines.join('\n')).toContain('must end in ;sluice.address=HOST:PORT')
-    },
-  )
+  it.each([
+    '',
+    'localhost',
+    ':9092',
+    'localhost:0',
+    'localhost:99999',
+    'SSL://localhost:9092',
+    'a b:9092',
+    `${'a'.repeat(254)}:1`,
+  ])('is refused with a log line for the address "%s"', async (address) => {
+    const { connect, run, simulation } = await forwardingCluster()
+    const connection = connect(1, `app;sluice.address=${address}`)
+    expect(await run(outcomeOf(connection.request(apiVersions, 2, {})))).toBe('closed')
+    expect(simulation.transcript.lines.join('\n')).toContain('must end in ;sluice.address=HOST:PORT')
+  })
 
   it('is refused without forwarding, because the advertised addresses may lead to another cluster', async () => {
     const { connect, run } = await forwardingCluster({ settings: { 'produce.forwarding.enable': 'false' } })
@@ -195,6 +202,81 @@ it('keeps the pipelined writes of an idempotent client in order while their lead
   // After OUT_OF_ORDER_SEQUENCE_NUMBER, librdkafka would send the first write again under a new epoch.
   expect(await run(Promise.all([inDoubt, send(2)]))).toEqual([1, 2])
   expect(await read()).toEqual(['v0', 'v1', 'v2'])
+})
+
+it.each([`${'a'.repeat(253)}:1`, '[::1]:65535'])('accepts the address %s', async (address) => {
+  const { connect, run } = await forwardingCluster()
+  expect(await run(outcomeOf(connect(1, `app;sluice.address=${address}`).request(apiVersions, 2, {})))).toBe(
+    'NONE',
+  )
+})
+
+it('serves a request without a coordinator itself', async () => {
+  const { tunnel, connect, run, transactional } = await sharedCluster()
+  const { transactionStates } = await run(
+    tunnel().request(listTransactions, 0, { stateFilters: [], producerIdFilters: [] }),
+  )
+  expect(transactionStates).toEqual([])
+  const early = tunnel().request(initProducerId, 1, { transactionalId: 'early', transactionTimeoutMs: 1_000 })
+  expect(await run(outcomeOf(early))).toMatch(/COORDINATOR/)
+
+  await transactional()
+  const idempotent = connect(4, `app${SUFFIX}`).request(initProducerId, 1, {
+    transactionalId: null,
+    transactionTimeoutMs: 0,
+  })
+  expect(await run(outcomeOf(idempotent))).toBe('NONE')
+  expect((await run(tunnel().request(describeGroups, 2, { groups: [] }))).groups).toEqual([])
+  expect((await run(tunnel().request(describeGroups, 2, { groups: ['a', 'a'] }))).groups).toHaveLength(1)
+})
+
+it('closes the connections to the coordinators with that of their client', async () => {
+  const { tunnel, run, simulation } = await sharedCluster()
+  const dials = vi.spyOn(simulation.links, 'dial')
+  const closes = vi.spyOn(simulation.network, 'onClosed')
+  const connection = tunnel()
+  for (const offset of [1n, 2n]) await run(commit(connection, 'a', offset))
+  expect(dials.mock.calls.filter(([from]) => from === 'node-4')).toHaveLength(1)
+  connection.disconnect()
+  await simulation.pass(10)
+  const closed = closes.mock.calls.map(
+    ([{ incarnation, remoteAddress }]) => `${incarnation.host} ${remoteAddress}`,
+  )
+  expect(closed).toContainEqual(expect.stringMatching(/^node-4 node-/))
+})
+
+describe('a request for a named node', () => {
+  async function naming(nodeId: number) {
+    const cluster = await sharedCluster()
+    const connection = cluster.tunnel()
+    const handshake = {
+      clientSoftwareName: 'sluice',
+      clientSoftwareVersion: '1',
+      _unknownTaggedFields: writeNamedNode(nodeId),
+    }
+    const offered = await cluster.run(connection.request(apiVersions, 3, handshake))
+    return { ...cluster, offered, ask: () => connection.request(describeHealth, 0, {}) }
+  }
+
+  it.each([
+    [-1, 4],
+    [4, 4],
+    [2, 2],
+  ])('that is %i is served by node %i', async (named, nodeId) => {
+    const { run, ask, offered } = await naming(named)
+    expect(offered.apiKeys.find(({ apiKey }) => apiKey === produce.key).maxVersion).toBe(7)
+    expect((await run(ask())).reportingNodeId).toBe(nodeId)
+  })
+
+  it('waits for a slow node, and ends when a silent one is fenced', async () => {
+    const { run, ask, timed, simulation } = await naming(2)
+    await run(ask())
+    simulation.node(2).freeze(800)
+    expect(await run(outcomeOf(ask()))).toBe('NONE')
+    simulation.node(2).freeze(Number.MAX_SAFE_INTEGER)
+    const { result, ms } = await timed(outcomeOf(ask()))
+    expect({ result, isPrompt: ms < 6_000 }).toEqual({ result: 'closed', isPrompt: true })
+  })
 })
 
 describe('a member', () => {
@@ -366,6 +448,16 @@ it('accepts no forwarded request for an API that has no coordinator, nor a malfo
   expect(await forward(metadata, 6)).toBe('UNSUPPORTED_VERSION')
   expect(await forward(offsetFetch, 8)).toBe('UNSUPPORTED_VERSION')
   expect(await forward(offsetFetch, 7)).toBe('INVALID_REQUEST')
+  expect(await forward({ key: 999 }, 0)).toBe('UNSUPPORTED_VERSION')
+
+  const body = encodeToBuffer(endTxn.request, 1, {
+    transactionalId: 'a',
+    producerId: 1n,
+    producerEpoch: 0,
+    committed: true,
+  })
+  const outdated = { ...client, brokerId: 2, brokerEpoch: 0n, apiKey: endTxn.key, apiVersion: 1, body }
+  expect(await run(outcomeOf(connect(1).request(forwardRequest, 0, outdated)))).toBe('STALE_BROKER_EPOCH')
 })
 
 describe('a node turns its clients away', () => {
