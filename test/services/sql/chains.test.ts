@@ -69,6 +69,29 @@ it('joins a table that the same script builds, and counts the whole backlog two 
   await api.execute('TERMINATE ALL;')
 })
 
+it('joins a history with a later snapshot, wherever the stream gets its key', async () => {
+  await api.execute(`CREATE TABLE buyers (id INT PRIMARY KEY, n INT) ${on('buyers')};
+    CREATE STREAM purchases (buyer INT, cents INT) ${on('purchases')};`)
+  await send(
+    'buyers',
+    generate(10, (id) => ({ ...at(id % 3, 3_600, { n: 1 }), key: String(id) })),
+  )
+  await send(
+    'purchases',
+    generate(10, (buyer) => at(buyer % 3, buyer, { buyer, cents: 5 })),
+  )
+  const joining = (stream) => `SELECT buyer, n FROM ${stream} LEFT JOIN buyers ON buyer = id`
+  await create(`CREATE STREAM at_once AS ${joining('purchases')};
+    CREATE STREAM by_buyer AS SELECT * FROM purchases PARTITION BY buyer;
+    CREATE STREAM paid AS SELECT * FROM by_buyer WHERE cents > 0;
+    CREATE STREAM in_steps AS ${joining('paid')};`)
+
+  const [atOnce, inSteps] = ['AT_ONCE', 'IN_STEPS'].map(watch)
+  await until(() => atOnce.length === 10 && inSteps.length === 10)
+  expect({ atOnce: totalOf(atOnce), inSteps: totalOf(inSteps) }).toEqual({ atOnce: 10, inSteps: 10 })
+  await api.execute('TERMINATE ALL;')
+})
+
 const ALERT = `CREATE STREAM errors AS SELECT * FROM requests WHERE status = 500;
   CREATE TABLE alerts AS SELECT status, COUNT(*) AS n FROM errors ${BY_MINUTE} GROUP BY status EMIT FINAL;`
 
@@ -139,6 +162,30 @@ it('follows writers that are added later, also in a cycle', async () => {
   const laps = watch('LAPS')
   await until(() => totalOf(laps) === 600)
   expect((await explain(reader)).warnings).toEqual([])
+  await api.execute('TERMINATE ALL;')
+})
+
+it('counts the whole backlog of a stream whose last writer has been terminated', async () => {
+  await api.execute(`CREATE STREAM east (k INT) ${on('east', 1)}; CREATE STREAM west (k INT) ${on('west', 1)};
+    CREATE STREAM merged (k INT) ${on('merged', 1)};`)
+  const merged = watch('merged')
+  for (const [index, topic] of ['east', 'west'].entries()) {
+    await send(
+      topic,
+      generate(100, (n) => at(0, n * 10, { k: 1 })),
+    )
+    await create(`INSERT INTO merged SELECT * FROM ${topic};`)
+    await until(() => merged.length === 100 * (index + 1))
+  }
+  await api.execute('TERMINATE ALL;')
+  await send('merged', [at(0, 2_000, { k: 1 })])
+
+  const [reader] = await create(
+    `CREATE TABLE both_sides AS SELECT k, COUNT(*) AS n FROM merged ${BY_MINUTE} GROUP BY k EMIT FINAL;`,
+  )
+  const counts = watch('BOTH_SIDES')
+  await until(() => counts.length === 17)
+  expect([totalOf(counts), (await explain(reader)).warnings]).toEqual([200, []])
   await api.execute('TERMINATE ALL;')
 })
 

@@ -2,6 +2,7 @@
 import { SqlError, TOPIC_ADVICE } from '../errors.ts'
 import type { Plan } from '../planner/plan.ts'
 import { quoteName, type SqlType } from '../types/sql-types.ts'
+import { type Lineage, lineageOf, mergeLineages } from './lineage.ts'
 import type { Source } from './source.ts'
 
 /** Raise it when a command or a plan gets a form that this version would misread. */
@@ -44,6 +45,11 @@ export interface Catalog {
   readonly sources: ReadonlyMap<string, Source>
   readonly types: ReadonlyMap<string, SqlType>
   readonly queries: ReadonlyMap<string, PersistentQuery>
+  /**
+   * The topics that queries write or have written, for as long as a stream or table names them. The records outlast their query. No command
+   * holds this, so it also covers the commands of earlier releases.
+   */
+  readonly written: ReadonlyMap<string, Lineage>
 }
 
 export const EMPTY_CATALOG: Catalog = {
@@ -51,6 +57,7 @@ export const EMPTY_CATALOG: Catalog = {
   sources: new Map(),
   types: new Map(),
   queries: new Map(),
+  written: new Map(),
 }
 
 /** The lowest version that describes the changes, so that only a statement with a new feature stops the servers of an earlier release. */
@@ -79,7 +86,22 @@ export function applyCommand(catalog: Catalog, { version, base, changes }: Comma
     if (value === null) next[of].delete(name)
     else next[of].set(name, value as never)
   }
-  return next
+  return { ...next, written: writtenAfter(changes, catalog.written, next.sources) }
+}
+
+function writtenAfter(
+  changes: readonly Change[],
+  before: Catalog['written'],
+  sources: Catalog['sources'],
+): Catalog['written'] {
+  const named = new Set([...sources.values()].map(({ topic }) => topic))
+  const written = new Map([...before].filter(([topic]) => named.has(topic)))
+  for (const { of, value } of changes) {
+    if (of !== 'queries' || !value?.plan.sink) continue
+    const { topic } = value.plan.sink
+    written.set(topic, mergeLineages([written.get(topic), lineageOf(value.plan.root, written)]))
+  }
+  return written
 }
 
 export function requireSource({ sources }: Catalog, name: string): Source {

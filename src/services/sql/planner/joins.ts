@@ -1,5 +1,6 @@
 /** Plans one join, and the repartitioning that brings equal keys to one task. */
 import type { AsOf } from '../../../streams/state/history-store.ts'
+import { isIndirectJoin, lineageOf } from '../catalog/lineage.ts'
 import { SqlError } from '../errors.ts'
 import { type Format, schemaTypeOf } from '../formats/format.ts'
 import type { Expression, Join } from '../syntax/ast.ts'
@@ -109,27 +110,22 @@ function copartition(sides: Sides<Relation>, planning: Planning): Sides<Relation
   return [move(left), move(right)]
 }
 
-/** Whether a table's rows are the result of a foreign key join or of a stream's join, which themselves wait for other tasks. */
-function isIndirect({ step }: Relation): boolean {
-  return stepsOf(step).some(
-    ({ kind, isTable }) => kind === 'foreign-key-join' || (kind === 'join' && !isTable),
-  )
-}
-
 /**
  * A stream that gets a new key is often a history, beside a later snapshot of the table. Its records join their row's first version if they
- * are older than that. The same applies to an indirect table, which may skip the early versions of a backlog.
+ * are older than that. The same applies to an indirect table, which may skip the early versions of a backlog. Both hold whichever query
+ * has taken that step.
  */
 function asOfFor([left, right]: Sides<Relation>, key: Expression, { input }: Planning): { asOf?: AsOf } {
   if (left.step.isTable || !right.step.isTable || input.keepsOldJoins) return {}
-  const keepsKey = left.partitioning !== null && isKeyedBy(left, [key])
-  return { asOf: keepsKey && !isIndirect(right) ? 'exact' : 'or-first' }
+  const { written } = input.catalog
+  const keepsKey = isKeyedBy(left, [key]) && !lineageOf(left.step, written).hasNewKey
+  return { asOf: keepsKey && !lineageOf(right.step, written).isIndirect ? 'exact' : 'or-first' }
 }
 
 /** A stream can only wait for rows that its task reads from a topic, so an indirect table is repartitioned like a foreign one. */
 function asLookup(table: Relation): Relation {
   const { partitioning } = table
-  return partitioning && isIndirect(table)
+  return partitioning && stepsOf(table.step).some(isIndirectJoin)
     ? { ...table, partitioning: { ...partitioning, isForeign: true } }
     : table
 }

@@ -66,15 +66,14 @@ export class Applications {
 
   /** A query's output mixes the times of several partitions, also after the query has been terminated. Null for any other topic. */
   writersOf(topic: string): Writer[] | null {
-    const { queries, sources } = this.catalog
-    const writers = [...queries.values()]
+    const { queries, written } = this.catalog
+    if (!written.has(topic)) return null
+    return [...queries.values()]
       .filter(({ plan }) => plan.sink?.topic === topic)
       .map((query) => ({
         applicationId: this.idOf(query),
         name: `${query.isPaused ? 'the paused ' : ''}query ${query.id}`,
       }))
-    const isDerived = (): boolean => [...sources.values()].some((one) => one.isDerived && one.topic === topic)
-    return writers.length > 0 || isDerived() ? writers : null
   }
 
   transientId(): string {
