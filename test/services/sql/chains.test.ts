@@ -1,5 +1,6 @@
 /** A chain of queries has the result of one, and says what it waits for. In virtual time. */
 import { afterAll, expect, it } from 'vitest'
+import { partitionOfKey } from '../../../src/client/internal.ts'
 import { Sandbox } from '../../../src/services/sql/testing/sandbox.ts'
 import { EARLIEST } from './api.ts'
 import { run } from './sandbox.ts'
@@ -187,6 +188,29 @@ it('counts the whole backlog of a stream whose last writer has been terminated',
   await until(() => counts.length === 17)
   expect([totalOf(counts), (await explain(reader)).warnings]).toEqual([200, []])
   await api.execute('TERMINATE ALL;')
+})
+
+// The manual lists this under the limits.
+it.fails('keeps the times of partitions apart behind a writer that keeps its partitions', async () => {
+  const finals = (stream) => `SELECT k, COUNT(*) AS n FROM ${stream} ${BY_MINUTE} GROUP BY k EMIT FINAL`
+  await create(`CREATE STREAM meters (k INT KEY, v INT) ${on('meters', 2)};
+    CREATE TABLE direct AS ${finals('meters')};
+    CREATE STREAM valid AS SELECT * FROM meters WHERE v > 0;
+    CREATE TABLE chained AS ${finals('valid')};`)
+  const [direct, chained] = ['DIRECT', 'CHAINED'].map(watch)
+  const keys = generate(10, String)
+  // The producer of partition 1 is an hour behind.
+  for (const partition of [0, 1]) {
+    const key = keys.find((one) => partitionOfKey(Buffer.from(one), 2) === partition)
+    await send(
+      'meters',
+      generate(3, (n) => ({ ...at(partition, (n - partition * 60) * 60, { v: 1 }), key })),
+    )
+    await until(() => direct.length === 2 * (partition + 1) && chained.length >= 2)
+    await virtual.pass(2_000)
+  }
+  await api.execute('TERMINATE ALL;')
+  expect({ direct: direct.length, chained: chained.length }).toEqual({ direct: 4, chained: 4 })
 })
 
 it('takes no time from a writer that gives its records other timestamps', async () => {
