@@ -27,12 +27,14 @@ export function chainOf(random, output: string, { sluice, where, cut }, isPartit
     link('orders', `WHERE ${where}`)
     first = first.replace(`WHERE ${where}`, '')
   }
+  // With a new key, an order would also join an account that is created after it, as it would behind the same subqueries.
+  const rekeying = (key: string) => (first.includes('JOIN accounts') ? '' : `PARTITION BY ${key}`)
   while (statements.length < linkCount) {
     const source = random.pick([...names.keys()])
     // The query finds its stream under the old key again.
     const hasRoom = statements.length + 2 <= linkCount
     if (isTable(source) || !hasRoom) link(source)
-    else for (const key of [random.pick(['shop', 'buyer']), 'k']) link(source, `PARTITION BY ${key}`)
+    else for (const key of [random.pick(['shop', 'buyer']), 'k']) link(source, rekeying(key))
   }
 
   first = first.replace(SOURCE, (source) => names.get(source))
