@@ -6,8 +6,8 @@ import { hostTurn } from '../../src/runtime/node/timers/host-turn.ts'
 
 const OPTIONS = { clientId: 'cli', connectTimeoutMs: 5_000, requestTimeoutMs: 30_000 }
 
-async function start(nodes: number) {
-  const { cluster: world, simulation } = await openSimulation({ nodes }, hostTurn)
+async function start(nodes: number, configs = {}) {
+  const { cluster: world, simulation } = await openSimulation({ nodes, configs }, hostTurn)
   onTestFinished(() => world.close())
   const cluster = world.client('cli')
   const bootstrap = await world.settled(cluster.connection(null))
@@ -18,26 +18,33 @@ async function start(nodes: number) {
     timers.add(timer)
     return { cancel: () => timers.delete(timer) && timer.cancel() }
   }
-  const connect = vi.fn((...address) => network.connect(...address))
+  const open = new Set()
+  const connect = vi.fn(async (...address) => {
+    const socket = await network.connect(...address)
+    const end = socket.end.bind(socket)
+    open.add(socket)
+    return Object.assign(socket, { end: () => open.delete(socket) && end() })
+  })
   const watched = { clock: { monotonicMs: () => clock.monotonicMs(), schedule }, network: { connect } }
   return {
     world,
     simulation,
     bootstrap,
     timers,
+    open,
     connect,
     find: () => world.settled(findTunnel(watched, OPTIONS, bootstrap)),
   }
 }
 
-it('stops at the first other address that works, and leaves no timer to keep the process alive', async () => {
-  const { world, simulation, timers, find } = await start(3)
+it('stops at the first other address that works, and leaves nothing to keep the process alive', async () => {
+  const { world, simulation, timers, open, find } = await start(3)
   simulation.node(3).freeze(1_000)
   const startMs = world.nowMs
   expect(await find()).toBeNull()
   expect(world.nowMs - startMs).toBeLessThan(100)
   await world.advance('1100ms')
-  expect(timers.size).toBe(0)
+  expect({ timers: timers.size, sockets: open.size }).toEqual({ timers: 0, sockets: 0 })
 })
 
 it('probes nothing of a single broker at its own address', async () => {
@@ -50,4 +57,23 @@ it("leaves a failed connection to the caller's own request", async () => {
   const { bootstrap, find } = await start(3)
   bootstrap.close()
   expect(await find()).toBeNull()
+})
+
+it('probes nothing of a cluster that cannot serve a tunnel', async () => {
+  const { connect, find } = await start(3, { 'produce.forwarding.enable': false })
+  expect(await find()).toBeNull()
+  expect(connect).not.toHaveBeenCalled()
+})
+
+it('finds a tunnel after its wait for silent addresses, and closes its own connections', async () => {
+  const { world, simulation, open, find } = await start(3)
+  for (const host of ['node-2', 'node-3']) simulation.links.cut('cli', host)
+  const startMs = world.nowMs
+  expect(await find()).toMatchObject({
+    address: { host: 'node-1', port: 9092 },
+    clientId: 'cli;sluice.address=node-1:9092',
+    unusable: { host: 'node-2' },
+  })
+  expect(world.nowMs - startMs).toBeLessThan(2_000)
+  expect(open.size).toBe(0)
 })

@@ -24,6 +24,7 @@ import { offsetCommit } from '../../../src/protocol/messages/offset-commit.ts'
 import { offsetFetch } from '../../../src/protocol/messages/offset-fetch.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { syncGroup } from '../../../src/protocol/messages/sync-group.ts'
+import { KafkajsConnection } from '../../../src/simulation/workload/kafkajs/connection.ts'
 import { forwardingCluster, TOPIC } from '../forwarding/support.ts'
 
 const SUFFIX = ';sluice.address=localhost:19092'
@@ -255,7 +256,7 @@ describe('a request for a named node', () => {
       _unknownTaggedFields: writeNamedNode(nodeId),
     }
     const offered = await cluster.run(connection.request(apiVersions, 3, handshake))
-    return { ...cluster, offered, ask: () => connection.request(describeHealth, 0, {}) }
+    return { ...cluster, connection, offered, ask: () => connection.request(describeHealth, 0, {}) }
   }
 
   it.each([
@@ -266,6 +267,17 @@ describe('a request for a named node', () => {
     const { run, ask, offered } = await naming(named)
     expect(offered.apiKeys.find(({ apiKey }) => apiKey === produce.key).maxVersion).toBe(7)
     expect((await run(ask())).reportingNodeId).toBe(nodeId)
+  })
+
+  it("gets that node's features after the handshake, which has none", async () => {
+    const { run, connection, offered } = await naming(2)
+    const request = { clientSoftwareName: 'sluice', clientSoftwareVersion: '1', nodeId: 2 }
+    const { errorCode, finalizedFeatures } = await run(connection.request(apiVersions, 5, request))
+    expect({
+      errorCode,
+      hasFeatures: finalizedFeatures.length > 0,
+      inHandshake: offered.finalizedFeatures,
+    }).toEqual({ errorCode: 0, hasFeatures: true, inHandshake: [] })
   })
 
   it('waits for a slow node, and ends when a silent one is fenced', async () => {
@@ -458,6 +470,37 @@ it('accepts no forwarded request for an API that has no coordinator, nor a malfo
   })
   const outdated = { ...client, brokerId: 2, brokerEpoch: 0n, apiKey: endTxn.key, apiVersion: 1, body }
   expect(await run(outcomeOf(connect(1).request(forwardRequest, 0, outdated)))).toBe('STALE_BROKER_EPOCH')
+  const harmless = { ...outdated, apiKey: listGroups.key, apiVersion: 0, body: Buffer.alloc(0) }
+  expect(await run(outcomeOf(connect(1).request(forwardRequest, 0, harmless)))).toBe('NONE')
+  // Node 1 does not coordinate that partition, so its list would be incomplete.
+  expect(await run(outcomeOf(connect(1).request(forwardRequest, 0, { ...harmless, partitions: [99] })))).toBe(
+    'NOT_COORDINATOR',
+  )
+})
+
+it('stops repeating a request when its client has left', async () => {
+  const { tunnel, run, move, simulation, coordinatorOf } = await sharedCluster()
+  await run(commit(tunnel(), 'a', 1n))
+  for (const partition of [0, 1, 2]) await move([3], partition, '__consumer_offsets')
+  expect(await coordinatorOf('a')).toBe(3)
+  simulation.links.block({ from: 'node-4', to: 'node-3', port: 9092 }, { sparesEstablished: true })
+  const dials = vi.spyOn(simulation.links, 'dial')
+  const countDials = () =>
+    dials.mock.calls.filter(([from, to, port]) => `${from} ${to}:${port}` === 'node-4 node-3:9092').length
+  const client = simulation.clientProcess('leaving')
+  const connection = new KafkajsConnection(client.cluster.world, `leaving${SUFFIX}`, {
+    host: 'node-4',
+    port: 9092,
+  })
+  void commit(connection, 'a', 2n)
+  await simulation.pass(3_000)
+  expect(countDials()).toBeGreaterThan(1)
+  client.kill()
+  await simulation.pass(100)
+  simulation.links.heal()
+  await simulation.pass(3_000)
+  const { topics } = await run(tunnel('app', 3).request(offsetFetch, 4, { groupId: 'a', topics: null }))
+  expect(topics[0].partitions[0].committedOffset).toBe(1n)
 })
 
 describe('a node turns its clients away', () => {
