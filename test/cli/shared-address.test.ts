@@ -90,6 +90,12 @@ describe('a listener on which all brokers advertise one address', () => {
     expect(await problems()).toEqual([expect.stringContaining('it needs produce.forwarding.enable=true')])
   })
 
+  it('is closed without forwarding if it is declared, because the usual view could lose records', async () => {
+    const { advertise, brokersOf } = await start(SHARED, { 'produce.forwarding.enable': false })
+    await advertise(2, SHARED(), { 'shared.listener.name': 'OUTSIDE' })
+    expect(await brokersOf()).toBe('closed')
+  })
+
   it('gives the commands the same results as the nodes do', async () => {
     const { world, outside } = await start(SHARED)
     await outside('produce orders --key-separator :', 'a:1\nb:2\nc:3\nd:4\n')
