@@ -97,7 +97,7 @@ export class SharedAdmission implements RequestInterceptor {
     return connection.sharedAddress === null ? null : this.#obstacle
   }
 
-  /** A listener that is not declared as shared keeps the usual view until every node can serve the other. */
+  /** An undeclared listener keeps the usual view until the cluster can serve a shared address. A declared one never has that view. */
   #addressOf(listenerName: string): Address | null {
     const { config, quorum } = this.#services
     const isAvailable = this.#obstacle === null || config.sharedListener?.name === listenerName

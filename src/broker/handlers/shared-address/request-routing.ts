@@ -26,8 +26,9 @@ import { serveHere } from './forwarded-requests.ts'
 import { type CoordinatorRoute, isForwardable, type ListRoute, ROUTES } from './routes.ts'
 
 const CONNECT_TIMEOUT_MS = 2_000
-/** How long a coordinator may take to respond, and how long a rebalance or a named node's work may last. */
+/** How long a coordinator may take to respond. */
 const RESPONSE_WAIT_MS = 10_000
+/** The same for JoinGroup, SyncGroup and requests to a named node. The client's own timeout normally ends these first. */
 const LONG_WAIT_MS = 3_600_000
 /** How often a request in flight checks that its node is still the coordinator. A dead host closes no connection. */
 const MOVE_CHECK_MS = 250
@@ -70,7 +71,7 @@ export function routedAtSharedAddress(handler: Handler): Handler {
   return { ...handler, handle }
 }
 
-/** Its response lists the versions of this connection, not those of the named node. */
+/** The handshake is never forwarded: it must list the versions that the shared address offers, not all those of the named node. */
 function isHandshake({ api }: Handler, request: Tagged): boolean {
   return api.key === apiVersions.key && readNamedNode(request._unknownTaggedFields) !== null
 }
