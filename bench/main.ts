@@ -49,11 +49,6 @@ export const bench: Suite = {
       duration: MINUTES,
     },
     embedded: { summary: 'The start time and memory of startCluster', duration: MINUTES },
-    gateway: {
-      summary: 'What its gateway costs stock kafkajs, in single sends and in bulk',
-      needs: 'Linux',
-      duration: MINUTES,
-    },
     'gateway-reads': {
       summary:
         'A kafkajs consumer with and without its gateway, under several fetch sizes, a quota and a slow handler',

@@ -1,84 +1,130 @@
-/** The highest rate of single sends that three nodes sustain. The load is prebuilt frames, so that it costs far less than the brokers. */
-import { setTimeout as sleep } from 'node:timers/promises'
+/**
+ * The rates of small requests that three nodes sustain. Each connection sends its next request when the last has returned, so a
+ * stall costs only its own duration. The requests are prebuilt frames, so that the load costs far less than the brokers.
+ */
+import { offsetCommit } from '../../../src/protocol/messages/offset-commit.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
-import type { Disk } from './cluster.ts'
+import type { Cluster, Disk } from './cluster.ts'
 import { startReplicatedWrites } from './floor.ts'
 import { check, decode, frameOf, Link } from './link.ts'
-import { verify } from './loads.ts'
-import type { Load, Scenario } from './scenarios.ts'
-import { createTopic, deleteTopic } from './topic.ts'
+import { BURST_MS, finish, percentiles, type Row, type Scenario, timed } from './scenario.ts'
+import type { Sample } from './statistics.ts'
+import { createTopic, deleteTopic, findCoordinator } from './topic.ts'
 
 const PARTITIONS = 24
-/** Kafka handles one request of a connection at a time, so few connections would be its limit. */
-const CONNECTIONS_PER_PARTITION = 4
+/** Each has a connection, because Kafka handles one request of a connection at a time. */
+const SENDS_IN_FLIGHT = 96
 const VALUE_BYTES = 200
-const STEP_MS = 1_000
-const STEP_FACTOR = 1.15
-const FIRST_RATE = 500
-const P99_MS_MAX = 50
+const GROUPS = 27
+/** Keeping every latency would make the bootstrap take longer than the bursts. */
+const LATENCY_STRIDE = 7
 
-/** Sends whether or not earlier sends are acknowledged. A latency counts from the time at which its send was due. */
-async function sustains(rate: number, send: () => Promise<unknown>): Promise<boolean> {
-  const sends: Promise<unknown>[] = []
-  let slowCount = 0
-  const startMs = performance.now()
-  for (let dueMs = startMs; dueMs < startMs + STEP_MS; dueMs += 1_000 / rate) {
-    while (performance.now() < dueMs) await sleep(1)
-    const lateMs = dueMs + P99_MS_MAX
-    sends.push(send().then(() => (slowCount += Number(performance.now() > lateMs))))
-  }
-  await Promise.all(sends)
-  return slowCount < sends.length / 100
-}
+const rowsOf = (name: string, unit: Row['unit']): Row[] => [
+  { name: `${name}, rate`, unit },
+  { name: `${name}, broker CPU`, unit: 'CPU ms' },
+  { name: `${name}, p50`, unit: 'ms' },
+  { name: `${name}, p99`, unit: 'ms' },
+]
 
-/** A burst starts at the last result. It lowers the rate until one is sustained, or raises it until one is not. */
-function search(send: () => Promise<unknown>): Load['burst'] {
-  let rate = FIRST_RATE
-  return async () => {
-    if (await sustains(rate, send)) while (await sustains(rate * STEP_FACTOR, send)) rate *= STEP_FACTOR
-    else
-      do rate /= STEP_FACTOR
-      while (rate > 1 && !(await sustains(rate, send)))
-    return [{ amount: rate, per: 1 }]
+async function closedLoop(
+  processes: Pick<Cluster, 'cpuSeconds'>,
+  senders: readonly (() => Promise<unknown>)[],
+): Promise<Sample[]> {
+  const latenciesMs: number[] = []
+  const untilMs = performance.now() + BURST_MS
+  let count = 0
+  async function repeat(send: () => Promise<unknown>): Promise<void> {
+    for (let sentMs = performance.now(); sentMs < untilMs; sentMs = performance.now()) {
+      await send()
+      if (count++ % LATENCY_STRIDE === 0) latenciesMs.push(performance.now() - sentMs)
+    }
   }
+
+  const { cpuSeconds, seconds } = await timed(processes, () => Promise.all(senders.map(repeat)))
+  return [
+    { amount: count, per: seconds },
+    { amount: cpuSeconds * 1_000, per: count },
+    ...percentiles(latenciesMs),
+  ]
 }
 
 export function capacity(disk: Disk): Scenario {
   return {
     nodes: 3,
     disk,
-    rows: [{ name: `Single sends with a p99 under ${P99_MS_MAX} ms, ${disk} disk`, unit: 'sends/s' }],
-    warmUpMs: { sluice: 30_000, kafka: 90_000 },
+    rows: rowsOf(`Capacity for single sends, ${disk} disk`, 'sends/s'),
+    warmUpMs: { sluice: 4_000, kafka: 15_000 },
+    measureMs: 50_000,
     async open(cluster) {
       const topic = await createTopic(cluster, PARTITIONS, 'default')
       const records = buildBatch([{ key: null, value: Buffer.alloc(VALUE_BYTES), timestampMs: Date.now() }])
-      const senders: { link: Link; frame: Buffer }[] = []
-      for (let round = 0; round < CONNECTIONS_PER_PARTITION; round++)
-        for (let index = 0; index < PARTITIONS; index++) {
-          const topicData = [{ name: topic.name, partitionData: [{ index, records }] }]
-          const frame = frameOf(produce, 9, { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData })
-          senders.push({ link: await Link.open(cluster.nodes[index % cluster.nodes.length]), frame })
-        }
+      const links: Link[] = []
+      while (links.length < SENDS_IN_FLIGHT)
+        links.push(await Link.open(cluster.nodes[links.length % cluster.nodes.length]))
 
-      let sentCount = 0
-      const send = async (): Promise<void> => {
-        const { link, frame } = senders[sentCount++ % senders.length]
-        const { responses } = decode(produce, 9, await link.send(frame))
-        check(responses[0].partitionResponses[0].errorCode, 'Produce')
-      }
+      let acknowledged = 0
+      const senders = links.map((link, rank) => {
+        const topicData = [{ name: topic.name, partitionData: [{ index: rank % PARTITIONS, records }] }]
+        const frame = frameOf(produce, 9, { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData })
+        return async () => {
+          const { responses } = decode(produce, 9, await link.send(frame))
+          check(responses[0].partitionResponses[0].errorCode, 'Produce')
+          acknowledged++
+        }
+      })
       return {
-        burst: search(send),
+        burst: () => closedLoop(cluster, senders),
         async close() {
-          for (const { link } of senders) link.close()
-          await verify(topic, sentCount)
-          await deleteTopic(cluster, topic)
+          for (const link of links) link.close()
+          await finish(cluster, topic, acknowledged)
         },
       }
     },
     async openFloor() {
       const floor = await startReplicatedWrites(disk)
-      return { burst: search(floor.write), close: async () => void (await floor.close()) }
+      return {
+        burst: () => closedLoop(floor, Array(SENDS_IN_FLIGHT).fill(floor.write)),
+        close: async () => void (await floor.close()),
+      }
     },
   }
+}
+
+/** Each group commits one offset at a time. At a shared address, the groups are spread over the nodes, as by a balancer. */
+export const commits: Scenario = {
+  nodes: 3,
+  rows: rowsOf('Offset commits', 'commits/s'),
+  variants: ['direct', 'shared address'],
+  warmUpMs: { sluice: 4_000, kafka: 12_000 },
+  measureMs: 35_000,
+  async open(cluster, variant) {
+    const topic = await createTopic(cluster, 1, 'default')
+    const topics = [{ name: topic.name, partitions: [{ partitionIndex: 0, committedOffset: 0n }] }]
+    const links: Link[] = []
+    const senders: (() => Promise<void>)[] = []
+    const groupCounts = cluster.nodes.map(() => 0)
+
+    for (let rank = 0; links.length < GROUPS; rank++) {
+      const groupId = `${topic.name}-${rank}`
+      const coordinator = await findCoordinator(cluster, groupId)
+      // Each node coordinates as many groups, so that exactly two thirds of the commits are forwarded in every run.
+      if (groupCounts[coordinator] === GROUPS / cluster.nodes.length) continue
+      const entry = (coordinator + groupCounts[coordinator]++) % cluster.nodes.length
+      const link = await Link.open(variant === 'direct' ? cluster.nodes[coordinator] : cluster.shared[entry])
+      const frame = frameOf(offsetCommit, 8, { groupId, generationIdOrMemberEpoch: -1, memberId: '', topics })
+      links.push(link)
+      senders.push(async () => {
+        const response = decode(offsetCommit, 8, await link.send(frame))
+        check(response.topics[0].partitions[0].errorCode, 'OffsetCommit')
+      })
+    }
+    return {
+      burst: () => closedLoop(cluster, senders),
+      async close() {
+        for (const link of links) link.close()
+        await deleteTopic(cluster, topic)
+      },
+    }
+  },
 }

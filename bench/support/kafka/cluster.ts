@@ -29,6 +29,8 @@ export interface Cluster {
   readonly product: Product
   /** The plaintext listeners. Node ids start at 1. */
   readonly nodes: readonly Endpoint[]
+  /** Each node's shared listener. It advertises itself, so no balancer is in the path. Kafka has none. */
+  readonly shared: readonly Endpoint[]
   /** Node 1's TLS listener, if one was requested. */
   readonly tls: Endpoint
   /** From starting the processes until every node listed all brokers. */
@@ -53,11 +55,12 @@ const JVM = [
   ...['-XX:InitiatingHeapOccupancyPercent=35', '-XX:+ExplicitGCInvokesConcurrent', '-XX:MaxInlineLevel=15'],
 ]
 
-const QUIET = { windowMs: 200, coresPerNode: 0.1, waitMsMax: 10_000 }
+const QUIET = { windowMs: 200, coresPerNode: 0.1, waitMsMax: 3_000 }
 
 interface Ports {
   readonly plain: number
   readonly tls: number
+  readonly shared: number
   readonly controller: number
 }
 
@@ -69,7 +72,12 @@ function propertiesOf(
   hasTls: boolean,
 ): string {
   const own = ports[id - 1]
-  const listeners = [`PLAINTEXT://127.0.0.1:${own.plain}`, ...(hasTls ? [`SSL://127.0.0.1:${own.tls}`] : [])]
+  const isShared = product.program !== null && ports.length > 1
+  const listeners = [
+    `PLAINTEXT://127.0.0.1:${own.plain}`,
+    ...(hasTls ? [`SSL://127.0.0.1:${own.tls}`] : []),
+    ...(isShared ? [`SHARED://127.0.0.1:${own.shared}`] : []),
+  ]
   const quorum = {
     listeners: `${listeners},CONTROLLER://127.0.0.1:${own.controller}`,
     'controller.listener.names': 'CONTROLLER',
@@ -81,7 +89,9 @@ function propertiesOf(
     // A single Sluice node needs no controller listener.
     ...(product.program !== null && ports.length === 1 ? { listeners } : quorum),
     'advertised.listeners': listeners,
-    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT',
+    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SSL:SSL,SHARED:PLAINTEXT,CONTROLLER:PLAINTEXT',
+    ...(isShared && { 'shared.listener.name': 'SHARED' }),
+    'group.initial.rebalance.delay.ms': 0,
     'log.dirs': join(directory, `data-${id}`),
     // A deleted topic must not be written back, or removed, during a later burst.
     'log.segment.delete.delay.ms': 0,
@@ -145,7 +155,12 @@ export async function startCluster(
   writeFileSync(join(directory, 'node.pem'), node.key + node.certificate)
   const ports: Ports[] = []
   while (ports.length < count)
-    ports.push({ plain: await freePort(), tls: await freePort(), controller: await freePort() })
+    ports.push({
+      plain: await freePort(),
+      tls: await freePort(),
+      shared: await freePort(),
+      controller: await freePort(),
+    })
   const commands: string[][] = []
   const prefix = prefixFor(disk, directory)
   for (let id = 1; id <= count; id++) {
@@ -165,6 +180,7 @@ export async function startCluster(
   return {
     product,
     nodes,
+    shared: ports.map(({ shared }) => ({ port: shared, isShared: true })),
     tls: { port: ports[0].tls, ca: authority.certificate },
     startMs: performance.now() - startedMs,
     cpuSeconds: () => children.reduce((sum, { child }) => sum + cpuSeconds(child.pid), 0),

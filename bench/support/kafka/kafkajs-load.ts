@@ -3,6 +3,8 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { until } from '../../../test/support/wait.ts'
 import { type Cluster, SLUICE } from './cluster.ts'
+import type { Variant } from './scenario.ts'
+import { findCoordinator } from './topic.ts'
 
 export type Library = 'kafkajs' | 'replacement'
 
@@ -33,21 +35,39 @@ export async function sendSteadily(
   return sends.length
 }
 
-/** Each build of Sluice is measured with its own replacement, and Kafka with this checkout's. */
-export async function connectApplication(
-  { nodes, product }: Cluster,
-  library: Library,
-  topic: string,
-): Promise<Application> {
+/**
+ * Each build of Sluice is measured with its own replacement, and Kafka with this checkout's.
+ *
+ * A client that disallows topic creation gets no gateway. At a shared address, the client is on another node than its group's
+ * coordinator, as two of three clients are.
+ */
+export async function loadClient(cluster: Cluster, library: Library, groupId: string, variant: Variant) {
+  const { nodes, shared, product } = cluster
   const replacement = join(product.program ?? SLUICE.program, '../../dist/kafkajs.js')
   const { Kafka, logLevel, Partitioners } = (await import(library === 'kafkajs' ? library : replacement))
     .default
+  const coordinator = await findCoordinator(cluster, groupId)
+  const endpoints = variant === 'shared address' ? [shared[(coordinator + 1) % nodes.length]] : nodes
   const kafka = new Kafka({
-    brokers: nodes.map(({ port }) => `127.0.0.1:${port}`),
+    brokers: endpoints.map(({ port }) => `127.0.0.1:${port}`),
     logLevel: logLevel.NOTHING,
   })
-  const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner })
-  const consumer = kafka.consumer({ groupId: topic })
+  const path = variant === 'direct' ? { allowAutoTopicCreation: false } : {}
+  return {
+    producer: () => kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner, ...path }),
+    consumer: (options = {}) => kafka.consumer({ groupId, ...path, ...options }),
+  }
+}
+
+export async function connectApplication(
+  cluster: Cluster,
+  library: Library,
+  topic: string,
+  variant: Variant,
+): Promise<Application> {
+  const client = await loadClient(cluster, library, topic, variant)
+  const producer = client.producer()
+  const consumer = client.consumer()
   let latenciesMs: number[] = []
   let sentCount = 0
   await Promise.all([producer.connect(), consumer.connect()])

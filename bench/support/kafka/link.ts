@@ -11,6 +11,7 @@ export interface Endpoint {
   readonly port: number
   /** Set for a TLS listener. */
   readonly ca?: string
+  readonly isShared?: true
 }
 
 export function check(code: number, what: string): void {

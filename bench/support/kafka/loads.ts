@@ -12,6 +12,8 @@ import { endOffsets, type Leader, type Topic, withLink } from './topic.ts'
 export const LARGE_RECORDS = { recordBytes: 1_024, batchRecords: 63 }
 export const SMALL_RECORDS = { recordBytes: 100, batchRecords: 590 }
 const MIB = 1024 ** 2
+/** The highest that a shared address offers. */
+const SHARED_PRODUCE_VERSION = 7
 
 export interface ProduceLoad {
   readonly acks: 1 | -1
@@ -20,6 +22,8 @@ export interface ProduceLoad {
   readonly inFlight: number
   readonly codec: CompressionCodec
   readonly batches: number
+  /** No request is sent later than this, even if batches remain. */
+  readonly forMs?: number
   /** For as many partitions. It must divide `batches`, and is 1 by default. */
   readonly batchesPerRequest?: number
   readonly recordBytes: number
@@ -51,12 +55,14 @@ function batchOf({ codec, recordBytes, batchRecords }: ProduceLoad): Buffer {
 /** Sends to each leader's partitions in turn. Resolves with the acknowledged records. */
 export async function produceAll({ name, leaders }: Topic, load: ProduceLoad): Promise<number> {
   const records = batchOf(load)
-  const { batchesPerRequest = 1 } = load
+  const { batchesPerRequest = 1, forMs = Number.POSITIVE_INFINITY } = load
+  const untilMs = performance.now() + forMs
   let sent = 0
   const toLeader = ({ endpoint, partitions }: Leader): Promise<unknown>[] => {
+    const version = endpoint.isShared ? SHARED_PRODUCE_VERSION : 9
     const groups = Map.groupBy(partitions, (_, rank) => Math.floor(rank / batchesPerRequest))
     const frames = [...groups.values()].map((indexes) =>
-      frameOf(produce, 9, {
+      frameOf(produce, version, {
         transactionalId: null,
         acks: load.acks,
         timeoutMs: 30_000,
@@ -65,9 +71,9 @@ export async function produceAll({ name, leaders }: Topic, load: ProduceLoad): P
     )
     let turn = 0
     const sendAll = async (link: Link): Promise<void> => {
-      while (sent < load.batches) {
+      while (sent < load.batches && performance.now() < untilMs) {
         sent += batchesPerRequest
-        const { responses } = decode(produce, 9, await link.send(frames[turn++ % frames.length]))
+        const { responses } = decode(produce, version, await link.send(frames[turn++ % frames.length]))
         for (const { errorCode } of responses[0].partitionResponses) check(errorCode, 'Produce')
       }
     }
@@ -76,7 +82,7 @@ export async function produceAll({ name, leaders }: Topic, load: ProduceLoad): P
     )
   }
   await Promise.all(leaders.flatMap(toLeader))
-  return load.batches * load.batchRecords
+  return sent * load.batchRecords
 }
 
 /** Returns the offset after the last whole batch. Kafka may end a response with part of one. */

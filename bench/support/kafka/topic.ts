@@ -4,9 +4,11 @@ import { configResourceType } from '../../../src/coordination/configs/definition
 import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
 import { deleteTopics } from '../../../src/protocol/messages/delete-topics.ts'
 import { electLeaders } from '../../../src/protocol/messages/elect-leaders.ts'
+import { findCoordinator as findCoordinatorApi } from '../../../src/protocol/messages/find-coordinator.ts'
 import { incrementalAlterConfigs } from '../../../src/protocol/messages/incremental-alter-configs.ts'
 import { listOffsets } from '../../../src/protocol/messages/list-offsets.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
+import { offsetFetch } from '../../../src/protocol/messages/offset-fetch.ts'
 import { until } from '../../../test/support/wait.ts'
 import type { Cluster } from './cluster.ts'
 import { check, type Endpoint, Link } from './link.ts'
@@ -71,6 +73,20 @@ export async function endOffsets(name: string, { endpoint, partitions }: Leader)
   const found = response.topics[0].partitions
   if (found.some(({ errorCode }) => errorCode !== 0)) return null
   return found.reduce((sum, { offset }) => sum + Number(offset), 0)
+}
+
+/** Resolves with the index of the group's coordinator, once that has loaded the group's partition. */
+export async function findCoordinator({ nodes }: Cluster, groupId: string): Promise<number> {
+  async function find(): Promise<number | null> {
+    const found = await withLink(nodes[0], (link) => link.request(findCoordinatorApi, 3, { key: groupId }))
+    if (found.errorCode !== 0) return null
+    const index = found.nodeId - 1
+    const { errorCode } = await withLink(nodes[index], (link) =>
+      link.request(offsetFetch, 7, { groupId, topics: null }),
+    )
+    return errorCode === 0 ? index : null
+  }
+  return await until(`a coordinator for ${groupId}`, TIMEOUT_MS, find)
 }
 
 export async function awaitInSync({ nodes }: Cluster, { name }: Topic): Promise<void> {

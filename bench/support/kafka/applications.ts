@@ -1,0 +1,186 @@
+/** Scenarios of programs that use kafkajs's API. */
+import { until } from '../../../test/support/wait.ts'
+import { holdMemory } from '../held-memory.ts'
+import type { Cluster, Disk } from './cluster.ts'
+import { startReplicatedWrites } from './floor.ts'
+import { type Application, connectApplication, type Library, loadClient } from './kafkajs-load.ts'
+import { LARGE_RECORDS, produceAll } from './loads.ts'
+import {
+  BURST_MS,
+  bulkRows,
+  bulkSamples,
+  finish,
+  type Load,
+  percentiles,
+  type Scenario,
+  timed,
+  type Variant,
+} from './scenario.ts'
+import { awaitInSync, createTopic, delayCommits, deleteTopic, electPreferredLeaders } from './topic.ts'
+
+export const KAFKAJS_PATHS: readonly Variant[] = ['gateway', 'direct', 'shared address']
+
+const PARTITIONS = 24
+const COMMIT_DELAY_MS = 100
+const AFTER_RESTART_MS = 10_000
+const BULK = { valueBytes: 1_000, recordsPerSend: 500, sendsInFlight: 4, heldBytes: 256 * 1024 ** 2 }
+/** About 0.25 GB. */
+const BACKLOG = { partitions: 12, batches: 3_840, readMsMax: 60_000 }
+
+/** Single sends at a steady rate, which a group reads and commits. */
+export function singleRecords(library: Library, disk: Disk, variants: readonly Variant[]): Scenario {
+  const name = `${library}, single records, ${disk} disk`
+  async function burst(processes: Pick<Cluster, 'cpuSeconds'>, { send }: Application) {
+    const { cpuSeconds, result } = await timed(processes, () => send(BURST_MS))
+    const count = result.latenciesMs.length
+    const cost = { amount: cpuSeconds * 1_000, per: count }
+    return { count, samples: [cost, ...percentiles(result.acksMs), ...percentiles(result.latenciesMs)] }
+  }
+  async function openFloor(): Promise<Load> {
+    const floor = await startReplicatedWrites(disk)
+    return {
+      // The floor has no consumer, and so no end-to-end latency.
+      burst: async () => (await burst(floor, floor)).samples.slice(0, 3),
+      close: async () => void (await floor.close()),
+    }
+  }
+
+  return {
+    nodes: 3,
+    disk,
+    rows: [
+      { name: `${name}, broker CPU`, unit: 'CPU ms' },
+      { name: `${name}, acknowledgement p50`, unit: 'ms' },
+      { name: `${name}, acknowledgement p99`, unit: 'ms' },
+      { name: `${name}, end-to-end p50`, unit: 'ms' },
+      { name: `${name}, end-to-end p99`, unit: 'ms' },
+    ],
+    variants,
+    warmUpMs: { sluice: 8_000, kafka: 40_000 },
+    measureMs: 100_000,
+    async open(cluster, variant) {
+      const topic = await createTopic(cluster, PARTITIONS, 'default')
+      if (variant === 'delayed commits') await delayCommits(cluster, topic.name, COMMIT_DELAY_MS)
+      const connected = await connectApplication(cluster, library, topic.name, variant)
+      let records = 0
+      return {
+        async burst() {
+          const { count, samples } = await burst(cluster, connected)
+          records += count
+          return samples
+        },
+        close: () => connected.close().then(() => finish(cluster, topic, records)),
+      }
+    },
+    openFloor,
+  }
+}
+
+export const bulkWrites: Scenario = {
+  nodes: 3,
+  rows: bulkRows('kafkajs, bulk writes'),
+  variants: KAFKAJS_PATHS,
+  warmUpMs: { sluice: 2_000, kafka: 8_000 },
+  measureMs: 65_000,
+  async open(cluster, variant) {
+    const topic = await createTopic(cluster, PARTITIONS, 'default')
+    const producer = (await loadClient(cluster, 'kafkajs', topic.name, variant)).producer()
+    const messages = Array(BULK.recordsPerSend).fill({ value: Buffer.alloc(BULK.valueBytes) })
+    let records = 0
+    async function sendUntil(untilMs: number): Promise<void> {
+      while (performance.now() < untilMs) {
+        await producer.send({ topic: topic.name, messages })
+        records += messages.length
+      }
+    }
+
+    await producer.connect()
+    return {
+      async burst() {
+        await (await holdMemory(BULK.heldBytes))()
+        const recordsBefore = records
+        const untilMs = performance.now() + BURST_MS
+        const cost = await timed(cluster, () =>
+          Promise.all(Array.from({ length: BULK.sendsInFlight }, () => sendUntil(untilMs))),
+        )
+        return bulkSamples((records - recordsBefore) * BULK.valueBytes, cost)
+      },
+      close: () => producer.disconnect().then(() => finish(cluster, topic, records)),
+    }
+  },
+}
+
+/** In each burst a new group reads the whole topic. The time counts from when its member has joined. */
+export const backlog: Scenario = {
+  nodes: 3,
+  rows: bulkRows('kafkajs, reading a backlog'),
+  variants: KAFKAJS_PATHS,
+  warmUpMs: { sluice: 2_000, kafka: 6_000 },
+  measureMs: 60_000,
+  async open(cluster, variant) {
+    // Synced, so that it is not written back during a burst.
+    const topic = await createTopic(cluster, BACKLOG.partitions, 'sync')
+    const load = { connections: 1, inFlight: 5, batches: BACKLOG.batches, batchesPerRequest: 4 }
+    const records = await produceAll(topic, { acks: -1, codec: 'none', ...load, ...LARGE_RECORDS })
+    let groupCount = 0
+    return {
+      async burst() {
+        const client = await loadClient(cluster, 'kafkajs', `${topic.name}-${groupCount++}`, variant)
+        // `disconnect` takes as long as this wait.
+        const consumer = client.consumer({ maxWaitTimeInMs: 250 })
+        const nextOffsets: number[] = Array(BACKLOG.partitions).fill(0)
+        let readCount = 0
+        let isInOrder = true
+        async function eachBatch({ batch: { partition, messages } }): Promise<void> {
+          isInOrder &&= Number(messages[0].offset) === nextOffsets[partition]
+          nextOffsets[partition] += messages.length
+          readCount += messages.length
+        }
+
+        await consumer.subscribe({ topic: topic.name, fromBeginning: true })
+        await consumer.run({ eachBatch })
+        const cost = await timed(cluster, () =>
+          until('the group has read the backlog', BACKLOG.readMsMax, () => readCount >= records, 5),
+        ).finally(() => consumer.disconnect())
+        if (!isInOrder || readCount !== records) throw new Error('The group skipped or repeated records')
+        return bulkSamples(records * LARGE_RECORDS.recordBytes, cost)
+      },
+      close: () => deleteTopic(cluster, topic),
+    }
+  },
+}
+
+/**
+ * A rolling restart. In each burst the application goes on while the next node restarts and catches up. It is measured from when
+ * that node leads again. No node gets fully warm, so the warm figures are those of the application's own rows.
+ */
+export const restart: Scenario = {
+  nodes: 3,
+  rows: [
+    { name: 'After a restart, end-to-end p50', unit: 'ms' },
+    { name: 'After a restart, end-to-end p99', unit: 'ms' },
+  ],
+  measureMs: 600_000,
+  async open(cluster) {
+    const topic = await createTopic(cluster, PARTITIONS, 'default')
+    const { send, close } = await connectApplication(cluster, 'replacement', topic.name, 'default')
+    let restarts = 0
+    return {
+      async burst() {
+        let isBack = false
+        const restarted = cluster
+          .restart(restarts++ % cluster.nodes.length)
+          .then(() => awaitInSync(cluster, topic))
+        void restarted.then(() => (isBack = true))
+        while (!isBack) await send(BURST_MS)
+
+        const [{ latenciesMs }] = await Promise.all([
+          send(AFTER_RESTART_MS),
+          electPreferredLeaders(cluster, topic),
+        ])
+        return percentiles(latenciesMs)
+      },
+      close: () => close().then(() => deleteTopic(cluster, topic)),
+    }
+  },
+}
