@@ -331,7 +331,10 @@ describe('tidy', () => {
   })
 
   it('has no import cycles, type imports included', () => {
-    const edges = new Map(sources.map((source) => [source.file, localImportsOf(source)]))
+    const scripts = ['bench', 'tools']
+      .flatMap((folder) => filesUnder(join(ROOT, folder)))
+      .map((file) => ({ file, text: readFileSync(file, 'utf8') }))
+    const edges = new Map([...sources, ...scripts].map((source) => [source.file, localImportsOf(source)]))
     const done = new Set<string>()
     const cycles: string[] = []
     const visit = (file: string, path: string[]): void => {
