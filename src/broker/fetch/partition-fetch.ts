@@ -70,7 +70,7 @@ export interface FetchParams {
    * Limits the memory of oversized batches. Followers have no gate: they are few, and replication must not wait for
    * consumers.
    */
-  readonly gate?: OversizedBatchGate
+  readonly gate?: OversizedBatchGate | undefined
   readonly readRemote?: RemoteReader
   /** False if not even the first batch may exceed the limits. */
   readonly atLeastOneBatch?: boolean | undefined

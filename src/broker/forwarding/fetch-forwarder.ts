@@ -4,8 +4,8 @@
  * The fetch goes through its partitions in order, as on a leader, so the same limits give the same response. When it reaches a
  * partition of which the gateway knows too little, it sends every leader a read for the rest of the fetch, and waits.
  *
- * A local replica would report an old high watermark. Redirecting does not work either: kafkajs keeps a preferred replica for
- * five minutes after that broker has died, and reads nothing from it meanwhile.
+ * The gateway's own replica serves only a backlog, because its high watermark may be old. Redirecting does not work: kafkajs keeps a
+ * preferred replica for five minutes after that broker has died, and reads nothing from it meanwhile.
  *
  * A partition is empty while its leader cannot be reached, because kafkajs would discard the whole response and rebalance.
  */
@@ -30,6 +30,7 @@ import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import type { ChannelServices } from '../peers/broker-channel.ts'
 import { LeaderFetch } from './leader-fetch.ts'
 import { mayBeKafkajs } from './legacy-producer.ts'
+import { LocalBacklog } from './local-backlog.ts'
 import { type ReadLimit, RemotePartition } from './remote-partition.ts'
 
 /** How long a leader's report that it has nothing more stays valid. A consumer that keeps up returns within this time. */
@@ -61,6 +62,8 @@ interface Route {
   readonly leader: LeaderFetch
   readonly partition: RemotePartition
 }
+
+type NeedsRead = (route: Route, target: FetchTarget, limit: ReadLimit) => boolean
 
 interface ForwardingGateway {
   readonly isEnabled: boolean
@@ -159,6 +162,10 @@ export class FetchForwarder {
       return partition.isExhausted && isCurrent
     }
 
+    const backlog = new LocalBacklog(this.#services, params, fetch.request.rackId)
+    const needsRead: NeedsRead = (route, target, limit) =>
+      !isKnown(route, limit) && !backlog.mayFill(target, route.partition, limit)
+
     let roundCount = 0
     const countsWhenRead = new Map<RemotePartition, number>()
     const readRemote: RemoteReader = (target, freeBytes, atLeastOneBatch, onRead) => {
@@ -167,6 +174,11 @@ export class FetchForwarder {
       const limit = {
         sizeBytesMax: Math.max(0, Math.min(target.partitionMaxBytes, freeBytes)),
         atLeastOneBatch,
+      }
+      const readAgain = (): boolean => readRemote(target, freeBytes, atLeastOneBatch, onRead)
+      if (backlog.mayFill(target, route.partition, limit)) {
+        backlog.read(target, route.partition, limit, (part) => (part === null ? readAgain() : onRead(part)))
+        return true
       }
       if (isKnown(route, limit)) {
         countsWhenRead.set(route.partition, route.partition.responseCount)
@@ -177,17 +189,22 @@ export class FetchForwarder {
       const rest = targets.slice(targets.indexOf(target))
       // If the estimate keeps proving too high, a last round requests everything that may still fit.
       const bytesPerOffset = roundCount++ < ESTIMATED_ROUNDS_MAX ? this.#bytesPerOffset : 0
-      this.#sendReads(fetch, rest, { sizeBytesMax: freeBytes, atLeastOneBatch }, bytesPerOffset, isKnown)
-      route.leader.awaitResponse(() => readRemote(target, freeBytes, atLeastOneBatch, onRead))
+      this.#sendReads(fetch, rest, { sizeBytesMax: freeBytes, atLeastOneBatch }, bytesPerOffset, needsRead)
+      route.leader.awaitResponse(readAgain)
       return true
     }
 
     fetchPartitions(this.#services.partitions, targets, { ...params, readRemote }, (outcome) => {
-      this.#sendPolls(fetch, params.maxBytes, Math.max(1, fetch.request.minBytes) - outcome.sizeBytes)
+      const missingBytes = Math.max(1, fetch.request.minBytes) - outcome.sizeBytes
+      this.#sendPolls(fetch, params.maxBytes, missingBytes, backlog)
       // A fetch ignores wake-ups while it reads, also those for a partition that it has already passed.
       if ([...countsWhenRead].some(([{ responseCount }, count]) => responseCount !== count))
         this.#services.world.clock.endOfTurn(() => fetch.wake())
-      done(outcome)
+      const release = (): void => {
+        outcome.release()
+        backlog.release()
+      }
+      done({ ...outcome, release })
     })
   }
 
@@ -282,18 +299,19 @@ export class FetchForwarder {
     targets: readonly FetchTarget[],
     space: ReadLimit,
     bytesPerOffset: number,
-    isKnown: (route: Route, limit: ReadLimit) => boolean,
+    needsRead: NeedsRead,
   ): void {
     const reads = new Map<LeaderFetch, Map<RemotePartition, number>>()
     let freeBytes = space.sizeBytesMax
     for (const target of targets) {
       const route = this.#routes.get(target)
       const sizeBytesMax = Math.max(0, Math.min(target.partitionMaxBytes, Math.floor(freeBytes)))
-      const { heldBytes, lag } = route?.partition ?? { heldBytes: 0, lag: this.#localLagOf(target) }
+      const heldBytes = route?.partition.heldBytes ?? 0
+      const lag = Math.max(route?.partition.lag ?? 0, heldBytes === 0 ? this.#localLagOf(target) : 0)
       freeBytes -= Math.min(sizeBytesMax, heldBytes + lag * bytesPerOffset)
 
       const atLeastOneBatch = space.atLeastOneBatch && target === targets[0]
-      if (route === undefined || isKnown(route, { sizeBytesMax, atLeastOneBatch })) continue
+      if (route === undefined || !needsRead(route, target, { sizeBytesMax, atLeastOneBatch })) continue
       const ofLeader = reads.get(route.leader) ?? new Map<RemotePartition, number>()
       reads.set(route.leader, ofLeader.set(route.partition, Math.max(0, sizeBytesMax - heldBytes)))
     }
@@ -319,7 +337,7 @@ export class FetchForwarder {
   }
 
   /** `missingBytes` is 0 or less if the fetch has enough, and the polls are for the next one. */
-  #sendPolls({ request }: WaitingFetch, maxBytes: number, missingBytes: number): void {
+  #sendPolls({ request }: WaitingFetch, maxBytes: number, missingBytes: number, backlog: LocalBacklog): void {
     const { clock } = this.#services.world
     const nowMs = clock.monotonicMs()
     const minBytes = Math.max(1, this.shareOf(missingBytes))
@@ -340,7 +358,7 @@ export class FetchForwarder {
       let heldBytes = 0
       for (const [{ partitionMaxBytes }, { partition }] of led) {
         const { failure, isExhausted, isRejected } = partition
-        const hasSpace = partition.heldBytes < Math.max(1, partitionMaxBytes)
+        const hasSpace = partition.heldBytes < Math.max(1, partitionMaxBytes) && !backlog.hasFilled(partition)
         heldBytes += partition.heldBytes
         if (failure === null) {
           if (hasSpace && !isRejected && (isExhausted || missingBytes > 0))

@@ -109,6 +109,19 @@ export class RemotePartition {
     this.#completeBytes = Math.max(this.heldBytes, this.isExhausted ? 0 : completeBytes)
   }
 
+  /** Call with a part from the gateway's own replica. Returns it with bounds that are no lower than those reported before. */
+  onReadLocally(part: FetchedPartition): FetchedPartition {
+    this.isExhausted = false
+    this.#report = {
+      errorCode: 0,
+      highWatermark: Math.max(part.highWatermark, this.#report?.highWatermark ?? 0),
+      lastStableOffset: Math.max(part.lastStableOffset, this.#report?.lastStableOffset ?? 0),
+      logStartOffset: Math.max(part.logStartOffset, this.#report?.logStartOffset ?? 0),
+      preferredReadReplica: part.preferredReadReplica,
+    }
+    return { ...part, ...this.#report, partition: null }
+  }
+
   /** Returns what the leader would have read within `limit`. */
   read(target: FetchTarget, limit: ReadLimit): FetchedPartition {
     const { records, sizeBytes, nextOffset } = this.#batchesWithin(limit)
