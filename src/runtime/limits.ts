@@ -138,6 +138,9 @@ export const limits = {
   recentAppendCopyBytesMax: 8 * KiB,
   /** Reads this close to the log end are assumed to hit the page cache, and run on the event loop. */
   warmTailBytes: 32 * MiB,
+  /** An older read of this size checks the page cache, and runs on the event loop if it hits. A run of them takes about 2 ms. */
+  cachedReadBytesMin: 256 * KiB,
+  cachedReadRunBytesMax: 8 * MiB,
   /** Size of one log write. Further appends go into the next. */
   writeBytesMax: 8 * MiB,
   /** Bytes per log that wait for a slow disk. Further appends are rejected. */

@@ -80,7 +80,13 @@ export class LogDirectory {
     world: DirectoryWorld,
     shared: Pick<
       LogEnvironment,
-      'files' | 'buffers' | 'recentAppends' | 'payloads' | 'producerBudget' | 'corruptionFound'
+      | 'files'
+      | 'buffers'
+      | 'recentAppends'
+      | 'cachedReads'
+      | 'payloads'
+      | 'producerBudget'
+      | 'corruptionFound'
     > &
       Pick<JournalEnvironment, 'journalBytes'>,
     onFailure: (directory: LogDirectory, error: DiskError) => void,

@@ -11,6 +11,7 @@ import { catchDiskError, isTransient, toDiskError } from '../disk-errors.ts'
 import { forEachLimited } from '../for-each-limited.ts'
 import type { Log } from '../log/log.ts'
 import type { LogConfig } from '../log/log-config.ts'
+import { CachedReads } from '../log/read/cached-reads.ts'
 import { RecentAppends } from '../log/read/recent-appends.ts'
 import { DEFAULT_PRODUCER_LIMITS, ProducerBudget, type ProducerLimits } from '../producers/producer-budget.ts'
 import type { ProducerState } from '../producers/producer-state.ts'
@@ -125,6 +126,7 @@ export class LogManager {
       files: new OpenFiles(world.disk, options.openFilesMax),
       buffers: new BufferPool(),
       recentAppends: new RecentAppends(),
+      cachedReads: new CachedReads(),
       payloads: new PayloadStreams(world.clock, world.codecPool, world.container),
       corruptionFound: (topic: string, partition: number) => this.onCorruptionFound(topic, partition),
       journalBytes: () => this.journalBytes(),

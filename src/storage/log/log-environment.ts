@@ -13,6 +13,7 @@ import type { PayloadStreams } from '../segment/payload-streams.ts'
 import type { Semaphore } from '../semaphore.ts'
 import type { LogVolume } from '../volumes/log-volume.ts'
 import type { WriteLatency } from './append/write-latency.ts'
+import type { CachedReads } from './read/cached-reads.ts'
 import type { RecentAppends } from './read/recent-appends.ts'
 
 export interface LogEnvironment {
@@ -22,6 +23,7 @@ export interface LogEnvironment {
   readonly files: OpenFiles
   readonly buffers: BufferPool
   readonly recentAppends: RecentAppends
+  readonly cachedReads: CachedReads
   readonly payloads: PayloadStreams
   readonly producerBudget: ProducerBudget
   readonly syncs: Semaphore

@@ -14,6 +14,7 @@ import type { Log } from '../../../src/storage/log/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../../src/storage/log/log-config.ts'
 import type { LogEnvironment } from '../../../src/storage/log/log-environment.ts'
 import type { LogSlice, ReadOptions, ReadOutcome } from '../../../src/storage/log/read/read-outcome.ts'
+import { CachedReads } from '../../../src/storage/log/read/cached-reads.ts'
 import { RecentAppends } from '../../../src/storage/log/read/recent-appends.ts'
 import { DEFAULT_PRODUCER_LIMITS, ProducerBudget } from '../../../src/storage/producers/producer-budget.ts'
 import { createLog, type LogCheckpoints, openLog } from '../../../src/storage/recovery/log-open.ts'
@@ -113,6 +114,7 @@ export class TestWorld {
       logger: silentLog,
       files: new OpenFiles(this.disk, 100),
       recentAppends: new RecentAppends(),
+      cachedReads: new CachedReads(),
       payloads: new PayloadStreams(this.clock, undefined),
       buffers: new BufferPool(),
       producerBudget: new ProducerBudget(this.clock, silentLog, DEFAULT_PRODUCER_LIMITS, () => []),

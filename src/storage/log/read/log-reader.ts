@@ -1,8 +1,8 @@
 /**
  * Reads whole batches, from the cache of recent appends or from the segment files into pooled buffers.
  *
- * The tail is in the page cache and is read synchronously. Older data is read asynchronously. Leading batches that
- * compaction emptied are skipped if records follow, so a consumer never stalls on them.
+ * The tail is in the page cache and is read synchronously. Older data is read asynchronously, unless `CachedReads` admits it.
+ * Leading batches that compaction emptied are skipped if records follow, so a consumer never stalls on them.
  *
  * The reader verifies every batch that it reads from a file. After an invalid batch, it requests a check of the segment and
  * repeats the read. The repeated read fails only if it begins in a corrupt range. If the segment is valid there, the index was
@@ -227,7 +227,9 @@ class ReadJob {
   /** Returns null if the read continues in the thread pool. If it throws, it has released the buffer. */
   #readChunk(buffer: Buffer, length: number): number | null {
     try {
-      if (this.#isWarm()) return this.#segment.log.use().readSync(buffer, 0, length, this.#position)
+      const file = this.#segment.log.use()
+      if (this.#isWarm() || this.#reader.state.environment.cachedReads.admits(file, this.#position, length))
+        return file.readSync(buffer, 0, length, this.#position)
       this.#readCold(buffer, length)
       return null
     } catch (error) {
