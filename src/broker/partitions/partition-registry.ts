@@ -19,8 +19,9 @@ import {
   type PartitionImage,
   topicByName,
 } from '../../coordination/metadata/image/image.ts'
+import { privateResourceType } from '../../coordination/metadata/private-resources.ts'
 import { type LeaderSettings, mayBeElected } from '../../coordination/replication/partition-leader.ts'
-import { TIER_RESOURCE_TYPE, tierStateOf } from '../../coordination/tiering/tier-state.ts'
+import { tierStateOf } from '../../coordination/tiering/tier-state.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { FetchRequest } from '../../protocol/messages/fetch.ts'
 import type { Clock, Timer } from '../../runtime/clock.ts'
@@ -284,7 +285,7 @@ export class PartitionRegistry {
   #followTiers(before: MetadataImage | null, image: MetadataImage): void {
     if (before === null || ![before, image].some(({ features }) => features.has(TIERING_FEATURE.name))) return
     for (const { id, partitions } of this.#byId.values()) {
-      const resource = { type: TIER_RESOURCE_TYPE, name: id }
+      const resource = { type: privateResourceType.tiering, name: id }
       const [was, is] = [configsOf(before, resource), configsOf(image, resource)]
       if (was === is || was.size + is.size === 0) continue
       for (const [index, partition] of partitions)

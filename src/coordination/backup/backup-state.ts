@@ -14,10 +14,10 @@ import type { MetadataDecision } from '../metadata/decision.ts'
 import { BACKUP_LEVEL, rangeOf, registeredRanges, SLUICE_BROKER_MARKER } from '../metadata/feature-support.ts'
 import { configsOf, type MetadataImage } from '../metadata/image/image.ts'
 import { isActive } from '../metadata/partitions/new-partition.ts'
+import { privateResourceType } from '../metadata/private-resources.ts'
 import type { MetadataRecord } from '../metadata/record.ts'
 
-export const BACKUP_RESOURCE_TYPE = 102
-const STATE_RESOURCE = { type: BACKUP_RESOURCE_TYPE, name: '' }
+const STATE_RESOURCE = { type: privateResourceType.backup, name: '' }
 
 /** A topic that is being filled from a restore point. It accepts no other writes meanwhile. */
 export interface TopicRestore {
@@ -112,7 +112,7 @@ export function backupStateOf(image: MetadataImage): BackupState {
 export function backupStateRecord(state: string): MetadataRecord {
   return {
     type: 'ConfigRecord',
-    value: { resourceType: BACKUP_RESOURCE_TYPE, resourceName: '', name: 'state', value: state },
+    value: { resourceType: privateResourceType.backup, resourceName: '', name: 'state', value: state },
   }
 }
 

@@ -1,5 +1,5 @@
 /** The metadata that a restore point stores, and the metadata that a cluster starts with after a restore. */
-import { BALANCER_RESOURCE_TYPE } from '../balancer/marks.ts'
+
 import { brokerDefinition, configResourceType } from '../configs/definition.ts'
 import { replicaTargetOf, replicaTargetRecord } from '../metadata/decide/grow-topics.ts'
 import { TIERING_FEATURE } from '../metadata/features.ts'
@@ -7,6 +7,7 @@ import type { MetadataImage, TopicImage } from '../metadata/image/image.ts'
 import { partitionRecord, snapshotRecords } from '../metadata/image/snapshot.ts'
 import { keepsEligibleLeaders } from '../metadata/partitions/eligible-leaders.ts'
 import { NO_LEADER } from '../metadata/partitions/partition-change.ts'
+import { isPrivateResourceType, privateResourceType } from '../metadata/private-resources.ts'
 import type { MetadataRecord } from '../metadata/record.ts'
 import { backupStateOf, backupStateRecord, NO_BACKUP } from './backup-state.ts'
 
@@ -35,9 +36,9 @@ function outlivesNodes(record: MetadataRecord): boolean {
   if (record.type !== 'ConfigRecord')
     return record.type !== 'RegisterBrokerRecord' && record.type !== 'RegisterControllerRecord'
   const { resourceType, resourceName, name } = record.value
-  if (resourceType === configResourceType.broker || resourceType === BALANCER_RESOURCE_TYPE)
+  if (resourceType === configResourceType.broker || resourceType === privateResourceType.balancer)
     return resourceName === ''
-  return resourceType < BALANCER_RESOURCE_TYPE && !name.endsWith('.replication.throttled.replicas')
+  return !isPrivateResourceType(resourceType) && !name.endsWith('.replication.throttled.replicas')
 }
 
 /** Omits the topics that are being restored, which would look whole. */

@@ -5,15 +5,16 @@
  * defaults, and it gives a topic the saved value only where those would remove more. With the same config files, topics keep
  * following them.
  */
+
 import { configResourceType } from '../configs/definition.ts'
 import { type NodeFacts, topicConfig } from '../metadata/config-layers.ts'
 import type { MetadataDecision } from '../metadata/decision.ts'
 import { configsOf, type MetadataImage } from '../metadata/image/image.ts'
+import { restoreResource } from '../metadata/private-resources.ts'
 import type { MetadataRecord } from '../metadata/record.ts'
 import { isInternalTopic } from '../metadata/topic-name.ts'
 
-/** A private resource type, which the points of a restored cluster leave out. */
-const RESOURCE = { type: 103, name: 'retention' }
+const RESOURCE = restoreResource.savedRetention
 const CLEANUP_POLICY = 'cleanup.policy'
 /** Apart from the policy, a higher value keeps more, and a negative one everything. */
 const NAMES = [

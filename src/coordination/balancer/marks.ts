@@ -4,10 +4,11 @@
  * It is stored as configs of a private resource type, which Kafka and earlier versions keep and ignore. The resource
  * with the empty name has the flags of the cluster. Every other one is a topic id, with a mark per partition.
  */
+
 import { configsOf, type MetadataImage } from '../metadata/image/image.ts'
+import { privateResourceType } from '../metadata/private-resources.ts'
 import type { MetadataRecord } from '../metadata/record.ts'
 
-export const BALANCER_RESOURCE_TYPE = 100
 /** Stands for all partitions of a topic. */
 export const ALL_PARTITIONS = '*'
 
@@ -16,7 +17,10 @@ export type Mark = 'manual' | 'moving'
 export type Flag = 'default' | 'requested'
 
 function record(resourceName: string, name: string, value: string | null): MetadataRecord {
-  return { type: 'ConfigRecord', value: { resourceType: BALANCER_RESOURCE_TYPE, resourceName, name, value } }
+  return {
+    type: 'ConfigRecord',
+    value: { resourceType: privateResourceType.balancer, resourceName, name, value },
+  }
 }
 
 export function markRecord(topicId: string, partition: number | string, mark: Mark | null): MetadataRecord {
@@ -28,11 +32,11 @@ export function flagRecords(image: MetadataImage, flag: Flag, isSet: boolean): M
 }
 
 export function hasFlag(image: MetadataImage, flag: Flag): boolean {
-  return configsOf(image, { type: BALANCER_RESOURCE_TYPE, name: '' }).has(flag)
+  return configsOf(image, { type: privateResourceType.balancer, name: '' }).has(flag)
 }
 
 export function marksOf(image: MetadataImage, topicId: string): ReturnType<typeof configsOf> {
-  return configsOf(image, { type: BALANCER_RESOURCE_TYPE, name: topicId })
+  return configsOf(image, { type: privateResourceType.balancer, name: topicId })
 }
 
 export function markOf(marks: ReturnType<typeof marksOf>, partition: number): Mark | undefined {
@@ -42,8 +46,8 @@ export function markOf(marks: ReturnType<typeof marksOf>, partition: number): Ma
 }
 
 export function* allMarks(image: MetadataImage): Generator<{ topicId: string; key: string; mark: Mark }> {
-  for (const { resource, values } of image.configs.values(`${BALANCER_RESOURCE_TYPE}:`)) {
-    if (resource.type !== BALANCER_RESOURCE_TYPE) return
+  for (const { resource, values } of image.configs.values(`${privateResourceType.balancer}:`)) {
+    if (resource.type !== privateResourceType.balancer) return
     if (resource.name !== '')
       for (const [key, mark] of values) yield { topicId: resource.name, key, mark: mark as Mark }
   }

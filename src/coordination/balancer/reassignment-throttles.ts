@@ -4,6 +4,7 @@
  *
  * They are stored as configs of a private resource type: a resource is a topic id, with a rate per partition.
  */
+
 import type {
   AlterPartitionReassignmentsRequest,
   AlterPartitionReassignmentsResponseInput,
@@ -16,15 +17,19 @@ import {
 } from '../metadata/feature-support.ts'
 import { configsOf, type MetadataImage } from '../metadata/image/image.ts'
 import { isReassigning } from '../metadata/partitions/reassignment.ts'
+import { privateResourceType } from '../metadata/private-resources.ts'
 import type { MetadataRecord } from '../metadata/record.ts'
-
-const RESOURCE_TYPE = 105
 
 function throttleRecord(topicId: string, partition: number, bytesPerSecond: number | null): MetadataRecord {
   const value = bytesPerSecond === null ? null : String(bytesPerSecond)
   return {
     type: 'ConfigRecord',
-    value: { resourceType: RESOURCE_TYPE, resourceName: topicId, name: String(partition), value },
+    value: {
+      resourceType: privateResourceType.reassignmentThrottles,
+      resourceName: topicId,
+      name: String(partition),
+      value,
+    },
   }
 }
 
@@ -35,7 +40,9 @@ function hasReassignment(image: MetadataImage, topicId: string, index: number): 
 
 /** In bytes per second. */
 export function throttleOf(image: MetadataImage, topicId: string, partition: number): number | null {
-  const text = configsOf(image, { type: RESOURCE_TYPE, name: topicId }).get(String(partition))
+  const text = configsOf(image, { type: privateResourceType.reassignmentThrottles, name: topicId }).get(
+    String(partition),
+  )
   return text === undefined ? null : Number(text)
 }
 
@@ -67,8 +74,8 @@ export function throttleRecords(
 /** Removes the throttles whose reassignment has ended. */
 export function endedThrottleRecords(image: MetadataImage): MetadataRecord[] {
   const records: MetadataRecord[] = []
-  for (const { resource, values } of image.configs.values(`${RESOURCE_TYPE}:`)) {
-    if (resource.type !== RESOURCE_TYPE) break
+  for (const { resource, values } of image.configs.values(`${privateResourceType.reassignmentThrottles}:`)) {
+    if (resource.type !== privateResourceType.reassignmentThrottles) break
     for (const [key] of values)
       if (!hasReassignment(image, resource.name, Number(key)))
         records.push(throttleRecord(resource.name, Number(key), null))

@@ -7,6 +7,7 @@
  * An earlier version, as the controller, would never clear one. So all of them are void while such a broker is active,
  * and each ends with the incarnation that it describes.
  */
+
 import type { Corruption } from '../../common/reports/corruption.ts'
 import {
   IMPAIRMENTS_LEVEL,
@@ -15,9 +16,8 @@ import {
   SLUICE_BROKER_MARKER,
 } from '../metadata/feature-support.ts'
 import type { BrokerImage, MetadataImage, PartitionImage } from '../metadata/image/image.ts'
+import { privateResourceType } from '../metadata/private-resources.ts'
 import type { MetadataRecord } from '../metadata/record.ts'
-
-const RESOURCE_TYPE = 101
 
 /** From the most specific cause to the least. */
 export const impairmentCauses = [
@@ -114,8 +114,8 @@ interface StoredImpairment extends Omit<Impairment, 'cause'> {
 }
 
 function* storedValues(image: MetadataImage): Generator<[number, ReadonlyMap<string, string>]> {
-  for (const { resource, values } of image.configs.values(`${RESOURCE_TYPE}:`)) {
-    if (resource.type !== RESOURCE_TYPE) return
+  for (const { resource, values } of image.configs.values(`${privateResourceType.impairments}:`)) {
+    if (resource.type !== privateResourceType.impairments) return
     yield [Number(resource.name), new Map(values)]
   }
 }
@@ -205,7 +205,7 @@ export function impairmentRecords(image: MetadataImage, wanted: Impairments): Me
     for (const name of new Set([...(before.get(brokerId)?.keys() ?? []), ...after.keys()])) {
       const value = after.get(name) ?? null
       if (value === (before.get(brokerId)?.get(name) ?? null)) continue
-      const resource = { resourceType: RESOURCE_TYPE, resourceName: String(brokerId) }
+      const resource = { resourceType: privateResourceType.impairments, resourceName: String(brokerId) }
       records.push({ type: 'ConfigRecord', value: { ...resource, name, value } })
     }
   }

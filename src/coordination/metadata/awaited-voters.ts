@@ -5,11 +5,12 @@
  * have a majority of the configured voters. Both commands therefore set a mark, and a marked history takes writes only with that
  * majority. The controller removes the mark when all have joined. Earlier releases set none, and ignore it.
  */
+
 import { configsOf, type MetadataImage } from './image/image.ts'
+import { restoreResource } from './private-resources.ts'
 import type { MetadataRecord } from './record.ts'
 
-/** A private resource type, which restore points leave out. */
-const RESOURCE = { type: 103, name: 'voters' }
+const RESOURCE = restoreResource.awaitedVoters
 const MARK = 'awaited'
 
 export interface VoterCounts {

@@ -5,13 +5,14 @@
  * switch it off, so it must get no replicas. Its directory ids tell it from a successor with the same broker id. They are
  * stored as a config of a private resource type, which Kafka and earlier versions keep and ignore, until that id registers.
  */
+
 import { configResourceType } from '../configs/definition.ts'
 import { type BrokerImage, configsOf, type MetadataImage } from './image/image.ts'
+import { privateResourceType } from './private-resources.ts'
 import type { MetadataRecord } from './record.ts'
 
-const REMOVED_RESOURCE_TYPE = 106
 const CORDON = { type: configResourceType.broker, name: 'cordoned.log.dirs' } as const
-const REMOVED_DIRECTORIES = { type: REMOVED_RESOURCE_TYPE, name: 'directories' } as const
+const REMOVED_DIRECTORIES = { type: privateResourceType.removedBrokers, name: 'directories' } as const
 const ALL_DIRECTORIES = '*'
 
 type Key = typeof CORDON | typeof REMOVED_DIRECTORIES

@@ -47,7 +47,6 @@ export const PRIVATE_FEATURES: readonly string[] = [
   SHARED_ADDRESS_FEATURE,
   SYNCED_EPOCHS_FEATURE,
 ]
-export const PRIVATE_FEATURE_RESOURCE_TYPE = 120
 
 /** The quorum stores this level in control records. It is not in the image. */
 export const KRAFT_VERSION = 'kraft.version'

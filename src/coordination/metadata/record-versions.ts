@@ -6,13 +6,9 @@
  */
 
 import { encodeMetadataRecord } from '../../protocol/stored/metadata.ts'
-import {
-  ELIGIBLE_LEADERS_FEATURE,
-  METADATA_VERSION,
-  PRIVATE_FEATURE_RESOURCE_TYPE,
-  PRIVATE_FEATURES,
-} from './features.ts'
+import { ELIGIBLE_LEADERS_FEATURE, METADATA_VERSION, PRIVATE_FEATURES } from './features.ts'
 import type { MetadataImage } from './image/image.ts'
+import { privateResourceType } from './private-resources.ts'
 import type { MetadataRecord, RegisterBrokerRecord } from './record.ts'
 
 export type FinalizedLevels = MetadataImage['features']
@@ -70,7 +66,7 @@ export function asStored(record: MetadataRecord, features: FinalizedLevels): Met
       const { name, featureLevel } = record.value
       if (!PRIVATE_FEATURES.includes(name)) return record
       const value = {
-        resourceType: PRIVATE_FEATURE_RESOURCE_TYPE,
+        resourceType: privateResourceType.features,
         resourceName: '',
         name,
         value: String(featureLevel),

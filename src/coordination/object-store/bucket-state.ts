@@ -1,6 +1,7 @@
 /** What the metadata holds about the bucket as a whole, as configs of the backups' private resource type. */
-import { BACKUP_RESOURCE_TYPE } from '../backup/backup-state.ts'
+
 import { configsOf, type MetadataImage } from '../metadata/image/image.ts'
+import { privateResourceType } from '../metadata/private-resources.ts'
 import type { MetadataRecord } from '../metadata/record.ts'
 import type { PointRun } from './point-runs.ts'
 import type { Writers } from './writer-marks.ts'
@@ -50,7 +51,7 @@ export interface BucketEntries {
 }
 
 export function encodedEntry(image: MetadataImage, name: string): string | null {
-  return configsOf(image, { type: BACKUP_RESOURCE_TYPE, name: ENTRIES }).get(name) ?? null
+  return configsOf(image, { type: privateResourceType.backup, name: ENTRIES }).get(name) ?? null
 }
 
 export function bucketEntry<Name extends keyof BucketEntries>(
@@ -61,7 +62,10 @@ export function bucketEntry<Name extends keyof BucketEntries>(
 }
 
 function configRecord(resourceName: string, name: string, value: string | null): MetadataRecord {
-  return { type: 'ConfigRecord', value: { resourceType: BACKUP_RESOURCE_TYPE, resourceName, name, value } }
+  return {
+    type: 'ConfigRecord',
+    value: { resourceType: privateResourceType.backup, resourceName, name, value },
+  }
 }
 
 export function entryRecord(name: string, value: string | null): MetadataRecord {
@@ -75,7 +79,7 @@ export function generationName(of: { topicId: string; partition: number; generat
 
 /** The last revision of each generation that this cluster has deleted, by `generationName`, until its objects are gone. */
 export function deletedGenerations(image: MetadataImage): Map<string, number> {
-  const values = configsOf(image, { type: BACKUP_RESOURCE_TYPE, name: DELETIONS })
+  const values = configsOf(image, { type: privateResourceType.backup, name: DELETIONS })
   return new Map(Array.from(values, ([name, revision]) => [name, Number(revision)]))
 }
 

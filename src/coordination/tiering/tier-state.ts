@@ -4,13 +4,13 @@
  * A partition is tiered while it has a state. From then on its log start offset is the state's, and its logs hold only a
  * suffix: no replica drops a segment before a committed state covers it.
  */
+
 import { type RemoteSegment, tierKeys } from '../../protocol/stored/tier.ts'
 import { configResourceType } from '../configs/definition.ts'
 import { configsOf, type MetadataImage } from '../metadata/image/image.ts'
+import { privateResourceType } from '../metadata/private-resources.ts'
 import type { MetadataRecord } from '../metadata/record.ts'
 
-/** The resource of a topic id has a state for each partition. That of the empty name has the owner and the brokers' problems. */
-export const TIER_RESOURCE_TYPE = 104
 export const OWNER_CONFIG = 'owner'
 
 export type OffsetRange = readonly [fromOffset: number, toOffset: number]
@@ -115,7 +115,7 @@ export function directoryOf(ownerId: string, { topicId, partition, state }: Tier
 }
 
 export function tierStateOf(image: MetadataImage, topicId: string, partition: number): TierState | null {
-  const text = configsOf(image, { type: TIER_RESOURCE_TYPE, name: topicId }).get(String(partition))
+  const text = configsOf(image, { type: privateResourceType.tiering, name: topicId }).get(String(partition))
   return text === undefined ? null : JSON.parse(text)
 }
 
@@ -127,7 +127,7 @@ export function isTieringEnabled(image: MetadataImage, topic: string): boolean {
 /** Includes those of deleted topics, until the sweeper has removed them. */
 export function* tieredPartitions(image: MetadataImage): Generator<TieredPartition> {
   for (const { resource, values } of image.configs.values()) {
-    if (resource.type !== TIER_RESOURCE_TYPE || resource.name === '') continue
+    if (resource.type !== privateResourceType.tiering || resource.name === '') continue
     for (const [name, text] of values)
       yield { topicId: resource.name, partition: Number(name), state: JSON.parse(text) }
   }
@@ -142,7 +142,10 @@ export function tierStateRecord(topicId: string, partition: number, state: TierS
 }
 
 export function tierRecord(resourceName: string, name: string, value: string | null): MetadataRecord {
-  return { type: 'ConfigRecord', value: { resourceType: TIER_RESOURCE_TYPE, resourceName, name, value } }
+  return {
+    type: 'ConfigRecord',
+    value: { resourceType: privateResourceType.tiering, resourceName, name, value },
+  }
 }
 
 /**
@@ -150,7 +153,7 @@ export function tierRecord(resourceName: string, name: string, value: string | n
  * delete its predecessor's objects.
  */
 export function tierOwnerOf(image: MetadataImage): string | null {
-  return configsOf(image, { type: TIER_RESOURCE_TYPE, name: '' }).get(OWNER_CONFIG) ?? null
+  return configsOf(image, { type: privateResourceType.tiering, name: '' }).get(OWNER_CONFIG) ?? null
 }
 
 /** Whether a partition has retained records under the cluster's own prefix. */
@@ -165,7 +168,7 @@ export function isOwnerInUse(image: MetadataImage): boolean {
 
 /** Why the broker's last upload, read or sweep failed. It names no topic, because health reports show it. */
 export function tierProblemOf(image: MetadataImage, brokerId: number): string | null {
-  return configsOf(image, { type: TIER_RESOURCE_TYPE, name: '' }).get(String(brokerId)) ?? null
+  return configsOf(image, { type: privateResourceType.tiering, name: '' }).get(String(brokerId)) ?? null
 }
 
 export function tierWarnings(image: MetadataImage): string[] {

@@ -4,7 +4,7 @@ import { BackupWatch } from '../../../src/broker/backup/backup-watch.ts'
 import { LeaderTerm } from '../../../src/broker/backup/leader-term.ts'
 import { PointTaker } from '../../../src/broker/backup/point-taker.ts'
 import { RetryableBackupError } from '../../../src/broker/object-store/errors.ts'
-import { TIER_RESOURCE_TYPE } from '../../../src/coordination/tiering/tier-state.ts'
+import { privateResourceType } from '../../../src/coordination/metadata/private-resources.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { stepAction } from '../../../src/protocol/extensions/backup.ts'
 import { AS_OF_UNKNOWN } from '../../../src/protocol/stored/backup.ts'
@@ -288,7 +288,7 @@ describe('a point', () => {
     upload('a', 0, 5)
     upload('a', 5, 10)
     const tier = JSON.stringify({ endOffset: 5, isUnsure: true })
-    quorum.setConfig(TIER_RESOURCE_TYPE, idOf('a'), '0', tier)
+    quorum.setConfig(privateResourceType.tiering, idOf('a'), '0', tier)
     quorum.setTopic('a', [-1])
     const [copy] = (await takeAfterGrace()).manifest.partitions
     expect(JSON.parse(copy.tier).isUnsure).toBe(false)

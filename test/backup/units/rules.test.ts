@@ -7,10 +7,9 @@ import { pointRecords, restoredRecords } from '../../../src/coordination/backup/
 import { staleCopy, stalenessOf } from '../../../src/coordination/backup/stale-copies.ts'
 import { groupRewinds, shareRewinds } from '../../../src/coordination/backup/stale-positions.ts'
 import { mergeOffset, PACK_BYTES, uploadOffset } from '../../../src/coordination/backup/upload-plan.ts'
-import { BALANCER_RESOURCE_TYPE } from '../../../src/coordination/balancer/marks.ts'
 import { configResourceType } from '../../../src/coordination/configs/definition.ts'
 import { replicaTargetRecord } from '../../../src/coordination/metadata/decide/grow-topics.ts'
-import { TIER_RESOURCE_TYPE } from '../../../src/coordination/tiering/tier-state.ts'
+import { privateResourceType } from '../../../src/coordination/metadata/private-resources.ts'
 import { AS_OF_POINT, AS_OF_UNKNOWN } from '../../../src/protocol/stored/backup.ts'
 import { fakeBroker, idOf, reportOf } from './support.ts'
 
@@ -78,7 +77,7 @@ it.each([
 ])('takes a tier state that differs by %j for outdated: %s', (change, isOutdated) => {
   const { quorum } = fakeBroker()
   const known = { generation: 1, revision: 5, startOffset: 10 }
-  quorum.setConfig(TIER_RESOURCE_TYPE, 'a', '0', JSON.stringify(known))
+  quorum.setConfig(privateResourceType.tiering, 'a', '0', JSON.stringify(known))
   const report = { topicId: 'a', partition: 0, tier: JSON.stringify({ ...known, ...change }) }
   expect(hasOutdatedTier(quorum.image, new Map([[partitionKey(report), report]]))).toBe(isOutdated)
 })
@@ -110,8 +109,8 @@ describe('the metadata of a point', () => {
     [broker, '', 'log.retention.ms', true, false],
     [broker, '1', 'log.retention.ms', false, false],
     [broker, '', 'plugin.secret', false, true],
-    [BALANCER_RESOURCE_TYPE, '', 'mark', true, false],
-    [TIER_RESOURCE_TYPE, 'a', '0', false, false],
+    [privateResourceType.balancer, '', 'mark', true, false],
+    [privateResourceType.tiering, 'a', '0', false, false],
   ])('has the config %i:%s %s: %s', (type, resource, name, isKept, isCredential) => {
     const { quorum } = fakeBroker()
     quorum.setTopic('restoring')

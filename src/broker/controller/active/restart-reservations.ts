@@ -5,8 +5,10 @@
  * Kafka and earlier versions keep and ignore. Renewals stay in memory, like broker sessions: a new controller grants the
  * full time again, and no wall clock is involved.
  */
+
 import type { MetadataDecision } from '../../../coordination/metadata/decision.ts'
 import { configsOf, type MetadataImage } from '../../../coordination/metadata/image/image.ts'
+import { privateResourceType } from '../../../coordination/metadata/private-resources.ts'
 import type { MetadataRecord } from '../../../coordination/metadata/record.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import {
@@ -17,7 +19,7 @@ import {
 import type { Clock } from '../../../runtime/clock.ts'
 import type { MetadataQuorum } from '../../quorum/metadata-quorum.ts'
 
-const RESOURCE = { type: 107, name: '' }
+const RESOURCE = { type: privateResourceType.restartReservation, name: '' }
 const KEY = 'reservation'
 
 type Reservation = Pick<ReserveRestartRequest, 'reservationId' | 'nodeId'>

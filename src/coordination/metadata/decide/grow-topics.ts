@@ -24,6 +24,7 @@ import { isActive } from '../partitions/new-partition.ts'
 import { changePartition } from '../partitions/partition-change.ts'
 import { isCordoned } from '../partitions/placement.ts'
 import { isReassigning, planReassignment } from '../partitions/reassignment.ts'
+import { restoreResource } from '../private-resources.ts'
 import type { MetadataRecord } from '../record.ts'
 import { USAGE_TOPIC } from '../topic-name.ts'
 
@@ -35,8 +36,7 @@ const INTERNAL_TOPICS: readonly (readonly [string, string])[] = [
   [USAGE_TOPIC, 'offsets.topic.replication.factor'],
 ]
 
-/** A private resource type. The resource with the empty name maps the ids of restored topics to their replication factors. */
-const TARGETS = { type: 103, name: '' }
+const TARGETS = restoreResource.replicaTargets
 
 /** Null removes the target. */
 export function replicaTargetRecord(topicId: string, replicationFactor: number | null): MetadataRecord {

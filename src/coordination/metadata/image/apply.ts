@@ -8,7 +8,7 @@
  * The records of a metadata transaction take effect atomically at its EndTransactionRecord (KIP-868).
  */
 
-import { PRIVATE_FEATURE_RESOURCE_TYPE } from '../features.ts'
+import { privateResourceType } from '../private-resources.ts'
 import type { MetadataRecord } from '../record.ts'
 import {
   applyBrokerChange,
@@ -129,7 +129,7 @@ function applyRecord(draft: Draft, record: MetadataRecord): string | undefined {
     case 'ProducerIdsRecord':
       return applyProducerIds(draft, record.value)
     case 'ConfigRecord':
-      return record.value.resourceType === PRIVATE_FEATURE_RESOURCE_TYPE
+      return record.value.resourceType === privateResourceType.features
         ? applyFeatureLevel(draft, { name: record.value.name, featureLevel: Number(record.value.value) })
         : applyConfig(draft, record.value)
     case 'ClientQuotaRecord':
