@@ -5,11 +5,8 @@
  * client switches to another broker, because an isolated broker keeps returning its old view. A leader with
  * an older leader epoch than one already seen is ignored (KIP-320). Retriable errors are retried with
  * exponential back-off until the call's deadline. Other errors are thrown immediately.
- *
- * The bootstrap addresses always stay candidates, so the client finds a cluster whose brokers have all moved (KIP-899).
  */
 
-import { formatAddress } from '../common/address.ts'
 import { type Backoff, backoffMs, withJitter } from '../common/backoff.ts'
 import { evictOldest } from '../common/collections/evict-oldest.ts'
 import { errorCode } from '../protocol/errors.ts'
@@ -26,12 +23,13 @@ import { repeat } from '../runtime/scheduling/waiting.ts'
 import type { Tls, TlsClientOptions } from '../runtime/tls.ts'
 import type { Tracer } from '../runtime/tracing/tracer.ts'
 import type { CustomSaslOptions, SaslOptions } from '../security/sasl/sasl-options.ts'
-import { brokerError, ClientError, isLoginRefused, noLeaderError } from './client-error.ts'
+import { brokerError, ClientError, noLeaderError } from './client-error.ts'
 import { Bootstrap } from './network/bootstrap.ts'
+import { BrokerChoice } from './network/broker-choice.ts'
 import type { BrokerConnection, ConnectionOptions } from './network/connection.ts'
 import { ConnectionPool } from './network/connection-pool.ts'
 import type { Remedies } from './network/remedies.ts'
-import { findTunnel, type Tunnel } from './network/tunnel.ts'
+import type { Tunnel } from './network/tunnel.ts'
 
 export interface ClientWorld {
   readonly clock: Clock
@@ -114,11 +112,6 @@ export type CoordinatorType = keyof typeof KEY_TYPES
 export const DEFAULT_CLIENT_ID = 'sluice'
 
 const RETRY_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 }
-/**
- * How long to wait for a handshake before also trying the next broker. A frozen broker accepts connections
- * but never responds.
- */
-const HANDSHAKE_WAIT_MS = 1_000
 const ANY_NODE = -1
 const NO_LEADER = -1
 
@@ -134,11 +127,8 @@ export class Cluster {
   readonly calendar: Clock
   /** Opens the same cluster again, with connections and metadata of its own. The caller closes it. */
   readonly fork: () => Cluster
-  #bootstrap: Bootstrap
-  /** All pools share this object, so they all use a tunnel's client id. */
-  readonly #connectionOptions: ConnectionOptions & { clientId: string }
-  readonly #onTunnel: ClusterOptions['onTunnel']
-  #tunnelCheck: Promise<void> | null = null
+  readonly #connectionOptions: ConnectionOptions
+  readonly #choice: BrokerChoice
   readonly #retryMs: number
   readonly #pool: ConnectionPool
   readonly #lanePools = new Set<ConnectionPool>()
@@ -149,24 +139,16 @@ export class Cluster {
   readonly #topics = new Map<string, TopicMetadata>()
   /** The highest leader epoch seen, by topic id and partition. */
   readonly #leaderEpochs = new Map<string, number>()
-  /**
-   * Selects the first candidate for requests that any broker can serve. Incrementing it rotates to the next
-   * broker.
-   */
-  #rotation = 0
   #nodes = new Map<number, Node>()
   #controllerId = ANY_NODE
   #clusterId: string | null = null
-  #hasConnected = false
-  /** A shared address has responded. All metadata begins on such a connection, so this is known before any node is. */
-  #isShared = false
   #closed = false
 
   constructor(world: ClientWorld, options: ClusterOptions, remedies?: Remedies) {
     this.world = world
     this.calendar = world.calendar ?? world.clock
     this.fork = () => new Cluster(world, options, remedies)
-    this.#bootstrap = new Bootstrap(options.bootstrap, options.discoverBrokers, world.warn)
+    const bootstrap = new Bootstrap(options.bootstrap, options.discoverBrokers, world.warn)
     const sasl = options.customSasl ?? options.sasl
     this.#connectionOptions = {
       clientId: options.clientId ?? DEFAULT_CLIENT_ID,
@@ -180,9 +162,15 @@ export class Cluster {
       advertiserOf: (host, port) =>
         this.nodes.find((node) => node.host === host && node.port === port)?.nodeId,
     }
-    this.#onTunnel = options.onTunnel
     this.#retryMs = options.retryMs ?? 15_000
     this.#pool = this.#newPool()
+    this.#choice = new BrokerChoice(world, {
+      bootstrap,
+      pool: this.#pool,
+      connectionOptions: this.#connectionOptions,
+      knownBrokers: () => this.#nodes.values(),
+      onTunnel: options.onTunnel,
+    })
   }
 
   get nodes(): readonly Node[] {
@@ -191,7 +179,7 @@ export class Cluster {
 
   /** Whether all nodes are reached through one address. */
   get isShared(): boolean {
-    return this.#isShared
+    return this.#choice.isShared
   }
 
   get isClosed(): boolean {
@@ -200,8 +188,8 @@ export class Cluster {
 
   /** The bootstrap addresses, if they have led to a broker and have not failed since. */
   get provenBootstrap(): string[] | null {
-    if (!this.#hasConnected || this.#bootstrap.isStale) return null
-    return this.#bootstrap.addresses.map(({ host, port }) => `[${host}]:${port}`)
+    if (!this.#choice.hasConnected || this.#choice.bootstrap.isStale) return null
+    return this.#choice.bootstrap.addresses.map(({ host, port }) => `[${host}]:${port}`)
   }
 
   get controllerId(): number {
@@ -272,12 +260,12 @@ export class Cluster {
     options: { readonly versionMax?: number; readonly timeoutMs?: number } = {},
   ): Promise<StructValue<R>> {
     const connection = await this.connection(nodeId)
-    const rotation = this.#rotation
+    const rotation = this.#choice.rotation
     try {
       return await connection.request(api, body, options)
     } catch (error) {
       // Concurrent requests that fail on the same broker rotate only once.
-      if (nodeId === null && rotation === this.#rotation) this.#rotation++
+      if (nodeId === null && rotation === this.#choice.rotation) this.#choice.rotate()
       throw error
     }
   }
@@ -285,22 +273,7 @@ export class Cluster {
   /** Returns a connection to a broker, or to any broker if `nodeId` is null. */
   async connection(nodeId: number | null): Promise<BrokerConnection> {
     if (nodeId !== null && nodeId !== ANY_NODE) return this.#connectTo(nodeId, this.#pool)
-    if (this.#onTunnel === undefined) return this.#anyConnection()
-
-    // The check precedes all metadata, so no request can reach another cluster at an advertised address.
-    const connection = await this.#anyConnection()
-    this.#tunnelCheck ??= this.#maybeUseTunnel(connection)
-    await this.#tunnelCheck
-    return connection.isOpen ? connection : this.#anyConnection()
-  }
-
-  async #maybeUseTunnel(connection: BrokerConnection): Promise<void> {
-    const tunnel = await findTunnel(this.world, this.#connectionOptions, connection)
-    if (tunnel === null) return
-    this.#connectionOptions.clientId = tunnel.clientId
-    this.#bootstrap = new Bootstrap([formatAddress(tunnel.address)], undefined)
-    connection.close()
-    this.#onTunnel?.(tunnel)
+    return this.#choice.connect()
   }
 
   /** The lane shares this cluster's metadata, and closes with it at the latest. */
@@ -321,7 +294,7 @@ export class Cluster {
   #newPool(): ConnectionPool {
     return new ConnectionPool(this.world, this.#connectionOptions, () => {
       // With acks=0, a disconnect is the only sign that the broker is no longer the leader.
-      if (this.#topics.size > 0) this.#rotation++
+      if (this.#topics.size > 0) this.#choice.rotate()
       this.#topics.clear()
     })
   }
@@ -339,7 +312,7 @@ export class Cluster {
 
   /** Behind a shared address each node has a connection of its own, which names it. */
   #dial({ nodeId, host, port }: Omit<Node, 'rack'>, pool: ConnectionPool): Promise<BrokerConnection> {
-    return pool.connect(host, port, this.#isShared ? nodeId : undefined)
+    return pool.connect(host, port, this.#choice.isShared ? nodeId : undefined)
   }
 
   /**
@@ -380,14 +353,14 @@ export class Cluster {
 
   /** Like `refresh`, at the next broker, because the current one may be silent. */
   refreshElsewhere(topics: readonly string[]): Promise<MetadataResponse> {
-    this.#rotation++
+    this.#choice.rotate()
     return this.refresh(topics)
   }
 
   /** Forgets the cluster, so that the next request goes to a bootstrap address (KIP-1102). */
   #rebootstrap(): void {
     this.#clusterId = null
-    this.#bootstrap.invalidate()
+    this.#choice.bootstrap.invalidate()
     for (const known of [this.#nodes, this.#topics, this.#coordinators, this.#leaderEpochs]) known.clear()
     this.#pool.disconnect(new ClientError('CONNECTION_LOST', 'the client is bootstrapping again', true))
   }
@@ -435,14 +408,9 @@ export class Cluster {
       const { topics } = await this.refresh([name], create)
       const topic = topics.find((candidate) => candidate.name === name)
       const isUnknown = topic?.errorCode === errorCode.UNKNOWN_TOPIC_OR_PARTITION
-      if (!isUnknown || attempts >= this.#rotationsMax) return topic
-      this.#rotation++
+      if (!isUnknown || attempts >= this.#choice.rotationsMax) return topic
+      this.#choice.rotate()
     }
-  }
-
-  /** The number of rotations that covers every known broker. */
-  get #rotationsMax(): number {
-    return this.#bootstrap.addresses.length + this.#nodes.size
   }
 
   /** Returns the id of a partition's leader. */
@@ -458,7 +426,7 @@ export class Cluster {
       let found = await find()
       // Partitions may have been added since the topic was cached, and an isolated broker would not know
       // them.
-      for (let attempts = 0; found === undefined && attempts < this.#rotationsMax; attempts++) {
+      for (let attempts = 0; found === undefined && attempts < this.#choice.rotationsMax; attempts++) {
         this.forget(topic)
         found = await find()
       }
@@ -494,7 +462,7 @@ export class Cluster {
    * Invalidates a topic's metadata. Rotates to the next broker only once, however many callers find it stale.
    */
   forget(topic: string): void {
-    if (this.#topics.delete(topic)) this.#rotation++
+    if (this.#topics.delete(topic)) this.#choice.rotate()
   }
 
   /** Returns the id of the coordinator of a group or a transactional id. */
@@ -543,72 +511,14 @@ export class Cluster {
   /** Invalidates a cached coordinator. */
   forgetCoordinator(key: string, type: CoordinatorType = 'group'): void {
     this.#coordinators.delete(`${type} ${key}`)
-    this.#rotation++
+    this.#choice.rotate()
   }
 
   async close(): Promise<void> {
     this.#closed = true
-    this.#bootstrap.close()
+    this.#choice.bootstrap.close()
     for (const end of this.#pauses) end()
     for (const timer of this.#idleTimers) timer.cancel()
     await Promise.all([this.#pool, ...this.#lanePools].map((pool) => pool.close()))
-  }
-
-  /**
-   * Tries the brokers in turn and returns the first to complete its handshake. A slow attempt continues while
-   * the next one starts.
-   */
-  async #anyConnection(): Promise<BrokerConnection> {
-    if (this.#bootstrap.isStale) await this.#discover()
-    const all = [...this.#bootstrap.addresses, ...this.#nodes.values()]
-    const rotation = this.#rotation
-    const first = rotation % all.length
-    const candidates = [...all.slice(first), ...all.slice(0, first)]
-    const dialled: Promise<BrokerConnection>[] = []
-    let failure: unknown = new ClientError('CONNECTION_FAILED', 'no broker to connect to', false)
-    let hasFinalFailure = false
-    for (const [index, { host, port }] of candidates.entries()) {
-      const newest = this.#pool.connect(host, port)
-      dialled.push(newest)
-      const failed = newest.catch((error: unknown) => {
-        // A broker that is down must not hide a misconfiguration, which would then be retried.
-        if (!hasFinalFailure) failure = error
-        hasFinalFailure ||= error instanceof ClientError && !error.retriable
-        return null
-      })
-      // The handler above has recorded each failure.
-      const connected = await this.#raceWithTimeout([failed, Promise.any(dialled).catch(() => null)])
-      this.#hasConnected ||= connected !== null
-      this.#isShared ||= connected?.isShared === true
-      if (connected !== null) return connected
-      if (isLoginRefused(failure)) throw failure
-      this.#rotation = Math.max(this.#rotation, rotation + index + 1)
-    }
-    const late = await Promise.any(dialled).catch(() => {
-      this.#bootstrap.invalidate()
-      throw failure
-    })
-    this.#isShared ||= late.isShared
-    return late
-  }
-
-  async #discover(): Promise<void> {
-    try {
-      await this.#bootstrap.discover(this.world.clock, this.#connectionOptions.requestTimeoutMs)
-    } catch (error) {
-      // The known brokers may be back, although the discovery service is not.
-      if (this.#bootstrap.addresses.length === 0) throw error
-    }
-  }
-
-  /** Returns the first result, or null after `HANDSHAKE_WAIT_MS`. */
-  async #raceWithTimeout<T>(results: readonly Promise<T | null>[]): Promise<T | null> {
-    const { promise: late, resolve } = Promise.withResolvers<null>()
-    const timer = this.world.clock.schedule(HANDSHAKE_WAIT_MS, () => resolve(null))
-    try {
-      return await Promise.race([...results, late])
-    } finally {
-      timer.cancel()
-    }
   }
 }

@@ -18,7 +18,7 @@ export interface Tunnel {
   readonly unusable: Address
 }
 
-interface TunnelWorld {
+export interface TunnelWorld {
   readonly network: Network
   readonly clock: Clock
 }
