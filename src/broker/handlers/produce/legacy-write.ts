@@ -224,22 +224,47 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
       verdict = entry === null ? null : await this.#compareWithStoredBatches(partition, entry, validated)
     }
 
-    if (earlier !== null && validated.ok) {
-      if (!this.checkWritable(partition)) return
-      // The log may have been truncated during the search.
-      if (partition.leaderEpoch !== leaderEpoch)
-        return this.failAttempt(partition, errorCode.NOT_LEADER_OR_FOLLOWER)
-      // A match among the recent batches is certain, even where the search is not.
-      const isDuplicate = verdict?.kind === 'retry' && verdict.rest === null
-      // If the search has failed, the sequence numbers decide, as they would for the client's own retry.
-      const mayBeStored = earlier.kind === 'found' || (earlier.kind === 'unknown' && !this.isIdempotent)
-      if (mayBeStored && !isDuplicate)
-        return this.#settleWithEarlier(partition, earlier, validated.batches.length === 1)
-    }
+    if (
+      earlier !== null &&
+      validated.ok &&
+      this.#maybeSettleBySearch(partition, leaderEpoch, validated, earlier, verdict)
+    )
+      return
     if (verdict === null) return await super.appendInTurn(partition, validated, verification)
+    if (this.checkWritable(partition) && this.checkVerified(partition, verification))
+      this.#applyVerdict(partition, validated, verification?.guard ?? null, verdict)
+  }
 
-    if (!this.checkWritable(partition) || !this.checkVerified(partition, verification)) return
-    const guard = verification?.guard ?? null
+  /** Returns false if the write must go on, because no earlier attempt has stored it or its sequence numbers decide. */
+  #maybeSettleBySearch(
+    partition: Partition,
+    searchedEpoch: number,
+    { batches }: InspectedBatches,
+    earlier: EarlierAppend,
+    verdict: SequenceReuse | null,
+  ): boolean {
+    if (!this.checkWritable(partition)) return true
+    // The log may have been truncated during the search.
+    if (partition.leaderEpoch !== searchedEpoch) {
+      this.failAttempt(partition, errorCode.NOT_LEADER_OR_FOLLOWER)
+      return true
+    }
+
+    // A match among the recent batches is certain, even where the search is not.
+    if (verdict?.kind === 'retry' && verdict.rest === null) return false
+    // If the search has failed, the sequence numbers decide, as they would for the client's own retry.
+    const mayBeStored = earlier.kind === 'found' || (earlier.kind === 'unknown' && !this.isIdempotent)
+    if (mayBeStored) this.#settleWithEarlier(partition, earlier, batches.length === 1)
+    return mayBeStored
+  }
+
+  /** For records with the sequence numbers of a stored batch. */
+  #applyVerdict(
+    partition: Partition,
+    validated: Validation,
+    guard: VerificationGuard | null,
+    verdict: SequenceReuse,
+  ): void {
     if (verdict.kind === 'retry') this.#completeRetry(partition, verdict, guard)
     else if (verdict.kind === 'delayed') {
       const reason = 'The batch is older than a stored batch with its sequence number and other records'
