@@ -32,19 +32,30 @@ function sharePartition(one: Fetcher, other: Fetcher): boolean {
   )
 }
 
-/** Omits each member that shares its client id, its host and a partition with a present member of `groups`. */
+/**
+ * Omits each member that shares its client id, its host and a partition with a present member of `groups`. It runs five times a second
+ * during a failover, so a member with another client id costs only one lookup.
+ */
 export function withoutLookalikes<Member extends Fetcher>(
   absent: readonly Member[],
   groups: readonly ClassicGroup[],
 ): Member[] {
-  const clientOf = ({ clientId, clientHost }: Fetcher): string => `${clientHost} ${clientId}`
-  const present = groups
-    .filter(usesConsumerProtocolType)
-    .flatMap(({ members, absentMembers }) => [...members.values()].filter(({ id }) => !absentMembers.has(id)))
-  const byClient = Map.groupBy(present, clientOf)
-  return absent.filter(
-    (member) => !byClient.get(clientOf(member))?.some((one) => sharePartition(member, one)),
-  )
+  const byClientId = Map.groupBy(absent, ({ clientId }) => clientId)
+  const resembled = new Set<Member>()
+  for (const group of groups)
+    for (const present of group.members.values()) {
+      const candidates = byClientId.get(present.clientId)
+      if (candidates === undefined || group.absentMembers.has(present.id) || !usesConsumerProtocolType(group))
+        continue
+      for (const member of candidates)
+        if (
+          member.clientHost === present.clientHost &&
+          !resembled.has(member) &&
+          sharePartition(member, present)
+        )
+          resembled.add(member)
+    }
+  return absent.filter((member) => !resembled.has(member))
 }
 
 /** For how long earlier coordinators have waited, by member id. Omits the members that were present. */
