@@ -9,6 +9,7 @@
  *
  * A partition is empty while its leader cannot be reached, because kafkajs would discard the whole response and rebalance.
  */
+import { assert } from '../../common/assert.ts'
 import { topicByName } from '../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { FetchRequest } from '../../protocol/messages/fetch.ts'
@@ -150,6 +151,7 @@ export class FetchForwarder {
     done: (outcome: FetchOutcome) => void,
   ): void {
     const startMs = this.#services.world.clock.monotonicMs()
+    assert(this.#waiting === null || this.#waiting === fetch, 'a connection has one fetch in flight')
     this.#waiting = fetch
     this.lastResponse = null
     this.#route(targets, fetch, params)
@@ -324,10 +326,11 @@ export class FetchForwarder {
       maxBytes: Math.max(0, space.sizeBytesMax),
     }
     const first = this.#routes.get(targets[0] as FetchTarget)
+    assert(first !== undefined, 'the reads begin at a partition that another broker leads')
     for (const [leader, partitions] of reads)
       leader.send(partitions, {
         ...bounds,
-        atLeastOneBatch: space.atLeastOneBatch && leader === first?.leader,
+        atLeastOneBatch: space.atLeastOneBatch && leader === first.leader,
       })
   }
 

@@ -135,6 +135,7 @@ export class LeaderFetch {
       ...writeForwardedRead(bounds.minBytes === 0 ? { atLeastOneBatch } : null),
     ]
 
+    assert(this.#inFlight.length < REQUESTS_IN_FLIGHT_MAX, 'at most a poll is in flight before a request')
     this.#inFlight.push(request)
     this.#peer ??= connectTo(this.#services, this.#leaderId, 'gateway', FORWARDED_FETCH_TIMEOUT_MS)
     try {

@@ -2,6 +2,7 @@
  * What a gateway has received of a partition that another broker leads: the batches from the consumer's offset on, and the
  * leader's last report of the log's bounds. Each request continues where the last response has ended, so no batch is sent twice.
  */
+import { assert } from '../../common/assert.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { FetchResponse } from '../../protocol/messages/fetch.ts'
 import { batchSizeBytes, lastOffset, recordCount } from '../../protocol/records/batch.ts'
@@ -111,6 +112,7 @@ export class RemotePartition {
 
   /** Call with a part from the gateway's own replica. Returns it with bounds that are no lower than those reported before. */
   onReadLocally(part: FetchedPartition): FetchedPartition {
+    assert(part.errorCode === 0, 'only the leader decides on an error')
     this.isExhausted = false
     this.#report = {
       errorCode: 0,

@@ -5,7 +5,9 @@
  * probed as long as its impairment lasts. A demoted broker leads nothing, so no fetch would show that the link is still broken, and
  * it would take back its partitions and stall them again and again.
  */
+
 import { formatAddress } from '../../common/address.ts'
+import { assert } from '../../common/assert.ts'
 import { messageOf } from '../../common/errors.ts'
 import type { BrokenLinkReport } from '../../common/reports/broken-link.ts'
 import { impairmentsOf } from '../../coordination/health/impairments.ts'
@@ -115,6 +117,7 @@ export class LinkProbes {
   async #probe(link: Link): Promise<void> {
     const { world } = this.#services
     const startMs = world.clock.monotonicMs()
+    assert(link.nextProbeMs <= startMs, 'a link has one probe in flight, and only when it is due')
     link.nextProbeMs = Number.POSITIVE_INFINITY
     try {
       await this.#connect(link)

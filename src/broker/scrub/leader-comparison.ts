@@ -4,6 +4,7 @@
  * Valid checksums do not show a misdirected write, or an offset that has moved within a gap. Every follower compares, so every
  * difference between ISR members is reported. Which replica is right is left to the operator.
  */
+import { assert } from '../../common/assert.ts'
 import { messageOf } from '../../common/errors.ts'
 import { type OffsetRange, offsetsText } from '../../common/reports/corruption.ts'
 import type { ImpairedPartition } from '../../coordination/health/impairments.ts'
@@ -100,6 +101,7 @@ export class LeaderComparison {
     pace: Pace,
   ): Promise<ReplicaDifference[]> {
     const { config, logs } = this.#services()
+    assert(leader !== config.nodeId, 'only a follower compares its replica')
     const id = { topic: partition.topic, partition: partition.index }
     const checked = <Response extends { errorCode: number }>(response: Response): Response => {
       if (response.errorCode !== 0) throw new Error(`the leader returned error ${response.errorCode}`)

@@ -7,6 +7,7 @@
  * A fetch names no group, and a needless rejoin can make a consumer skip records. So each broker responds with the listed members
  * that none of its present members resembles, and a member counts only once all brokers have named it.
  */
+import { assert } from '../../../common/assert.ts'
 import { type ClassicGroup, usesConsumerProtocolType } from '../../../coordination/groups/classic-group.ts'
 import { withoutLookalikes } from '../../../coordination/groups/kafkajs/absent-members.ts'
 import { type PartitionImage, topicByName } from '../../../coordination/metadata/image/image.ts'
@@ -148,6 +149,7 @@ export class AbsentMembers {
 }
 
 function describeAbsent(group: ClassicGroup, coordinatorEpoch: number): Absence[] {
+  assert(usesConsumerProtocolType(group), "only a consumer's assignment names partitions")
   return [...group.members.values()]
     .filter(({ id }) => group.absentMembers.has(id))
     .map(({ id, clientId, clientHost, assignment }) => ({

@@ -3,6 +3,7 @@
  *
  * The coordinator acknowledges no further record early while one is overdue. So a crash loses at most the records of one delay.
  */
+import { assert } from '../../../common/assert.ts'
 import type { Clock, Timer } from '../../../runtime/clock.ts'
 import type { EncodedRecord } from './state-machine.ts'
 
@@ -38,6 +39,7 @@ export class WriteBehind {
 
   /** The records wait for half of the delay, which leaves the other half for their replication. */
   add(records: readonly EncodedRecord[], delayMs: number): void {
+    assert(delayMs > 0, 'a record without a delay is stored before its response')
     for (const record of records) this.#waiting.set(record.key.toString('latin1'), record)
 
     const nowMs = this.#clock.monotonicMs()

@@ -3,6 +3,7 @@
  *
  * The handler runs first. The partitions that it refuses with NOT_LEADER_OR_FOLLOWER then go to their leaders.
  */
+import { assert } from '../../../common/assert.ts'
 import { backoffMs } from '../../../common/backoff.ts'
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../../protocol/errors.ts'
@@ -66,6 +67,7 @@ async function serveByLeaders<Request extends ByPartition, Response extends Resu
 ): Promise<Response> {
   const { quorum, world, config } = call.broker
   const first = await serveAt(config.nodeId, api, request, call)
+  assert(first !== null, 'this broker always responds to itself')
   const results = new Map<string, Result>(partitionsOf(first as Results).map((one) => [keyOf(one), one.item]))
 
   const endMs = world.clock.monotonicMs() + limits.forwardWaitMsShort
@@ -91,11 +93,11 @@ async function serveByLeaders<Request extends ByPartition, Response extends Resu
       for (const one of partitionsOf(response ?? { topics: [] })) results.set(keyOf(one), one.item)
   }
 
-  const topics = (first as Results).topics.map(({ name, partitions }) => ({
+  const topics = first.topics.map(({ name, partitions }) => ({
     name,
     partitions: partitions.map((item) => results.get(keyOf({ name, item })) ?? item),
   }))
-  return { ...(first as Response), topics }
+  return { ...first, topics }
 }
 
 /** Resolves with null if another broker did not respond, or did not accept this one as a broker. */

@@ -102,6 +102,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
   }
 
   retryLocally(): void {
+    assert(!this.isSettled, 'a settled write is not retried')
     // The log may still be writing the first attempt from this memory.
     if (this.isPatched) this.records = this.copyRecords()
     this.isPatched = false
@@ -281,6 +282,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
   async #search(partition: Partition, { records }: InspectedBatches): Promise<EarlierAppend> {
     const { log } = partition
     const { attempts } = this
+    assert(attempts.length > 0, 'a search is for earlier attempts')
     await this.#awaitWritten(partition, Math.max(...attempts.map((one) => attemptRange(log, one).to)))
     return await findEarlierAppend(log, attempts, wholeBatch(records, 0))
   }
@@ -291,6 +293,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
    * transaction has ended, and the client's retry would put the records into the next one.
    */
   #settleWithEarlier(partition: Partition, earlier: EarlierAppend, isWholeWrite: boolean): void {
+    assert(earlier.kind !== 'absent', 'a write that no attempt has stored is appended')
     const error = this.origin.transactionalId === null ? MAY_BE_STORED : errorCode.INVALID_TXN_STATE
     if (earlier.kind === 'found')
       this.#awaitMatched(partition, earlier, earlier.isCertain && isWholeWrite ? 0 : error)

@@ -2,6 +2,7 @@
  * Decides with a connection's first request whether its client sees the cluster as one broker, and turns such clients away while
  * this node cannot serve them. Their balancer then leads them to another node.
  */
+import { assert } from '../../../common/assert.ts'
 import {
   hasBrokenLink,
   listenerAddress,
@@ -85,6 +86,7 @@ export class SharedAdmission implements RequestInterceptor {
 
   /** Returns why the client cannot have the view that it has requested, or null. */
   #chooseView(connection: RequestContext['connection']): string | null {
+    assert(connection.sharedAddress === undefined, 'a connection never changes its view')
     const { listenerName, namedAddress } = connection
     if (namedAddress === null) connection.sharedAddress = this.#addressOf(listenerName)
     else {

@@ -4,6 +4,7 @@
  * A client's connection has one request in flight, and at most one connection to each other node. So a JoinGroup that waits for
  * minutes holds up no other client.
  */
+import { assert } from '../../../common/assert.ts'
 import { backoffMs } from '../../../common/backoff.ts'
 import { coordinatorPartition } from '../../../coordination/coordinator-partition.ts'
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
@@ -239,6 +240,7 @@ class RoutedRequest {
   /** Resolves with null if the node cannot be reached, or the client has left. */
   async #connect(nodeId: number): Promise<BrokerConnection | null> {
     const { broker, connection } = this.#call
+    assert(nodeId !== broker.config.nodeId, 'a node serves its own requests without a connection')
     const known = peersByClient.get(connection)
     const peers = known ?? new Map<number, BrokerConnection>()
     if (known === undefined) {

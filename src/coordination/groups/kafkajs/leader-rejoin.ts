@@ -4,6 +4,7 @@
  * Kafka takes a leader's JoinGroup for a request to rebalance. kafkajs also sends one to find its coordinator, and after
  * every fetch from a former partition leader. With its defaults, a rebalance stops the group for up to 8 s.
  */
+import { assert } from '../../../common/assert.ts'
 import { type ClassicGroup, type Member, noBytes } from '../classic-group.ts'
 import type { GroupsContext, HeartbeatCommand, JoinGroupCommand, SyncGroupCommand } from '../decision.ts'
 
@@ -26,12 +27,20 @@ export function hasAbandonedSync(
   command: HeartbeatCommand,
   { config }: GroupsContext,
 ): boolean {
+  assert(
+    command.request.generationId === group.generation,
+    'a heartbeat of another generation has been rejected',
+  )
   const owesAssignment =
     group.phase === 'CompletingRebalance' && member.id === group.leaderId && member.syncing === null
   return config.redirectsMembers && command.mayBeKafkajs && owesAssignment
 }
 
 export function changesAssignment(group: ClassicGroup, { request }: SyncGroupCommand): boolean {
+  assert(
+    group.phase === 'Stable' && request.memberId === group.leaderId,
+    'only the leader of a stable group repeats its assignment',
+  )
   const assignments = new Map(request.assignments.map((part) => [part.memberId, part.assignment]))
   return [...group.members.values()].some(
     ({ id, assignment }) => !assignment.equals(assignments.get(id) ?? noBytes),

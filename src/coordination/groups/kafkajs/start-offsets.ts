@@ -12,6 +12,7 @@
  *
  * A partition gets its offset only once it is assigned, because one that the group never reads would show a growing lag.
  */
+import { assert } from '../../../common/assert.ts'
 import { partitionCountTag } from '../../../protocol/extensions/group-tags.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import { type ClassicGroup, type TopicStart, usesConsumerProtocolType } from '../classic-group.ts'
@@ -270,6 +271,7 @@ export function onAssigned(state: GroupsState, draft: GroupDraft): void {
 export function onLeaderHeartbeat(state: GroupsState, draft: GroupDraft): void {
   const { group, context } = draft
   const { topics, config } = context
+  assert(group.members.size > 0, 'a group with a leader has members')
   if (group.starts === null || group.phase !== 'Stable' || !config.commitsStartOffsets) return
   for (const [topic, { assigned }] of group.starts) if (assigned) appendDue(state, draft, topic, assigned)
 

@@ -1,5 +1,7 @@
 /** The view of a cluster through one address: a single broker that leads every partition and coordinates everything. */
+
 import { formatAddress } from '../../../common/address.ts'
+import { assert } from '../../../common/assert.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { SHARED_BROKER_ID } from '../../../protocol/extensions/index.ts'
 import type { MetadataResponseInput } from '../../../protocol/messages/metadata.ts'
@@ -66,10 +68,12 @@ export function addressProblems(image: MetadataImage, node: ListenerFacts, isFor
     .filter(({ fenced }) => !fenced)
     .flatMap(({ id, endPoints }) => endPoints.map((endPoint) => ({ id, ...endPoint })))
   const byAddress = Map.groupBy(advertised, (one) => `${formatAddress(one)} on the listener ${one.name}`)
-  return [...byAddress].flatMap(([address, [first, ...others]]) => {
-    const obstacle = first !== undefined && others.length > 0 ? obstacleOn(first.name) : null
-    if (first === undefined || obstacle === null) return []
-    const ids = [first, ...others].map(({ id }) => id).sort((a, b) => a - b)
+  return [...byAddress].flatMap(([address, sharing]) => {
+    const [first] = sharing
+    assert(first !== undefined, 'an address has a broker that advertises it')
+    const obstacle = sharing.length > 1 ? obstacleOn(first.name) : null
+    if (obstacle === null) return []
+    const ids = sharing.map(({ id }) => id).sort((a, b) => a - b)
     return [
       `Brokers ${ids.join(', ')} all advertise ${address}, and cannot appear as one broker: ${obstacle}.`,
     ]
