@@ -31,8 +31,9 @@ export function holdingsText({ nodeId, holdings }: Pick<ConflictSide, 'nodeId' |
 }
 
 /**
- * A node may hold only a part of its cluster's partitions, or none, so the timestamps on it prove nothing against a cluster that
- * runs beside a restore. Equal timestamps are common, because a restore copies them.
+ * Compares the newest timestamps, and then the record counts, because a restore copies timestamps. One case comes first: node 2 takes
+ * writes, but holds only the partitions last written at 09:00, and a restored node 1 has records from 10:00. The other partitions of
+ * node 2's cluster may have records from 11:00, so that cluster counts as newer.
  */
 function hasNewerRecords(one: ConflictSide, other: ConflictSide): boolean {
   const rank = ({ holdings, takesWrites }: ConflictSide, rival: ConflictSide): number[] => [

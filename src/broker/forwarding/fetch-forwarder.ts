@@ -135,8 +135,8 @@ export class FetchForwarder {
   }
 
   /**
-   * How many more bytes a leader, or this broker's own logs, may collect before the fetch must be read again. While each has less
-   * than this share, all of them together have less than `missingBytes`.
+   * How many more bytes a leader, or this broker's own logs, may collect before the fetch must be read again. If 900 bytes are
+   * missing and two other brokers lead, the share is 300: while all three have less, the fetch cannot have enough.
    */
   shareOf(missingBytes: number): number {
     const leaders = new Set([...this.#routes.values()].map(({ leader }) => leader))
@@ -293,8 +293,8 @@ export class FetchForwarder {
   }
 
   /**
-   * Requests what `targets` can still add to a response with this much space. A backlog in one partition leaves less for the
-   * later ones. Without that estimate, each leader would send a whole response, and most of it would be dropped.
+   * Requests what `targets` can still add to a response with this much space. If 1 MB is free and the first partition has a backlog
+   * of about 0.8 MB, the next gets a limit of 0.2 MB. Without that estimate each leader would send 1 MB, and most would be dropped.
    */
   #sendReads(
     { request: { isolationLevel, rackId } }: WaitingFetch,

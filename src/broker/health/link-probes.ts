@@ -87,7 +87,7 @@ export class LinkProbes {
     }
   }
 
-  /** If only one link is known to be broken, either end may be the one with more. */
+  /** If broker 1 is demoted for its link to broker 2 alone, broker 2 may be the one with more broken links. So both are probed. */
   #endsOfBrokenLinks(): number[] {
     const { image } = this.#services.quorum
     return [...impairmentsOf(image)].flatMap(([id, impairments]) => {

@@ -48,8 +48,8 @@ export class OwnHoldings {
     const isUnknown = image.brokers.size === 0 && Boolean(this.#voters.history?.recovery)
     if (!this.#mark.isSet && !isUnknown) return false
 
-    // An outvoted node still acknowledges writes to the partitions that it leads, until it notices the majority and exits.
-    // If it is started again later, it has no controller and leads none.
+    // Nodes 1 and 2 have the majority, but node 3 of the old history acknowledges writes to its partitions until it notices and exits.
+    // So writes wait for that, once. If node 3 starts again later, it has no controller and leads nothing.
     this.#hasOpened = hasJoinedMajority(this.voterCounts) && (this.#hasOpened || !this.#node.hasRival())
     return !this.#hasOpened
   }

@@ -1,9 +1,9 @@
 /**
  * Carries the brokers' defaults for retention from a cluster to its restored copy.
  *
- * A topic may have them from a config file, which the restoring node lacks. So a point saves them. Only that node knows its own
- * defaults, and it gives a topic the saved value only where those would remove more. With the same config files, topics keep
- * following them.
+ * The old brokers' config file keeps records for 30 days, and the restoring node's default for 7. That node would delete 23 days of
+ * orders, so a point saves the defaults. The node then sets 30 days on each topic without a value of its own. If its default were 30
+ * days or more, it would set nothing, and the topics would keep following the brokers' config.
  */
 
 import { configResourceType } from '../configs/definition.ts'

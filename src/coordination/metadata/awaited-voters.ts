@@ -1,9 +1,12 @@
 /**
  * Keeps a restored or recovered history from taking writes beside the one that it replaces.
  *
- * Such a history begins with one voter, which elects itself. A node belongs to one history at a time, so only one history can
- * have a majority of the configured voters. Both commands therefore set a mark, and a marked history takes writes only with that
- * majority. The controller removes the mark when all have joined. Earlier releases set none, and ignore it.
+ * 1. The operator restores node 1 of three, while nodes 2 and 3 still run the old cluster.
+ * 2. Node 1 is the only voter of its new history, and elects itself. Both clusters would now take writes.
+ *
+ * A node belongs to one history at a time, so only one history can have two of the three configured voters. A restore or recovery
+ * therefore sets a mark, and a marked history takes writes only with that majority. The controller removes the mark when all
+ * voters have joined. Earlier releases set no mark, and ignore it.
  */
 
 import { configsOf, type MetadataImage } from './image/image.ts'

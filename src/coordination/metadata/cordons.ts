@@ -1,9 +1,9 @@
 /**
  * The cordons that the controller imposes (KIP-1066), and the removed brokers that get one if they return.
  *
- * A removed broker may only have been frozen, or a supervisor may start it again. The operator takes it for gone and will
- * switch it off, so it must get no replicas. Its directory ids tell it from a successor with the same broker id. They are
- * stored as a config of a private resource type, which Kafka and earlier versions keep and ignore, until that id registers.
+ * The operator removes broker 4, which was only frozen, and plans to switch its host off. Broker 4 resumes and registers again. Any
+ * replica placed there would vanish with the host, so the controller cordons it. A new broker 4 has other directory ids, and gets no
+ * cordon. The metadata keeps the old ids until a broker 4 registers.
  */
 
 import { configResourceType } from '../configs/definition.ts'

@@ -1,9 +1,11 @@
 /**
  * Tracks the members that have not contacted the coordinator since it loaded their group.
  *
- * A load starts every session again. A kafkajs consumer that crashes during an outage returns with a new member id, so
- * each further move of the coordinator would make its group wait a whole session for the old id. Therefore the
- * coordinator stores how long a member has been absent, and its successor waits only for the rest of the session.
+ * A load starts every session again. With a session timeout of 30 s:
+ *
+ * 1. A kafkajs consumer crashes during an outage, and returns with a new member id.
+ * 2. The coordinator has waited 20 s for the old id when it moves to another broker.
+ * 3. The next coordinator would wait 30 s more. So the absence of 20 s is stored, and it waits only 10 s.
  */
 import { absentMsTag } from '../../../protocol/extensions/group-tags.ts'
 import { coordinationLimits } from '../../limits.ts'
