@@ -1,147 +1,189 @@
 /**
- * `npm run release` checks one clean commit, and writes its packages to release/COMMIT/. It publishes nothing.
- * A second run on the same commit continues with the first step that has not passed.
- * `npm run release -- STEP...` runs only the named checks, which a later run then skips.
+ * `npm run release` checks one clean commit, and writes its packages and a report to release/VERSION/. It publishes nothing.
+ * A second run continues with the steps that have not passed. `npm run release -- STEP...` runs only the named checks.
  */
-import { execFileSync, spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { once } from 'node:events'
+import * as fs from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
+import { runSteps } from './release/schedule.ts'
+import { type Step, stepsOf } from './release/steps.ts'
 
-export interface Step {
-  readonly name: string
-  /** For bash. `$PACKAGES` is the directory for the results. */
-  readonly command: string
+/** The record of a step that has passed. */
+interface Pass {
+  readonly commit: string
+  readonly codeHash: string
+  readonly minutes: number
 }
 
-const SEED_STEPS = 8
-const SEEDS_PER_STEP = 250
-/** Above the fixed seeds and those that CI derives. */
-const SEED_MIN = 1_100_000_000
+/** Only the steps with `readsDocs` depend on these files. */
+const DOCS = /\t(docs\/.*|[^/]*\.md|tools\/release\/known-failures\.json)$/
 const FAILED_LOG = /\.failed-\d+\.log$/
 
-const faultScenarios = (seed: number): string[] => [
-  'leader-moves',
-  `kafkajs-crashes --freezes 20 --power-cuts 20 --link-cuts 8 --restarts 6 --seed ${seed}`,
-  `majority-restart --rounds 50 --seed ${seed}`,
-  'cluster-power-cut --rounds 20',
-  `chaos --seed ${seed}`,
-  `net-split --seed ${seed}`,
-  `broken-links --seed ${seed}`,
-  'kill-loop',
-  'shared-address',
-  'sick-nodes',
-  'transfers',
-  'day-two',
-]
+/** Each step has a clone, because it builds there and may install there. Hard links spare it an installation of its own. */
+const PREPARE = `
+git clone --quiet --no-checkout "$CHECKOUT" . && git checkout --quiet --detach "$COMMIT"
+if [ -d "$CHECKOUT/node_modules" ]; then cp -al "$CHECKOUT/node_modules" . 2>/dev/null || cp -au "$CHECKOUT/node_modules" .; fi`
+/** Linux compares nice values only within a session, so the session's priority is lowered too. */
+const LOWER_PRIORITY = 'renice 15 $$ >/dev/null; { echo 15 >/proc/self/autogroup; } 2>/dev/null || true'
 
-const PACK = `
-rm -rf "$PACKAGES" && mkdir "$PACKAGES"
-if git ls-files --others --ignored --exclude-standard bin docs examples monitoring | grep .; then
-  echo "Git ignores these files, but npm would pack them. Remove them." >&2
-  exit 1
-fi
-npm pack --pack-destination "$PACKAGES"
-npm run pack:client -- --pack-destination "$PACKAGES"
-npm run pack:kafkajs -- --pack-destination "$PACKAGES"
-version=$(node --print "require('./package.json').version")
-# Helm gives the chart the name of the npm package.
-"$(.ci/helm)/helm" package deploy/helm/sluice --destination "$PACKAGES/chart"
-node tools/sbom.ts >"$PACKAGES/sluice-$version.cdx.json"
-node tools/sbom.ts --image >"$PACKAGES/sluice-$version-image.cdx.json"
-cd "$PACKAGES" && sha256sum -- *.tgz chart/*.tgz *.cdx.json >SHA256SUMS`
-
-export function stepsOf(commit: string): Step[] {
-  const firstSeed = SEED_MIN + Number.parseInt(commit.slice(0, 7), 16)
-  return [
-    { name: 'ci', command: '.ci/run' },
-    { name: 'nightly', command: '.ci/run nightly' },
-    ...faultScenarios(firstSeed).map((scenario) => ({
-      name: scenario.split(' ')[0],
-      command: `npm run faults -- ${scenario}`,
-    })),
-    ...Array.from({ length: SEED_STEPS }, (_, index) => ({
-      name: `seeds-${index + 1}`,
-      command: `npm run simulate -- --seeds ${SEEDS_PER_STEP} --from ${firstSeed + index * SEEDS_PER_STEP}`,
-    })),
-    { name: 'pack', command: PACK },
-  ]
-}
-
-/** The last step packs, so it runs only after all the others. */
+/** The final steps need all the others. */
 export function selectSteps(steps: readonly Step[], names: readonly string[]): Step[] {
-  const checks = steps.slice(0, -1)
-  return names.map((name) => {
-    const step = checks.find((one) => one.name === name)
-    if (step !== undefined) return step
-    throw new Error(`Unknown check "${name}". The checks are: ${checks.map((one) => one.name).join(' ')}`)
-  })
+  const checks = steps.filter(({ isFinal }) => !isFinal)
+  const unknown = names.find((name) => !checks.some((step) => step.name === name))
+  if (unknown !== undefined)
+    throw new Error(`Unknown check "${unknown}". The checks are: ${checks.map(({ name }) => name).join(' ')}`)
+  return checks.filter(({ name }) => names.includes(name))
 }
 
-function cleanCommit(checkout: string): string {
-  const git = (...args: string[]): string =>
-    execFileSync('git', args, { cwd: checkout, encoding: 'utf8' }).trimEnd()
-  const changes = git('status', '--porcelain')
-  if (changes !== '')
-    throw new Error(`A release needs a clean checkout. Commit or remove these changes:\n${changes}`)
-  return git('rev-parse', 'HEAD')
-}
+export class Release {
+  readonly version: string
+  readonly directory: string
+  readonly #checkout: string
+  readonly #commit: string
+  readonly #codeHash: string
+  readonly #children = new Set<ChildProcess>()
+  #isInterrupted = false
 
-/** Returns the directory with the packages. */
-export function release(checkout: string, plan: (commit: string) => Step[] = stepsOf): string {
-  const commit = cleanCommit(checkout)
-  const directory = join(checkout, 'release', commit.slice(0, 12))
-  const packages = join(directory, 'packages')
-  mkdirSync(directory, { recursive: true })
+  constructor(checkout: string) {
+    const git = (...args: string[]): string =>
+      execFileSync('git', args, { cwd: checkout, encoding: 'utf8', maxBuffer: 2 ** 26 }).trimEnd()
+    const changes = git('status', '--porcelain')
+    if (changes !== '')
+      throw new Error(`A release needs a clean checkout. Commit or remove these changes:\n${changes}`)
 
-  for (const { name, command } of plan(commit)) {
-    const marker = join(directory, `${name}.passed`)
-    if (existsSync(marker)) {
-      console.log(`${name}: passed earlier`)
-      continue
-    }
-
-    console.log(`${name}: running`)
-    const log = join(directory, `${name}.log`)
-    const { status } = spawnSync(
-      'bash',
-      ['-c', 'set -o pipefail; bash -euc "$1" 2>&1 | tee "$2"', 'bash', command, log],
-      {
-        cwd: checkout,
-        env: { ...process.env, PACKAGES: packages },
-        stdio: ['ignore', 'inherit', 'inherit'],
-      },
-    )
-    try {
-      if (status !== 0) {
-        // A fault that depends on timing may not recur, so a later run must not overwrite its log.
-        const kept = join(directory, `${name}.failed-${Date.now()}.log`)
-        renameSync(log, kept)
-        throw new Error(
-          `The step ${name} did not pass. Find the cause in ${kept}. If it is not in the code, run this command again to continue.`,
-        )
-      }
-      if (cleanCommit(checkout) !== commit)
-        throw new Error(`The checkout left commit ${commit} during the step ${name}`)
-    } catch (error) {
-      rmSync(packages, { recursive: true, force: true })
-      throw error
-    }
-    writeFileSync(marker, '')
+    const code = git('ls-tree', '-r', 'HEAD')
+      .split('\n')
+      .filter((entry) => !DOCS.test(entry))
+    this.#checkout = checkout
+    this.#commit = git('rev-parse', 'HEAD')
+    this.#codeHash = createHash('sha256').update(code.join('\n')).digest('hex')
+    this.version = JSON.parse(git('show', 'HEAD:package.json')).version
+    this.directory = join(checkout, 'release', this.version)
   }
 
-  for (const name of readdirSync(directory).filter((one) => FAILED_LOG.test(one)))
-    console.warn(
-      `Warning: a step passed only after it had failed. Read ${join(directory, name)} before you publish.`,
+  /** Throws if a step fails. Packages and a report remain only if every final step has passed on this commit. */
+  async run(steps: readonly Step[]): Promise<void> {
+    const due = steps.filter((step) => !this.#hasPassed(step))
+    const finals = steps.filter(({ isFinal }) => isFinal)
+    for (const step of steps) if (!due.includes(step)) console.log(`${step.name}: passed earlier`)
+    fs.mkdirSync(this.directory, { recursive: true })
+    if (due.length === 0) return
+
+    const discardPackages = (): void => {
+      for (const name of ['packages', 'report.md', ...finals.map((step) => `${step.name}.passed`)])
+        fs.rmSync(join(this.directory, name), { recursive: true, force: true })
+    }
+    discardPackages()
+    const failed = await runSteps([...new Set([...due, ...finals])], (step) => this.#runStep(step))
+    if (failed.length > 0) {
+      discardPackages()
+      throw new Error(
+        `These steps did not pass: ${failed.map(({ name }) => name).join(' ')}. Find the causes in their logs. If they are not in the code, run this command again to continue.`,
+      )
+    }
+    if (finals.length > 0) fs.writeFileSync(join(this.directory, 'report.md'), this.#report(steps))
+  }
+
+  interrupt(): void {
+    this.#isInterrupted = true
+    for (const { pid } of this.#children) if (pid !== undefined) process.kill(-pid, 'SIGINT')
+  }
+
+  #passOf({ name }: Step): Pass | null {
+    const path = join(this.directory, `${name}.passed`)
+    return fs.existsSync(path) ? JSON.parse(fs.readFileSync(path, 'utf8')) : null
+  }
+
+  #hasPassed(step: Step): boolean {
+    const pass = this.#passOf(step)
+    return step.readsDocs ? pass?.commit === this.#commit : pass?.codeHash === this.#codeHash
+  }
+
+  async #runStep({ name, command, runs }: Step): Promise<boolean> {
+    if (this.#isInterrupted) return false
+    const log = join(this.directory, `${name}.log`)
+    const marker = join(this.directory, `${name}.passed`)
+    console.log(`${name}: running, with its output in ${log}`)
+    fs.rmSync(marker, { force: true })
+
+    const startMs = Date.now()
+    const hasPassed = await this.#execute(
+      [PREPARE, runs === 'background' ? LOWER_PRIORITY : '', command],
+      log,
     )
-  return packages
+    const minutes = Math.ceil((Date.now() - startMs) / 60_000)
+    if (hasPassed) {
+      const pass: Pass = { commit: this.#commit, codeHash: this.#codeHash, minutes }
+      fs.writeFileSync(marker, JSON.stringify(pass))
+      console.log(`${name}: passed in ${minutes} min`)
+    } else if (!this.#isInterrupted) {
+      // A fault that depends on timing may not recur, so a later run must not overwrite its log.
+      const kept = join(this.directory, `${name}.failed-${Date.now()}.log`)
+      fs.renameSync(log, kept)
+      console.log(`${name}: FAILED after ${minutes} min. Read ${kept}`)
+    }
+    return hasPassed
+  }
+
+  async #execute(script: readonly string[], log: string): Promise<boolean> {
+    const clone = fs.mkdtempSync(join(tmpdir(), 'sluice-release-'))
+    // Some tests run the CLI as another user.
+    fs.chmodSync(clone, 0o755)
+    const output = fs.openSync(log, 'w')
+    const variables = {
+      CHECKOUT: this.#checkout,
+      COMMIT: this.#commit,
+      RESULTS: this.directory,
+      PACKAGES: join(this.directory, 'packages'),
+    }
+    const child = spawn('bash', ['-euo', 'pipefail', '-c', script.join('\n')], {
+      cwd: clone,
+      env: { ...process.env, ...variables },
+      stdio: ['ignore', output, output],
+      detached: true,
+    })
+
+    this.#children.add(child)
+    const [code] = await once(child, 'exit')
+    this.#children.delete(child)
+    fs.closeSync(output)
+    await fs.promises.rm(clone, { recursive: true, force: true, maxRetries: 5 })
+    return code === 0
+  }
+
+  #report(steps: readonly Step[]): string {
+    const rows = steps.map((step) => {
+      const { commit, minutes } = this.#passOf(step) as Pass
+      return `| ${step.name} | ${commit.slice(0, 12)} | ${minutes} |`
+    })
+    const seeds = join(this.directory, 'seeds.md')
+    const failedLogs = fs.readdirSync(this.directory).filter((name) => FAILED_LOG.test(name))
+    return [
+      `# Sluice ${this.version}, commit ${this.#commit.slice(0, 12)}\n`,
+      '| Step | Passed on | Minutes |',
+      '|---|---|--:|',
+      ...rows,
+      '',
+      fs.existsSync(seeds) ? fs.readFileSync(seeds, 'utf8') : '',
+      ...failedLogs.map((name) => `A step passed only after it had failed. Read ${name} before you publish.`),
+    ].join('\n')
+  }
 }
 
 if (import.meta.main) {
-  const checkout = resolve(import.meta.dirname, '..')
   const names = process.argv.slice(2)
   try {
-    if (names.length === 0) console.log(`The release is in ${release(checkout)}`)
-    else release(checkout, (commit) => selectSteps(stepsOf(commit), names))
+    const release = new Release(resolve(import.meta.dirname, '..'))
+    const steps = stepsOf(release.version)
+    for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => release.interrupt())
+    await release.run(names.length === 0 ? steps : selectSteps(steps, names))
+    if (names.length === 0) {
+      console.log(fs.readFileSync(join(release.directory, 'report.md'), 'utf8'))
+      console.log(`The release is in ${join(release.directory, 'packages')}`)
+    }
   } catch (error) {
     console.error((error as Error).message)
     process.exitCode = 1

@@ -19,7 +19,7 @@ jobs:
       fail-fast: false
       matrix:
         stage: >-
-          ${{ fromJSON(github.event_name == 'schedule' && '["nightly", "kubernetes", "deployments"]'
+          ${{ fromJSON(github.event_name == 'schedule' && '["nightly", "kubernetes", "deployments", "fresh-seeds"]'
           || '["check", "unit", "cluster", "processes", "simulation", "integration", "changed"]') }}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1

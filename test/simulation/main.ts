@@ -8,7 +8,9 @@
  *   --minutes N   virtual minutes of faults (0.15)      --nodes N   brokers (3)
  *   --faults A,B  only these faults; "" for none        --first     stop at the first violation
  *   --tiering     with tiered storage and its faults
+ *   --results F   a sweep writes its failed seeds to this file, and leaves the verdict to its reader
  */
+import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { promiseTurn } from '../../src/runtime/node/timers/promise-turn.ts'
 import { FAULTS, type FaultKind } from '../../src/simulation/nemesis/nemesis.ts'
@@ -34,6 +36,7 @@ const { values: options } = parseArgs({
     /** Runs as a sweep worker: takes every Nth seed and prints JSON lines. */
     every: { type: 'string' },
     only: { type: 'string' },
+    results: { type: 'string' },
   },
 })
 
@@ -102,5 +105,7 @@ else if (options.planted)
   process.exitCode = (await plantAll(options.only ?? null, Number(options.seeds ?? PLANTED_SEEDS))) ? 0 : 1
 else {
   const passed = process.argv.slice(2)
-  process.exitCode = (await sweep(passed, Number(options.from), Number(options.seeds ?? SWEPT_SEEDS))) ? 0 : 1
+  const results = await sweep(passed, Number(options.from), Number(options.seeds ?? SWEPT_SEEDS))
+  if (options.results !== undefined) writeFileSync(options.results, JSON.stringify(results, null, 2))
+  else process.exitCode = results.failures.length === 0 ? 0 : 1
 }

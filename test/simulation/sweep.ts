@@ -14,6 +14,16 @@ export type SeedResult = Omit<RunReport, 'lines' | 'faults' | 'loads'> & {
   readonly busyMs: number
 }
 
+export interface FailedSeed extends Pick<SeedResult, 'seed' | 'violations'> {
+  readonly faults: readonly string[]
+}
+
+export interface SweepResults {
+  readonly from: number
+  readonly count: number
+  readonly failures: readonly FailedSeed[]
+}
+
 class Totals {
   readonly #faults = new Map<string, number>()
   readonly #loads = new Map<string, number>()
@@ -107,15 +117,21 @@ export async function* resultsOf(
   }
 }
 
-/** Runs the seeds and prints the results. Returns false if any violated an invariant. */
-export async function sweep(passed: readonly string[], from: number, seeds: number): Promise<boolean> {
+/** Runs the seeds and prints the results. */
+export async function sweep(passed: readonly string[], from: number, seeds: number): Promise<SweepResults> {
   const cores = Math.min(seeds, availableParallelism())
   const beganMs = performance.now()
   const totals = new Totals()
+  const failures: FailedSeed[] = []
   const follow = async (core: number): Promise<void> => {
     for await (const result of resultsOf(MAIN, passed, from + core, seeds - core, cores)) {
       totals.add(result)
       if (result.violations.length > 0) {
+        failures.push({
+          seed: result.seed,
+          violations: result.violations,
+          faults: Object.keys(result.faults),
+        })
         console.log(`seed ${result.seed}:`)
         for (const violation of result.violations.slice(0, 5)) console.log(`  VIOLATION ${violation}`)
       }
@@ -131,5 +147,5 @@ export async function sweep(passed: readonly string[], from: number, seeds: numb
       ? 'OK, no violations'
       : `FAILED: ${totals.failed} seeds violated an invariant, ${totals.violations} violations`,
   )
-  return totals.failed === 0
+  return { from, count: totals.seeds, failures: failures.sort((one, other) => one.seed - other.seed) }
 }

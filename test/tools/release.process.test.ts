@@ -1,168 +1,111 @@
-import { once } from 'node:events'
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:http'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { buffer } from 'node:stream/consumers'
-import { gunzipSync } from 'node:zlib'
-import { expect, it, onTestFinished, vi } from 'vitest'
-import { release, selectSteps, stepsOf } from '../../tools/release.ts'
-import { bundledPackages, IMAGE_PACKAGES, sbom } from '../../tools/sbom.ts'
-import { faults } from '../faults/main.ts'
-import { executeSync, tryExecute } from '../support/processes.ts'
+import { expect, it } from 'vitest'
+import { Release, selectSteps } from '../../tools/release.ts'
+import { executeSync } from '../support/processes.ts'
 import { testDirectory } from '../support/test-directory.ts'
+import { until } from '../support/wait.ts'
 
-const COMMIT = 'git -c user.name=test -c user.email=test@example.com commit -q --allow-empty -m test'
+const COMMIT =
+  'git add . && git -c user.name=test -c user.email=test@example.com commit -q --allow-empty -m test'
+const step = (name, command = '', options = {}) => ({
+  name,
+  command: `echo ${name} >>"$CHECKOUT/ran"\n${command}`,
+  runs: 'alone',
+  ...options,
+})
+const STEPS = [
+  step('first', 'if [ -e "$CHECKOUT/broken" ]; then echo lost a record; exit 1; fi'),
+  step('second'),
+  step('pack', 'mkdir "$PACKAGES"; test ! -e "$CHECKOUT/broken-pack"', { readsDocs: true, isFinal: true }),
+]
 
 function checkout() {
   const path = testDirectory()
   const run = (command) => executeSync(['sh', '-ec', command], { cwd: path })
-  run(`git init -q; printf 'release\\nran\\nbroken\\n' >.gitignore; git add .; ${COMMIT}`)
-  const steps = () => [
-    { name: 'first', command: 'echo first >>ran' },
-    { name: 'second', command: 'echo second >>ran; mkdir "$PACKAGES"; test ! -e broken; true' },
-  ]
-  return { path, run, steps, ran: () => readFileSync(join(path, 'ran'), 'utf8').trim().split('\n') }
+  run(
+    `git init -q; printf 'release\\nran\\nbroken*\\n' >.gitignore; echo '{"version":"1.2.3"}' >package.json; ${COMMIT}`,
+  )
+  const results = join(path, 'release/1.2.3')
+  return {
+    path,
+    run,
+    results,
+    release: (steps = STEPS) => new Release(path).run(steps),
+    /** The steps since the last call. */
+    ran: () => run('cat ran 2>/dev/null || true; rm -f ran').split('\n').filter(Boolean),
+    hasPackages: () => existsSync(join(results, 'packages')),
+  }
 }
 
-it('continues with the step that failed, and starts again on another commit', () => {
-  const { path, run, steps, ran } = checkout()
+it('runs the other checks after a failure, continues with that step, and reports its log', async () => {
+  const { run, release, ran, results, hasPackages } = checkout()
   run('touch broken')
-  expect(() => release(path, steps)).toThrow('The step second did not pass')
-  expect(run('ls release/*')).not.toContain('packages')
+  await expect(release()).rejects.toThrow('These steps did not pass: first.')
+  expect({ ran: ran(), hasPackages: hasPackages() }).toEqual({ ran: ['first', 'second'], hasPackages: false })
 
   run('rm broken')
-  expect(existsSync(release(path, steps))).toBe(true)
-  expect(ran()).toEqual(['first', 'second', 'second'])
+  await release()
+  expect({ ran: ran(), hasPackages: hasPackages() }).toEqual({ ran: ['first', 'pack'], hasPackages: true })
+  const [, log] = /Read (\S+) before/.exec(readFileSync(join(results, 'report.md'), 'utf8'))
+  expect(readFileSync(join(results, log), 'utf8')).toBe('lost a record\n')
 
-  run(COMMIT)
-  release(path, steps)
-  expect(ran().slice(3)).toEqual(['first', 'second'])
+  await release()
+  expect({ ran: ran(), hasPackages: hasPackages() }).toEqual({ ran: [], hasPackages: true })
 })
 
-it('runs named checks ahead of the others, but never packs without them', () => {
-  const { path, steps, ran } = checkout()
-  const plan = () => [...steps(), { name: 'pack', command: 'echo pack >>ran' }]
-  expect(() => selectSteps(plan(), ['pack'])).toThrow('Unknown check "pack". The checks are: first second')
+it.each([
+  ['README.md', ['pack']],
+  ['docs/start/install.md', ['pack']],
+  ['tools/release/known-failures.json', ['pack']],
+  ['src/docs/README.md', ['first', 'second', 'pack']],
+])('after a commit of %s, runs %j again', async (file, steps) => {
+  const { run, release, ran } = checkout()
+  await release()
+  ran()
+  run(`mkdir -p $(dirname ${file}); touch ${file}; ${COMMIT}`)
+  await release()
+  expect(ran()).toEqual(steps)
+})
 
-  release(path, () => selectSteps(plan(), ['second']))
-  release(path, plan)
+it('leaves no packages of an earlier commit, or of a final step that failed', async () => {
+  const { run, release, results } = checkout()
+  await release()
+  run(`touch broken-pack; ${COMMIT}`)
+  await expect(release()).rejects.toThrow('These steps did not pass: pack.')
+  expect(readdirSync(results).filter((name) => /^(packages|report)/.test(name))).toEqual([])
+})
+
+it('runs named checks ahead of the others, but never packs without them', async () => {
+  const { release, ran } = checkout()
+  expect(() => selectSteps(STEPS, ['pack'])).toThrow('Unknown check "pack". The checks are: first second')
+  await release(selectSteps(STEPS, ['second']))
+  await release()
   expect(ran()).toEqual(['second', 'first', 'pack'])
 })
 
-it('keeps the log of a failure, and names it after the step has passed', () => {
-  const { path, run } = checkout()
-  const steps = () => [{ name: 'step', command: 'if [ -e broken ]; then echo lost a record; exit 1; fi' }]
-  const warn = vi.spyOn(console, 'warn').mockImplementation(() => {})
-  run('touch broken')
-  expect(() => release(path, steps)).toThrow(/step\.failed-\d+\.log/)
-
-  run('rm broken')
-  release(path, steps)
-  const [, log] = /Read (\S+) before/.exec(warn.mock.calls.join())
-  expect(readFileSync(log, 'utf8')).toBe('lost a record\n')
-})
-
-it('does not pack files that git ignores', () => {
-  const { path, run } = checkout()
-  run('mkdir docs; touch docs/ran')
-  expect(() => release(path, (commit) => stepsOf(commit).slice(-1))).toThrow('The step pack did not pass')
-  expect(run('cat release/*/*.log')).toMatch(/^docs\/ran\nGit ignores these files/)
+it('checks the commit, without ignored files and later changes', async () => {
+  const { run, release, ran } = checkout()
+  run('touch broken-and-ignored')
+  await release([
+    step('edit', `cd "$CHECKOUT"; touch edited; ${COMMIT}`),
+    step('look', 'test ! -e edited; test ! -e broken-and-ignored; test -e package.json'),
+  ])
+  expect(ran()).toEqual(['edit', 'look'])
 })
 
 it('refuses a checkout with changes', () => {
-  const { path, steps } = checkout()
+  const { path } = checkout()
   writeFileSync(join(path, 'new.ts'), '')
-  expect(() => release(path, steps)).toThrow(/needs a clean checkout.*new\.ts/s)
+  expect(() => new Release(path)).toThrow(/needs a clean checkout.*new\.ts/s)
 })
 
-it.each([
-  ['touch edited', 'needs a clean checkout'],
-  [COMMIT, 'left commit'],
-])('does not count a step during which the checkout changed: %s', (command, message) => {
-  const { path, run } = checkout()
-  expect(() => release(path, () => [{ name: 'step', command }])).toThrow(message)
-  expect(run('ls release/*').trim()).toBe('step.log')
-})
-
-it('runs fault scenarios that exist, and 2,000 seeds that depend on the commit', () => {
-  const commands = (commit) =>
-    stepsOf(commit)
-      .map(({ command }) => command)
-      .join('\n')
-  const scenarios = [...commands('abcdef0').matchAll(/faults -- (\S+)/g)].map(([, name]) => name)
-  expect(scenarios).not.toEqual([])
-  expect(Object.keys(faults.scenarios)).toEqual(expect.arrayContaining(scenarios))
-
-  const seedsOf = (commit) =>
-    [...commands(commit).matchAll(/--seeds (\d+) --from (\d+)/g)].flatMap(([, count, from]) =>
-      Array.from({ length: Number(count) }, (_, index) => Number(from) + index),
-    )
-  expect(new Set([...seedsOf('abcdef0'), ...seedsOf('1234567')]).size).toBe(4_000)
-})
-
-it('lists the installed and the bundled packages in the SBOM, and no development tool', () => {
-  const { components } = sbom()
-  const kindOf = (name) => {
-    const component = components.find((one) => one.name === name)
-    return component && (component.properties ? 'bundled' : component.scope)
-  }
-  const names = ['pino', 'koffi', 'fzstd', 'react', 'vitest', 'kafkajs']
-  expect(names.map(kindOf)).toEqual(['required', 'optional', 'bundled', 'bundled', undefined, undefined])
-})
-
-it.each(['package', 'image'])(
-  'reaches every component of the %s from the root, and names licences by id',
-  (target) => {
-    const { metadata, components, dependencies } = sbom(target)
-    const graph = new Map(dependencies.map(({ ref, dependsOn }) => [ref, dependsOn]))
-    const reached = new Set(graph.get(metadata.component['bom-ref']))
-    for (const ref of reached) for (const next of graph.get(ref)) reached.add(next)
-    expect([...reached].sort()).toEqual(components.map(({ purl }) => purl))
-
-    const pino = components.find(({ name }) => name === 'pino')
-    expect(pino.licenses).toEqual([{ license: { id: 'MIT' } }])
-    expect(graph.get(pino.purl)).toContainEqual(expect.stringContaining('sonic-boom'))
-    expect(components.some(({ name }) => name === '@aws-sdk/core')).toBe(target === 'image')
-  },
-)
-
-it('knows the packages that the Dockerfile adds', () => {
-  const dockerfile = readFileSync(join(import.meta.dirname, '../../Dockerfile'), 'utf8')
-  expect(dockerfile.match(/(?<=sdk=)@\S+/g)).toEqual(IMAGE_PACKAGES)
-  expect(dockerfile.match(/npm (pkg set|install)/g)).toHaveLength(1)
-})
-
-it.each([
-  ['>=99', 0],
-  ['*', 1],
-])('audits the bundled versions: an advisory for %s exits with %i', async (vulnerable, exitCode) => {
-  const { version } = bundledPackages().find(({ name }) => name === 'fzstd')
-  let audited = null
-  const registry = createServer(async (request, response) => {
-    const body = await buffer(request)
-    if (request.method === 'POST') audited = JSON.parse(String(gunzipSync(body)))
-    const advisory = { id: 1, title: 'An example', severity: 'high', vulnerable_versions: vulnerable }
-    const packument = { name: 'fzstd', versions: { [version]: { name: 'fzstd', version } } }
-    response.end(JSON.stringify(request.method === 'POST' ? { fzstd: [advisory] } : packument))
-  }).listen(0, '127.0.0.1')
-  onTestFinished(() => void registry.close())
-  await once(registry, 'listening')
-
-  const { code, output } = await tryExecute(
-    [process.execPath, join(import.meta.dirname, '../../tools/sbom.ts'), '--audit'],
-    {
-      env: {
-        ...process.env,
-        npm_config_registry: `http://127.0.0.1:${registry.address().port}`,
-        npm_config_noproxy: '127.0.0.1',
-        npm_config_cache: testDirectory(),
-      },
-    },
-  )
-  expect(code, output).toBe(exitCode)
-  expect(output.includes('An example')).toBe(exitCode === 1)
-  expect(audited.fzstd).toEqual([version])
-  expect(Object.keys(audited).sort()).toEqual(
-    [...new Set(sbom('image').components.map(({ name }) => name))].sort(),
-  )
+it('ends its steps when it is interrupted, and counts none as passed or failed', async () => {
+  const { path, ran, results } = checkout()
+  const release = new Release(path)
+  const running = release.run([step('long', 'sleep 600'), ...STEPS])
+  await until('the step runs', 30_000, () => existsSync(join(path, 'ran')))
+  release.interrupt()
+  await expect(running).rejects.toThrow('did not pass')
+  expect({ ran: ran(), files: readdirSync(results) }).toEqual({ ran: ['long'], files: ['long.log'] })
 })

@@ -3,17 +3,20 @@
  * auto-created topic while every node is killed in turn and one loses its data. Consumer groups then read everything back.
  *
  *   npm run faults -- end-to-end --mode compose --file FILE
- *   npm run faults -- end-to-end --mode nodes --file FILE [--port FIRST_PORT]
+ *   npm run faults -- end-to-end --mode nodes --file FILE [--port FIRST_PORT] [--packages DIR]
  *
+ * With `--packages`, the nodes come from the tarballs in DIR, installed in an empty project. The replacement for kafkajs then sends too.
  * `--acks all` overrides the default of @platformatic/kafka, acks=1, with which a killed leader can lose records.
  */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import assert from 'node:assert/strict'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import type { PartitionMetadata } from 'kafkajs'
 import { executeSync } from '../../support/processes.ts'
 import { until } from '../../support/wait.ts'
-import { createKafka, kafkajsClient, platformaticClient } from '../support/end-to-end/clients.ts'
+import { type Client, createKafka, kafkajsClient, platformaticClient } from '../support/end-to-end/clients.ts'
 import {
   composeDeployment,
   DEFAULT_PORT,
@@ -43,10 +46,10 @@ async function run(
   deployment: Deployment,
   brokers: string[],
   file: Buffer,
-  acksAll: boolean,
+  connect: () => Promise<Client[]>,
 ): Promise<string[]> {
   await deployment.start()
-  const clients = [await kafkajsClient(brokers), platformaticClient(brokers, acksAll)]
+  const clients = await connect()
   const topics = clients.map(({ name }) => name)
   const transfers = clients.map((client) => new FileTransfer(client, file))
   let phase = 0
@@ -76,6 +79,25 @@ async function run(
   return (await Promise.all(transfers.map((transfer) => transfer.verify()))).flat()
 }
 
+/** The project's `npm start` is that of a clone, and it imports the replacement as `kafkajs`. */
+function installPackages(directory: string, project: string): void {
+  const tarballOf = (name: string): string => {
+    const file = readdirSync(directory).find((one) => new RegExp(`^${name}-\\d.*\\.tgz$`).test(one))
+    if (file === undefined) throw new Error(`${directory} has no tarball of ${name}`)
+    return `file:${resolve(directory, file)}`
+  }
+  const dependencies = {
+    sluice: tarballOf('sluice'),
+    'sluice-client': tarballOf('sluice-client'),
+    kafkajs: tarballOf('kafkajs'),
+  }
+  writeFileSync(
+    join(project, 'package.json'),
+    JSON.stringify({ scripts: { start: 'sluice start' }, dependencies }),
+  )
+  executeSync(['npm', 'install', '--ignore-scripts'], { cwd: project })
+}
+
 const mode = wordArgument('mode', ['compose', 'nodes'])
 const acksAll = wordArgument('acks', ['default', 'all']) === 'all'
 const path = textArgument('file')
@@ -86,16 +108,25 @@ if (file.length < FILE_BYTES_MIN) throw new Error(`${path} must have at least ${
 const port = mode === 'nodes' ? numberArgument('port', DEFAULT_PORT) : DEFAULT_PORT
 
 const clone = mkdtempSync(join(tmpdir(), 'sluice-end-to-end-'))
-executeSync(['git', 'clone', '--quiet', resolve(import.meta.dirname, '../../..'), clone])
+const packages = mode === 'nodes' ? textArgument('packages') : null
+if (packages) installPackages(packages, clone)
+else executeSync(['git', 'clone', '--quiet', resolve(import.meta.dirname, '../../..'), clone])
 const deployment = mode === 'compose' ? composeDeployment(clone) : nodesDeployment(clone, port)
 const aborted = new Promise<never>((_, reject) => {
   for (const event of ['SIGINT', 'SIGTERM', 'uncaughtException']) process.on(event, reject)
 })
 const brokers = NODES.map((node) => `localhost:${port + node - 1}`)
-const violations = await Promise.race([run(deployment, brokers, file, acksAll), aborted]).catch(
+const connect = async (): Promise<Client[]> => {
+  const clients = [await kafkajsClient(brokers), platformaticClient(brokers, acksAll)]
+  if (!packages) return clients
+  const installed = createRequire(join(clone, 'package.json'))
+  assert.equal(typeof installed('sluice-client').Client, 'function')
+  return [...clients, await kafkajsClient(brokers, 'replacement', installed('kafkajs'))]
+}
+const violations = await Promise.race([run(deployment, brokers, file, connect), aborted]).catch(
   (error: unknown) => [String(error)],
 )
 if (violations.length > 0) console.log(await deployment.logs())
 await deployment.remove()
 rmSync(clone, { recursive: true, force: true })
-conclude(violations, `both clients read back all ${file.length} bytes`)
+conclude(violations, `each client read back all ${file.length} bytes`)

@@ -16,13 +16,12 @@ export interface Client {
   close(): Promise<unknown>
 }
 
-export function createKafka(brokers: string[]): kafkajs.Kafka {
-  return new kafkajs.Kafka({ brokers, logLevel: kafkajs.logLevel.NOTHING })
+export function createKafka(brokers: string[], library = kafkajs): kafkajs.Kafka {
+  return new library.Kafka({ brokers, logLevel: kafkajs.logLevel.NOTHING })
 }
 
-export async function kafkajsClient(brokers: string[]): Promise<Client> {
-  const name = 'kafkajs'
-  const kafka = createKafka(brokers)
+export async function kafkajsClient(brokers: string[], name = 'kafkajs', library = kafkajs): Promise<Client> {
+  const kafka = createKafka(brokers, library)
   const producer = kafka.producer()
   const consumer = kafka.consumer({ groupId: name })
   await producer.connect()
