@@ -9,7 +9,7 @@ import { connectTo } from '../faults/support/test-client.ts'
 import { read } from './pages.ts'
 
 const PARTITIONS = 6
-const [, WRAPPER] = /## The wrapper.*?```js\n(.*?)```/s.exec(read('docs/build/kafkajs.md'))
+const [, WRAPPER] = /## The wrapper.*?```js\n(.*?)```/s.exec(read('docs/reference/kafkajs.md'))
 const STOCK = 'const producer = kafka.producer(); const send = (record) => producer.send(record)'
 
 /** Kills a node while its request is in flight, after the other two have responded. Resolves with the number of lost records. */
