@@ -118,6 +118,7 @@ describe('a commit', () => {
         streamTimeMs: 4_599,
         changelogs: { [topicId.slice(0, 8)]: 2_500 },
         time: { at: [4_599, 4_599] },
+        written: '1',
       }),
     })
   })
@@ -169,11 +170,18 @@ describe('a commit', () => {
       [5, 1, 9],
       [3, 2, 8],
     ].map(([streamTimeMs, x, y]) =>
-      encodeCommitMetadata({ streamTimeMs, watermarkMs: 3, drops: [], changelogs: { x, y } }),
+      encodeCommitMetadata({
+        streamTimeMs,
+        watermarkMs: 3,
+        drops: [],
+        changelogs: { x, y },
+        written: 1n << BigInt(x * 40),
+      }),
     )
     expect(decodeCommitMetadata(['', 'from a tool', ...texts])).toEqual({
       streamTimeMs: 5,
       watermarkMs: 3,
+      written: 2n ** 40n + 2n ** 80n,
       drops: [],
       changelogs: { x: 2, y: 9 },
     })

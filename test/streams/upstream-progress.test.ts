@@ -20,7 +20,7 @@ const from = (builder, source, writtenBy, options = {}) => builder.stream(source
 
 /**
  * `builds` has the applications by id, and the last stage with a watermark in `own` is followed. Each topic has two partitions and one
- * reader. A round has, by topic, each partition's end, committed offset, stream time, watermark and time.
+ * reader. A round has, by topic, each partition's end, committed offset, stream time, watermark and time, and the partitions that its task has written to.
  */
 function follow(builds) {
   const applications = Object.entries(builds).map(([applicationId, build]) => ({
@@ -45,16 +45,23 @@ function follow(builds) {
           streamTimeMs,
           watermarkMs = streamTimeMs,
           time = { at: [streamTimeMs, offset - 1] },
+          written = 0b11n,
         ] = facts[name.replace(/^\w+-|-repartition$/g, '')]?.[partition] ?? []
         if (end !== null) ends.set(`${name}-${partition}`, end)
         if (offset !== undefined)
-          commits.set(`${name}-${partition}`, { offset, streamTimeMs, watermarkMs, time: time ?? undefined })
+          commits.set(`${name}-${partition}`, {
+            offset,
+            streamTimeMs,
+            watermarkMs,
+            time: time ?? undefined,
+            written,
+          })
       }
     const byId = new Map(applications.map(({ applicationId }) => [applicationId, commits]))
     return new Round({ commits: byId, running: new Map([['own', running]]), ends, wallMs: NOW_MS })
   }
   const progress = new UpstreamProgress(stage)
-  const next = (facts, lookupMs = -1) => progress.onRound(roundOf(facts), lookupMs)
+  const next = (facts, lookupMs = -1, task = 0) => progress.onRound(roundOf(facts), lookupMs)(task)
   /** The watermark once a probe has had the time of these facts. */
   const settled = (facts) => [0, 1].map(() => next(facts)).at(-1).watermarks.windows
   return { stage, roundOf, next, settled }
@@ -252,6 +259,46 @@ describe("a stage's time", () => {
       timeOf(direct, { clicks: [[1, 1, 100, 100, { at: [0, -1] }]] }),
     ].map(({ cause }) => cause && `${cause.topic} ${cause.offset}`)
     expect(causes).toEqual(['clicks 0', 'a 8', 'clicks 0', null])
+  })
+})
+
+describe("a task's time", () => {
+  const wrote = (timeMs, written) => [1, 1, timeMs, timeMs, undefined, written]
+  const rekeying = (stream) => stream.selectKey(() => 'k')
+  const chain = (first, second, last = (stream) => stream) => ({
+    first: (builder) => first(builder.stream(clicks)).to(a),
+    second: (builder) => second(from(builder, a, 'first')).to(b),
+    own: (builder) => finals(last(from(builder, b, 'second'))),
+  })
+  const same = (stream) => stream
+
+  it.each([
+    ['keep their partitions', chain(same, same), [0b01n, 0b10n], [0b01n, 0b10n], [100, 20]],
+    ['exchange them', chain(same, same), [0b10n, 0b01n], [0b01n, 0b10n], [20, 100]],
+    ['spread one', chain(same, same), [0b01n, 0b10n], [0b11n, 0b10n], [100, 100]],
+    ['have written nothing of one', chain(same, same), [0n, 0b10n], [0b01n, 0b10n], [1, 20]],
+    ['change the key first', chain(rekeying, same), [0n, 0b10n], [0b01n, 0b10n], [100, 100]],
+    ['change the key last', chain(same, rekeying), [0n, 0b10n], [0n, 0b10n], [100, 100]],
+    ['come before a repartitioning', chain(same, same, rekeying), [0n, 0b10n], [0n, 0b10n], [100, 100]],
+  ])('behind writers that %s', (_, builds, first, second, expected) => {
+    const facts = {
+      clicks: [wrote(100, first[0]), wrote(20, first[1])],
+      a: second.map((mask) => wrote(1, mask)),
+    }
+    const { next } = follow(builds)
+    next(facts)
+    const tasks = [0, 1].map((task) => next(facts, -1, task))
+    expect({
+      windows: tasks.map(({ watermarks }) => watermarks.windows),
+      shared: tasks.map(({ shared }) => shared.timeMs),
+    }).toEqual({ windows: expected, shared: expected })
+  })
+
+  it('is all that is due in a writer that holds results', () => {
+    const { stage, roundOf } = follow(chain(same, finals))
+    const round = roundOf({ clicks: [wrote(100, 0b01n), wrote(20, 0b10n)], a: [wrote(1), wrote(1)] })
+    const [second] = stage.inputs[0].writers
+    expect([0, 1].map((partition) => round.dueMsOf(second, { topic: 'a', partition }))).toEqual([100, 20])
   })
 })
 

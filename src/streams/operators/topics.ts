@@ -85,7 +85,7 @@ export function sink(stream: StreamPlan, target: Sink): void {
   const { node } = withNode(stream, 'sink', (context) => ({
     process: (record) => context.send(target, record),
   }))
-  node.sinks.push(target)
+  node.sinks.push({ ...target, hasNewKey: stream.partitionedBy === null })
 }
 
 /** Sends the records of all `streams` through one internal topic. */

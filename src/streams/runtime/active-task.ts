@@ -12,6 +12,7 @@ import type {
   PartitionOffset,
   PositionReset,
   ProducerRecord,
+  RecordMetadata,
   TopicPartition,
 } from '../../client/index.ts'
 import type { ConsumerSpans } from '../../client/internal.ts'
@@ -39,6 +40,8 @@ import {
   changelogKey,
   decodeCommitMetadata,
   encodeCommitMetadata,
+  maskOf,
+  type PartitionMask,
 } from './commit-metadata.ts'
 import { InputQueue, nextQueue } from './input-queues.ts'
 import type { StorePartition } from './local-state.ts'
@@ -94,6 +97,7 @@ const CLOCK_INTERVAL = 8
 export class ActiveTask {
   readonly id: string
   readonly subTopology: SubTopology
+  readonly partition: number
   readonly queues: readonly InputQueue[]
   readonly stores: readonly TaskStore[]
   /** Null until the stores are restored. */
@@ -106,8 +110,8 @@ export class ActiveTask {
   hasSent = false
   hasCommitted = false
   readonly #stop: Stop | null
-  readonly #partition: number
   readonly #services: TaskServices
+  readonly #repartitionTopics: ReadonlySet<string>
   #hasOffsets = false
   #hasWarnedOfFuture = false
   #committedStreamTimeMs = -1
@@ -120,6 +124,7 @@ export class ActiveTask {
   /** The watermarks that the processor has reached. Null if its windows close by stream time. */
   #reached: Watermarks | null = null
   #drops = new DropLedger()
+  #written: PartitionMask = 0n
   /** Since when no record has arrived, and the stream time then. */
   #idle: { readonly sinceMs: number; readonly streamTimeMs: number; nextStepMs: number } | null = null
 
@@ -150,8 +155,10 @@ export class ActiveTask {
       bytes: new BufferedStore(store.backend, cacheBytesPerStore, services.topics.limits.of(store.topic)),
     }))
     this.subTopology = subTopology
-    this.#partition = partition
+    this.partition = partition
     this.#services = services
+    const internal = [...services.topology.graph.sources.keys()].filter(isInternal)
+    this.#repartitionTopics = new Set(internal.map((name) => topicOf(services.config.applicationId, name)))
   }
 
   get bufferedBytes(): number {
@@ -223,13 +230,19 @@ export class ActiveTask {
       return found ?? []
     })
 
-    const { streamTimeMs, watermarkMs, advancedBy, drops, changelogs } = decodeCommitMetadata(
-      own.map(({ metadata }) => metadata ?? ''),
-    )
+    const {
+      streamTimeMs,
+      watermarkMs,
+      advancedBy,
+      written = 0n,
+      drops,
+      changelogs,
+    } = decodeCommitMetadata(own.map(({ metadata }) => metadata ?? ''))
     this.committedOffsets = own
     this.#committedStreamTimeMs = streamTimeMs
     this.#committedWatermarkMs = watermarkMs
     this.#committedAdvance = advancedBy
+    this.#written = written
     const clocks = this.#streams.map((queue) => [queue.source.node, queue.clock] as const)
     this.#time = new InputTime(new Map(clocks), () => clock.wallMs())
     this.#drops = new DropLedger(drops)
@@ -266,7 +279,7 @@ export class ActiveTask {
       maxFutureMs: config.maxFutureMs,
       onFuture: (raw: ConsumerRecord) => this.#onFuture(raw),
       checkWrite: (topic: string, record: ProducerRecord) => topics.limits.of(topic).check(record),
-      partition: this.#partition,
+      partition: this.partition,
       counts,
       time: this.#time,
       onRewind: () => this.watermark?.rewind(),
@@ -378,6 +391,12 @@ export class ActiveTask {
     }
   }
 
+  /** Its time goes to the partitions that it has written to. That of a repartition topic goes to all. */
+  onSent(topic: string, sent: readonly RecordMetadata[]): void {
+    if (this.#repartitionTopics.has(topic)) return
+    for (const partition of new Set(sent.map((one) => one.partition))) this.#written |= maskOf(partition)
+  }
+
   tick(nowMs: number): void {
     for (const { failure, topic, partition, committedOffset } of this.queues)
       if (failure !== null)
@@ -433,6 +452,7 @@ export class ActiveTask {
       streamTimeMs: this.processor?.streamTimeMs ?? -1,
       watermarkMs: this.processor?.watermarkMs ?? -1,
       advancedBy: this.watermark?.advancedBy,
+      written: this.#written,
       drops: this.#drops.all,
       changelogs: Object.fromEntries(ends),
     }

@@ -33,6 +33,7 @@ export async function sendOutputs(writer: RecordWriter, tasks: readonly ActiveTa
       await writer.sendOutputs(
         topic,
         outputs.map(({ record }) => record),
+        (sent) => task.onSent(topic, sent),
       )
   }
 }

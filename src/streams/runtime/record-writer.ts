@@ -77,8 +77,8 @@ export class RecordWriter {
   }
 
   /** Resolves when the records are buffered. */
-  sendOutputs(topic: string, records: readonly ProducerRecord[]): Promise<void> {
-    return this.#send(topic, records, this.#tracer)
+  sendOutputs(topic: string, records: readonly ProducerRecord[], onSent: OnSent): Promise<void> {
+    return this.#send(topic, records, this.#tracer, onSent)
   }
 
   /** `onSent` receives the offsets, in parts. A changelog record stands for many inputs, so it belongs to no trace. */

@@ -80,6 +80,8 @@ export interface Sink {
   readonly key: Serializer<unknown>
   readonly value: Serializer<unknown>
   readonly partitioner?: Partitioner | undefined
+  /** The key has changed since the task read the record. */
+  readonly hasNewKey?: boolean
 }
 
 export interface SourceOptions<Key = unknown, Value = unknown> {

@@ -1,6 +1,6 @@
 /** A stage is a sub-topology, as far as it matters to event time. Topics link the stages of one application, and those of several. */
 import type { TopicPartition } from '../../client/index.ts'
-import { isInternal, type TopicName, topicOf } from '../topology/graph.ts'
+import { isInternal, type Sink, type TopicName, topicOf } from '../topology/graph.ts'
 import type { SubTopology } from '../topology/sub-topology.ts'
 import { holdsResults, timePathsOf } from '../topology/time-paths.ts'
 import type { Topology } from '../topology/topology.ts'
@@ -34,10 +34,12 @@ export interface InputShape {
 export interface StageShape {
   readonly inputs: readonly InputShape[]
   readonly outputs: readonly string[]
+  /** The outputs that are repartition topics, or get a new key. The time of each task reaches all their partitions. */
+  readonly repartitioned: readonly string[]
   readonly holdsResults: boolean
   /** The tasks of any other stage close windows by their stream time. */
   readonly hasWatermark: boolean
-  /** Its tasks take on the latest time here or upstream. Otherwise one without later records would hold its results for good. */
+  /** Its tasks take on the latest time that reaches them from upstream. Otherwise one without later records would hold its results for good. */
   readonly sharesTime: boolean
 }
 
@@ -63,6 +65,8 @@ export function hasWriters({ graph }: Topology, { writersOf }: ShapeConfig, topi
   return isInternal(topic) || graph.sources.get(topic)?.writtenBy !== undefined || Boolean(writersOf?.(topic))
 }
 
+const writesInternal = ({ topic }: Sink): boolean => typeof topic === 'string' && isInternal(topic)
+
 /** One for each sub-topology. */
 export function shapesOf(
   topology: Topology,
@@ -87,12 +91,15 @@ export function shapesOf(
         reaches: paths.topics.map(({ topic, delayMs }) => ({ topic: realName(topic), delayMs })),
       }
     })
-    const sinks = own.nodes.flatMap((node) => node.sinks.map(({ topic }) => topic))
+    const sinks = own.nodes.flatMap((node) => node.sinks)
+    const namesOf = (some: readonly Sink[]): string[] =>
+      some.flatMap(({ topic }) => (typeof topic === 'string' ? realName(topic) : []))
     // No watermark covers a stream without writers, so another task's time could make its records late.
     const isCovered = topicsReadBy(own).every((name) => isWritten(name) || graph.lookups.has(name))
     return {
       inputs,
-      outputs: sinks.flatMap((topic) => (typeof topic === 'string' ? realName(topic) : [])),
+      outputs: namesOf(sinks),
+      repartitioned: namesOf(sinks.filter((sink) => sink.hasNewKey || writesInternal(sink))),
       holdsResults: holdsResults(own),
       hasWatermark: needsWatermark(all, own, taskCountOf, isWritten),
       // With `idleTimeoutMs`, the clock closes an idle task's windows, and must not close those of a busy one.
@@ -162,20 +169,31 @@ export function stagesBehind(inputs: readonly StageInput[], isExcluded?: (stage:
   return [...reached]
 }
 
-/** The inputs whose time is that of the stage, here or upstream, and by how much it is delayed on its way. The nearest come first. */
-export function timeSourcesOf(
-  stage: Stage,
-): Map<StageInput, { readonly stage: Stage; readonly delayMs: number }> {
+export interface TimeSource {
+  /** The stage that reads the input. */
+  readonly stage: Stage
+  /** By how much its time is delayed on its way. */
+  readonly delayMs: number
+  /** The inputs of its writers whose time passes into it. */
+  readonly previous: { readonly writer: Stage; readonly input: StageInput }[]
+}
+
+/** The inputs whose time is that of the stage, here or upstream. The nearest come first. */
+export function timeSourcesOf(stage: Stage): Map<StageInput, TimeSource> {
   const streams = stage.inputs.filter(({ isLookup }) => !isLookup)
-  const sources = new Map(streams.map((input) => [input, { stage, delayMs: 0 }]))
-  for (const [input, { stage: reader, delayMs }] of sources) {
+  const sources = new Map<StageInput, TimeSource>(
+    streams.map((input) => [input, { stage, delayMs: 0, previous: [] }]),
+  )
+  for (const [input, { stage: reader, delayMs, previous }] of sources) {
     // A table that the stream only looks up may be far ahead of it.
     if (!input.keepsTime || (reader === stage && stage.holdsResults && !input.releasesResults)) continue
     for (const writer of input.writers ?? [])
       for (const next of writer.inputs) {
         const delays = next.reaches.filter(({ topic }) => topic === input.topic).map((path) => path.delayMs)
-        if (delays.length > 0 && !sources.has(next))
-          sources.set(next, { stage: writer, delayMs: delayMs + Math.max(...delays) })
+        if (delays.length === 0) continue
+        previous.push({ writer, input: next })
+        if (!sources.has(next))
+          sources.set(next, { stage: writer, delayMs: delayMs + Math.max(...delays), previous: [] })
       }
   }
   return sources

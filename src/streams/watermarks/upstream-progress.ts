@@ -20,7 +20,7 @@ export interface Progress extends Omit<StageTime, 'timeMs'> {
   readonly watermarks: Watermarks
   /** The tables had no unread input that is older than the streams' records below these offsets. */
   readonly joinable: Ends | null
-  /** The time that the stage's tasks share. */
+  /** The time that reaches the task, if its stage shares time. */
   readonly shared: StageTime
 }
 
@@ -38,9 +38,14 @@ interface Link {
   readonly together: readonly StageInput[]
 }
 
+interface Noted {
+  readonly round: Round
+  readonly historyMs: number
+}
+
 interface Probe {
-  readonly time: StageTime
-  readonly latest: Watermarks
+  /** The round before its own, whose times it has noted. Null for the first, and if a record of the present has taken them back. */
+  noted: Noted | null
   readonly ends: Ends
   /** For each link, the ends after its writers had caught up with the probe. They are final after the last pass. */
   readonly links: Map<StageInput, { readonly ends: Ends; readonly passesLeft: number }>
@@ -70,7 +75,7 @@ export class UpstreamProgress {
   /** The stages whose watermark bounds the records still to come, and how far those may be behind it. */
   readonly #delaysMs = new Map<Stage, number>()
   #probes: Probe[] = []
-  #next: Pick<Probe, 'time' | 'latest'> = { time: NO_TIME, latest: { windows: -1, history: -1 } }
+  #noted: Noted | null = null
 
   constructor(own: Stage) {
     const upstream = stagesBehind(own.inputs)
@@ -109,40 +114,56 @@ export class UpstreamProgress {
     }
   }
 
-  /** `lookupMs` is the latest event time in the tables of this instance's tasks. */
-  onRound(round: Round, lookupMs: number): Progress {
+  /** `lookupMs` is the latest event time in the tables of this instance's tasks. Returns the progress for each task, by its partition. */
+  onRound(round: Round, lookupMs: number): (task: number) => Progress {
     const { ends } = round
+    const own = this.#own
     const links = new Map(
       [...this.#links].map(([input, { together }]) => [input, { ends, passesLeft: together.length }]),
     )
-    this.#probes.push({ ...this.#next, ends, links, dueMs: new Map() })
+    this.#probes.push({ noted: this.#noted, ends, links, dueMs: new Map() })
 
-    const time = round.timeOf(this.#own)
-    const watermarks = { windows: -1, history: -1 }
-    let cause = time.cause
+    const { timeMs, isAhead } = round.timeOf(own)
+    const steps: { readonly round: Round; readonly heldMs: number }[] = []
+    let history = -1
     let joinable: Ends | null = null
     const open: Probe[] = []
     for (const probe of this.#probes) {
       this.#settleLinks(probe, round)
       const isBehind = (task: UpstreamTask): boolean => !this.#isDone(task, probe, round)
       const heldMs = Math.min(...this.#streamTasks.filter(isBehind).map((task) => this.#holdOf(task, round)))
-      // A record of the present has taken the probe's time back.
-      const latest = probe.time.isAhead && !time.isAhead ? { windows: -1, history: -1 } : probe.latest
-      if (Math.min(heldMs, latest.windows) > watermarks.windows) cause = probe.time.cause
-      for (const kind of ['windows', 'history'] as const)
-        watermarks[kind] = Math.max(watermarks[kind], Math.min(heldMs, latest[kind]))
+      if (probe.noted?.round.timeOf(own).isAhead && !isAhead) probe.noted = null
+      const { noted } = probe
+      if (noted !== null) {
+        steps.push({ round: noted.round, heldMs })
+        history = Math.max(history, Math.min(heldMs, noted.historyMs))
+      }
       if (!this.#tableTasks.some(isBehind)) joinable = probe.ends
-      if (joinable !== probe.ends || heldMs < Math.max(latest.windows, latest.history)) open.push(probe)
+      const isHeld = noted !== null && heldMs < Math.max(noted.round.timeOf(own).timeMs, noted.historyMs)
+      if (joinable !== probe.ends || isHeld) open.push(probe)
     }
     // The oldest stays, so that a stream advances beside a table that never catches up with a recent probe.
     if (open.length > PROBES_MAX) open.splice(1, 1)
     this.#probes = open
 
     // A table is read before its stream, so history that it has dropped would be lost before time is taken back.
-    const history = Math.max(time.isAhead ? -1 : time.timeMs, lookupMs)
-    this.#next = { time, latest: { windows: time.timeMs, history } }
-    const shared = this.#own.sharesTime ? time : NO_TIME
-    return { ends, watermarks, joinable, shared, cause, isAhead: time.isAhead }
+    this.#noted = { round, historyMs: Math.max(isAhead ? -1 : timeMs, lookupMs) }
+
+    return (task) => {
+      // A task that shares no time stops at its stream time.
+      const timeIn = (one: Round): StageTime => one.timeOf(own, own.sharesTime ? task : undefined)
+      const time = timeIn(round)
+      let windows = -1
+      let cause = time.cause
+      for (const step of steps) {
+        const noted = timeIn(step.round)
+        if (Math.min(step.heldMs, noted.timeMs) <= windows) continue
+        windows = Math.min(step.heldMs, noted.timeMs)
+        cause = noted.cause
+      }
+      const shared = own.sharesTime ? time : NO_TIME
+      return { ends, watermarks: { windows, history }, joinable, shared, cause, isAhead }
+    }
   }
 
   #settleLinks(probe: Probe, round: Round): void {

@@ -182,8 +182,8 @@ export class WatermarkPoller {
     return [...this.#followers].flatMap(([subTopology, { stage, progress, blockers }]) => {
       const tasks = this.#running().filter((task) => task.subTopology === subTopology)
       const watermarks = tasks.flatMap(({ watermark }) => watermark ?? [])
-      const next = progress.onRound(round, Math.max(-1, ...watermarks.map((one) => one.latestLookupMs)))
-      for (const watermark of watermarks) watermark.onProgress(next)
+      const progressOf = progress.onRound(round, Math.max(-1, ...watermarks.map((one) => one.latestLookupMs)))
+      for (const { watermark, partition } of tasks) watermark?.onProgress(progressOf(partition))
 
       // Otherwise its results do not wait for the watermark, but they still lack what a writer has not written.
       const isWaiting = stage.holdsResults || watermarks.some(({ waitsForTable }) => waitsForTable)

@@ -190,27 +190,63 @@ it('counts the whole backlog of a stream whose last writer has been terminated',
   await api.execute('TERMINATE ALL;')
 })
 
-// The manual lists this under the limits.
-it.fails('keeps the times of partitions apart behind a writer that keeps its partitions', async () => {
-  const finals = (stream) => `SELECT k, COUNT(*) AS n FROM ${stream} ${BY_MINUTE} GROUP BY k EMIT FINAL`
-  await create(`CREATE STREAM meters (k INT KEY, v INT) ${on('meters', 2)};
-    CREATE TABLE direct AS ${finals('meters')};
-    CREATE STREAM valid AS SELECT * FROM meters WHERE v > 0;
-    CREATE TABLE chained AS ${finals('valid')};`)
-  const [direct, chained] = ['DIRECT', 'CHAINED'].map(watch)
-  const keys = generate(10, String)
+const finals = (stream) => `SELECT k, COUNT(*) AS n FROM ${stream} ${BY_MINUTE} GROUP BY k EMIT FINAL`
+const keyIn = (partition, count) =>
+  generate(20, String).find((key) => partitionOfKey(Buffer.from(key), count) === partition)
+
+it.each([
+  ['keeps its partitions', 'KEPT', 2, [0, 1]],
+  ['hashes in another way than the producers', 'SWAPPED', 2, [1, 0]],
+  ['has more partitions', 'GROWN', 4, [2, 3]],
+])('keeps the times of producers apart behind a writer that %s', async (_, name, count, targets) => {
+  const ids = await create(`CREATE STREAM ${name} (k INT KEY, v INT) ${on(name, 2)};
+    CREATE TABLE ${name}_direct AS ${finals(name)};
+    CREATE STREAM ${name}_valid WITH (PARTITIONS=${count}) AS SELECT * FROM ${name} WHERE v > 0;
+    CREATE STREAM ${name}_copied AS SELECT * FROM ${name}_valid;
+    CREATE TABLE ${name}_chained AS ${finals(`${name}_copied`)};`)
+  const [direct, chained] = [`${name}_DIRECT`, `${name}_CHAINED`].map(watch)
   // The producer of partition 1 is an hour behind.
-  for (const partition of [0, 1]) {
-    const key = keys.find((one) => partitionOfKey(Buffer.from(one), 2) === partition)
-    await send(
-      'meters',
-      generate(3, (n) => ({ ...at(partition, (n - partition * 60) * 60, { v: 1 }), key })),
-    )
-    await until(() => direct.length === 2 * (partition + 1) && chained.length >= 2)
-    await virtual.pass(2_000)
-  }
+  const produce = (partition, minute, v) =>
+    send(name, [
+      { ...at(partition, (minute - partition * 60) * 60, { v }), key: keyIn(targets[partition], count) },
+    ])
+  for (const partition of [0, 1])
+    for (const minute of [0, 1, 2]) {
+      await produce(partition, minute, 1)
+      await virtual.pass(1_500)
+    }
+  await until(() => direct.length === 4 && chained.length === 4)
+
+  // A record that the filter drops closes the window of its own producer, also after the writer has started again.
+  await api.execute(
+    `CREATE OR REPLACE STREAM ${name}_valid WITH (PARTITIONS=${count}) AS SELECT * FROM ${name} WHERE v >= 1;`,
+  )
+  await produce(0, 3, 0)
+  await until(() => chained.length >= 5)
+  await virtual.pass(1_500)
+  await produce(1, 2, 1)
+  await produce(1, 3, 0)
+  await until(() => chained.length === 6)
+  expect({ last: chained.slice(4), warnings: (await explain(ids.at(-1))).warnings }).toEqual({
+    last: [{ N: 1 }, { N: 2 }],
+    warnings: [],
+  })
   await api.execute('TERMINATE ALL;')
-  expect({ direct: direct.length, chained: chained.length }).toEqual({ direct: 4, chained: 4 })
+})
+
+it('closes the windows of all partitions behind a writer that changes the key, as one query does', async () => {
+  await create(`CREATE STREAM visits (k INT, v INT) ${on('visits', 2)};
+    CREATE TABLE visits_direct AS ${finals('visits')};
+    CREATE STREAM keyed AS SELECT * FROM visits PARTITION BY k;
+    CREATE TABLE visits_chained AS ${finals('keyed')};`)
+  const [direct, chained] = ['VISITS_DIRECT', 'VISITS_CHAINED'].map(watch)
+  await send(
+    'visits',
+    [0, 1].map((partition) => at(partition, partition * 70, { k: Number(keyIn(partition, 2)) })),
+  )
+  await until(() => direct.length > 0 && chained.length > 0)
+  expect(chained).toEqual(direct)
+  await api.execute('TERMINATE ALL;')
 })
 
 it('takes no time from a writer that gives its records other timestamps', async () => {
