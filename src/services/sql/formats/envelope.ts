@@ -65,6 +65,13 @@ function parseIfValid(text: string): Json | undefined {
   }
 }
 
+/** The schema in an envelope, as text. Null for any other bytes. */
+export function envelopeSchemaOf(bytes: Buffer | null): string | null {
+  const text = bytes?.toString() ?? ''
+  const json = ENVELOPE_START.test(text) ? parseIfValid(text) : undefined
+  return json !== undefined && isEnvelope(json) ? printJson(json.schema) : null
+}
+
 /** `open` returns the reader of one schema's payloads. `readPlain` receives a record that is no envelope. */
 export function envelopeReader(
   open: (shape: Shape) => (payload: Json) => Row | null,

@@ -10,10 +10,11 @@ import type { SubjectGuard } from '../../common/security/subject-guard.ts'
 import type { ServiceWorld } from '../../common/world.ts'
 import { type Catalog, versionFor } from '../catalog/catalog.ts'
 import type { Config } from '../catalog/declared-source.ts'
-import { layoutOf, type Source } from '../catalog/source.ts'
+import { describeKind, layoutOf, type Source } from '../catalog/source.ts'
 import { SqlError } from '../errors.ts'
 import { registerSchemas } from '../execution/schemas.ts'
 import { rowEncoder } from '../execution/topics.ts'
+import { envelopeSchemaOf } from '../formats/envelope.ts'
 import { schemaTypeOf } from '../formats/format.ts'
 import type { SchemaStore } from '../formats/schema-store.ts'
 import type { FunctionLibrary } from '../functions/library.ts'
@@ -25,6 +26,7 @@ import { authorizeCommand, authorizePlanning, guarded } from './authorization.ts
 import type { CommandLog } from './command-log.ts'
 import type { SqlConfig } from './config.ts'
 import type { PersistentQueries } from './persistent-queries.ts'
+import { scanTopic } from './topic-scan.ts'
 
 export interface EngineParts {
   readonly world: ServiceWorld
@@ -40,6 +42,7 @@ export interface EngineParts {
 
 const ATTEMPTS_MAX = 10
 const WAITING_COMMANDS_MAX = 100
+const KEYS_SAMPLED = 1_000
 
 function unlessUnknown(error: unknown): null {
   if (error instanceof ClientError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION') return null
@@ -106,11 +109,35 @@ export class Engine implements EngineParts {
   async openWriter(source: Source): Promise<(row: InsertedRow) => Promise<unknown>> {
     checkWritable(source)
     const encode = await rowEncoder(source, this.schemas)
-    return (row) => this.#producer.send(source.topic, encode(row))
+    const keySchemas = await this.#fetchKeySchemas(source)
+    return (row) => {
+      const record = encode(row)
+      if (keySchemas.some((schema) => schema !== envelopeSchemaOf(record.key)))
+        throw new SqlError(
+          `Cannot insert into ${describeKind(source)}: the keys of topic ${source.topic} are in a connector's envelope, and an inserted key would have other bytes, so the row could appear twice. Change the row in the connector's source instead.`,
+        )
+      return this.#producer.send(source.topic, record)
+    }
   }
 
   close(): Promise<void> {
     return this.#producer.close()
+  }
+
+  /** The schemas in the envelopes of a table's first keys. The declaration does not say whether its keys have one. */
+  async #fetchKeySchemas(source: Source): Promise<string[]> {
+    const { format, usesJsonSchemas } = layoutOf(source, 'key')
+    const opensEnvelopes = format.name === 'JSON_CONNECT' || (format.name === 'JSON' && usesJsonSchemas)
+    if (source.kind !== 'TABLE' || !opensEnvelopes) return []
+
+    const { signal } = new AbortController()
+    // Records that retention has removed meanwhile are no rows of the table.
+    const options = { from: 'earliest', ends: true, signal, report: () => {} } as const
+    for await (const records of await scanTopic(this.client, source.topic, options)) {
+      const sample = records.slice(0, KEYS_SAMPLED)
+      if (sample.length > 0) return [...new Set(sample.flatMap(({ key }) => envelopeSchemaOf(key) ?? []))]
+    }
+    return []
   }
 
   async #execute(
