@@ -48,7 +48,9 @@ export async function fetchOffsets(
   at: 'earliest' | 'latest',
   options: ListOffsetsOptions = {},
 ): Promise<Map<string, number>> {
-  const found = await listOffsets(cluster, partitions, at, { retryMs: 0, ...options }).catch(
+  // A broker refuses a partition that a request names twice.
+  const distinct = new Map(partitions.map((partition) => [partitionName(partition), partition]))
+  const found = await listOffsets(cluster, [...distinct.values()], at, { retryMs: 0, ...options }).catch(
     (error: unknown) => {
       if (!(error instanceof AdminError)) throw error
       return error.succeeded.map(({ value }) => value as ListedOffset)

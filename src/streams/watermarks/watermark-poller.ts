@@ -163,8 +163,7 @@ export class WatermarkPoller {
         return [id, new Map(listed.map((one) => [partitionName(one), commitOf(one)]))] as const
       }),
     )
-    const distinct = new Map(partitions.map((partition) => [partitionName(partition), partition]))
-    const ends = await fetchOffsets(this.#cluster, [...distinct.values()], 'latest')
+    const ends = await fetchOffsets(this.#cluster, partitions, 'latest')
 
     const times = this.#running().flatMap(({ queues, processor }) =>
       queues.map((queue) => {
