@@ -83,6 +83,50 @@ it('lists only what the caller may use', async () => {
   expect((await run(user.call, 'SHOW QUERIES;')).body[0].queries).toEqual([])
 })
 
+it('names what a query waits for upstream only to those who may read it', { timeout: 90_000 }, async () => {
+  const created = await run(
+    platform.admin,
+    `CREATE STREAM salaries (k INT) WITH (kafka_topic='salaries', format='JSON', partitions=1);
+    CREATE STREAM payments WITH (kafka_topic='payments') AS SELECT * FROM salaries WHERE k > 0;
+    CREATE TABLE minutes WITH (kafka_topic='minutes') AS SELECT k, COUNT(*) AS n FROM payments
+      WINDOW TUMBLING (SIZE 1 MINUTE) GROUP BY k EMIT FINAL;`,
+  )
+  const id = created.body.at(-1).commandStatus.queryId
+  const explain = async (call) => (await run(call, `EXPLAIN ${id};`)).text
+  const at = (timestampMs: number, k: number) => ({ timestampMs, value: JSON.stringify({ k }) })
+  await platform.producer.send('salaries', [at(1, 1), at(120_000, 0)])
+  for await (const _ of platform.client.consumer({ topics: ['minutes'] })) break
+  await platform.producer.send('salaries', at(2, 1))
+  await expect.poll(() => explain(platform.admin), { timeout: 30_000 }).toContain('offset 1 of salaries-0')
+
+  const producer = platform.client.producer({ transactionalId: 'bonus-run', transactionTimeoutMs: 120_000 })
+  const transaction = await producer.beginTransaction()
+  await transaction.send('salaries', at(130_000, 1))
+  const owner = await platform.user('READ topic salaries', 'READ topic payments')
+  const reader = await platform.user('READ topic payments', 'READ topic minutes')
+  await expect.poll(() => explain(platform.admin), { timeout: 60_000, interval: 500 }).toContain('bonus-run')
+
+  expect(await explain(owner.call)).toContain('an open transaction at offset 3 of salaries-0')
+  expect(await explain(owner.call)).not.toContain('bonus-run')
+  for (const ksql of [
+    `EXPLAIN ${id};`,
+    'SHOW QUERIES;',
+    'SHOW QUERIES EXTENDED;',
+    'DESCRIBE payments;',
+    'SHOW TABLES EXTENDED;',
+  ]) {
+    const { text } = await run(reader.call, ksql)
+    expect(text, ksql).toContain('Event time stands still: to see why, you need READ')
+    expect(text, ksql).not.toMatch(/salaries-0|bonus-run/)
+  }
+  const pulled = await reader.call.sql('POST /query?warnings=true', { ksql: 'SELECT * FROM minutes;' })
+  expect(pulled.text).toContain('after the grace period')
+  expect(pulled.text).not.toContain('salaries')
+
+  await transaction.abort()
+  await producer.close()
+})
+
 it('lets a reader drop what it has declared with CREATE SOURCE, and nothing else', async () => {
   const { call } = await platform.user('READ topic payroll')
   const statuses = []

@@ -5,6 +5,7 @@ import { OFFSET_KEEPER_CLIENT_ID } from '../../common/offset-keeper.ts'
 import { type Catalog, type PersistentQuery, queriesReading, queriesWriting } from '../catalog/catalog.ts'
 import type { Source, SourceColumn } from '../catalog/source.ts'
 import { inputsOf, type Step } from '../planner/plan.ts'
+import type { Redact } from '../server/authorization.ts'
 import type { Engine } from '../server/engine.ts'
 import { printExpression } from '../syntax/expressions.ts'
 import { type Field, printField, type SqlType } from '../types/sql-types.ts'
@@ -55,8 +56,10 @@ export function sourceInfo({ kind, name, topic, keyFormat, valueFormat, window }
 export function runningQuery(
   { id, statement, plan, reads, writes }: PersistentQuery,
   { queries }: Engine,
+  redact: Redact,
 ): RunningQuery {
   const run = queries.runs.get(id)
+  const problem = run?.problems[0]?.message
   const state = run?.state ?? 'RUNNING'
   const sinks =
     plan.sink === null
@@ -70,19 +73,24 @@ export function runningQuery(
     statusCount: { [state]: 1 },
     queryType: 'PERSISTENT',
     state,
-    problem: run?.problems[0]?.message,
+    problem: problem && redact(problem, reads),
   }
 }
 
 /** For SHOW QUERIES, which also says what a running query has dropped or warned of. */
-export async function listedQuery(query: PersistentQuery, engine: Engine): Promise<RunningQuery> {
+export async function listedQuery(
+  query: PersistentQuery,
+  engine: Engine,
+  redact: Redact,
+): Promise<RunningQuery> {
   const run = engine.queries.runs.get(query.id)
   const [warnings = [], droppedCount] = await Promise.all([run?.fetchWarnings(), run?.fetchDroppedCount()])
+  const last = warnings.toSorted((a, b) => a.timestamp - b.timestamp).at(-1)
   return {
-    ...runningQuery(query, engine),
+    ...runningQuery(query, engine, redact),
     consumerGroupId: engine.applications.idOf(query),
     droppedCount,
-    lastWarning: warnings.toSorted((a, b) => a.timestamp - b.timestamp).at(-1),
+    lastWarning: last && { ...last, message: redact(last.message, query.reads) },
   }
 }
 
@@ -109,6 +117,7 @@ export async function sourceDescription(
   isExtended: boolean,
   catalog: Catalog,
   engine: Engine,
+  redact: Redact,
 ): Promise<SourceDescription> {
   const { name, kind, topic, window, columns, timestamp, statement } = source
   const readers = queriesReading(catalog, name)
@@ -126,8 +135,8 @@ export async function sourceDescription(
     keyFormat: source.keyFormat.name,
     valueFormat: source.valueFormat.name,
     timestamp: timestamp?.column ?? '',
-    readQueries: readers.map((query) => runningQuery(query, engine)),
-    writeQueries: writers.map((query) => runningQuery(query, engine)),
+    readQueries: readers.map((query) => runningQuery(query, engine, redact)),
+    writeQueries: writers.map((query) => runningQuery(query, engine, redact)),
     sourceConstraints: readers.map(({ writes }) => writes),
     extended: isExtended,
     partitions: details?.partitions ?? 0,
@@ -205,11 +214,16 @@ export async function queryDescription(
   query: PersistentQuery,
   topology: string,
   engine: Engine,
+  redact: Redact,
 ): Promise<QueryDescription> {
   const { id, statement, plan, reads, properties } = query
   const run = engine.queries.runs.get(id)
   const [hosts = []] = run === undefined ? [] : await fetchHosts([query], engine)
-  const problems = run?.problems ?? []
+  const redacted = <Item extends { readonly message: string }>(item: Item): Item => ({
+    ...item,
+    message: redact(item.message, reads),
+  })
+  const problems = run?.problems.map(redacted) ?? []
   const ownUrl = engine.applications.url
   const failing = problems.map(({ server = ownUrl }) => withoutScheme(server))
   return {
@@ -227,9 +241,10 @@ export async function queryDescription(
     ),
     queryType: query.writes === '' ? 'PUSH' : 'PERSISTENT',
     state: run?.state,
-    queryErrors: run?.health.errors ?? [],
+    queryErrors:
+      run?.health.errors.map((one) => ({ ...one, errorMessage: redact(one.errorMessage, reads) })) ?? [],
     problems,
-    warnings: (await run?.fetchWarnings()) ?? [],
+    warnings: (await run?.fetchWarnings())?.map(redacted) ?? [],
     consumerGroupId: run && engine.applications.idOf(query),
     processingLog: run?.processingLog.latest ?? [],
     tasks: run?.streams?.metrics().tasks ?? [],

@@ -17,6 +17,8 @@ import {
   authorizeReading,
   authorizeSeeing,
   guarded,
+  type Redact,
+  redactorOf,
   visibleCatalog,
 } from '../server/authorization.ts'
 import { PROPERTIES } from '../session.ts'
@@ -39,13 +41,14 @@ const isHidden = (topic: string): boolean => topic.startsWith('__') || serviceOf
 async function describeQuery(
   query: PersistentQuery,
   { engine }: StatementContext,
+  redact: Redact,
 ): Promise<QueryDescription> {
   const { functions, schemas } = engine
   const topology = await buildTopology(
     { ...query.plan, sink: null },
     { functions, schemas, config: new Map(Object.entries(query.properties)), report: () => {} },
   )
-  return await queryDescription(query, topology.describe(), engine)
+  return await queryDescription(query, topology.describe(), engine, redact)
 }
 
 export async function describeSources(
@@ -55,10 +58,11 @@ export async function describeSources(
 ): Promise<Entity> {
   const catalog = await visibleCatalog(engine.catalog, caller.rights)
   const sources = [...catalog.sources.values()].filter((source) => source.kind === kind)
+  const redact = await redactorOf(engine.catalog, caller.rights)
   return {
     '@type': 'source_descriptions',
     sourceDescriptions: await Promise.all(
-      sources.map((source) => sourceDescription(source, isExtended, catalog, engine)),
+      sources.map((source) => sourceDescription(source, isExtended, catalog, engine, redact)),
     ),
   }
 }
@@ -71,19 +75,21 @@ export async function describeSource(
   const source = requireSource(engine.catalog, name)
   await authorizeSeeing(source, caller.rights)
   const catalog = await visibleCatalog(engine.catalog, caller.rights)
+  const redact = await redactorOf(engine.catalog, caller.rights)
   return {
     '@type': 'sourceDescription',
-    sourceDescription: await sourceDescription(source, isExtended, catalog, engine),
+    sourceDescription: await sourceDescription(source, isExtended, catalog, engine, redact),
   }
 }
 
 async function listQueries(isExtended: boolean, context: StatementContext): Promise<Entity> {
   const { engine, transient, caller } = context
   const queries = [...(await visibleCatalog(engine.catalog, caller.rights)).queries.values()]
+  const redact = await redactorOf(engine.catalog, caller.rights)
   if (isExtended)
     return {
       '@type': 'query_descriptions',
-      queryDescriptions: await Promise.all(queries.map((query) => describeQuery(query, context))),
+      queryDescriptions: await Promise.all(queries.map((query) => describeQuery(query, context, redact))),
     }
 
   const pushed = [...(await transient.visibleTo(caller))].map(
@@ -98,7 +104,7 @@ async function listQueries(isExtended: boolean, context: StatementContext): Prom
       state: 'RUNNING',
     }),
   )
-  const persistent = await Promise.all(queries.map((query) => listedQuery(query, engine)))
+  const persistent = await Promise.all(queries.map((query) => listedQuery(query, engine, redact)))
   return { '@type': 'queries', queries: [...persistent, ...pushed] }
 }
 
@@ -279,5 +285,6 @@ export async function explain(
         : 'EXPLAIN needs a statement with a query, or the id of one',
     )
   await authorizeExplaining(query, context.caller.rights)
-  return { '@type': 'queryDescription', queryDescription: await describeQuery(query, context) }
+  const redact = await redactorOf(context.engine.catalog, context.caller.rights)
+  return { '@type': 'queryDescription', queryDescription: await describeQuery(query, context, redact) }
 }

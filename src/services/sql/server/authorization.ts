@@ -104,6 +104,39 @@ export async function visibleCatalog(catalog: Catalog, rights: Rights): Promise<
   return { ...catalog, sources: new Map(sources), queries: new Map(queries) }
 }
 
+/** Removes what the caller may not know from a problem or a warning of a query that reads `sources`. */
+export type Redact = (message: string, sources: readonly string[]) => string
+
+/** These parts of the messages of Streams name queries, topics and offsets upstream. */
+const UPSTREAM_WAIT =
+  /(?<=Event time stands still: |it cannot fetch the progress upstream, so no window closes: ).*/s
+const UPSTREAM_RECORD = /\. Time was advanced by the record .*[^.]/
+const TRANSACTION = /the open transaction "(?:[^"\\]|\\.)*"/
+
+/** A query waits for those before it, whose inputs its caller may have no right to. No right on a topic covers a transactional id. */
+export async function redactorOf(catalog: Catalog, rights: Rights): Promise<Redact> {
+  if (await rights.hasOnCluster('ALTER')) return (message) => message
+  const queries = [...catalog.queries.values()]
+  const readable = await rights.topicsWith(queries.flatMap(topicsReadBy), 'READ')
+  const topicsBehind = (sources: readonly string[]): string[] => {
+    const topics = new Set(sources.map((name) => catalog.sources.get(name)?.topic))
+    const writers = new Set<PersistentQuery>()
+    for (const topic of topics)
+      for (const query of queries.filter(({ plan }) => plan.sink !== null && plan.sink.topic === topic)) {
+        writers.add(query)
+        for (const input of topicsReadBy(query)) topics.add(input)
+      }
+    return [...writers].flatMap(topicsReadBy)
+  }
+
+  return (message, sources) =>
+    topicsBehind(sources).every((topic) => readable.has(topic))
+      ? message.replace(TRANSACTION, 'an open transaction')
+      : message
+          .replace(UPSTREAM_RECORD, '')
+          .replace(UPSTREAM_WAIT, 'to see why, you need READ on the inputs of the queries upstream')
+}
+
 async function authorizeRunning(query: PersistentQuery, action: string, rights: Rights): Promise<void> {
   await rights.requireOnTopics('READ', topicsReadBy(query), action)
   if (query.plan.sink !== null) await rights.requireOnTopics('WRITE', [query.plan.sink.topic], action)

@@ -22,6 +22,8 @@ const SUMMARIES: Readonly<Record<ReportKind, (count: number) => string>> = {
 
 export class ResultWarnings {
   readonly drops = new DropLedger()
+  /** Removes what the query's caller may not know. */
+  redact = (message: string): string => message
   readonly #reported = new Map<ReportKind, { count: number; readonly first: string }>()
   readonly #fixed: ResultWarning[] = []
 
@@ -35,7 +37,10 @@ export class ResultWarnings {
     const dropped = this.drops.all
       .filter(({ reason }) => reason !== 'undecodable' && reason !== 'unprocessable')
       .map((drops) => ({ kind: drops.reason, count: drops.count, message: describeDrops(drops) }))
-    return [...this.#fixed, ...reported, ...dropped]
+    return [...this.#fixed, ...reported, ...dropped].map((one) => ({
+      ...one,
+      message: this.redact(one.message),
+    }))
   }
 
   report(message: string, kind: ReportKind = 'failed'): void {

@@ -8,6 +8,7 @@ import type { RegistryClient } from '../../../serde/registry/client.ts'
 import { StoreUnavailableError } from '../../../streams/errors.ts'
 import type { HttpCaller } from '../../common/http/caller.ts'
 import { HttpError, toHttpError } from '../../common/http/errors.ts'
+import type { Rights } from '../../common/security/rights.ts'
 import { Shares } from '../../common/security/shares.ts'
 import type { Catalog } from '../catalog/catalog.ts'
 import type { Config } from '../catalog/declared-source.ts'
@@ -20,7 +21,7 @@ import { planSelect, sourceNamesOf } from '../planner/select.ts'
 import type { Query, StatementOf } from '../syntax/ast.ts'
 import { STRING } from '../types/sql-types.ts'
 import { startOf } from './applications.ts'
-import { authorizeReading } from './authorization.ts'
+import { authorizeReading, redactorOf } from './authorization.ts'
 import type { Engine } from './engine.ts'
 import { print } from './print.ts'
 import { ProcessingLog } from './processing-log.ts'
@@ -82,7 +83,7 @@ export class TransientQueries {
     const result =
       statement.kind === 'print'
         ? await this.#print(statement, register, stop.signal)
-        : await this.#select(statement.query, catalog, config, register, stop.signal)
+        : await this.#select(statement.query, catalog, config, caller.rights, register, stop.signal)
     return { ...result, batches: limited(result.batches, result.limit) }
   }
 
@@ -166,6 +167,7 @@ export class TransientQueries {
     query: Query,
     catalog: Catalog,
     config: Config,
+    rights: Rights,
     register: (prefix: string) => string,
     signal: AbortSignal,
   ): Promise<QueryResult> {
@@ -181,6 +183,10 @@ export class TransientQueries {
       },
       onDrop: (drop) => warnings.drops.add(drop),
     }
+    const redactWarnings = async (): Promise<void> => {
+      const redact = await redactorOf(catalog, rights)
+      warnings.redact = (message) => redact(message, sourceNamesOf(query))
+    }
     const { limit } = query
     if (query.emit === null) {
       const plan = planPull(query, { catalog, functions, config, partitionCounts: new Map() })
@@ -189,6 +195,8 @@ export class TransientQueries {
         throw new StoreUnavailableError(`The query that holds table ${plan.source.name} has not started`)
       await run?.created
       for (const warning of (await run?.fetchTableWarnings()) ?? []) warnings.add(warning)
+      // Most lookups have no warning, and are spared the requests.
+      if (warnings.all.length > 0) await redactWarnings()
       const id = plan.keys === null ? register('QUERY') : this.#newId('QUERY')
       return {
         id,
@@ -205,6 +213,7 @@ export class TransientQueries {
       true,
       await plannerInput(query, { catalog, functions, config, topics }),
     )
+    await redactWarnings()
     // ksqlDB calls a push query scalable if it follows new records without an application of its own.
     const id = register(
       isStateless(selection) && startOf(baseOf(selection.step), config) === 'latest'
