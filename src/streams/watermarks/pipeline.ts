@@ -34,16 +34,7 @@ function guessShapes(applicationId: string, { entries, inputs = {} }: Manifest):
       layout === 'repartition' ? inputOf(`${applicationId}-${topic}`, true) : [],
     ),
   ]
-  return [
-    {
-      inputs: all,
-      outputs: [],
-      repartitioned: [],
-      holdsResults: false,
-      hasWatermark: false,
-      sharesTime: false,
-    },
-  ]
+  return [{ inputs: all, outputs: [], holdsResults: false, hasWatermark: false, sharesTime: false }]
 }
 
 export class Pipeline {

@@ -153,7 +153,8 @@ function partitionsReaching(
 ): ReadonlyMap<StageInput, PartitionMask> {
   const masks = new Map([...sources.keys()].map((input) => [input, 0n]))
   const visit = (input: StageInput, tasks: PartitionMask): void => {
-    const repartitions = (writer: Stage): boolean => writer.repartitioned.includes(input.topic)
+    const repartitions = (writer: Stage): boolean =>
+      input.isInternal || (writer.rekeyed?.includes(input.topic) ?? false)
     const writers = input.writers ?? []
     const known = masks.get(input) ?? 0n
     const reached = writers.length > 0 && writers.every(repartitions) ? ALL_PARTITIONS : known | tasks

@@ -34,8 +34,8 @@ export interface InputShape {
 export interface StageShape {
   readonly inputs: readonly InputShape[]
   readonly outputs: readonly string[]
-  /** The outputs that are repartition topics, or get a new key. The time of each task reaches all their partitions. */
-  readonly repartitioned: readonly string[]
+  /** The outputs that get a new key, other than repartition topics. Absent if there are none. */
+  readonly rekeyed?: readonly string[]
   readonly holdsResults: boolean
   /** The tasks of any other stage close windows by their stream time. */
   readonly hasWatermark: boolean
@@ -65,8 +65,6 @@ export function hasWriters({ graph }: Topology, { writersOf }: ShapeConfig, topi
   return isInternal(topic) || graph.sources.get(topic)?.writtenBy !== undefined || Boolean(writersOf?.(topic))
 }
 
-const writesInternal = ({ topic }: Sink): boolean => typeof topic === 'string' && isInternal(topic)
-
 /** One for each sub-topology. */
 export function shapesOf(
   topology: Topology,
@@ -94,12 +92,13 @@ export function shapesOf(
     const sinks = own.nodes.flatMap((node) => node.sinks)
     const namesOf = (some: readonly Sink[]): string[] =>
       some.flatMap(({ topic }) => (typeof topic === 'string' ? realName(topic) : []))
+    const rekeyed = namesOf(sinks.filter(({ hasNewKey }) => hasNewKey))
     // No watermark covers a stream without writers, so another task's time could make its records late.
     const isCovered = topicsReadBy(own).every((name) => isWritten(name) || graph.lookups.has(name))
     return {
       inputs,
       outputs: namesOf(sinks),
-      repartitioned: namesOf(sinks.filter((sink) => sink.hasNewKey || writesInternal(sink))),
+      ...(rekeyed.length > 0 && { rekeyed }),
       holdsResults: holdsResults(own),
       hasWatermark: needsWatermark(all, own, taskCountOf, isWritten),
       // With `idleTimeoutMs`, the clock closes an idle task's windows, and must not close those of a busy one.
