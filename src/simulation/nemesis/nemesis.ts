@@ -185,13 +185,13 @@ export class Nemesis {
     const node = this.#random.pick(nodes)
     transcript.note('nemesis', `${kind} ${node.host}`)
     this.#context.faultsInFlight++
-    const isInjected = await this.#inject(kind, node)
+    const outcome = await this.#inject(kind, node)
     this.#context.faultsInFlight--
-    if (isInjected !== false) this.#count(kind)
+    if (outcome !== false) this.#count(typeof outcome === 'string' ? outcome : kind)
   }
 
-  /** Returns false if the fault could not be injected. */
-  #inject(kind: LiveFaultKind, node: SimulatedNode): Promise<boolean | undefined> {
+  /** Returns false if the fault could not be injected, and another kind if only that part of it was. */
+  #inject(kind: LiveFaultKind, node: SimulatedNode): Promise<boolean | FaultKind | undefined> {
     if (isOneOf<MachineFaultKind>(kind, MACHINE_FAULTS)) return this.#machines.inject(kind, node)
     if (isOneOf<DiskFaultKind>(kind, DISK_FAULTS)) return this.#disks.inject(kind, node)
     if (isOneOf<SegmentFaultKind>(kind, SEGMENT_FAULTS)) return this.#segments.inject(kind, node)

@@ -69,7 +69,7 @@ export class SegmentFaults {
   }
 
   /** Resolves when the nodes that it stopped were started again. Returns false if it had no effect. */
-  async inject(kind: SegmentFaultKind, node: SimulatedNode): Promise<boolean> {
+  async inject(kind: SegmentFaultKind, node: SimulatedNode): Promise<boolean | 'bit rot'> {
     const { random, simulation } = this.#context
     if (kind === 'zeroed page' || kind === 'misdirected write') {
       node.losePower()
@@ -89,8 +89,8 @@ export class SegmentFaults {
       return true
     }
 
-    if (!(await this.#awaitRepair(node))) return false
-    if (kind === 'bit rot in a repair') return this.#flipBits(simulation.nodes, partition)
+    if (!(await this.#awaitRepair(node))) return 'bit rot'
+    if (kind === 'bit rot in a repair') return this.#flipBits(simulation.nodes, partition) || 'bit rot'
     await this.#crash(random.pick([[node], [node], [random.pick(simulation.nodes)], simulation.nodes]))
     return true
   }
