@@ -68,7 +68,7 @@ export class SegmentFaults {
     )
   }
 
-  /** Resolves when the nodes that it stopped were started again. Returns false if it had no effect. */
+  /** Resolves when the nodes that it stopped were started again. Returns false if it had no effect, and `bit rot` if no repair was hit. */
   async inject(kind: SegmentFaultKind, node: SimulatedNode): Promise<boolean | 'bit rot'> {
     const { random, simulation } = this.#context
     if (kind === 'zeroed page' || kind === 'misdirected write') {
