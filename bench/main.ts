@@ -65,14 +65,19 @@ export const bench: Suite = {
       duration: MINUTES,
     },
     kafka: {
-      summary: 'Sluice beside Apache Kafka, on one and three nodes',
+      summary: "The manual's loads and more, beside Apache Kafka or another build",
       needs: 'Linux, Java, Maven, a C compiler',
-      duration: 'over an hour',
+      duration: 'about an hour (estimate)',
     },
     'leader-produce': {
       summary: "The leader's CPU time for a small Produce request, beside release 0.2.0",
       needs: 'Linux, the git history',
       duration: MINUTES,
+    },
+    manual: {
+      summary: "The manual's figures: measures Sluice, Kafka and the floor, and writes the tables",
+      needs: 'Linux, Java, Maven, a C compiler',
+      duration: '20 minutes',
     },
     mirror: {
       summary: 'sluice mirror beside MirrorMaker 2',

@@ -4,7 +4,7 @@ import { holdMemory } from '../held-memory.ts'
 import type { Cluster, Disk } from './cluster.ts'
 import { startReplicatedWrites } from './floor.ts'
 import { type Application, connectApplication, type Library, loadClient } from './kafkajs-load.ts'
-import { LARGE_RECORDS, produceAll } from './loads.ts'
+import { LARGE_RECORDS, prime, produceAll } from './loads.ts'
 import {
   BURST_MS,
   bulkRows,
@@ -23,7 +23,13 @@ export const KAFKAJS_PATHS: readonly Variant[] = ['gateway', 'direct', 'shared a
 const PARTITIONS = 24
 const COMMIT_DELAY_MS = 100
 const AFTER_RESTART_MS = 10_000
-const BULK = { valueBytes: 1_000, recordsPerSend: 500, sendsInFlight: 4, heldBytes: 256 * 1024 ** 2 }
+const BULK = {
+  partitions: 24,
+  valueBytes: 1_000,
+  recordsPerSend: 500,
+  sendsInFlight: 4,
+  heldBytes: 256 * 1024 ** 2,
+}
 /** About 0.25 GB. */
 const BACKLOG = { partitions: 12, batches: 3_840, readMsMax: 60_000 }
 
@@ -57,7 +63,7 @@ export function singleRecords(library: Library, disk: Disk, variants: readonly V
     ],
     variants,
     warmUpMs: { sluice: 8_000, kafka: 40_000 },
-    measureMs: 100_000,
+    measureMs: 90_000,
     async open(cluster, variant) {
       const topic = await createTopic(cluster, PARTITIONS, 'default')
       if (variant === 'delayed commits') await delayCommits(cluster, topic.name, COMMIT_DELAY_MS)
@@ -76,36 +82,40 @@ export function singleRecords(library: Library, disk: Disk, variants: readonly V
   }
 }
 
+/** Each burst has a topic of its own, so that no earlier burst is written back meanwhile. */
 export const bulkWrites: Scenario = {
   nodes: 3,
   rows: bulkRows('kafkajs, bulk writes'),
   variants: KAFKAJS_PATHS,
-  warmUpMs: { sluice: 2_000, kafka: 8_000 },
-  measureMs: 65_000,
+  warmUpMs: { sluice: 1_000, kafka: 6_000 },
+  measureMs: 85_000,
   async open(cluster, variant) {
-    const topic = await createTopic(cluster, PARTITIONS, 'default')
-    const producer = (await loadClient(cluster, 'kafkajs', topic.name, variant)).producer()
+    const client = await loadClient(cluster, 'kafkajs', 'bulk', variant)
     const messages = Array(BULK.recordsPerSend).fill({ value: Buffer.alloc(BULK.valueBytes) })
-    let records = 0
-    async function sendUntil(untilMs: number): Promise<void> {
-      while (performance.now() < untilMs) {
-        await producer.send({ topic: topic.name, messages })
-        records += messages.length
-      }
-    }
-
-    await producer.connect()
     return {
       async burst() {
+        const topic = await createTopic(cluster, BULK.partitions, 'default')
+        const primed = await prime(topic)
+        // An earlier producer would create its deleted topic again. The first send fetches the metadata and connects.
+        const producer = client.producer()
+        await producer.connect()
+        await producer.send({ topic: topic.name, messages })
         await (await holdMemory(BULK.heldBytes))()
-        const recordsBefore = records
+
         const untilMs = performance.now() + BURST_MS
+        let records = 0
+        async function sendAll(): Promise<void> {
+          while (performance.now() < untilMs) {
+            await producer.send({ topic: topic.name, messages })
+            records += messages.length
+          }
+        }
         const cost = await timed(cluster, () =>
-          Promise.all(Array.from({ length: BULK.sendsInFlight }, () => sendUntil(untilMs))),
-        )
-        return bulkSamples((records - recordsBefore) * BULK.valueBytes, cost)
+          Promise.all(Array.from({ length: BULK.sendsInFlight }, sendAll)),
+        ).finally(() => producer.disconnect())
+        await finish(cluster, topic, primed + messages.length + records)
+        return bulkSamples(records * BULK.valueBytes, cost)
       },
-      close: () => producer.disconnect().then(() => finish(cluster, topic, records)),
     }
   },
 }
@@ -116,7 +126,7 @@ export const backlog: Scenario = {
   rows: bulkRows('kafkajs, reading a backlog'),
   variants: KAFKAJS_PATHS,
   warmUpMs: { sluice: 2_000, kafka: 6_000 },
-  measureMs: 60_000,
+  measureMs: 75_000,
   async open(cluster, variant) {
     // Synced, so that it is not written back during a burst.
     const topic = await createTopic(cluster, BACKLOG.partitions, 'sync')

@@ -3,7 +3,7 @@ import { holdMemory } from '../held-memory.ts'
 import { endToEnd } from '../latency.ts'
 import type { Cluster, Disk } from './cluster.ts'
 import { copyToFile, openCachedFile } from './floor.ts'
-import { consume, LARGE_RECORDS, type ProduceLoad, produceAll, verify } from './loads.ts'
+import { consume, LARGE_RECORDS, type ProduceLoad, prime, produceAll, verify } from './loads.ts'
 import { BURST_MS, bulkRows, bulkSamples, finish, percentiles, type Scenario, timed } from './scenario.ts'
 import type { Sample } from './statistics.ts'
 import { createTopic, type Durability, deleteTopic } from './topic.ts'
@@ -50,12 +50,13 @@ export function throughput(name: string, options: Throughput): Scenario {
     const topic = options.tls
       ? { ...plain, leaders: [{ ...plain.leaders[0], endpoint: cluster.tls }] }
       : plain
+    const primed = nodes === 1 ? 0 : await prime(topic)
     await (await holdMemory(HELD_BYTES))()
     const tail = (): Promise<void> => consume(topic.name, topic.leaders[0], records)
     const written = await timed(cluster, () =>
       Promise.all([produceAll(topic, load), ...Array.from({ length: tailReaders }, tail)]),
     )
-    const read = await timed(cluster, () => verify(topic, records))
+    const read = await timed(cluster, () => verify(topic, primed + records))
     await deleteTopic(cluster, topic)
     return [...bulkSamples(bytes, written), ...bulkSamples(bytes, read)]
   }
@@ -71,7 +72,7 @@ export function throughput(name: string, options: Throughput): Scenario {
     rows: [...bulkRows(name), ...(options.tls ? bulkRows('Fetch over TLS') : [])],
     kafkaVariants: isPlain && durability === 'default' ? ['default', 'syncing'] : ['default'],
     warmUpMs: { sluice: 2_000, kafka: 4_000 },
-    measureMs: 50_000,
+    measureMs: 45_000,
     open: async (cluster, variant) => ({ burst: () => burst(cluster, variant === 'syncing') }),
     openFloor: isPlain ? async () => ({ burst: floorBurst }) : undefined,
   }
@@ -86,7 +87,7 @@ export const fastClient: Scenario = {
   rows: bulkRows('Fast client, bulk writes'),
   variants: ['direct', 'shared address'],
   warmUpMs: { sluice: 3_000, kafka: 10_000 },
-  measureMs: 55_000,
+  measureMs: 65_000,
   open: async (cluster, variant) => ({
     async burst() {
       const topic = await createTopic(cluster, FAST_CLIENT_PARTITIONS, 'default')
@@ -102,9 +103,10 @@ export const fastClient: Scenario = {
         batchesPerRequest: leaders[0].partitions.length,
         ...LARGE_RECORDS,
       }
+      const primed = await prime(topic)
       await (await holdMemory(2 * HELD_BYTES))()
       const written = await timed(cluster, () => produceAll({ ...topic, leaders }, load))
-      await finish(cluster, topic, written.result)
+      await finish(cluster, topic, primed + written.result)
       return bulkSamples(written.result * load.recordBytes, written)
     },
   }),
@@ -118,7 +120,7 @@ export function history(batchKiB: number): Scenario {
     nodes: 1,
     rows: bulkRows(`Fetch history, batches of ${batchKiB} KiB`),
     warmUpMs: { sluice: 5_000, kafka: 10_000 },
-    measureMs: 35_000,
+    measureMs: 30_000,
     async open(cluster) {
       const topic = await createTopic(cluster, HISTORY.partitions, 'sync')
       const load = { connections: 4, inFlight: 5, ...LARGE_RECORDS, batchRecords, batches }
@@ -186,7 +188,7 @@ export function smallBatches(disk: Disk, durability: Durability): Scenario {
     rows: bulkRows(`Small batches, ${disk} disk${durability === 'default' ? '' : `, ${durability}`}`),
     kafkaVariants: durability === 'default' ? ['default', 'syncing'] : ['default'],
     warmUpMs: { sluice: 4_000, kafka: 8_000 },
-    measureMs: 30_000,
+    measureMs: 25_000,
     async open(cluster, variant) {
       const topic = await createTopic(
         cluster,

@@ -55,7 +55,7 @@ export function capacity(disk: Disk): Scenario {
     disk,
     rows: rowsOf(`Capacity for single sends, ${disk} disk`, 'sends/s'),
     warmUpMs: { sluice: 4_000, kafka: 15_000 },
-    measureMs: 50_000,
+    measureMs: 40_000,
     async open(cluster) {
       const topic = await createTopic(cluster, PARTITIONS, 'default')
       const records = buildBatch([{ key: null, value: Buffer.alloc(VALUE_BYTES), timestampMs: Date.now() }])
@@ -97,7 +97,7 @@ export const commits: Scenario = {
   rows: rowsOf('Offset commits', 'commits/s'),
   variants: ['direct', 'shared address'],
   warmUpMs: { sluice: 4_000, kafka: 12_000 },
-  measureMs: 35_000,
+  measureMs: 28_000,
   async open(cluster, variant) {
     const topic = await createTopic(cluster, 1, 'default')
     const topics = [{ name: topic.name, partitions: [{ partitionIndex: 0, committedOffset: 0n }] }]
@@ -106,6 +106,7 @@ export const commits: Scenario = {
     const groupCounts = cluster.nodes.map(() => 0)
 
     for (let rank = 0; links.length < GROUPS; rank++) {
+      if (rank > 100 * GROUPS) throw new Error(`The nodes coordinate ${groupCounts.join(', ')} groups`)
       const groupId = `${topic.name}-${rank}`
       const coordinator = await findCoordinator(cluster, groupId)
       // Each node coordinates as many groups, so that exactly two thirds of the commits are forwarded in every run.

@@ -37,7 +37,8 @@ export interface Cluster {
   readonly startMs: number
   /** Summed over the nodes. */
   cpuSeconds(): number
-  residentMegabytes(): number
+  /** Now, or with `VmHWM` at the peak. */
+  residentMegabytes(field?: 'VmHWM'): number
   /** Shuts a node down gracefully and starts it again. Its CPU time begins anew. */
   restart(index: number): Promise<void>
   /** Shuts the nodes down gracefully. */
@@ -184,7 +185,7 @@ export async function startCluster(
     tls: { port: ports[0].tls, ca: authority.certificate },
     startMs: performance.now() - startedMs,
     cpuSeconds: () => children.reduce((sum, { child }) => sum + cpuSeconds(child.pid), 0),
-    residentMegabytes: () => children.reduce((sum, { child }) => sum + megabytes({ child }, 'VmRSS'), 0),
+    residentMegabytes: (field) => children.reduce((sum, node) => sum + megabytes(node, field ?? 'VmRSS'), 0),
     async restart(index) {
       await children[index].kill('SIGTERM')
       children[index] = start(commands[index])

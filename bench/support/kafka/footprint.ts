@@ -42,7 +42,7 @@ export const footprint: Scenario = {
     { name: 'Start, until Metadata is served', unit: 'ms' },
     { name: 'Idle memory', unit: 'MB' },
   ],
-  measureMs: 45_000,
+  measureMs: 35_000,
   open: async ({ product }) => ({
     async burst() {
       const fresh = await startCluster(product, 1)

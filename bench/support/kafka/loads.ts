@@ -133,3 +133,21 @@ export async function verify({ name, leaders }: Topic, acknowledged: number): Pr
     throw new Error(`${acknowledged} records were acknowledged, but ${stored} are stored`)
   await Promise.all(leaders.map((leader, index) => consume(name, leader, counts[index])))
 }
+
+/**
+ * Writes to every partition of a new topic, and resolves with the number of records. Kafka's followers can take a second to start
+ * fetching, which a burst must not include.
+ */
+export async function prime({ name, leaders }: Topic): Promise<number> {
+  const load = { connections: 1, inFlight: 1, recordBytes: 1, batchRecords: 1 }
+  const counts = await Promise.all(
+    leaders.map((leader) => {
+      const batches = leader.partitions.length
+      return produceAll(
+        { name, leaders: [leader] },
+        { acks: -1, codec: 'none', ...load, batches, batchesPerRequest: batches },
+      )
+    }),
+  )
+  return counts.reduce((sum, count) => sum + count, 0)
+}

@@ -6,6 +6,7 @@ import { awaitQuiet, type Cluster, KAFKA, type Product, startCluster } from './c
 import { tableHead, tableRows } from './report.ts'
 import { FLOOR, type Series } from './results.ts'
 import type { Load, Scenario, Variant } from './scenario.ts'
+import { estimateRatio, type Sample } from './statistics.ts'
 
 export interface Plan {
   /** This build comes first. */
@@ -23,9 +24,10 @@ interface Contender {
 }
 
 const FLOOR_WARM_UP_MS = 2_000
-const ROUNDS_MIN = 2
+/** If the first half of the rounds costs this much more CPU time than the second, the warm-up was too short. */
+const DRIFT_MAX = 1.15
 /** What a scenario may take beyond its warm-up and rounds, before it counts as stuck. */
-const OVERRUN_MS_MAX = 120_000
+const OVERRUN_MS_MAX = 180_000
 const CLOSE_MS_MAX = 15_000
 /** A new cluster runs these loads in turn. A JVM compiles for much longer than V8, and three of them share the cores. */
 const WARM_UP = {
@@ -46,6 +48,8 @@ function variantsOf(scenario: Scenario, product: Product, { variants: wanted }: 
   return chosen.length > 0 ? chosen : all
 }
 
+const blame = (who: string) => (cause: unknown) => Promise.reject(new Error(`${who} failed`, { cause }))
+
 async function repeat(loads: readonly Load[], forMs: number): Promise<void> {
   const untilMs = performance.now() + forMs
   while (performance.now() < untilMs) for (const load of loads) await load.burst()
@@ -59,62 +63,98 @@ async function warmUp(cluster: Cluster, { timeFactor }: Plan): Promise<void> {
   for (const load of loads) await load.close?.()
 }
 
-/** `contenders` holds the loads that are open, so that the caller can close them after a failure. */
-async function measure(
-  scenario: Scenario,
-  clusters: readonly Cluster[],
-  plan: Plan,
-  contenders: Contender[],
-) {
-  async function enter(product: string, variant: Variant, load: Load, warmUpMs = 0): Promise<void> {
-    contenders.push({ product, variant, load })
-    await repeat([load], warmUpMs * plan.timeFactor)
-  }
-  // Kafka comes first, so that its compiler can finish while the others warm up.
-  for (const cluster of clusters.toReversed()) {
-    const { product } = cluster
-    for (const variant of variantsOf(scenario, product, plan))
-      await enter(
-        product.name,
-        variant,
-        await scenario.open(cluster, variant),
-        scenario.warmUpMs?.[kindOf(product)],
-      )
-  }
-  const [firstVariant] = variantsOf(scenario, plan.products[0], plan)
-  if (scenario.openFloor) await enter(FLOOR, firstVariant, await scenario.openFloor(), FLOOR_WARM_UP_MS)
+/** A scenario without warm clusters gets only the product. */
+const placeholder = (product: Product) => ({ product, nodes: [], cpuSeconds: () => 0, close: async () => {} })
 
-  const bursts = contenders.map(() => [])
-  const startMs = performance.now()
-  const hasTimeFor = (round: number): boolean =>
-    ((performance.now() - startMs) * (round + 0.5)) / round < scenario.measureMs * plan.timeFactor
-  for (let round = 0; round < ROUNDS_MIN || hasTimeFor(round); round++) {
-    // The order rotates and reverses, so that no contender always has the same place or predecessor.
-    const order = contenders.map((_, rank) => (rank + (round >> 1)) % contenders.length)
-    for (const index of round % 2 === 0 ? order : order.toReversed()) {
-      await awaitQuiet(clusters)
-      bursts[index].push(await contenders[index].load.burst())
+/** The warm clusters of scenarios with the same nodes and disk, and the loads that are open on them. */
+class Testbed {
+  readonly #plan: Plan
+  readonly #clusters: Cluster[] = []
+  readonly #contenders: Contender[] = []
+  #isClosed = false
+
+  constructor(plan: Plan) {
+    this.#plan = plan
+  }
+
+  async start(group: readonly Scenario[]): Promise<void> {
+    const [{ nodes, disk }] = group
+    for (const product of this.#plan.products) {
+      if (group.every((scenario) => variantsOf(scenario, product, this.#plan).length === 0)) continue
+      const cluster =
+        nodes === 0 ? placeholder(product) : await startCluster(product, nodes, nodes === 1, disk)
+      // The caller has stopped waiting.
+      if (this.#isClosed) return await cluster.close()
+      this.#clusters.push(cluster)
+      if (nodes > 0) await warmUp(cluster, this.#plan).catch(blame(`The warm-up of ${product.name}`))
     }
   }
 
-  const names = [...plan.products.map(({ name }) => name), FLOOR]
-  const all: Series[] = scenario.rows.flatMap((row, rowIndex) =>
-    contenders
-      .map(({ product, variant }, index) => ({
-        ...row,
-        product,
-        variant,
-        samples: bursts[index].flatMap((burst) => burst[rowIndex] ?? []),
-      }))
-      .filter(({ samples }) => samples.length > 0)
-      .sort((a, b) => names.indexOf(a.product) - names.indexOf(b.product)),
-  )
-  await Promise.all(contenders.splice(0).map(({ load }) => load.close?.()))
-  return all
-}
+  /** The time to open the loads comes out of the rounds, so that a scenario's duration is known in advance. */
+  async measure(scenario: Scenario): Promise<Series[]> {
+    const { timeFactor, products } = this.#plan
+    let untilMs = performance.now() + scenario.measureMs * timeFactor
+    const enter = async (product: string, variant: Variant, opening: Promise<Load>, warmUpMs = 0) => {
+      const load = await opening
+      this.#contenders.push({ product, variant, load })
+      untilMs += warmUpMs * timeFactor
+      await repeat([load], warmUpMs * timeFactor).catch(blame(`${product}, ${variant}`))
+    }
 
-/** A scenario without warm clusters gets only the product. */
-const placeholder = (product: Product) => ({ product, nodes: [], cpuSeconds: () => 0, close: async () => {} })
+    // Kafka comes first, so that its compiler can finish while the others warm up.
+    for (const cluster of this.#clusters.toReversed()) {
+      const { product } = cluster
+      const warmUpMs = scenario.warmUpMs?.[kindOf(product)]
+      for (const variant of variantsOf(scenario, product, this.#plan))
+        await enter(product.name, variant, scenario.open(cluster, variant), warmUpMs)
+    }
+    const [firstVariant] = variantsOf(scenario, products[0], this.#plan)
+    if (scenario.openFloor) await enter(FLOOR, firstVariant, scenario.openFloor(), FLOOR_WARM_UP_MS)
+
+    const bursts = await this.#takeTurns(untilMs)
+    const contenders = this.#contenders.splice(0)
+    await Promise.all(contenders.map(({ product, load }) => load.close?.().catch(blame(product))))
+
+    const names = [...products.map(({ name }) => name), FLOOR]
+    return scenario.rows.flatMap((row, rowIndex) =>
+      contenders
+        .map(({ product, variant }, index) => {
+          const samples = bursts[index].flatMap((burst) => burst[rowIndex] ?? [])
+          return { ...row, product, variant, samples }
+        })
+        .filter(({ samples }) => samples.length > 0)
+        .sort((a, b) => names.indexOf(a.product) - names.indexOf(b.product)),
+    )
+  }
+
+  /** Resolves with each contender's bursts. */
+  async #takeTurns(untilMs: number): Promise<Sample[][][]> {
+    const contenders = [...this.#contenders]
+    const bursts = contenders.map((): Sample[][] => [])
+    const startMs = performance.now()
+    const hasTimeForHalfARound = (rounds: number): boolean =>
+      performance.now() + (performance.now() - startMs) / rounds / 2 < untilMs
+
+    for (let round = 0; round === 0 || hasTimeForHalfARound(round); round++) {
+      // The order rotates and reverses, so that no contender always has the same place or predecessor.
+      const order = contenders.map((_, rank) => (rank + (round >> 1)) % contenders.length)
+      for (const index of round % 2 === 0 ? order : order.toReversed()) {
+        const { product, variant, load } = contenders[index]
+        await awaitQuiet(this.#clusters)
+        bursts[index].push(await load.burst().catch(blame(`${product}, ${variant}`)))
+      }
+    }
+    return bursts
+  }
+
+  /** Loads are still open only after a failure, which the caller has reported. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    const closing = this.#contenders.splice(0).map(async ({ load }) => await load.close?.())
+    await Promise.allSettled(closing.map((one) => within(one, CLOSE_MS_MAX)))
+    await Promise.all(this.#clusters.map((cluster) => cluster.close()))
+  }
+}
 
 /**
  * Prints the rows of each scenario, and passes them to `onMeasured`. A scenario that fails is reported, and the next gets new
@@ -130,52 +170,51 @@ export async function runScenarios(
   // After one request of a load has failed, its others fail too, and nothing awaits them.
   process.on('unhandledRejection', (error) => console.error(String(error)))
   const names = plan.products.map(({ name }) => name)
+  const limited = <Result>(what: string, plannedMs: number, work: Promise<Result>) =>
+    logDuration(what, within(work, plannedMs * plan.timeFactor + OVERRUN_MS_MAX))
   const failed: string[] = []
-  const clusters: Cluster[] = []
-  const closeClusters = () => Promise.all(clusters.splice(0).map((cluster) => cluster.close()))
-
-  async function startClusters(group: readonly Scenario[]): Promise<void> {
-    const [{ nodes, disk }] = group
-    for (const product of plan.products.filter((one) =>
-      group.some((scenario) => variantsOf(scenario, one, plan).length > 0),
-    )) {
-      const cluster =
-        nodes === 0 ? placeholder(product) : await startCluster(product, nodes, nodes === 1, disk)
-      clusters.push(cluster)
-      if (nodes > 0) await warmUp(cluster, plan)
-    }
-  }
 
   console.log(tableHead(names))
   for (const group of Map.groupBy(scenarios, ({ nodes, disk = 'local' }) => `${nodes} ${disk}`).values()) {
+    let testbed: Testbed | null = null
     for (const scenario of group) {
       const { rows, measureMs, warmUpMs } = scenario
-      const contenders: Contender[] = []
       try {
-        if (clusters.length === 0) {
-          const limitMs = 2 * WARM_UP[3].kafka * plan.timeFactor + OVERRUN_MS_MAX
-          await logDuration('Start and warm-up', within(startClusters(group), limitMs))
+        if (testbed === null) {
+          testbed = new Testbed(plan)
+          await limited('Start and warm-up', 2 * WARM_UP[3].kafka, testbed.start(group))
         }
-        const limitMs = (measureMs + 3 * (warmUpMs?.kafka ?? 0)) * plan.timeFactor + OVERRUN_MS_MAX
-        const all = await logDuration(
+        const all = await limited(
           rows[0].name,
-          within(measure(scenario, clusters, plan, contenders), limitMs),
+          measureMs + 3 * (warmUpMs?.kafka ?? 0),
+          testbed.measure(scenario),
         )
         onMeasured(all)
         for (const line of tableRows(names, all)) console.log(line)
+        reportRounds(all)
       } catch (error) {
         console.error(`FAILED: ${rows[0].name}:`, error)
         failed.push(rows[0].name)
-        const closing = contenders
-          .splice(0)
-          .map(({ load }) => within(Promise.resolve(load.close?.()), CLOSE_MS_MAX))
-        await Promise.allSettled(closing)
-        await closeClusters()
+        await testbed?.close()
+        testbed = null
       }
     }
-    await closeClusters()
+    await testbed?.close()
   }
   return failed
+}
+
+function reportRounds(all: readonly Series[]): void {
+  console.error(`Rounds: ${all[0].samples.length}`)
+  for (const { name, unit, product, variant, samples } of all) {
+    const half = samples.length >> 1
+    if (!unit.startsWith('CPU') || half === 0) continue
+    const { value, low } = estimateRatio(samples.slice(0, half), samples.slice(-half))
+    if (value > DRIFT_MAX && low > 1)
+      console.error(
+        `NOT WARM? ${name}, ${product}, ${variant}: the first rounds cost ${value.toFixed(2)} times as much as the last`,
+      )
+  }
 }
 
 async function logDuration<Result>(what: string, work: Promise<Result>): Promise<Result> {

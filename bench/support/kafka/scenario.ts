@@ -15,8 +15,8 @@ export interface Row {
 export type Variant = 'default' | 'direct' | 'gateway' | 'shared address' | 'delayed commits' | 'syncing'
 
 export interface Load {
-  /** A floor yields null for the rows that it has no figure for. */
-  burst(): Promise<(Sample | null)[]>
+  /** In the order of the rows. A floor may leave out the last ones. */
+  burst(): Promise<Sample[]>
   close?(): Promise<void>
 }
 
@@ -31,7 +31,7 @@ export interface Scenario {
   readonly kafkaVariants?: readonly Variant[]
   /** For how long unmeasured bursts of each variant come first. */
   readonly warmUpMs?: { readonly sluice: number; readonly kafka: number }
-  /** For how long rounds go on. In a round, each variant on each product has one burst. */
+  /** The time for opening the loads, and for the rounds. In a round, each variant on each product has one burst. */
   readonly measureMs: number
   open(cluster: Cluster, variant: Variant): Promise<Load>
   openFloor?: (() => Promise<Load>) | undefined

@@ -4,6 +4,7 @@ import { fastClient, history, smallBatches, steadyStream, throughput } from './b
 import { capacity, commits } from './capacity.ts'
 import { footprint, gracefulShutdown, metadataOfAll } from './footprint.ts'
 import { SMALL_RECORDS } from './loads.ts'
+import { memory } from './memory.ts'
 import type { Scenario } from './scenario.ts'
 
 /** The scenarios whose figures the manual states. */
@@ -36,6 +37,7 @@ export const MANUAL_SCENARIOS: readonly Scenario[] = [
     measureMs: 12_000,
   },
   footprint,
+  memory,
 ]
 
 export const ALL_SCENARIOS: readonly Scenario[] = [

@@ -21,6 +21,8 @@ const FLUSH_CONFIGS: Record<Durability, { name: string; value: string }[]> = {
   default: [],
 }
 const TIMEOUT_MS = 300_000
+/** A node that a busy machine has had fenced gets its partitions back only by an election. */
+const POLLS_PER_ELECTION = 100
 
 export interface Leader {
   readonly endpoint: Endpoint
@@ -42,6 +44,9 @@ export async function withLink<Result>(
   return await use(link).finally(() => link.close())
 }
 
+const requestPreferredLeaders = (endpoint: Endpoint) =>
+  withLink(endpoint, (link) => link.request(electLeaders, 2, { topicPartitions: null }))
+
 /** Resolves once every leader serves its partitions. */
 export async function createTopic({ nodes }: Cluster, count: number, durability: Durability): Promise<Topic> {
   const name = `bench-${created++}`
@@ -60,7 +65,14 @@ export async function createTopic({ nodes }: Cluster, count: number, durability:
   const leaders = nodes
     .map((endpoint, rank) => ({ endpoint, partitions: indexes.filter((p) => p % nodes.length === rank) }))
     .filter(({ partitions }) => partitions.length > 0)
-  for (const leader of leaders) while ((await endOffsets(name, leader)) === null) await sleep(50)
+  for (const leader of leaders)
+    for (let polls = 1; (await endOffsets(name, leader)) === null; polls++) {
+      if (polls % POLLS_PER_ELECTION === 0) {
+        console.error(`Port ${leader.endpoint.port} does not lead its partitions of ${name} yet`)
+        await requestPreferredLeaders(nodes[0])
+      }
+      await sleep(50)
+    }
   return { name, leaders }
 }
 
@@ -98,9 +110,7 @@ export async function awaitInSync({ nodes }: Cluster, { name }: Topic): Promise<
 }
 
 export async function electPreferredLeaders({ nodes }: Cluster, { name }: Topic): Promise<void> {
-  const { errorCode, replicaElectionResults } = await withLink(nodes[0], (link) =>
-    link.request(electLeaders, 2, { topicPartitions: null }),
-  )
+  const { errorCode, replicaElectionResults } = await requestPreferredLeaders(nodes[0])
   check(errorCode, 'ElectLeaders')
   const { partitionResult = [] } = replicaElectionResults.find(({ topic }) => topic === name) ?? {}
   if (!partitionResult.some((result) => result.errorCode === 0))
