@@ -1,7 +1,8 @@
-/** `sluice group reset` and `sluice group list`. */
+/** `sluice group reset`, `rewind` and `list`. */
 import { expect, it } from 'vitest'
 import { Client } from '../../src/client/index.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
+import { joinGroup } from '../../src/protocol/messages/join-group.ts'
 import { streamsGroupHeartbeat } from '../../src/protocol/messages/streams-group-heartbeat.ts'
 import { streamsJoin, subtopology } from '../cluster/support/typical/streams-groups.ts'
 import { sluiceIn } from './simulated-terminal.ts'
@@ -73,4 +74,62 @@ it('shows the tasks and the lag of a streams group', async () => {
   const offsets = JSON.parse((await sluiceIn(world, 'group describe counter -o json')).output)
   expect(offsets).toMatchObject([{ type: 'streams', committedOffset: 1, lag: 1, memberId: 'a' }])
   expect(await sluiceIn(world, 'explain group counter')).toMatchObject({ errors: '' })
+})
+
+/** The group `ahead` has offsets beyond, at and before the end. */
+async function startWithGroupAhead() {
+  const records = { a: ['1', '2'], b: ['1', '2'], c: ['1', '2'] }
+  const world = await startSimulation({ topics: Object.keys(records), records })
+  const admin = new Client(world.client()).admin
+  const commit = (groupId: string, offsets: Record<string, number>) =>
+    world.settled(
+      admin.alterGroupOffsets(
+        groupId,
+        Object.entries(offsets).map(([topic, offset]) => ({ topic, partition: 0, offset })),
+      ),
+    )
+  await commit('ahead', { a: 3, b: 2, c: 1 })
+  await commit('level', { a: 2 })
+  const offsets = async () =>
+    (await world.settled(admin.listGroupOffsets('ahead'))).map(({ offset }) => offset)
+  return Object.assign(world, { offsets })
+}
+
+it('rewinds only the offsets that are beyond the end', async () => {
+  await using world = await startWithGroupAhead()
+  const { output, exitCode } = await sluiceIn(world, 'group rewind -o json')
+  expect({ exitCode, ...JSON.parse(output) }).toEqual({ exitCode: 0, rewoundGroups: ['ahead'] })
+  expect(await world.offsets()).toEqual([2, 2, 1])
+})
+
+it('rewinds a group once the session of a member that has died is over', async () => {
+  await using world = await startWithGroupAhead()
+  const join = {
+    groupId: 'ahead',
+    sessionTimeoutMs: 45_000,
+    rebalanceTimeoutMs: 60_000,
+    protocolType: 'consumer',
+  }
+  const protocols = [{ name: 'range', metadata: Buffer.alloc(0) }]
+  const client = world.client()
+  const { memberId } = await world.settled(
+    client.request(null, joinGroup, { ...join, protocols, memberId: '' }),
+  )
+  await world.settled(client.request(null, joinGroup, { ...join, protocols, memberId }))
+  expect((await sluiceIn(world, 'group reset ahead --to latest')).errors).toContain('has members')
+
+  expect((await sluiceIn(world, 'group rewind')).exitCode).toBe(0)
+  expect(await world.offsets()).toEqual([2, 2, 1])
+})
+
+it('fails for a group that keeps its members, and prints the command that rewinds it', async () => {
+  await using world = await startWithGroupAhead()
+  const consumer = new Client(world.client()).consumer({ groupId: 'ahead', topics: ['c'] })
+  await world.settled(consumer.poll())
+  const { errors, exitCode } = await sluiceIn(world, 'group rewind')
+  expect({ exitCode, errors }).toEqual({ exitCode: 1, errors: expect.stringContaining('still has members') })
+
+  await world.settled(consumer.close())
+  await sluiceIn(world, /^ {2}sluice (.*)/m.exec(errors)[1])
+  expect((await world.offsets())[0]).toBe(2)
 })

@@ -58,6 +58,7 @@ export const COMMANDS_BY_EFFECT: Readonly<Record<Effect, readonly string[]>> = {
     'topic table',
     'topic produce',
     'produce',
+    'group rewind',
     'cluster balance',
     'cluster upgrade',
     'cluster restart',

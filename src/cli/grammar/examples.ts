@@ -56,6 +56,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'mirror status': ['--from old:9092 --to new:9092 --wait 5m'],
   'group list': [''],
   'group describe': ['billing', 'billing --members'],
+  'group rewind': [''],
   'group reset': ['billing --to earliest --dry-run', 'billing -t orders --to 2026-03-01T12:00Z'],
   'group delete-offsets': ['billing -t orders'],
   'group delete': ['billing'],

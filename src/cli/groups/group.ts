@@ -18,6 +18,7 @@ import { escapeControls, printRows, type Row, table } from '../output.ts'
 import { shownRows } from '../service-state.ts'
 import { addDeleteCommands } from './delete.ts'
 import { addResetCommand } from './reset.ts'
+import { addRewindCommand } from './rewind.ts'
 
 const OFFSET_COLUMNS = ['topic', 'partition', 'committedOffset', 'logEndOffset', 'lag', 'memberId', 'host']
 const SHARE_OFFSET_COLUMNS = ['topic', 'partition', 'startOffset', 'logEndOffset', 'lag', 'assignedMembers']
@@ -150,5 +151,6 @@ export function addGroupCommands(program: Command, context: CliContext): void {
       withCluster(context, flags, (cluster) => describe(context, cluster, groupIds, flags)),
     )
   addResetCommand(group, context)
+  addRewindCommand(group, context)
   addDeleteCommands(group, context)
 }

@@ -48,6 +48,10 @@ type OffsetFinder = (committed: readonly GroupPosition[]) => Promise<ClampedOffs
 const ACTIVE_GROUP_CODES: readonly string[] = ['UNKNOWN_MEMBER_ID', 'NON_EMPTY_GROUP']
 const COLUMNS = ['topic', 'partition', 'offset', 'previousOffset']
 
+export function isActiveGroup(error: unknown): error is ClientError {
+  return error instanceof ClientError && ACTIVE_GROUP_CODES.includes(error.code)
+}
+
 function targetOf(to: string, value: string | undefined, nowMs: number): Position {
   if (to !== 'offset' && to !== 'time') {
     const position = parsePosition(to, nowMs)
@@ -185,7 +189,7 @@ async function commit(
   unset: readonly TopicPartition[],
 ): Promise<void> {
   await alterPositions(cluster, group, offsets).catch((error: unknown) => {
-    if (!(error instanceof ClientError && ACTIVE_GROUP_CODES.includes(error.code))) throw error
+    if (!isActiveGroup(error)) throw error
     throw new Error(
       `group ${group.groupId} has members. Stop its consumers first; sluice group describe --members lists them (${error.code})`,
     )
