@@ -316,7 +316,7 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
       .map((document) => document.toJS())
       .filter((object) => object?.kind === 'Job')
     expect(jobs.map(({ metadata }) => metadata.name).sort()).toEqual(
-      ['check-recovery', 'pre-rollback', 'recover-1', 'test'].map((name) => `sluice-${name}`),
+      ['check-recovery', 'pre-rollback', 'recover-1', 'rewind', 'test'].map((name) => `sluice-${name}`),
     )
     expect(text).toContain('resourceNames: ["sluice-0","sluice-1","sluice-2"], verbs: [delete]')
   })

@@ -99,6 +99,9 @@ async function recoverOnlyOnce(): Promise<void> {
 
 async function loseOnlyReplicas(): Promise<void> {
   await release.shell('sluice topic create single --partitions 3 --replication-factor 1')
+  await release.shell(
+    'for p in 0 1 2; do seq 9 | sluice produce single --partition $p; done; sluice group reset ahead --topic single --to latest',
+  )
   await loseVolumes(1, 2)
   await release.deploy({ ...values, recover: { from: 0 } }, ['--no-hooks'])
   await eventually('the survivor lists the loss', async () =>
@@ -107,6 +110,12 @@ async function loseOnlyReplicas(): Promise<void> {
 
   await release.deploy({ ...values, recover: { from: 0, acceptLoss: true } })
   await release.untilHealthy()
+  const rows = JSON.parse(await release.sluice('group', 'describe', 'ahead', '--json'))
+  assert.ok(rows.some(({ logEndOffset }) => logEndOffset === 0))
+  assert.deepEqual(
+    rows.map(({ committedOffset }) => committedOffset),
+    rows.map(({ logEndOffset }) => logEndOffset),
+  )
 }
 
 for (const [title, step] of [

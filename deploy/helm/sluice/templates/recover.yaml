@@ -59,7 +59,22 @@ NODE_EXTRA_CA_CERTS=/run/api/ca.crt node --input-type=module --eval '
   }'
 {{- end }}
 
+{{/* A refused attempt never gets a quorum, so Helm fails at its timeout. */}}
+{{- define "sluice.rewindScript" -}}
+until {{ include "sluice.survivorServes" . }}; do sleep 2; done
+# A partition that stays offline must not keep the other groups from being rewound.
+SECONDS=0
+until sluice cluster health >/dev/null 2>&1 || ((SECONDS > 120)); do sleep 2; done
+sluice group rewind
+{{- end }}
+
+{{- /* Every upgrade with recover.from has this hook, because Helm skips it after a timeout. */}}
+{{- if include "sluice.recoveryToken" . }}
+{{ include "sluice.job" (dict "root" $ "name" "rewind" "hook" "post-upgrade" "script" (include "sluice.rewindScript" $)) }}
+{{- end }}
+
 {{- if include "sluice.startsRecovery" . }}
+---
 {{- $name := print (include "sluice.name" $) "-recover" }}
 {{- $pods := list }}
 {{- range $id := until (int $.Values.replicas) }}{{ $pods = append $pods (printf "%s-%d" (include "sluice.name" $) $id) }}{{ end }}
