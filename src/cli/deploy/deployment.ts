@@ -77,6 +77,11 @@ export class Deployment {
     return { commandConfig: [this.adminFile] }
   }
 
+  /** Exists from a recovery until its groups are rewound, so that `deploy start` can finish an interrupted one. */
+  get recoveryMarker(): string {
+    return `${this.path}/recovery-in-progress`
+  }
+
   has(path: string): boolean {
     return this.files.read(path) !== null
   }

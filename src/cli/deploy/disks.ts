@@ -27,6 +27,8 @@ export interface NodeDisk {
   readonly directories: readonly string[]
   /** Its id. Data from before a restore or a recovery has another one. */
   readonly history: string | undefined
+  /** It has logs that the node no longer serves, and that may be the last copy of some records. */
+  readonly hasSetAside: boolean
   readonly partitionCount: number
   readonly sizeBytes: number
   /** Of any log, including the metadata. */
@@ -44,6 +46,9 @@ export type Verdict = 'whole' | 'minority' | 'split' | 'lost' | 'restoring'
 const SURVEY = `for d in "$@"; do
   if [ -e "$d/${RESTORE_MARKER}" ]; then echo restoring=true; fi
   if [ -e "$d/meta.properties" ]; then echo "directory=$d"; cat "$d/meta.properties"; fi
+  for path in "$d"/set-aside.* "$d"/*-stray; do
+    case $path in */${METADATA_LOG}.*) ;; *) if [ -d "$path" ]; then echo aside=true; fi ;; esac
+  done
   if [ -d "$d" ]; then
     find "$d/" -maxdepth 2 -ignore_readdir_race -name lost+found -prune -o \\( -name '*.log' -o -name '*.checkpoint' \\) -printf 'file %s %T@ %P\\n'
   fi
@@ -80,6 +85,7 @@ function parseSurvey(text: string, isSecured: boolean): Omit<NodeDisk, 'node' | 
     state,
     directories: values('directory'),
     history,
+    hasSetAside: values('aside').length > 0,
     partitionCount: new Set(records.map(({ log }) => log)).size,
     sizeBytes: records.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
     lastWriteMs: [...metadata, ...records].reduce((newest, { writeMs }) => Math.max(newest, writeMs), 0),

@@ -1,21 +1,14 @@
 /** Continues the cluster with the data of the surviving voters, by running `sluice recover` beside one of them. It deletes nothing. */
-import {
-  alterPositions,
-  type Cluster,
-  listAllGroups,
-  listOffsets,
-  listPositions,
-  partitionName,
-} from '../../client/internal.ts'
+import { type Cluster, partitionName } from '../../client/internal.ts'
 import { listFirst } from '../../common/list-first.ts'
 import { lacksVoters } from '../cluster/health-advice.ts'
-import { describeError } from '../context.ts'
-import { countOf, printResult, warn } from '../output.ts'
+import { printResult, warn } from '../output.ts'
 import { confirmDisaster, type PlanFlags } from '../safeguards.ts'
+import { OWNER_ONLY } from '../security/security-directory.ts'
 import { withAccount } from '../unfinished-work.ts'
 import { checkReachable, describeDisk, hasData, isQuorum, type NodeDisk, surveyDisks } from './disks.ts'
 import { NodeBackup } from './node-backup.ts'
-import { awaitHealthy, describePoint, isNewerThan, splitAdvice, startNodes } from './start.ts'
+import { finishRecovery, newerPointAdvice, splitAdvice, startNodes } from './start.ts'
 import { type Task, type TaskFlags, tryFetchHealth } from './task.ts'
 
 export interface RecoverFlags extends TaskFlags, PlanFlags {
@@ -91,17 +84,7 @@ async function plan(task: Task, cluster: Cluster, flags: RecoverFlags, signal: A
     (disk) =>
       disk.directories.length > 0 && !kept.includes(disk) && (disk.isVoter || disk.history !== history),
   )
-  // The recovery needs no backup, and its failure is printed.
-  const point = await new NodeBackup(task, machines)
-    .fetchNewestPoint((kept[0] as NodeDisk).node)
-    .catch(() => null)
-  const advice =
-    point !== null && isNewerThan(point, kept)
-      ? [
-          `The restore point ${describePoint(point)}, is newer than that data, and loses less:`,
-          `  ${task.command('restore')}`,
-        ]
-      : []
+  const advice = await newerPointAdvice(task, new NodeBackup(task, machines), kept)
   return { disks, kept, setAside, needsRecovery: verdict !== 'split' || !isQuorum(kept, disks), advice }
 }
 
@@ -125,7 +108,11 @@ async function runRecover(
     (line) => JSON.parse(line) as { topic: string; partition: number; outcome: string },
   )
   const loss = (outcome: string, text: string): string[] => {
-    const names = partitions.filter((one) => one.outcome === outcome).map(partitionName)
+    // The many partitions of the internal topics would hide those of the user.
+    const names = partitions
+      .filter((one) => one.outcome === outcome)
+      .sort((a, b) => Number(a.topic.startsWith('_')) - Number(b.topic.startsWith('_')))
+      .map(partitionName)
     return names.length === 0 ? [] : [`${text}: ${listFirst(names, LISTED_MAX)}.`]
   }
   return {
@@ -134,7 +121,10 @@ async function runRecover(
     losses: [
       ...(output.match(/^The metadata log is corrupt.*/m) ?? []),
       ...loss('out-of-sync', 'These partitions were behind, and may lack acknowledged records'),
-      ...loss('lost', 'These partitions have no replica left, and need "sluice topic restore"'),
+      ...loss(
+        'lost',
+        'These partitions have no replica left, and need "sluice topic restore". Those that had several replicas keep the cluster unhealthy until you run "sluice partition elect-leader --unclean"',
+      ),
     ],
   }
 }
@@ -153,28 +143,6 @@ async function chooseSurvivor(
   for (const disk of chosen === undefined ? kept : [chosen])
     reports.push(await runRecover(task, planned, disk, false, signal))
   return reports.reduce((best, one) => (one.lastMetadataMs > best.lastMetadataMs ? one : best))
-}
-
-/** New records reuse the offsets that the survivor lacks. A group that has committed beyond them would skip those records. */
-async function rewindGroups({ context }: Task, cluster: Cluster): Promise<void> {
-  for (const group of await listAllGroups(cluster))
-    try {
-      const positions = await listPositions(cluster, group)
-      const committed = new Map(positions.map((one) => [partitionName(one), one.offset ?? 0]))
-      const ends = await listOffsets(cluster, positions, 'latest')
-      const passed = ends.filter((end) => (committed.get(partitionName(end)) ?? 0) > end.offset)
-      if (passed.length === 0) continue
-      await alterPositions(cluster, group, passed)
-      warn(
-        context.terminal,
-        `Group ${group.groupId} had read lost records, and continues at the end of ${countOf(passed.length, 'partition')}.`,
-      )
-    } catch (error) {
-      warn(
-        context.terminal,
-        `Group ${group.groupId} may skip new records, if it has committed offsets beyond the end of a partition. Correct those with "sluice group reset": ${describeError(error)}`,
-      )
-    }
 }
 
 export async function recover(task: Task, cluster: Cluster, flags: RecoverFlags): Promise<void> {
@@ -211,21 +179,22 @@ export async function recover(task: Task, cluster: Cluster, flags: RecoverFlags)
       const survivor = needsRecovery ? await chooseSurvivor(task, planned, flags, signal) : null
       for (const loss of survivor?.losses ?? []) warn(terminal, loss)
       if (survivor?.losses.length && !flags.acceptLoss) {
-        state = ['To go on without those records:', `  ${task.repeat('--accept-loss')}`]
+        state = ['To go on without those records:', `  ${task.repeat('--accept-loss')}`, ...advice]
         throw new Error('the nodes are stopped, and their data is unchanged')
       }
 
+      if (!deployment.has(deployment.recoveryMarker))
+        deployment.files.create(deployment.recoveryMarker, '', OWNER_ONLY.file)
       for (const { node } of setAside) await machines.runBeside(node, 'setting the data aside', SET_ASIDE)
       await machines.resetServices()
       if (survivor !== null) await runRecover(task, planned, survivor.disk, true, signal)
 
       state = [
-        'The data is recovered. Before producers resume, use "sluice group reset" on any group whose offset is beyond the end of a partition. To finish, run:',
+        'The data is recovered. Keep the applications stopped until this has finished the recovery:',
         `  ${task.command('start')}`,
       ]
       await startNodes(task, cluster, signal)
-      await awaitHealthy(task, cluster, signal)
-      await rewindGroups(task, cluster)
+      await finishRecovery(task, cluster, signal)
       await machines.startApplications(task.timeoutMs)
     },
   )

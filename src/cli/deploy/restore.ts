@@ -5,6 +5,7 @@
  * on a half-deleted disk, and a repeated command knows which data has been given up.
  */
 import { type Cluster, createRestorePoint } from '../../client/internal.ts'
+import { listFirst } from '../../common/list-first.ts'
 import type { PointFlags } from '../backup/bucket.ts'
 import { isForeignBackup } from '../cluster/health-advice.ts'
 import { describeError } from '../context.ts'
@@ -38,9 +39,23 @@ interface Plan extends Survey {
   /** The voter that gets the restored data, and from which the others copy. */
   readonly target: DeployedNode
   readonly point: Point
+  /** The topics of `backup.exclude.topics`. */
+  readonly emptyTopics: readonly string[]
   /** What becomes of the data on the disks. */
   readonly oldData: 'none' | 'saved' | 'discarded'
 }
+
+/** The fields of the JSON of `sluice restore`. */
+interface RestoreOutput {
+  readonly point: Point
+  readonly topics: readonly { readonly topic: string; readonly isExcluded: boolean }[]
+  readonly writerAgeMs: number | null
+  readonly reportFile: string | null
+}
+
+/** The operator waits for the plan, and loses no work by repeating it. */
+const PLAN_STORE_TIMEOUT_MS = 10_000
+const LISTED_MAX = 10
 
 /** The scripts get the node's data directories as their arguments. */
 const MARK = `for d in "$@"; do [ ! -d "$d" ] || [ -e "$d/${RESTORE_MARKER}" ] || : >"$d/${RESTORE_MARKER}"; done; sync "$1"`
@@ -56,9 +71,10 @@ function restoreCommand(
   { id }: DeployedNode,
   flags: RestoreFlags,
   words: readonly string[],
+  storeTimeoutMs: number,
 ): string {
   const options = [
-    ...['--node-id', String(id), '--output', 'json', '--store-timeout', `${task.timeoutMs}ms`, ...words],
+    ...['--node-id', String(id), '--output', 'json', '--store-timeout', `${storeTimeoutMs}ms`, ...words],
     ...(flags.config ?? []).flatMap((config) => ['--config', config]),
     ...(flags.acceptLoss ? ['--accept-loss'] : []),
   ]
@@ -76,10 +92,17 @@ async function plan(task: Task, cluster: Cluster, flags: RestoreFlags, signal: A
     ...(flags.point === undefined ? [] : ['--point', flags.point]),
     ...(flags.at === undefined ? [] : ['--at', flags.at]),
   ]
-  const script = `d=$(mktemp -d); trap 'rmdir "$d"' EXIT; ${restoreCommand(task, target, flags, choice)} --data-dir "$d"`
-  const output = await new NodeBackup(task, machines).run(target, 'planning the restore', script)
+  const script = `d=$(mktemp -d); trap 'rmdir "$d"' EXIT; ${restoreCommand(task, target, flags, choice, PLAN_STORE_TIMEOUT_MS)} --data-dir "$d"`
+  const output = await new NodeBackup(task, machines)
+    .run(target, 'planning the restore', script)
+    .catch((error: unknown) => {
+      signal.throwIfAborted()
+      throw new Error(
+        `${describeError(error)}, so nothing was changed. Correct that, and repeat the command.`,
+      )
+    })
   if (output === '') throw new Error('the nodes have no object.store.url, so there is no backup to restore')
-  const { point, writerAgeMs } = JSON.parse(output) as { point: Point; writerAgeMs: number | null }
+  const { point, topics, writerAgeMs } = JSON.parse(output) as RestoreOutput
   if (writerAgeMs !== null && verdict === 'lost')
     warn(
       task.context.terminal,
@@ -97,13 +120,32 @@ async function plan(task: Task, cluster: Cluster, flags: RestoreFlags, signal: A
   // A cluster that began empty beside this backup cannot write to it.
   const isForeign = canSave && (await tryFetchHealth(cluster))?.warnings.some(isForeignBackup)
   const oldData = canSave && !isForeign ? 'saved' : 'discarded'
-  return { disks, verdict, target, point, oldData: held.length === 0 ? 'none' : oldData }
+  const emptyTopics = topics.filter(({ isExcluded }) => isExcluded).map(({ topic }) => topic)
+  return { disks, verdict, target, point, emptyTopics, oldData: held.length === 0 ? 'none' : oldData }
 }
 
-function describePlan(task: Task, { disks, verdict, point, oldData }: Plan, flags: RestoreFlags): string[] {
+/** What no restore point has, so that no undo returns it. */
+function describeUnsaved({ disks, emptyTopics }: Plan): string[] {
+  const ids = disks.filter(({ hasSetAside }) => hasSetAside).map(({ node }) => node.id)
+  return [
+    ...(emptyTopics.length > 0
+      ? [
+          `The backup excludes these topics, so they lose all records for good: ${listFirst(emptyTopics, LISTED_MAX)}.`,
+        ]
+      : []),
+    ...(ids.length > 0
+      ? [
+          `The set-aside and stray directories on node ${ids.join(' and ')} are in no backup, and are deleted for good.`,
+        ]
+      : []),
+  ]
+}
+
+function describePlan(task: Task, planned: Plan, flags: RestoreFlags): string[] {
+  const { disks, verdict, point, oldData } = planned
   const isChosen = (flags.point ?? flags.at) !== undefined
   const restored = `This restores the point ${describePoint(point)}.`
-  const found = disks.map(describeDisk)
+  const found = [...disks.map(describeDisk), ...describeUnsaved(planned)]
   if (oldData === 'none') return [...found, restored, 'Whatever was written after that time is lost.']
   if (oldData === 'saved')
     return [
@@ -169,17 +211,13 @@ async function replaceData(
 
   // `sluice restore` empties a directory with a marker itself, or resumes there.
   task.note(`Restoring ${pointId} on node ${target.id}.`)
-  const command = restoreCommand(task, target, flags, [
-    '--point',
-    pointId,
-    '--execute',
-    ...(flags.restart ? ['--restart'] : []),
-  ])
+  const words = ['--point', pointId, '--execute', ...(flags.restart ? ['--restart'] : [])]
+  const command = restoreCommand(task, target, flags, words, task.timeoutMs)
   const script = `first=$1; shift; ${EMPTY}
 restart=--restart; if grep -qF ${task.quote(pointId)} "$first/${RESTORE_MARKER}"; then restart=; fi
 ${command} --data-dir "$first" $restart`
   const output = await new NodeBackup(task, machines).run(target, 'restoring', script)
-  const { reportFile } = JSON.parse(output) as { reportFile: string | null }
+  const { reportFile } = JSON.parse(output) as RestoreOutput
   if (reportFile !== null)
     warn(task.context.terminal, `${reportFile} on node ${target.id} lists what the backup could not supply.`)
 }

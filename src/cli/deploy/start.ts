@@ -2,6 +2,7 @@
 import { type Cluster, clusterHealth, isLoginRefused } from '../../client/internal.ts'
 import { isForeignBackup, lacksVoters } from '../cluster/health-advice.ts'
 import { describeError } from '../context.ts'
+import { rewindGroups } from '../groups/rewind.ts'
 import { countOf, printResult, sizeText, warn } from '../output.ts'
 import { withAccount } from '../unfinished-work.ts'
 import { describeDisk, hasData, type NodeDisk, surveyDisks, type Verdict } from './disks.ts'
@@ -33,6 +34,23 @@ export function isNewerThan(point: Point, disks: readonly NodeDisk[]): boolean {
     .every(({ lastWriteMs }) => Date.parse(point.time) > lastWriteMs + POINT_COMMIT_MS)
 }
 
+/** Names the restore if the backup has more than the surviving disks. */
+export async function newerPointAdvice(
+  task: Task,
+  backup: NodeBackup,
+  survivors: readonly NodeDisk[],
+): Promise<string[]> {
+  // The failure has printed its reason.
+  const point = await backup.fetchNewestPoint((survivors[0] as NodeDisk).node).catch(() => 'unread' as const)
+  if (point === 'unread')
+    return ['The backup could not be read. A recovery does not need it, but it may have newer records.']
+  if (point === null || !isNewerThan(point, survivors)) return []
+  return [
+    `The restore point ${describePoint(point)}, is newer than that data, and loses less:`,
+    `  ${task.command('restore', '--discard-data')}`,
+  ]
+}
+
 /** The commands that continue with each of the histories on the voters' disks. */
 export function splitAdvice(task: Task, disks: readonly NodeDisk[]): string[] {
   const sides = Map.groupBy(
@@ -61,7 +79,7 @@ async function findObstacle(
     return [
       'a restore has not finished, so nothing was started.',
       ...found,
-      'To finish it, repeat its command:',
+      'To finish it, repeat its command with the same flags. Without any, it restores the newest point:',
       restore,
     ]
   if (verdict === 'split')
@@ -71,28 +89,22 @@ async function findObstacle(
       ...splitAdvice(task, disks),
     ]
 
-  const { node } = disks.find(({ state }) => state !== 'unreachable') as NodeDisk
   const lost = 'have lost their data, so nothing was started. If a disk is merely not mounted, mount it.'
-  if (verdict === 'minority') {
-    // The recovery needs no backup, and its failure is printed.
-    const point = await backup.fetchNewestPoint(node).catch(() => null)
-    const newer = point !== null && isNewerThan(point, disks) ? point : null
+  if (verdict === 'minority')
     return [
       `most voters ${lost}`,
       ...found,
-      ...(newer === null
-        ? []
-        : [`The restore point ${describePoint(newer)}, is newer. To restore it:`, restore]),
       'To continue with the data that is left:',
       `  ${task.command('recover')}`,
+      ...(await newerPointAdvice(task, backup, disks.filter(hasData))),
     ]
-  }
 
+  const { node } = disks.find(({ state }) => state !== 'unreachable') as NodeDisk
   const empty = ['To start an empty cluster instead, add --new-cluster.']
   const point = await backup.fetchNewestPoint(node).catch((error: unknown) => {
     throw new Refusal(
       [
-        `${describeError(error)}, so nothing was started. Correct that, and repeat the command.`,
+        `no voter has data, and ${describeError(error)}, so nothing was started. Correct that, and repeat the command.`,
         ...empty,
       ].join('\n'),
     )
@@ -173,6 +185,14 @@ export function awaitHealthy(task: Task, cluster: Cluster, signal: AbortSignal):
   return task.waitFor('the cluster is healthy', signal, () => fetchHealthProblem(cluster, ids))
 }
 
+/** Must end before the applications start, because new records would hide which groups are ahead. */
+export async function finishRecovery(task: Task, cluster: Cluster, signal: AbortSignal): Promise<void> {
+  const { context, deployment } = task
+  await awaitHealthy(task, cluster, signal)
+  await rewindGroups(context, cluster, deployment.login, signal)
+  deployment.files.remove(deployment.recoveryMarker)
+}
+
 export async function start(task: Task, cluster: Cluster, { output, newCluster }: StartFlags): Promise<void> {
   const { deployment, context } = task
   const account = (cause: unknown): string[] =>
@@ -186,6 +206,7 @@ export async function start(task: Task, cluster: Cluster, { output, newCluster }
     if (obstacle !== null) throw new Refusal(obstacle.join('\n'))
 
     await startNodes(task, cluster, signal)
+    if (deployment.has(deployment.recoveryMarker)) await finishRecovery(task, cluster, signal)
     await machines.startApplications(task.timeoutMs)
     await awaitHealthy(task, cluster, signal)
     await backup.probe(deployment.nodes())

@@ -2,10 +2,11 @@
  * What `deploy start`, `restore` and `recover` make of the nodes' disks, and what they refuse. Their scripts run on real directories,
  * with stand-ins for Docker and for the commands beside a node. The scenarios `deploy-compose` and `deploy-hosts` have the real ones.
  */
-import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { emptyingScript } from '../../../src/cli/deploy/machines.ts'
+import { Client } from '../../../src/client/index.ts'
 import { startSimulation } from '../../../src/embedded/start-simulation.ts'
 import { readHostFile } from '../../../src/runtime/node/files/host-files.ts'
 import { quote } from '../../../src/runtime/node/process/invocation.ts'
@@ -33,18 +34,22 @@ const DISKS = {
   },
   unsecured: { ...served('A'), 'meta.properties': 'sluice.history=A\n' },
   marked: { ...served('A'), 'restore-in-progress': '' },
+  aside: { ...served('A'), 'set-aside.1/meta.properties': '' },
+  stray: { ...served('A'), [`orders-1.x-stray/${SEGMENT}`]: 'records' },
+  recovered: { ...served('A'), [`__cluster_metadata-0.x-stray/${SEGMENT}`]: 'metadata' },
   away: null,
 }
 
-/** `kinds` names each node's disk. No node runs. */
+/** `kinds` names each node's disk. No node runs, and starting them fails, until the test calls `allowStart`. */
 async function stoppedDeployment(kinds: string, pointTime = '2020-01-01T00:00:00.000Z') {
   const root = testDirectory()
   const directory = `${root}/shop`
   await offline(`init ${directory} --compose --backup s3://acme/prod --endpoint https://s3.test`)
   writeFileSync(`${directory}/admin.properties`, 'bootstrap.servers=node-1:9092\n')
-  const world = await startSimulation({ nodes: 1 })
-  onTestFinished(() => world[Symbol.asyncDispose]())
+  let world = await startSimulation({ nodes: 1 })
   await world.kill(1)
+  onTestFinished(() => world[Symbol.asyncDispose]())
+  let onUp: (line: string) => string | null = () => 'the start of the nodes'
 
   const disks = kinds.split(' ').map((kind) => DISKS[kind])
   for (const [index, files] of disks.entries())
@@ -57,7 +62,7 @@ async function stoppedDeployment(kinds: string, pointTime = '2020-01-01T00:00:00
   const replies = {
     'backup list': `echo '[${point}]'`,
     'backup verify': 'true',
-    'restore --from': `echo '{"point":${point},"writerAgeMs":null,"reportFile":null}'`,
+    'restore --from': `echo '{"point":${point},"topics":[{"topic":"orders","isExcluded":false}],"writerAgeMs":null,"reportFile":null}'`,
     'recover --data-dir': `echo '{"topic":"orders","partition":0,"outcome":"in-sync"}'`,
   }
   const changes: string[] = []
@@ -66,7 +71,7 @@ async function stoppedDeployment(kinds: string, pointTime = '2020-01-01T00:00:00
     if (id === undefined) {
       const [, verb] = /docker compose (up|stop)/.exec(line) ?? []
       if (verb !== undefined && !line.includes(' rm ')) changes.push(verb)
-      return verb === 'up' ? 'the start of the nodes' : null
+      return verb === 'up' ? onUp(line) : null
     }
     if (disks[Number(id) - 1] === null) return 'exit code 1'
     const cases = Object.entries(replies).map(([words, reply]) => `'${words}') ${reply} ;;`)
@@ -78,7 +83,15 @@ async function stoppedDeployment(kinds: string, pointTime = '2020-01-01T00:00:00
   }
   return {
     root,
+    directory,
     replies,
+    /** From now on the commands reach a running cluster. */
+    async allowStart(onApplications: () => string | null = () => null) {
+      await world[Symbol.asyncDispose]()
+      world = await startSimulation({ nodes: 3, topics: ['orders'], records: { orders: ['a', 'b'] } })
+      onUp = (line) => (line.includes('--wait') ? onApplications() : null)
+      return world
+    },
     changes,
     files: () => [1, 2, 3].map((id) => readdirSync(`${root}/${id}`).sort().join(' ')),
     deploy: (words: string, overrides = {}) =>
@@ -125,7 +138,7 @@ it('starts an empty cluster only once it knows that the backup is empty', async 
 it('names the restore if the backup is newer than the surviving disk', async () => {
   const { deploy } = await stoppedDeployment('empty data empty', '2999-01-01T00:00:00.000Z')
   for (const words of ['start', 'recover --dry-run'])
-    expect((await deploy(words)).errors, words).toMatch(/is newer.*\n.*deploy restore\n/)
+    expect((await deploy(words)).errors, words).toMatch(/is newer.*\n.*deploy restore --discard-data\n/)
   expect((await deploy('restore --dry-run')).errors).not.toContain('deploy recover')
 })
 
@@ -193,6 +206,60 @@ it('recovers only with consent to the partitions that lack records, and keeps th
   expect({ aside, kept }).toEqual({ aside: expect.stringMatching(/^set-aside\.\w+$/), kept: before[2] })
   expect(read(`${root}/1/${aside}/orders-0/${SEGMENT}`)).toBe('records')
   expect(read(`${root}/calls`)).toContain(`recover --data-dir ${root}/3 --execute`)
+})
+
+it('says that it could not compare the surviving disk with the backup', async () => {
+  const { replies, deploy } = await stoppedDeployment('empty data empty')
+  replies['backup list'] = 'false'
+  for (const words of ['start', 'recover --dry-run'])
+    expect((await deploy(words)).errors, words).toContain('The backup could not be read')
+})
+
+it('gives up on an unreachable bucket within seconds while it plans a restore', async () => {
+  const { root, replies, deploy } = await stoppedDeployment('empty empty empty')
+  replies['restore --from'] = 'false'
+  expect((await deploy('restore')).errors).toContain('on node 1, so nothing was changed')
+  expect(read(`${root}/calls`)).toContain('--store-timeout 10000ms')
+})
+
+it('names what a restore deletes although no point has it', async () => {
+  const { replies, deploy } = await stoppedDeployment('aside recovered stray')
+  const { errors } = await deploy('restore --dry-run')
+  expect(errors).toContain('stray directories on node 1 and 3 are in no backup')
+  expect(errors).not.toContain('excludes')
+
+  replies['restore --from'] = replies['restore --from'].replace('false', 'true')
+  expect((await deploy('restore --dry-run')).errors).toContain('lose all records for good: orders.')
+})
+
+it("lists the user's partitions first, and names a newer backup again, when a recovery would lose records", async () => {
+  const { replies, deploy } = await stoppedDeployment('empty data empty', '2999-01-01T00:00:00.000Z')
+  replies['recover --data-dir'] = ['__consumer_offsets', 'orders']
+    .map((topic) => `echo '${JSON.stringify({ topic, partition: 0, outcome: 'out-of-sync' })}'`)
+    .join('; ')
+  expect((await deploy('recover --execute')).errors).toMatch(
+    /records: orders-0\b.*__consumer_offsets-0.*--accept-loss\n.*deploy restore --discard-data\n$/s,
+  )
+})
+
+it('has deploy start rewind the groups of an interrupted recovery once, before the applications start', async () => {
+  const { directory, deploy, allowStart } = await stoppedDeployment('empty data empty')
+  expect((await deploy('recover --execute')).errors).toMatch(/The data is recovered.*\n.*deploy start\n$/)
+
+  // The disks of nodes 1 and 3 fill while they join.
+  cpSync(`${directory}/../2`, `${directory}/../1`, { recursive: true })
+  const world = await allowStart(() => 'the start of the applications')
+  const admin = new Client(world.client()).admin
+  const commitAhead = () =>
+    world.settled(admin.alterGroupOffsets('ahead', [{ topic: 'orders', partition: 0, offset: 9 }]))
+  await commitAhead()
+  expect((await deploy('start')).errors).toMatch(
+    /Group ahead had read lost records.*start of the applications/s,
+  )
+  expect(await world.settled(admin.listGroupOffsets('ahead'))).toMatchObject([{ offset: 2 }])
+
+  await commitAhead()
+  expect((await deploy('start')).errors).not.toContain('Group ahead')
 })
 
 it('empties a disk without entering lost+found', () => {
