@@ -4,8 +4,10 @@
  * It compares a sample of each input with where Sluice would put the keys. Inputs that all deviate may share another partitioner. So it
  * warns only if one deviates and another conforms, as a repartition topic does.
  */
+
 import type { ConsumerRecord, Serializer } from '../../client/index.ts'
 import { partitionOfKey } from '../../client/internal.ts'
+import { assert } from '../../common/assert.ts'
 import { reportedElsewhere } from '../../common/errors.ts'
 import type { Warning } from '../runtime/events.ts'
 import type { Input } from '../tasks/input.ts'
@@ -88,6 +90,7 @@ export class PlacementCheck {
   }
 
   #compare(sample: Sample, { key, partition, offset }: ConsumerRecord, expected: number): void {
+    assert(sample.deviation === null, 'an input is checked until its first deviation')
     if (expected !== partition) sample.deviation = { partition, offset, expected }
     else if (sample.conformingKeys.size < CONFORMING_KEYS_MIN)
       sample.conformingKeys.add(String(key?.toString('latin1')))

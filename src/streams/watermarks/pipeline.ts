@@ -1,6 +1,8 @@
 /** Follows which stages feed an application. Those of its writers are in their manifests. */
+
 import { Client } from '../../client/index.ts'
 import { Admin, type Cluster, partitionName } from '../../client/internal.ts'
+import { assert } from '../../common/assert.ts'
 import type { StreamsConfig } from '../runtime/options.ts'
 import { describeExisting, fetchOffsets, type TopicCatalog } from '../topics/catalog.ts'
 import { type Manifest, manifestTopicOf, readManifest } from '../topics/manifest.ts'
@@ -89,7 +91,9 @@ export class Pipeline {
     const linked = JSON.stringify([key, others, topics.map(partitionCountOf)])
     if (linked === this.#linked || key !== this.#findWriters().key) return
     const stages = linkStages([this.#own, ...others], this.#config.writersOf, partitionCountOf)
-    this.stages = stages.get(this.#own.applicationId) ?? []
+    const own = stages.get(this.#own.applicationId)
+    assert(own !== undefined, 'each linked application has stages')
+    this.stages = own
     this.#linked = linked
     this.#writers = key
     for (const id of this.#manifests.keys()) if (!stages.has(id)) this.#manifests.delete(id)

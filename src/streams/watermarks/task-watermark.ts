@@ -1,5 +1,7 @@
 /** Applies the progress upstream to one task, as that reads the topics that those tasks write. */
+
 import { partitionName } from '../../client/internal.ts'
+import { assert } from '../../common/assert.ts'
 import { type InputQueue, type IsFuture, nextQueue } from '../runtime/input-queues.ts'
 import type { Advance, InputTime } from '../tasks/input-time.ts'
 import type { Watermarks } from '../tasks/task-processor.ts'
@@ -160,6 +162,8 @@ export class TaskWatermark {
   }
 
   #isJoinable(queue: InputQueue): boolean {
-    return (queue.nextOffset ?? 0) < (this.#joinable[this.#streams.indexOf(queue)] as number)
+    const joinableOffset = this.#joinable[this.#streams.indexOf(queue)]
+    assert(joinableOffset !== undefined, 'only a stream waits for a table')
+    return (queue.nextOffset ?? 0) < joinableOffset
   }
 }

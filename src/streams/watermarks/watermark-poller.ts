@@ -1,6 +1,8 @@
 /** Fetches the commits upstream and the ends of their inputs, for as long as a task of this instance waits for a watermark. */
+
 import type { PartitionOffset, TopicPartition } from '../../client/index.ts'
 import { Admin, type Cluster, Condition, partitionName } from '../../client/internal.ts'
+import { assert } from '../../common/assert.ts'
 import { messageOf } from '../../common/errors.ts'
 import type { ActiveTask } from '../runtime/active-task.ts'
 import { decodeCommitMetadata } from '../runtime/commit-metadata.ts'
@@ -143,7 +145,8 @@ export class WatermarkPoller {
 
   #follow(stages: readonly Stage[]): void {
     for (const subTopology of this.#shapes.keys()) {
-      const stage = stages[subTopology.id] as Stage
+      const stage = stages[subTopology.id]
+      assert(stage !== undefined, 'a current pipeline has a stage for each sub-topology')
       if (this.#followers.get(subTopology)?.stage === stage) continue
       const follower = { stage, progress: new UpstreamProgress(stage), blockers: new Blockers(stage) }
       this.#followers.set(subTopology, follower)
