@@ -31,7 +31,7 @@ export class EventTime {
     if (reachedMs > this.#time.value) this.#time.value = reachedMs
   }
 
-  /** Takes the time back, until the watermark reaches it again. */
+  /** All input was from 12:00, ahead of the clock, and now a record from 10:00 arrives. The time starts again, and 12:00 waits for the watermark. */
   rewind(): void {
     this.#ahead.value = this.latestMs
     this.#time.value = -1

@@ -1,6 +1,7 @@
 /**
- * Lets the tasks that feed one watermark read their backlog in the order of time. Otherwise a sparse partition would run far ahead of a
- * dense one, and all its windows would stay open meanwhile. No result depends on it.
+ * Lets the tasks that feed one watermark read their backlog in the order of time. If partition 0 has a record an hour and partition 1
+ * a thousand, the first task would be a month ahead when the second has read an hour. That month's windows would all stay open. No result
+ * depends on the order.
  */
 import type { ActiveTask } from '../runtime/active-task.ts'
 import { connectedSets, type SubTopology } from '../topology/sub-topology.ts'

@@ -191,7 +191,7 @@ export class UpstreamProgress {
     const { stage, inputs } = task
     if (!stage.holdsResults || this.#cycle.includes(stage)) return true
     const nowDueMs = Math.max(...inputs.map(({ partition }) => round.dueMsOf(stage, partition)))
-    // Under a steady load, the task never reaches the latest time.
+    // Under a steady load, 10:00:01 is due by the time the task has committed 10:00:00. So the probe keeps the first time that was due.
     const dueMs = Math.min(nowDueMs, probe.dueMs.get(task) ?? nowDueMs)
     probe.dueMs.set(task, dueMs)
     return inputs.some(({ partition }) => round.commitOf(stage, partition).watermarkMs >= dueMs)
