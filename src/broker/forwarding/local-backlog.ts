@@ -5,19 +5,25 @@
  * batches, and the consumer cannot take the replica's high watermark, which may be old, for the end of the log.
  */
 import { assert } from '../../common/assert.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import type { Settings } from '../config/settings.ts'
 import type { FetchTarget } from '../fetch/fetch-sessions.ts'
 import { type FetchedPartition, type FetchParams, fetchPartitions } from '../fetch/partition-fetch.ts'
 import { isFollowerFetchingEnabled } from '../fetch/preferred-replica.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
+import { FORWARDED_READ_WAIT_MS } from './leader-fetch.ts'
 import type { ReadLimit, RemotePartition } from './remote-partition.ts'
 
 interface BacklogServices {
   readonly config: { readonly nodeId: number }
   readonly partitions: PartitionRegistry
   readonly settings: Pick<Settings, 'text'>
+  readonly world: { readonly clock: Clock }
 }
+
+/** The reads that a fetch has stopped waiting for, by broker. While one is pending, the disk may be hung, and gets no further read. */
+const lateReadCounts = new WeakMap<PartitionRegistry, number>()
 
 /** Serves one pass of a fetch over its partitions. */
 export class LocalBacklog {
@@ -37,32 +43,53 @@ export class LocalBacklog {
   /** Whether `read` is likely to succeed. It judges by the log's average record, and a wrong guess costs only that read. */
   mayFill(target: FetchTarget, remote: RemotePartition, { sizeBytesMax }: ReadLimit): boolean {
     if (remote.heldBytes > 0 || remote.isRejected || this.#reads.has(remote)) return false
-    const replica = this.#services.partitions.byName(target.topic, target.index)
-    if (typeof replica === 'number') return false
+    const { partitions } = this.#services
+    const replica = partitions.byName(target.topic, target.index)
+    if (typeof replica === 'number' || lateReadCounts.get(partitions)) return false
 
     const { log } = replica
+    // Only the leader reads from tiered storage.
+    if (target.fetchOffset < log.logStartOffset) return false
     const lag = this.#endOffsetOf(replica) - Number(target.fetchOffset)
     const isFarBehind =
       lag > 0 && lag * log.sizeBytes > sizeBytesMax * (log.logEndOffset - log.logStartOffset)
     return isFarBehind && this.#respondsLikeLeader(replica)
   }
 
-  /** Calls back with null if the leader must be read instead, also after an error. */
+  /** Calls back with null if the leader must be read instead, also after an error or if the disk is slow. */
   read(
     target: FetchTarget,
     remote: RemotePartition,
     { sizeBytesMax: maxBytes, atLeastOneBatch }: ReadLimit,
     done: (part: FetchedPartition | null) => void,
   ): void {
-    const { partitions } = this.#services
+    const { partitions, world } = this.#services
     const replica = partitions.byName(target.topic, target.index)
     assert(typeof replica !== 'number', 'a backlog is read from a replica that `mayFill` has found')
     const endOffset = this.#endOffsetOf(replica)
     const reader = { ...this.#params.reader, acceptsFollowers: true }
-    const gate = atLeastOneBatch ? this.#params.gate : undefined
 
+    let isLate = false
+    const timer = world.clock.schedule(FORWARDED_READ_WAIT_MS, () => {
+      isLate = true
+      this.#countLateReads(1)
+      this.#reads.set(remote, false)
+      done(null)
+    })
+
+    // A late read must not claim memory for its fetch, which may have responded and would never release it.
+    const admitsOversized = (sizeBytes: number): boolean =>
+      !isLate && this.#params.gate?.admitsOversized(sizeBytes) !== false
+    const gate = atLeastOneBatch ? { admitsOversized } : undefined
     const params = { ...this.#params, reader, gate, maxBytes, atLeastOneBatch }
     fetchPartitions(partitions, [target], params, ({ parts, release }) => {
+      timer.cancel()
+      if (isLate) {
+        this.#countLateReads(-1)
+        release()
+        return
+      }
+
       const part = parts[0] as FetchedPartition
       const isRead =
         part.errorCode === 0 && part.remote === undefined && (part.sizeBytes > 0 || !atLeastOneBatch)
@@ -80,6 +107,11 @@ export class LocalBacklog {
   /** Frees the memory of the records that were read. */
   release(): void {
     for (const release of this.#releases) release()
+  }
+
+  #countLateReads(change: number): void {
+    const { partitions } = this.#services
+    lateReadCounts.set(partitions, (lateReadCounts.get(partitions) ?? 0) + change)
   }
 
   #endOffsetOf({ log }: Partition): number {

@@ -93,16 +93,22 @@ it('reports a deleted offset as the leader does', async () => {
   expect(await poll(1)).toEqual(['b', 'c'])
 })
 
-it('uses only a replica in the ISR', () => {
-  const log = { highWatermark: 9, logStartOffset: 0, logEndOffset: 9, sizeBytes: 900, config: {} }
+it('uses only a replica that is in the ISR, holds the lease and has the offset in its local log', () => {
   const target = { topic: TOPIC, index: 0, fetchOffset: 0n }
-  const mayFill = (isr: number[]) =>
-    new LocalBacklog(
+  function mayFill({ isr = [2, 1], holdsLease = true, logStartOffset = 0 }) {
+    const log = { highWatermark: 9, logStartOffset, logEndOffset: 9, sizeBytes: 900, config: {} }
+    return new LocalBacklog(
       { config: { nodeId: 1 }, partitions: { byName: () => ({ log, assigned: { isr } }) } },
-      { reader: { kind: 'consumer', holdsLease: () => true } },
+      { reader: { kind: 'consumer', holdsLease: () => holdsLease } },
       '',
     ).mayFill(target, new RemotePartition('id', target, false), { sizeBytesMax: 200 })
-  expect({ inside: mayFill([2, 1]), outside: mayFill([2, 3]) }).toEqual({ inside: true, outside: false })
+  }
+  expect({
+    usual: mayFill({}),
+    outsideIsr: mayFill({ isr: [2, 3] }),
+    withoutLease: mayFill({ holdsLease: false }),
+    tiered: mayFill({ logStartOffset: 1 }),
+  }).toEqual({ usual: true, outsideIsr: false, withoutLease: false, tiered: false })
 })
 
 it('reports no lower high watermark than the leader has', () => {

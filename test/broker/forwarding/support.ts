@@ -151,8 +151,7 @@ export async function forwardingCluster({
     },
 
     /** A producer of classic transactions on partition 0. `via` selects the broker of a request. */
-    async transactional() {
-      const transactionalId = 'payments'
+    async transactional(transactionalId = 'payments') {
       const { nodeId } = await run(
         connect(1).request(findCoordinator, 2, { key: transactionalId, keyType: 1 }),
       )
