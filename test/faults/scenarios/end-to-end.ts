@@ -14,6 +14,7 @@ import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import type { PartitionMetadata } from 'kafkajs'
+import { clusterHealth } from '../../../src/client/internal.ts'
 import { executeSync } from '../../support/processes.ts'
 import { until } from '../../support/wait.ts'
 import { type Client, createKafka, kafkajsClient, platformaticClient } from '../support/end-to-end/clients.ts'
@@ -25,6 +26,7 @@ import {
 } from '../support/end-to-end/deployments.ts'
 import { FileTransfer } from '../support/end-to-end/file-transfer.ts'
 import { conclude, numberArgument, textArgument, wordArgument } from '../support/script.ts'
+import { connectTo } from '../support/test-client.ts'
 
 const NODES = [1, 2, 3]
 /** The file is sent in equal parts: one at the start, and one during each kill and each restart. */
@@ -40,6 +42,16 @@ function waitForFullIsr(brokers: string[], topics: string[]): Promise<PartitionM
     const partitions = metadata.topics.flatMap((topic) => topic.partitions)
     return partitions.every(({ isr }) => isr.length === NODES.length) ? partitions : null
   })
+}
+
+/** A wiped node rejoins the ISRs before it votes again. Until then, the loss of another node leaves no quorum. */
+async function waitForVoters(brokers: string[]): Promise<void> {
+  const cluster = connectTo(brokers.join(), ISR_TIMEOUT_MS)
+  await until('all three nodes can vote', ISR_TIMEOUT_MS, async () => {
+    const { nodes } = await clusterHealth(cluster, ISR_TIMEOUT_MS)
+    const voters = nodes.filter(({ isVoter, isUp, isRejoining }) => isVoter && isUp && !isRejoining)
+    return voters.length === NODES.length
+  }).finally(() => cluster.close())
 }
 
 async function run(
@@ -75,6 +87,7 @@ async function run(
       deployment.restart(node),
     )
     await waitForFullIsr(brokers, topics)
+    await waitForVoters(brokers)
   }
   return (await Promise.all(transfers.map((transfer) => transfer.verify()))).flat()
 }
