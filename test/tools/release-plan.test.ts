@@ -56,13 +56,15 @@ describe('a failed seed', () => {
       'these faults: bit rot',
     ],
     ['that loses records within the promise', loss, entry, 'may lose records'],
+    ['that loses records after a promised fault, whatever its row', loss, { ...entry, row: 5 }, 'may lose'],
     ['that aborted', { ...stall, violations: ['run aborted: TypeError'] }, entry, 'may lose records'],
   ])('stops the release %s', (_name, failure, known, objection) => {
     expect(objectionTo(failure, known)).toContain(objection)
   })
 
   it('is listed with its entry if it stalls beyond the first row, or loses records beyond the promise', () => {
-    expect(objectionTo(loss, { ...entry, row: 5 })).toBeNull()
+    const fault = 'misdirected write'
+    expect(objectionTo({ ...loss, faults: [fault] }, { ...entry, row: 5, fault })).toBeNull()
     expect(judge({ from: 1, count: 200, failures: [stall] }, [entry])).toEqual({
       hasPassed: true,
       lines: [

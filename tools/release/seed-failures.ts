@@ -32,6 +32,21 @@ const FIRST_ROW_FAULTS: ReadonlySet<string> = new Set<FaultKind>([
   'lasting isolation',
   ...NETWORK_FAULTS,
 ])
+/** Flipped bits, and a disk that is shortened, emptied or older: the faults of rows 2 to 4. */
+const LATER_ROW_FAULTS: ReadonlySet<string> = new Set<FaultKind>([
+  'bit rot',
+  'bit rot on all',
+  'bit rot in a repair',
+  'crash in a repair',
+  'bit rot in files',
+  'bit rot in metadata',
+  'zeroed page',
+  'shortened log',
+  'removed partition',
+  'removed metadata log',
+  'dead disk',
+  'older disk beside running nodes',
+])
 const UNPROMISED_ROW = 5
 
 /** The invariants whose violation is a stall, an error or a repeat. Any other counts as a silent loss, also one that is added later. */
@@ -66,7 +81,9 @@ export function objectionTo(failure: FailedSeed, entry: KnownFailure | undefined
   if (!entry.cause || ![2, 3, 4, UNPROMISED_ROW].includes(entry.row))
     return 'Its entry needs a cause, and a row from 2 to 5.'
   if (!beyond.includes(entry.fault)) return `Its entry must name one of these faults: ${beyond.join(', ')}.`
-  if (entry.row !== UNPROMISED_ROW && mayLoseRecords(failure))
+
+  const isPromised = entry.row !== UNPROMISED_ROW || LATER_ROW_FAULTS.has(entry.fault)
+  if (isPromised && mayLoseRecords(failure))
     return 'It may lose records within the promise, and must be fixed.'
   return null
 }
