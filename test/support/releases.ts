@@ -14,8 +14,18 @@ export const FOURTH_RELEASE = '2801d8fb'
 export const FIFTH_RELEASE = 'd6dd32f4'
 /** 0.5.0, which added gateways. */
 export const SIXTH_RELEASE = '3cd3e2e8'
+/** 0.6.0, which added shared addresses. */
+export const SEVENTH_RELEASE = 'aac77c68'
 
-const RELEASES = [FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE, FIFTH_RELEASE, SIXTH_RELEASE]
+const RELEASES = [
+  FIRST_RELEASE,
+  SECOND_RELEASE,
+  THIRD_RELEASE,
+  FOURTH_RELEASE,
+  FIFTH_RELEASE,
+  SIXTH_RELEASE,
+  SEVENTH_RELEASE,
+]
 export const LAST_RELEASE = RELEASES.at(-1)
 
 /** Those of `releases` that the running suite tests: `nightly` has the releases before the last, and `integration` the last. */
