@@ -69,6 +69,10 @@ export const bench: Suite = {
       needs: 'Linux, Java, Maven, a C compiler',
       duration: 'about an hour (estimate)',
     },
+    'kafkajs-codecs': {
+      summary: 'The rate at which kafkajs reads a backlog in each codec',
+      duration: MINUTES,
+    },
     'leader-produce': {
       summary: "The leader's CPU time for a small Produce request, beside release 0.2.0",
       needs: 'Linux, the git history',

@@ -2,6 +2,8 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { Cluster, createNodeClientWorld } from '../../src/client/internal.ts'
+import { readPartition } from '../faults/support/read-partition.ts'
 import { hasPrerequisite } from '../support/prerequisites.ts'
 import { BrokerCluster } from './support/broker-cluster.ts'
 import { kafkaOf, readTopic } from './support/kafkajs-client.ts'
@@ -46,6 +48,12 @@ describe.skipIf(!hasPrerequisite('Linux', process.platform === 'linux')).each([t
 
       const received = await readTopic(kafka, 'large', values.length)
       expect(received.map(({ message }) => digest(message.value))).toEqual(values.map(digest))
+      // kafkajs gets no file regions, because the broker must see its batches' codecs.
+      const client = new Cluster(createNodeClientWorld(), { bootstrap: cluster.bootstrap })
+      const digests: string[] = []
+      await readPartition(client, 'large', 0, 0, (value) => digests.push(digest(value)))
+      await client.close()
+      expect(digests).toEqual(values.map(digest))
       await vi.waitFor(() => expect(logDigest(cluster, 3)).toBe(logDigest(cluster, 1)), 30_000)
       // The binding loads when the first region is considered.
       const libraries = readFileSync(`/proc/${cluster.node(1).process.pid}/maps`, 'utf8')

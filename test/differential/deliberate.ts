@@ -5,6 +5,7 @@
  */
 import {
   BATCH_HEADER_BYTES,
+  COMPRESSION_MASK,
   isTransactional,
   producerEpoch,
   producerId,
@@ -204,6 +205,15 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
     apis: ['Produce', 'Fetch'],
     matches: ({ peer }) => peer === 'UNSUPPORTED_COMPRESSION_TYPE',
     changesState: true,
+  },
+  {
+    title: 'Codecs that kafkajs lacks',
+    apis: ['Fetch'],
+    matches: ({ version, path, sluice, peer }) =>
+      version === 11 &&
+      path.endsWith('attributes') &&
+      (peer & COMPRESSION_MASK) > 1 &&
+      sluice === (peer & ~COMPRESSION_MASK),
   },
   {
     title: 'Append time of a retry',

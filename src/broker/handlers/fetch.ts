@@ -44,6 +44,8 @@ import { checkedByHandler, dependsOn, needsCluster, topicDenialCode } from './co
 import { CurrentLeaders } from './common/current-leaders.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, type Call, serve } from './common/handler.ts'
+import { isKafkajsRequest } from './kafkajs/consumer-requests.ts'
+import { decompressFetch, needsDecompression } from './kafkajs/decompress-fetch.ts'
 
 /** Minimum interval between reads for a delayed consumer fetch with a large `min_bytes`. */
 const FETCH_RECHECK_MS = 10
@@ -137,6 +139,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
   /** The request comes from the consumer's gateway. */
   readonly #isForwarded: boolean
   readonly #forwardedRead: ForwardedRead | null
+  readonly #isKafkajs: boolean
   readonly #watched = new Map<Partition, WatchedPartition>()
   /** Null until the fetch meets an oversized batch. */
   #claim: BatchClaim | null = null
@@ -162,6 +165,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     this.#forwarder = fetchForwarderFor(call)
     this.#isForwarded = readForwardedClient('Fetch', request) !== null
     this.#forwardedRead = readForwardedRead(request)
+    this.#isKafkajs = isKafkajsRequest('Fetch', call)
     this.#context = context
     this.#targets = context.targets
     this.#minBytes = request.minBytes
@@ -174,7 +178,10 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
       maxBytes: this.#maxBytes,
       readCommitted: request.isolationLevel === READ_COMMITTED,
       byTopicId: call.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS,
-      acceptsRegions: call.connection.sendsRegions && !call.broker.settings.boolean('log.read.verify.enable'),
+      acceptsRegions:
+        call.connection.sendsRegions &&
+        !this.#isKafkajs &&
+        !call.broker.settings.boolean('log.read.verify.enable'),
       gate: this,
       atLeastOneBatch: this.#forwardedRead?.atLeastOneBatch,
       reader: {
@@ -201,12 +208,18 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     const { connection, broker } = this.#call
     const reservedBytes = connection.reserveMemory(this.#maxBytes)
     this.#bounds.maxBytes = reservedBytes
-    const onRead = (outcome: FetchOutcome): void => {
-      this.#isReading = false
-      connection.releaseMemory(reservedBytes)
-      const waitMs = connection.closed || this.#isSuperseded ? 0 : this.#waitMs(outcome, reservedBytes)
-      if (waitMs > 0) this.#park(outcome, waitMs)
-      else this.#respond(outcome)
+    const onRead = (stored: FetchOutcome): void => {
+      // `min_bytes` counts stored bytes, so that a fetch decompresses only what it is about to send.
+      const finish = (outcome: FetchOutcome): void => {
+        this.#isReading = false
+        connection.releaseMemory(reservedBytes)
+        const waitMs = connection.closed || this.#isSuperseded ? 0 : this.#waitMs(stored, reservedBytes)
+        if (waitMs > 0) this.#park(outcome, waitMs)
+        else this.#respond(outcome)
+      }
+      if (this.#isKafkajs && this.#waitMs(stored, reservedBytes) <= 0 && needsDecompression(stored))
+        void decompressFetch(this.#call, stored, reservedBytes, this).then(finish)
+      else finish(stored)
     }
     if (this.#forwarder === null) fetchPartitions(broker.partitions, this.#targets, this.#bounds, onRead)
     else this.#forwarder.read(this, this.#targets, this.#bounds, onRead)

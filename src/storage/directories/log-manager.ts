@@ -95,6 +95,7 @@ function caseConflict(folder: string): CreateOutcome {
 export class LogManager {
   readonly strays: StrayLogs
   readonly producerBudget: ProducerBudget
+  readonly payloads: PayloadStreams
   readonly #world: StorageWorld
   readonly #options: LogManagerOptions
   readonly #directories: LogDirectory[]
@@ -121,13 +122,14 @@ export class LogManager {
       options.producerLimits ?? DEFAULT_PRODUCER_LIMITS,
       () => this.#producerStates(),
     )
+    this.payloads = new PayloadStreams(world.clock, world.codecPool, world.container)
     const shared = {
       producerBudget: this.producerBudget,
       files: new OpenFiles(world.disk, options.openFilesMax),
       buffers: new BufferPool(),
       recentAppends: new RecentAppends(),
       cachedReads: new CachedReads(),
-      payloads: new PayloadStreams(world.clock, world.codecPool, world.container),
+      payloads: this.payloads,
       corruptionFound: (topic: string, partition: number) => this.onCorruptionFound(topic, partition),
       journalBytes: () => this.journalBytes(),
     }

@@ -72,7 +72,11 @@ export function decompressInline(
 }
 
 /** Like `decompress`, but the result is valid only until the next call. */
-function decompressTransient(codec: CompressionCodec, payload: Buffer, sizeBytesMax: number): Decompressed {
+export function decompressTransient(
+  codec: CompressionCodec,
+  payload: Buffer,
+  sizeBytesMax: number,
+): Decompressed {
   if (codec === 'none' || sizeBytesMax > limits.inlinePayloadBytes)
     return decompress(codec, payload, sizeBytesMax)
   scratch ??= Buffer.allocUnsafeSlow(limits.inlinePayloadBytes)
@@ -114,8 +118,8 @@ export function scanFailure(failure: CompressionFailure): RecordScanResult {
 }
 
 /** A new batch with the header of `batch` and a payload that is compressed with `codec`. */
-export function withPayload(batch: Buffer, codec: CompressionCodec, payload: Buffer): Buffer {
-  const result = Buffer.concat([batch.subarray(0, BATCH_HEADER_BYTES), payload])
+export function withPayload(batch: Buffer, codec: CompressionCodec, payload: Buffer | Buffer[]): Buffer {
+  const result = Buffer.concat([batch.subarray(0, BATCH_HEADER_BYTES)].concat(payload))
   result.writeInt16BE((attributes(batch, 0) & ~COMPRESSION_MASK) | codeOfCodec(codec), BatchField.ATTRIBUTES)
   result.writeInt32BE(result.length - BATCH_OVERHEAD_BYTES, BatchField.LENGTH)
   refreshCrc(result, 0)

@@ -60,7 +60,7 @@ function wrap(codec: CompressionCodec, payload: Buffer, count = 3): Buffer {
 }
 
 async function storedBytes(topic: string): Promise<Buffer> {
-  return (await fetchFrom(raw, topic)).records ?? Buffer.alloc(0)
+  return (await fetchFrom(raw, topic, { version: 10 })).records ?? Buffer.alloc(0)
 }
 
 describe.each(['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const)('%s', (codec) => {

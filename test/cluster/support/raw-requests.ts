@@ -115,9 +115,9 @@ export function batchesIn(records: Buffer | null): Batch[] {
   })
 }
 
-/** Fetches all batches of a partition. */
+/** Fetches all batches of a partition as they are stored. With kafkajs's version 11, the broker would decompress them. */
 export async function batchesOf(connection: RawConnection, topic: string, partition = 0): Promise<Batch[]> {
-  const response = await fetchFrom(connection, topic, { partition })
+  const response = await fetchFrom(connection, topic, { partition, version: 10 })
   return batchesIn(response.records)
 }
 
