@@ -49,7 +49,7 @@ describe.skipIf(!hasPrerequisite('Linux', process.platform === 'linux')).each([t
       const received = await readTopic(kafka, 'large', values.length)
       expect(received.map(({ message }) => digest(message.value))).toEqual(values.map(digest))
       // kafkajs gets no file regions, because the broker must see its batches' codecs.
-      const client = new Cluster(createNodeClientWorld(), { bootstrap: cluster.bootstrap })
+      const client = new Cluster(createNodeClientWorld(), { bootstrap: cluster.bootstrap.split(',') })
       const digests: string[] = []
       await readPartition(client, 'large', 0, 0, (value) => digests.push(digest(value)))
       await client.close()
