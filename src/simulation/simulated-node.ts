@@ -107,6 +107,8 @@ export class SimulatedNode {
   ownSettings: Readonly<Record<string, string | null>> = {}
   /** The maximum extra latency of a disk operation. */
   slowDiskMs = 0
+  /** The extra latency of every sync. */
+  slowSyncMs = 0
   /** The operations that hang, and their withheld completions. */
   #hang: { readonly operations: readonly DiskOperation[]; readonly held: (() => void)[] } | null = null
   #incarnation: Incarnation | null = null
@@ -260,6 +262,7 @@ export class SimulatedNode {
     this.disk.fault = () => null
     this.disk.capacityBytes = Number.POSITIVE_INFINITY
     this.slowDiskMs = 0
+    this.slowSyncMs = 0
     this.resumeDisk()
   }
 
@@ -369,7 +372,7 @@ export class SimulatedNode {
 
   #latencyMs(operation: DiskOperation): number {
     const isSync = operation === 'sync' || operation === 'syncDirectory'
-    const baseMs = isSync ? this.#random.between(0.2, 3) : this.#random.between(0.01, 0.2)
+    const baseMs = isSync ? this.slowSyncMs + this.#random.between(0.2, 3) : this.#random.between(0.01, 0.2)
     return this.slowDiskMs === 0 ? baseMs : baseMs + this.#random.between(0, this.slowDiskMs)
   }
 

@@ -15,8 +15,8 @@ export interface ConfiguredVoter extends PeerAddress {
 
 export interface QuorumTimeouts {
   /**
-   * `controller.quorum.election.timeout.ms`. If the leader is known to be dead, an election starts within a
-   * twentieth of it.
+   * `controller.quorum.election.timeout.ms`, the first wait for an election to end. If the leader is known to be dead, an
+   * election starts within a twentieth of it.
    */
   readonly electionTimeoutMs: number
   /** `controller.quorum.fetch.timeout.ms`. A leader that is silent for three quarters of it is replaced. */

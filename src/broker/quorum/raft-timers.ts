@@ -4,11 +4,17 @@
  * A silent leader triggers an election after half to three quarters of the fetch timeout. If the leader is
  * known to be dead, the preferred candidate starts at once and the others within a twentieth of the election
  * timeout. The delays are random to avoid split votes.
+ *
+ * An election takes four syncs in a row, two by the candidate and two by a voter. On slow disks a fixed timeout would abort every
+ * election, so it doubles with each one that fails.
  */
 import type { TimerWait } from '../../coordination/raft/effect.ts'
 import type { RaftTimer } from '../../coordination/raft/event.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import type { QuorumTimeouts, QuorumWorld } from './raft-quorum-options.ts'
+
+/** The doubling stops here, because the wait also delays the next election if the candidate dies. */
+const ELECTION_BACKOFF_MS_MAX = 16_000
 
 export class RaftTimers {
   readonly #world: QuorumWorld
@@ -64,6 +70,11 @@ export class RaftTimers {
 
   #electionMs(wait: TimerWait): number {
     const { electionTimeoutMs, fetchTimeoutMs } = this.#timeouts
+    if (typeof wait === 'object') {
+      const doubledMs = Math.max(1, electionTimeoutMs) * 2 ** wait.failedElections
+      const waitMs = Math.max(electionTimeoutMs, Math.min(doubledMs, ELECTION_BACKOFF_MS_MAX))
+      return this.#between(waitMs, waitMs * 1.5)
+    }
     switch (wait) {
       case 'whole':
         return this.#between(fetchTimeoutMs / 2, (fetchTimeoutMs * 3) / 4)

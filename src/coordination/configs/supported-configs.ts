@@ -44,7 +44,8 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'connections.max.idle.ms': 'Time after which an idle connection is closed.',
   'controller.listener.names': 'Listeners closed to clients; the first carries the quorum traffic.',
   'controller.quorum.bootstrap.servers': 'Controllers to discover the quorum from when no voters are listed.',
-  'controller.quorum.election.timeout.ms': 'Time a candidate waits for votes before it retries.',
+  'controller.quorum.election.timeout.ms':
+    'Time a candidate waits for votes before it retries. It doubles after each failed election, up to 16 s.',
   'controller.quorum.fetch.timeout.ms': 'Time without contact to the quorum leader before an election.',
   'controller.quorum.voters': 'Initial voters as `ID@HOST:PORT`, identical on every node.',
   'cordoned.log.dirs': 'Log directories that receive no new replicas.',

@@ -22,8 +22,8 @@ export type VoterChangeRejection =
   /** Too few voters of the new set are reachable to commit anything, including this change. */
   | 'no-majority-left'
 
-/** The full timeout, a short random back-off that lets another candidate win, or no delay. */
-export type TimerWait = 'whole' | 'soon' | 'at-once'
+/** The full timeout, a short random back-off that lets another candidate win, no delay, or the time for an election to end. */
+export type TimerWait = 'whole' | 'soon' | 'at-once' | { readonly failedElections: number }
 
 export type RaftEffect =
   /** Write and sync `quorum-state`, then report `state-persisted`. */

@@ -7,7 +7,7 @@
  */
 import { assert } from '../../common/assert.ts'
 import { DurableGate } from './durable-gate.ts'
-import type { RaftEffect } from './effect.ts'
+import type { RaftEffect, TimerWait } from './effect.ts'
 import { EpochLog } from './epoch-log.ts'
 import type { DurableState } from './event.ts'
 import { raftLimits } from './limits.ts'
@@ -58,6 +58,8 @@ export class NodeState {
   readonly #initialEpoch: number
   #votedFor: ReplicaKey | null
   #leaderId: number | null = null
+  /** The epochs that this node has entered since it last knew a leader. Pre-vote keeps a node that is cut off from entering any. */
+  #leaderlessEpochs = 0
   #persistedOffset: number
   #highWatermark: number
   readonly #initialCommitOffset: number
@@ -104,6 +106,11 @@ export class NodeState {
   /** The leader of this epoch, learned from its own messages; null if unknown or timed out. */
   get leaderId(): number | null {
     return this.#leaderId
+  }
+
+  /** How long a candidate and its voters wait for the election of this epoch. */
+  get electionWait(): TimerWait {
+    return { failedElections: Math.max(0, this.#leaderlessEpochs - 1) }
   }
 
   /** The current log is synced up to this offset. */
@@ -204,6 +211,7 @@ export class NodeState {
   enterEpoch(epoch: number, votedFor: ReplicaKey | null, leaderId: number | null): void {
     assert(epoch > this.#epoch, 'the epoch never decreases')
     this.#epoch = epoch
+    this.#leaderlessEpochs++
     this.#votedFor = votedFor
     this.#persist(leaderId)
   }
@@ -222,6 +230,7 @@ export class NodeState {
   setLeader(leaderId: number | null, epochIsNew = false): void {
     if (this.#leaderId === leaderId && !epochIsNew) return
     this.#leaderId = leaderId
+    if (leaderId !== null) this.#leaderlessEpochs = 0
     this.emit({ type: 'leader-known', leaderId, epoch: this.#epoch })
   }
 

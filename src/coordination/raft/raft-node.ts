@@ -11,7 +11,7 @@ import type { RaftMessage } from './message.ts'
 import { isValidMessage } from './message-validation.ts'
 import { NodeState } from './node-state.ts'
 import type { RaftInitialState, RaftMachine, RaftStatus } from './raft-machine.ts'
-import type { Role, RoleEvent, Transition } from './role.ts'
+import type { InitialTimer, Role, RoleEvent, Transition } from './role.ts'
 import { CandidateRole } from './roles/candidate.ts'
 import { FollowerRole } from './roles/follower.ts'
 import { LeaderRole } from './roles/leader.ts'
@@ -168,7 +168,7 @@ class RaftNode implements RaftMachine {
     if (request.epoch > this.#node.epoch) this.#enterEpoch(request.epoch, null)
     if (!handleVote(this.#node, request)) return
     // Give the candidate a full election timeout to win.
-    this.#becomeFollower(null, 'whole')
+    this.#becomeFollower(null, this.#node.electionWait)
   }
 
   /** A stale leader and a node that looks for the leader both get a leader hint. */
@@ -222,7 +222,7 @@ class RaftNode implements RaftMachine {
     this.#become({ to: 'following', receiver: new LogReceiver(this.#node, null), timer })
   }
 
-  #becomeFollower(leaderId: number | null, timer: 'whole' | 'as-is'): void {
+  #becomeFollower(leaderId: number | null, timer: InitialTimer): void {
     this.#transition({ to: 'following', receiver: new LogReceiver(this.#node, leaderId), timer })
   }
 

@@ -3,6 +3,7 @@
  *
  * A role returns a transition instead of constructing its successor, so roles do not depend on each other.
  */
+import type { TimerWait } from './effect.ts'
 import type { RaftEvent } from './event.ts'
 import type { LogReceiver } from './log-receiver.ts'
 import type { ReplicaKey, SnapshotId } from './message.ts'
@@ -10,7 +11,7 @@ import type { RaftRole } from './raft-machine.ts'
 import type { VoteRequest } from './voting.ts'
 
 /** Whether a new follower restarts the election timer or leaves it running (`as-is`). */
-export type InitialTimer = 'whole' | 'as-is'
+export type InitialTimer = TimerWait | 'as-is'
 
 export type Transition =
   /** Becomes a follower if the node is a voter, otherwise an observer. The leader may be unknown. */

@@ -20,6 +20,9 @@ export type LastingFaultKind = (typeof LASTING_FAULTS)[number]
 /** The size of the disk beyond what is in use, and the time in which the node creates its reserve file there. */
 const SPARE_BYTES = 2_000_000
 const RESERVE_MS = 600
+/** Half of the isolations come with slow syncs on all nodes. Four such syncs outlast the first timeout of an election. */
+const SLOW_SYNC_SHARE = 0.5
+const SLOW_SYNC_MS = 400
 const HANGS: readonly (readonly DiskOperation[])[] = [
   ['sync', 'syncDirectory'],
   ['sync', 'syncDirectory', 'write', 'read'],
@@ -54,5 +57,13 @@ export async function beginLastingFault(
     links.cut(node.host, other.host)
     if (kind !== 'lasting one-way cut') links.cut(other.host, node.host)
   }
-  return () => links.heal()
+
+  const hasSlowSyncs =
+    kind === 'lasting isolation' && simulation.random.stream('slow syncs').chance(SLOW_SYNC_SHARE)
+  if (hasSlowSyncs) simulation.transcript.note('nemesis', `every sync takes ${SLOW_SYNC_MS} ms`)
+  for (const one of simulation.nodes) one.slowSyncMs = hasSlowSyncs ? SLOW_SYNC_MS : 0
+  return () => {
+    links.heal()
+    for (const one of simulation.nodes) one.slowSyncMs = 0
+  }
 }

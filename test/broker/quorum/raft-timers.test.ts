@@ -42,11 +42,14 @@ function delays(timer: RaftTimer, wait: TimerWait): number[] {
 describe('the timers of a Raft node', () => {
   it.each([
     ['election', 'whole', 1_000, 1_500],
+    ['election', { failedElections: 0 }, 1_000, 1_500],
+    ['election', { failedElections: 2 }, 4_000, 6_000],
+    ['election', { failedElections: 2_000 }, 16_000, 24_000],
     ['election', 'soon', 25, 50],
     ['election', 'at-once', 0, 0],
     ['heartbeat', 'whole', 200, 200],
     ['check-quorum', 'whole', 1_000, 1_000],
-  ] as const)('%s, %s: between %d and %d ms', (timer, wait, min, max) => {
+  ] as const)('%s, %j: between %d and %d ms', (timer, wait, min, max) => {
     const found = delays(timer, wait)
     expect(Math.min(...found)).toBeGreaterThanOrEqual(min)
     expect(Math.max(...found)).toBeLessThanOrEqual(max)

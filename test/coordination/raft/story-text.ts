@@ -153,10 +153,16 @@ export function effectText(effect: RaftEffect): string {
     case 'probe':
       return `probe ${effect.peer}`
     case 'set-timer':
-      return `timer ${effect.timer}${effect.wait === 'whole' ? '' : ` ${effect.wait}`}`
+      return `timer ${effect.timer}${waitText(effect.wait)}`
     case 'cancel-timer':
       return `no timer ${effect.timer}`
   }
+}
+
+function waitText(wait): string {
+  if (typeof wait === 'object')
+    return wait.failedElections === 0 ? '' : ` after ${wait.failedElections} failed`
+  return wait === 'whole' ? '' : ` ${wait}`
 }
 
 /** A node in one line. The log is shown as its entries' epochs, with `|` at the synced offset. */

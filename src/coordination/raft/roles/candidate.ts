@@ -26,7 +26,7 @@ export class CandidateRole implements Role {
   begin(): Transition | null {
     this.#node.enterEpoch(this.#node.epoch + 1, this.#node.self, null)
     this.#node.setLeader(null, true)
-    this.#node.emit({ type: 'set-timer', timer: 'election', wait: 'whole' })
+    this.#node.emit({ type: 'set-timer', timer: 'election', wait: this.#node.electionWait })
     this.#ballot.requestVotes(false, this.#isTransfer)
     return null
   }
