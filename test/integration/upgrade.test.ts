@@ -19,6 +19,7 @@ import {
   releasesOfSuite,
   releasesSince,
   SECOND_RELEASE,
+  SEVENTH_RELEASE,
   SIXTH_RELEASE,
   THIRD_RELEASE,
 } from '../support/releases.ts'
@@ -164,8 +165,8 @@ async function loadedRelease(release: string, options: ClusterOptions = {}) {
   expect(
     await sluice(cluster, `config alter ${allBrokers} -t broker --set message.max.bytes=777777`),
   ).toMatchObject({ failed: false })
-  // Older releases can cost kafkajs a part of a send to several brokers when they stop.
-  const load = new Load(kafka, [FIFTH_RELEASE, SIXTH_RELEASE].includes(release) ? PARTITIONS.length : 1)
+  // A cluster of an older release has no gateways, so a restart can cost kafkajs a part of a send to several brokers.
+  const load = new Load(kafka, [SIXTH_RELEASE, SEVENTH_RELEASE].includes(release) ? PARTITIONS.length : 1)
   onTestFinished(() => load.stop())
   await load.advance()
   const partitions = PARTITIONS.map((partition) => ({ partition, offset: String(5 + partition) }))
