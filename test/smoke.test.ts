@@ -1,7 +1,7 @@
 /** The one test of `npm test` with real processes: three nodes, kafkajs and the CLI, through the loss of a node. */
 import { expect, it, onTestFinished } from 'vitest'
 import { BrokerCluster } from './cluster/support/broker-cluster.ts'
-import { kafkaOf, readTopic } from './cluster/support/kafkajs-client.ts'
+import { directAdminOf, kafkaOf, readTopic } from './cluster/support/kafkajs-client.ts'
 import { execute } from './support/processes.ts'
 import { sluiceCommand } from './support/sluice.ts'
 
@@ -13,7 +13,7 @@ it('keeps acknowledged records when their leader is killed', async () => {
   expect(await sluice('topic create orders --partitions 1')).toMatchObject([{ replicationFactor: 3 }])
 
   const kafka = kafkaOf(cluster)
-  const [producer, admin] = [kafka.producer(), kafka.admin()]
+  const [producer, admin] = [kafka.producer(), directAdminOf(cluster)]
   await Promise.all([producer.connect(), admin.connect()])
   await producer.send({ topic: 'orders', messages: [{ value: 'before' }] })
   const { topics } = await admin.fetchTopicMetadata({ topics: ['orders'] })

@@ -2,7 +2,7 @@
  * `npm run bench -- gateway-reads [--rounds 3] [--only REGEX] [--program PATH]`: compares a stock kafkajs consumer with and without
  * its gateway, under several options. Both must receive the same records. `--program` is the `bin/sluice.js` of another build.
  *
- * Both sides use one cluster of three nodes, and take turns. The consumer without a gateway disallows topic creation.
+ * Both sides use one cluster of three nodes, and take turns. The consumer without a gateway has `;sluice.direct` in its client id.
  */
 import assert from 'node:assert/strict'
 import kafkajs from 'kafkajs'
@@ -68,7 +68,10 @@ async function measure({ load, options, handlerMs = 0, quota }, topic: string, h
   const name = `reader-${nameCount++}`
   if (quota)
     await client.admin.alterQuotas([{ entity: { clientId: name }, values: { consumer_byte_rate: quota } }])
-  const consumer = kafkaOf(name).consumer({ groupId: name, allowAutoTopicCreation: hasGateway, ...options })
+  const consumer = kafkaOf(hasGateway ? name : `${name};sluice.direct`).consumer({
+    groupId: name,
+    ...options,
+  })
   const counts: number[] = Array(load.partitions).fill(0)
   const delaysMs: number[] = []
   let spread = 0

@@ -10,7 +10,8 @@ it('handles every order when the leader dies', async () => {
     logLevel: logLevel.NOTHING,
     retry: { initialRetryTime: 50, retries: 20 },
   })
-  const admin = kafka.admin()
+  // With this client id, kafkajs sees the true leaders instead of its gateway.
+  const admin = new Kafka({ brokers: cluster.bootstrap, clientId: 'test;sluice.direct' }).admin()
   const producer = kafka.producer()
   const consumer = kafka.consumer({ groupId: 'shop', maxWaitTimeInMs: 100 })
   await Promise.all([admin.connect(), producer.connect(), consumer.connect()])

@@ -3,9 +3,7 @@
 /** One call of `send`, which becomes one request per leader. */
 export interface KafkajsSend {
   readonly labels: readonly string[]
-  /** If the send resolves, its records must be stored, */
-  readonly isKept: boolean
-  /** only once, */
+  /** If the send resolves, its records must be stored: only once, */
   readonly isExact: boolean
   /** and after those of its producer's earlier sends. */
   readonly isOrdered: boolean

@@ -1,5 +1,7 @@
 /** The CLI and the client reach every node through one address: a listener that all brokers advertise alike, or a tunnel. */
+
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { updateFeatures } from '../../src/client/admin/cluster/features.ts'
 import { Client } from '../../src/client/index.ts'
 import { Cluster } from '../../src/client/internal.ts'
 import { openSimulation } from '../../src/embedded/virtual/open-simulation.ts'
@@ -12,9 +14,13 @@ import { run } from '../explain/staging.ts'
 import { sluiceIn, streamOf } from './simulated-terminal.ts'
 
 /** The listener OUTSIDE is on port 7000 of each node. */
-async function start(addressOf: (nodeId: number) => string, configs = {}) {
+async function start(addressOf: (nodeId: number) => string, { isFinalized = true, ...configs } = {}) {
   const { cluster: world, simulation } = await openSimulation({ nodes: 3, configs }, hostTurn)
   onTestFinished(() => world.close())
+  if (!isFinalized)
+    await world.settled(
+      updateFeatures(world.client(), [{ name: 'sluice.shared.address', level: 0, allowDowngrade: true }]),
+    )
   await run(world, 'topic create orders -p 3')
   const advertise = async (nodeId: number, address: string, more = {}) => {
     const own = `PLAINTEXT://node-${nodeId}:9092`
@@ -84,14 +90,14 @@ describe('a listener on which all brokers advertise one address', () => {
     expect(await at(demoted.nodeId, 'app;sluice.address=localhost:1')).toEqual([SHARED_BROKER_ID])
   })
 
-  it('keeps the usual view without forwarding, and fails health', async () => {
-    const { brokersOf, problems } = await start(SHARED, { 'produce.forwarding.enable': false })
+  it('keeps the usual view before the upgrade is finalized, and fails health', async () => {
+    const { brokersOf, problems } = await start(SHARED, { isFinalized: false })
     expect(await brokersOf()).not.toContain(SHARED_BROKER_ID)
-    expect(await problems()).toEqual([expect.stringContaining('it needs produce.forwarding.enable=true')])
+    expect(await problems()).toEqual([expect.stringContaining('the upgrade is not finalized')])
   })
 
-  it('is closed without forwarding if it is declared, because the usual view could lose records', async () => {
-    const { advertise, brokersOf } = await start(SHARED, { 'produce.forwarding.enable': false })
+  it('is closed before the upgrade is finalized if it is declared, because the usual view could lose records', async () => {
+    const { advertise, brokersOf } = await start(SHARED, { isFinalized: false })
     await advertise(2, SHARED(), { 'shared.listener.name': 'OUTSIDE' })
     expect(await brokersOf()).toBe('closed')
   })
@@ -226,7 +232,7 @@ describe('a tunnel', () => {
   })
 
   it('is not used if the cluster cannot serve it', async () => {
-    const { outside } = await start((id) => `node-${id}:1`, { 'produce.forwarding.enable': false })
+    const { outside } = await start((id) => `node-${id}:1`, { isFinalized: false })
     expect((await outside('produce orders', 'x\n')).errors).toMatch(
       /^sluice: .*which is unreachable from here/,
     )

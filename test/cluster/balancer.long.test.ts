@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { until } from '../support/wait.ts'
 import { BrokerCluster } from './support/broker-cluster.ts'
-import { kafkaOf, readTopic } from './support/kafkajs-client.ts'
+import { directAdminOf, kafkaOf, readTopic } from './support/kafkajs-client.ts'
 
 const PARTITIONS = 12
 
@@ -16,7 +16,7 @@ test('the new broker receives its share, redundancy returns after its loss, and 
   const cluster = await BrokerCluster.start({ settings })
   onTestFinished(() => cluster.close())
   const kafka = kafkaOf(cluster)
-  const admin = kafka.admin()
+  const admin = directAdminOf(cluster)
   await admin.createTopics({ topics: [{ topic: 'orders', numPartitions: PARTITIONS }] })
   const producer = kafka.producer({ retry: { initialRetryTime: 50, maxRetryTime: 500, retries: 40 } })
   await producer.connect()

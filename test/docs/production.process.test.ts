@@ -18,7 +18,7 @@ it('lists every check', () => {
   expect([...page.matchAll(/^\| `([\w-]+)` \|/gm)].map(([, check]) => check)).toEqual(CHECKS)
 })
 
-it('has no findings, until a kafkajs producer without a gateway connects and a certificate runs out', async () => {
+it('has no findings, until a certificate runs out', async () => {
   // The checklist refuses data in /tmp.
   const root = mkdtempSync('/var/tmp/sluice-production-')
   onTestFinished(() => rmSync(root, { recursive: true }))
@@ -71,21 +71,11 @@ it('has no findings, until a kafkajs producer without a gateway connects and a c
     logLevel: kafkajs.logLevel.NOTHING,
   })
   await shell('sluice topic create sales --partitions 3 --profile prod')
-  const doctorAfterSend = async (options) => {
-    const producer = kafka.producer(options)
-    onTestFinished(() => producer.disconnect())
-    await producer.connect()
-    await producer.send({
-      topic: 'sales',
-      messages: [0, 1, 2].map((partition) => ({ partition, value: 'a' })),
-    })
-    return await shell('sluice doctor --profile prod')
-  }
-  expect(await doctorAfterSend({})).toMatchObject({ code: 0 })
-  expect(await doctorAfterSend({ allowAutoTopicCreation: false })).toMatchObject({
-    code: 2,
-    stdout: expect.stringMatching(/WARNING clients.*kafkajs.*"shop"/),
-  })
+  const producer = kafka.producer()
+  onTestFinished(() => producer.disconnect())
+  await producer.connect()
+  await producer.send({ topic: 'sales', messages: [0, 1, 2].map((partition) => ({ partition, value: 'a' })) })
+  expect(await shell('sluice doctor --profile prod')).toMatchObject({ code: 0 })
 
   const report = async () => (await shell('sluice doctor --profile prod')).stdout
   appendFileSync(

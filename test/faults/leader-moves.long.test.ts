@@ -5,27 +5,17 @@ import { tryExecute } from '../support/processes.ts'
 
 const SCRIPT = join(import.meta.dirname, 'scenarios/leader-moves.ts')
 /** Few enough to leave a core to the other tests. */
-const PRODUCERS = '^(keys|idempotent|transactional|wakes-.*)$'
+const PRODUCERS = '^(keys|no-keys|idempotent|transactional|wakes-.*)$'
 
 function run(options: string): Promise<string> {
   const { NODE_ENV: _, ...env } = process.env
   return tryExecute([process.execPath, SCRIPT, ...options.split(' ')], { env }).then(({ output }) => output)
 }
 
-test.each([
-  '--network secure --restarts 3 --moves 4',
-  '--network proxy --restarts 3 --moves 0',
-  '--no-gateway --network secure --restarts 3 --moves 0',
-  '--no-gateway --network proxy --restarts 3 --moves 0',
-])('stock kafkajs loses nothing with %s', { timeout: 300_000 }, async (options) => {
-  expect(await run(`${options} --only ${PRODUCERS}`)).toContain('OK: no acknowledged record was lost')
-})
-
-// kafkajs drops a record only if its new leader has responded before the retry. On a busy host, a run can miss that race.
-test('it loses records with the config off', { timeout: 600_000 }, async () => {
-  await expect
-    .poll(() => run('--forwarding off --restarts 3 --moves 0 --only ^(concurrent|no-keys)$'), {
-      timeout: 480_000,
-    })
-    .toMatch(/lost \d+ acknowledged/)
-})
+test.each(['--network secure --restarts 3 --moves 4', '--network proxy --restarts 3 --moves 0'])(
+  'stock kafkajs loses and repeats nothing with %s',
+  { timeout: 300_000 },
+  async (options) => {
+    expect(await run(`${options} --only ${PRODUCERS}`)).toContain('OK: no acknowledged record was lost')
+  },
+)

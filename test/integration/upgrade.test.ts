@@ -5,11 +5,13 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import kafkajs, { type Admin, type Kafka } from 'kafkajs'
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
+import { Client } from '../../src/client/index.ts'
 import { metadata } from '../../src/protocol/messages/metadata.ts'
 import { BrokerCluster, type ClusterOptions } from '../cluster/support/broker-cluster.ts'
 import { startBroker } from '../cluster/support/broker-process.ts'
 import { kafkaOf, startConsumer } from '../cluster/support/kafkajs-client.ts'
 import { RawConnection } from '../cluster/support/raw-connection.ts'
+import { readBack, StockSender } from '../faults/support/stock-sender.ts'
 import { tryExecute } from '../support/processes.ts'
 import {
   buildRelease,
@@ -346,6 +348,58 @@ it.each(releasesOfSuite(FIFTH_RELEASE))(
     // The running producer first sees its gateway when a shutdown makes it refresh its metadata.
     for (const node of [1, 2, 3]) await restart(node, 'checkout')
     await expectEverything([])
+  },
+  TEST_MS,
+)
+
+it.each(releasesOfSuite(SEVENTH_RELEASE))(
+  'loses no record of producers that disallow topic creation on %s, whose removed configs do no harm',
+  async (release) => {
+    const onRelease = new Set([1, 2, 3])
+    const settings = { 'proxied.listeners': 'plaintext', 'produce.forwarding.enable': 'true' }
+    const cluster = await startNodes(release, onRelease, { settings })
+    const alterAllBrokers = (flags: string) => sluice(cluster, `config alter  -t broker ${flags}`)
+    expect(await alterAllBrokers('--set produce.gateway.mode=always')).toMatchObject({ failed: false })
+    await using client = new Client({ bootstrap: cluster.bootstrap })
+    await client.admin.createTopics([{ name: TOPIC, partitions: 6, replicationFactor: 3 }])
+
+    // Nodes 1, 2 and 3 are the gateways of these client ids.
+    const kinds = {
+      app: { delivery: 'plain', keys: false, concurrency: 4 },
+      web: { delivery: 'idempotent', keys: true },
+      shop: { delivery: 'idempotent', keys: false, concurrency: 4 },
+    } as const
+    const config = {
+      brokers: cluster.bootstrap.split(','),
+      retry: { initialRetryTime: 300, multiplier: 2, retries: 8 },
+    }
+    const senders = Object.entries(kinds).map(
+      ([name, kind]) =>
+        new StockSender(name, { ...kind, pauseMs: 100, allowsCreation: false }, TOPIC, config),
+    )
+    const stopSenders = () => Promise.all(senders.map((sender) => sender.stop()))
+    onTestFinished(async () => void (await stopSenders()))
+    for (const sender of senders) await sender.start()
+
+    for (const node of [1, 2, 3]) {
+      await cluster.kill(node, 'SIGTERM')
+      onRelease.delete(node)
+      await cluster.startNode(node)
+      await vi.waitUntil(async () => {
+        const [{ partitions }] = await client.admin.describeTopics([TOPIC])
+        return partitions.every(({ isr }) => isr.length === 3)
+      }, WAIT)
+    }
+    await stopSenders()
+    await readBack(client, TOPIC, senders)
+    // A stopping node of the release can repeat a send.
+    expect(senders.flatMap((sender) => sender.violations({ mayRepeat: sender.name !== 'web' }))).toEqual([])
+    expect(logsOf(cluster)).toContain('proxied.listeners is unknown and has no effect')
+
+    const storedConfigs = async () => (await sluice(cluster, 'config describe  -t broker')).text
+    expect(await storedConfigs()).toContain('produce.gateway.mode')
+    expect(await alterAllBrokers('--unset produce.gateway.mode')).toMatchObject({ failed: false })
+    expect(await storedConfigs()).not.toContain('produce.gateway.mode')
   },
   TEST_MS,
 )

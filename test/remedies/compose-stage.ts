@@ -128,12 +128,6 @@ export class ComposeStage extends Stage {
     return (await tryExecute(['docker', 'exec', '--user', user, this.#containerOf(id), ...command])).stdout
   }
 
-  get kafkajsConfig() {
-    const { bootstrap: brokers, ssl, sasl } = this.#connection
-    const login = sasl && { mechanism: 'scram-sha-512', username: sasl.username, password: sasl.password }
-    return { brokers, ssl: ssl && { ca: ssl.ca }, sasl: login, logLevel: 0 }
-  }
-
   get nowMs() {
     return Date.now()
   }

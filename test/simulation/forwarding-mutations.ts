@@ -8,10 +8,10 @@ export const forwardingMutations = [
     invariant: 'acks to kafkajs are true',
   },
   {
-    name: 'a leaving broker refuses a producer that also writes to other brokers',
-    file: 'src/coordination/producer-drain.ts',
-    from: 'elsewhere.msSinceProduce < drainLimits.sendSpreadMs',
-    to: 'elsewhere.msSinceProduce < 0',
+    name: 'a stopping broker stores a request that crosses the close',
+    file: 'src/broker/forwarding/legacy-producers.ts',
+    from: '(this.isRefusing || !connection.canRespond)',
+    to: 'false',
     invariant: 'resolved sends of kafkajs are kept',
   },
   {

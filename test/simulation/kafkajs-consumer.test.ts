@@ -71,7 +71,7 @@ async function clusterWithCoordinator(coordinatorId: number, settings: object) {
 }
 
 async function play(kind: keyof typeof consumers, history) {
-  const { coordinatorId = 2, settings = {}, fromBeginning = false, allowAutoTopicCreation = true } = history
+  const { coordinatorId = 2, settings = {}, fromBeginning = false, clientIdSuffix = '' } = history
   const cluster = await clusterWithCoordinator(coordinatorId, settings)
   const { simulation, run } = cluster
   const outcome = { events: [] as string[], requests: [] as string[], firstRequests: {} }
@@ -92,7 +92,7 @@ async function play(kind: keyof typeof consumers, history) {
       events.push(`member ${memberIds.add(memberId).size} has ${partitions}`),
     onCrash: (restarts) => events.push(restarts ? 'crash and restart' : 'crash'),
   }
-  const options = { fromBeginning, allowAutoTopicCreation }
+  const options = { fromBeginning, clientIdSuffix }
   const stop = await run(consumers[kind]({ ...world, network }, options, listener))
 
   const producer = new Producer(cluster.client)
@@ -171,7 +171,7 @@ const HISTORIES = [
   },
   {
     name: 'a leader moves, without a gateway',
-    allowAutoTopicCreation: false,
+    clientIdSuffix: ';sluice.direct',
     fromBeginning: true,
     async script({ admin, run, deliver }) {
       await deliver('a', 0)

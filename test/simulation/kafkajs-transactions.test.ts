@@ -97,7 +97,6 @@ function modelProducer(transactionalId: string, events: string[]) {
     topic: TOPIC,
     bootstrap: [{ host, port: Number(port) }],
     idempotent: false,
-    allowAutoTopicCreation: true,
     transactions: { transactionalId, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS },
   })
   return {

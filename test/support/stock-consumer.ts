@@ -80,7 +80,9 @@ export function groupAt(kafka: Kafka, node: number, prefix: string): Promise<str
     // This creates `__consumer_offsets`.
     await admin.describeGroups([prefix])
     return await until(`a coordinator on node ${node}`, WAIT_MS, async () => {
-      const [{ partitions }] = (await admin.fetchTopicMetadata({ topics: ['__consumer_offsets'] })).topics
+      // A request that names no topic gets the true leaders.
+      const { topics } = await admin.fetchTopicMetadata()
+      const partitions = topics.find(({ name }) => name === '__consumer_offsets')?.partitions ?? []
       const led = partitions.filter(({ leader, isr }) => leader === node && isr.length === 3)
       const candidates = Array.from({ length: 100 }, (_, index) => `${prefix}-${index}`)
       return candidates.find((id) =>

@@ -18,7 +18,8 @@ import {
 } from './scenario.ts'
 import { awaitInSync, createTopic, delayCommits, deleteTopic, electPreferredLeaders } from './topic.ts'
 
-export const KAFKAJS_PATHS: readonly Variant[] = ['gateway', 'direct', 'shared address']
+/** Those of a producer. */
+export const KAFKAJS_PATHS: readonly Variant[] = ['gateway', 'shared address']
 
 const PARTITIONS = 24
 const COMMIT_DELAY_MS = 100
@@ -124,7 +125,7 @@ export const bulkWrites: Scenario = {
 export const backlog: Scenario = {
   nodes: 3,
   rows: bulkRows('kafkajs, reading a backlog'),
-  variants: KAFKAJS_PATHS,
+  variants: [...KAFKAJS_PATHS, 'direct'],
   warmUpMs: { sluice: 2_000, kafka: 6_000 },
   measureMs: 75_000,
   async open(cluster, variant) {

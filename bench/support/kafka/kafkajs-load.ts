@@ -38,7 +38,7 @@ export async function sendSteadily(
 /**
  * Each build of Sluice is measured with its own replacement, and Kafka with this checkout's.
  *
- * A client that disallows topic creation gets no gateway. At a shared address, the client is on another node than its group's
+ * Only a consumer can do without a gateway. At a shared address, the client is on another node than its group's
  * coordinator, as two of three clients are.
  */
 export async function loadClient(cluster: Cluster, library: Library, groupId: string, variant: Variant) {
@@ -48,14 +48,12 @@ export async function loadClient(cluster: Cluster, library: Library, groupId: st
     .default
   const coordinator = await findCoordinator(cluster, groupId)
   const endpoints = variant === 'shared address' ? [shared[(coordinator + 1) % nodes.length]] : nodes
-  const kafka = new Kafka({
-    brokers: endpoints.map(({ port }) => `127.0.0.1:${port}`),
-    logLevel: logLevel.NOTHING,
-  })
-  const path = variant === 'direct' ? { allowAutoTopicCreation: false } : {}
+  const brokers = endpoints.map(({ port }) => `127.0.0.1:${port}`)
+  const kafkaOf = (clientId: string) => new Kafka({ clientId, brokers, logLevel: logLevel.NOTHING })
+  const consumerId = variant === 'direct' ? 'kafkajs;sluice.direct' : 'kafkajs'
   return {
-    producer: () => kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner, ...path }),
-    consumer: (options = {}) => kafka.consumer({ groupId, ...path, ...options }),
+    producer: () => kafkaOf('kafkajs').producer({ createPartitioner: Partitioners.DefaultPartitioner }),
+    consumer: (options = {}) => kafkaOf(consumerId).consumer({ groupId, ...options }),
   }
 }
 

@@ -121,12 +121,6 @@ function checkBroker(findings: Findings, { objectStore, backupKey }: BrokerConfi
       "Backups are not encrypted, and lack the users' credentials.",
       'Set backup.key.file on every broker. See docs/operate/backup.md.',
     )
-  if (!settings.boolean('produce.forwarding.enable'))
-    findings.warning(
-      'clients',
-      'Forwarding is off, so a kafkajs producer can lose records whenever a leader changes.',
-      'Remove produce.forwarding.enable.',
-    )
 }
 
 export function dataDirectories({ logDirectories, metadataLogDirectory }: BrokerConfig): string[] {

@@ -48,7 +48,6 @@ export class ForwardQueue {
   readonly #deferredAppends: () => Promise<void> | undefined
   readonly #lanes = new Map<string, Lane>()
   #isPassScheduled = false
-  #isPaused = false
   #timer: Timer | null = null
 
   /** `deferredAppends` returns a promise for the end of the connection's asynchronous appends, if any are pending. */
@@ -64,11 +63,6 @@ export class ForwardQueue {
 
   get isEmpty(): boolean {
     return this.#lanes.size === 0
-  }
-
-  setPaused(isPaused: boolean): void {
-    this.#isPaused = isPaused
-    if (!isPaused) this.#schedulePass()
   }
 
   /** Whether an earlier write to the same partition is waiting. */
@@ -127,7 +121,6 @@ export class ForwardQueue {
   }
 
   #pass(lanes: readonly Lane[]): void {
-    if (this.#isPaused) return
     const nowMs = this.#clock.monotonicMs()
     const requests: PeerRequest[] = []
     for (const lane of lanes)

@@ -1,7 +1,6 @@
 /** One partition's records on their way to its leader, and the Produce request that carries them. */
 
 import { errorCode } from '../../protocol/errors.ts'
-import { drainProducers } from '../../protocol/extensions/drain-producers.ts'
 import {
   type AppendAttempt,
   type AppendPosition,
@@ -13,6 +12,7 @@ import {
   writeForwardContext,
   writeForwardedClient,
 } from '../../protocol/extensions/forwarding-tags.ts'
+import { readReplica } from '../../protocol/extensions/read-replica.ts'
 import { type ProduceResponse, produce } from '../../protocol/messages/produce.ts'
 import { atMostVersion, type BrokerConnection } from '../peers/broker-channel.ts'
 
@@ -32,7 +32,7 @@ export interface WriteOrigin extends ForwardedClient {
   readonly deadlineMs: number
   /** The client has closed its connection instead of waiting for the response. */
   readonly isAbandoned: boolean
-  /** This broker was the client's gateway, and a metadata refresh would now send the client to another. */
+  /** A metadata refresh would send the client to another gateway. */
   readonly hasOtherGateway: boolean
 }
 
@@ -48,7 +48,7 @@ export interface ForwardedWrite {
   readonly sizeBytes: number
   readonly mayBeKafkajs: boolean
   /**
-   * The client's own retry is the last resort. kafkajs's can drop records. At a shared address, later writes of the connection would
+   * The client's own retry is the last resort. kafkajs's can repeat records. At a shared address, later writes of the connection would
    * reach the next leader first, and librdkafka would then repeat this one under a new epoch.
    */
   readonly mustNotFailEarly: boolean
@@ -96,9 +96,9 @@ const RESOURCE_DENIALS: ReadonlySet<number> = new Set([
   errorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
 ])
 
-/** A broker of an earlier release authorizes the forwarding broker in place of the client. */
+/** A broker of a release without ReadReplica authorizes the forwarding broker in place of the client. */
 export function authorizesClient(peer: BrokerConnection): boolean {
-  return peer.versionOf(drainProducers) !== null
+  return peer.versionOf(readReplica) !== null
 }
 
 /** Whether the error denies access to the forwarding broker. The client must not receive it as its own authorization failure. */

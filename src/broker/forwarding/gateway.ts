@@ -1,7 +1,6 @@
 /** This broker's part in the gateway view, which `coordination/metadata/describe/gateway.ts` defines. */
 import {
   chooseGateway,
-  getsGatewayView,
   KAFKAJS_METADATA_VERSION,
   NO_GATEWAY,
   withDistinctAddresses,
@@ -10,20 +9,18 @@ import {
 import { GATEWAY_FEATURE } from '../../coordination/metadata/features.ts'
 import type { MetadataRequest, MetadataResponseInput } from '../../protocol/messages/metadata.ts'
 import { limits } from '../../runtime/limits.ts'
-import type { Settings } from '../config/settings.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import { BrokerChannel, type BrokerConnection, type ChannelServices } from '../peers/broker-channel.ts'
 import type { FetchForwarder } from './fetch-forwarder.ts'
 
 export interface GatewayServices extends ChannelServices {
-  readonly settings: Pick<Settings, 'text'>
   readonly legacyProducers: { readonly isForwarding: boolean }
 }
 
 /** What the gateway needs of a request. */
 export interface GatewayCall {
   readonly clientId: string | null
-  readonly connection: Pick<ClientConnection, 'listenerName' | 'sharedAddress'>
+  readonly connection: Pick<ClientConnection, 'listenerName' | 'sharedAddress' | 'isDirect'>
 }
 
 type PeerRequest = (connection: BrokerConnection) => Promise<unknown>
@@ -55,9 +52,12 @@ export class Gateway {
    */
   get isEnabled(): boolean {
     const { quorum, legacyProducers } = this.#services()
-    return (
-      this.#mode !== 'never' && legacyProducers.isForwarding && quorum.image.features.has(GATEWAY_FEATURE)
-    )
+    return legacyProducers.isForwarding && quorum.image.features.has(GATEWAY_FEATURE)
+  }
+
+  /** Whether a kafkajs producer on this connection sends everything to one broker. */
+  serves({ sharedAddress }: GatewayCall['connection']): boolean {
+    return Boolean(sharedAddress) || this.isEnabled
   }
 
   /** Returns `response` unchanged unless the client may be kafkajs. */
@@ -68,10 +68,10 @@ export class Gateway {
   ): MetadataResponseInput {
     if (call.apiVersion !== KAFKAJS_METADATA_VERSION || !this.isEnabled) return response
     const { quorum, config } = this.#services()
+    // Monitoring tools request all topics. A producer names its topics before it sends.
+    const seesLeaders = call.connection.isDirect || request.topics === null
+    const view = seesLeaders ? response : withGateway(response, this.#choose(call))
     // An idempotent producer first requests all topics, and keeps the connections that it makes from that response.
-    const view = getsGatewayView(request, call.apiVersion, this.#mode)
-      ? withGateway(response, this.#choose(call))
-      : response
     return withDistinctAddresses(view, quorum.image, config.nodeId)
   }
 
@@ -79,10 +79,6 @@ export class Gateway {
   isChosenFor(call: GatewayCall): boolean {
     if (call.connection.sharedAddress) return true
     return this.isEnabled && this.#choose(call) === this.#services().config.nodeId
-  }
-
-  get #mode(): string | null {
-    return this.#services().settings.text('produce.gateway.mode')
   }
 
   #choose({ clientId, connection: { listenerName } }: GatewayCall): number {

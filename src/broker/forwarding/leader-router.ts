@@ -15,7 +15,7 @@ import {
   sendWrites,
 } from './forwarded-write.ts'
 
-/** How long a write waits for the batch with the preceding sequence numbers. */
+/** How long a write is retried while its sequence is out of order. */
 export const FORWARD_SEQUENCE_WAIT_MS = 2_000
 
 export type Route = number | 'local' | 'no-leader' | 'deleted'

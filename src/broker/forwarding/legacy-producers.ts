@@ -1,27 +1,23 @@
 /**
  * Tracks the connections that send Produce v7 or below. This broker hides leader changes from them.
  *
- * kafkajs splits a send into one request per leader. If one fails, its retry leaves out the brokers that have responded,
- * although they may now lead the failed partitions, and the send resolves. So an error is safe only for stored records, or
- * for a client that has the gateway view.
+ * The retry of kafkajs can repeat records, and an idempotent producer's sequence numbers are unreliable after an error. So an
+ * error is the last resort, unless nothing of the request is stored.
  */
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
-import { errorName } from '../../protocol/errors.ts'
-import type { DrainRequest, DrainResponse } from '../../protocol/extensions/drain-producers.ts'
+import { errorCode, errorName } from '../../protocol/errors.ts'
 import type { AppendAttempt } from '../../protocol/extensions/forwarding-tags.ts'
+import { DIRECT_MARKER } from '../../protocol/extensions/index.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Counter, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
 import type { World } from '../../runtime/world.ts'
-import type { BrokerConfig } from '../config/broker-config.ts'
-import type { Settings } from '../config/settings.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import { ForwardQueue } from './forward-queue.ts'
 import type { ForwardedWrite } from './forwarded-write.ts'
 import { Gateway, type GatewayServices } from './gateway.ts'
 import { LeaderRouter, type RouterServices } from './leader-router.ts'
-import { LeavingBrokers } from './leaving-brokers.ts'
 import { LegacyProducer, mayBeKafkajs } from './legacy-producer.ts'
 
 export const LAST_LEGACY_PRODUCE_VERSION = 7
@@ -29,52 +25,30 @@ export const LAST_LEGACY_PRODUCE_VERSION = 7
 export const LAST_LEGACY_TRANSACTION_VERSION = 1
 
 export interface ForwardingServices extends RouterServices, Pick<GatewayServices, 'legacyProducers'> {
-  readonly config: BrokerConfig
-  readonly settings: Pick<Settings, 'boolean' | 'list' | 'text'>
   readonly partitions: Pick<PartitionRegistry, 'appendOrder' | 'byTopicId'>
 }
 
-const IPV4 = /^\d+(\.\d+){3}$/
-
-function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || host.startsWith('127.')
-}
-
-/**
- * Recognizes a connection that came through a proxy, such as the one behind a port that Docker publishes.
- *
- * True if the client dialled an address other than the one that accepted the connection. Always false with TLS or SASL, because
- * the client then notices a missing broker in the handshake. A proxy that keeps the port and has a host name must be declared in
- * `proxied.listeners`.
- */
-export function isPlaintextProxied(
-  config: Pick<BrokerConfig, 'advertised' | 'securityProtocols' | 'hostGateways'>,
-  { listenerName, socket }: Pick<ClientConnection, 'listenerName' | 'socket'>,
-  declaredListeners: readonly string[],
-): boolean {
-  if ((config.securityProtocols.get(listenerName) ?? 'PLAINTEXT') !== 'PLAINTEXT') return false
-  if (declaredListeners.some((name) => name.toUpperCase() === listenerName)) return true
-  if (config.hostGateways.includes(socket.remoteAddress)) return true
-  const advertised = config.advertised.get(listenerName)
-  if (advertised === undefined) return false
-  if (advertised.port !== socket.localPort) return true
-  if (isLoopback(advertised.host)) return !isLoopback(socket.localAddress)
-  return IPV4.test(advertised.host) && advertised.host !== socket.localAddress
+interface LegacyCall {
+  readonly apiVersion: number
+  readonly clientId: string | null
+  readonly connection: ClientConnection
 }
 
 export class LegacyProducers {
   readonly gateway: Gateway
   readonly router: LeaderRouter
-  readonly leavingBrokers: LeavingBrokers
   /** A retry that differs from its original in the timestamps. */
   readonly inexactRetries: RateLimitedWarning
   readonly reusedSequences: Counter
+  /** The broker is stopping, and no longer waits for its producers to pause. */
+  isRefusing = false
   readonly #services: () => ForwardingServices
   readonly #producers = new Map<ClientConnection, LegacyProducer>()
   /** The ids of forwarded requests whose writes have come again in a later request, oldest first. */
   readonly #supersededRequests = new Set<number>()
   readonly #failures: Counter
   readonly #failureWarning: RateLimitedWarning
+  readonly #directWarning: RateLimitedWarning
   #isLeaving = false
 
   constructor(
@@ -85,7 +59,6 @@ export class LegacyProducers {
     this.#services = services
     this.gateway = new Gateway(services)
     this.router = new LeaderRouter(services, metrics)
-    this.leavingBrokers = new LeavingBrokers(clock, () => services().quorum.image)
     this.inexactRetries = new RateLimitedWarning(
       clock,
       log,
@@ -102,17 +75,18 @@ export class LegacyProducers {
     this.#failureWarning = new RateLimitedWarning(
       clock,
       log,
-      'Returned a retriable error to a client that may be kafkajs, whose retry can drop records',
+      'Returned a retriable error to a client that may be kafkajs, whose retry can repeat records',
     )
-  }
-
-  get isEnabled(): boolean {
-    return this.#services().settings.boolean('produce.forwarding.enable')
+    this.#directWarning = new RateLimitedWarning(
+      clock,
+      log,
+      `Refused the records of a kafkajs producer that has ${DIRECT_MARKER} in its client id, because it could lose records without a gateway. Give the producer a client id without it`,
+    )
   }
 
   /** With one broker a send is one request, and its retry is complete. */
   get isForwarding(): boolean {
-    return this.isEnabled && this.#services().quorum.image.brokers.size > 1
+    return this.#services().quorum.image.brokers.size > 1
   }
 
   /** Includes closed connections whose requests are still being stored. */
@@ -127,15 +101,14 @@ export class LegacyProducers {
   /** Returns null if the request gets Kafka's behaviour. Otherwise, call `onRequestEnded` afterwards. */
   admit(connection: ClientConnection): LegacyProducer | null {
     const known = this.#producers.get(connection)
-    // A later request must not overtake the queue, even if forwarding has just been turned off.
+    // A later request must not overtake the queue, even if the other brokers have just been removed.
     if (known?.queue.isEmpty === false) return known
     if (!this.isForwarding || (this.#isLeaving && !mayBeKafkajs(connection))) return null
     if (known !== undefined) return known
 
-    const { world, config, settings, partitions } = this.#services()
+    const { world, partitions } = this.#services()
     const queue = new ForwardQueue(world.clock, this.router, () => partitions.appendOrder.pending(connection))
-    const isProxied = isPlaintextProxied(config, connection, settings.list('proxied.listeners'))
-    const producer = new LegacyProducer(connection, queue, isProxied)
+    const producer = new LegacyProducer(connection, queue)
     connection.onClosed(() => this.onRequestEnded(producer))
     this.#producers.set(connection, producer)
     return producer
@@ -146,7 +119,7 @@ export class LegacyProducers {
   }
 
   /** The client gets a retriable error for a write that may not be stored. */
-  onGivenUp({ connection, clientId }: LegacyProducer, write: ForwardedWrite): void {
+  onGivenUp({ connection, clientId }: LegacyCall, write: ForwardedWrite): void {
     this.#failures.add()
     if (!mayBeKafkajs(connection)) return
     this.#failureWarning.warn({
@@ -174,19 +147,32 @@ export class LegacyProducers {
     return this.#supersededRequests.has(requestId)
   }
 
-  /** A leaving broker holds no responses, or its own connections would never become idle. */
-  isHeld(producer: LegacyProducer): boolean {
-    return !this.#isLeaving && this.leavingBrokers.isHeld(producer)
+  /** Returns 0, or an error that kafkajs does not retry if it writes without a gateway. */
+  checkDirect({ apiVersion, connection, clientId }: LegacyCall): number {
+    if (!connection.isDirect || apiVersion !== LAST_LEGACY_PRODUCE_VERSION || !mayBeKafkajs(connection))
+      return 0
+    this.#directWarning.warn({ clientId, peer: connection.socket.remoteAddress })
+    return errorCode.POLICY_VIOLATION
   }
 
-  onDrainRequest(request: DrainRequest): DrainResponse {
-    this.leavingBrokers.update(request)
-    const nowMs = this.#services().world.clock.monotonicMs()
-    const requested = new Set(request.producers.map(({ key }) => key))
-    const producers = this.all.flatMap((producer) =>
-      producer.keys.filter((key) => requested.has(key)).map((key) => ({ key, ...producer.activity(nowMs) })),
+  /** Whether the client's retry will take all of its request to another broker, so that storing it here would repeat it. */
+  refuses(connection: ClientConnection): boolean {
+    return (
+      (this.isRefusing || !connection.canRespond) &&
+      mayBeKafkajs(connection) &&
+      this.gateway.serves(connection)
     )
-    return { errorCode: 0, producers }
+  }
+
+  /**
+   * Call for each lookup of a transaction's coordinator. Returns whether the response must make the client refresh its metadata.
+   * kafkajs sends each lookup to a random broker of its metadata, and a commit can fail if that broker has stopped.
+   */
+  redirectsLookup(connection: ClientConnection): boolean {
+    const producer = mayBeKafkajs(connection) && !connection.sharedAddress ? this.admit(connection) : null
+    if (producer === null) return false
+    producer.lookupMs = this.#services().world.clock.monotonicMs()
+    return this.#isLeaving
   }
 
   /** A broker with stale metadata would never learn that its pending acks have failed. */
@@ -214,6 +200,5 @@ export class LegacyProducers {
     this.router.waitMsMax = 0
     this.router.channel.close()
     this.gateway.channel.close()
-    this.leavingBrokers.close()
   }
 }

@@ -52,11 +52,7 @@ export const addOffsetsToTxnHandler = serveByCoordinator({
   api: addOffsetsToTxn,
   access,
   errorResponse: errorResponses.AddOffsetsToTxn,
-  locate: ({ transactionalId, producerId }) => ({
-    topic: TRANSACTIONS_TOPIC,
-    key: transactionalId,
-    producerId,
-  }),
+  locate: ({ transactionalId }) => ({ topic: TRANSACTIONS_TOPIC, key: transactionalId }),
   async handle(request, { broker, apiVersion }) {
     const code = await addOffsets(request, broker)
     return { throttleTimeMs: 0, errorCode: codeForVersion(addOffsetsToTxn.key, apiVersion, code) }

@@ -98,7 +98,6 @@ export const addPartitionsToTxnHandler = serveByCoordinator({
   locate: (request) => ({
     topic: TRANSACTIONS_TOPIC,
     key: request.v3AndBelowTransactionalId,
-    producerId: request.v3AndBelowProducerId,
   }),
   handle: (request, call) =>
     call.apiVersion >= FIRST_BATCHED_VERSION ? addBatched(request, call) : addSingle(request, call),

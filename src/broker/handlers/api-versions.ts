@@ -66,7 +66,7 @@ function features(broker: BrokerServices, version: number): Partial<ApiVersionsR
 
 function handshakeTags({ broker, connection: { namedNodeId } }: Call<never>): readonly UnknownTaggedField[] {
   const { image } = broker.quorum
-  if (sharingObstacle(image, broker.legacyProducers.isEnabled) !== null) return []
+  if (sharingObstacle(image) !== null) return []
   const listed = [...image.brokers.values()].sort((a, b) => a.id - b.id).slice(0, INCARNATIONS_LISTED_MAX)
   return [
     ...(namedNodeId === null ? [] : writeNamedNode(namedNodeId)),

@@ -4,7 +4,6 @@ import { formatAddress } from '../../common/address.ts'
 import { listFirst } from '../../common/list-first.ts'
 import { COMMIT_WAITS_REMEDY } from '../../common/reports/commit-waits.ts'
 import { listenerAddress } from '../../coordination/metadata/describe/shared-address.ts'
-import { GATEWAY_FEATURE } from '../../coordination/metadata/features.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { checkNode, Findings } from '../../protocol/extensions/check-node.ts'
 import { SOFTWARE_VERSION } from '../../protocol/software-version.ts'
@@ -14,7 +13,6 @@ import { checkCertificates, checkDisk, checkLimits } from '../checklist/machine-
 import { checkBucket, checkHosts, checkTopics } from '../checklist/metadata-checks.ts'
 import { checkPeers } from '../checklist/peer-checks.ts'
 import { LOOPBACK_HOST } from '../config/quorum-exposure.ts'
-import { listClientIds, mayBeKafkajs, shortClientId } from '../forwarding/legacy-producer.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { needsNamedRight } from './common/access.ts'
 import { continueAfter, serve } from './common/handler.ts'
@@ -23,24 +21,16 @@ import { describeHealthError } from './describe-health.ts'
 
 const CLIENTS_LISTED_MAX = 5
 
-function gatewayRemedy({ quorum, settings }: BrokerServices): string {
-  if (!quorum.image.features.has(GATEWAY_FEATURE)) return 'Finish the upgrade with: sluice cluster upgrade'
-  if (settings.text('produce.gateway.mode') === 'never') return 'Remove produce.gateway.mode.'
-  return 'Remove allowAutoTopicCreation: false from their options, or set produce.gateway.mode=always. See docs/build/kafkajs.md.'
+function shortClientId(clientId: string | null): string {
+  return (clientId ?? '').slice(0, 100)
 }
 
-/** Names the kafkajs producers that write to this broker although it is not their gateway. */
-function checkClients(findings: Findings, broker: BrokerServices): void {
-  const { all, gateway } = broker.legacyProducers
-  const producers = all.filter(
-    (producer) =>
-      producer.isAtGateway === false && mayBeKafkajs(producer.connection) && !gateway.isChosenFor(producer),
-  )
-  if (producers.length === 0) return
+function checkGateways(findings: Findings, { legacyProducers }: BrokerServices): void {
+  if (!legacyProducers.isForwarding || legacyProducers.gateway.isEnabled) return
   findings.warning(
     'clients',
-    `These producers seem to be kafkajs without a gateway, and can lose acknowledged records when a broker crashes: ${listClientIds(producers, CLIENTS_LISTED_MAX)}.`,
-    gatewayRemedy(broker),
+    'kafkajs producers have no gateway, and can lose acknowledged records when a broker stops or crashes.',
+    'Finish the upgrade with: sluice cluster upgrade',
   )
 }
 
@@ -95,7 +85,6 @@ export const checkNodeHandler = serve(
     checkCertificates(node, tls, wallMs)
     for (const directory of directories) checkDisk(node, directory)
     checkLimits(node, world, settings, directories.flatMap(({ replicas }) => replicas).length)
-    checkClients(node, call.broker)
     checkProducerState(node, call.broker)
     checkCommitWaits(node, call.broker, permissions)
     if (clusterClock.problem !== null)
@@ -109,6 +98,7 @@ export const checkNodeHandler = serve(
     const voters = quorum.status.voters.map(({ id }) => id)
     checkVoterCount(cluster, voters.length)
     checkTopics(cluster, quorum.image, settings, (topic) => permissions.allows('DESCRIBE', 'Topic', topic))
+    checkGateways(cluster, call.broker)
     checkHosts(cluster, quorum.image, config, voters)
     checkBucket(cluster, quorum.image, config, wallMs)
 

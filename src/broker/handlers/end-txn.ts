@@ -17,11 +17,7 @@ export const endTxnHandler = serveByCoordinator({
   api: endTxn,
   access,
   errorResponse: errorResponses.EndTxn,
-  locate: ({ transactionalId, producerId }) => ({
-    topic: TRANSACTIONS_TOPIC,
-    key: transactionalId,
-    producerId,
-  }),
+  locate: ({ transactionalId }) => ({ topic: TRANSACTIONS_TOPIC, key: transactionalId }),
   async handle(request, { broker, apiVersion }) {
     const transactionVersion = apiVersion >= FIRST_VERSION_WITH_EPOCH_BUMP ? EPOCH_BUMP_VERSION : 0
     const reply = await broker.transactions.submit({

@@ -35,6 +35,9 @@ import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, continueAfter, serve } from './common/handler.ts'
 
 const NO_NODE = -1
+/** kafkajs refreshes its metadata if a response names a broker that it does not know. Other clients connect by the address. */
+const UNKNOWN_NODE_ID = 2 ** 30
+const KAFKAJS_VERSION = 2
 
 function* coordinatorsIn(response: FindCoordinatorResponseInput): Generator<number, void, void> {
   yield response.nodeId ?? NO_NODE
@@ -82,8 +85,14 @@ export const findCoordinatorHandler = serve(findCoordinator, access, (request, c
   const { broker, apiVersion } = call
   const topic = request.keyType === coordinatorKind.transaction ? TRANSACTIONS_TOPIC : OFFSETS_TOPIC
   const respond = (): void => {
-    const response = (): FindCoordinatorResponseInput =>
-      find(broker.quorum.image, request, apiVersion, endpointView(call))
+    const isRedirected =
+      topic === TRANSACTIONS_TOPIC &&
+      apiVersion === KAFKAJS_VERSION &&
+      broker.legacyProducers.redirectsLookup(call.connection)
+    const response = (): FindCoordinatorResponseInput => {
+      const found = find(broker.quorum.image, request, apiVersion, endpointView(call))
+      return isRedirected && !found.errorCode ? { ...found, nodeId: UNKNOWN_NODE_ID } : found
+    }
     const { sharedAddress, namedNodeId } = call.connection
     if (sharedAddress && namedNodeId === null)
       call.reply(atSharedAddress(response(), sharedAddress, broker.quorum.image.topicIds.has(topic)))

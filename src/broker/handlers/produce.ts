@@ -109,7 +109,8 @@ export const produceHandler = serve(
       rejectTransaction(request, call)
       return
     }
-    new DelayedProduce(call, request).start((topic) => authorizeTopic(topic, call, permissions))
+    const refusal = call.broker.legacyProducers.checkDirect(call)
+    new DelayedProduce(call, request).start((topic) => authorizeTopic(topic, call, permissions) || refusal)
   },
   { advertised: { min: 0, max: produce.versions.max }, forwardingDenial: errorResponses.Produce },
 )

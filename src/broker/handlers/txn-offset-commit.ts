@@ -96,6 +96,6 @@ export const txnOffsetCommitHandler = serveByCoordinator({
   versions,
   access,
   errorResponse: errorResponses.TxnOffsetCommit,
-  locate: ({ groupId, producerId }) => ({ topic: OFFSETS_TOPIC, key: groupId, producerId }),
+  locate: ({ groupId }) => ({ topic: OFFSETS_TOPIC, key: groupId }),
   handle: commit,
 })

@@ -1,5 +1,5 @@
 /**
- * What a broker with stale metadata still does for kafkajs producers, which would drop records after a disconnect.
+ * What a broker with stale metadata still does for kafkajs producers, whose retry after a disconnect would repeat records.
  *
  * It forwards their writes to brokers that authorize them again. Lookups get an error, after which kafkajs tries another broker.
  */
@@ -55,7 +55,7 @@ export class FencedProducers {
     return connection.sasl === null ? this.#mayForwardFor(connection) : this.keeps(connection)
   }
 
-  /** Responds with an error where a disconnect would make kafkajs drop records. Returns whether it did. */
+  /** Responds with an error where a disconnect would make kafkajs repeat records. Returns whether it did. */
   refuse(call: RequestContext & Call<unknown>): boolean {
     const code = this.#mayForwardFor(call.connection) ? this.#errorFor(call) : undefined
     if (code !== undefined) call.reply(this.#errorResponse(call.api, call.request, code, call.apiVersion))
@@ -76,7 +76,8 @@ export class FencedProducers {
     // Only a topic can carry the error of a Metadata response.
     if (api.key !== metadata.key || !(request as MetadataRequest).topics?.length) return undefined
     // A second one in a row may come from a client that has no other connection.
-    if (producer.redirectedMs > producer.producedMs) connection.halfClose()
+    if (producer.wasMetadataRefused) connection.halfClose()
+    producer.wasMetadataRefused = true
     return errorCode.NOT_LEADER_OR_FOLLOWER
   }
 

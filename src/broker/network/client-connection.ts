@@ -141,6 +141,8 @@ export class ClientConnection implements ExchangeOwner {
   softwareVersion = 'unknown'
   /** The text after `;sluice.address=` in the client id. */
   namedAddress: string | null = null
+  /** The client id contains `;sluice.direct`. */
+  isDirect = false
   /** Set if the client reaches the whole cluster at this address. Undefined before its first request. */
   sharedAddress: { readonly host: string; readonly port: number } | null | undefined
   /** At a shared address: the node that Sluice's own client has named, or -1 for any. With null, the client sees one broker. */
@@ -282,7 +284,7 @@ export class ClientConnection implements ExchangeOwner {
 
   /**
    * Ends the output between two requests, and reads on until the client closes. A Produce request that crosses the close is
-   * still stored, though it gets no response.
+   * still handled, though it gets no response.
    */
   halfClose(): void {
     if (this.#output === 'open') this.#output = 'ending'

@@ -27,7 +27,7 @@ import type { Endpoint } from '../config/endpoints.ts'
 import { Settings } from '../config/settings.ts'
 import { ClusterCounts } from '../controller/cluster-counts.ts'
 import { ControllerMetrics } from '../controller/controller-metrics.ts'
-import { ProducerDrainer } from '../forwarding/producer-drainer.ts'
+import { sendKafkajsAway } from '../forwarding/send-away.ts'
 import type { Handler } from '../handlers/common/handler.ts'
 import { handlers } from '../handlers/index.ts'
 import type { ServingBroker } from '../health/node-health.ts'
@@ -484,12 +484,9 @@ export class Node {
 
     if (this.#hasOtherLiveBroker() && this.#quorum?.failure === null) {
       await this.#flushUsage()
-      const services = this.#parts?.services
-      if (wasReady && this.#listeners !== null && services?.legacyProducers.isEnabled)
-        await new ProducerDrainer(services, services.legacyProducers, this.#listeners).run(() =>
-          this.#handOver(),
-        )
-      else await this.#handOver()
+      await this.#handOver()
+      if (wasReady && this.#parts !== null && this.#listeners !== null)
+        await sendKafkajsAway(this.#parts.services, this.#listeners)
     }
 
     await this.#resources.close()

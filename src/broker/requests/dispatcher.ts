@@ -11,7 +11,7 @@ import type { DecodeBudget } from '../../protocol/codec/budget.ts'
 import { compile } from '../../protocol/codec/compile.ts'
 import { Reader } from '../../protocol/codec/reader.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import { ADDRESS_SUFFIX } from '../../protocol/extensions/index.ts'
+import { ADDRESS_SUFFIX, DIRECT_MARKER } from '../../protocol/extensions/index.ts'
 import { replicaPush } from '../../protocol/extensions/replica-push.ts'
 import { decodeRequestHeader, encodeResponse, peekApiKey, type RequestHeader } from '../../protocol/header.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
@@ -45,12 +45,16 @@ function logInternalError({ world }: DispatcherServices, api: Api, error: unknow
   world.log.error('Request failed with an internal error', { api: api.name, error: text })
 }
 
-/** Returns the client id without its address, which is no part of the id in quotas, metrics or logs. */
-function takeNamedAddress(clientId: string | null, connection: ClientConnection): string | null {
-  const at = clientId?.indexOf(ADDRESS_SUFFIX) ?? -1
-  if (clientId === null || at < 0) return clientId
-  connection.namedAddress ??= clientId.slice(at + ADDRESS_SUFFIX.length)
-  return clientId.slice(0, at)
+/** Returns the client id without its options, which are no part of the id in quotas, metrics or logs. */
+function takeOptions(clientId: string | null, connection: ClientConnection): string | null {
+  if (clientId === null) return null
+  connection.isDirect ||= clientId.includes(DIRECT_MARKER)
+  const at = clientId.indexOf(ADDRESS_SUFFIX)
+  if (at < 0) return clientId.replace(DIRECT_MARKER, '')
+
+  const [address = ''] = clientId.slice(at + ADDRESS_SUFFIX.length).split(DIRECT_MARKER)
+  connection.namedAddress ??= address
+  return clientId.slice(0, at).replace(DIRECT_MARKER, '')
 }
 
 class DispatchedCall<Services extends DispatcherServices> implements Call<unknown, Services>, RequestContext {
@@ -77,7 +81,7 @@ class DispatchedCall<Services extends DispatcherServices> implements Call<unknow
   ) {
     this.api = api
     this.apiVersion = header.apiVersion
-    this.clientId = takeNamedAddress(header.clientId, connection)
+    this.clientId = takeOptions(header.clientId, connection)
     this.request = request
     this.connection = connection
     this.broker = broker

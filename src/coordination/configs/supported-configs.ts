@@ -144,18 +144,12 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
     'Replica count with which `__consumer_offsets` and `__sluice_usage` are created.',
   'offsets.topic.segment.bytes': 'Segment size of `__consumer_offsets`.',
   'process.roles': '`broker`, `controller`, or `broker,controller`.',
-  'produce.forwarding.enable':
-    'Hides planned changes of leader from [kafkajs](../build/kafkajs.md) and other clients of Produce v7 and below.',
-  'produce.gateway.mode':
-    'Which kafkajs clients send everything through [one broker](kafkajs.md#gateways): with `auto` those that allow topic creation, with `always` also the others, and with `never` none.',
   'producer.id.expiration.check.interval.ms': 'Time between checks for expired producer ids.',
   'producer.id.expiration.ms': 'Time a partition remembers an inactive idempotent producer.',
   'producer.retry.window.ms':
     'Time for which a partition remembers an inactive producer even if the node [has too many](resource-limits.md#producer-state).',
   'producer.state.entries.max':
     'Producers that a node remembers, counted once per partition. With `0`, it [follows the heap](resource-limits.md#producer-state).',
-  'proxied.listeners':
-    'Plaintext listeners behind [a proxy](kafkajs.md#restarts-without-a-gateway) that their advertised address does not reveal.',
   'shared.address':
     '`HOST:PORT` of [a load balancer](../operate/connecting.md#a-load-balancer). Adds the listener `SHARED` on port 9095, unless `listeners` has it.',
   'shared.listener.name':

@@ -4,7 +4,6 @@ import { absentMembersError } from '../../broker/handlers/absent-members.ts'
 import { backupError } from '../../broker/handlers/backup.ts'
 import { errorResponses } from '../../broker/handlers/common/error-responses.ts'
 import { describeHealthError } from '../../broker/handlers/describe-health.ts'
-import { drainProducersError } from '../../broker/handlers/drain-producers.ts'
 import { explainError } from '../../broker/handlers/explain.ts'
 import { readReplicaError } from '../../broker/handlers/read-replica.ts'
 import { replicaPushError } from '../../broker/handlers/replica-push.ts'
@@ -19,7 +18,6 @@ import { balance } from '../../protocol/extensions/balance.ts'
 import { manageBucket } from '../../protocol/extensions/bucket.ts'
 import { checkNode } from '../../protocol/extensions/check-node.ts'
 import { describeHealth } from '../../protocol/extensions/describe-health.ts'
-import { drainProducers } from '../../protocol/extensions/drain-producers.ts'
 import { explain } from '../../protocol/extensions/explain.ts'
 import { forwardRequest } from '../../protocol/extensions/forward-request.ts'
 import { readReplica } from '../../protocol/extensions/read-replica.ts'
@@ -166,7 +164,6 @@ export const errorResponders = {
   Backup: responder(backup, backupError),
   ManageBucket: responder(manageBucket, backupError),
   BackupStep: responder(backupStep, backupError),
-  DrainProducers: responder(drainProducers, drainProducersError),
   ReplicaPush: responder(replicaPush, replicaPushError),
   ForwardRequest: responder(forwardRequest, forwardRequestError),
   AbsentMembers: responder(absentMembers, absentMembersError),

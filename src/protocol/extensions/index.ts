@@ -1,6 +1,6 @@
 /**
  * Sluice's own APIs, with keys from 1000. ApiVersions lists them only to Sluice's client, because some clients guess
- * the broker's version from the list.
+ * the broker's version from the list. Key 1009 is retired, and must not be reused.
  */
 
 import type { UnknownTaggedField } from '../schema/field.ts'
@@ -12,7 +12,6 @@ import { manageBucket, updateBucket } from './bucket.ts'
 import { checkNode } from './check-node.ts'
 import { completeReassignment } from './complete-reassignment.ts'
 import { describeHealth } from './describe-health.ts'
-import { drainProducers } from './drain-producers.ts'
 import { explain } from './explain.ts'
 import { forwardRequest } from './forward-request.ts'
 import { readReplica } from './read-replica.ts'
@@ -33,7 +32,6 @@ export const extensionApis = [
   backupStep,
   updateBackup,
   updateTiers,
-  drainProducers,
   readReplica,
   verifyReplica,
   digestReplica,
@@ -52,6 +50,9 @@ export const SLUICE_SOFTWARE_NAME = 'sluice'
 
 /** In a client id, precedes the HOST:PORT that the client wants as its shared address. */
 export const ADDRESS_SUFFIX = ';sluice.address='
+
+/** Anywhere in a client id: the client wants the true leaders instead of a gateway. */
+export const DIRECT_MARKER = ';sluice.direct'
 
 /** The only broker at a shared address. Clients keep state by broker id, so it is the same whichever nodes run. */
 export const SHARED_BROKER_ID = 1_000_000

@@ -9,7 +9,7 @@ export function legacySendsAreKept({ kafkajs: { sends, logs } }: Pick<History, '
   )
   const lastOffsets = new Map<string, number>()
   const violations: string[] = []
-  for (const { labels, isExact, isOrdered, phase, error } of sends.filter(({ isKept }) => isKept)) {
+  for (const { labels, isExact, isOrdered, phase, error } of sends) {
     if (error !== null && phase === 'planned moves')
       violations.push(`the send of ${labels[0]} failed with ${error}`)
     for (const label of error === null ? labels : []) {

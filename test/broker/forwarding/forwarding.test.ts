@@ -29,14 +29,6 @@ it('forwards old versions from a follower and from a broker without a replica, a
   expect(await read()).toEqual([...'abcdfg'])
 })
 
-it('stops forwarding when the config is turned off', async () => {
-  const { connect, run, admin } = await forwardingCluster()
-  const connection = connect(2)
-  expect(await run(connection.send('a'))).toBe(0)
-  await run(admin.alterConfigs([{ type: 'broker', name: '', set: { 'produce.forwarding.enable': 'false' } }]))
-  expect(await run(connection.send('b'))).toBe(NOT_LEADER)
-})
-
 it('returns at once what no retry can fix', async () => {
   const { connect, timed } = await forwardingCluster({ configs: { 'max.message.bytes': 200 } })
   const connection = connect(2)
@@ -105,7 +97,8 @@ it('waits for the election after the crash of another broker', async () => {
 })
 
 describe.each([1, 2])('below the min ISR, through broker %i', (via) => {
-  const start = () => forwardingCluster({ configs: { 'min.insync.replicas': 3 } })
+  const defaultClientId = via === 1 ? 'app' : 'web'
+  const start = () => forwardingCluster({ defaultClientId, configs: { 'min.insync.replicas': 3 } })
 
   it('waits for the replica, and does not append again what it has appended', async () => {
     const { connect, simulation, run, read } = await start()
@@ -133,7 +126,7 @@ describe.each([1, 2])('below the min ISR, through broker %i', (via) => {
       expect(result).toBe('NOT_ENOUGH_REPLICAS')
       expect(Math.abs(ms - waitMs)).toBeLessThan(200)
     }
-    expect(log(via)).toMatch(/whose retry can drop records.*legacy/)
+    expect(log(via)).toMatch(/whose retry can repeat records.*legacy/)
   })
 
   it('waits only briefly for a client that names its software', async () => {
@@ -328,7 +321,11 @@ describe('transactions', () => {
     const { batch, begin, end } = await transactional()
     await run(begin())
     simulation.links.cut('node-4', 'node-1')
-    const waiting = connect(4).send('aborted', { ...batch, baseSequence: 0 })
+    // In a tunnel, the client has no other gateway, so its write keeps waiting.
+    const waiting = connect(4, 'app;sluice.address=node-4:9092').send('aborted', {
+      ...batch,
+      baseSequence: 0,
+    })
     await simulation.pass(50)
     await run(end(false))
     await run(begin())

@@ -105,7 +105,7 @@ it('leaves the requests of newer clients, and all with the config off, to Kafkaâ
   expect(await run(offsetsOf(connect(1), -1n, { replicaId: 0 }))).toEqual([0, NOT_LEADER, NOT_LEADER])
   expect(await run(deleteBefore(connect(1), 0n, 2))).toBe(NOT_LEADER)
 
-  await run(admin.alterConfigs([{ type: 'broker', name: '', set: { 'produce.gateway.mode': 'never' } }]))
+  await run(admin.updateFeatures([{ name: 'sluice.gateway', level: 0, allowDowngrade: true }]))
   expect(await poll(connect(4), {})).toEqual({ 0: NOT_LEADER })
   expect(await run(offsetsOf(connect(1)))).toEqual([0, NOT_LEADER, NOT_LEADER])
 })

@@ -1,38 +1,34 @@
-/** A kafkajs producer with default options sends everything to one broker, and so loses nothing. */
+/** A kafkajs producer sends everything to one broker, and so loses nothing. */
 import { describe, expect, it } from 'vitest'
 import { checkNode } from '../../../src/protocol/extensions/check-node.ts'
+import { SHARED_BROKER_ID } from '../../../src/protocol/extensions/index.ts'
 import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
-import { forwardingCluster, restartEach, TOPIC } from './support.ts'
+import { forwardingCluster, TOPIC, undoFeature } from './support.ts'
 
-const NOT_LEADER = 'NOT_LEADER_OR_FOLLOWER'
 const SYNCS = ['sync', 'syncDirectory']
-const setMode = ({ run, admin }, mode: string) =>
-  run(admin.alterConfigs([{ type: 'broker', name: '', set: { 'produce.gateway.mode': mode } }]))
 
 describe('the view', () => {
-  it('is the same from every broker, and follows the config', async () => {
-    const cluster = await forwardingCluster()
-    const { connect, run } = cluster
-    const views = async () => ({
-      producer: await run(connect(2).leaders()),
-      admin: await run(connect(2).leaders({ allowAutoTopicCreation: false })),
-    })
-    for (const node of [1, 2, 3]) expect(await run(connect(node, 'shop').leaders())).toEqual([3, 3, 3])
-    expect(await run(connect(2).leaders({ version: 7 }))).toEqual([1, 2, 3])
-    expect(await views()).toEqual({ producer: [1, 1, 1], admin: [1, 2, 3] })
-
-    await setMode(cluster, 'always')
-    expect(await views()).toEqual({ producer: [1, 1, 1], admin: [1, 1, 1] })
-    await setMode(cluster, 'never')
-    expect(await views()).toEqual({ producer: [1, 2, 3], admin: [1, 2, 3] })
-    await expect(setMode(cluster, 'sometimes')).rejects.toThrow('auto, always, never')
+  it('is the same from every broker, whether or not the client allows the creation of topics', async () => {
+    const { connect, run } = await forwardingCluster()
+    for (const node of [1, 2, 3])
+      for (const allowAutoTopicCreation of [true, false])
+        expect(await run(connect(node, 'shop').leaders({ allowAutoTopicCreation }))).toEqual([3, 3, 3])
   })
 
-  it('needs forwarding', async () => {
-    const { connect, run } = await forwardingCluster({ settings: { 'produce.forwarding.enable': 'false' } })
-    expect(await run(connect(2).leaders())).toEqual([1, 2, 3])
+  it.each([{ version: 5 }, { version: 7 }, { topics: null }])(
+    'is not for a request with %j',
+    async (request) => {
+      const { connect, run } = await forwardingCluster()
+      expect(await run(connect(2).leaders(request))).toEqual([1, 2, 3])
+    },
+  )
+
+  it('needs its feature level', async () => {
+    const cluster = await forwardingCluster()
+    await undoFeature(cluster, 'sluice.gateway')
+    expect(await cluster.run(cluster.connect(2).leaders())).toEqual([1, 2, 3])
   })
 
   it('does not name a broker that is cut off, also in its own response', async () => {
@@ -45,6 +41,49 @@ describe('the view', () => {
     const chosen = await run(connect(2).leaders())
     expect(chosen).not.toContain(1)
     expect(await run(connect(1).leaders())).toEqual(chosen)
+  })
+})
+
+describe('a client id with ;sluice.direct', () => {
+  it.each(['app;sluice.direct', 'app;sluice.direct-client'])(
+    'gets the true leaders as %s',
+    async (clientId) => {
+      const { connect, run } = await forwardingCluster()
+      expect(await run(connect(2, clientId).leaders())).toEqual([1, 2, 3])
+    },
+  )
+
+  it.each([1, 3])('cannot produce with kafkajs on %i nodes, and the log says why', async (nodes) => {
+    const { connect, run, read, log } = await forwardingCluster({ nodes })
+    expect(await run(connect(1, 'app;sluice.direct-client').send('a'))).toBe('POLICY_VIOLATION')
+    expect(await read()).toEqual([])
+    expect(log(1)).toMatch(/Refused the records of a kafkajs producer .*sluice.direct.* clientId=app-client/)
+  })
+
+  it('loses its connection if it produces with acks=0', async () => {
+    const { connect, run, read } = await forwardingCluster()
+    const sending = connect(1, 'app;sluice.direct').send('a', { request: { acks: 0 } })
+    expect(await run(sending.catch(({ kind }) => kind))).toBe('closed')
+    expect(await read()).toEqual([])
+  })
+
+  it('can produce with other clients', async () => {
+    const { connect, run } = await forwardingCluster()
+    const named = connect(1, 'app;sluice.direct')
+    await run(named.request(apiVersions, 3, { clientSoftwareName: 'librdkafka', clientSoftwareVersion: '1' }))
+    expect(await run(named.send('a'))).toBe(0)
+    expect(await run(connect(1, 'app;sluice.direct').send('b', { version: 6 }))).toBe(1)
+  })
+
+  it.each([
+    'app;sluice.direct;sluice.address=balancer:9092',
+    'app;sluice.address=balancer:9092;sluice.direct',
+    'app;sluice.address=balancer:9092;sluice.direct-client',
+  ])('sees one broker at a shared address as %s, and cannot produce there either', async (clientId) => {
+    const { connect, run } = await forwardingCluster()
+    const connection = connect(1, clientId)
+    expect(await run(connection.leaders())).toEqual(Array(3).fill(SHARED_BROKER_ID))
+    expect(await run(connection.send('a'))).toBe('POLICY_VIOLATION')
   })
 })
 
@@ -61,7 +100,7 @@ describe('kills', () => {
 
   it('lose nothing, and an idempotent producer with keys repeats nothing', async () => {
     const cluster = await forwardingCluster({ extraBrokers: 1 })
-    const options = { hasGateway: true, phase: 'faults', pauseMsMax: 40 }
+    const options = { phase: 'faults', pauseMsMax: 40 }
     const applications = [
       await cluster.application({ ...options, name: 'shop', hasKeys: true }),
       await cluster.application({ ...options, name: 'legacy', hasKeys: true }),
@@ -73,140 +112,17 @@ describe('kills', () => {
   })
 
   it('lose records without a gateway', async () => {
-    const options = { hasGateway: true, phase: 'faults', idempotent: false, concurrency: 3, pauseMsMax: 40 }
+    const options = { phase: 'faults', idempotent: false, concurrency: 3, pauseMsMax: 40 }
     // A loss needs a kill at the right moment, which not every seed has.
     let failures = []
     for (let seed = 1; seed <= 8 && failures.length === 0; seed++) {
-      const cluster = await forwardingCluster({ seed, settings: { 'produce.gateway.mode': 'never' } })
+      const cluster = await forwardingCluster({ seed })
+      await undoFeature(cluster, 'sluice.gateway')
       const application = await cluster.application(options)
       await killEach(cluster)
       failures = await application.stop()
     }
     expect(failures.join()).toContain('was acknowledged and is lost')
-  })
-})
-
-describe('a graceful shutdown', () => {
-  it.each([
-    { idempotent: false, concurrency: 5, pauseMsMax: 40 },
-    { concurrency: 20, pauseMsMax: 400 },
-    { idempotent: false, pauseMsMax: 5_000, settings: { 'proxied.listeners': 'plaintext' } },
-  ])('fails and repeats no send of %j', async ({ settings, ...kind }) => {
-    const cluster = await forwardingCluster({ settings })
-    const application = await cluster.application({ ...kind, hasGateway: true, name: 'app' })
-    await restartEach(cluster)
-    expect(await application.stop()).toEqual([])
-    expect(cluster.simulation.transcript.lines.join('\n')).not.toContain('can drop records')
-  })
-
-  it.each([
-    ['without an id', () => ({})],
-    ['with an id', (baseSequence) => ({ producerId: 7_000n, producerEpoch: 0, baseSequence })],
-  ])(
-    'refuses one request of a producer %s that writes only here, and stores none of it',
-    async (_name, batchOf) => {
-      const { connect, simulation, run, read, timed } = await forwardingCluster()
-      const connection = connect(1)
-      let stored = 0
-      const send = async () => {
-        const result = await run(connection.send('x', batchOf(stored)))
-        if (result !== NOT_LEADER) expect(result).toBe(stored++)
-        return result
-      }
-      await send()
-      const stopping = simulation.node(1).stop()
-      while ((await send()) !== NOT_LEADER) await simulation.pass(20)
-
-      await simulation.pass(700)
-      expect(await send()).toBeTypeOf('number')
-      expect((await timed(stopping)).ms).toBeLessThan(2_000)
-      expect(await read()).toHaveLength(stored)
-    },
-  )
-
-  it('stores a request that crosses the close, and its retry only once', async () => {
-    const { connect, simulation, run, read } = await forwardingCluster()
-    const connection = connect(1)
-    const send = (via, value, baseSequence) =>
-      via.send(value, { producerId: 7_000n, producerEpoch: 0, baseSequence })
-    await run(send(connection, 'a', 0))
-    await simulation.pass(1_500)
-    simulation.links.cut('node-1', 'app')
-    const stopping = simulation.node(1).stop()
-    await simulation.pass(300)
-    const crossing = send(connection, 'b', 1).catch(({ kind }) => kind)
-    await run(stopping)
-    simulation.links.heal()
-    expect(await run(crossing)).toBe('closed')
-    expect(await read()).toEqual(['a', 'b'])
-    expect(await run(send(connect(2), 'b', 1))).toBe(1)
-  })
-
-  it('stores what a producer with acks=0 has sent, and closes its connection', async () => {
-    const { connect, simulation, run, read } = await forwardingCluster()
-    const connection = connect(1)
-    await run(connection.send('x'))
-    const stopping = simulation.node(1).stop()
-    let count = 1
-    for (; connection.isConnected; count++) {
-      connection.send('x', { request: { acks: 0 } }).catch(() => {})
-      await simulation.pass(5)
-    }
-    await run(stopping)
-    expect(count).toBeLessThan(200)
-    expect(await read()).toHaveLength(count)
-  })
-
-  it('drains a producer that also writes to another broker', async () => {
-    const { connect, simulation, run, read } = await forwardingCluster()
-    const [leaving, staying] = [connect(1), connect(2)]
-    await run(staying.send('x', { partition: 1 }))
-    let count = 1
-    let result = await run(leaving.send('x'))
-    const stopping = simulation.node(1).stop()
-    for (; typeof result === 'number'; count++) {
-      await simulation.pass(20)
-      result = await run(leaving.send('x'))
-    }
-    await run(stopping)
-    expect(await read()).toHaveLength(count)
-  })
-
-  it('drains one that keeps writing to the gateway that it had during a restart', async () => {
-    const { connect, simulation, run, read } = await forwardingCluster()
-    await run(simulation.node(1).stop())
-    const [substitute] = await run(connect(2).leaders())
-    const staying = connect(substitute)
-    await run(staying.send('x', { partition: 1 }))
-    await run(simulation.node(1).start())
-    await simulation.pass(5_000)
-
-    const leaving = connect(1)
-    let result = await run(leaving.send('x'))
-    await run(staying.send('x', { partition: 1 }))
-    const stopping = simulation.node(1).stop()
-    let count = 1
-    for (; typeof result === 'number'; count++) {
-      await simulation.pass(20)
-      result = await run(leaving.send('x'))
-    }
-    await run(stopping)
-    expect(await read()).toHaveLength(count)
-  })
-
-  it('refuses nothing of a producer that had written only here, and now writes elsewhere too', async () => {
-    const { connect, simulation, run, read } = await forwardingCluster()
-    const [leaving, staying] = [connect(1), connect(2)]
-    await run(leaving.send('x'))
-    const stopping = simulation.node(1).stop()
-    let count = 1
-    for (let result = 0; typeof result === 'number'; count++) {
-      await simulation.pass(20)
-      void staying.send('x', { partition: 1 })
-      result = await run(leaving.send('x'))
-    }
-    await run(stopping)
-    expect(await read()).toHaveLength(count)
   })
 })
 
@@ -241,10 +157,13 @@ describe('a partition without a leader', () => {
   })
 
   it('fails only that partition for other clients, and without a gateway', async () => {
-    const { connect, run, read } = await withOfflinePartition()
+    const cluster = await withOfflinePartition()
+    const { connect, run, read } = cluster
     const named = connect(1)
     await run(named.request(apiVersions, 3, { clientSoftwareName: 'librdkafka', clientSoftwareVersion: '1' }))
-    await run(Promise.all([sendToBoth(named), sendToBoth(connect(1), 6), sendToBoth(connect(2))]))
+    await run(Promise.all([sendToBoth(named), sendToBoth(connect(1), 6)]))
+    await undoFeature(cluster, 'sluice.gateway')
+    await run(sendToBoth(connect(1)))
     expect(await read(1)).toEqual(['both', 'both', 'both'])
   })
 })
@@ -262,26 +181,19 @@ it('a gateway that cannot reach a leader sends its producers to another', async 
 
 it('a gateway keeps forwarding when its disk hangs', async () => {
   const { simulation, application } = await forwardingCluster()
-  const running = await application({ hasGateway: true, concurrency: 3, pauseMsMax: 200 })
+  const running = await application({ concurrency: 3, pauseMsMax: 200 })
   simulation.node(3).hangDisk(SYNCS)
   await simulation.pass(15_000)
   expect(await running.stop()).toEqual([])
 })
 
-it('the doctor names the producers without a gateway, and the remedy', async () => {
+it('the doctor warns while the cluster has no gateways', async () => {
   const cluster = await forwardingCluster()
-  const { connect, run } = cluster
   const findings = async () => {
-    const { nodeFindings } = await run(connect(1).request(checkNode, 0, {}))
-    return nodeFindings.filter(({ check }) => check === 'clients')
+    const { clusterFindings } = await cluster.run(cluster.connect(1).request(checkNode, 0, {}))
+    return clusterFindings.filter(({ check }) => check === 'clients')
   }
-  await run(connect(1, 'app').send('a'))
   expect(await findings()).toEqual([])
-
-  await run(connect(1, 'shop').send('a'))
-  expect(await findings()).toMatchObject([
-    { message: expect.stringMatching(/crashes: "shop"\.$/), remedy: expect.stringContaining('mode=always') },
-  ])
-  await setMode(cluster, 'never')
-  expect(await findings()).toMatchObject([{ remedy: 'Remove produce.gateway.mode.' }])
+  await undoFeature(cluster, 'sluice.gateway')
+  expect(await findings()).toMatchObject([{ remedy: expect.stringContaining('sluice cluster upgrade') }])
 })

@@ -237,11 +237,9 @@ it('still refuses a gap, a sequence before the recent batches, and an old epoch'
   expect(await send(5, 'b', { producerEpoch: 2 })).toBe(OUT_OF_ORDER)
 })
 
-it.each([
-  ['in version 8', {}, 8],
-  ['with the config off', { 'produce.forwarding.enable': 'false' }, 7],
-])("keeps Kafka's rules %s", async (_name, settings, version) => {
-  const { send } = await start({ settings })
+it("keeps Kafka's rules in version 8", async () => {
+  const { send } = await start()
+  const version = 8
   await send(0, 'a', { version })
   expect([await send(0, 'b', { version }), await send(0, ['b', 'c'], { version })]).toEqual([0, OUT_OF_ORDER])
 })

@@ -22,7 +22,7 @@ export const TOPIC = 'legacy'
 /** The tests' values are `<text>`, with optional padding. */
 const valuesOf = (records) => [...String(records ?? '').matchAll(/<(\w+)>/g)].map(([, value]) => value)
 
-/** Node N leads partition N - 1. Node 1 is the gateway of the client id `app`, and node 3 that of `shop`. */
+/** Node N leads partition N - 1. Node 1 is the gateway of the client id `app`, node 2 that of `web`, and the last node that of `shop`. */
 export async function forwardingCluster({
   settings = {},
   configs = {},
@@ -188,7 +188,6 @@ export async function forwardingCluster({
         name: 'shop',
         topic: TOPIC,
         idempotent: true,
-        hasGateway: false,
         hasKeys: false,
         concurrency: 1,
       }
@@ -234,4 +233,9 @@ export async function restartEach({ simulation, run, move, until, partitions }) 
     await until('in sync', 10_000, () => partitions(TOPIC).every(({ isr }) => isr.length === 3))
     await move(partitions(TOPIC)[id - 1].replicas, id - 1)
   }
+}
+
+/** Puts the cluster into the state before `sluice cluster upgrade`. */
+export function undoFeature({ run, admin }, name: string) {
+  return run(admin.updateFeatures([{ name, level: 0, allowDowngrade: true }]))
 }

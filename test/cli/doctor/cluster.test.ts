@@ -108,7 +108,6 @@ it('names the one node with a wrong config', async () => {
     'log.retension.ms': '1',
     'num.io.threads': '8',
     'max.connections': '5001',
-    'produce.forwarding.enable': 'false',
     'unclean.leader.election.enable': 'true',
     'log.flush.interval.ms': '1s',
   })
@@ -118,7 +117,6 @@ it('names the one node with a wrong config', async () => {
       'warning config [2] log.retension.ms is unknown',
       'warning durability [2]',
       'warning limits [2]',
-      'warning clients [2]',
     ),
   )
 })

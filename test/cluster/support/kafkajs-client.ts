@@ -49,6 +49,11 @@ export function kafkaOf(broker: Pick<BrokerProcess, 'bootstrap'>, clientId = 'te
   })
 }
 
+/** It sees the true leaders instead of a gateway. */
+export function directAdminOf(broker: Pick<BrokerProcess, 'bootstrap'>): kafkajs.Admin {
+  return kafkaOf(broker, 'test;sluice.direct').admin()
+}
+
 let counter = 0
 
 /** Returns a name that is unique on the broker. */

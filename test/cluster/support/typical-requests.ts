@@ -12,7 +12,6 @@ import { balance, balanceAction } from '../../../src/protocol/extensions/balance
 import { bucketAction, manageBucket } from '../../../src/protocol/extensions/bucket.ts'
 import { checkNode } from '../../../src/protocol/extensions/check-node.ts'
 import { describeHealth } from '../../../src/protocol/extensions/describe-health.ts'
-import { drainProducers } from '../../../src/protocol/extensions/drain-producers.ts'
 import { explain } from '../../../src/protocol/extensions/explain.ts'
 import { forwardRequest } from '../../../src/protocol/extensions/forward-request.ts'
 import { readReplica } from '../../../src/protocol/extensions/read-replica.ts'
@@ -241,7 +240,6 @@ const adminRequests: readonly TypicalRequest[] = [
     ...{ apiKey: listGroups.key, apiVersion: 0, partitions: [], body: Buffer.alloc(0) },
   })),
   typical(backup, () => ({ action: backupAction.status })),
-  typical(drainProducers, () => ({ brokerId: 1, producers: [], clientIds: [] })),
   typical(replicaPush, (_, { topicId }) => ({
     sessionId: 1,
     sessionEpoch: 1,

@@ -24,11 +24,16 @@ const lines = readFileSync(file, 'utf8').split('\n')
 const project = new ComposeProject(resolve(import.meta.dirname, '../../../docker-compose.yml'))
 const fourth = `${project.name}-fourth`
 const brokers = ['localhost:9092', 'localhost:9093', 'localhost:9094']
+const direct = new kafkajs.Kafka({
+  clientId: 'admin;sluice.direct',
+  brokers,
+  logLevel: kafkajs.logLevel.NOTHING,
+})
 const kafka = new kafkajs.Kafka({ brokers, logLevel: kafkajs.logLevel.NOTHING })
 const sluice = (...words: string[]) => project.run('exec', '-T', 'sluice-1', 'sluice', ...words)
 
 async function withAdmin(work) {
-  const admin = kafka.admin()
+  const admin = direct.admin()
   await admin.connect()
   return await work(admin).finally(() => admin.disconnect())
 }

@@ -36,7 +36,7 @@ const ISR_TIMEOUT_MS = 180_000
 
 function waitForFullIsr(brokers: string[], topics: string[]): Promise<PartitionMetadata[]> {
   return until('every partition has three in-sync replicas', ISR_TIMEOUT_MS, async () => {
-    const admin = createKafka(brokers).admin()
+    const admin = createKafka(brokers, undefined, 'admin;sluice.direct').admin()
     await admin.connect()
     const metadata = await admin.fetchTopicMetadata({ topics }).finally(() => admin.disconnect())
     const partitions = metadata.topics.flatMap((topic) => topic.partitions)

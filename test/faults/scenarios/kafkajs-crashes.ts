@@ -2,7 +2,7 @@
  * Crashes nodes under stock kafkajs producers, and requires that a stock group gets every acknowledged record.
  *
  *   npm run faults -- kafkajs-crashes [--kills 50] [--freezes 0] [--power-cuts 0] [--link-cuts 0] [--restarts 0] [--nodes 3]
- *                                       [--network direct|secure|proxy] [--gateway never] [--kafka] [--only REGEX] [--seed N]
+ *                                       [--network direct|secure|proxy] [--kafka] [--only REGEX] [--seed N]
  *
  * Power cuts and link cuts need root on Linux. Every fourth power cut hits all nodes, and every tenth freeze outlasts kafkajs's
  * request timeout. `--kafka` runs the kills against Apache Kafka instead.
@@ -71,7 +71,6 @@ const cluster = process.argv.includes('--kafka')
       settings: {
         ...network.settings,
         'leader.imbalance.check.interval.seconds': '1',
-        'produce.gateway.mode': textArgument('gateway') ?? 'auto',
       },
       settingsOf: network.settingsOf,
     })

@@ -1,12 +1,10 @@
 /**
  * Restarts nodes and moves leaders under stock kafkajs producers, and counts their acknowledged records.
  *
- *   npm run faults -- leader-moves [--restarts 100] [--moves 500] [--network direct|secure|proxy] [--forwarding off]
- *                                    [--no-gateway] [--only REGEX]
+ *   npm run faults -- leader-moves [--restarts 100] [--moves 500] [--network direct|secure|proxy] [--only REGEX]
  *
  * A move is a preferred election or a reassignment of three partitions. Halfway through the moves a fourth node joins, and
- * the balancer fills it. At the end it is drained and stopped. With `--no-gateway`, the producers
- * disallow topic creation, and so write to the true leaders.
+ * the balancer fills it. At the end it is drained and stopped.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -29,12 +27,12 @@ const STEP_MS_MAX = 120_000
 
 const KINDS: Record<string, SenderKind> = {
   keys: { delivery: 'plain', keys: true, pauseMs: 20 },
-  'no-keys': { delivery: 'plain', keys: false },
+  'no-keys': { delivery: 'plain', keys: false, allowsCreation: false },
   concurrent: { delivery: 'plain', keys: false, concurrency: 20, pauseMs: 200 },
   unawaited: { delivery: 'plain', keys: true, isUnawaited: true, pauseMs: 50, gzip: true },
   'wakes-down': { delivery: 'plain', keys: false, wakes: 'down' },
   'wakes-back': { delivery: 'plain', keys: true, wakes: 'back' },
-  idempotent: { delivery: 'idempotent', keys: true },
+  idempotent: { delivery: 'idempotent', keys: true, allowsCreation: false },
   'idempotent-pausing': { delivery: 'idempotent', keys: false, pauseMs: 700 },
   'idempotent-no-keys': { delivery: 'idempotent', keys: false, gzip: true },
   'idempotent-concurrent': { delivery: 'idempotent', keys: false, concurrency: 20 },
@@ -59,15 +57,6 @@ const moves = numberArgument('moves', 500)
 const network = wordArgument('network', NETWORKS) ?? 'direct'
 const only = new RegExp(textArgument('only') ?? '')
 const directory = mkdtempSync(join(tmpdir(), 'sluice-leader-moves-'))
-const hasGateway = !process.argv.includes('--no-gateway')
-
-/** These can get an error for a stored request when a node stops, as the kafkajs page of the manual explains. */
-function mayRepeat({ delivery, isUnawaited, keys, concurrency }: SenderKind): boolean {
-  if (delivery === 'plain' || isUnawaited) return true
-  return (
-    (hasGateway || network === 'proxy') && delivery === 'idempotent' && (!keys || concurrency !== undefined)
-  )
-}
 
 if (network === 'proxy' && moves > 0) throw new Error('A proxy matters only in restarts. Pass --moves 0.')
 const { authority, settings, settingsOf, bootstrapOf, security, authorizeApp } = await clientNetwork(
@@ -78,7 +67,6 @@ const cluster = await BrokerCluster.start({
   settings: {
     'leader.imbalance.check.interval.seconds': '1',
     ...settings,
-    ...(textArgument('forwarding') === 'off' && { 'produce.forwarding.enable': 'false' }),
   },
   settingsOf,
 })
@@ -89,7 +77,7 @@ const senders = Object.entries(KINDS)
   .filter(([name]) => only.test(name))
   .map(
     ([name, kind]) =>
-      new StockSender(name, { ...kind, hasGateway }, TOPIC, {
+      new StockSender(name, kind, TOPIC, {
         brokers: bootstrap.split(','),
         ...security('app'),
       }),
@@ -121,19 +109,12 @@ function spread(values: number[]): string {
 /** A failed send fails the run, so the remaining rounds need not run. */
 const hasFailed = () => senders.some(({ failures }) => failures.length > 0)
 
-/** Prints the broker's warnings that kafkajs may drop records, as it does on an overloaded host. */
-async function shutDown(node: number): Promise<void> {
-  const { errors } = cluster.node(node)
-  await cluster.kill(node, 'SIGTERM')
-  for (const line of errors().split('\n')) if (line.includes('can drop records')) console.log(line)
-}
-
 async function restartNodes(): Promise<void> {
   const stopsMs: number[] = []
   for (let round = 0; round < restarts && !hasFailed(); round++) {
     const node = 1 + (round % 3)
     const startMs = performance.now()
-    await shutDown(node)
+    await cluster.kill(node, 'SIGTERM')
     stopsMs.push(performance.now() - startMs)
     await wake('down')
     await cluster.startNode(node)
@@ -188,7 +169,7 @@ try {
     await sluice('cluster', 'balance', '--pause')
     await moveLeaders(Math.floor(moves / 2))
     await sluice('node', 'drain', String(added), '--execute')
-    await shutDown(added)
+    await cluster.kill(added, 'SIGTERM')
     await wake('down')
   }
 
@@ -200,6 +181,10 @@ try {
   rmSync(directory, { recursive: true })
 }
 
-console.table(Object.fromEntries(senders.map(({ name, result }) => [name, result])))
-const violations = senders.flatMap((sender) => sender.violations({ mayRepeat: mayRepeat(sender.kind) }))
-conclude(violations, 'no acknowledged record was lost, and no send failed')
+const slowestMs = ({ timings }: StockSender) =>
+  Math.round(timings.reduce((most, one) => Math.max(most, one.durationMs), 0))
+console.table(
+  Object.fromEntries(senders.map((one) => [one.name, { ...one.result, slowestMs: slowestMs(one) }])),
+)
+const violations = senders.flatMap((sender) => sender.violations({ mayRepeat: false }))
+conclude(violations, 'no acknowledged record was lost or repeated, and no send failed')

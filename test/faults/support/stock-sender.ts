@@ -25,8 +25,8 @@ export interface SenderKind {
   readonly gzip?: boolean
   /** Gets every second record, in the same call. */
   readonly otherTopic?: string
-  /** With false, the producer disallows topic creation. */
-  readonly hasGateway?: boolean
+  /** `allowAutoTopicCreation` */
+  readonly allowsCreation?: boolean
 }
 
 export class StockSender {
@@ -54,7 +54,7 @@ export class StockSender {
     this.#createProducer = () =>
       kafka.producer({
         idempotent: kind.delivery !== 'plain',
-        allowAutoTopicCreation: kind.hasGateway,
+        allowAutoTopicCreation: kind.allowsCreation,
         ...(kind.delivery === 'transactional' && { transactionalId: name, maxInFlightRequests: 1 }),
       })
     this.#producer = this.#createProducer()

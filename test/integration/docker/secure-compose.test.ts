@@ -91,13 +91,14 @@ describe.skipIf(!hasDocker)('a Compose cluster from sluice security init', () =>
 
   test('loses nothing through a kill and a certificate rotation', { timeout: 120_000 }, async () => {
     const password = adminPassword()
-    const kafka = new kafkajs.Kafka({
+    const config = {
       brokers: NODES.map((node) => `localhost:${port + node}`),
       ssl: { ca: read('ca.pem') },
       sasl: { mechanism: 'scram-sha-512', username: 'admin', password },
       logLevel: kafkajs.logLevel.NOTHING,
       retry: { initialRetryTime: 50, maxRetryTime: 500, retries: 8 },
-    })
+    }
+    const kafka = new kafkajs.Kafka(config)
     const inContainer = (command: string) => compose.run('exec', '-T', 'sluice-1', ...command.split(' '))
     await inContainer(
       'sluice topic create orders --partitions 1 --replication-factor 3 -c min.insync.replicas=2',
@@ -108,7 +109,7 @@ describe.skipIf(!hasDocker)('a Compose cluster from sluice security init', () =>
       'node.pem',
       'server.properties',
     ])
-    const admin = kafka.admin()
+    const admin = new kafkajs.Kafka({ ...config, clientId: 'admin;sluice.direct' }).admin()
     const leader = (await admin.fetchTopicMetadata({ topics: ['orders'] })).topics[0]?.partitions[0]?.leader
     await admin.disconnect()
     const load = new NumberedLoad(kafka, 'orders')

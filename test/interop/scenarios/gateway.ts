@@ -3,13 +3,13 @@
  *
  *   npm run interop -- gateway
  *
- * sarama set to Kafka 2.0, kafka-go and kafkajs's admin run against 0.4.0, and against this checkout in both modes that have
- * gateways. Each cluster has four nodes, so that a gateway lacks some replicas.
+ * sarama set to Kafka 2.0, kafka-go and kafkajs's admin run against 0.4.0, and against this checkout.
+ * Each cluster has four nodes, so that a gateway lacks some replicas.
  */
 import { join } from 'node:path'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { BrokerCluster, type ClusterOptions } from '../../cluster/support/broker-cluster.ts'
-import { kafkaOf } from '../../cluster/support/kafkajs-client.ts'
+import { directAdminOf, kafkaOf } from '../../cluster/support/kafkajs-client.ts'
 import { conclude } from '../../faults/support/script.ts'
 import { execute } from '../../support/processes.ts'
 import { buildRelease, FIFTH_RELEASE } from '../../support/releases.ts'
@@ -40,19 +40,22 @@ async function runAdmin(admin): Promise<string> {
 async function resultsOf(options: ClusterOptions): Promise<Record<string, string>> {
   const cluster = await BrokerCluster.start({ nodes: 4, ...options })
   const admin = kafkaOf(cluster).admin()
+  const direct = directAdminOf(cluster)
   try {
     await admin.connect()
+    await direct.connect()
     await admin.createTopics({
       topics: GO_CLIENTS.map((topic) => ({ topic, numPartitions: 6, replicationFactor: 3 })),
     })
     const results = {}
     for (const name of GO_CLIENTS)
       results[name] = await execute([...program, cluster.bootstrap, name], { timeout: TIMEOUT_MS })
-    const [{ partitions }] = (await admin.fetchTopicMetadata({ topics: ['sarama'] })).topics
+    const [{ partitions }] = (await direct.fetchTopicMetadata({ topics: ['sarama'] })).topics
     const leaders = partitions.map(({ leader, replicas }) => leader === replicas[0]).join()
     return { ...results, admin: await runAdmin(admin), "the admin's leaders": leaders }
   } finally {
     await admin.disconnect()
+    await direct.disconnect()
     await cluster.close()
   }
 }
@@ -60,16 +63,11 @@ async function resultsOf(options: ClusterOptions): Promise<Record<string, string
 const directory = temporaryDirectory('sluice-gateway-')
 const release = join(buildRelease(FIFTH_RELEASE, directory.path), 'bin/sluice.js')
 const expected = await resultsOf({ programOf: () => release }).finally(() => directory.remove())
+/** sarama's admin sees its gateway as the leader. */
 const withoutLeaders = (text: string) => text.replace(/^the preferred.*\n/gm, '')
 
 const violations: string[] = []
-for (const mode of ['auto', 'always']) {
-  const results = await resultsOf({ settings: { 'produce.gateway.mode': mode } })
-  // In this mode, an admin sees its gateway as the leader.
-  if (mode === 'always') delete results["the admin's leaders"]
-  const comparable = mode === 'always' ? withoutLeaders : String
-  for (const [name, result] of Object.entries(results))
-    if (comparable(result) === comparable(expected[name])) console.log(`${mode}: ${name} is the same`)
-    else violations.push(`in mode ${mode}, ${name} got\n${result}\ninstead of\n${expected[name]}`)
-}
+for (const [name, result] of Object.entries(await resultsOf({})))
+  if (withoutLeaders(result) === withoutLeaders(expected[name])) console.log(`${name} is the same`)
+  else violations.push(`${name} got\n${result}\ninstead of\n${expected[name]}`)
 conclude(violations, 'every client got the results of 0.4.0')

@@ -83,7 +83,8 @@ describe('unlike kafkajs', () => {
       async (stage) => {
         const { cluster, client } = stage
         // With a gateway, kafkajs would store them too.
-        const options = { client: { retry: { retries: 30 } }, allowAutoTopicCreation: false }
+        await client.admin.updateFeatures([{ name: 'sluice.gateway', level: 0, allowDowngrade: true }])
+        const options = { client: { retry: { retries: 30 } } }
         const { producer } = await setUp(stage, options)
         const topic = 'replicated'
         await client.admin.createTopics([

@@ -1,6 +1,5 @@
-/** The findings of doctor that need TLS, logins, real files or a real kafkajs. */
+/** The findings of doctor that need TLS, logins or real files. */
 import { readFileSync, writeFileSync } from 'node:fs'
-import kafkajs from 'kafkajs'
 import { createAuthority, issueCertificate } from '../../../src/security/tls/certificates.ts'
 import type { Case } from '../follow.ts'
 
@@ -40,14 +39,6 @@ function offline(covers: string, config: string, finding: RegExp, remedy: RegExp
     remedy,
     follow: async (stage, _, state) => follow(stage, state),
   }
-}
-
-/** Sends to every partition. */
-async function sendWith(stage, options = {}) {
-  const producer = new kafkajs.Kafka(stage.kafkajsConfig).producer(options)
-  await producer.connect()
-  await producer.send({ topic: stage.topic, messages: Array(12).fill({ value: 'record' }) })
-  return producer
 }
 
 export const composeCases: Record<string, Case> = {
@@ -119,23 +110,6 @@ export const composeCases: Record<string, Case> = {
     finding: /certificate .* expires at/,
     remedy: /from (sluice security renew)\. No restart/,
     follow: (stage, [command]) => stage.run(command),
-  },
-
-  'kafkajs without a gateway': {
-    covers: ['seem to be kafkajs'],
-    on: ['compose', 'secured'],
-    async cause(stage) {
-      await stage.createTopic('-p 6')
-      return sendWith(stage, { allowAutoTopicCreation: false })
-    },
-    report: 'doctor',
-    finding: /seem to be kafkajs/,
-    remedy: /^Remove allowAutoTopicCreation: false/,
-    async follow(stage, _, direct) {
-      await direct.disconnect()
-      const producer = await sendWith(stage)
-      stage.cleanUps.push(() => producer.disconnect())
-    },
   },
 
   'voters on one host, in a config': offline(

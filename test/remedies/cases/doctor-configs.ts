@@ -69,13 +69,6 @@ export const doctorConfigCases: Record<string, Case> = {
     /would start even/,
     /^Remove security.downgrade.enable/,
   ),
-  'no forwarding': removal(
-    'Forwarding is off',
-    'produce.forwarding.enable',
-    'false',
-    /Forwarding is off/,
-    /^Remove produce.forwarding.enable/,
-  ),
   'a min ISR of 1 for transactions': removal(
     'is 1, so one',
     'transaction.state.log.min.isr',
@@ -122,6 +115,17 @@ export const doctorConfigCases: Record<string, Case> = {
     report: 'doctor',
     finding: /newer levels/,
     remedy: /run: (.*)$/,
+    follow: (stage, [command]) => stage.run(command),
+  },
+  'no gateways': {
+    covers: ['have no gateway'],
+    cause: (stage) =>
+      stage.settled(
+        updateFeatures(stage.connect(), [{ name: 'sluice.gateway', level: 0, allowDowngrade: true }]),
+      ),
+    report: 'doctor',
+    finding: /have no gateway/,
+    remedy: /with: (.*)$/,
     follow: (stage, [command]) => stage.run(command),
   },
 

@@ -131,7 +131,7 @@ const slowPartition: Case = {
   async cause(stage) {
     const one = await startGroup(stage)
     for (const partition of [0, 1]) await stage.write(1, { partition })
-    const fetchers = await fetchLikeKafkajs(stage, { allowAutoTopicCreation: true })
+    const fetchers = await fetchLikeKafkajs(stage, 'jobs')
     await commit(stage, one, [0, 1])
     await stage.write(1, { partition: 1 })
     await stage.pass(5_000)
@@ -139,21 +139,21 @@ const slowPartition: Case = {
   },
   report: 'group',
   finding: /^slow-partition-blocks: .* Member .* and meanwhile fetches none of the new records in \S+-1\.$/,
-  remedy: /set `allowAutoTopicCreation: (\w+)`/,
-  async follow(stage, [value], fetchers) {
+  remedy: /with `(\S+)` in the `clientId`/,
+  async follow(stage, [marker], fetchers) {
     for (const fetcher of fetchers) fetcher.disconnect()
-    const restarted = await fetchLikeKafkajs(stage, { allowAutoTopicCreation: value === 'true' })
+    const restarted = await fetchLikeKafkajs(stage, `jobs${marker}`)
     assert.equal(restarted.length, 2)
     await stage.pass(5_000)
   },
 }
 
 /** Fetches once from each leader that the metadata names. Resolves with their connections. */
-async function fetchLikeKafkajs(stage, options) {
+async function fetchLikeKafkajs(stage, clientId: string) {
   const { world } = stage.simulation.client('jobs')
   const connect = (nodeId: number) =>
-    new KafkajsConnection(world, 'jobs', { host: `node-${nodeId}`, port: 9092 })
-  const request = { topics: [{ name: stage.topic }], ...options }
+    new KafkajsConnection(world, clientId, { host: `node-${nodeId}`, port: 9092 })
+  const request = { topics: [{ name: stage.topic }] }
   const { topics } = await stage.settled(connect(1).request(metadata, 6, request))
 
   const fetchers = []

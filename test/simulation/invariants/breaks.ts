@@ -18,7 +18,7 @@ import {
   stoppedOn,
 } from './valid-history.ts'
 
-const kafkajsSend = { labels: ['k:0'], isKept: true, phase: 'faults', error: null }
+const kafkajsSend = { labels: ['k:0'], phase: 'faults', error: null }
 
 export const breaks: readonly (readonly [string, (history: History) => void])[] = [
   ['no lost writes', (history) => history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1']))],

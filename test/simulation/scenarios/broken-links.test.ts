@@ -82,30 +82,25 @@ it('keeps the clients of brokers that lack only the controller', async () => {
   expect(cluster.partitions(TOPIC).every(({ isr }) => isr.length === 3)).toBe(true)
 })
 
-it.each([true, false])(
-  'kafkajs continues when a leader that it reaches has moved (gateway: %s)',
-  async (hasGateway) => {
-    const cluster = await forwardingCluster()
-    const { simulation } = cluster
-    const application = await cluster.application({
-      name: 'app',
-      hasGateway,
-      phase: 'faults',
-      pauseMsMax: 40,
-    })
-    await simulation.pass(1_000)
-    for (const other of ['node-2', 'node-3']) {
-      simulation.links.block({ from: 'node-1', to: other, port: 9092 })
-      simulation.links.block({ from: other, to: 'node-1', port: 9092 })
-    }
-    await simulation.pass(25_000)
-    simulation.links.heal()
+it('kafkajs continues when a leader that it reaches has moved', async () => {
+  const cluster = await forwardingCluster()
+  const { simulation } = cluster
+  const application = await cluster.application({
+    name: 'app',
+    phase: 'faults',
+    pauseMsMax: 40,
+  })
+  await simulation.pass(1_000)
+  for (const other of ['node-2', 'node-3']) {
+    simulation.links.block({ from: 'node-1', to: other, port: 9092 })
+    simulation.links.block({ from: other, to: 'node-1', port: 9092 })
+  }
+  await simulation.pass(25_000)
+  simulation.links.heal()
 
-    const violations = await application.stop()
-    if (hasGateway) expect(violations).toEqual([])
-    expect(application.longestSendMs()).toBeLessThan(11_000)
-  },
-)
+  expect(await application.stop()).toEqual([])
+  expect(application.longestSendMs()).toBeLessThan(11_000)
+})
 
 it("gives no work to a broker that advertises another broker's address", async () => {
   const cluster = await sickCluster()

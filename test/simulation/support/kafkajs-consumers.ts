@@ -16,14 +16,13 @@ const RETRY = { retries: 5, initialRetryTime: 300, maxRetryTime: 30_000, factor:
 /** Each starts a consumer with kafkajs's defaults, and returns the function that stops it. */
 export const consumers = { model: startModel, library: startLibrary }
 
-async function startModel(world, { fromBeginning, allowAutoTopicCreation }, listener) {
+async function startModel(world, { fromBeginning, clientIdSuffix }, listener) {
   const consumer = new KafkajsConsumer(world, {
-    clientId: CLIENT_ID,
+    clientId: CLIENT_ID + clientIdSuffix,
     groupId: GROUP,
     topic: TOPIC,
     bootstrap: HOSTS.map((host) => ({ host, port: 9092 })),
     fromBeginning,
-    allowAutoTopicCreation,
     retry: DEFAULT_RETRY,
     sessionTimeoutMs: 30_000,
     rebalanceTimeoutMs: 60_000,
@@ -44,16 +43,16 @@ async function startModel(world, { fromBeginning, allowAutoTopicCreation }, list
 }
 
 /** The caller must undo the stubs of globals and the spies. */
-async function startLibrary(world, { fromBeginning, allowAutoTopicCreation }, listener) {
+async function startLibrary(world, { fromBeginning, clientIdSuffix }, listener) {
   useVirtualTime(world)
   const kafka = new Kafka({
-    clientId: CLIENT_ID,
+    clientId: CLIENT_ID + clientIdSuffix,
     brokers: HOSTS.map((host) => `${host}:9092`),
     retry: RETRY,
     logLevel: logLevel.NOTHING,
     socketFactory: (options) => virtualSocket(world.network, options),
   })
-  const consumer = kafka.consumer({ groupId: GROUP, allowAutoTopicCreation, retry: RETRY })
+  const consumer = kafka.consumer({ groupId: GROUP, retry: RETRY })
   consumer.on(consumer.events.GROUP_JOIN, ({ payload }) =>
     listener.onJoined(payload.memberId, payload.memberAssignment[TOPIC] ?? []),
   )

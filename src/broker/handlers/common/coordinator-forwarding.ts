@@ -1,7 +1,7 @@
 /**
  * Hides a move of a coordinator from the transactions of legacy producers.
  *
- * kafkajs sends AddPartitionsToTxn as a part of each Produce request, so its failure drops records in the same way. It does
+ * kafkajs sends AddPartitionsToTxn as a part of each Produce request, so its failure costs a retry of the send. It does
  * not retry the other requests of a transaction at all. Moves are rare, because it looks the coordinator up every time.
  */
 
@@ -10,13 +10,12 @@ import { coordinatorPartition } from '../../../coordination/coordinator-partitio
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { type Tagged, writeForwardedClient } from '../../../protocol/extensions/forwarding-tags.ts'
-import { endTxn } from '../../../protocol/messages/end-txn.ts'
 import type { Fields, StructInput, StructValue } from '../../../protocol/schema/field.ts'
 import type { Api } from '../../../protocol/schema/message.ts'
 import { limits } from '../../../runtime/limits.ts'
 import { pause } from '../../../runtime/scheduling/waiting.ts'
 import { isPeerDenial } from '../../forwarding/forwarded-write.ts'
-import { type LegacyProducer, mayBeKafkajs } from '../../forwarding/legacy-producer.ts'
+import { mayBeKafkajs } from '../../forwarding/legacy-producer.ts'
 import { LAST_LEGACY_TRANSACTION_VERSION } from '../../forwarding/legacy-producers.ts'
 import { atMostVersion } from '../../peers/broker-channel.ts'
 import { connectTo } from '../../peers/broker-request.ts'
@@ -43,7 +42,6 @@ export interface CoordinatorApi<Q extends Fields, R extends Fields> extends Pick
   readonly locate: (request: NoInfer<StructValue<Q>>) => {
     readonly topic: string
     readonly key: string
-    readonly producerId: bigint
   }
   readonly handle: NoInfer<(request: StructValue<Q>, call: Call<never>) => Promise<StructInput<R>>>
 }
@@ -63,7 +61,7 @@ export function serveByCoordinator<Q extends Fields, R extends Fields>(
       apiVersion <= LAST_LEGACY_TRANSACTION_VERSION && mayBeKafkajs(connection) && !connection.sharedAddress
     const producer = isLegacy ? call.broker.legacyProducers.admit(call.connection) : null
     if (producer === null) replyAsync(call, served.handle(request, call))
-    else replyAsync(call, new CoordinatorRequest(served, codesIn, request, call).run(producer))
+    else replyAsync(call, new CoordinatorRequest(served, codesIn, request, call).run())
   }
   return serve(served.api, served.access, handle, { ...served, forwardingDenial: served.errorResponse })
 }
@@ -88,22 +86,7 @@ class CoordinatorRequest<Q extends Fields, R extends Fields> {
     this.#call = call
   }
 
-  async run(producer: LegacyProducer): Promise<StructInput<R>> {
-    const { clientId, broker } = this.#call
-    producer.identify(clientId, this.#served.locate(this.#request).producerId)
-    producer.isTransactional = true
-    producer.coordinatorRequestsInFlight++
-    try {
-      return await this.#retry()
-    } finally {
-      producer.coordinatorRequestsInFlight--
-      producer.coordinatorRequestMs = broker.world.clock.monotonicMs()
-      if (this.#served.api.key === endTxn.key) producer.endTxnMs = producer.coordinatorRequestMs
-      broker.legacyProducers.onRequestEnded(producer)
-    }
-  }
-
-  async #retry(): Promise<StructInput<R>> {
+  async run(): Promise<StructInput<R>> {
     const { broker, connection } = this.#call
     const { clock } = broker.world
     const startMs = clock.monotonicMs()

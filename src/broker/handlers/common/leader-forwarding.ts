@@ -40,10 +40,7 @@ export function forwardedToLeaders<Request extends ByPartition, Response extends
 ): LeaderApi<Request, Response>['handle'] {
   return (request, call) => {
     const { apiVersion, connection, broker } = call
-    if (
-      api.isForwarded(request, apiVersion) &&
-      (connection.sharedAddress || broker.legacyProducers.gateway.isEnabled)
-    )
+    if (api.isForwarded(request, apiVersion) && broker.legacyProducers.gateway.serves(connection))
       replyAsync(call, serveByLeaders(api, request, call))
     else api.handle(request, call)
   }

@@ -43,9 +43,7 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
   readonly #writes: PartitionWrite[] = []
   readonly #releaseFrame: () => void
   #verification: RequestVerification | null = null
-  /** The response reports NOT_LEADER_OR_FOLLOWER, even if everything was stored. */
-  #isRedirected = false
-  /** The same, but nothing is stored. */
+  /** Nothing is stored, and the response reports NOT_LEADER_OR_FOLLOWER. */
   #isRefused = false
   #pendingSlot = -1
   /** Both counters start at 1. `start` holds that reference until it has started all writes. */
@@ -70,7 +68,7 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
     this.#isForwarded = forwardedFor !== null
     this.partitionsAwaitingRetry = this.#isForwarded ? new Set() : null
     this.producer = isLegacy ? legacyProducers.admit(call.connection) : null
-    this.mayReuseSequences = this.#isForwarded || (isLegacy && legacyProducers.isEnabled)
+    this.mayReuseSequences = this.#isForwarded || isLegacy
     this.#releaseFrame = call.keepFrame()
     if (this.producer !== null) this.#register(this.producer)
   }
@@ -80,9 +78,8 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
   }
 
   get hasOtherGateway(): boolean {
-    return (
-      this.producer?.isAtGateway === true && !this.call.broker.legacyProducers.gateway.isChosenFor(this.call)
-    )
+    const { gateway } = this.call.broker.legacyProducers
+    return gateway.isEnabled && !gateway.isChosenFor(this.call)
   }
 
   get address(): string {
@@ -163,33 +160,23 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
     else this.#complete()
   }
 
-  refuse(code: number = errorCode.NOT_LEADER_OR_FOLLOWER): void {
-    for (const write of this.#writes) if (!write.isSettled) write.failWithoutRetry(code)
-  }
-
   forwardUnacknowledged(): void {
     for (const write of this.#writes) write.failAck(errorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
   /** Keeps the frame, and its share of the memory budget, for as long as a write may have to be forwarded. */
   #register(producer: LegacyProducer): void {
-    const { broker, clientId } = this.call
+    const { broker } = this.call
     const nowMs = broker.world.clock.monotonicMs()
     this.retainFrame()
-    const records = this.#request.topicData[0]?.partitionData[0]?.records ?? NO_RECORDS
-    this.#pendingSlot = producer.onProduce(this, clientId, records, nowMs)
+    this.#pendingSlot = producer.onProduce(this, nowMs)
     // Kafka ignores the timeout unless acks=all, so other producers may send one too short for forwarding.
     const { timeoutMs } = this.#request
     this.deadlineMs = nowMs + Math.max(timeoutMs, this.acks === ACKS_ALL ? 0 : FORWARD_TIMEOUT_MS_MIN)
 
-    producer.isAtGateway ??= broker.legacyProducers.gateway.isChosenFor(this.call)
-    if (producer.redirect === 'refuse' || producer.redirect === 'store') {
-      if (producer.redirect === 'refuse' && this.acks !== ACKS_NONE) producer.proposeRefusal(this)
-      this.#isRedirected = true
-      producer.onRedirected(nowMs)
-    } else if (this.acks !== ACKS_NONE && broker.legacyProducers.leavingBrokers.mustRedirect(producer))
-      this.#isRedirected = true
-    else this.#isRefused = producer.isAtGateway && this.#needsOfflinePartition()
+    this.#isRefused =
+      this.acks !== ACKS_NONE &&
+      (broker.legacyProducers.refuses(producer.connection) || this.#needsOfflinePartition())
   }
 
   /**
@@ -197,9 +184,10 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
    * stores nothing of it. Other clients retry only the partitions that failed.
    */
   #needsOfflinePartition(): boolean {
-    const { apiVersion, broker } = this.call
-    const isKafkajs = apiVersion === LAST_LEGACY_PRODUCE_VERSION && mayBeKafkajs(this.call.connection)
-    if (!isKafkajs || this.acks === ACKS_NONE || broker.legacyProducers.router.isMetadataStale) return false
+    const { apiVersion, broker, connection } = this.call
+    const { gateway, router } = broker.legacyProducers
+    const isKafkajs = apiVersion === LAST_LEGACY_PRODUCE_VERSION && mayBeKafkajs(connection)
+    if (!isKafkajs || !gateway.serves(connection) || router.isMetadataStale) return false
     return this.#request.topicData.some(({ name, partitionData }) => {
       const partitions = topicByName(broker.quorum.image, name)?.partitions
       return partitionData.some(({ index }) => partitions?.get(index)?.leader === NO_LEADER)
@@ -245,40 +233,23 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
   /** Settles all writes after an internal error. That error closes the connection, so no response is sent. */
   #abandon(): void {
     this.#hadInternalError = true
-    this.refuse(errorCode.UNKNOWN_SERVER_ERROR)
+    for (const write of this.#writes)
+      if (!write.isSettled) write.failWithoutRetry(errorCode.UNKNOWN_SERVER_ERROR)
   }
 
   #complete(): void {
-    const { traffic, legacyProducers } = this.call.broker
+    const { traffic, legacyProducers, world } = this.call.broker
     // The forwarding broker counts the client's request.
     if (!this.#isForwarded)
       for (const write of this.#writes)
         traffic.onProduceCompleted(write.topicName, write.topic.topicId, write.errorCode !== 0)
 
     const { producer } = this
-    if (producer === null) {
-      this.#respond()
-      return
-    }
-    this.releaseFrame()
-    if (this.acks !== ACKS_NONE && legacyProducers.isHeld(producer))
-      legacyProducers.leavingBrokers.hold(producer, () => this.#respondToLegacy(producer))
-    else this.#respondToLegacy(producer)
-  }
-
-  #respondToLegacy(producer: LegacyProducer): void {
-    const { world, legacyProducers } = this.call.broker
-    producer.respondedMs = world.clock.monotonicMs()
-    producer.pending.delete(this.#pendingSlot)
-    legacyProducers.onRequestEnded(producer)
-
-    if (this.#isRedirected) producer.onRedirected(producer.respondedMs)
-    // Redirect only if every write succeeded. kafkajs acts on the first error of a response, so the redirect would hide
-    // a real error.
-    if (this.#isRedirected && this.#writes.every((write) => write.errorCode === 0)) {
-      const [first] = this.#writes
-      if (this.acks === ACKS_NONE) producer.connection.halfClose()
-      else if (first !== undefined) first.errorCode = errorCode.NOT_LEADER_OR_FOLLOWER
+    if (producer !== null) {
+      this.releaseFrame()
+      producer.respondedMs = world.clock.monotonicMs()
+      producer.pending.delete(this.#pendingSlot)
+      legacyProducers.onRequestEnded(producer)
     }
     this.#respond()
   }

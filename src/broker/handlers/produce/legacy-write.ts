@@ -131,8 +131,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
 
     const { producer, call } = this.origin
     if (producer !== null && this.errorCode === MAY_BE_STORED) this.errorCode = errorCode.REQUEST_TIMED_OUT
-    if (producer !== null && isRetriable(this.errorCode))
-      call.broker.legacyProducers.onGivenUp(producer, this)
+    if (producer !== null && isRetriable(this.errorCode)) call.broker.legacyProducers.onGivenUp(call, this)
     super.settle()
   }
 

@@ -107,7 +107,7 @@ export class SharedAdmission implements RequestInterceptor {
   }
 
   get #obstacle(): string | null {
-    return sharingObstacle(this.#services.quorum.image, this.#services.legacyProducers.isEnabled)
+    return sharingObstacle(this.#services.quorum.image)
   }
 
   #refuse(call: RequestContext & Call<unknown>, reason: string): false {

@@ -2,9 +2,7 @@
 
 import { limits } from '../../../runtime/limits.ts'
 import type { Network } from '../../../runtime/network.ts'
-import { metadataSteering } from '../../forwarding/metadata-steering.ts'
 import { anyErrorResponse } from '../../handlers/any-error-response.ts'
-import { endpointView } from '../../handlers/common/client-view.ts'
 import type { Handler } from '../../handlers/common/handler.ts'
 import type { BrokerServices } from '../../handlers/common/services.ts'
 import { memberRedirect } from '../../handlers/kafkajs/member-redirect.ts'
@@ -29,17 +27,11 @@ export function createListeners(
   const throttling = new Throttling(world.clock, quotas, (principal, address) =>
     authorizer.mayActAsNode(principal, address),
   )
-  const steering = metadataSteering({
-    clock: world.clock,
-    producers: services.legacyProducers,
-    image: () => quorum.image,
-    viewFor: (connection) => endpointView({ broker: services, connection }),
-  })
   const admission = new SharedAdmission(services, () => guard.state === 'current')
   const dispatcher = new Dispatcher(
     services,
     handlers,
-    [admission, guard, throttling, changeAudit(audit), memberRedirect(services), steering],
+    [admission, guard, throttling, changeAudit(audit), memberRedirect(services)],
     anyErrorResponse,
   )
   return new Listeners(

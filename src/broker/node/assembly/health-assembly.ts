@@ -85,8 +85,7 @@ export function assembleHealth(
   const cluster = new ClusterHealth(quorum, config, world, {
     impairments: () => node.impairments,
     brokenLinks: () => [...quorum.brokenLinks, ...probes.unreachable],
-    addressProblems: () =>
-      addressProblems(quorum.image, config, settings.boolean('produce.forwarding.enable')),
+    addressProblems: () => addressProblems(quorum.image, config),
     leaderRebalancing: () => ({
       isEnabled: settings.boolean('auto.leader.rebalance.enable'),
       intervalMs: settings.number('leader.imbalance.check.interval.seconds') * 1_000,

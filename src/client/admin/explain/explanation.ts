@@ -152,7 +152,7 @@ export const REMEDIES: Readonly<Record<Cause, string | null>> = {
   'consumer-slow': 'Add members, or make processing faster.',
   'commit-waits': COMMIT_WAITS_REMEDY,
   'slow-partition-blocks':
-    'In this kafkajs consumer, set `allowAutoTopicCreation: false` and a `partitionsConsumedConcurrently` above 1. Only the partitions of the same leader then wait.',
+    'Give this kafkajs consumer a `Kafka` object of its own with `;sluice.direct` in the `clientId`, and a `partitionsConsumedConcurrently` above 1. Only the partitions of the same leader then wait.',
   'too-few-partitions': 'More members would be idle. Add partitions, or process records concurrently.',
   'hot-partition': 'More members will not help. Choose keys that spread over the partitions.',
 }

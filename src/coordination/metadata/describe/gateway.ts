@@ -6,7 +6,7 @@
  */
 import { formatAddress } from '../../../common/address.ts'
 import { errorCode } from '../../../protocol/errors.ts'
-import type { MetadataRequest, MetadataResponseInput } from '../../../protocol/messages/metadata.ts'
+import type { MetadataResponseInput } from '../../../protocol/messages/metadata.ts'
 import { javaHashCode } from '../../coordinator-partition.ts'
 import { hasImpairment, hasReplicaImpairment, impairmentsOf } from '../../health/impairments.ts'
 import type { MetadataImage } from '../image/image.ts'
@@ -19,20 +19,6 @@ export const NO_GATEWAY = -1
 export interface GatewayClient {
   readonly clientId: string | null
   readonly listenerName: string
-}
-
-/**
- * `mode` is `produce.gateway.mode`. By default, kafkajs's producers and consumers allow the creation of topics. Its admin never
- * does, and programs read the leaders from it.
- */
-function isGatewayClient(request: MetadataRequest, apiVersion: number, mode: string | null): boolean {
-  if (apiVersion !== KAFKAJS_METADATA_VERSION) return false
-  return mode === 'always' || (mode === 'auto' && request.allowAutoTopicCreation)
-}
-
-/** A request for all topics gets the true leaders. */
-export function getsGatewayView(request: MetadataRequest, apiVersion: number, mode: string | null): boolean {
-  return request.topics !== null && isGatewayClient(request, apiVersion, mode)
 }
 
 /** MurmurHash3's finalizer, so that similar client ids get unrelated scores. */

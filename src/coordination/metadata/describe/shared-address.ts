@@ -21,11 +21,11 @@ export interface ListenerFacts {
   readonly sharedListener: (SharedAddress & { readonly name: string }) | null
 }
 
-/** Returns why no client can have a shared address, or null. `isForwarding` is `produce.forwarding.enable`. */
-export function sharingObstacle(image: MetadataImage, isForwarding: boolean): string | null {
-  if (!image.features.has(SHARED_ADDRESS_FEATURE))
-    return 'the upgrade is not finalized; run: sluice cluster upgrade'
-  return isForwarding ? null : 'it needs produce.forwarding.enable=true'
+/** Returns why no client can have a shared address, or null. */
+export function sharingObstacle(image: MetadataImage): string | null {
+  return image.features.has(SHARED_ADDRESS_FEATURE)
+    ? null
+    : 'the upgrade is not finalized; run: sluice cluster upgrade'
 }
 
 /**
@@ -54,13 +54,13 @@ export function hasBrokenLink(image: MetadataImage, brokerId: number): boolean {
 }
 
 /** One sentence for each address that several running brokers advertise, but at which they do not appear as one. */
-export function addressProblems(image: MetadataImage, node: ListenerFacts, isForwarding: boolean): string[] {
+export function addressProblems(image: MetadataImage, node: ListenerFacts): string[] {
   const obstacleOn = (listenerName: string): string | null => {
     if (listenerName === node.interBrokerListener)
       return 'they replicate through that listener; give each its own address there, and set shared.address'
     const isShared = listenerAddress(image, node, listenerName) !== null
     return isShared
-      ? sharingObstacle(image, isForwarding)
+      ? sharingObstacle(image)
       : 'other brokers advertise other addresses there; give all the same, or each its own'
   }
 

@@ -11,8 +11,6 @@ export interface ProducerClusterOptions {
   readonly clientId: string
   readonly topic: string
   readonly bootstrap: readonly { readonly host: string; readonly port: number }[]
-  /** With false, the producer gets the true leaders instead of a gateway. */
-  readonly allowAutoTopicCreation: boolean
 }
 
 export type ProducerWorld = Pick<World, 'clock' | 'network' | 'random'>
@@ -167,9 +165,9 @@ export class ProducerCluster {
   }
 
   async #fetchMetadata(): Promise<void> {
-    const { clientId, topic: name, allowAutoTopicCreation } = this.#options
+    const { clientId, topic: name } = this.#options
     const source = await this.anyBroker()
-    const request = { topics: [{ name }], allowAutoTopicCreation }
+    const request = { topics: [{ name }], allowAutoTopicCreation: false }
     const { brokers, topics } = await source.request(metadata, VERSIONS.metadata, request)
     if (![...this.#brokers.values()].includes(source)) source.disconnect()
     const partitions = topics.flatMap((topic) => topic.partitions)

@@ -24,9 +24,8 @@ export interface KafkajsOptions extends ProducerClusterOptions {
   readonly idempotent: boolean
   /** With these, every send belongs to the open transaction. */
   readonly transactions?: TransactionOptions
-  readonly onSent?: (batch: SentBatch, brokerId: number) => void
-  readonly onClosed?: (labels: readonly string[], brokerId: number) => void
-  readonly onAcknowledged?: (batch: AcknowledgedBatch, brokerId: number) => void
+  readonly onSent?: (batch: SentBatch) => void
+  readonly onAcknowledged?: (batch: AcknowledgedBatch) => void
 }
 
 export interface KafkajsRecord {
@@ -106,7 +105,7 @@ export class KafkajsProducer {
         const broker = await this.#cluster.connect(leader)
         if (!responded.has(broker))
           requests.push(() =>
-            this.#locked(leader, () => this.#produce(leader, broker, led)).then(() => responded.add(broker)),
+            this.#locked(leader, () => this.#produce(broker, led)).then(() => responded.add(broker)),
           )
       }
       await Promise.all(requests.map((request) => request()))
@@ -127,8 +126,8 @@ export class KafkajsProducer {
     return result
   }
 
-  async #produce(brokerId: number, broker: KafkajsConnection, batches: Batches): Promise<void> {
-    const { topic, onSent, onClosed, onAcknowledged } = this.#options
+  async #produce(broker: KafkajsConnection, batches: Batches): Promise<void> {
+    const { topic, onSent, onAcknowledged } = this.#options
     if (this.#transactions !== null) await this.#transactions.addPartitions(batches.map(([index]) => index))
 
     const { transactionalId, ...id } = this.#transactions?.session ?? { transactionalId: null, ...this.#id }
@@ -148,22 +147,20 @@ export class KafkajsProducer {
         topicData: [{ name: topic, partitionData }],
       }
       const { responses } = await broker.request(produce, VERSIONS.produce, request, () => {
-        for (const [partition, labels] of batches) onSent?.({ partition, labels }, brokerId)
+        for (const [partition, labels] of batches) onSent?.({ partition, labels })
       })
       const results = responses[0]?.partitionResponses ?? []
       for (const [at, { index, errorCode, baseOffset }] of results.entries())
         if (errorCode === 0)
-          onAcknowledged?.(
-            { partition: index, baseOffset: Number(baseOffset), labels: batches[at]?.[1] ?? [] },
-            brokerId,
-          )
+          onAcknowledged?.({
+            partition: index,
+            baseOffset: Number(baseOffset),
+            labels: batches[at]?.[1] ?? [],
+          })
       for (const { errorCode } of results) throwIfFailed(errorCode)
     } catch (error) {
       for (const [index, labels] of batches) this.#advanceSequence(index, -labels.length)
-      if (error instanceof KafkajsError && error.kind === 'closed') {
-        this.#cluster.remove(broker)
-        for (const [, labels] of batches) onClosed?.(labels, brokerId)
-      }
+      if (error instanceof KafkajsError && error.kind === 'closed') this.#cluster.remove(broker)
       throw error
     }
   }

@@ -21,7 +21,7 @@ import type { ProducerWorld } from './producer-cluster.ts'
 /** The manual promises no repeated record only for sends that are awaited and have keys. */
 type SendStyle = 'awaited' | 'concurrent' | 'without keys'
 
-const GATEWAY_STYLES = ['awaited', 'awaited', 'concurrent', 'without keys'] as const
+const STYLES = ['awaited', 'awaited', 'concurrent', 'without keys'] as const
 /** Longer than a planned restart, and shorter than the time in which a majority must end the open transactions. */
 const TRANSACTION_TIMEOUT_MS = 10_000
 const PAUSE_MS_MAX = [100, 400, 1_500] as const
@@ -40,7 +40,6 @@ class TransactionalApplication {
   readonly #simulation: Simulation
   readonly #history: KafkajsHistory
   readonly #name: string
-  readonly #hasGateway: boolean
   readonly #access: ClientAccess
   readonly #world: ProducerWorld
   readonly #random: SeededRandom
@@ -54,19 +53,17 @@ class TransactionalApplication {
     simulation: Simulation,
     history: KafkajsHistory,
     name: string,
-    hasGateway: boolean,
     balancer: Balancer | null = null,
   ) {
     this.#simulation = simulation
     this.#history = history
     this.#name = name
-    this.#hasGateway = hasGateway
     this.#access = accessOf(simulation, name, balancer)
     this.#world = this.#access.world
     // A stopping node closes the connections of a shared address, and kafkajs does not retry a transaction's requests.
     if (balancer !== null) this.phase = 'faults'
     this.#random = simulation.random.stream(`transactions of ${name}`)
-    this.#style = hasGateway ? this.#random.pick(GATEWAY_STYLES) : 'awaited'
+    this.#style = this.#random.pick(STYLES)
   }
 
   async run(isOver: () => boolean): Promise<void> {
@@ -154,13 +151,11 @@ class TransactionalApplication {
     if (transaction.hasOffset) await producer.transactions.sendOffset(this.#name, transaction.serial)
   }
 
-  /** Without a gateway, the manual advises one key per send. */
   #nextRecords({ serial, labels }: KafkajsTransaction): KafkajsRecord[] {
-    const sharedKey = this.#hasGateway ? null : this.#random.below(KEYS)
     return Array.from({ length: 1 + this.#random.below(RECORDS_MAX) }, () => {
       const label = `${this.#name}:${serial}.${labels.length}`
       labels.push(label)
-      return { label, key: this.#style === 'without keys' ? null : (sharedKey ?? this.#random.below(KEYS)) }
+      return { label, key: this.#style === 'without keys' ? null : this.#random.below(KEYS) }
     })
   }
 
@@ -174,7 +169,6 @@ class TransactionalApplication {
       topic: KAFKAJS_LEDGER.name,
       bootstrap: [...addresses.slice(first), ...addresses.slice(0, first)],
       idempotent: false,
-      allowAutoTopicCreation: this.#hasGateway,
       transactions: { transactionalId: this.#name, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS },
     })
     this.#producer = producer
@@ -197,8 +191,8 @@ export class KafkajsTransactionalWorkload implements Workload {
 
   constructor(simulation: Simulation, history: KafkajsHistory, balancer: Balancer | null = null) {
     this.#applications = [
-      new TransactionalApplication(simulation, history, 'kafkajs-transactional', true, balancer),
-      new TransactionalApplication(simulation, history, 'kafkajs-direct-transactional', false),
+      new TransactionalApplication(simulation, history, 'kafkajs-transactional', balancer),
+      new TransactionalApplication(simulation, history, 'kafkajs-second-transactional'),
     ]
   }
 

@@ -1,7 +1,7 @@
 /**
  * Runs kafkajs applications through planned moves, which must cost them nothing, and then through the faults.
  *
- * A crash can make a send fail or repeat records, and without a gateway drop them. So the planned moves have a phase of their
+ * A crash can make a send fail or repeat records. So the planned moves have a phase of their
  * own, before the first fault.
  */
 import { AdminError } from '../../../client/index.ts'
@@ -20,11 +20,12 @@ const MOVES_PER_RUN = 3
 const BETWEEN_MOVES_MS_MAX = 150
 const PLANNED_PAUSE_MS_MAX = [0, 30, 100, 2_000] as const
 const FAULT_PAUSE_MS_MAX = 400
+/** Two of each, so that a restart is likely to hit a gateway. */
 const KINDS = [
-  { name: 'kafkajs', idempotent: false, hasGateway: true },
-  { name: 'kafkajs-idempotent', idempotent: true, hasGateway: true },
-  { name: 'kafkajs-direct', idempotent: false, hasGateway: false },
-  { name: 'kafkajs-direct-idempotent', idempotent: true, hasGateway: false },
+  { name: 'kafkajs', idempotent: false, mayUseBalancer: true },
+  { name: 'kafkajs-idempotent', idempotent: true, mayUseBalancer: true },
+  { name: 'kafkajs-second', idempotent: false, mayUseBalancer: false },
+  { name: 'kafkajs-second-idempotent', idempotent: true, mayUseBalancer: false },
 ] as const
 const CONCURRENCY = [1, 1, 4] as const
 /** A smaller cluster cannot take writes while a node restarts. */
@@ -47,7 +48,7 @@ export class KafkajsWorkload implements Workload {
       (kind) =>
         new KafkajsApplication(simulation, history, {
           ...kind,
-          balancer: kind.hasGateway ? balancer : null,
+          balancer: kind.mayUseBalancer ? balancer : null,
           topic: KAFKAJS.name,
           hasKeys: random.chance(0.5),
           concurrency: random.pick(CONCURRENCY),

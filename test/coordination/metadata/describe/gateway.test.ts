@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest'
 import { impairmentRecords } from '../../../../src/coordination/health/impairments.ts'
 import {
   chooseGateway,
-  getsGatewayView,
   NO_GATEWAY,
   withDistinctAddresses,
   withGateway,
@@ -78,22 +77,6 @@ describe('the choice of a gateway', () => {
     expect(withGateway(response, gatewayId)).toBe(response)
   })
 })
-
-it.each([
-  [true, 'auto', 6, true, [{ name: 'a' }]],
-  [false, 'auto', 6, false, [{ name: 'a' }]],
-  [false, 'auto', 6, true, null],
-  [false, 'auto', 5, true, [{ name: 'a' }]],
-  [false, 'auto', 7, true, [{ name: 'a' }]],
-  [true, 'always', 6, false, [{ name: 'a' }]],
-  [false, 'always', 7, false, [{ name: 'a' }]],
-  [false, 'never', 6, true, [{ name: 'a' }]],
-])(
-  'the view is %s in mode %s for version %i, creation %s and topics %j',
-  (expected, mode, version, allowAutoTopicCreation, topics) => {
-    expect(getsGatewayView({ topics, allowAutoTopicCreation }, version, mode)).toBe(expected)
-  },
-)
 
 describe('brokers that advertise one address', () => {
   const brokers = [9092, 9092, 9093].map((port, index) => ({ nodeId: index + 1, host: 'host', port }))

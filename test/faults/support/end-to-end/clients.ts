@@ -16,8 +16,8 @@ export interface Client {
   close(): Promise<unknown>
 }
 
-export function createKafka(brokers: string[], library = kafkajs): kafkajs.Kafka {
-  return new library.Kafka({ brokers, logLevel: kafkajs.logLevel.NOTHING })
+export function createKafka(brokers: string[], library = kafkajs, clientId?: string): kafkajs.Kafka {
+  return new library.Kafka({ clientId, brokers, logLevel: kafkajs.logLevel.NOTHING })
 }
 
 export async function kafkajsClient(brokers: string[], name = 'kafkajs', library = kafkajs): Promise<Client> {

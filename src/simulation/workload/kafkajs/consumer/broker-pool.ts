@@ -18,8 +18,6 @@ export interface PoolOptions {
   readonly clientId: string
   readonly topic: string
   readonly bootstrap: readonly Address[]
-  /** With false, the consumer gets the true leaders instead of a gateway. */
-  readonly allowAutoTopicCreation: boolean
   /** The topic's true partition count, if a response with fewer partitions is to expire early. */
   readonly countPartitions?: () => number
 }
@@ -219,13 +217,13 @@ export class BrokerPool {
   }
 
   async #fetchMetadata(): Promise<void> {
-    const { clientId, topic: name, allowAutoTopicCreation } = this.#options
+    const { clientId, topic: name } = this.#options
     const source = await this.#anyBroker()
     const trueCount = this.#options.countPartitions?.() ?? 0
     const request = async () => {
       const { brokers, topics } = await source.request(metadata, {
         topics: [{ name }],
-        allowAutoTopicCreation,
+        allowAutoTopicCreation: true,
       })
       const partitions = topics.flatMap((topic) => topic.partitions)
       throwFirstError('Metadata', [...topics, ...partitions])

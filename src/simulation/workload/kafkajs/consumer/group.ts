@@ -1,5 +1,7 @@
 /** An application whose processes are the kafkajs consumers of one group. The seed selects their number and options. */
+
 import { topicByName } from '../../../../coordination/metadata/image/image.ts'
+import { DIRECT_MARKER } from '../../../../protocol/extensions/index.ts'
 import { pause } from '../../../../runtime/scheduling/waiting.ts'
 import type { SeededRandom } from '../../../../runtime/seeded-random.ts'
 import type { GroupPhase, KafkajsGroup, PlacedRecord } from '../../../kafkajs-group-history.ts'
@@ -74,7 +76,7 @@ export class Group {
       groupId: id,
       topic,
       fromBeginning: options.fromBeginning ?? random.chance(FROM_BEGINNING_SHARE),
-      allowAutoTopicCreation: random.chance(GATEWAY_SHARE),
+      hasGateway: random.chance(GATEWAY_SHARE),
       retry: random.pick(RETRIES),
       ...random.pick(TIMES),
       ...random.pick(SIZES),
@@ -127,7 +129,7 @@ export class Group {
       const consumer = new KafkajsConsumer(world, {
         ...this.#config,
         ...this.#listenersOf(name),
-        clientId,
+        clientId: this.#config.hasGateway ? clientId : `${clientId}${DIRECT_MARKER}`,
         bootstrap:
           bootstrap ??
           nodes

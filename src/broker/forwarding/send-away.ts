@@ -1,0 +1,69 @@
+/**
+ * Sends the kafkajs clients of a stopping broker to other gateways, so that no send is repeated. The broker responds to each
+ * request that it stores, and stores none after it has closed the connection (`LegacyProducers.refuses`).
+ *
+ * It prefers to close a connection in a pause. Refusing an idempotent producer's queued sends can leave a gap in its sequence
+ * numbers, which delays its next send (`maySkipSequences`).
+ */
+import { isActive } from '../../coordination/metadata/partitions/new-partition.ts'
+import { pause } from '../../runtime/scheduling/waiting.ts'
+import type { ClientConnection } from '../network/client-connection.ts'
+import type { Listeners } from '../network/listeners.ts'
+import type { ChannelServices } from '../peers/broker-channel.ts'
+import { type LegacyProducer, mayBeKafkajs } from './legacy-producer.ts'
+import type { LegacyProducers } from './legacy-producers.ts'
+
+const POLL_MS = 5
+/** A producer that has sends queued makes its next request within this time. */
+const PAUSE_MS = 10
+/** How long the broker waits for such a pause. */
+export const PAUSE_WAIT_MS = 1_000
+/** A transactional producer is expected to look up its coordinator again within this time. */
+export const LOOKUP_WAIT_MS = 4_000
+/** How long the broker waits for clients to close in return. Until then, it stores their requests with acks=0. */
+const CLOSE_WAIT_MS = 300
+/** How long it waits for the results of the writes that it has accepted. */
+const WRITE_WAIT_MS = 15_000
+
+interface StoppingServices extends ChannelServices {
+  readonly legacyProducers: LegacyProducers
+}
+
+/** Call when the broker has handed over its partitions, and so is no client's gateway. */
+export async function sendKafkajsAway(
+  { world: { clock, log }, quorum, config, legacyProducers: producers }: StoppingServices,
+  listeners: Pick<Listeners, 'stopListening' | 'connections'>,
+): Promise<void> {
+  const hasSuccessor = (): boolean =>
+    [...quorum.image.brokers.values()].some((broker) => broker.id !== config.nodeId && isActive(broker))
+  const until = async (msMax: number, isDone: () => boolean): Promise<void> => {
+    const endMs = clock.monotonicMs() + msMax
+    while (!isDone() && clock.monotonicMs() < endMs && hasSuccessor()) await pause(clock, POLL_MS)
+  }
+  const open = (): LegacyProducer[] =>
+    producers.all.filter(({ connection }) => mayBeKafkajs(connection) && connection.canRespond)
+  const mayLookUp = ({ lookupMs }: LegacyProducer): boolean => clock.monotonicMs() - lookupMs < LOOKUP_WAIT_MS
+
+  if (!producers.gateway.isEnabled && open().length > 0)
+    log.warn(
+      'kafkajs producers have no gateway, and can lose records in this shutdown. Run: sluice cluster upgrade',
+    )
+  producers.onLeaving()
+  await listeners.stopListening()
+
+  await until(PAUSE_WAIT_MS, () => {
+    for (const producer of open())
+      if (producer.idleMs(clock.monotonicMs()) >= PAUSE_MS && !mayLookUp(producer))
+        producer.connection.halfClose()
+    return open().length === 0
+  })
+  producers.isRefusing = true
+  // `LegacyProducers.redirectsLookup` makes such a producer disconnect.
+  await until(LOOKUP_WAIT_MS, () => !open().some(mayLookUp))
+
+  // A connection that has not produced yet may have its first request on the way.
+  const connections: ClientConnection[] = [...listeners.connections].filter(mayBeKafkajs)
+  for (const connection of connections) connection.halfClose()
+  await until(WRITE_WAIT_MS, () => producers.all.every(({ pending }) => pending.count === 0))
+  await until(CLOSE_WAIT_MS, () => connections.every(({ closed, busy }) => closed || busy))
+}
