@@ -17,7 +17,7 @@ export const forwardingMutations = [
   {
     name: 'a reused sequence is out of order',
     file: 'src/storage/producers/sequence-reuse.ts',
-    from: 'predecessor(entry, batch) !== undefined || (mayBeKafkajs && isRolledBack(entry, batch))',
+    from: 'predecessor(entry, batch) !== undefined || (mayBeKafkajs && isRolledBack(entry, batch) && isFresh(entry, batch))',
     to: 'false',
     invariant: 'kafkajs producers survive faults',
   },

@@ -90,29 +90,44 @@ function isNext(entry: ProducerEntry, batch: ProducerBatch): boolean {
  * 3. When all have failed, the sequence is back where it began, which may be before all five recent batches.
  *
  * kafkajs never raises its epoch to recover, so refusing that sequence would fail every later send.
- *
- * A delayed request has an old sequence too, and must be refused. So the batch's timestamp must be later than both:
+ */
+function isRolledBack({ batches }: ProducerEntry, batch: ProducerBatch): boolean {
+  return batches.some((recent) => indexIn(recent, batch.baseSequence) >= SEQUENCE_DISTANCE_MAX)
+}
+
+/**
+ * A delayed request can have any sequence, and must be refused. So the batch's timestamp must be later than both:
  * - the broker's time of the producer's last write, because an application may set timestamps out of order;
  * - the timestamps of the recent batches, because the client's clock may be ahead of the broker's.
  */
-function isRolledBack({ batches, lastTimestampMs }: ProducerEntry, batch: ProducerBatch): boolean {
-  const lastWriteMs = Math.max(lastTimestampMs, ...batches.map(({ timestampMs }) => timestampMs))
-  return (
-    batch.maxTimestampMs > lastWriteMs &&
-    batches.some((recent) => indexIn(recent, batch.baseSequence) >= SEQUENCE_DISTANCE_MAX)
-  )
+function isFresh({ batches, lastTimestampMs }: ProducerEntry, batch: ProducerBatch): boolean {
+  return batch.maxTimestampMs > Math.max(lastTimestampMs, ...batches.map(({ timestampMs }) => timestampMs))
+}
+
+/**
+ * Whether a batch of kafkajs may be stored although its predecessor has not arrived. That one may never come:
+ *
+ * 1. The producer has sends queued for its stopping gateway, and makes new ones to the next.
+ * 2. A queued send takes the sequence number 7, and a new one takes 8.
+ * 3. The stopping broker refuses the first, whose retry gets another number.
+ */
+export function maySkipSequences(entry: ProducerEntry, batch: ProducerBatch): boolean {
+  return batch.producerEpoch === entry.producerEpoch && !isNext(entry, batch) && isFresh(entry, batch)
 }
 
 /** False for a batch that Kafka's rules decide, such as the next unused sequence, a later one, or one of another epoch. */
 export function reusesSequence(entry: ProducerEntry, batch: ProducerBatch, mayBeKafkajs: boolean): boolean {
   if (batch.producerEpoch !== entry.producerEpoch) return false
   if (!isNext(entry, batch))
-    return predecessor(entry, batch) !== undefined || (mayBeKafkajs && isRolledBack(entry, batch))
+    return (
+      predecessor(entry, batch) !== undefined ||
+      (mayBeKafkajs && isRolledBack(entry, batch) && isFresh(entry, batch))
+    )
   return entry.batches.some((recent) => indexIn(recent, batch.baseSequence) <= recent.offsetDelta)
 }
 
 /**
- * Classifies a valid batch for which `reusesSequence` is true. The caller must wait until the log has written the
+ * Classifies a valid batch for which `reusesSequence` or `maySkipSequences` is true. The caller must wait until the log has written the
  * entry's batches.
  */
 export async function classifyReusedSequence(

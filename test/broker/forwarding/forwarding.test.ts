@@ -2,6 +2,7 @@
 
 import { describe, expect, it } from 'vitest'
 import { FORWARD_SEQUENCE_WAIT_MS } from '../../../src/broker/forwarding/leader-router.ts'
+import { PREDECESSOR_WAIT_MS } from '../../../src/broker/handlers/produce/legacy-write.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { writeForwardedClient } from '../../../src/protocol/extensions/forwarding-tags.ts'
 import { addOffsetsToTxn } from '../../../src/protocol/messages/add-offsets-to-txn.ts'
@@ -174,7 +175,7 @@ describe.each([1, 2])('below the min ISR, through broker %i', (via) => {
 })
 
 it('lets a batch wait for its predecessor, which comes through another broker', async () => {
-  const { connect, simulation, run, timed } = await forwardingCluster()
+  const { connect, simulation, run } = await forwardingCluster()
   const id = { producerId: 7_000n, producerEpoch: 0 }
   await run(connect(1).send('a', { ...id, baseSequence: 0 }))
   const overtaking = connect(1).send('c', { ...id, baseSequence: 2 })
@@ -182,10 +183,40 @@ it('lets a batch wait for its predecessor, which comes through another broker', 
   expect(await run(Promise.all([connect(2).send('b', { ...id, baseSequence: 1 }), overtaking]))).toEqual([
     1, 2,
   ])
+})
 
-  const { result, ms } = await timed(connect(1).send('e', { ...id, baseSequence: 4 }))
-  expect(result).toBe('OUT_OF_ORDER_SEQUENCE_NUMBER')
-  expect(ms).toBeLessThan(FORWARD_SEQUENCE_WAIT_MS + 200)
+describe.each([1, 2])('a batch whose predecessor never comes, through broker %i', (via) => {
+  async function start() {
+    const cluster = await forwardingCluster()
+    const connection = cluster.connect(via)
+    const send = (values, baseSequence, more = {}) =>
+      connection.send(values, { producerId: 7_000n, producerEpoch: 0, baseSequence, ...more })
+    await cluster.run(send('a', 0))
+    await cluster.simulation.pass(10)
+    return { ...cluster, send }
+  }
+
+  it.each([1, 2, 3])(
+    'is stored after a wait, and so is the next, with %i refused records',
+    async (refused) => {
+      const { send, timed, run, read, simulation } = await start()
+      const { result, ms } = await timed(send(['b', 'c'], 1 + refused))
+      expect(result).toBe(1)
+      expect(Math.abs(ms - PREDECESSOR_WAIT_MS)).toBeLessThan(200)
+
+      // kafkajs has taken back the numbers of the refused records.
+      await simulation.pass(2)
+      expect([await run(send('d', 3)), await run(send('e', 4))]).toEqual([3, 4])
+      expect(await read()).toEqual([...'abcde'])
+    },
+  )
+
+  it('is refused if it may be a delayed request', async () => {
+    const { send, timed } = await start()
+    const { result, ms } = await timed(send('b', 2, { timestampMs: 0 }))
+    expect(result).toBe('OUT_OF_ORDER_SEQUENCE_NUMBER')
+    expect(ms).toBeLessThan(FORWARD_SEQUENCE_WAIT_MS + 200)
+  })
 })
 
 it.each([1, 2])(

@@ -188,10 +188,10 @@ describe.each(WRITE_PATHS)('a kafkajs sequence before the recent batches, %s', (
     expect(await read()).toEqual([...'abcdefghijklmn'])
   })
 
-  it('is a delayed request otherwise, and a gap stays out of order', async () => {
+  it('is a delayed request otherwise, and so is one after a gap', async () => {
     const { send, read } = await afterSix()
     expect(await send(0, 'a', { timestampMs: 1 })).toBe(OUT_OF_ORDER)
-    expect(await send(7, 'h')).toBe(OUT_OF_ORDER)
+    expect(await send(7, 'h', { timestampMs: 1 })).toBe(OUT_OF_ORDER)
     expect(await read()).toEqual([...'abcdef'])
   })
 })

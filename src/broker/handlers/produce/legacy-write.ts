@@ -25,6 +25,7 @@ import {
 import type { ProducerEntry } from '../../../storage/producers/producer-entry.ts'
 import {
   classifyReusedSequence,
+  maySkipSequences,
   reusesSequence,
   type SequenceReuse,
 } from '../../../storage/producers/sequence-reuse.ts'
@@ -38,6 +39,8 @@ import { type LegacyProducer, mayBeKafkajs, mayBeKafkajsBatch } from '../../forw
 import type { Partition } from '../../partitions/partition.ts'
 import { PartitionWrite, type StoredRange, type TopicData, type WriteRequest } from './partition-write.ts'
 
+/** How long a batch of kafkajs waits for the one with the preceding sequence numbers, before it is stored without it. */
+export const PREDECESSOR_WAIT_MS = 1_000
 const NO_ATTEMPTS: readonly AppendAttempt[] = []
 /** Between brokers: an earlier attempt may have stored the write, so only its client may send it again. */
 const MAY_BE_STORED = errorCode.DUPLICATE_SEQUENCE_NUMBER
@@ -312,7 +315,12 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
     const batch = batches[0] as BatchInfo
     if (!this.origin.mayReuseSequences || !batch.hasProducer || batches.length > 1) return null
     const entry = log.producerEntry(batch.producerId)
-    return entry !== undefined && reusesSequence(entry, batch, this.mayBeKafkajs) ? entry : null
+    if (entry === undefined) return null
+    if (reusesSequence(entry, batch, this.mayBeKafkajs)) return entry
+    const waitedMs = this.origin.call.broker.world.clock.monotonicMs() - this.arrivedMs
+    return this.mayBeKafkajs && waitedMs >= PREDECESSOR_WAIT_MS && maySkipSequences(entry, batch)
+      ? entry
+      : null
   }
 
   async #compareWithStoredBatches(
