@@ -179,7 +179,7 @@ it('lets a batch wait for its predecessor, which comes through another broker', 
   const id = { producerId: 7_000n, producerEpoch: 0 }
   await run(connect(1).send('a', { ...id, baseSequence: 0 }))
   const overtaking = connect(1).send('c', { ...id, baseSequence: 2 })
-  await simulation.pass(500)
+  await simulation.pass(200)
   expect(await run(Promise.all([connect(2).send('b', { ...id, baseSequence: 1 }), overtaking]))).toEqual([
     1, 2,
   ])
@@ -202,7 +202,7 @@ describe.each([1, 2])('a batch whose predecessor never comes, through broker %i'
       const { send, timed, run, read, simulation } = await start()
       const { result, ms } = await timed(send(['b', 'c'], 1 + refused))
       expect(result).toBe(1)
-      expect(Math.abs(ms - PREDECESSOR_WAIT_MS)).toBeLessThan(200)
+      expect(Math.abs(ms - PREDECESSOR_WAIT_MS)).toBeLessThan(100)
 
       // kafkajs has taken back the numbers of the refused records.
       await simulation.pass(2)

@@ -40,7 +40,7 @@ import type { Partition } from '../../partitions/partition.ts'
 import { PartitionWrite, type StoredRange, type TopicData, type WriteRequest } from './partition-write.ts'
 
 /** How long a batch of kafkajs waits for the one with the preceding sequence numbers, before it is stored without it. */
-export const PREDECESSOR_WAIT_MS = 1_000
+export const PREDECESSOR_WAIT_MS = 250
 const NO_ATTEMPTS: readonly AppendAttempt[] = []
 /** Between brokers: an earlier attempt may have stored the write, so only its client may send it again. */
 const MAY_BE_STORED = errorCode.DUPLICATE_SEQUENCE_NUMBER
