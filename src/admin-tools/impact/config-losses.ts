@@ -64,6 +64,11 @@ function findHarms({ before, after }: Preview<TopicValues>, syncsByDefault: bool
       text: `retention changes from ${retentionText(old)} to ${retentionText(kept)}`,
       removes: kept,
     })
+  else if (Number.isFinite(kept.ms) && gains((values) => values['retention.basis'] === 'timestamp'))
+    harms.push({
+      text: `the retention of ${durationText(kept.ms)} counts from timestamps instead of arrival`,
+      removes: kept,
+    })
   if (gains((values) => hasPolicy(values, 'compact')))
     harms.push({ text: 'compaction starts, and keeps only the last record of each key', removes: 'any' })
   else if (hasPolicy(after, 'compact') && (falls('min.compaction.lag.ms') || falls('delete.retention.ms')))

@@ -11,6 +11,7 @@ import {
 const TOPIC_CONFIGS = {
   'cleanup.policy': ['delete', 'log.cleanup.policy'],
   'retention.ms': ['604800000', 'log.retention.ms', 'log.retention.minutes', 'log.retention.hours'],
+  'retention.basis': ['arrival'],
   'retention.bytes': ['-1', 'log.retention.bytes'],
   'min.compaction.lag.ms': ['0', 'log.cleaner.min.compaction.lag.ms'],
   'delete.retention.ms': ['86400000', 'log.cleaner.delete.retention.ms'],

@@ -102,7 +102,7 @@ class RecordCounter {
     )
   }
 
-  /** The ranges that lie beyond `retention` now. A broker deletes only whole segments of them. */
+  /** The ranges that lie beyond `retention` now. A broker deletes only whole segments of them, and by default none that arrived within it. */
   async findExpired(partitions: readonly TopicPartition[], { ms, bytes }: Retention): Promise<OffsetRange[]> {
     const sinceMs = Math.floor(this.cluster.calendar.wallMs() - ms)
     const [starts, ends, sizes, recent] = await Promise.all([

@@ -16,6 +16,7 @@ import {
   refreshCrc,
   setLeaderEpoch,
 } from '../../protocol/records/batch.ts'
+import type { Extent } from '../../protocol/stored/backup.ts'
 import { batchesIn, ExtentReader } from '../../storage/backup/extent-reader.ts'
 import {
   abortBatches,
@@ -83,7 +84,7 @@ export class ImportStep {
 
     const reader = new ExtentReader(extents, (extent) => this.#reader.read(extent))
     const rebuilder = this.#rebuilderOf(partition, copy)
-    for (const { endOffset } of extents) {
+    for (const { endOffset, arrivals } of extents) {
       const pieces = await reader.next()
       for (const block of pieces.filter(Buffer.isBuffer))
         for (const batch of batchesIn(block)) detachProducer(batch)
@@ -98,7 +99,12 @@ export class ImportStep {
         batches.push(...fillerBatches(nextOffset, baseOffset(batch, 0), epoch), batch)
         nextOffset = lastOffset(batch, 0) + 1
       }
-      await this.#append(partition, epoch, batches.concat(fillerBatches(nextOffset, endOffset, epoch)))
+      await this.#append(
+        partition,
+        epoch,
+        batches.concat(fillerBatches(nextOffset, endOffset, epoch)),
+        arrivals,
+      )
     }
     return extents.length === missing.length
   }
@@ -152,14 +158,19 @@ export class ImportStep {
   }
 
   /** Resolves when the whole log is committed. */
-  async #append(partition: Partition, epoch: number, batches: readonly Buffer[]): Promise<void> {
+  async #append(
+    partition: Partition,
+    epoch: number,
+    batches: readonly Buffer[],
+    arrivals?: Extent['arrivals'],
+  ): Promise<void> {
     for (const run of appendRuns(batches)) {
       const refusal = partition.leaderError(epoch) || partition.acksAllError
       if (refusal !== 0)
         throw new RetryableBackupError(
           `A partition that is being restored refuses writes: ${errorName(refusal)}`,
         )
-      await appendRun(partition.log, run, epoch, this.#services.world.clock.wallMs())
+      await appendRun(partition.log, run, epoch, this.#services.world.clock.wallMs(), arrivals)
     }
 
     const code = await new Promise<number>((settle) =>

@@ -151,7 +151,12 @@ export class UploadStep {
 
       const { content, endOffset } = outcome
       const leaderEpoch = log.leaderEpochOf(endOffset - 1)
-      pack.add(upload.extents, content, { baseOffset: upload.nextOffset, endOffset, leaderEpoch })
+      pack.add(
+        upload.extents,
+        content,
+        { baseOffset: upload.nextOffset, endOffset, leaderEpoch },
+        log.arrivals,
+      )
       upload.nextOffset = endOffset
       if (pack.draft.sizeBytes >= PACK_BYTES) await this.#send()
     }

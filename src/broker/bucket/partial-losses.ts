@@ -23,6 +23,7 @@ export async function fetchCorruptParts(store: BackupStore, segment: RemoteSegme
   const place = {
     objectKey: tierKeys.segment(segment),
     packId: segment.id,
+    arrivals: [],
     position: 0,
     sizeBytes: segment.indexPosition,
   }

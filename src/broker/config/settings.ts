@@ -176,6 +176,7 @@ export class Settings {
       deletes: policies.includes('delete'),
       compacts: policies.includes('compact'),
       retentionMs: numberValue(of('retention.ms')),
+      retentionBasis: textValue(of('retention.basis')) === 'timestamp' ? 'timestamp' : 'arrival',
       retentionBytes: numberValue(of('retention.bytes')),
       deleteRetentionMs: numberValue(of('delete.retention.ms')),
       minCompactionLagMs: numberValue(of('min.compaction.lag.ms')),

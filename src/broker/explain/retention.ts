@@ -1,7 +1,7 @@
 /** Why retention has not deleted the oldest segment of a log. */
 import { durationText } from '../../protocol/durations.ts'
 import type { RetentionCause } from '../../protocol/extensions/explain.ts'
-import { planRetention, type RetentionInput } from '../../storage/cleanup/retention-plan.ts'
+import { ageStartMs, planRetention, type RetentionInput } from '../../storage/cleanup/retention-plan.ts'
 
 interface Finding {
   readonly cause: RetentionCause
@@ -50,7 +50,7 @@ export function explainLimits(
       'retention-future-timestamp',
       `has a timestamp ${durationText(-ageMs)} in the future, so it ${expiry}`,
     ]
-  const age = `Its newest record is ${durationText(Math.max(0, ageMs))} old, so it ${expiry}`
+  const age = `Its newest record is ${durationText(Math.max(0, ageMs))} old by its ${config.retentionBasis}, so it ${expiry}`
   return isActive
     ? ['retention-active-segment', `is the active segment, and every write postpones its deletion. ${age}`]
     : ['retention-not-expired', `is deleted as a whole. ${age}`]
@@ -67,7 +67,7 @@ export function explainRetention(input: RetentionInput, checkIntervalMs: number)
   const [cause, text] =
     explainPlan(input, checkIntervalMs) ??
     explainLimits(input, {
-      newestMs: oldest.maxTimestampMs >= 0 ? oldest.maxTimestampMs : oldest.modifiedMs,
+      newestMs: ageStartMs(oldest, input.config),
       isActive: later.length === 0,
       bySize: `the later segments hold ${restBytes} of the ${input.config.retentionBytes} bytes of retention.bytes`,
     })

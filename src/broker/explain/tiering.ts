@@ -8,6 +8,7 @@ import {
   type RetentionInput,
 } from '../../storage/cleanup/retention-plan.ts'
 import type { TieringConfig } from '../../storage/log/log-config.ts'
+import { oldestAgeStartMs } from '../../storage/tiering/total-retention.ts'
 import { explainLimits, explainRetention } from './retention.ts'
 
 interface Finding {
@@ -86,7 +87,8 @@ function explainTotalRetention({ state, input, taskIntervalMs }: TieringFacts): 
 
   const { config, nowMs, segments } = input
   const subject = `The oldest segment in tiered storage (up to offset ${state.oldestEndOffset - 1})`
-  const hasExpired = config.deletes && config.retentionMs >= 0 && nowMs - state.oldestMs > config.retentionMs
+  const newestMs = oldestAgeStartMs(state, config)
+  const hasExpired = config.deletes && config.retentionMs >= 0 && nowMs - newestMs > config.retentionMs
   if (hasExpired || state.oldestEndOffset <= state.startOffset) {
     const message = `${subject} is due, and retention runs every ${durationText(taskIntervalMs)}`
     return [{ cause: 'retention-tiered-due', message }]
@@ -96,7 +98,7 @@ function explainTotalRetention({ state, input, taskIntervalMs }: TieringFacts): 
   const totalBytes =
     state.sizeBytes + sizeOf(segments.filter(({ baseOffset }) => baseOffset >= state.endOffset))
   const bySize = `retention.bytes deletes it once the later segments hold ${config.retentionBytes} bytes. With it, both tiers hold ${totalBytes}`
-  const [cause, text] = explainLimits(input, { newestMs: state.oldestMs, isActive: false, bySize })
+  const [cause, text] = explainLimits(input, { newestMs, isActive: false, bySize })
   return [{ cause, message: `${subject} ${text}` }]
 }
 

@@ -4,7 +4,13 @@ import { type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts
 import type { UnknownTaggedField } from '../../protocol/schema/field.ts'
 import { codeForVersion } from '../requests/legacy-error-codes.ts'
 import { FIRST_VERSION_WITH_TOPIC_IDS } from './fetch-sessions.ts'
-import { EPOCH_REACHED, type LogRestart, writePurgeMark, writeRestart } from './follower-tags.ts'
+import {
+  EPOCH_REACHED,
+  type LogRestart,
+  writeArrivals,
+  writePurgeMark,
+  writeRestart,
+} from './follower-tags.ts'
 import type { FetchedPartition } from './partition-fetch.ts'
 
 type TopicResponse = FetchResponseInput['responses'][number]
@@ -63,11 +69,13 @@ export function followerTags(part: FetchedPartition): UnknownTaggedField[] | und
   const restart = loadLogRestart(part)
   const isBelowMark = mark !== undefined && part.target.fetchOffset < mark.offset
   const mustSync = mustSyncEpoch(part)
-  if (!isBelowMark && restart === null && !mustSync) return undefined
+  const arrivals = part.partition?.log.pastArrivals(Number(part.target.fetchOffset), part.nextOffset) ?? null
+  if (!isBelowMark && restart === null && !mustSync && arrivals === null) return undefined
   return [
     ...(isBelowMark ? writePurgeMark(mark) : []),
     ...(restart === null ? [] : [writeRestart(restart)]),
     ...(mustSync ? [EPOCH_REACHED] : []),
+    ...(arrivals === null ? [] : [writeArrivals(arrivals)]),
   ]
 }
 

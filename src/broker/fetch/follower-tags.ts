@@ -2,6 +2,7 @@
 
 import { hasTag, type UnknownTaggedField } from '../../protocol/schema/field.ts'
 import { readTaggedInt64, writeTaggedInt64 } from '../../protocol/tagged-int64.ts'
+import type { ArrivalMark } from '../../storage/arrival/arrival-times.ts'
 import type { PurgeMark } from '../../storage/log/log-state.ts'
 import type { ProducerEntry } from '../../storage/producers/producer-entry.ts'
 import { decodeProducerSnapshot, encodeProducerSnapshot } from '../../storage/producers/producer-snapshot.ts'
@@ -80,6 +81,28 @@ export const EPOCH_REACHED: UnknownTaggedField = { tag: 10_003, data: Buffer.all
 
 export function hasReachedEpoch(fields: readonly UnknownTaggedField[] | undefined): boolean {
   return hasTag(fields, EPOCH_REACHED.tag)
+}
+
+const ARRIVALS_TAG = 10_004
+/** The end offset and the time, as float64. */
+const ARRIVAL_BYTES = 16
+
+/** In a Fetch response's partition: when its records arrived. Only a follower that is behind receives it. */
+export function writeArrivals(marks: readonly ArrivalMark[]): UnknownTaggedField {
+  const data = Buffer.allocUnsafe(marks.length * ARRIVAL_BYTES)
+  for (const [index, { endOffset, timeMs }] of marks.entries())
+    data.writeDoubleBE(timeMs, data.writeDoubleBE(endOffset, index * ARRIVAL_BYTES))
+  return { tag: ARRIVALS_TAG, data }
+}
+
+/** Returns undefined if the field is absent or has the wrong size. */
+export function readArrivals(fields: readonly UnknownTaggedField[] | undefined): ArrivalMark[] | undefined {
+  const data = fields?.find(({ tag }) => tag === ARRIVALS_TAG)?.data
+  if (data === undefined || data.length % ARRIVAL_BYTES !== 0) return undefined
+  return Array.from({ length: data.length / ARRIVAL_BYTES }, (_, index) => ({
+    endOffset: data.readDoubleBE(index * ARRIVAL_BYTES),
+    timeMs: data.readDoubleBE(index * ARRIVAL_BYTES + 8),
+  }))
 }
 
 const RESTART_TAG = 10_002

@@ -1,6 +1,10 @@
 /** What the replica fetcher does to a partition's log. Records and offsets that arrive once this broker leads are ignored. */
 import { errorCode } from '../../protocol/errors.ts'
-import { type AppendOutcome, appendFailure } from '../../storage/log/append/append-outcome.ts'
+import {
+  type AppendOptions,
+  type AppendOutcome,
+  appendFailure,
+} from '../../storage/log/append/append-outcome.ts'
 import type { Replica } from './partition-inputs.ts'
 
 interface FollowingReplica extends Replica {
@@ -22,13 +26,21 @@ export class FollowerLog {
     nowMs: number,
     released?: () => void,
     leaderHighWatermark = Number.POSITIVE_INFINITY,
+    arrivals?: AppendOptions['arrivals'],
   ): AppendOutcome {
     const { log, isLeader, assigned } = this.#replica
     if (isLeader || leaderEpoch !== assigned.leaderEpoch) {
       released?.()
       return appendFailure(errorCode.FENCED_LEADER_EPOCH, 'the records are from a different leader epoch')
     }
-    return log.append(records, { origin: 'replica', leaderEpoch, nowMs, released, leaderHighWatermark })
+    return log.append(records, {
+      origin: 'replica',
+      leaderEpoch,
+      nowMs,
+      released,
+      leaderHighWatermark,
+      arrivals,
+    })
   }
 
   followHighWatermark(offset: number): void {

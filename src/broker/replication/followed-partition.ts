@@ -18,6 +18,7 @@ import { errorCode } from '../../protocol/errors.ts'
 import { BATCH_HEADER_BYTES, baseOffset, lastOffsetDelta } from '../../protocol/records/batch.ts'
 import type { UnknownTaggedField } from '../../protocol/schema/field.ts'
 import type { World } from '../../runtime/world.ts'
+import type { ArrivalMark } from '../../storage/arrival/arrival-times.ts'
 import { appendFailure, type RecordsMemory } from '../../storage/log/append/append-outcome.ts'
 import type { LogRestart } from '../fetch/follower-tags.ts'
 import { writeLogSummary } from '../partitions/legacy-log-summary.ts'
@@ -44,12 +45,16 @@ export interface FollowedPartitionListener {
   onPersisted(followed: FollowedPartition): void
 }
 
+/** Includes what only the log needs. */
+export interface FollowedResponse extends LeaderResponse {
+  readonly restart?: LogRestart | null
+  readonly arrivals?: readonly ArrivalMark[] | undefined
+}
+
 interface FetchedRecords {
   readonly bytes: Buffer
   readonly memory: RecordsMemory
-  /** The leader's log may have purged tombstones and markers below this offset. */
-  readonly purgedOffset: number
-  readonly restart: LogRestart | null | undefined
+  readonly response: FollowedResponse
 }
 
 /** Reads the partition's current log, which a log directory move may replace. */
@@ -189,19 +194,14 @@ export class FollowedPartition implements FollowerListener {
   /** Handles the response to a fetch from position `sent`. `memory` holds the records. */
   onFetchResponse(
     sent: FollowerPosition,
-    response: LeaderResponse & { readonly restart?: LogRestart | null },
+    response: FollowedResponse,
     records: Buffer,
     memory: RecordsMemory,
   ): void {
     if (response.errorCode === 0) this.leaderHighWatermark = response.highWatermark
     this.#releaseRecords()
     memory.retain()
-    this.#records = {
-      bytes: records,
-      memory,
-      purgedOffset: response.purgeMark?.offset ?? 0,
-      restart: response.restart,
-    }
+    this.#records = { bytes: records, memory, response }
 
     const nowMs = this.#nowMs()
     const { leaderEpoch, fetchOffset } = sent
@@ -373,15 +373,16 @@ export class FollowedPartition implements FollowerListener {
 
   #append(): void {
     assert(this.#records !== null, 'a follower appends only what it has fetched')
-    const { bytes, memory, purgedOffset } = this.#records
+    const { bytes, memory, response } = this.#records
     const wallMs = this.#world.clock.wallMs()
-    const outcome = this.partition.log.inheritPurgeMark(purgedOffset)
+    const outcome = this.partition.log.inheritPurgeMark(response.purgeMark?.offset ?? 0)
       ? this.partition.asFollower.append(
           bytes,
           this.#machine.leaderEpoch,
           wallMs,
           retain(memory),
           this.leaderHighWatermark,
+          response.arrivals,
         )
       : appendFailure(errorCode.KAFKA_STORAGE_ERROR, "cannot store the leader's purged offset")
     if (outcome.ok) {
@@ -411,7 +412,7 @@ export class FollowedPartition implements FollowerListener {
   }
 
   #restartAt(offset: number): void {
-    const restart = this.#records?.restart
+    const restart = this.#records?.response.restart
     const producers = restart?.offset === offset ? restart.producers : []
     this.#truncate(offset, (log, done) => log.truncateFullyAndStartAt(offset, done, producers))
   }

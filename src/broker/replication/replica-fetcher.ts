@@ -16,7 +16,6 @@ import { backoffMs } from '../../common/backoff.ts'
 import { PartitionMap } from '../../common/collections/partition-map.ts'
 import { RecurringSet } from '../../common/collections/recurring-set.ts'
 import { messageOf } from '../../common/errors.ts'
-import type { LeaderResponse } from '../../coordination/replication/follower-events.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type Push, replicaPush } from '../../protocol/extensions/replica-push.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
@@ -27,7 +26,7 @@ import type { RecordsMemory } from '../../storage/log/append/append-outcome.ts'
 import {
   ACCEPTS_PUSHES,
   hasReachedEpoch,
-  type LogRestart,
+  readArrivals,
   readPurgeMark,
   readRestart,
   writeFetchSequence,
@@ -37,7 +36,7 @@ import { PeerConnection } from '../peers/peer-connection.ts'
 import { FetchSessionHandler } from './fetch-session-handler.ts'
 import { FetchablePartitions } from './fetchable-partitions.ts'
 import type { FetcherEnvironment } from './fetcher-environment.ts'
-import type { FollowedPartition, FollowerPosition } from './followed-partition.ts'
+import type { FollowedPartition, FollowedResponse, FollowerPosition } from './followed-partition.ts'
 import type { FollowerThrottle } from './follower-throttle.ts'
 import { fetchLeaderOffsets } from './leader-offsets.ts'
 import type { ReplicationMetrics } from './replication-metrics.ts'
@@ -75,7 +74,7 @@ type PartitionResponse = Partial<Pick<FetchedPart, 'errorCode' | 'divergingEpoch
   >
 
 /** Converts one partition of a Fetch response or of a push for the follower's state machine. */
-function leaderResponseOf(part: PartitionResponse): LeaderResponse & { readonly restart: LogRestart | null } {
+function leaderResponseOf(part: PartitionResponse): FollowedResponse {
   const { errorCode = 0, divergingEpoch: diverging } = part
   const hasDiverged = diverging !== undefined && diverging.endOffset >= 0n
   return {
@@ -87,6 +86,7 @@ function leaderResponseOf(part: PartitionResponse): LeaderResponse & { readonly 
     hasRecords: part.records !== null && part.records.length > 0,
     hasReachedEpoch: hasReachedEpoch(part._unknownTaggedFields),
     purgeMark: readPurgeMark(part._unknownTaggedFields),
+    arrivals: readArrivals(part._unknownTaggedFields),
     restart: readRestart(part._unknownTaggedFields),
   }
 }

@@ -11,7 +11,7 @@ import { emptyTier, type TierState, withManifest, withStart } from '../../coordi
 import { leaderEpoch } from '../../protocol/records/batch.ts'
 import { parseTierKeys, type RemoteSegment, type TierObject, tierKeys } from '../../protocol/stored/tier.ts'
 import { randomUuid } from '../../runtime/random.ts'
-import type { RetainedSegment } from '../../storage/cleanup/retention-plan.ts'
+import { ageStartMs, type RetainedSegment } from '../../storage/cleanup/retention-plan.ts'
 import { nullIfLost } from '../../storage/object-store/blocks.ts'
 import { readIntactCopy } from '../../storage/scrub/intact-copy.ts'
 import {
@@ -190,8 +190,8 @@ export class Adoption {
   #hasExpiredBelow({ startOffset, sizeBytes }: TierState): boolean {
     const { log } = this.#partition
     const { nowMs, config, segments } = log.retentionInput(this.#env.services.world.calendar.wallMs(), true)
-    const isOld = ({ maxTimestampMs, modifiedMs }: RetainedSegment): boolean =>
-      nowMs - (maxTimestampMs >= 0 ? maxTimestampMs : modifiedMs) > config.retentionMs
+    const isOld = (segment: RetainedSegment): boolean =>
+      nowMs - ageStartMs(segment, config) > config.retentionMs
     const passed = segments.filter((segment) => segment.baseOffset < startOffset && segment.sizeBytes > 0)
     // The lost history had an active segment as well.
     const isTooLarge =

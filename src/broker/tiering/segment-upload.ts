@@ -76,7 +76,7 @@ export class SegmentUpload {
 
   async #build(draft: ObjectDraft, baseOffset: number): Promise<RemoteSegment> {
     const { services, copyPacer } = this.#env
-    const { clock, calendar, random } = services.world
+    const { clock, random } = services.world
     const { directory, revision, boundOffset } = this.#range
     const endOffset = Math.min(boundOffset, this.#log.segmentAt(baseOffset).nextOffset)
     const builder = new SegmentBuilder({ directory, revision, id: randomUuid(random), baseOffset }, draft)
@@ -98,7 +98,7 @@ export class SegmentUpload {
     this.#checkLog(baseOffset)
     const aborts = this.#log.abortedRanges(baseOffset, builder.endOffset)
     if (aborts === null) throw this.#unreadable(baseOffset, 'its transaction index cannot be read')
-    return builder.finish(aborts, calendar.wallMs())
+    return builder.finish(aborts, this.#log.arrivals.timeOf(builder.endOffset - 1) ?? clock.wallMs())
   }
 
   /** Whether this or another partition has a backlog, or the disk needs the space. */

@@ -161,9 +161,12 @@ const schemaConfigs = {
   'confluent.value.subject.name.strategy': subjectNameStrategy,
 }
 
+/** Kafka does not have it, so it is hidden unless set. */
+const retentionBasis = { type: 'STRING', default: 'arrival', valid: '[arrival, timestamp]', internal: true }
+
 /** Kafka 4.3's are in alphabetical order. */
 export const topicDefinitions = definitionsOf(
-  { ...topicJson.configs, ...deadLetterConfigs.topic, ...schemaConfigs },
+  { ...topicJson.configs, ...deadLetterConfigs.topic, ...schemaConfigs, 'retention.basis': retentionBasis },
   false,
 )
 

@@ -237,6 +237,8 @@ export const supportedTopicConfigs: Readonly<Record<string, string>> = {
   'remote.log.copy.disable': 'Stops the uploads, and keeps what is uploaded.',
   'remote.log.delete.on.disable': 'Allows `remote.storage.enable=false`, which deletes what is uploaded.',
   'remote.storage.enable': 'Uploads closed segments to tiered storage.',
+  'retention.basis':
+    "Whether a record's age counts from the later of its `arrival` and its timestamp, or from its `timestamp` alone.",
   'retention.bytes': 'Partition size above which the oldest segments are deleted.',
   'retention.ms': 'Age at which segments are deleted.',
   'segment.bytes': 'Size at which a segment is rolled.',

@@ -34,6 +34,7 @@ export interface TierState {
   readonly maxTimestampMs: number
   /** Of the first segment, so that retention need not read the manifest to find that it has nothing to do. */
   readonly oldestMs: number
+  readonly oldestArrivedMs?: number
   readonly oldestEndOffset: number
   /**
    * The partition needs an adoption: the metadata may lack its last uploads, so it has no leader until the bucket was
@@ -72,11 +73,6 @@ export function emptyTier(offset: number): TierState {
   }
 }
 
-/** The time from which retention counts a segment's age. */
-export function ageStartMs({ maxTimestampMs, uploadedMs }: RemoteSegment): number {
-  return maxTimestampMs >= 0 ? maxTimestampMs : uploadedMs
-}
-
 /** The state after a manifest with these segments, of which there is at least one, was written for `revision`. */
 export function withManifest(
   state: TierState,
@@ -98,7 +94,8 @@ export function withManifest(
     segmentCount: segments.length,
     sizeBytes: segments.reduce((sum, { recordBytes }) => sum + recordBytes, 0),
     maxTimestampMs: segments.reduce((max, { maxTimestampMs }) => Math.max(max, maxTimestampMs), -1),
-    oldestMs: ageStartMs(first),
+    oldestMs: first.maxTimestampMs >= 0 ? first.maxTimestampMs : first.arrivedMs,
+    oldestArrivedMs: first.arrivedMs,
     oldestEndOffset: first.endOffset,
   }
 }

@@ -11,6 +11,8 @@ export const extentFields = {
   endOffset: float64(),
   // Of the offset before `endOffset`. A log with the same epoch there has the same records up to it (KIP-101).
   leaderEpoch: int32(),
+  // The records below each end offset had arrived by its time. The others count as arriving at the restore.
+  arrivals: array(struct({ endOffset: float64(), timeMs: float64() }), { tag: 0, default: [] }),
 }
 
 /** The `asOfMs` of a copy that was cut with its point. */

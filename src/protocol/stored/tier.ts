@@ -22,7 +22,8 @@ export const tierManifest = message({
         recordBytes: int32(),
         // -1 if no record has one.
         maxTimestampMs: float64(),
-        uploadedMs: float64(),
+        // An upper bound for the arrival of the records. Releases before 0.7.0 store the time of the upload.
+        arrivedMs: float64(),
         // Of the last batch.
         leaderEpoch: int32(),
       }),

@@ -3,6 +3,7 @@
 import { baseOffset, NO_TIMESTAMP } from '../../protocol/records/batch.ts'
 import { buildBatch, rebuildBatch } from '../../protocol/records/builder.ts'
 import { encodeControlRecord } from '../../protocol/records/control.ts'
+import type { ArrivalMark } from '../arrival/arrival-times.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { TransactionMarker } from '../producers/producer-entry.ts'
 
@@ -73,9 +74,10 @@ export async function appendRun(
   run: Buffer,
   leaderEpoch: number,
   nowMs: number,
+  arrivals: readonly ArrivalMark[] = [],
 ): Promise<void> {
   const { promise: written, resolve: released } = Promise.withResolvers<void>()
-  const outcome = log.append(run, { origin: 'replica', leaderEpoch, nowMs, released })
+  const outcome = log.append(run, { origin: 'replica', leaderEpoch, nowMs, arrivals, released })
   if (!outcome.ok) throw new Error(`Cannot write to ${log.directoryPath}: ${outcome.message}`)
 
   await written
@@ -98,6 +100,7 @@ export async function appendBlocks(
   blocks: readonly Buffer[],
   leaderEpoch: number,
   nowMs: number,
+  arrivals: readonly ArrivalMark[],
 ): Promise<void> {
   const writes: Promise<void>[] = []
   let queuedBytes = 0
@@ -107,7 +110,7 @@ export async function appendBlocks(
       await Promise.all(writes.splice(0))
       queuedBytes = block.length
     }
-    writes.push(appendRun(log, block, leaderEpoch, nowMs))
+    writes.push(appendRun(log, block, leaderEpoch, nowMs, arrivals))
   }
   await Promise.all(writes)
 }

@@ -1,5 +1,5 @@
 /**
- * Schedules retention, compaction and producer expiration for all logs.
+ * Schedules retention, compaction, producer expiration and the saving of arrival times for all logs.
  *
  * The work runs in time slices, so it does not delay clients. Compaction takes one log at a time, dirtiest
  * first.
@@ -37,6 +37,7 @@ export interface ReplicaRoles {
 }
 
 const POSTPONED_MS = 250
+const ARRIVAL_CHECK_INTERVAL_MS = 5_000
 
 const UNREPLICATED: ReplicaRoles = {
   isFollower: () => false,
@@ -83,6 +84,10 @@ export class CleanupScheduler {
     this.#repeat(
       () => producerCheckIntervalMs,
       () => this.expireProducers(),
+    )
+    this.#repeat(
+      () => ARRIVAL_CHECK_INTERVAL_MS,
+      () => this.checkpointArrivals(),
     )
     this.#repeat(cleanerBackoffMs, async () => {
       await this.#followLeadersRetention()
@@ -187,6 +192,8 @@ export class CleanupScheduler {
   async applyRetention(isScheduled = false): Promise<number> {
     let freedBytes = 0
     await this.#forEachLog((log) => {
+      // Only a scheduled round comes late enough after a start to rely on the clock.
+      if (isScheduled) log.arrivals.limitTo(log.state.environment.clock.wallMs())
       freedBytes += this.#applyRetentionTo(log, isScheduled)
     })
     return freedBytes
@@ -198,6 +205,14 @@ export class CleanupScheduler {
       const hasDeletedRecords = log.logStartOffset > log.state.segments.first.baseOffset
       if (hasDeletedRecords && this.#roles.isFollower(log)) this.#applyRetentionTo(log, false)
     })
+  }
+
+  /** One log at a time, so that appends share the disk with a single sync. */
+  async checkpointArrivals(): Promise<void> {
+    for (const log of [...this.#manager.logs()]) {
+      const saved = log.checkpointArrivals()
+      if (saved !== null) await saved
+    }
   }
 
   async expireProducers(): Promise<void> {

@@ -19,8 +19,8 @@ export interface RetainedSegment {
   readonly sizeBytes: number
   /** An upper bound for the record timestamps, or -1 if the records have none. */
   readonly maxTimestampMs: number
-  /** The file's modification time, used if the records have no timestamp. */
-  readonly modifiedMs: number
+  /** An upper bound for the arrival of the records. */
+  readonly arrivedMs: number
 }
 
 export interface UploadedPrefix {
@@ -43,7 +43,7 @@ export interface RetentionInput {
   readonly isDiskNearlyFull?: boolean
   /** Set if the partition is tiered. `config` then has the local retention. */
   readonly uploaded?: UploadedPrefix | null
-  readonly config: Pick<LogConfig, 'deletes' | 'retentionMs' | 'retentionBytes'>
+  readonly config: Pick<LogConfig, 'deletes' | 'retentionMs' | 'retentionBasis' | 'retentionBytes'>
 }
 
 export interface RetentionPlan {
@@ -53,6 +53,16 @@ export interface RetentionPlan {
   readonly rollsFirst: boolean
   /** The log start offset after the deletion. */
   readonly logStartOffset: number
+}
+
+/** The time from which retention counts a segment's age. */
+export function ageStartMs(
+  { maxTimestampMs, arrivedMs }: Pick<RetainedSegment, 'maxTimestampMs' | 'arrivedMs'>,
+  { retentionBasis }: Pick<LogConfig, 'retentionBasis'>,
+): number {
+  return retentionBasis === 'timestamp' && maxTimestampMs >= 0
+    ? maxTimestampMs
+    : Math.max(maxTimestampMs, arrivedMs)
 }
 
 type SegmentPredicate = (segment: RetainedSegment, index: number) => boolean
@@ -104,9 +114,8 @@ export function planRetention(input: RetentionInput): RetentionPlan {
   if (appliesConfigs && config.retentionMs >= 0) {
     count = countFrom(input, count, (segment) => {
       // Dropping an uploaded segment deletes no record, so a record from the future does not delay it (KAFKA-20609).
-      const { maxTimestampMs, modifiedMs } = segment
-      const usesFileTime = maxTimestampMs < 0 || (uploaded !== null && maxTimestampMs > nowMs)
-      return nowMs - (usesFileTime ? modifiedMs : maxTimestampMs) > config.retentionMs
+      const ignoresTimestamp = uploaded !== null && segment.maxTimestampMs > nowMs
+      return nowMs - (ignoresTimestamp ? segment.arrivedMs : ageStartMs(segment, config)) > config.retentionMs
     })
   }
 

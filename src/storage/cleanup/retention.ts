@@ -40,7 +40,7 @@ export function retentionInputOf(
     nowMs,
     logStartOffset,
     highWatermark,
-    segments: retainedSegments(state, verifies),
+    segments: retainedSegments(state, nowMs, verifies),
     isCorrupt,
     isDiskFull,
     isDiskNearlyFull,
@@ -128,13 +128,14 @@ export function applyRetention(log: RetainedLog, nowMs: number, replica: Replica
 }
 
 /** Timestamps are loaded lazily, because each one costs a read per segment. */
-function retainedSegments(state: LogState, verifies: boolean): RetainedSegment[] {
+function retainedSegments(state: LogState, nowMs: number, verifies: boolean): RetainedSegment[] {
   const { all } = state.segments
+  const nextOffsetAt = (index: number): number => all[index + 1]?.baseOffset ?? state.logEndOffset
   return all.map((segment, index) => ({
     baseOffset: segment.baseOffset,
-    nextOffset: all[index + 1]?.baseOffset ?? state.logEndOffset,
+    nextOffset: nextOffsetAt(index),
     sizeBytes: segment.sizeBytes,
-    modifiedMs: segment.modifiedMs,
+    arrivedMs: state.arrivals.timeOf(nextOffsetAt(index) - 1) ?? nowMs,
     get maxTimestampMs() {
       const indexedMs = verifies ? verifiedMaxTimestampMs(state, segment) : segment.maxTimestampMs
       return Math.max(indexedMs, segment.unindexedMaxTimestampMs)

@@ -1,5 +1,6 @@
 /** Reads what a log directory holds without locking or changing it. */
 import { type Disk, joinPath } from '../../runtime/disk.ts'
+import { ARRIVAL_FILE } from '../arrival/arrival-checkpoint.ts'
 import { readSmallFile } from '../atomic-file.ts'
 import { PURGED_OFFSET_FILE } from '../cleanup/purge-mark.ts'
 import { LEADER_EPOCH_FILE, PARTITION_METADATA_FILE } from '../log/metadata-files.ts'
@@ -24,6 +25,7 @@ const LOG_FILES = [
   LEADER_EPOCH_FILE,
   NEW_LOG_FILE,
   PURGED_OFFSET_FILE,
+  ARRIVAL_FILE,
   FIRST_SEGMENT_PREFIX,
   'quorum-state',
 ]

@@ -198,7 +198,9 @@ export class ReplicaMove {
     }
     if (!this.#followPurgeMark(source, future) || !this.#copyProducerState(source, future)) return
     const nowMs = this.#clock.wallMs()
-    const appended = future.append(bytes, { origin: 'replica', leaderEpoch: Number.MAX_SAFE_INTEGER, nowMs })
+    const arrivals = source.arrivals.between(future.logEndOffset, source.writtenOffset)
+    const leaderEpoch = Number.MAX_SAFE_INTEGER
+    const appended = future.append(bytes, { origin: 'replica', leaderEpoch, nowMs, arrivals })
     if (!appended.ok) this.#scheduleStep(REPLICA_MOVE_RETRY_MS)
     // Back off after a failed write, because the disk is probably still full.
     else future.whenDurable((durable) => this.#scheduleStep(durable ? 0 : REPLICA_MOVE_RETRY_MS))

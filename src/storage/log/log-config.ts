@@ -26,7 +26,7 @@ export interface TieringConfig {
 export interface LogConfig {
   /** `segment.bytes` */
   readonly segmentBytes: number
-  /** `segment.ms`, measured by record timestamps. */
+  /** `segment.ms`, measured by record timestamps, and by arrival if retention counts from that. */
   readonly segmentMs: number
   /** `segment.jitter.ms` */
   readonly segmentJitterMs: number
@@ -40,6 +40,8 @@ export interface LogConfig {
   readonly compacts: boolean
   /** `retention.ms`; -1 is unlimited. */
   readonly retentionMs: number
+  /** `retention.basis`: whether `retentionMs` counts from the later of arrival and timestamp, or from the timestamp alone. */
+  readonly retentionBasis: 'arrival' | 'timestamp'
   /** `retention.bytes`; -1 is unlimited. */
   readonly retentionBytes: number
   /** `delete.retention.ms`: how long a tombstone is retained after its first compaction. */
@@ -76,7 +78,7 @@ const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 const MiB = 1024 * 1024
 
-/** Kafka's defaults, except for group commit. */
+/** Kafka's defaults, except for group commit and retention by arrival. */
 export const defaultLogConfig: LogConfig = {
   segmentBytes: 1024 * MiB,
   segmentMs: 7 * DAY_MS,
@@ -86,6 +88,7 @@ export const defaultLogConfig: LogConfig = {
   deletes: true,
   compacts: false,
   retentionMs: 7 * DAY_MS,
+  retentionBasis: 'arrival',
   retentionBytes: -1,
   deleteRetentionMs: DAY_MS,
   minCompactionLagMs: 0,

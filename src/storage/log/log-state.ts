@@ -1,5 +1,6 @@
 /** The mutable state of one log, shared by the modules that append, read, truncate and clean it. */
 import { joinPath } from '../../runtime/disk.ts'
+import type { ArrivalTimes } from '../arrival/arrival-times.ts'
 import type { AtomicFile } from '../atomic-file.ts'
 import type { ProducerState } from '../producers/producer-state.ts'
 import type { SegmentList } from '../segment/segment-list.ts'
@@ -25,6 +26,11 @@ export interface LogState {
   readonly segments: SegmentList
   readonly epochs: LeaderEpochCache
   readonly epochFile: AtomicFile
+  /** Marks above the log end offset are left over from a truncation, and the next append drops them. */
+  readonly arrivals: ArrivalTimes
+  readonly arrivalFile: AtomicFile
+  /** The file exists and is valid. */
+  hasArrivalFile: boolean
   readonly producers: ProducerState
   logStartOffset: number
   logEndOffset: number
@@ -60,7 +66,7 @@ export function onDirRenamed(state: LogState, dir: string): void {
   const renamed = (path: string): string => dir + path.slice(state.dir.length)
   for (const segment of state.segments.all)
     for (const file of segment.pooledFiles()) file.onRenamed(renamed(file.path))
-  state.epochFile.onRenamed(renamed(state.epochFile.path))
+  for (const file of [state.epochFile, state.arrivalFile]) file.onRenamed(renamed(file.path))
   state.dir = dir
 }
 

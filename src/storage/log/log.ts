@@ -5,10 +5,17 @@ import { errorCode } from '../../protocol/errors.ts'
 import { DiskError } from '../../runtime/disk.ts'
 import { RecentValues } from '../../runtime/history/recent-values.ts'
 import { limits } from '../../runtime/limits.ts'
+import {
+  areArrivalsDue,
+  dateUnknownArrivals,
+  hasUnsavedArrivals,
+  saveArrivals,
+} from '../arrival/arrival-checkpoint.ts'
+import type { ArrivalMark, ArrivalTimes } from '../arrival/arrival-times.ts'
 import { type CleanupOwner, LogCleanup } from '../cleanup/log-cleanup.ts'
 import { retentionInputOf } from '../cleanup/retention.ts'
 import type { RetentionInput } from '../cleanup/retention-plan.ts'
-import { isTransient } from '../disk-errors.ts'
+import { awaitAll, isTransient } from '../disk-errors.ts'
 import { findAbortedTransactions } from '../producers/aborted-transactions.ts'
 import {
   describeProducer,
@@ -48,6 +55,9 @@ import type {
   TimestampedOffset,
 } from './read/read-outcome.ts'
 import { findMaxTimestamp, findTimestamp } from './read/timestamp-lookup.ts'
+
+/** A follower dates records by its own clock if it gets them this soon. */
+const FRESH_ARRIVAL_MS = 1_000
 
 export interface OpenedState extends SyncedState {
   readonly state: LogState
@@ -182,14 +192,20 @@ export class Log implements PartitionLog {
   get purgeMark(): PurgeMark {
     return this.state.purgeMark
   }
+  get arrivals(): ArrivalTimes {
+    return this.state.arrivals
+  }
   get isTruncating(): boolean {
     return this.#truncator.isPending
   }
   /** The log is open, and nothing is changing its files. */
   get isIdle(): boolean {
-    const isWriting =
-      this.writtenOffset < this.logEndOffset || this.syncer.isSyncing || this.state.epochFile.isWriting
+    const isWriting = this.writtenOffset < this.logEndOffset || this.#usesPath
     return !(isWriting || this.isTruncating || this.cleanup.isRewriting || this.#isOffline || this.isClosing)
+  }
+
+  get #usesPath(): boolean {
+    return this.syncer.isSyncing || this.state.epochFile.isWriting || this.state.arrivalFile.isWriting
   }
 
   setListener(listener: LogListener): void {
@@ -227,6 +243,7 @@ export class Log implements PartitionLog {
     if (this.#isOffline) return
     this.#isOffline = true
     for (const segment of this.state.segments.all) segment.pendingRebuild = null
+    this.state.arrivalFile.abandon()
     this.#writes.abandon(error)
     this.#listener.onOffline(error.message)
   }
@@ -254,7 +271,7 @@ export class Log implements PartitionLog {
    */
   renameDir(dir: string): boolean {
     const { state } = this
-    if (state.epochFile.isWriting || this.syncer.isSyncing) return false
+    if (this.#usesPath) return false
     state.environment.disk.rename(state.dir, dir)
     onDirRenamed(state, dir)
     return true
@@ -384,6 +401,32 @@ export class Log implements PartitionLog {
     return this.#verifications.begin(producerId, producerEpoch, supportsEpochBump ? 0 : baseSequence, nowMs)
   }
 
+  pastArrivals(fromOffset: number, toOffset: number): ArrivalMark[] | null {
+    if (toOffset <= fromOffset) return null
+    const { arrivals, environment } = this.state
+    const nowMs = environment.clock.wallMs()
+    const isFresh = nowMs - (arrivals.timeOf(fromOffset) ?? nowMs) < FRESH_ARRIVAL_MS
+    return isFresh ? null : arrivals.between(fromOffset, toOffset)
+  }
+
+  /** Saves the arrival times if they are due. Returns null if there is nothing to wait for. */
+  checkpointArrivals(): Promise<void> | null {
+    const { state } = this
+    // The end of a corrupt log is uncertain, and the file may describe more of it.
+    if (this.#isOffline || this.isClosing || this.#corruption !== null) return null
+    dateUnknownArrivals(state)
+    const { isFull, isStalled } = state.environment.volume
+    if (isFull || isStalled || !areArrivalsDue(state)) return null
+    return new Promise((resolve) => this.#saveArrivals(resolve))
+  }
+
+  #saveArrivals(done: () => void): void {
+    saveArrivals(this.state, (error) => {
+      if (error !== null && !isTransient(error) && !this.#isOffline) this.#onDiskFailed(error)
+      done()
+    })
+  }
+
   retentionInput(nowMs: number, verifies = false): RetentionInput {
     return retentionInputOf(this.state, this.corruption !== null, nowMs, verifies)
   }
@@ -446,7 +489,7 @@ export class Log implements PartitionLog {
     this.recoveryTracker.afterWrite()
   }
 
-  /** Syncs the log, writes its indexes, producer snapshot and epochs, and closes its files. */
+  /** Syncs the log, writes its indexes, producer snapshot, epochs and arrival times, and closes its files. */
   close(done: () => void): void {
     this.isClosing = true
     this.#writes.whenIdle(() => {
@@ -461,14 +504,25 @@ export class Log implements PartitionLog {
         done()
       }
       const finish = (): void => {
-        if (this.#corruption === null) this.recoveryTracker.finish(end)
-        else end()
+        if (this.#corruption === null) this.#finishFiles(end)
+        else {
+          this.state.arrivalFile.abandon()
+          end()
+        }
       }
       // A log that never had a record has nothing to lose, unless it starts above 0. Any other log must sync
       // its truncations too, because the next startup trusts whatever it finds after a clean shutdown.
       if (this.syncer.isUntouched && this.state.logEndOffset === 0) finish()
       else this.whenDurable(finish)
     })
+  }
+
+  #finishFiles(done: () => void): void {
+    const { state } = this
+    const finish = awaitAll(2, (error) => this.#onDiskFailed(error), done)
+    this.recoveryTracker.finish(() => finish(null))
+    if (hasUnsavedArrivals(state) || state.arrivalFile.isWriting) this.#saveArrivals(() => finish(null))
+    else finish(null)
   }
 
   /** The files are reopened on next use. */

@@ -6,6 +6,7 @@
  * and retention and the last stable offset respect it.
  */
 
+import type { ArrivalMark, ArrivalTimes } from '../arrival/arrival-times.ts'
 import type { RetentionInput } from '../cleanup/retention-plan.ts'
 import type { ProducerDescription, ProducerEntry } from '../producers/producer-entry.ts'
 import type { VerificationGuard } from '../producers/transaction-verification.ts'
@@ -64,6 +65,7 @@ export interface PartitionLog {
   readonly corruption: LogCorruption | null
   readonly integrity: LogIntegrity
   readonly purgeMark: PurgeMark
+  readonly arrivals: Pick<ArrivalTimes, 'timeOf' | 'between'>
 
   /** Replaces the previous listener. */
   setListener(listener: LogListener): void
@@ -147,6 +149,8 @@ export interface PartitionLog {
   openTransactions(): ProducerDescription[]
   hasOpenTransaction(producerId: bigint, producerEpoch: number): boolean
 
+  /** The marks that a follower needs with the offsets [fromOffset, toOffset). Null if they are so new that its own clock will do. */
+  pastArrivals(fromOffset: number, toOffset: number): ArrivalMark[] | null
   /** The current input for planning retention. With `verifies`, reading a segment's timestamp checks it against its batch. */
   retentionInput(nowMs: number, verifies?: boolean): RetentionInput
   /** How far the log end offset has advanced in about the last minute. */

@@ -5,6 +5,8 @@
 
 import { assert } from '../../common/assert.ts'
 import { joinPath } from '../../runtime/disk.ts'
+import { ARRIVAL_FILE, loadArrivals } from '../arrival/arrival-checkpoint.ts'
+import { ArrivalTimes } from '../arrival/arrival-times.ts'
 import { AtomicFile } from '../atomic-file.ts'
 import { loadPurgeMark, NEVER_PURGED, PURGED_OFFSET_FILE } from '../cleanup/purge-mark.ts'
 import { DELETED_TOPIC_ID, removeMarkedDir } from '../directories/deletion-marker.ts'
@@ -189,6 +191,7 @@ export function openLog(
   if (corruption === null) pruneSnapshots(state, upToLoaded)
   state.epochs.truncateFromStart(state.logStartOffset)
   if (has(PURGED_OFFSET_FILE)) loadPurgeMark(state)
+  loadArrivals(state, checkpoints.wasClean)
   verifyTransactionIndexes(state)
   state.markedFirstOffset = markedOffsetIn(files)
   if (state.markedFirstOffset !== state.segments.first.baseOffset) unmarkFirstSegment(state)
@@ -285,6 +288,9 @@ function newState(
     segments: new SegmentList(segments),
     epochs: new LeaderEpochCache(),
     epochFile: new AtomicFile(environment.disk, joinPath(identity.folder, LEADER_EPOCH_FILE)),
+    arrivals: new ArrivalTimes(),
+    arrivalFile: new AtomicFile(environment.disk, joinPath(identity.folder, ARRIVAL_FILE)),
+    hasArrivalFile: false,
     producers: new ProducerState(environment.producerBudget),
     logStartOffset: 0,
     logEndOffset: 0,

@@ -25,7 +25,7 @@ export interface SegmentFiles {
   readonly hasTimeIndex: boolean
   readonly hasTransactionIndex: boolean
   readonly hasTransactionChecksums?: boolean
-  /** The file's modification time, which retention uses for batches without timestamps. */
+  /** The file's modification time, which stands in for the times that corruption or a missing file hides. */
   readonly modifiedMs: number
 }
 

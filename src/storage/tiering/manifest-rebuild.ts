@@ -25,7 +25,6 @@ export interface ManifestSummary {
   readonly segmentCount: number
   readonly sizeBytes: number
   readonly maxTimestampMs: number
-  readonly oldestMs: number
   readonly lostRanges?: readonly (readonly [fromOffset: number, toOffset: number])[]
   readonly inherited?: Readonly<Record<string, number>> | undefined
 }
@@ -34,7 +33,7 @@ export interface ManifestSummary {
 export function placeholderFor(
   baseOffset: number,
   endOffset: number,
-  like: Pick<RemoteSegment, 'directory' | 'revision' | 'maxTimestampMs' | 'uploadedMs'>,
+  like: Pick<RemoteSegment, 'directory' | 'revision' | 'maxTimestampMs' | 'arrivedMs'>,
 ): RemoteSegment {
   const sizes = { indexPosition: 1, indexBytes: 1, recordBytes: 0 }
   return { ...like, ...sizes, id: ZERO_UUID, baseOffset, endOffset, leaderEpoch: -1 }
@@ -62,18 +61,18 @@ export function spliceSegments(
   ]
 }
 
-/** Reads the manifest, or rebuilds it. Retention counts the age of rebuilt segments without timestamps from `uploadedMs`. */
+/** Reads the manifest, or rebuilds it. Only the manifest has the arrival times, so rebuilt segments get `arrivedMs`. */
 export async function fetchSegments(
   store: TierStore,
   state: ManifestSummary,
-  uploadedMs = state.oldestMs,
+  arrivedMs = Number.POSITIVE_INFINITY,
 ): Promise<RemoteSegment[]> {
   if (state.manifestKey === null) return []
   try {
     return await store.readManifest(state.manifestKey)
   } catch (error) {
     const [manifest] = parseTierKeys([state.manifestKey])
-    const rebuilt = isLoss(error) && manifest ? await rebuild(store, state, manifest, uploadedMs) : null
+    const rebuilt = isLoss(error) && manifest ? await rebuild(store, state, manifest, arrivedMs) : null
     if (rebuilt === null) throw error
     return rebuilt
   }
@@ -83,11 +82,11 @@ async function rebuild(
   store: TierStore,
   state: ManifestSummary,
   manifest: TierObject,
-  uploadedMs: number,
+  arrivedMs: number,
 ): Promise<RemoteSegment[] | null> {
   // A restore gives up all offsets if their objects are ambiguous. The uploads must still continue.
   if (state.lostRanges?.some(([from, to]) => from <= state.startOffset && to >= state.endOffset))
-    return chain([], state, manifest)
+    return chain([], state, manifest, arrivedMs)
 
   const siblings = parseTierKeys(await store.objects.list(manifest.directory))
   const suffix = await fetchFromLaterManifest(store, state, manifest, siblings)
@@ -103,11 +102,11 @@ async function rebuild(
   for (const object of candidates) {
     const isInRange = object.endOffset > state.startOffset && object.endOffset <= boundOffset
     if (!isInRange || object.revision > manifest.revision) continue
-    const segment = await describeSegment(store, object, uploadedMs).catch(nullIfLost)
+    const segment = await describeSegment(store, object, arrivedMs).catch(nullIfLost)
     if (segment !== null) found.push(segment)
   }
 
-  const segments = chain([...found, ...suffix], state, manifest)
+  const segments = chain([...found, ...suffix], state, manifest, arrivedMs)
   return segments !== null && agreesWith(state, segments) ? segments : null
 }
 
@@ -133,12 +132,12 @@ async function fetchFromLaterManifest(
 export async function describeSegment(
   store: TierStore,
   { key, directory, revision, id, baseOffset, endOffset }: TierObject,
-  uploadedMs: number,
+  arrivedMs: number,
 ): Promise<RemoteSegment> {
   const range = await findLastBlock(store.objects, key)
   const { blocks } = decodeObject(key, tierIndex, await readBlocks(store, key, range))
   return {
-    ...{ directory, revision, id, baseOffset, endOffset, uploadedMs },
+    ...{ directory, revision, id, baseOffset, endOffset, arrivedMs },
     indexPosition: range.position,
     indexBytes: range.sizeBytes,
     recordBytes: range.position - blocks.length * envelopeBytes(store.cipher),
@@ -150,13 +149,14 @@ export async function describeSegment(
 /** Orders the segments and fills the gaps. Returns null if two segments overlap, unless they are attempts at the same upload. */
 function chain(
   found: readonly RemoteSegment[],
-  { startOffset, endOffset, maxTimestampMs, oldestMs }: ManifestSummary,
+  { startOffset, endOffset, maxTimestampMs }: ManifestSummary,
   { directory, revision }: TierObject,
+  arrivedMs: number,
 ): RemoteSegment[] | null {
   const segments: RemoteSegment[] = []
   const fillUpTo = (offset: number): void => {
     const baseOffset = segments.at(-1)?.endOffset ?? startOffset
-    const like = { directory, revision, maxTimestampMs, uploadedMs: oldestMs }
+    const like = { directory, revision, maxTimestampMs, arrivedMs }
     if (baseOffset < offset) segments.push(placeholderFor(baseOffset, offset, like))
   }
 

@@ -41,7 +41,7 @@ export class SegmentBuilder {
   }
 
   /** Adds the index, after which the draft can be uploaded. */
-  finish(aborts: SegmentIndex['aborts'], uploadedMs: number): RemoteSegment {
+  finish(aborts: SegmentIndex['aborts'], arrivedMs: number): RemoteSegment {
     const blocks = this.#blocks
     const index = this.#draft.add(encodeToBuffer(tierIndex, 0, { blocks, aborts }))
     return {
@@ -51,7 +51,7 @@ export class SegmentBuilder {
       indexBytes: index.sizeBytes,
       recordBytes: this.#recordBytes,
       maxTimestampMs: Math.max(...blocks.map(({ maxTimestampMs }) => maxTimestampMs)),
-      uploadedMs,
+      arrivedMs,
       leaderEpoch: this.#leaderEpoch,
     }
   }

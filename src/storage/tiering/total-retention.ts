@@ -1,6 +1,11 @@
 /** Applies `retention.ms` and `retention.bytes` to both tiers of a partition, counting each offset once. Does no I/O. */
 import type { RemoteSegment } from '../../protocol/stored/tier.ts'
-import { planRetention, type RetainedSegment, type RetentionInput } from '../cleanup/retention-plan.ts'
+import {
+  ageStartMs,
+  planRetention,
+  type RetainedSegment,
+  type RetentionInput,
+} from '../cleanup/retention-plan.ts'
 
 export interface UploadedRange {
   readonly startOffset: number
@@ -8,14 +13,23 @@ export interface UploadedRange {
   readonly segmentCount: number
   readonly sizeBytes: number
   readonly oldestMs: number
+  readonly oldestArrivedMs?: number | undefined
   readonly oldestEndOffset: number
+}
+
+/** The time from which retention counts the age of the first uploaded segment, or an earlier one. */
+export function oldestAgeStartMs(
+  { oldestMs, oldestArrivedMs = oldestMs }: UploadedRange,
+  config: RetentionInput['config'],
+): number {
+  return ageStartMs({ maxTimestampMs: oldestMs, arrivedMs: oldestArrivedMs }, config)
 }
 
 /** Whether the manifest is worth reading. The `RetentionInput` describes the leader's local log. */
 export function mayExpire(range: UploadedRange, { nowMs, config, segments }: RetentionInput): boolean {
   if (range.segmentCount === 0 || range.oldestEndOffset <= range.startOffset) return true
   const sizeBytes = segments.reduce((sum, segment) => sum + segment.sizeBytes, range.sizeBytes)
-  const isTooOld = config.retentionMs >= 0 && nowMs - range.oldestMs > config.retentionMs
+  const isTooOld = config.retentionMs >= 0 && nowMs - oldestAgeStartMs(range, config) > config.retentionMs
   return isTooOld || (config.retentionBytes >= 0 && sizeBytes > config.retentionBytes)
 }
 
@@ -30,7 +44,7 @@ export function planTotalRetention(
     nextOffset: segment.endOffset,
     sizeBytes: segment.recordBytes,
     maxTimestampMs: segment.maxTimestampMs,
-    modifiedMs: segment.uploadedMs,
+    arrivedMs: segment.arrivedMs,
   }))
   // The active segment stays in the list even if it is empty, because it marks the end.
   const rest = local.segments

@@ -144,14 +144,14 @@ export class LogWriter {
 
     const nextOffset = Math.max(copy.startOffset, log.logEndOffset)
     const rebuilder = new LogRebuilder({ nextOffset, leaderEpoch: log.latestLeaderEpoch, open })
-    for (const { sizeBytes } of copy.extents.slice(extentCount)) {
+    for (const { sizeBytes, arrivals } of copy.extents.slice(extentCount)) {
       const { buffers, lost } = await rebuilder.add(await extents.next())
       const losses = lossesOf(image, copy, lost)
       checkLosses(losses, acceptsLoss)
 
       // The first batch may begin with records that were deleted before the point.
       if (buffers[0] !== undefined) await startAt(Math.min(copy.startOffset, baseOffset(buffers[0], 0)))
-      await appendBlocks(log, buffers, epoch, clock.wallMs())
+      await appendBlocks(log, buffers, epoch, clock.wallMs(), arrivals)
       for (const buffer of buffers) free(buffer)
       this.#onExtentWritten(log, rebuilder.open, losses)
       onProgress(sizeBytes, false)

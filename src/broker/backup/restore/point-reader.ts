@@ -46,7 +46,9 @@ const missing = (key: string): UnreadableObject => new UnreadableObject(key, 'is
 function extentOf(segment: RemoteSegment, startOffset: number, givenUp: readonly OffsetRange[]): CopyExtent {
   const { id: packId, baseOffset, endOffset, leaderEpoch, indexPosition: sizeBytes } = segment
   const objectKey = tierKeys.segment(segment)
-  const extent = { packId, position: 0, sizeBytes, baseOffset, endOffset, leaderEpoch, objectKey, segment }
+  const arrivals = Number.isFinite(segment.arrivedMs) ? [{ endOffset, timeMs: segment.arrivedMs }] : []
+  const offsets = { baseOffset, endOffset, leaderEpoch }
+  const extent = { packId, position: 0, sizeBytes, ...offsets, arrivals, objectKey, segment }
   const wanted = rangesOutside(
     { fromOffset: Math.max(baseOffset, startOffset), toOffset: endOffset },
     givenUp,
@@ -96,6 +98,7 @@ export class PointReader {
           baseOffset: startOffset,
           endOffset,
           leaderEpoch,
+          arrivals: [],
           fault,
         },
       ]

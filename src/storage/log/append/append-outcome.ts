@@ -5,6 +5,7 @@
  * write later, through `LogListener.onWritten`, `onDurable` or `onFailed`.
  */
 
+import type { ArrivalMark } from '../../arrival/arrival-times.ts'
 import type { VerificationGuard } from '../../producers/transaction-verification.ts'
 import type { BatchInfo } from '../../segment/batch-info.ts'
 
@@ -32,10 +33,12 @@ export interface AppendOptions {
    * that it fetched from: batches with a higher epoch are not appended.
    */
   readonly leaderEpoch: number
-  /** Wall-clock time, for LogAppendTime and the timestamp limits. */
+  /** Wall-clock time, for the arrival, LogAppendTime and the timestamp limits. */
   readonly nowMs: number
   /** For a replica: the batches from this offset on are newly produced. If it is absent, all batches may be old. */
   readonly leaderHighWatermark?: number
+  /** For a replica: when the batches arrived at their source. Those that the marks do not cover arrive now. */
+  readonly arrivals?: readonly ArrivalMark[] | undefined
   /** The result of the caller's validation of these records. Without it, the log validates them synchronously. */
   readonly validated?: InspectedBatches
   /** The guard from `beginVerification`, for a client's transactional batches (KIP-890). */

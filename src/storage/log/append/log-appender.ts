@@ -247,7 +247,7 @@ export class LogAppender {
 
     let segment: Segment
     try {
-      segment = this.#segmentFor(inspected, first, endOffset - 1, options.nowMs, changes)
+      segment = this.#segmentFor(inspected, first, endOffset - 1, options, changes)
     } catch (error) {
       return this.#onRollFailed(toDiskError(error), changes)
     }
@@ -265,6 +265,9 @@ export class LogAppender {
     segment.sizeBytes += sizeBytes
     const endOffsetBefore = state.logEndOffset
     state.logEndOffset = endOffset
+    state.arrivals.truncateTo(endOffsetBefore)
+    if (options.arrivals !== undefined) state.arrivals.inherit(options.arrivals, endOffset)
+    if (state.arrivals.endOffset < endOffset) state.arrivals.add(endOffset, options.nowMs, position === 0)
     this.#writer.enqueue({
       segment,
       position,
@@ -303,7 +306,7 @@ export class LogAppender {
     { sizeBytes }: InspectedBatches,
     first: BatchInfo,
     lastOffset: number,
-    nowMs: number,
+    { nowMs, arrivals }: AppendOptions,
     changes: readonly ProducerChange[],
   ): Segment {
     const { segments, config, logEndOffset, environment } = this.#state
@@ -311,10 +314,11 @@ export class LogAppender {
     // Verify the time index before appending to it. New entries would hide a corrupt last entry, and the segment's max
     // timestamp would be lost.
     if (!active.isTimeIndexVerified) verifiedMaxTimestampMs(this.#state, active)
+    const arrivedMs = arrivals?.find(({ endOffset }) => endOffset > first.baseOffset)?.timeMs ?? nowMs
     const isFull =
       active.sizeBytes > Math.min(config.segmentBytes, environment.volume.segmentBytesMax) - sizeBytes ||
       active.isIndexFull(config.segmentIndexBytes) ||
-      this.#exceedsRollTime(active, first.maxTimestampMs)
+      this.#exceedsRollTime(active, first.maxTimestampMs, arrivedMs)
 
     // Roll at the log end offset even if compaction on the leader left a gap, because recovery truncates a
     // log at a gap between segments. The exception is a gap too large for the index.
@@ -324,13 +328,17 @@ export class LogAppender {
     return segments.active
   }
 
-  #exceedsRollTime(active: Segment, timestampMs: number): boolean {
-    const { compacts, maxCompactionLagMs, segmentMs } = this.#state.config
+  #exceedsRollTime(active: Segment, timestampMs: number, arrivedMs: number): boolean {
+    const { config, arrivals } = this.#state
+    const { compacts, maxCompactionLagMs, segmentMs, retentionBasis } = config
     // The active segment is never compacted, so it must roll within the maximum compaction lag.
     const ageMsMax = compacts ? Math.min(segmentMs, maxCompactionLagMs) : segmentMs
+    const rollMs = ageMsMax - this.#jitterMs(active, ageMsMax)
     const firstTimestampMs = active.firstTimestampMs
+    if (firstTimestampMs >= 0 && timestampMs - firstTimestampMs > rollMs) return true
+    // Each arrival postpones the segment's expiry, so it must roll even if the timestamps do not advance.
     return (
-      firstTimestampMs >= 0 && timestampMs - firstTimestampMs > ageMsMax - this.#jitterMs(active, ageMsMax)
+      retentionBasis === 'arrival' && arrivedMs - (arrivals.timeOf(active.baseOffset) ?? arrivedMs) > rollMs
     )
   }
 
