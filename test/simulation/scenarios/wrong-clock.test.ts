@@ -231,6 +231,8 @@ describe.each([[[1]], [[1, 2, 3]]])('after a jump and a power loss of the nodes 
     const cluster = await clockCluster({ nodes: replicas.length, replicas, configs })
     const { simulation } = cluster
     await cluster.fill()
+    // Records whose arrival is not saved yet would count as new after the power loss.
+    await simulation.pass(6_000)
     for (const id of replicas) cluster.setSkew(id, MONTH_MS)
     await simulation.pass(1_000)
     for (const node of simulation.nodes) node.losePower()
