@@ -100,12 +100,15 @@ describe('a log directory that Kafka wrote', () => {
     expect(txn.abortedTransactions(0, 8).map((entry) => entry.firstOffset)).toEqual([0])
   })
 
-  it('is byte-identical after a clean shutdown, and loads again', async () => {
+  it('only gains the arrival times in a clean shutdown, and loads again', async () => {
     const { manager, path } = await open('whole-clean')
     const before = new Map(TOPICS.map((topic) => [topic, filesOf(join(path, partitionDirName(topic, 0)))]))
     await manager.stop(7)
-    for (const topic of TOPICS)
-      expect(filesOf(join(path, partitionDirName(topic, 0))), topic).toEqual(before.get(topic))
+    for (const topic of TOPICS) {
+      const after = filesOf(join(path, partitionDirName(topic, 0)))
+      after.delete('arrival-time-checkpoint')
+      expect(after, topic).toEqual(before.get(topic))
+    }
     expect(readFileSync(join(path, '.kafka_cleanshutdown'), 'utf8')).toBe('{"version":0,"brokerEpoch":7}')
     const again = createManager([path])
     again.openDirectories()
