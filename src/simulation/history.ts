@@ -273,6 +273,8 @@ export interface DiskObservation {
   readonly replicas: readonly ReplicaObservation[]
   /** How far the fastest node's wall clock is ahead of true time. */
   readonly clockAheadMs?: number
+  /** How far the slowest one is behind. */
+  readonly clockBehindMs?: number
 }
 
 /** The metadata image after one batch of the final metadata log. */

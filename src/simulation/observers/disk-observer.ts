@@ -72,9 +72,9 @@ export class DiskObserver {
         }))
       }),
     )
-    const clockAheadMs =
-      Math.max(...this.#nodes.map(({ clockErrors }) => wallMs(atMs, clockErrors))) - EPOCH_MS - atMs
-    this.#history.observations.push({ atMs, replicas, clockAheadMs })
+    const skewsMs = this.#nodes.map(({ clockErrors }) => wallMs(atMs, clockErrors) - EPOCH_MS - atMs)
+    const clocks = { clockAheadMs: Math.max(...skewsMs), clockBehindMs: -Math.min(...skewsMs) }
+    this.#history.observations.push({ atMs, replicas, ...clocks })
   }
 
   #filesOf(node: SimulatedNode): DirectoryFiles {

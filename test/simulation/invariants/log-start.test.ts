@@ -23,6 +23,14 @@ it('accepts expired records, by the fastest clock', () => {
   expect(logStartIsJustified(history)).toEqual([])
 })
 
+it('counts from the arrival of a record with an old timestamp, by the slowest clock', () => {
+  const history = startingAt(120)
+  for (const sent of history.sends) Object.assign(sent, { timestampMs: 0, invokedMs: 30 })
+  expect(logStartIsJustified(history)).toEqual(['t-0 began at offset 2 at 120 ms, before w:1 had expired'])
+  history.observations.push({ ...observationOf(25, []), clockBehindMs: 20 })
+  expect(logStartIsJustified(history)).toEqual([])
+})
+
 it.each([
   [2, 99, 0],
   [1, 99, 1],

@@ -1,6 +1,7 @@
 /**
  * A record acknowledged with acks=all falls below the log start offset only after it has expired, or after a DeleteRecords
- * request that covers it. The invariants on lost writes and dirty reads do not look below that offset.
+ * request that covers it. It expires by the later of its timestamp and its arrival, which is not before it was sent.
+ * The invariants on lost writes and dirty reads do not look below that offset.
  *
  * Each log start offset is judged when it is first seen, because a short retention has expired everything by the end.
  */
@@ -29,10 +30,13 @@ export function logStartIsJustified(history: History): string[] {
       const violation = `${topic}-${partition} began at offset ${startOffset} at ${atMs} ms`
       if (retentionMs === Number.POSITIVE_INFINITY) return [`${violation}, although nothing expires`]
 
-      const expiredMs = latestWallMs(history, atMs) - retentionMs
+      const { aheadMs, behindMs } = clockErrorsBy(history, atMs)
+      const expiredMs = EPOCH_MS + atMs + aheadMs - retentionMs
       const early = acknowledged.find(
-        ({ baseOffset, labels, timestampMs = 0 }) =>
-          baseOffset < startOffset && baseOffset + labels.length > deletedOffset && timestampMs > expiredMs,
+        ({ baseOffset, labels, invokedMs, timestampMs = 0 }) =>
+          baseOffset < startOffset &&
+          baseOffset + labels.length > deletedOffset &&
+          Math.max(timestampMs, Math.floor(EPOCH_MS + invokedMs - behindMs)) > expiredMs,
       )
       if (early !== undefined) return [`${violation}, before ${early.labels.at(-1)} had expired`]
     }
@@ -63,11 +67,12 @@ function logStartsOf({ startReads, observations, topics }: History, log: FinalLo
     })
 }
 
-/** No node's wall clock has shown a later time by `atMs`. */
-function latestWallMs({ observations }: History, atMs: number): number {
+/** No node's wall clock has been further off by `atMs`. */
+function clockErrorsBy({ observations }: History, atMs: number): { aheadMs: number; behindMs: number } {
   const next = binarySearch(observations.length, (index) => (observations[index]?.atMs ?? 0) >= atMs)
-  const aheadMs = observations
-    .slice(0, next + 1)
-    .reduce((most, one) => Math.max(most, one.clockAheadMs ?? 0), 0)
-  return EPOCH_MS + atMs + aheadMs
+  const seen = observations.slice(0, next + 1)
+  return {
+    aheadMs: seen.reduce((most, one) => Math.max(most, one.clockAheadMs ?? 0), 0),
+    behindMs: seen.reduce((most, one) => Math.max(most, one.clockBehindMs ?? 0), 0),
+  }
 }
