@@ -15,8 +15,6 @@ it('keeps only the records of the last week', async () => {
           'retention.ms': 7 * DAY_MS,
           // Retention deletes whole segments, so roll one per day.
           'segment.ms': DAY_MS,
-          // Only the cluster's clock advances, so let the broker set the timestamps.
-          'message.timestamp.type': 'LogAppendTime',
         },
       },
     ],

@@ -240,7 +240,7 @@ export const supportedTopicConfigs: Readonly<Record<string, string>> = {
   'retention.basis':
     "Whether a record's age counts from the later of its `arrival` and its timestamp, or from its `timestamp` alone.",
   'retention.bytes': 'Partition size above which the oldest segments are deleted.',
-  'retention.ms': 'Age at which segments are deleted.',
+  'retention.ms': 'Age at which segments are deleted; see `retention.basis`.',
   'segment.bytes': 'Size at which a segment is rolled.',
   'segment.index.bytes': 'Index size at which a segment is rolled.',
   'segment.jitter.ms': 'Largest random amount by which a segment rolls early.',
