@@ -185,7 +185,12 @@ it('warns once of records that have expired when they are written', async () => 
   const ids = [
     await create('CREATE STREAM hourly WITH (RETENTION_MS=3600000) AS SELECT * FROM history;'),
     await create('CREATE STREAM daily WITH (RETENTION_MS=86400000) AS SELECT * FROM history;'),
+    await create('CREATE STREAM arriving WITH (RETENTION_MS=3600000) AS SELECT * FROM history;'),
   ]
+  const set = { 'retention.basis': 'timestamp' }
+  await virtual.run(
+    client.admin.alterConfigs(['HOURLY', 'DAILY'].map((name) => ({ type: 'topic', name, set }))),
+  )
   for (const hours of [2, 3]) {
     await send('history', { value: '{}', timestampMs: virtual.world.clock.wallMs() - hours * 3_600_000 })
     await virtual.pass(8_000)
@@ -194,6 +199,7 @@ it('warns once of records that have expired when they are written', async () => 
   const explained = await api.execute(ids.map((id) => `EXPLAIN ${id};`).join(''))
   expect(explained.map(({ queryDescription }) => queryDescription.warnings)).toMatchObject([
     [{ kind: 'output-expired', message: containing('to topic HOURLY, whose retention.ms is 3600000') }],
+    [],
     [],
   ])
 })

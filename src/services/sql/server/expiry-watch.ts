@@ -1,4 +1,7 @@
-/** Notices a query that writes records older than their topic's retention, which the broker then deletes within minutes. */
+/**
+ * Notices a query that writes records older than their topic's retention, if that counts from timestamps. The broker then
+ * deletes them within minutes. Apache Kafka always counts so, and Sluice with `retention.basis=timestamp`.
+ */
 import type { Client } from '../../../client/index.ts'
 import { bestEffort } from '../../../common/errors.ts'
 import type { Clock, Timer } from '../../../runtime/clock.ts'
@@ -62,6 +65,12 @@ export class ExpiryWatch {
       retentionMs >= 0 &&
       configOf('cleanup.policy').includes('delete') &&
       configOf('message.timestamp.type') !== 'LogAppendTime'
-    return expires ? retentionMs : Number.POSITIVE_INFINITY
+    if (!expires) return Number.POSITIVE_INFINITY
+    const usesTimestamps = configOf('retention.basis') === 'timestamp' || !(await this.#isSluice())
+    return usesTimestamps ? retentionMs : Number.POSITIVE_INFINITY
+  }
+
+  async #isSluice(): Promise<boolean> {
+    return (await this.#client.admin.describeFeatures()).some(({ name }) => name.startsWith('sluice.'))
   }
 }
