@@ -190,8 +190,10 @@ export class Adoption {
   #hasExpiredBelow({ startOffset, sizeBytes }: TierState): boolean {
     const { log } = this.#partition
     const { nowMs, config, segments } = log.retentionInput(this.#env.services.world.calendar.wallMs(), true)
-    const isOld = (segment: RetainedSegment): boolean =>
-      nowMs - ageStartMs(segment, config) > config.retentionMs
+    // A copy of a running node's disk lacks the arrival of its last records, so that of the first one stands for all.
+    const arrivedMs = log.arrivals.timeOf(log.logStartOffset) ?? nowMs
+    const isOld = ({ maxTimestampMs }: RetainedSegment): boolean =>
+      nowMs - ageStartMs({ maxTimestampMs, arrivedMs }, config) > config.retentionMs
     const passed = segments.filter((segment) => segment.baseOffset < startOffset && segment.sizeBytes > 0)
     // The lost history had an active segment as well.
     const isTooLarge =

@@ -25,6 +25,7 @@ function fakeLog(endOffset) {
     highWatermark: endOffset,
     sizeBytes: endOffset * HALF_PACK.length,
     purgeMark: { count: 0, offset: 0 },
+    arrivals: { between: () => [] },
     config: {},
     pauseCount: 0,
     leaderEpochOf: (offset) => offset,

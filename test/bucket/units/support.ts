@@ -137,7 +137,7 @@ export class Bucket {
         indexBytes: 5,
         recordBytes: 1,
         maxTimestampMs: 1,
-        uploadedMs: 1,
+        arrivedMs: 1,
         leaderEpoch: 0,
       }
     })

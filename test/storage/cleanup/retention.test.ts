@@ -18,7 +18,7 @@ function segments(...sizes: number[]): RetainedSegment[] {
     nextOffset: (index + 1) * 10,
     sizeBytes,
     maxTimestampMs: index * 1_000,
-    modifiedMs: 0,
+    arrivedMs: 0,
   }))
 }
 
@@ -53,12 +53,12 @@ describe('retention', () => {
     })
   })
 
-  it('by age: uses the modification time if records have no timestamp', () => {
+  it('by age: uses the arrival if records have no timestamp', () => {
     const config = { deletes: true, retentionMs: 5_000, retentionBytes: -1 }
     const timeless = segments(100, 100).map((segment) => ({
       ...segment,
       maxTimestampMs: -1,
-      modifiedMs: 4_000,
+      arrivedMs: 4_000,
     }))
     expect(plan({ config, segments: timeless }).deleteCount).toBe(2)
     expect(plan({ config: { ...config, retentionMs: 6_000 }, segments: timeless }).deleteCount).toBe(0)

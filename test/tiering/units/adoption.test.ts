@@ -147,14 +147,16 @@ describe('uploads that may be those of a copy', () => {
   })
 
   it.each([
-    [0, { maxTimestampMs: -1, modifiedMs: 99 }],
-    [20, { maxTimestampMs: -1, modifiedMs: 1 }],
-    [20, { maxTimestampMs: 0, modifiedMs: 99 }],
+    [0, { maxTimestampMs: -1, arrivedMs: 99 }],
+    [20, { maxTimestampMs: -1, arrivedMs: 1 }],
+    [0, { maxTimestampMs: 0, arrivedMs: 99 }],
+    [0, { maxTimestampMs: 99, arrivedMs: 1 }],
     [20, { maxTimestampMs: 99, sizeBytes: 0 }],
   ])('start the partition at %i after the local segment %j', async (startOffset, segment) => {
     const broker = await brokerWith(0, 5)
     broker.log.config.retentionMs = 50
     broker.log.segmentAt = () => ({ baseOffset: 0, sizeBytes: 1, ...segment })
+    broker.log.arrivals.timeOf = () => segment.arrivedMs
     await broker.putManifest('20-22')
     expect(await adopt(broker, { prefersLog: true })).toMatchObject({ startOffset })
   })

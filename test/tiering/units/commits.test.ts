@@ -159,7 +159,7 @@ describe('a state', () => {
     [0, 0],
     [-1, 50],
   ])('keeps its epoch with a rebuilt manifest, and ages timestamp %i from %i', (maxTimestampMs, oldestMs) => {
-    const segment = { directory: 'd/', endOffset: 6, leaderEpoch: -1, maxTimestampMs, uploadedMs: 50 }
+    const segment = { directory: 'd/', endOffset: 6, leaderEpoch: -1, maxTimestampMs, arrivedMs: 50 }
     expect(withManifest({ endOffset: 6, leaderEpoch: 3 }, 2, 'd/m', [segment])).toMatchObject({
       leaderEpoch: 3,
       oldestMs,

@@ -51,6 +51,7 @@ function logOf(logStartOffset, logEndOffset) {
     lastStableOffset: logEndOffset,
     sizeBytes: 0,
     purgeMark: {},
+    arrivals: { timeOf: () => 0 },
     config: {
       tiering: { copies: true },
       deletes: true,
@@ -69,6 +70,7 @@ function logOf(logStartOffset, logEndOffset) {
         nextOffset,
         sizeBytes: (nextOffset - baseOffset) * BATCH_BYTES,
         maxTimestampMs: nextOffset - 1,
+        arrivedMs: 0,
       }
     },
     retentionInput() {
