@@ -9,13 +9,13 @@ const HOUR_MS = 3_600_000
 const LARGE = { value: Buffer.alloc(600_000) }
 const SMALL_SEGMENTS = '-c segment.bytes=1048576'
 
-/** The oldest record is an hour old, and must be gone after the remedy. */
+/** The oldest record must be gone after the remedy. */
 function retained(cause: string, flags: string, remedy: RegExp, follow: Case['follow'], record = {}): Case {
   return {
     covers: [`<${cause}>`],
     async cause(stage) {
       await stage.createTopic(flags)
-      for (const _ of [1, 2]) await stage.write(1, { timestampMs: stage.nowMs - HOUR_MS, ...record })
+      for (const _ of [1, 2]) await stage.write(1, record)
     },
     report: 'topic',
     finding: new RegExp(`^${cause}`),
@@ -66,7 +66,7 @@ async function openTransaction(stage, options = {}) {
 export const retentionCases: Record<string, Case> = {
   'compaction alone': retained(
     'retention-compact-only',
-    '-c cleanup.policy=compact -c retention.ms=1m',
+    '-c cleanup.policy=compact -c retention.ms=1s',
     /^Set (\S+) to/,
     (stage, [config]) => stage.alter(`--set ${config}`),
   ),
@@ -74,13 +74,13 @@ export const retentionCases: Record<string, Case> = {
     'retention-unlimited',
     '-c retention.ms=-1',
     /^Set (retention.ms) or/,
-    (stage, [name]) => stage.alter(`--set ${name}=1m`),
+    (stage, [name]) => stage.alter(`--set ${name}=1s`),
   ),
   'a segment that has not expired': retained(
     'retention-not-expired',
     SMALL_SEGMENTS,
     /^Lower (\S+) if/,
-    (stage, [name]) => stage.alter(`--set ${name}=1m`),
+    (stage, [name]) => stage.alter(`--set ${name}=1s`),
     LARGE,
   ),
   'a log within its size': retained(
