@@ -221,6 +221,8 @@ export interface DeliveredRecord {
 export interface WrittenBatch extends ObservedBatch {
   /** The batch has no records. */
   readonly isEmpty?: boolean
+  /** Of an empty batch: its replica's checkpointed log start offset, which in a tiered partition is the local one. */
+  readonly logStartOffset?: number
   readonly atMs: number
   readonly topic: string
   readonly partition: number

@@ -1,7 +1,7 @@
 /** When a replica is excused from holding committed records. Each exemption ends when the replica is back in the ISR. */
 import { type MetadataImage, topicByName } from '../../coordination/metadata/image/image.ts'
 import type { Alteration } from '../corruption-history.ts'
-import type { History, ReplicaLoss, ReplicaObservation } from '../history.ts'
+import type { History, ReplicaLoss, ReplicaObservation, WrittenBatch } from '../history.ts'
 import { parseTopicPartition } from '../nemesis/partition-copies.ts'
 
 type Replica = Pick<ReplicaObservation, 'topic' | 'partition' | 'node'>
@@ -106,4 +106,14 @@ function during(periods: readonly Period[]): Exemption {
         (period) =>
           period.atMs <= atMs && atMs < period.untilMs && period.topicPartition === `${topic}-${partition}`,
       ) === true
+}
+
+/** A repair fills altered or missing batches below the log start offset with an empty one, which its replica never serves. */
+export function isPlaceholder(
+  { finalLogs }: History,
+  { topic, partition, lastOffset, isEmpty, logStartOffset = 0 }: WrittenBatch,
+): boolean {
+  if (isEmpty !== true) return false
+  const final = finalLogs.find((log) => log.topic === topic && log.partition === partition)
+  return lastOffset < Math.max(logStartOffset, final?.startOffset ?? 0)
 }

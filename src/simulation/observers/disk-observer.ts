@@ -21,6 +21,7 @@ import { METADATA_TOPIC, MetadataArchive } from './metadata-archive.ts'
 import { contentOf, ReplicaTracker } from './replica-tracker.ts'
 
 const DATA = '/data'
+const LOG_START_FILE = 'log-start-offset-checkpoint'
 const CLEANER_FILE = 'cleaner-offset-checkpoint'
 
 interface ObservedPartition {
@@ -81,7 +82,7 @@ export class DiskObserver {
     const lastChange = node.disk.lastChangeIn(DATA)
     const seen = this.#files.get(node.id)
     if (seen?.lastChange === lastChange) return seen
-    const files = { lastChange, cleaned: cleanedOffsetsOf(node), directoryId: directoryOf(node) }
+    const files = { lastChange, cleaned: offsetsIn(node, CLEANER_FILE), directoryId: directoryOf(node) }
     this.#files.set(node.id, files)
     return files
   }
@@ -122,18 +123,27 @@ export class DiskObserver {
     this.#trackers.set(key, tracker)
     const { batches, fresh, startOffset, firstFileId, isIntact } = tracker.scan(node.disk, node.hasRecovered)
     const count = batches.length
+    const isThisPartition = (line: PartitionOffset): boolean =>
+      line.topic === topic && line.partition === partition
     // Compaction rewrites batches at the same offsets, so log matching does not apply to them.
     for (let at = isCompacted ? count : count - fresh; at < count; at++) {
       const batch = batches[at] as ObservedBatch
       const isEmpty = this.#emptyBatches.has(batch)
-      this.#history.writtenBatches.push({ ...batch, isEmpty, atMs, topic, partition, node: node.id })
+      const logStartOffset = (isEmpty && offsetsIn(node, LOG_START_FILE).find(isThisPartition)?.offset) || 0
+      this.#history.writtenBatches.push({
+        ...batch,
+        isEmpty,
+        logStartOffset,
+        atMs,
+        topic,
+        partition,
+        node: node.id,
+      })
       if (topic !== METADATA_TOPIC) continue
       this.metadata.link(batches[at - 1], batch)
       const place = `${batch.baseOffset}@${batch.leaderEpoch}`
       if (!this.#metadataSeenMs.has(place)) this.#metadataSeenMs.set(place, atMs)
     }
-    const isThisPartition = (line: PartitionOffset): boolean =>
-      line.topic === topic && line.partition === partition
     const cleanedOffset = cleaned.find(isThisPartition)?.offset ?? 0
     const held = { batches, count, startOffset, cleanedOffset, isIntact, isDown: !node.isRunning }
     const purged = isCompacted ? { purgedOffset: purgedOffsetOf(node, directory), firstFileId } : {}
@@ -141,8 +151,8 @@ export class DiskObserver {
   }
 }
 
-function cleanedOffsetsOf({ disk }: SimulatedNode): readonly PartitionOffset[] {
-  const content = contentOf(disk, joinPath(DATA, CLEANER_FILE))
+function offsetsIn({ disk }: SimulatedNode, checkpoint: string): readonly PartitionOffset[] {
+  const content = contentOf(disk, joinPath(DATA, checkpoint))
   return (content === null ? null : decodePartitionOffsets(content)) ?? []
 }
 

@@ -103,6 +103,25 @@ it.each([
 )
 
 it.each([
+  [2, false],
+  [1, true],
+])(
+  'an empty batch of a tiered partition may differ only below the local log start (%i)',
+  (logStartOffset, differs) => {
+    const history = withLoss()
+    history.writtenBatches.push({
+      ...batch(0, 2),
+      ...THIRD,
+      checksum: 1,
+      atMs: 60,
+      isEmpty: true,
+      logStartOffset,
+    })
+    expect(violated(history).includes('log matching')).toBe(differs)
+  },
+)
+
+it.each([
   [[], []],
   [[2], ['no unclean elections']],
 ])(

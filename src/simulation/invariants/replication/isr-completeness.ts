@@ -8,7 +8,7 @@ import type { MetadataImage } from '../../../coordination/metadata/image/image.t
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import type { History, ReplicaObservation } from '../../history.ts'
 import { committedAt, committedByPartition } from '../committed.ts'
-import { afterLoss } from '../exemptions.ts'
+import { afterLoss, isPlaceholder } from '../exemptions.ts'
 import { batchAt, metadataAt } from '../lookups.ts'
 
 export function isrCompleteness(history: History): string[] {
@@ -17,6 +17,14 @@ export function isrCompleteness(history: History): string[] {
   const committed = committedByPartition(history.sends, history.reads, [], history.highWatermarks)
   const finals = new Map(
     history.finalLogs.map(({ topic, partition, batches }) => [`${topic}-${partition}`, batches]),
+  )
+  const placeholders = new Set(
+    history.writtenBatches
+      .filter((batch) => isPlaceholder(history, batch))
+      .map(
+        ({ topic, partition, node, baseOffset, checksum }) =>
+          `${topic}-${partition} ${node} ${baseOffset} ${checksum}`,
+      ),
   )
   const stateAt = metadataAt(history.metadataStates)
   for (const { atMs, replicas } of history.observations) {
@@ -32,7 +40,11 @@ export function isrCompleteness(history: History): string[] {
       const found = batchAt(replica.batches, endOffset - 1, replica.count)
       if (found === undefined)
         violations.push(`${key} on in-sync node ${replica.node} lacked offset ${endOffset - 1} at ${atMs} ms`)
-      else if (wanted !== undefined && wanted.checksum !== found.checksum)
+      else if (
+        wanted !== undefined &&
+        wanted.checksum !== found.checksum &&
+        !placeholders.has(`${key} ${replica.node} ${found.baseOffset} ${found.checksum}`)
+      )
         violations.push(
           `${key} on in-sync node ${replica.node} had a different record at offset ${endOffset - 1} at ${atMs} ms`,
         )

@@ -2,7 +2,8 @@
  * Log matching: a leader epoch and an offset identify one batch on every disk, because an epoch has only one
  * leader. This covers partitions and the metadata log.
  */
-import type { History, WrittenBatch } from '../../history.ts'
+import type { History } from '../../history.ts'
+import { isPlaceholder } from '../exemptions.ts'
 
 export function logMatching(history: History): string[] {
   const violations: string[] = []
@@ -17,17 +18,4 @@ export function logMatching(history: History): string[] {
       violations.push(`${place} differs between node ${before.node} and node ${node}`)
   }
   return violations
-}
-
-/** A repair fills altered or missing batches below the log start offset with an empty one, since no replica serves them. */
-function isPlaceholder(
-  { finalLogs }: History,
-  { topic, partition, lastOffset, isEmpty }: WrittenBatch,
-): boolean {
-  return (
-    isEmpty === true &&
-    finalLogs.some(
-      (log) => log.topic === topic && log.partition === partition && lastOffset < log.startOffset,
-    )
-  )
 }
