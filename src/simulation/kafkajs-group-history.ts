@@ -24,6 +24,8 @@ export interface KafkajsGroup {
   readonly topic: string
   /** The acknowledged records that the manual promises to this group. */
   readonly promised: PlacedRecord[]
+  /** The records that were acknowledged before a group without `fromBeginning` began to join. */
+  readonly excluded: PlacedRecord[]
   /** In the order of the handlers' calls. */
   readonly delivered: PlacedRecord[]
   readonly crashes: KafkajsCrash[]

@@ -8,8 +8,7 @@ import { awaitCoordinators, scenarios, settings, transcriptOf } from './scenario
 let broker: BrokerProcess
 let raw: RawConnection
 beforeAll(async () => {
-  // The classic members send kafkajs's versions, for which Sluice differs on purpose.
-  broker = await startBroker({ settings: { ...settings, 'group.start.offsets.enable': 'false' } })
+  broker = await startBroker({ settings })
   raw = await RawConnection.open(broker.port)
   await awaitCoordinators(raw)
 })

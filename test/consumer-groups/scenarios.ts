@@ -225,7 +225,8 @@ class Conversation {
               assignment: versioned(consumerProtocolAssignment, 0, { assignedPartitions, userData }),
             },
           ]
-    const { errorCode, assignment } = await this.#raw.request(syncGroup, 3, { ...member, assignments })
+    // Version 3 is that of kafkajs, for which Sluice stores start offsets.
+    const { errorCode, assignment } = await this.#raw.request(syncGroup, 4, { ...member, assignments })
     const assigned = decodeAssignment(assignment, { idOf: (topic) => topic })?.get(this.#name) ?? []
     this.#say(`${name} sends SyncGroup`, errorCode, `[${[...assigned].sort()}]`)
   }

@@ -78,6 +78,12 @@ async function play(kind: keyof typeof consumers, history) {
   const { events, requests, firstRequests } = outcome
   const memberIds = new Set<string>()
 
+  const producer = new Producer(cluster.client)
+  const send = (label, partition) => run(producer.send(TOPIC, { partition, value: `${label} ` }))
+  for (const partition of history.older ?? []) await send('older', partition)
+  if (history.groupConfigs)
+    await run(cluster.admin.alterConfigs([{ type: 'group', name: GROUP, set: history.groupConfigs }]))
+
   const { world } = simulation.client('app')
   const refusal = Promise.withResolvers<void>()
   const onRequest = (api, shape) => {
@@ -95,8 +101,6 @@ async function play(kind: keyof typeof consumers, history) {
   const options = { fromBeginning, clientIdSuffix }
   const stop = await run(consumers[kind]({ ...world, network }, options, listener))
 
-  const producer = new Producer(cluster.client)
-  const send = (label, partition) => run(producer.send(TOPIC, { partition, value: `${label} ` }))
   const awaitEvent = async (event, count = 1) => {
     await cluster.until(event, WAIT_MS, () => events.filter((one) => one === event).length >= count)
     await simulation.pass(500)
@@ -208,8 +212,14 @@ const HISTORIES = [
     events: ['member 1 has 0,1,2', 'a', 'member 1 has 0,1,2', 'b', 'c'],
   },
   {
+    name: 'a partition with older records gets one during a rejoin',
+    older: [2],
+    script: fillEmptyPartition,
+    events: ['member 1 has 0,1,2', 'a', 'member 1 has 0,1,2', 'b', 'c'],
+  },
+  {
     name: 'that record is skipped without start offsets',
-    settings: { 'group.start.offsets.enable': 'false' },
+    groupConfigs: { 'start.offsets.enable': 'false' },
     script: fillEmptyPartition,
     events: ['member 1 has 0,1,2', 'a', 'member 1 has 0,1,2', 'c'],
   },

@@ -157,29 +157,6 @@ class RecordCounter {
     }
   }
 
-  /** The groups that have offsets or assigned partitions in the partition's topic, but no offset for that partition. */
-  async findGroupsWithoutOffset(
-    partition: TopicPartition,
-  ): Promise<{ readonly groupIds: string[]; readonly isComplete: boolean }> {
-    this.#groups ??= this.#fetchGroups()
-    const all = await this.#groups
-    const known = all.filter((group) => group !== null)
-    const lacking = known.filter(({ offsets }) => (offsets.get(partitionName(partition)) ?? null) === null)
-    const committing = lacking.filter(({ topics }) => topics.has(partition.topic))
-
-    const otherIds = lacking
-      .filter(({ topics }) => !topics.has(partition.topic))
-      .map(({ groupId }) => groupId)
-    const others = await orUnknown(this.cluster, existingOnly(this.#admin.describeGroups(otherIds, BRIEFLY)))
-    const assigned = others?.filter(({ members }) =>
-      members.some(({ assignment }) => assignment.some(({ topic }) => topic === partition.topic)),
-    )
-    return {
-      groupIds: [...committing, ...(assigned ?? [])].map(({ groupId }) => groupId).sort(),
-      isComplete: known.length === all.length && others !== null,
-    }
-  }
-
   /** Limits the ranges to their logs, and leaves out those with an unknown end. */
   async #resolve(ranges: readonly OffsetRange[]): Promise<CountedRange[]> {
     const [starts, ends] = await Promise.all([

@@ -368,7 +368,10 @@ class FetchRead {
         fetchOffset > log.logEndOffset &&
         (!partition.isLeader ||
           (reader.kind === 'consumer' && (partition.isRestoring || !reader.holdsLease())))
-      this.#fail(target, isBehind ? errorCode.OFFSET_NOT_AVAILABLE : errorCode.OFFSET_OUT_OF_RANGE, next)
+      this.#push(
+        isBehind ? emptyPart(target, errorCode.OFFSET_NOT_AVAILABLE) : this.#outOfRange(target, partition),
+      )
+      next()
       return
     }
 
@@ -425,6 +428,14 @@ class FetchRead {
     )
   }
 
+  /** For a consumer that is below the log start offset, the part has the log's bounds. `missed-records.ts` needs them. */
+  #outOfRange(target: FetchTarget, partition: Partition): FetchedPartition {
+    const isBelow =
+      this.#params.reader.kind === 'consumer' && target.fetchOffset < partition.records.logStartOffset
+    if (!isBelow || target.fetchOffset < 0n) return emptyPart(target, errorCode.OFFSET_OUT_OF_RANGE)
+    return { ...this.#part(target, partition, {}), errorCode: errorCode.OFFSET_OUT_OF_RANGE, nextOffset: -1 }
+  }
+
   /**
    * A consumer's fetch waits for the repair of a corrupt range, as it does for tiered records. On an error, kafkajs
    * would discard the other partitions of the response and soon exhaust its retries.
@@ -434,6 +445,7 @@ class FetchRead {
     partition: Partition,
     { errorCode: code, pending }: ReadFailure,
   ): FetchedPartition {
+    if (code === errorCode.OFFSET_OUT_OF_RANGE) return this.#outOfRange(target, partition)
     if (pending === undefined || this.#params.reader.kind === 'replica') return emptyPart(target, code)
     return { ...this.#part(target, partition, { isWithheld: true }), remote: pending }
   }

@@ -168,6 +168,9 @@ export const explainHandler = serve(explain, access, (request, call, permissions
     commits: groupId === null ? [] : commitsOf(broker, groupId, partitions, nowMs),
     commitWaitPercent: groupId === null ? 0 : (broker.groups.commitWaits.waitingGroups().get(groupId) ?? 0),
     busyConsumers: groupId === null ? [] : busyConsumersOf(broker, partitions),
+    missedRanges: (groupId === null ? [] : partitions).flatMap((id) =>
+      broker.missedRecords.of(id.topic, id.partition).map((range) => ({ ...id, ...withWireTime(range) })),
+    ),
     partitionEvents: partitions
       .map((id) => ({ ...id, events: broker.isrChanges.historyOf(id.topic, id.partition).map(withWireTime) }))
       .filter(({ events }) => events.length > 0),

@@ -28,6 +28,7 @@ import { fetchResponseTopics } from '../fetch/fetch-response.ts'
 import { CONSUMER, type FetchContext, type FetchSession, type FetchTarget } from '../fetch/fetch-sessions.ts'
 import { type FetchingReplica, FollowerFetch } from '../fetch/follower-fetch.ts'
 import { FollowerSession, followerSessions } from '../fetch/follower-session.ts'
+import { isBelowLogStart, skipToLogStart } from '../fetch/missed-records.ts'
 import {
   emptyPart,
   type FetchedPartition,
@@ -350,7 +351,9 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     this.#unsubscribeNextRequest?.()
     this.#forwarder?.onResponded(outcome)
     const { session } = this.#context
-    const all = withRemoteFailures(outcome)
+    const all = withRemoteFailures(outcome).map((part) =>
+      isBelowLogStart(part) ? this.#afterMissing(part) : part,
+    )
     const parts = session === null ? all : this.#partsForSession(session, all)
     this.#count(parts)
 
@@ -377,6 +380,17 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
             claim.release()
           },
     )
+  }
+
+  #afterMissing(part: FetchedPartition): FetchedPartition {
+    // The gateway knows the client.
+    if (this.#isForwarded) return part
+    const { broker, clientId, connection } = this.#call
+    const topic = part.partition?.topic ?? part.target.topic
+    broker.missedRecords.onMissed(topic, part, clientId ?? '', connection.socket.remoteAddress)
+    return this.#isKafkajs
+      ? skipToLogStart(part, broker.world.clock.wallMs())
+      : emptyPart(part.target, part.errorCode)
   }
 
   #count(parts: readonly FetchedPartition[]): void {

@@ -6,22 +6,16 @@ import { needsGroup } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, serve } from './common/handler.ts'
 import { isKafkajsRequest } from './kafkajs/consumer-requests.ts'
-import { afterObservingPartitions } from './kafkajs/observe-partitions.ts'
 
 const access: AccessTo<typeof heartbeat> = needsGroup('READ', errorResponses.Heartbeat)
 
-export const heartbeatHandler = serve(heartbeat, access, (request, call, permissions) => {
-  afterObservingPartitions('Heartbeat', request, call, permissions, () =>
-    call.broker.groups.request(
-      request.groupId,
-      (token) => ({
-        type: 'heartbeat',
-        token,
-        apiVersion: call.apiVersion,
-        request,
-        mayBeKafkajs: isKafkajsRequest('Heartbeat', call),
-      }),
-      (reply) => call.reply(replyBody(reply, 'heartbeat')),
-    ),
+export const heartbeatHandler = serve(heartbeat, access, (request, call) => {
+  const { broker, connection, apiVersion } = call
+  const mayBeKafkajs = isKafkajsRequest('Heartbeat', call)
+  if (mayBeKafkajs) broker.startTickets.onMemberRequest(connection, request.memberId)
+  broker.groups.request(
+    request.groupId,
+    (token) => ({ type: 'heartbeat', token, apiVersion, request, mayBeKafkajs }),
+    (reply) => call.reply(replyBody(reply, 'heartbeat')),
   )
 })

@@ -35,6 +35,7 @@ import { heartbeatHandler } from './heartbeat.ts'
 import { incrementalAlterConfigsHandler } from './incremental-alter-configs.ts'
 import { initProducerIdHandler } from './init-producer-id.ts'
 import { joinGroupHandler } from './join-group.ts'
+import { startTicketHandler } from './kafkajs/start-ticket-requests.ts'
 import { leaveGroupHandler } from './leave-group.ts'
 import { listConfigResourcesHandler } from './list-config-resources.ts'
 import { listGroupsHandler } from './list-groups.ts'
@@ -128,6 +129,7 @@ export const handlers: readonly Handler[] = [
   readReplicaHandler,
   replicaPushHandler,
   absentMembersHandler,
+  startTicketHandler,
   forwardRequestHandler,
   ...saslHandlers,
   ...verificationHandlers,

@@ -7,6 +7,7 @@
  * special timestamp that the request version lacks gets UNSUPPORTED_VERSION for its partition. A timestamp
  * later than every record returns offset -1.
  */
+
 import { CLUSTER_NAME } from '../../coordination/acls/acl.ts'
 import { repeatedPartitions } from '../../coordination/repeated-partitions.ts'
 import { errorCode } from '../../protocol/errors.ts'
@@ -23,6 +24,7 @@ import { dependsOn, needsEachTopic, publicAccess } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, type Call, serve } from './common/handler.ts'
 import { forwardedToLeaders } from './common/leader-forwarding.ts'
+import { redeemingTickets } from './kafkajs/start-ticket-requests.ts'
 
 type PartitionRequest = ListOffsetsRequest['topics'][number]['partitions'][number]
 type PartitionResponse = ListOffsetsResponseInput['topics'][number]['partitions'][number]
@@ -142,7 +144,8 @@ function upperOffsetFor({ log }: Partition, { isReplica, readCommitted }: Lookup
 function respond(request: ListOffsetsRequest, call: Call<ListOffsetsResponseInput>): void {
   const options: LookupOptions = {
     readCommitted: request.isolationLevel === READ_COMMITTED,
-    isReplica: request.replicaId >= 0,
+    // A group coordinator sends its id too, but needs the last stable offset.
+    isReplica: request.replicaId >= 0 && request.isolationLevel !== READ_COMMITTED,
   }
   let pending = 1
   const topics = request.topics.map((topic) => ({
@@ -213,6 +216,6 @@ const access: AccessTo<typeof listOffsets> = dependsOn(({ replicaId }, permissio
     : needsEachTopic('DESCRIBE', 'topics', errorResponses.ListOffsets),
 )
 
-export const listOffsetsHandler = serve(listOffsets, access, respondOrForward, {
+export const listOffsetsHandler = serve(listOffsets, access, redeemingTickets(respondOrForward), {
   forwardingDenial: errorResponses.ListOffsets,
 })

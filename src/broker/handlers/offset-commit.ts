@@ -9,7 +9,6 @@ import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { allOf, needsEach, needsGroup, topicDenialCode } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, serve } from './common/handler.ts'
-import { afterObservingPartitions } from './kafkajs/observe-partitions.ts'
 
 const access: AccessTo<typeof offsetCommit> = allOf(
   needsGroup('READ', errorResponses.OffsetCommit),
@@ -22,7 +21,7 @@ const access: AccessTo<typeof offsetCommit> = allOf(
   }),
 )
 
-export const offsetCommitHandler = serve(offsetCommit, access, (request, call, permissions) => {
+export const offsetCommitHandler = serve(offsetCommit, access, (request, call) => {
   const { groups, world } = call.broker
   const startedMs = world.clock.monotonicMs()
   const onReply = (reply: GroupReply): void => {
@@ -33,11 +32,9 @@ export const offsetCommitHandler = serve(offsetCommit, access, (request, call, p
     call.reply(body)
   }
 
-  afterObservingPartitions('OffsetCommit', request, call, permissions, () =>
-    groups.request(
-      request.groupId,
-      (token) => ({ type: 'offset-commit', token, apiVersion: call.apiVersion, request }),
-      onReply,
-    ),
+  groups.request(
+    request.groupId,
+    (token) => ({ type: 'offset-commit', token, apiVersion: call.apiVersion, request }),
+    onReply,
   )
 })

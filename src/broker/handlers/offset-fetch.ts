@@ -9,6 +9,7 @@
 import {
   fetchOffsets,
   fetchOffsetsError,
+  type GroupBody,
   offsetFetchResponse,
   type RequestedGroup,
   requestedGroups,
@@ -16,13 +17,12 @@ import {
 import { errorCode } from '../../protocol/errors.ts'
 import { type OffsetFetchResponseInput, offsetFetch } from '../../protocol/messages/offset-fetch.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
-import { topicLookup } from '../coordinators/groups/groups-context.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { checkedByHandler, denialCode, topicDenialCode } from './common/access.ts'
 import { type Call, serve } from './common/handler.ts'
 import { isKafkajsRequest } from './kafkajs/consumer-requests.ts'
+import { withTicket } from './kafkajs/start-ticket-requests.ts'
 
-type GroupBody = ReturnType<typeof fetchOffsets>
 type TopicBody = NonNullable<GroupBody['topics']>[number]
 
 function fetchGroup(
@@ -31,7 +31,7 @@ function fetchGroup(
   call: Call<OffsetFetchResponseInput>,
   done: (body: GroupBody) => void,
 ): void {
-  const { groups, quorum } = call.broker
+  const { groups } = call.broker
   const coordinator = groups.of(requested.groupId)
   const unavailable = typeof coordinator === 'number' ? coordinator : coordinator.unavailableCode
   if (typeof coordinator === 'number' || unavailable !== 0) {
@@ -44,7 +44,11 @@ function fetchGroup(
   coordinator.whenCommitted((code) =>
     done(
       code === 0
-        ? fetchOffsets(state, requested, requireStable, call.apiVersion, topicLookup(quorum.image))
+        ? withTicket(
+            fetchOffsets(state, requested, requireStable, call.apiVersion, groups.context()),
+            state,
+            call,
+          )
         : fetchOffsetsError(requested, isKafkajs ? errorCode.NOT_COORDINATOR : code, call.apiVersion),
     ),
   )

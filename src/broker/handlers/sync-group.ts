@@ -3,28 +3,38 @@
  * assignment.
  */
 
+import type { GroupReply } from '../../coordination/groups/decision.ts'
+import { syncGroupError } from '../../coordination/groups/responses.ts'
+import { errorCode } from '../../protocol/errors.ts'
+import { usesStartsTag } from '../../protocol/extensions/group-tags.ts'
 import { syncGroup } from '../../protocol/messages/sync-group.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { needsGroup } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, serve } from './common/handler.ts'
+import { afterStoringStarts } from './groups/assignment-starts.ts'
 import { isKafkajsRequest } from './kafkajs/consumer-requests.ts'
-import { afterObservingPartitions } from './kafkajs/observe-partitions.ts'
 
 const access: AccessTo<typeof syncGroup> = needsGroup('READ', errorResponses.SyncGroup)
 
 export const syncGroupHandler = serve(syncGroup, access, (request, call, permissions) => {
-  afterObservingPartitions('SyncGroup', request, call, permissions, () =>
-    call.broker.groups.request(
-      request.groupId,
-      (token) => ({
-        type: 'sync-group',
-        token,
-        apiVersion: call.apiVersion,
-        request,
-        mayBeKafkajs: isKafkajsRequest('SyncGroup', call),
-      }),
-      (reply) => call.reply(replyBody(reply, 'sync-group')),
-    ),
+  const { broker, connection, apiVersion } = call
+  const { groupId, memberId } = request
+  const mayBeKafkajs = isKafkajsRequest('SyncGroup', call)
+  if (mayBeKafkajs) broker.startTickets.onMemberRequest(connection, memberId)
+
+  const onReply = (reply: GroupReply): void => {
+    const body = replyBody(reply, 'sync-group')
+    const usesStarts = mayBeKafkajs || usesStartsTag.read(request) > 0
+    if (body.errorCode !== 0) call.reply(body)
+    else
+      afterStoringStarts({ groupId, memberId, usesStarts }, call, permissions, (isStored) =>
+        call.reply(isStored ? body : syncGroupError(errorCode.REBALANCE_IN_PROGRESS)),
+      )
+  }
+  broker.groups.request(
+    groupId,
+    (token) => ({ type: 'sync-group', token, apiVersion, request, mayBeKafkajs }),
+    onReply,
   )
 })

@@ -46,6 +46,7 @@ const BUDGETS: Readonly<Record<string, DecodeBudget>> = {
   JoinGroup: { ...shortLists, copiedBytes: everyPartition.copiedBytes },
   SyncGroup: everyPartition,
   AbsentMembers: everyPartition,
+  StartTicket: everyPartition,
   ForwardRequest: everyPartition,
   LeaveGroup: everyId,
   OffsetCommit: everyPartition,

@@ -8,6 +8,7 @@ import { forwardRequest } from '../../protocol/extensions/forward-request.ts'
 import { readForwardedClient, type Tagged } from '../../protocol/extensions/forwarding-tags.ts'
 import { readReplica } from '../../protocol/extensions/read-replica.ts'
 import { replicaPush } from '../../protocol/extensions/replica-push.ts'
+import { startTicket } from '../../protocol/extensions/start-ticket.ts'
 import { addPartitionsToTxn } from '../../protocol/messages/add-partitions-to-txn.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { deleteRecords } from '../../protocol/messages/delete-records.ts'
@@ -51,6 +52,7 @@ function claimsToBeBroker({ api, apiVersion, request }: RequestContext): boolean
     case forwardRequest.key:
     case readReplica.key:
     case absentMembers.key:
+    case startTicket.key:
     case replicaPush.key:
       return true
     case addPartitionsToTxn.key:

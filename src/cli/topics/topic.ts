@@ -1,7 +1,6 @@
 /** `sluice topic …`: list, create, alter and add-partitions. */
 
 import { type Command, Option } from 'commander'
-import { withCounter } from '../../admin-tools/impact/record-counter.ts'
 import { serviceOfTopic } from '../../admin-tools/service-state.ts'
 import type { CreatedTopic } from '../../client/index.ts'
 import {
@@ -13,7 +12,6 @@ import {
   type TopicLayout,
 } from '../../client/internal.ts'
 import { nameMatcher } from '../../common/config/name-patterns.ts'
-import { listFirst } from '../../common/list-first.ts'
 import { addTopicRestoreCommand } from '../backup/topic-restore.ts'
 import {
   alterConfigs,
@@ -37,8 +35,6 @@ import { addDescribe } from './describe.ts'
 import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './reassignments.ts'
 import { fetchSizes, SIZE_COLUMNS } from './sizes.ts'
 import { addTopicTableCommand } from './table.ts'
-
-const LISTED_GROUPS_MAX = 100
 
 interface CreateFlags extends ClusterFlags {
   readonly partitions?: number
@@ -178,18 +174,6 @@ async function addPartitions(
     terminal,
     `keys of topic ${topic} now move to other partitions, so a key's new records may be read before its old ones`,
   )
-
-  // A kafkajs group gets its start offsets only with its assignment, and no response shows which groups will.
-  const { groupIds, isComplete } = await withCounter(cluster, (counter) =>
-    counter.findGroupsWithoutOffset({ topic, partition: count - 1 }),
-  )
-  if (groupIds.length > 0)
-    warn(
-      terminal,
-      `these groups have no offsets for the new partitions, and skip their first records unless they start at the beginning (auto.offset.reset=earliest, or fromBeginning in kafkajs) or have committed on the topic with stock kafkajs: ${listFirst(groupIds, LISTED_GROUPS_MAX)}`,
-    )
-  if (!isComplete)
-    warn(terminal, 'some groups could not be checked, and may skip the first records of the new partitions')
 }
 
 function addAlter(topic: Command, context: CliContext): void {

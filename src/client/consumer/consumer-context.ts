@@ -15,4 +15,6 @@ export interface ConsumerContext {
   readonly errors: BackgroundErrors
   /** Replaces `offsetReset`. */
   readonly chooseStart?: (state: PartitionState, reason: ResetReason) => SeekTarget
+  /** A position below the log start offset moves there, also if `chooseStart` returns the end. */
+  readonly continuesAtLogStart?: boolean
 }

@@ -18,7 +18,7 @@ export interface ConsumerOptions<Key = Buffer, Value = Buffer> {
   readonly topics?: readonly (string | Topic<Key, Value>)[] | RegExp | undefined
   /** For topics that are given by name or by pattern. The default leaves Buffers. */
   readonly serializers?: { readonly key?: Serializer<Key>; readonly value?: Serializer<Value> } | undefined
-  /** Where to start without a valid offset. With `none`, `poll` throws. Default: `earliest`. */
+  /** Where to start without a valid offset. In a group, `latest` is the end when the group first got the partition. With `none`, `poll` throws. Default: `earliest`. */
   readonly offsetReset?: 'earliest' | 'latest' | 'none' | undefined
   /** Default: `read_committed`, which hides open and aborted transactions. */
   readonly isolation?: 'read_committed' | 'read_uncommitted' | undefined

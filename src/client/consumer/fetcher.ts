@@ -149,6 +149,7 @@ export class Fetcher {
         continue
       }
       state.committedOffset = committed?.offset ?? -1
+      state.startOffset = committed?.startOffset ?? -1
       if (!state.isAssigned || state.lookup !== 'committed') continue
       if (committed !== undefined && committed.offset >= 0) assignment.seek(state, committed)
       else this.#updates.reset(state, 'no-offset', 'there is no committed offset')

@@ -66,7 +66,14 @@ export class PartitionReader {
       },
     })
     const errors = new BackgroundErrors(cluster.world, config, listener.onChanged)
-    this.#context = { cluster, config, assignment, errors, chooseStart: listener.chooseStart }
+    this.#context = {
+      cluster,
+      config,
+      assignment,
+      errors,
+      chooseStart: listener.chooseStart,
+      continuesAtLogStart: true,
+    }
     this.topics = new TopicWatcher(this.#context, () => {
       listener.onMetadata()
       this.#fetcher.onMetadata()

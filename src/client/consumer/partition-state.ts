@@ -13,6 +13,14 @@ import type { Position, RecordSet } from './record-set.ts'
 /** An offset, an end of the log, or the first record at or after a time. */
 export type SeekTarget = number | 'earliest' | 'latest' | { readonly timestampMs: number }
 
+export interface ReplacedPosition {
+  readonly offset: number
+  readonly isRecreated: boolean
+  readonly version: number
+  /** The lookup is for the beginning. If the position was not below it, another one for the end follows. */
+  readonly fallsBackToEnd?: boolean
+}
+
 export const NO_NODE = -1
 
 export class PartitionState implements TopicPartition {
@@ -30,7 +38,7 @@ export class PartitionState implements TopicPartition {
   version = 0
   fetched: Position = { offset: -1, leaderEpoch: -1 }
   /** The invalid position that the pending lookup replaces, and the `version` of that lookup. */
-  replaced: { readonly offset: number; readonly isRecreated: boolean; readonly version: number } | null = null
+  replaced: ReplacedPosition | null = null
   /** Plain fields, because they change with every record. */
   deliveredOffset = -1
   deliveredEpoch = -1
@@ -38,6 +46,8 @@ export class PartitionState implements TopicPartition {
   finishedEpoch = -1
   /** The last offset that this consumer read from the coordinator or committed automatically. */
   committedOffset = -1
+  /** The group's start offset, if it has no committed one. Otherwise negative. */
+  startOffset = -1
 
   buffer: RecordSet[] = []
   bufferedBytes = 0

@@ -78,8 +78,12 @@ export class PartitionUpdates {
       return
     }
     cluster.world.publish?.('consumer:reset', () => ({ topic, partition, offset, reason: problem }))
-    assignment.seek(state, this.#context.chooseStart?.(state, reason) ?? config.offsetReset)
-    if (offset >= 0) state.replaced = { offset, isRecreated: false, version: state.version }
+    const { chooseStart, continuesAtLogStart } = this.#context
+    const hasStart = reason === 'no-offset' && config.offsetReset === 'latest' && state.startOffset >= 0
+    const target = chooseStart?.(state, reason) ?? (hasStart ? state.startOffset : config.offsetReset)
+    const fallsBackToEnd = continuesAtLogStart === true && reason === 'out-of-range' && target === 'latest'
+    assignment.seek(state, fallsBackToEnd ? 'earliest' : target)
+    if (offset >= 0) state.replaced = { offset, isRecreated: false, version: state.version, fallsBackToEnd }
   }
 
   onListedOffset(state: PartitionState, { errorCode: code, offset }: ListedOffset): void {
@@ -91,6 +95,11 @@ export class PartitionUpdates {
     // A `seek` by the application changes the version, and is no reset.
     const replaced = state.replaced?.version === state.version ? state.replaced : null
     state.replaced = null
+    if (replaced?.fallsBackToEnd && offset <= replaced.offset) {
+      this.#context.assignment.seek(state, 'latest')
+      state.replaced = { ...replaced, version: state.version, fallsBackToEnd: false }
+      return
+    }
     // No record is as recent as the timestamp.
     if (offset < 0n) this.#context.assignment.seek(state, 'latest')
     else this.#context.assignment.seek(state, { offset: Number(offset), leaderEpoch: -1 })

@@ -129,6 +129,7 @@ export class Subscription {
       sessionTimeoutMs: config.sessionTimeoutMs,
       heartbeatIntervalMs: config.heartbeatIntervalMs,
       rebalanceTimeoutMs: config.maxPollIntervalMs,
+      usesStarts: config.offsetReset === 'latest',
       assignors: config.assignors,
       serverAssignor: config.serverAssignor ?? null,
     }

@@ -2,7 +2,9 @@
  * The requests of one member of a classic group, for any protocol type. Each method makes one attempt and throws the
  * coordinator's error. `ClassicMembership` decides when to call them.
  */
+
 import { errorCode } from '../../protocol/errors.ts'
+import { usesStartsTag } from '../../protocol/extensions/group-tags.ts'
 import { heartbeat } from '../../protocol/messages/heartbeat.ts'
 import { type JoinGroupResponse, joinGroup } from '../../protocol/messages/join-group.ts'
 import { leaveGroup } from '../../protocol/messages/leave-group.ts'
@@ -18,6 +20,8 @@ export interface MemberOptions {
   readonly instanceId: string | null
   readonly sessionTimeoutMs: number
   readonly rebalanceTimeoutMs: number
+  /** The member starts at the end of partitions. A Sluice coordinator then stores that end before it assigns one. */
+  readonly usesStarts?: boolean
 }
 
 /** What the group's leader receives. */
@@ -117,6 +121,7 @@ export class ClassicMember {
       assignments: skipAssignment
         ? []
         : [...assigned].map(([memberId, assignment]) => ({ memberId, assignment })),
+      ...usesStartsTag.write(this.#options.usesStarts ? 1 : 0),
     }
 
     const sentMs = this.#cluster.world.clock.monotonicMs()

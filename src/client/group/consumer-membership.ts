@@ -3,8 +3,10 @@
  *
  * One loop sends heartbeats and receives the target assignment. Another reconciles the owned partitions with it.
  */
+
 import { bestEffort } from '../../common/errors.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import { usesStartsTag } from '../../protocol/extensions/group-tags.ts'
 import {
   type ConsumerGroupHeartbeatRequestInput,
   type ConsumerGroupHeartbeatResponse,
@@ -154,6 +156,7 @@ export class ConsumerMembership implements Membership {
       instanceId: this.#options.instanceId,
       ...(this.#reported === null ? this.#subscription() : {}),
       topicPartitions: report === this.#reported ? null : claimed,
+      ...usesStartsTag.write(this.#options.usesStarts ? 1 : 0),
     }
     const response = await this.#changed.race(
       this.#link.request(consumerGroupHeartbeat, body, { timeoutMs: sessionTimeoutMs / 2 }),

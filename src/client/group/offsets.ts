@@ -1,5 +1,7 @@
 /** Reads and writes a group's committed offsets. */
+
 import { errorCode } from '../../protocol/errors.ts'
+import { startOffsetTag } from '../../protocol/extensions/group-tags.ts'
 import { offsetCommit } from '../../protocol/messages/offset-commit.ts'
 import { type OffsetFetchResponse, offsetFetch } from '../../protocol/messages/offset-fetch.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
@@ -18,6 +20,11 @@ const TOPIC_IDS_VERSION = 10
 
 type IdentifiedPartition = TopicPartition & { readonly topicId?: string | null | undefined }
 
+export interface FetchedOffset extends Required<PartitionOffset> {
+  /** Without a committed offset: the end of the partition when the group was first assigned it. Negative if none is stored. */
+  readonly startOffset: number
+}
+
 /** One attempt of `committedOffsets`. */
 export async function fetchOffsets(
   cluster: Cluster,
@@ -25,6 +32,16 @@ export async function fetchOffsets(
   partitions: readonly TopicPartition[] | null,
   requireStable: boolean,
 ): Promise<Required<PartitionOffset>[]> {
+  const offsets = await fetchOffsetsByName(cluster, groupId, partitions, requireStable)
+  return offsets.map(({ startOffset: _, ...offset }) => offset)
+}
+
+async function fetchOffsetsByName(
+  cluster: Cluster,
+  groupId: string,
+  partitions: readonly TopicPartition[] | null,
+  requireStable: boolean,
+): Promise<FetchedOffset[]> {
   const topics =
     partitions &&
     byTopic(partitions).map(([name, group]) => ({
@@ -50,7 +67,7 @@ export async function fetchOffsetsById(
   cluster: Cluster,
   groupId: string,
   partitions: readonly IdentifiedPartition[],
-): Promise<Required<PartitionOffset>[]> {
+): Promise<FetchedOffset[]> {
   const topics = byTopicId(partitions).map(({ name, topicId, items }) => ({
     name,
     topicId,
@@ -63,7 +80,7 @@ export async function fetchOffsetsById(
     const body = { groups: [{ groupId, topics }], requireStable: true }
     return connection.request(offsetFetch, body, { versionMax: TOPIC_IDS_VERSION })
   })
-  if (response === null) return fetchOffsets(cluster, groupId, partitions, true)
+  if (response === null) return fetchOffsetsByName(cluster, groupId, partitions, true)
 
   const [group] = response.groups
   if (group === undefined) throw new ClientError('BAD_ANSWER', `OffsetFetch omitted group ${groupId}`, false)
@@ -80,7 +97,7 @@ function toOffsets(
   groupId: string,
   groupCode: number,
   topics: OffsetFetchResponse['topics'],
-): Required<PartitionOffset>[] {
+): FetchedOffset[] {
   // A partition error must not be read as "no offset": the consumer would reset its position and commit that.
   const failed = topics.flatMap((topic) => topic.partitions).find((part) => part.errorCode !== 0)
   const code = groupCode !== 0 ? groupCode : (failed?.errorCode ?? 0)
@@ -92,6 +109,7 @@ function toOffsets(
       offset: Number(part.committedOffset),
       leaderEpoch: part.committedLeaderEpoch,
       metadata: part.metadata ?? '',
+      startOffset: Number(startOffsetTag.read(part)),
     })),
   )
 }

@@ -8,6 +8,7 @@ import { partitionKey } from '../../common/partition-key.ts'
 import type { PartitionCopy } from '../../protocol/stored/backup.ts'
 import type { ShareStateRecord } from '../../protocol/stored/share-state.ts'
 import type { GroupRecord } from '../groups/record.ts'
+import { offsetTags } from '../groups/start-offsets.ts'
 import type { GroupsState } from '../groups/state.ts'
 import type { MetadataImage } from '../metadata/image/image.ts'
 import { type ShareStates, snapshotRecord, UNSET } from '../share/coordinator/state.ts'
@@ -45,15 +46,17 @@ export function* groupRewinds(
     for (const [topic, partitions] of topics)
       for (const [partition, committed] of partitions) {
         const limit = limitOf(image.topicIds.get(topic) ?? '', partition)
-        if (committed.offset <= limit) continue
+        if (committed.offset <= limit && committed.startOffset <= limit) continue
 
+        const rewound = (offset: bigint): bigint => (offset > limit ? BigInt(limit) : offset)
         const value = {
-          offset: BigInt(limit),
+          offset: rewound(committed.offset),
           leaderEpoch: -1,
           metadata: committed.metadata,
           commitTimestamp: BigInt(committed.commitTimestampMs),
           expireTimestamp: -1n,
           topicId: committed.topicId,
+          _unknownTaggedFields: offsetTags({ ...committed, startOffset: rewound(committed.startOffset) }),
         }
         yield { type: 'OffsetCommit', key: { group, topic, partition }, value }
       }

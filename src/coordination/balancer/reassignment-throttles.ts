@@ -9,12 +9,7 @@ import type {
   AlterPartitionReassignmentsRequest,
   AlterPartitionReassignmentsResponseInput,
 } from '../../protocol/messages/alter-partition-reassignments.ts'
-import {
-  REASSIGNMENT_THROTTLE_LEVEL,
-  rangeOf,
-  registeredRanges,
-  SLUICE_BROKER_MARKER,
-} from '../metadata/feature-support.ts'
+import { allBrokersHaveLevel, REASSIGNMENT_THROTTLE_LEVEL } from '../metadata/feature-support.ts'
 import { configsOf, type MetadataImage } from '../metadata/image/image.ts'
 import { isReassigning } from '../metadata/partitions/reassignment.ts'
 import { privateResourceType } from '../metadata/private-resources.ts'
@@ -47,10 +42,7 @@ export function throttleOf(image: MetadataImage, topicId: string, partition: num
 }
 
 export function brokersObeyThrottles(image: MetadataImage): boolean {
-  return [...image.brokers.values()].every(
-    (broker) =>
-      rangeOf(registeredRanges(broker), SLUICE_BROKER_MARKER.name).max >= REASSIGNMENT_THROTTLE_LEVEL,
-  )
+  return allBrokersHaveLevel(image, REASSIGNMENT_THROTTLE_LEVEL)
 }
 
 /** Without a rate, a reassignment in progress keeps its throttle, and a new one has none. */

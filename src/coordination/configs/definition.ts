@@ -220,9 +220,9 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'observability.names.enable': { type: 'BOOLEAN', default: 'true' },
   'observability.series.max': { type: 'INT', default: '10000', valid: '[1,...,100000]' },
   'group.member.redirect.enable': { type: 'BOOLEAN', default: 'true' },
-  'group.start.offsets.enable': { type: 'BOOLEAN', default: 'true' },
   'log.read.verify.enable': { type: 'BOOLEAN', default: 'true' },
   'offsets.commit.delay.ms': commitDelay,
+  'offsets.retention.groups.max': { type: 'INT', default: '100000', valid: '[0,...]' },
   'producer.retry.window.ms': { type: 'INT', default: '300000', valid: '[1,...]', update: 'read-only' },
   'producer.state.entries.max': { type: 'INT', default: '0', valid: '[0,...]', update: 'read-only' },
   'replica.push.enable': { type: 'BOOLEAN', default: 'true' },
@@ -253,6 +253,7 @@ export const groupDefinitions = definitionsOf(
     ...groupJson.configs,
     ...deadLetterConfigs.group,
     'offsets.commit.delay.ms': { ...commitDelay, brokerConfig: 'offsets.commit.delay.ms', internal: true },
+    'start.offsets.enable': { type: 'BOOLEAN', default: 'true', internal: true },
   },
   false,
 )

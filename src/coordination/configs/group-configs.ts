@@ -17,6 +17,8 @@ export const supportedGroupConfigs: Readonly<Record<string, string>> = {
   'share.record.lock.duration.ms': 'Time a consumer holds an acquired record before it is delivered again.',
   'share.renew.acknowledge.enable': 'Lets consumers renew their acquisition locks.',
   'share.session.timeout.ms': 'Time without a heartbeat after which a member of a share group is removed.',
+  'start.offsets.enable':
+    'With `false`, the group has no [start offsets](../build/consumer-groups.md#where-a-group-starts), so a consumer that never commits starts at the end each time.',
   'streams.heartbeat.interval.ms': 'Time between the heartbeats of the members of a streams group.',
   'streams.initial.rebalance.delay.ms':
     'Time an empty streams group waits for more members before it assigns tasks.',

@@ -77,8 +77,6 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
     'Time an empty group waits for more members before it rebalances. With 0, it waits up to 50 ms for clients that already have a member id.',
   'group.max.session.timeout.ms': 'Longest session timeout that a member may request.',
   'group.max.size': 'Most members in one group.',
-  'group.start.offsets.enable':
-    'Starts [kafkajs groups](compatibility.md#kafkajs-consumers) that commit at the beginning of empty and added partitions.',
   'group.member.redirect.enable':
     'Leads [kafkajs](compatibility.md#kafkajs-consumers) and [librdkafka](compatibility.md#coordinators-in-doubt) consumers to their new coordinator.',
   'group.min.session.timeout.ms': 'Shortest session timeout that a member may request.',
@@ -138,7 +136,10 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
     'Acknowledges commits at once, and [stores them within this time](../build/consumer-groups.md#delayed-commits). A crash can then repeat records.',
   'offsets.commit.timeout.ms': 'Time an offset commit waits for replication.',
   'offsets.retention.check.interval.ms': 'Time between checks for expired offsets.',
-  'offsets.retention.minutes': 'Time an empty group keeps its committed offsets.',
+  'offsets.retention.groups.max':
+    'Most groups without members that [keep their offsets](../build/consumer-groups.md#how-long-offsets-last) after seven days.',
+  'offsets.retention.minutes':
+    'If set, the time after which a group without members loses its offsets. Otherwise only `offsets.retention.groups.max` expires any.',
   'offsets.topic.num.partitions': 'Partition count with which `__consumer_offsets` is created.',
   'offsets.topic.replication.factor':
     'Replica count with which `__consumer_offsets` and `__sluice_usage` are created.',

@@ -6,7 +6,7 @@
  * partition, the one at the higher log offset wins.
  */
 
-import { partitionCountTag } from '../../protocol/extensions/group-tags.ts'
+import { partitionCountTag, startOffsetTag } from '../../protocol/extensions/group-tags.ts'
 import { OrderedMap } from '../ordered-map.ts'
 import { isProblem, type Problem } from '../problem.ts'
 import { type ClassicGroup, type Member, newGroup, withMember } from './classic-group.ts'
@@ -125,6 +125,7 @@ function committedOf(value: StoredOffset, logOffset: bigint): CommittedOffset {
     expireTimestampMs: Number(value.expireTimestamp ?? -1n),
     topicId: value.topicId ?? NO_TOPIC_ID,
     partitionCount: partitionCountTag.read(value),
+    startOffset: startOffsetTag.read(value),
     logOffset,
   }
 }

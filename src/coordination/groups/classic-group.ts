@@ -41,18 +41,6 @@ export interface Member {
   readonly isNew: boolean
 }
 
-/** A topic as it was when a kafkajs group began to read it. */
-export interface TopicStart {
-  readonly topicId: string
-  readonly partitionCount: number
-  /** The offset at which each of these partitions was found empty. */
-  readonly emptyPartitions: ReadonlyMap<number, bigint>
-  /** Those of them whose offset had been reset, each with the log offset of that commit. */
-  readonly resets?: ReadonlyMap<number, bigint>
-  /** The partitions that a member has been assigned since. A member may leave before the group's first commit. */
-  readonly assigned?: ReadonlySet<number>
-}
-
 /** Kafka's group states. A Dead group is simply absent. */
 export type GroupPhase = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable'
 
@@ -78,8 +66,6 @@ export interface ClassicGroup {
   readonly absentMembers: OrderedMap<string, true>
   /** The number of members with a parked JoinGroup. */
   readonly joiningCount: number
-  /** By subscribed topic. Null unless a kafkajs member has sent a request since the group was loaded or empty. */
-  readonly starts: ReadonlyMap<string, TopicStart> | null
   /** The partitions of the topics that had outgrown the assignment at the leader's last heartbeat. */
   readonly grownPartitionCount: number
   /** When the group's state was last persisted, or null if unknown. */
@@ -105,7 +91,6 @@ export function newGroup(id: string): ClassicGroup {
     pendingMembers: OrderedMap.empty(),
     absentMembers: OrderedMap.empty(),
     joiningCount: 0,
-    starts: null,
     grownPartitionCount: 0,
     stateChangedMs: null,
     stored: null,

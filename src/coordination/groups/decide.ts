@@ -2,7 +2,7 @@
 
 import { decideConsumerGroupHeartbeat } from './consumer/heartbeat.ts'
 import { decideDeleteGroups } from './decide/delete-groups.ts'
-import { decideExpireOffsets } from './decide/expire-offsets.ts'
+import { decideEvictGroups, decideExpireOffsets } from './decide/expire-offsets.ts'
 import { decideHeartbeat } from './decide/heartbeat.ts'
 import { decideJoinGroup } from './decide/join-group.ts'
 import { decideLeaveGroup } from './decide/leave-group.ts'
@@ -19,7 +19,6 @@ import {
 import { decideTopicsDeleted } from './decide/topics-deleted.ts'
 import type { GroupCommand, GroupsContext, GroupsDecision } from './decision.ts'
 import { decideAbsenceIntervalEnded } from './kafkajs/absent-members.ts'
-import { decidePartitionsObserved } from './kafkajs/start-offsets.ts'
 import { decideShareGroupHeartbeat } from './share/heartbeat.ts'
 import {
   decideDeleteShareState,
@@ -27,6 +26,7 @@ import {
   decideResumeShareState,
   decideShareStateChanged,
 } from './share/share-state.ts'
+import { decideStartsFound } from './start-offsets.ts'
 import type { GroupsState } from './state.ts'
 import { decideStreamsGroupHeartbeat } from './streams/heartbeat.ts'
 
@@ -76,8 +76,10 @@ export function decide(state: GroupsState, command: GroupCommand, context: Group
       return decideAbsenceIntervalEnded(state, command.groupId, context)
     case 'expire-offsets':
       return decideExpireOffsets(state, context, command.from)
-    case 'partitions-observed':
-      return decidePartitionsObserved(state, command, context)
+    case 'evict-groups':
+      return decideEvictGroups(state, command.groupIds, context)
+    case 'starts-found':
+      return decideStartsFound(state, command, context)
     case 'topics-deleted':
       return decideTopicsDeleted(state, command.topics, context)
   }

@@ -30,7 +30,7 @@ import type {
   TxnOffsetCommitResponseInput,
 } from '../../protocol/messages/txn-offset-commit.ts'
 import type { Problem } from '../problem.ts'
-import type { ClassicGroup, TopicStart } from './classic-group.ts'
+import type { ClassicGroup } from './classic-group.ts'
 import type { TopicIdPartition } from './consumer/partitions.ts'
 import type { GroupRecord } from './record.ts'
 import type { InternalTopic } from './streams/streams-group.ts'
@@ -147,6 +147,22 @@ export interface DeleteGroupsCommand extends ClientRequest {
   readonly groupIds: readonly string[]
 }
 
+/** The offsets are -1 if the group's client does not use start offsets. */
+export interface PartitionBounds {
+  readonly topic: string
+  readonly topicId: string
+  readonly partition: number
+  readonly logStartOffset: bigint
+  readonly endOffset: bigint
+}
+
+/** The present bounds of assigned partitions in which the group has no position. */
+export interface StartsFoundEvent {
+  readonly type: 'starts-found'
+  readonly groupId: string
+  readonly starts: readonly PartitionBounds[]
+}
+
 /** Commands from timers and metadata updates. */
 export type GroupEvent =
   | {
@@ -170,13 +186,10 @@ export type GroupEvent =
   | { readonly type: 'absence-interval-ended'; readonly groupId: string }
   /** Every `offsets.retention.check.interval.ms`. With `from`, it continues a check at that group. */
   | { readonly type: 'expire-offsets'; readonly from?: ExpiryPosition }
+  /** Continues a check that has found too many groups without members. */
+  | { readonly type: 'evict-groups'; readonly groupIds: readonly string[] }
   | { readonly type: 'topics-deleted'; readonly topics: readonly string[] }
-  /** The present state of the topics that a kafkajs group subscribes to. */
-  | {
-      readonly type: 'partitions-observed'
-      readonly groupId: string
-      readonly starts: ReadonlyMap<string, TopicStart>
-    }
+  | StartsFoundEvent
   /** The parts of a `ShareStateChange` that succeeded. */
   | {
       readonly type: 'share-state-changed'
@@ -238,6 +251,13 @@ export interface ExpiryPosition {
   /** The groups are checked by type: classic, consumer, and then streams. */
   readonly typeIndex: number
   readonly groupId: string
+  /** The groups before this one that have offsets and no members. */
+  readonly idleGroups: readonly IdleGroup[]
+}
+
+export interface IdleGroup {
+  readonly groupId: string
+  readonly sinceMs: number
 }
 
 /** Setting a timer replaces the timer with the same key, unless `keepsExisting` is set. */
@@ -268,6 +288,8 @@ export interface GroupsDecision {
   readonly writeDelayMs?: number
   /** Starts once the decision has committed. */
   readonly shareStateChange?: ShareStateChange | undefined
+  /** The groups that lose their offsets to `idleGroupsMax`. */
+  readonly evictedGroupIds?: readonly string[]
   /** A member of a streams group wants the whole application to stop. As in Kafka, no record stores that. */
   readonly shutdownRequest?: { readonly groupId: string; readonly memberId: string }
 }
@@ -295,10 +317,15 @@ export interface GroupsConfig {
   readonly offsetMetadataBytesMax: number
   /** `offsets.retention.minutes`, in milliseconds. */
   readonly offsetsRetentionMs: number
+  /**
+   * This coordinator's share of `offsets.retention.groups.max`. Only the groups without members beyond it expire. Null if the operator
+   * has set a retention time, after which all expire.
+   */
+  readonly idleGroupsMax: number | null
   /** `group.member.redirect.enable` */
   readonly redirectsMembers: boolean
-  /** `group.start.offsets.enable` */
-  readonly commitsStartOffsets: boolean
+  /** `start.offsets.enable` */
+  hasStartOffsets(groupId: string): boolean
   /** `offsets.commit.delay.ms` */
   commitDelayMs(groupId: string): number
 }

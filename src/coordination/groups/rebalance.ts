@@ -136,7 +136,6 @@ function becomeEmpty(draft: GroupDraft): void {
     generation: draft.group.generation + 1,
     protocolName: null,
     leaderId: null,
-    starts: null,
   }
   persistGroup(draft)
 }

@@ -22,8 +22,10 @@ export interface CommittedOffset {
   /** Set if the client requested its own retention time. -1 means that the broker's retention applies. */
   readonly expireTimestampMs: number
   readonly topicId: string
-  /** The partitions from this index on were added after a kafkajs group's commit. 0 for other commits. */
+  /** The partitions from this index on were added after the group began to read the topic. 0 if unknown. */
   readonly partitionCount: number
+  /** Set if the coordinator wrote the record when the partition was first assigned. -1 for a client's commit. */
+  readonly startOffset: bigint
   /** Offset of the commit record in `__consumer_offsets`. It orders commits for the same partition. */
   readonly logOffset: bigint
 }
@@ -107,4 +109,20 @@ export function hasPendingOffsets(state: GroupsState, groupId: string): boolean 
   const prefix = pendingKeyPrefix(groupId)
   const [first] = state.pendingProducers.keys(prefix)
   return first?.startsWith(prefix) ?? false
+}
+
+/** A group id up to this length is exempt from `exceedsKeyLimit`. */
+const ORDINARY_GROUP_ID_CHARACTERS = 512
+/** The most characters that a longer group id may take up in the keys of all its offsets together. */
+const LONG_GROUP_ID_CHARACTERS_MAX = 64 * 1024 * 1024
+
+/**
+ * Limits the number of offsets of a group with a very long id. Every offset's key repeats the group id, and one
+ * decision writes all their tombstones when the group is deleted or expires.
+ */
+export function exceedsKeyLimit(state: GroupsState, groupId: string, addedCount: number): boolean {
+  if (groupId.length <= ORDINARY_GROUP_ID_CHARACTERS) return false
+  let count = addedCount
+  for (const offsets of state.offsets.get(groupId)?.values() ?? []) count += offsets.size
+  return count * groupId.length > LONG_GROUP_ID_CHARACTERS_MAX
 }

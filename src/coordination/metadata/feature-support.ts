@@ -15,6 +15,8 @@ export const BACKUP_LEVEL = 3
 export const REASSIGNMENT_SCRUB_LEVEL = 4
 /** The level from which a broker obeys the throttle of a reassignment. */
 export const REASSIGNMENT_THROTTLE_LEVEL = 5
+/** The level from which a broker redeems the start tickets of kafkajs consumers. */
+export const START_TICKETS_LEVEL = 6
 
 /**
  * Brokers after Sluice 0.1.0 add this range to their registration. It is never finalized. Kafka and Sluice
@@ -23,7 +25,7 @@ export const REASSIGNMENT_THROTTLE_LEVEL = 5
 export const SLUICE_BROKER_MARKER: FeatureRange = {
   name: 'sluice.broker',
   min: 0,
-  max: REASSIGNMENT_THROTTLE_LEVEL,
+  max: START_TICKETS_LEVEL,
 }
 
 /** A node supports only level 0 of a feature that it does not list. */
@@ -38,6 +40,12 @@ export function supportsLevel(ranges: readonly FeatureRange[], { name, level }: 
 
 export function registeredRanges({ features }: BrokerImage): FeatureRange[] {
   return features.map(({ name, minSupportedVersion: min, maxSupportedVersion: max }) => ({ name, min, max }))
+}
+
+export function allBrokersHaveLevel(image: MetadataImage, markerLevel: number): boolean {
+  return [...image.brokers.values()].every(
+    (broker) => rangeOf(registeredRanges(broker), SLUICE_BROKER_MARKER.name).max >= markerLevel,
+  )
 }
 
 /** The highest level of the feature that all of the nodes support. */

@@ -5,6 +5,7 @@ import { backupError } from '../../broker/handlers/backup.ts'
 import { errorResponses } from '../../broker/handlers/common/error-responses.ts'
 import { describeHealthError } from '../../broker/handlers/describe-health.ts'
 import { explainError } from '../../broker/handlers/explain.ts'
+import { startTicketError } from '../../broker/handlers/kafkajs/start-ticket-requests.ts'
 import { readReplicaError } from '../../broker/handlers/read-replica.ts'
 import { replicaPushError } from '../../broker/handlers/replica-push.ts'
 import { forwardRequestError } from '../../broker/handlers/shared-address/forwarded-requests.ts'
@@ -23,6 +24,7 @@ import { forwardRequest } from '../../protocol/extensions/forward-request.ts'
 import { readReplica } from '../../protocol/extensions/read-replica.ts'
 import { replicaPush } from '../../protocol/extensions/replica-push.ts'
 import { reserveRestart } from '../../protocol/extensions/reserve-restart.ts'
+import { startTicket } from '../../protocol/extensions/start-ticket.ts'
 import { usage } from '../../protocol/extensions/usage.ts'
 import { digestReplica, discardCorrupt, verifyReplica } from '../../protocol/extensions/verification.ts'
 import { addOffsetsToTxn } from '../../protocol/messages/add-offsets-to-txn.ts'
@@ -167,6 +169,7 @@ export const errorResponders = {
   ReplicaPush: responder(replicaPush, replicaPushError),
   ForwardRequest: responder(forwardRequest, forwardRequestError),
   AbsentMembers: responder(absentMembers, absentMembersError),
+  StartTicket: responder(startTicket, startTicketError),
   ReadReplica: responder(readReplica, readReplicaError),
   Explain: responder(explain, explainError),
   VerifyReplica: responder(verifyReplica, verificationError),

@@ -78,7 +78,8 @@ export class Runner implements DispatcherHost {
       },
     )
     this.#assigner = new AssignerAdapter(context.assigners, this.#topics, context.view, this.reader.topics)
-    this.#membership = new ClassicMembership(this.cluster, group, {
+    const options = { ...group, usesStarts: [...context.topics.values()].includes(false) }
+    this.#membership = new ClassicMembership(this.cluster, options, {
       type: CONSUMER_PROTOCOL_TYPE,
       protocols: () => this.#assigner.protocols(),
       assign: (joined) => this.#assigner.assign(joined),

@@ -2,7 +2,7 @@
  * Chooses where a partition without a valid offset starts.
  *
  * Without `fromBeginning`, the application wants the records from its start on. Looking up the end of the log at any later
- * time would skip some of them.
+ * time would skip some of them. A Sluice coordinator stores the group's start. With Kafka, only this consumer's memory has it.
  */
 import { EARLIEST, type PartitionState, type ResetReason, type SeekTarget } from '../../client/internal.ts'
 
@@ -38,6 +38,7 @@ export class StartPositions {
 
     const previous = this.#previous.get(state.name)
     if (previous?.topicId === state.topicId && previous.finishedOffset >= 0) return previous.finishedOffset
+    if (state.startOffset >= 0) return state.startOffset
     const first = this.#firstSeen.get(state.topic)
     const isNew =
       first !== undefined && (state.partition >= first.partitionCount || state.isReplaced(first.topicId))

@@ -93,6 +93,19 @@ export const explain = api({
       }),
       { tag: 3, default: [] },
     ),
+    /** For a group: the offsets that were deleted before a consumer of this broker had fetched them. */
+    missedRanges: array(
+      struct({
+        topic: string(),
+        partition: int32(),
+        clientId: string(),
+        clientHost: string(),
+        fromOffset: int64(),
+        toOffset: int64(),
+        timeMs: int64(),
+      }),
+      { tag: 4, default: [] },
+    ),
   },
 })
 

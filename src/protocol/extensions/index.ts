@@ -18,6 +18,7 @@ import { readReplica } from './read-replica.ts'
 import { replicaPush } from './replica-push.ts'
 import { reportLoad } from './report-load.ts'
 import { reserveRestart } from './reserve-restart.ts'
+import { startTicket } from './start-ticket.ts'
 import { updateTiers } from './tier.ts'
 import { usage } from './usage.ts'
 import { digestReplica, discardCorrupt, verifyReplica } from './verification.ts'
@@ -44,6 +45,7 @@ export const extensionApis = [
   absentMembers,
   reserveRestart,
   forwardRequest,
+  startTicket,
 ] as unknown as readonly Api[]
 
 export const SLUICE_SOFTWARE_NAME = 'sluice'

@@ -32,6 +32,7 @@ import { clusterIdLookup, clusterRoutes } from './v3/resources.ts'
 import { addTopicRoutes } from './v3/topics.ts'
 
 const V2_TYPE = 'application/vnd.kafka.v2+json'
+const OFFSET_RESET = 'consumer.auto.offset.reset'
 const V3_TYPE = 'application/json'
 const BODY_TYPES =
   /^application\/(json|vnd\.kafka(\.(binary|json|string|avro|jsonschema|protobuf))?\.v2\+json)\b/
@@ -39,7 +40,10 @@ const BODY_TYPES =
 function consumerDefaultsOf(config: ServiceConfig): ConsumerDefaults {
   return {
     timeoutMs: config.integer('consumer.request.timeout.ms', 1_000, 0),
-    offsetReset: config.choice(['consumer.auto.offset.reset'], ['earliest', 'latest', 'none'], 'latest'),
+    offsetReset:
+      config.text(OFFSET_RESET) === undefined
+        ? null
+        : config.choice([OFFSET_RESET], ['earliest', 'latest', 'none'] as const, 'latest'),
     isolation: config.choice(
       ['consumer.isolation.level'],
       ['read_committed', 'read_uncommitted'],

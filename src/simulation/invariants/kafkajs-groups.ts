@@ -14,6 +14,13 @@ function promisedRecordsArrive({ promised, delivered }: KafkajsGroup): string[] 
     .map((record) => `never received ${record.label}, which was acknowledged at ${placeOf(record)}`)
 }
 
+function noEarlierRecordsArrive({ excluded, delivered }: KafkajsGroup): string[] {
+  const labels = new Set(excluded.map(({ label }) => label))
+  return delivered
+    .filter(({ label }) => labels.has(label))
+    .map((record) => `received ${record.label} at ${placeOf(record)}, which is from before the group joined`)
+}
+
 /** A partition's records first arrive in the order of their offsets, and a repeat is the same record. */
 function recordsArriveInOrder({ promised, delivered }: KafkajsGroup): string[] {
   const promisedPlaces = new Set(promised.map(placeOf))
@@ -70,6 +77,7 @@ function inEachGroup(check: (group: KafkajsGroup, history: Sources) => string[])
 
 export const kafkajsGroupInvariants = {
   'acknowledged records reach each kafkajs group': inEachGroup(promisedRecordsArrive),
+  'kafkajs groups receive no records from before their start': inEachGroup(noEarlierRecordsArrive),
   'kafkajs groups receive records in order': inEachGroup(recordsArriveInOrder),
   'kafkajs groups receive only committed records': inEachGroup(onlyCommittedRecordsArrive),
   'kafkajs consumers keep running': inEachGroup(consumersKeepRunning),

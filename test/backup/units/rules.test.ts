@@ -167,7 +167,12 @@ describe('a restored position', () => {
   })
 
   it('of a group is rewritten only if it is beyond the copy', () => {
-    const partitions = new Map([10n, 11n].map((offset, index) => [index, { offset, commitTimestampMs: 0 }]))
+    const partitions = new Map(
+      [10n, 11n].map((offset, index) => [
+        index,
+        { offset, commitTimestampMs: 0, partitionCount: 2, startOffset: -1n },
+      ]),
+    )
     const offsets = new Map([['group', new Map([['a', partitions]])]])
     expect([...groupRewinds({ offsets }, { topicIds: new Map() }, () => 10)]).toMatchObject([
       { key: { partition: 1 }, value: { offset: 10n } },

@@ -138,7 +138,7 @@ export class ReplicaNode {
       handlers,
       authorizer: { isEnabled: false },
       controllerLease: { holds: () => true },
-      legacyProducers: { isEnabled: false },
+      legacyProducers: { gateway: { isEnabled: false }, checkDirect: () => 0 },
       partitions: this.registry,
       fetchSessions: new FetchSessions(random, () => 100),
       suspectedLeaders,

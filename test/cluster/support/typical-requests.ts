@@ -17,6 +17,7 @@ import { forwardRequest } from '../../../src/protocol/extensions/forward-request
 import { readReplica } from '../../../src/protocol/extensions/read-replica.ts'
 import { replicaPush } from '../../../src/protocol/extensions/replica-push.ts'
 import { reserveRestart } from '../../../src/protocol/extensions/reserve-restart.ts'
+import { startTicket } from '../../../src/protocol/extensions/start-ticket.ts'
 import { usage, usageAction } from '../../../src/protocol/extensions/usage.ts'
 import {
   digestReplica,
@@ -234,6 +235,7 @@ const adminRequests: readonly TypicalRequest[] = [
   typical(checkNode, () => ({})),
   typical(describeHealth, () => ({})),
   typical(usage, () => ({ action: usageAction.describe, toMs: 1 })),
+  typical(startTicket, () => ({ principal: 'User:ANONYMOUS', clientId: 'app', ticket: 2, partitions: [] })),
   typical(absentMembers, () => ({ brokerId: 1, members: [] })),
   typical(forwardRequest, () => ({
     ...{ principal: 'User:ANONYMOUS', address: '127.0.0.1', softwareName: 'unknown', clientId: null },

@@ -100,7 +100,7 @@ describe('offsets of a deleted and recreated topic', () => {
   }
   const present = context.topics.idOf('orders') ?? NO_ID
   const told = (state: GroupsState, topics: typeof asked | null) =>
-    fetchOffsets(state, { groupId: 'g', topics }, true, 9, context.topics).topics?.flatMap((topic) =>
+    fetchOffsets(state, { groupId: 'g', topics }, true, 9, context).topics?.flatMap((topic) =>
       (topic.partitions ?? []).map((part) => part.committedOffset),
     )
   const asked = [{ name: 'orders', topicId: NO_ID, partitionIndexes: [0] }]
@@ -145,7 +145,7 @@ describe('transactional offsets', () => {
     ])
     const topics = [{ name: 'orders', topicId: NO_ID, partitionIndexes: [0, 1] }]
     const ask = (stable: boolean) =>
-      fetchOffsets(open, { groupId: 'g', topics }, stable, 9, context.topics).topics?.[0]?.partitions
+      fetchOffsets(open, { groupId: 'g', topics }, stable, 9, context).topics?.[0]?.partitions
     expect(ask(true)?.map((part) => [part.committedOffset, part.errorCode])).toEqual([
       [-1n, 88],
       [-1n, 0],

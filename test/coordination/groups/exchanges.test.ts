@@ -40,6 +40,7 @@ const context: GroupsContext = {
     idOf: (topic) => topicIds[topic],
     nameOf: (id) => Object.keys(topicIds).find((topic) => topicIds[topic] === id),
     hasPartition: (topic, partition) => topic in topicIds && partition === 0,
+    partitionCount: (topic) => (topic in topicIds ? 1 : 0),
   },
 }
 
@@ -131,7 +132,7 @@ describe('recorded exchanges', () => {
     compareAll(offsetFetch, 10, (request, apiVersion) => {
       const { requireStable } = request
       const groups = requestedGroups(request, apiVersion).map((asked) =>
-        fetchOffsets(state, asked, requireStable, apiVersion, context.topics),
+        fetchOffsets(state, asked, requireStable, apiVersion, context),
       )
       return offsetFetchResponse(groups, apiVersion)
     })

@@ -50,6 +50,8 @@ export class StoryHost {
     initialRebalanceDelayMs: 3_000,
     offsetMetadataBytesMax: 4_096,
     offsetsRetentionMs: 604_800_000,
+    idleGroupsMax: null,
+    hasStartOffsets: () => true,
     commitDelayMs: () => 0,
   }
   /** Whether records are committed as soon as they are appended. */
@@ -75,6 +77,7 @@ export class StoryHost {
         idOf: (topic) => (this.#topics.has(topic) ? topicId(topic) : undefined),
         nameOf: (id) => [...this.#topics.keys()].find((topic) => topicId(topic) === id),
         hasPartition: (topic, partition) => partition >= 0 && partition < (this.#topics.get(topic) ?? 0),
+        partitionCount: (topic) => this.#topics.get(topic) ?? 0,
       },
     }
   }

@@ -285,7 +285,7 @@ export class Story {
 
   #fetch(step: Step): void {
     const asked = { groupId: step.text('group', 'g'), topics: null }
-    const body = fetchOffsets(this.#host.state, asked, true, 9, this.#host.context.topics)
+    const body = fetchOffsets(this.#host.state, asked, true, 9, this.#host.context)
     for (const { name, partitions } of body.topics ?? []) {
       for (const part of partitions ?? []) {
         const epoch = (part.committedLeaderEpoch ?? -1) < 0 ? '' : ` epoch ${part.committedLeaderEpoch}`

@@ -17,9 +17,10 @@ const context: GroupsContext = {
     initialRebalanceDelayMs: 0,
     offsetMetadataBytesMax: 100,
     offsetsRetentionMs: 1_000,
+    idleGroupsMax: null,
     commitDelayMs: () => 0,
   },
-  topics: { idOf: () => 'topic-id', nameOf: () => 't', hasPartition: () => true },
+  topics: { idOf: () => 'topic-id', nameOf: () => 't', hasPartition: () => true, partitionCount: () => 1 },
 }
 
 let state: GroupsState

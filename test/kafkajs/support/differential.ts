@@ -114,10 +114,8 @@ function createStage(library: typeof kafkajs, cluster, prefix: string, cleanUps:
 
 /** Returns the program's result on one library, in comparable form. */
 export async function runOn(library: keyof typeof LIBRARIES, program: Program, options?: StartOptions) {
-  // The brokers commit start offsets only for stock kafkajs, which is no difference between the libraries.
-  const configs = { 'group.start.offsets.enable': false, ...options?.configs }
   const isExternal = options === undefined && process.env.KAFKA_BOOTSTRAP
-  await using cluster = isExternal ? undefined : await startCluster({ ...options, configs })
+  await using cluster = isExternal ? undefined : await startCluster(options)
   const prefix = `run${randomBytes(6).toString('hex')}-`
   const cleanUps = []
   try {

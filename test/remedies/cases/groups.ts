@@ -312,7 +312,7 @@ export const groupCases: Record<string, Case> = {
     },
     report: 'group',
     finding: /^offset-out-of-range/,
-    remedy: /continues as auto.offset.reset says/,
+    remedy: /continues at the first record that is left/,
     follow: (stage) =>
       stage.run(`sluice consume ${stage.topic} --group ${stage.group} --from-beginning -n 6`),
   },

@@ -15,7 +15,14 @@ const stop = { ...crash, reason: 'coordinator not found', restarts: false }
 function violatedBy(group: object) {
   const history = validHistory()
   const promised = [record(1), record(2)]
-  history.kafkajsGroups.groups.push({ id: 'billing', promised, delivered: promised, crashes: [], ...group })
+  history.kafkajsGroups.groups.push({
+    id: 'billing',
+    promised,
+    excluded: [],
+    delivered: promised,
+    crashes: [],
+    ...group,
+  })
   return violated(history)
 }
 
@@ -32,6 +39,7 @@ it('allows repeats, a late record that was not promised, and the crashes that th
 it.each([
   ['acknowledged records reach each kafkajs group', { delivered: [record(2)] }],
   ['acknowledged records reach each kafkajs group', { delivered: [record(1, 'other'), record(2)] }],
+  ['kafkajs groups receive no records from before their start', { excluded: [record(1)] }],
   ['kafkajs groups receive records in order', { delivered: [record(2), record(1)] }],
   ['kafkajs groups receive records in order', { delivered: [record(1), record(2), record(2, 'other')] }],
   ['kafkajs groups receive only committed records', { topic: 'legacy-ledger' }],

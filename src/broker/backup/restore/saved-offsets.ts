@@ -2,6 +2,7 @@
 
 import type { Loss } from '../../../common/reports/restore-losses.ts'
 import { rewoundOffsets } from '../../../coordination/backup/stale-positions.ts'
+import { NO_OFFSET } from '../../../coordination/groups/start-offsets.ts'
 import { isOfDeletedTopic } from '../../../coordination/groups/state.ts'
 import type { TopicImage } from '../../../coordination/metadata/image/image.ts'
 import { SHARE_STATE_TOPIC, UNSET } from '../../../coordination/share/coordinator/state.ts'
@@ -55,7 +56,7 @@ export async function readSavedOffsets(
   for await (const state of replayPartitions('__consumer_offsets', groupReplayer))
     for (const [groupId, offsets] of state.offsets)
       for (const [partition, committed] of offsets.get(topic.name) ?? [])
-        if (!isOfDeletedTopic(committed, topic.id))
+        if (committed.offset !== NO_OFFSET && !isOfDeletedTopic(committed, topic.id))
           groupOffsets.push({ groupId, partition, offset: committed.offset, metadata: committed.metadata })
 
   const shareOffsets: SavedOffsets['shareOffsets'][number][] = []

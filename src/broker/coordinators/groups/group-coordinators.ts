@@ -23,6 +23,7 @@ import { CommitWaits } from './commit-waits.ts'
 import { type GroupTypes, groupStateMachine } from './group-state-machine.ts'
 import { cachedGroupsContext, type GroupServices, type ServerSideType } from './groups-context.ts'
 import { InternalTopicCreations } from './internal-topic-creations.ts'
+import type { BoundsLookup } from './partition-bounds.ts'
 import { TopicPatterns } from './topic-patterns.ts'
 
 const PROTOCOLS = 'group.coordinator.rebalance.protocols'
@@ -36,6 +37,8 @@ export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
   readonly history = new EventHistory<Omit<GroupChangeEvent, 'groupId'> & { readonly timeMs: number }>()
   readonly internalTopics = new InternalTopicCreations(() => this.#services().world.clock)
   readonly commitWaits = new CommitWaits(() => this.#services().world.clock)
+  /** The lookups in flight for start offsets, by group and partitions. */
+  readonly boundsLookups = new Map<string, Promise<BoundsLookup>>()
   readonly #services: () => Services
   #refusalWarningMs = Number.NEGATIVE_INFINITY
 
@@ -45,7 +48,7 @@ export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
       topic: OFFSETS_TOPIC,
       machine: groupStateMachine(
         (command) =>
-          command?.type === 'expire-offsets'
+          command?.type === 'expire-offsets' || command?.type === 'evict-groups'
             ? { ...context(), nowMs: services().world.calendar.wallMs() }
             : context(),
         (change) => this.#onChange(change),
@@ -54,6 +57,7 @@ export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
             host.submit(event),
           )
         },
+        (groupIds) => this.#onEvicted(groupIds),
       ),
       commitTimeoutMs: () => services().settings.number('offsets.commit.timeout.ms'),
       periodic: {
@@ -69,6 +73,11 @@ export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
     const { clock, log } = this.#services().world
     this.history.add(groupId, { ...change, timeMs: clock.wallMs() })
     log.info(`Group ${JSON.stringify(groupId)}: ${change.message}`, { cause: change.cause })
+  }
+
+  #onEvicted(groupIds: readonly string[]): void {
+    const message = `Deleted the offsets of the ${groupIds.length} longest idle group(s): more than offsets.retention.groups.max have no members`
+    this.#services().world.log.warn(message, { groups: groupIds.join(', ') })
   }
 
   /** Includes uncommitted changes. Returns an error code if this broker is not serving the group. */

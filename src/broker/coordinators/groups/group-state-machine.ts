@@ -69,6 +69,7 @@ export function groupStateMachine(
   context: (command?: GroupCommand) => GroupsContext,
   onChange: (change: GroupChangeEvent) => void = () => {},
   changeShareState: (change: ShareStateChange) => Effect<GroupEvent> = () => () => {},
+  onEvicted: (groupIds: readonly string[]) => void = () => {},
 ): StateMachine<GroupTypes> {
   return {
     name: 'group',
@@ -79,7 +80,10 @@ export function groupStateMachine(
     timersAfterLoad: (state) => timersAfterLoad(state, context()),
     errorReply: errorReply,
     repliesImmediately: assignsMemberId,
-    effectsOf: ({ shareStateChange }) => (shareStateChange ? [changeShareState(shareStateChange)] : []),
+    effectsOf: ({ shareStateChange, evictedGroupIds }) => {
+      if (evictedGroupIds?.length) return [() => onEvicted(evictedGroupIds)]
+      return shareStateChange ? [changeShareState(shareStateChange)] : []
+    },
     observe(before, after, command) {
       for (const change of groupChanges(before, after, command)) onChange(change)
     },

@@ -1,4 +1,5 @@
 /** Presents the clock, the configs and the metadata image to the group logic. */
+
 import { configResourceType } from '../../../coordination/configs/definition.ts'
 import { enabledAssignors } from '../../../coordination/groups/consumer/assignors/index.ts'
 import type {
@@ -8,12 +9,13 @@ import type {
   TopicLookup,
 } from '../../../coordination/groups/decision.ts'
 import { configsOf, type MetadataImage, topicByName } from '../../../coordination/metadata/image/image.ts'
+import { OFFSETS_TOPIC } from '../../../coordination/metadata/topic-name.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { CoordinatorServices } from '../runtime/coordinator-registry.ts'
 import type { TopicPatterns } from './topic-patterns.ts'
 
 export type GroupServices = CoordinatorServices & {
-  readonly settings: Pick<Settings, 'boolean' | 'number' | 'text' | 'list' | 'layers'>
+  readonly settings: Pick<Settings, 'boolean' | 'number' | 'text' | 'list' | 'layers' | 'isConfigured'>
 }
 
 const COMMIT_DELAY = 'offsets.commit.delay.ms'
@@ -45,6 +47,7 @@ export function groupsContext(
   patterns: TopicPatterns,
 ): GroupsContext {
   const { image } = quorum
+  const coordinatorCount = topicByName(image, OFFSETS_TOPIC)?.partitions.size ?? 1
   return {
     nowMs: world.clock.wallMs(),
     config: {
@@ -54,8 +57,12 @@ export function groupsContext(
       initialRebalanceDelayMs: settings.number('group.initial.rebalance.delay.ms'),
       offsetMetadataBytesMax: settings.number('offset.metadata.max.bytes'),
       offsetsRetentionMs: settings.number('offsets.retention.minutes') * 60_000,
+      idleGroupsMax: settings.isConfigured('offsets.retention.minutes')
+        ? null
+        : Math.ceil(settings.number('offsets.retention.groups.max') / coordinatorCount),
       redirectsMembers: settings.boolean('group.member.redirect.enable'),
-      commitsStartOffsets: settings.boolean('group.start.offsets.enable'),
+      hasStartOffsets: (groupId) =>
+        ownConfig(image, groupId, 'start.offsets.enable')?.trim().toLowerCase() !== 'false',
       commitDelayMs: groupConfig(COMMIT_DELAY, settings, image, COMMIT_DELAY),
     },
     consumer: consumerGroupsConfig(settings, image),
@@ -82,6 +89,10 @@ export function topicLookup(image: MetadataImage): TopicLookup {
   }
 }
 
+function ownConfig(image: MetadataImage, groupId: string, name: string): string | undefined {
+  return configsOf(image, { type: configResourceType.group, name: groupId }).get(name)
+}
+
 /** The group's own value, or else the broker's. */
 function groupConfig(
   name: string,
@@ -89,11 +100,7 @@ function groupConfig(
   image: MetadataImage,
   brokerName = `group.${name}`,
 ): (groupId: string) => number {
-  return (groupId) =>
-    Number(
-      configsOf(image, { type: configResourceType.group, name: groupId }).get(name) ??
-        settings.number(brokerName),
-    )
+  return (groupId) => Number(ownConfig(image, groupId, name) ?? settings.number(brokerName))
 }
 
 function membershipConfig(

@@ -19,6 +19,7 @@ import type { GroupCoordinators } from '../../coordinators/groups/group-coordina
 import type { ShareCoordinators } from '../../coordinators/share/share-coordinators.ts'
 import type { TransactionCoordinators } from '../../coordinators/transactions/transaction-coordinators.ts'
 import type { FetchSessions } from '../../fetch/fetch-sessions.ts'
+import type { MissedRecords } from '../../fetch/missed-records.ts'
 import type { LegacyProducers } from '../../forwarding/legacy-producers.ts'
 import type { TopicTraffic } from '../../monitoring/topic-traffic.ts'
 import type { LogDirectoryMoves } from '../../partitions/log-directory-moves.ts'
@@ -38,6 +39,7 @@ import type { BrokerTls } from '../../security/tls/broker-tls.ts'
 import type { ShareLeaders } from '../../share/share-leaders.ts'
 import type { ShareSessions } from '../../share/share-sessions.ts'
 import type { UsageMetering } from '../../usage/usage-metering.ts'
+import type { StartTickets } from '../kafkajs/start-tickets.ts'
 import type { LoopbackHint } from './loopback-hint.ts'
 
 export interface BrokerServices {
@@ -65,6 +67,7 @@ export interface BrokerServices {
   readonly repairs: LogRepairs
   readonly groups: GroupCoordinators
   readonly absentMembers: AbsentMembers
+  readonly startTickets: StartTickets
   readonly transactions: TransactionCoordinators
   readonly shares: ShareCoordinators
   readonly shareLeaders: ShareLeaders
@@ -75,6 +78,7 @@ export interface BrokerServices {
   backups: Backups | null
   bucketAdmin: BucketAdmin | null
   readonly traffic: TopicTraffic
+  readonly missedRecords: MissedRecords
   readonly rejectedBatches: RateLimitedWarning
   readonly loopbackHint: LoopbackHint
   readonly comparison: LeaderComparison

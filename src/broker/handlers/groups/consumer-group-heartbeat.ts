@@ -1,12 +1,20 @@
 /** ConsumerGroupHeartbeat (68), versions 0–1: membership of a group with server-side assignment (KIP-848). */
+
 import { consumerHeartbeatError } from '../../../coordination/groups/consumer/heartbeat.ts'
 import { errorCode } from '../../../protocol/errors.ts'
-import { consumerGroupHeartbeat } from '../../../protocol/messages/consumer-group-heartbeat.ts'
+import { usesStartsTag } from '../../../protocol/extensions/group-tags.ts'
+import {
+  type ConsumerGroupHeartbeatRequest,
+  type ConsumerGroupHeartbeatResponseInput,
+  consumerGroupHeartbeat,
+} from '../../../protocol/messages/consumer-group-heartbeat.ts'
 import { randomUuid } from '../../../runtime/random.ts'
 import { replyBody } from '../../coordinators/groups/group-coordinators.ts'
+import type { Permissions } from '../../security/authorizer.ts'
 import { allOf, needsAllTopics, needsGroup } from '../common/access.ts'
 import { errorResponses } from '../common/error-responses.ts'
-import { type AccessTo, serve } from '../common/handler.ts'
+import { type AccessTo, type Call, serve } from '../common/handler.ts'
+import { afterStoringStarts } from './assignment-starts.ts'
 
 const access: AccessTo<typeof consumerGroupHeartbeat> = allOf(
   needsGroup('READ', errorResponses.ConsumerGroupHeartbeat),
@@ -16,6 +24,31 @@ const access: AccessTo<typeof consumerGroupHeartbeat> = allOf(
     errorResponses.ConsumerGroupHeartbeat,
   ),
 )
+
+function respond(
+  request: ConsumerGroupHeartbeatRequest,
+  body: ConsumerGroupHeartbeatResponseInput,
+  call: Call<ConsumerGroupHeartbeatResponseInput>,
+  permissions: Permissions,
+): void {
+  if (!body.assignment) {
+    call.reply(body)
+    return
+  }
+  const member = {
+    groupId: request.groupId,
+    memberId: body.memberId ?? request.memberId,
+    usesStarts: usesStartsTag.read(request) > 0,
+  }
+  // After this error the member sends a full request, and so gets its assignment again.
+  const refusal = {
+    errorCode: errorCode.COORDINATOR_LOAD_IN_PROGRESS,
+    errorMessage: "The group's start offsets are not stored yet.",
+  }
+  afterStoringStarts(member, call, permissions, (isStored) =>
+    call.reply(isStored ? body : consumerHeartbeatError(refusal)),
+  )
+}
 
 export const consumerGroupHeartbeatHandler = serve(
   consumerGroupHeartbeat,
@@ -39,7 +72,7 @@ export const consumerGroupHeartbeatHandler = serve(
         newMemberId: request.memberId || randomUuid(broker.world.random),
         mayDescribe: (topic) => permissions.allows('DESCRIBE', 'Topic', topic),
       }),
-      (reply) => call.reply(replyBody(reply, 'consumer-group-heartbeat')),
+      (reply) => respond(request, replyBody(reply, 'consumer-group-heartbeat'), call, permissions),
     )
   },
 )

@@ -4,10 +4,10 @@ import type { Call } from '../common/handler.ts'
 
 const VERSIONS = {
   Fetch: 11,
+  ListOffsets: 3,
   JoinGroup: 5,
   SyncGroup: 3,
   Heartbeat: 3,
-  OffsetCommit: 5,
   OffsetFetch: 4,
 } as const
 

@@ -151,6 +151,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   ForwardRequest: nowhere,
   ReadReplica: nowhere,
   ReplicaPush: nowhere,
+  StartTicket: nowhere,
   InitializeShareGroupState: nowhere,
   ReadShareGroupState: nowhere,
   WriteShareGroupState: nowhere,

@@ -20,12 +20,14 @@ import { GroupCoordinators } from '../../coordinators/groups/group-coordinators.
 import { ShareCoordinators } from '../../coordinators/share/share-coordinators.ts'
 import { TransactionCoordinators } from '../../coordinators/transactions/transaction-coordinators.ts'
 import { FetchSessions } from '../../fetch/fetch-sessions.ts'
+import { MissedRecords } from '../../fetch/missed-records.ts'
 import { LegacyProducers } from '../../forwarding/legacy-producers.ts'
 import { createDeadLetterTopic, ensureShareStateTopic } from '../../handlers/common/auto-topic-creation.ts'
 import { LoopbackHint } from '../../handlers/common/loopback-hint.ts'
 import type { BrokerServices } from '../../handlers/common/services.ts'
 import { controllerCommands } from '../../handlers/controller-commands.ts'
 import { handlers } from '../../handlers/index.ts'
+import { StartTickets } from '../../handlers/kafkajs/start-tickets.ts'
 import { LinkProbes } from '../../health/link-probes.ts'
 import type { NodeHealth } from '../../health/node-health.ts'
 import { burstLimitedLog } from '../../monitoring/burst-limited-log.ts'
@@ -108,7 +110,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     connectToBroker,
     legacyProducers,
     repairs: new LogRepairs(() => services, metrics),
-    ...createGroupServices(() => services),
+    ...createGroupServices(context, () => services),
     transactions: new TransactionCoordinators(() => services, metrics),
     ...createShareServices(context, () => services),
     schemas: new SchemaValidation(() => services),
@@ -202,9 +204,15 @@ function peerConnector(
 }
 
 function createGroupServices(
+  { config, world, metrics }: NodeContext,
   services: () => BrokerServices,
-): Pick<BrokerServices, 'groups' | 'absentMembers'> {
-  return { groups: new GroupCoordinators(services), absentMembers: new AbsentMembers(services) }
+): Pick<BrokerServices, 'groups' | 'absentMembers' | 'startTickets' | 'missedRecords'> {
+  return {
+    groups: new GroupCoordinators(services),
+    absentMembers: new AbsentMembers(services),
+    startTickets: new StartTickets(config.nodeId, world.clock),
+    missedRecords: new MissedRecords(world, metrics),
+  }
 }
 
 function createShareServices(

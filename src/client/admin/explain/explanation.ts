@@ -146,7 +146,7 @@ export const REMEDIES: Readonly<Record<Cause, string | null>> = {
   'partition-offline': 'Start a broker that has a replica: `sluice cluster health` names them.',
   'partition-unassigned': "Subscribe to the topic, or delete the group's stale offsets for it.",
   'offset-out-of-range':
-    'The consumer continues as auto.offset.reset says. Raise the retention, so that it outlasts the lag.',
+    'kafkajs continues at the first record that is left, and other clients as auto.offset.reset says. Raise the retention, so that it outlasts the lag.',
   'consumer-stalled':
     'Check the member for a record that it retries forever, a blocked call, or missing commits.',
   'consumer-slow': 'Add members, or make processing faster.',

@@ -8,7 +8,7 @@ import { describeGroups, type GroupDetails } from '../groups/groups.ts'
 import { listShareGroupOffsets } from '../groups/share-groups.ts'
 import type { BrokerFacts } from './broker-facts.ts'
 import { type Explanation, type Finding, findingOf, type HistoryEvent } from './explanation.ts'
-import { explainBlockedMembers, explainLag, type LagFacts } from './lag.ts'
+import { explainBlockedMembers, explainLag, explainMissedRecords, type LagFacts } from './lag.ts'
 import { confirmedFacts } from './partitions.ts'
 
 const FREQUENT_WINDOW_MS = 10 * 60_000
@@ -128,6 +128,7 @@ export async function explainGroup(cluster: Cluster, groupId: string): Promise<G
       ...groupFindings(group, lag, recent),
       ...commitWaitFindings(brokers),
       ...explainBlockedMembers(facts),
+      ...explainMissedRecords(facts),
       ...partitions.flatMap((id) => explainLag(facts, id)),
     ],
     history,

@@ -84,6 +84,20 @@ export function explainBlockedMembers({ brokers, committed, owners }: LagFacts):
     })
 }
 
+/** A fetch names no group. It belongs to the partition's owner if that member has its client id and host. */
+export function explainMissedRecords({ brokers, committed, owners }: LagFacts): Finding[] {
+  return brokers.responses.flatMap(({ nowMs, missedRanges }) =>
+    missedRanges.flatMap(({ clientId, clientHost, fromOffset, toOffset, timeMs, ...id }) => {
+      const owner = owners.get(partitionName(id))
+      // `explainLag` reports a group that has not committed since.
+      const isPassed = (committed.get(partitionName(id)) ?? toOffset) >= toOffset
+      if (owner?.clientId !== clientId || owner.host !== clientHost || !isPassed) return []
+      const message = `${durationText(Number(nowMs - timeMs))} ago, client ${JSON.stringify(clientId)} missed ${toOffset - fromOffset} record(s) from offset ${fromOffset} on, which were deleted before it consumed them`
+      return findingOf(id, 'offset-out-of-range', message)
+    }),
+  )
+}
+
 export function explainLag(facts: LagFacts, id: TopicPartition): Finding[] {
   const name = partitionName(id)
   const leader = facts.brokers.leaders.get(name)

@@ -1,25 +1,36 @@
 /**
- * Expires offsets after the retention time, and deletes groups that have neither members nor offsets
- * (KIP-211).
+ * Expires offsets, and deletes groups that have neither members nor offsets (KIP-211).
  *
- * Retention counts from when the group became empty, or from each commit in a simple group. In a stable
- * consumer group, only offsets of unsubscribed topics expire. A commit's own retention time overrides the
- * broker's.
+ * Time alone expires offsets only if the operator or the commit has set a retention time. It counts from when the group became
+ * empty, or from each commit in a simple group. In a stable consumer group, only offsets of unsubscribed topics expire.
+ *
+ * Otherwise a coordinator keeps a limited number of groups without members. Beyond that it deletes the longest idle ones, but none
+ * within the default retention time.
  */
 
-import type { OrderedMap } from '../../ordered-map.ts'
 import { type ClassicGroup, subscribedTopics } from '../classic-group.ts'
 import { type ConsumerGroup, subscribedTopicsOf } from '../consumer/consumer-group.ts'
-import { consumerGroupTombstones } from '../consumer/records.ts'
-import { type ExpiryPosition, type GroupsContext, type GroupsDecision, timerKey } from '../decision.ts'
+import {
+  type ExpiryPosition,
+  type GroupEvent,
+  type GroupsContext,
+  type GroupsDecision,
+  type IdleGroup,
+  timerKey,
+} from '../decision.ts'
+import { noChange } from '../draft.ts'
 import type { GroupRecord } from '../record.ts'
+import { NO_OFFSET } from '../start-offsets.ts'
 import { type CommittedOffset, type GroupsState, hasPendingOffset, hasPendingOffsets } from '../state.ts'
-import { streamsGroupTombstones } from '../streams/records.ts'
 import { consumedTopicsOf, type StreamsGroup } from '../streams/streams-group.ts'
-import { groupTombstone, offsetTombstone } from '../tombstones.ts'
+import { offsetTombstone, tombstonesOf } from '../tombstones.ts'
 
-/** When the retention time of an offset started, or null while the group still uses it. */
-type RetentionStart = (topic: string, committed: CommittedOffset) => number | null
+interface Usage {
+  /** The group has no members, and no client is joining it. */
+  readonly isUnused: boolean
+  /** When the retention time of an offset started, or null while the group still uses it. */
+  retentionStart(topic: string, committed: CommittedOffset): number | null
+}
 
 /**
  * A decision ends with the group that reaches either limit, and a timer continues with the next. The limits are low, because all
@@ -34,82 +45,131 @@ export function decideExpireOffsets(
   from?: ExpiryPosition,
 ): GroupsDecision {
   const records: GroupRecord[] = []
+  const idleGroups = [...(from?.idleGroups ?? [])]
   let checkCount = 0
 
-  /** Returns whether the group has no offsets left. */
-  const expire = (groupId: string, retentionStart: RetentionStart): boolean => {
-    let kept = 0
-    for (const [topic, partitions] of state.offsets.get(groupId) ?? []) {
-      checkCount += partitions.size
-      for (const [partition, committed] of partitions) {
-        const isExpired = hasExpired(committed, retentionStart(topic, committed), context)
-        if (isExpired && !hasPendingOffset(state, groupId, topic, partition))
-          records.push(offsetTombstone(groupId, topic, partition))
-        else kept++
-      }
-    }
-    return kept === 0 && !hasPendingOffsets(state, groupId)
-  }
-
-  const checkClassic = (group: ClassicGroup): void => {
-    const isUnused = group.phase === 'Empty' && group.pendingMembers.size === 0
-    if (expire(group.id, classicRetentionStart(group)) && isUnused) records.push(groupTombstone(group.id))
-  }
-  const checkConsumer = (group: ConsumerGroup): void => {
-    if (
-      expire(group.id, consumerRetentionStart(group, subscribedTopicsOf(group))) &&
-      group.members.size === 0
-    )
-      records.push(...consumerGroupTombstones(group))
-  }
-  const checkStreams = (group: StreamsGroup): void => {
-    if (expire(group.id, consumerRetentionStart(group, consumedTopicsOf(group))) && group.members.size === 0)
-      records.push(...streamsGroupTombstones(group.id))
-  }
-
-  /** Returns the position at which a limit has stopped it. */
-  const checkAll = <Group>(
-    typeIndex: number,
-    groups: OrderedMap<string, Group>,
-    check: (group: Group) => void,
-  ): ExpiryPosition | undefined => {
-    if (from !== undefined && from.typeIndex > typeIndex) return undefined
-    for (const [groupId, group] of groups.entries(from?.typeIndex === typeIndex ? from.groupId : '')) {
+  for (const [typeIndex, groups] of [state.groups, state.consumerGroups, state.streamsGroups].entries()) {
+    if (from !== undefined && from.typeIndex > typeIndex) continue
+    for (const groupId of groups.keys(from?.typeIndex === typeIndex ? from.groupId : '')) {
       if (checkCount++ >= CHECKS_PER_DECISION_MAX || records.length >= TOMBSTONES_PER_DECISION_MAX)
-        return { typeIndex, groupId }
-      check(group)
+        return continuing(records, { type: 'expire-offsets', from: { typeIndex, groupId, idleGroups } })
+
+      const { tombstones, offsetCount, idleSinceMs } = checkGroup(state, groupId, context)
+      checkCount += offsetCount
+      for (const tombstone of tombstones) records.push(tombstone)
+      if (idleSinceMs !== null) idleGroups.push({ groupId, sinceMs: idleSinceMs })
     }
-    return undefined
   }
 
-  const next =
-    checkAll(0, state.groups, checkClassic) ??
-    checkAll(1, state.consumerGroups, checkConsumer) ??
-    checkAll(2, state.streamsGroups, checkStreams)
-  if (next === undefined) return { records, changes: [], replies: [], timers: [] }
+  const groupIds = excessOf(idleGroups, context)
+  return continuing(records, groupIds.length === 0 ? null : { type: 'evict-groups', groupIds })
+}
 
+export function decideEvictGroups(
+  state: GroupsState,
+  groupIds: readonly string[],
+  context: GroupsContext,
+): GroupsDecision {
+  const records: GroupRecord[] = []
+  const evictedGroupIds: string[] = []
+  for (const [index, groupId] of groupIds.entries()) {
+    if (index >= CHECKS_PER_DECISION_MAX || records.length >= TOMBSTONES_PER_DECISION_MAX)
+      return {
+        ...continuing(records, { type: 'evict-groups', groupIds: groupIds.slice(index) }),
+        evictedGroupIds,
+      }
+
+    // The group may have returned since the check.
+    const { idleSinceMs } = checkGroup(state, groupId, context)
+    if (idleSinceMs === null || !isPastRetention(idleSinceMs, context)) continue
+    for (const tombstone of tombstonesOf(state, groupId)) records.push(tombstone)
+    evictedGroupIds.push(groupId)
+  }
+  return { ...noChange, records, evictedGroupIds }
+}
+
+function continuing(records: readonly GroupRecord[], command: GroupEvent | null): GroupsDecision {
+  if (command === null) return { ...noChange, records }
   // A check that takes longer than the interval must reach the last group, so the next one does not replace its timer.
-  const command = { type: 'expire-offsets', from: next } as const
   const timer = { type: 'set', key: timerKey.expiry, delayMs: 0, command, keepsExisting: true } as const
-  return { records, changes: [], replies: [], timers: [timer] }
+  return { ...noChange, records, timers: [timer] }
+}
+
+function excessOf(idleGroups: readonly IdleGroup[], context: GroupsContext): string[] {
+  const excessCount = idleGroups.length - (context.config.idleGroupsMax ?? Number.POSITIVE_INFINITY)
+  if (excessCount <= 0) return []
+  return idleGroups
+    .filter(({ sinceMs }) => isPastRetention(sinceMs, context))
+    .sort((a, b) => a.sinceMs - b.sinceMs)
+    .slice(0, excessCount)
+    .map(({ groupId }) => groupId)
+}
+
+interface GroupCheck {
+  readonly tombstones: readonly GroupRecord[]
+  readonly offsetCount: number
+  /** Null unless the group stays, and has no members. */
+  readonly idleSinceMs: number | null
+}
+
+function checkGroup(state: GroupsState, groupId: string, context: GroupsContext): GroupCheck {
+  const usage = usageOf(state, groupId)
+  const tombstones: GroupRecord[] = []
+  let offsetCount = 0
+  let lastUsedMs: number | null = null
+  for (const [topic, partitions] of state.offsets.get(groupId) ?? [])
+    for (const [partition, committed] of partitions) {
+      offsetCount++
+      const sinceMs = usage.retentionStart(topic, committed)
+      if (hasExpired(committed, sinceMs, context) && !hasPendingOffset(state, groupId, topic, partition))
+        tombstones.push(offsetTombstone(groupId, topic, partition))
+      // A record without a position is no reason to keep a group.
+      else if (committed.offset !== NO_OFFSET || committed.startOffset !== NO_OFFSET)
+        lastUsedMs = Math.max(lastUsedMs ?? 0, sinceMs ?? context.nowMs)
+    }
+
+  if (!usage.isUnused || hasPendingOffsets(state, groupId))
+    return { tombstones, offsetCount, idleSinceMs: null }
+  if (lastUsedMs === null)
+    return { tombstones: [...tombstonesOf(state, groupId)], offsetCount, idleSinceMs: null }
+  return { tombstones, offsetCount, idleSinceMs: lastUsedMs }
+}
+
+function isPastRetention(sinceMs: number, { nowMs, config }: GroupsContext): boolean {
+  return sinceMs + config.offsetsRetentionMs <= nowMs
 }
 
 function hasExpired(
   { expireTimestampMs }: CommittedOffset,
   sinceMs: number | null,
-  { nowMs, config }: GroupsContext,
+  context: GroupsContext,
 ): boolean {
   if (sinceMs === null) return false
-  return (expireTimestampMs >= 0 ? expireTimestampMs : sinceMs + config.offsetsRetentionMs) <= nowMs
+  if (expireTimestampMs >= 0) return expireTimestampMs <= context.nowMs
+  return context.config.idleGroupsMax === null && isPastRetention(sinceMs, context)
 }
 
-function classicRetentionStart(group: ClassicGroup): RetentionStart {
+function usageOf(state: GroupsState, groupId: string): Usage {
+  const classic = state.groups.get(groupId)
+  if (classic !== undefined) return classicUsage(classic)
+  const consumer = state.consumerGroups.get(groupId)
+  if (consumer !== undefined) return consumerUsage(consumer, subscribedTopicsOf(consumer))
+  const streams = state.streamsGroups.get(groupId)
+  if (streams !== undefined) return consumerUsage(streams, consumedTopicsOf(streams))
+  return { isUnused: false, retentionStart: () => null }
+}
+
+function classicUsage(group: ClassicGroup): Usage {
   const subscribed = group.phase === 'Stable' ? subscribedTopics(group) : null
-  return (topic, { commitTimestampMs }) => {
-    if (group.protocolType === null) return commitTimestampMs
-    // A commit made after the group became empty counts from its own timestamp.
-    if (group.phase === 'Empty') return Math.max(group.stateChangedMs ?? commitTimestampMs, commitTimestampMs)
-    return subscribed === null || subscribed.has(topic) ? null : commitTimestampMs
+  return {
+    isUnused: group.phase === 'Empty' && group.pendingMembers.size === 0,
+    retentionStart(topic, { commitTimestampMs }) {
+      if (group.protocolType === null) return commitTimestampMs
+      // A commit made after the group became empty counts from its own timestamp.
+      if (group.phase === 'Empty')
+        return Math.max(group.stateChangedMs ?? commitTimestampMs, commitTimestampMs)
+      return subscribed === null || subscribed.has(topic) ? null : commitTimestampMs
+    },
   }
 }
 
@@ -117,12 +177,13 @@ function classicRetentionStart(group: ClassicGroup): RetentionStart {
  * In an empty group, retention starts no earlier than when the last member left. Kafka counts from the commit even
  * then, which can expire the offsets of an idle topic while the consumers restart.
  */
-function consumerRetentionStart(
-  group: ConsumerGroup | StreamsGroup,
-  subscribed: ReadonlySet<string>,
-): RetentionStart {
-  return (topic, { commitTimestampMs }) => {
-    if (group.members.size === 0) return Math.max(group.assignedMs, commitTimestampMs)
-    return subscribed.has(topic) ? null : commitTimestampMs
+function consumerUsage(group: ConsumerGroup | StreamsGroup, subscribed: ReadonlySet<string>): Usage {
+  const isUnused = group.members.size === 0
+  return {
+    isUnused,
+    retentionStart(topic, { commitTimestampMs }) {
+      if (isUnused) return Math.max(group.assignedMs, commitTimestampMs)
+      return subscribed.has(topic) ? null : commitTimestampMs
+    },
   }
 }

@@ -21,10 +21,10 @@ import type {
   TxnOffsetCommitCommand,
 } from '../decision.ts'
 import { draftOf, renewSession } from '../draft.ts'
-import { withStartOffsets } from '../kafkajs/start-offsets.ts'
 import { memberOf } from '../membership.ts'
-import type { GroupRecord, OffsetRecord } from '../record.ts'
-import type { GroupsState } from '../state.ts'
+import type { OffsetRecord } from '../record.ts'
+import { withPartitionCounts } from '../start-offsets.ts'
+import { exceedsKeyLimit, type GroupsState } from '../state.ts'
 import { inputTopicsOf } from '../streams/streams-group.ts'
 import { commitDelayMs } from './delayed-commit.ts'
 
@@ -32,10 +32,6 @@ import { commitDelayMs } from './delayed-commit.ts'
 const FIRST_VERSION_WITH_GROUP_NOT_FOUND = 9
 /** First version that names topics by id. */
 const FIRST_VERSION_WITH_TOPIC_IDS = 10
-/** A group id up to this length is exempt from `validateSize`. */
-const ORDINARY_GROUP_ID_CHARACTERS = 512
-/** The most characters that a longer group id may take up in the keys of all its offsets together. */
-const LONG_GROUP_ID_CHARACTERS_MAX = 64 * 1024 * 1024
 
 type RequestedTopic = OffsetCommitRequest['topics'][number]
 type RequestedPartition = RequestedTopic['partitions'][number]
@@ -62,7 +58,7 @@ export function decideOffsetCommit(
   if (draft !== undefined && member !== undefined && isAlive && member.joining === null) {
     renewSession(draft, member)
   }
-  const written = recordsToWrite(state, command, records, context)
+  const written = recordsToWrite(state, request.groupId, records, context)
   const writeDelayMs = commitDelayMs(state, command, written, context)
   return {
     records: written,
@@ -79,7 +75,7 @@ export function decideOffsetCommit(
  */
 export function decideTxnOffsetCommit(
   state: GroupsState,
-  { type, request, token, apiVersion }: TxnOffsetCommitCommand,
+  { request, token, apiVersion }: TxnOffsetCommitCommand,
   context: GroupsContext,
 ): GroupsDecision {
   const groupError =
@@ -89,7 +85,7 @@ export function decideTxnOffsetCommit(
   const command = { apiVersion, request: { ...request, retentionTimeMs: -1n } }
   const topics = request.topics.map((topic) => committedTopic(topic, groupError, command, context, records))
   return {
-    records: recordsToWrite(state, { type, request }, records, context),
+    records: recordsToWrite(state, request.groupId, records, context),
     producerId: request.producerId,
     changes: [],
     replies: [{ token, api: 'txn-offset-commit', body: { throttleTimeMs: 0, topics } }],
@@ -99,31 +95,20 @@ export function decideTxnOffsetCommit(
 
 function recordsToWrite(
   state: GroupsState,
-  { type, request: { groupId } }: Pick<OffsetCommitCommand | TxnOffsetCommitCommand, 'type' | 'request'>,
+  groupId: string,
   records: OffsetRecords,
-  context: GroupsContext,
-): GroupRecord[] {
-  const isTransactional = type === 'txn-offset-commit'
-  return [...records].flatMap(([topic, commits]) =>
-    withStartOffsets(state, { groupId, topic, isTransactional }, commits, context),
-  )
+  { topics }: GroupsContext,
+): OffsetRecord[] {
+  const all = [...records.values()].flatMap((ofTopic) => [...ofTopic.values()])
+  return withPartitionCounts(state, groupId, all, topics)
 }
 
-/**
- * Limits the number of offsets of a group with a very long id. Every offset's key repeats the group id, and one
- * decision writes all their tombstones when the group is deleted or expires.
- */
 function validateSize(
   state: GroupsState,
   { groupId, topics }: Pick<OffsetCommitRequest, 'groupId' | 'topics'>,
 ): number {
-  if (groupId.length <= ORDINARY_GROUP_ID_CHARACTERS) return 0
-  const stored = state.offsets.get(groupId)
-  let count = 0
-  for (const offsets of stored?.values() ?? []) count += offsets.size
-  for (const { partitions } of topics) count += partitions.length
-  const isTooLarge = count * groupId.length > LONG_GROUP_ID_CHARACTERS_MAX
-  return isTooLarge ? errorCode.INVALID_COMMIT_OFFSET_SIZE : 0
+  const count = topics.reduce((sum, { partitions }) => sum + partitions.length, 0)
+  return exceedsKeyLimit(state, groupId, count) ? errorCode.INVALID_COMMIT_OFFSET_SIZE : 0
 }
 
 /** Null unless the group has server-side assignment. `apiVersion` is null for a transactional commit. */

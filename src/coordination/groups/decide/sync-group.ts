@@ -20,7 +20,6 @@ import {
   toDecision,
 } from '../draft.ts'
 import { changesAssignment, rejoinsInPlace } from '../kafkajs/leader-rejoin.ts'
-import { onAssigned } from '../kafkajs/start-offsets.ts'
 import { memberOf } from '../membership.ts'
 import { prepareRebalance } from '../rebalance.ts'
 import { syncGroupError, syncGroupResponse } from '../responses.ts'
@@ -59,7 +58,7 @@ export function decideSyncGroup(
     case 'PreparingRebalance':
       return reject(command, errorCode.REBALANCE_IN_PROGRESS)
     case 'CompletingRebalance':
-      return parkSync(state, group, member, command, context)
+      return parkSync(group, member, command, context)
     case 'Stable':
       if (
         group.leaderId === member.id &&
@@ -83,7 +82,6 @@ function mismatchCode(group: ClassicGroup, { request }: SyncGroupCommand): numbe
 }
 
 function parkSync(
-  state: GroupsState,
   group: ClassicGroup,
   member: Member,
   command: SyncGroupCommand,
@@ -99,13 +97,13 @@ function parkSync(
   const { token, apiVersion } = command
   draft.group = withMember(draft.group, { ...member, syncing: { token, apiVersion }, hasSynced: true })
   suspendSession(draft, member.id)
-  if (group.leaderId === member.id) assign(state, draft, command)
+  if (group.leaderId === member.id) assign(draft, command)
   endSyncPhaseIfAllSynced(draft)
   return toDecision(draft, group)
 }
 
 /** Applies the leader's assignment. A member that the leader omitted gets an empty one. */
-function assign(state: GroupsState, draft: GroupDraft, { request }: SyncGroupCommand): void {
+function assign(draft: GroupDraft, { request }: SyncGroupCommand): void {
   const assignments = new Map(request.assignments.map((part) => [part.memberId, part.assignment]))
   draft.group = { ...draft.group, phase: 'Stable' }
   for (const member of draft.group.members.values()) {
@@ -117,7 +115,6 @@ function assign(state: GroupsState, draft: GroupDraft, { request }: SyncGroupCom
     }
     draft.group = withMember(draft.group, assigned)
   }
-  onAssigned(state, draft)
   persistGroup(draft)
 }
 

@@ -2,15 +2,18 @@
  * OffsetFetch, versions 1–10: the committed offsets of groups.
  *
  * A partition without a commit, or of an unknown group, has offset -1 and no error. A client that requires
- * stable offsets gets UNSTABLE_OFFSET_COMMIT for a partition with an open transaction (KIP-447).
+ * stable offsets gets UNSTABLE_OFFSET_COMMIT for a partition with an open transaction (KIP-447). A start offset is in a tagged
+ * field, which the versions before 6 drop.
  */
 
 import { errorCode } from '../../../protocol/errors.ts'
+import { startOffsetTag } from '../../../protocol/extensions/group-tags.ts'
 import type { OffsetFetchRequest, OffsetFetchResponseInput } from '../../../protocol/messages/offset-fetch.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import { validateOffsetFetch } from '../consumer/offset-validation.ts'
 import type { TopicLookup } from '../decision.ts'
-import { committedOffset, type GroupsState, hasPendingOffset, isOfDeletedTopic } from '../state.ts'
+import { NO_OFFSET, positionsOf, type StartContext } from '../start-offsets.ts'
+import { type GroupsState, hasPendingOffset, isOfDeletedTopic } from '../state.ts'
 
 /** KIP-709. */
 const FIRST_VERSION_WITH_MANY_GROUPS = 8
@@ -33,7 +36,7 @@ export interface RequestedGroup {
     | null
 }
 
-type GroupBody = NonNullable<OffsetFetchResponseInput['groups']>[number]
+export type GroupBody = NonNullable<OffsetFetchResponseInput['groups']>[number]
 type TopicBody = NonNullable<GroupBody['topics']>[number]
 type PartitionBody = NonNullable<TopicBody['partitions']>[number]
 
@@ -70,37 +73,53 @@ export function fetchOffsets(
   requested: RequestedGroup,
   requireStable: boolean,
   apiVersion: number,
-  lookup: TopicLookup,
+  context: StartContext,
 ): GroupBody {
-  const group = state.consumerGroups.get(requested.groupId) ?? state.streamsGroups.get(requested.groupId)
+  const { groupId } = requested
+  const lookup = context.topics
+  const group = state.consumerGroups.get(groupId) ?? state.streamsGroups.get(groupId)
   const code =
     group === undefined
       ? 0
       : validateOffsetFetch(group, requested.memberId ?? null, requested.memberEpoch ?? -1)
   if (code !== 0) return fetchOffsetsError(requested, code, apiVersion)
 
+  const positionOf = positionsOf(state, groupId, context)
+  const offsetOf = (topic: string, partition: number): PartitionBody => {
+    if (requireStable && hasPendingOffset(state, groupId, topic, partition))
+      return noOffset(partition, errorCode.UNSTABLE_OFFSET_COMMIT)
+    const { offset, leaderEpoch, metadata, startOffset } = positionOf({ topic, partition })
+    return {
+      partitionIndex: partition,
+      committedOffset: offset,
+      committedLeaderEpoch: leaderEpoch,
+      metadata,
+      errorCode: 0,
+      ...(offset < 0n && startOffsetTag.write(startOffset)),
+    }
+  }
+
   const byId = apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
   const topics =
     requested.topics === null
-      ? allTopics(state, requested.groupId, requireStable, byId, lookup)
+      ? allTopics(state, groupId, byId, lookup, offsetOf)
       : requested.topics.map((topic) => {
           const name = byId ? lookup.nameOf(topic.topicId) : topic.name
           const partitions = topic.partitionIndexes.map((partition) =>
-            name === undefined
-              ? noOffset(partition, errorCode.UNKNOWN_TOPIC_ID)
-              : offsetOf(state, requested.groupId, name, partition, requireStable, lookup),
+            name === undefined ? noOffset(partition, errorCode.UNKNOWN_TOPIC_ID) : offsetOf(name, partition),
           )
           return { name: topic.name, topicId: topic.topicId, partitions }
         })
-  return { groupId: requested.groupId, topics, errorCode: 0 }
+  return { groupId, topics, errorCode: 0 }
 }
 
+/** Omits the records without an offset, for which Java's admin client would return null values. */
 function allTopics(
   state: GroupsState,
   groupId: string,
-  requireStable: boolean,
   byId: boolean,
   lookup: TopicLookup,
+  offsetOf: (topic: string, partition: number) => PartitionBody,
 ): TopicBody[] {
   const bodies: TopicBody[] = []
   for (const [name, offsets] of state.offsets.get(groupId) ?? []) {
@@ -109,33 +128,11 @@ function allTopics(
     if (byId && topicId === ZERO_UUID) continue
     const partitions = [...offsets]
       .filter(([, committed]) => !isOfDeletedTopic(committed, lookup.idOf(name)))
-      .map(([partition]) => offsetOf(state, groupId, name, partition, requireStable, lookup))
+      .map(([partition]) => offsetOf(name, partition))
+      .filter(({ committedOffset, errorCode: code }) => committedOffset !== NO_OFFSET || code !== 0)
     if (partitions.length > 0) bodies.push({ name, topicId, partitions })
   }
   return bodies
-}
-
-function offsetOf(
-  state: GroupsState,
-  groupId: string,
-  topic: string,
-  partitionIndex: number,
-  requireStable: boolean,
-  lookup: TopicLookup,
-): PartitionBody {
-  if (requireStable && hasPendingOffset(state, groupId, topic, partitionIndex)) {
-    return noOffset(partitionIndex, errorCode.UNSTABLE_OFFSET_COMMIT)
-  }
-  const committed = committedOffset(state, groupId, topic, partitionIndex)
-  if (committed === undefined || isOfDeletedTopic(committed, lookup.idOf(topic)))
-    return noOffset(partitionIndex, 0)
-  return {
-    partitionIndex,
-    committedOffset: committed.offset,
-    committedLeaderEpoch: committed.leaderEpoch,
-    metadata: committed.metadata,
-    errorCode: 0,
-  }
 }
 
 function noOffset(partitionIndex: number, code: number): PartitionBody {

@@ -4,6 +4,7 @@ import {
   type Consumer,
   type ConsumerBatch,
   type ConsumerOptions,
+  type PositionReset,
   type TopicPartition,
 } from '../../../client/index.ts'
 import { type Cluster, partitionName, without } from '../../../client/internal.ts'
@@ -20,6 +21,8 @@ import { type RecordFormat, recordText } from '../records/formats.ts'
 export interface InstanceOptions {
   readonly format: RecordFormat
   readonly consumer: ConsumerOptions
+  /** No reset policy was chosen, so a position below the log start offset moves there and not to the end. */
+  readonly continuesAtLogStart: boolean
   /** How long a poll waits unless it says otherwise. */
   readonly timeoutMs: number
 }
@@ -83,7 +86,7 @@ export class ConsumerInstance {
 
   /** Also one without partitions can commit and read the group's offsets. */
   get consumer(): Consumer {
-    this.#consumer ??= this.#client.consumer(this.options.consumer)
+    this.#consumer ??= this.#newConsumer({})
     return this.#consumer
   }
 
@@ -221,7 +224,16 @@ export class ConsumerInstance {
       this.#hasJoined = true
       this.#hasMissedRebalance = true
     }
-    return this.#client.consumer({ ...this.options.consumer, topics, waitForTopics: true, onAssigned })
+    return this.#newConsumer({ topics, waitForTopics: true, onAssigned })
+  }
+
+  #newConsumer(options: ConsumerOptions): Consumer {
+    const onReset = ({ topic, partition, cause }: PositionReset): void => {
+      if (cause === 'deleted' && this.options.continuesAtLogStart)
+        consumer.seek({ topic, partition, offset: 'earliest' })
+    }
+    const consumer = this.#client.consumer({ ...this.options.consumer, ...options, onReset })
+    return consumer
   }
 
   /** As in Kafka's consumer, closing commits what has been returned. */

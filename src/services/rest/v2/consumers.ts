@@ -21,7 +21,8 @@ import type { ConsumerInstances } from './consumer-instances.ts'
 
 export interface ConsumerDefaults {
   readonly timeoutMs: number
-  readonly offsetReset: 'earliest' | 'latest' | 'none'
+  /** Null unless the operator has set it. */
+  readonly offsetReset: 'earliest' | 'latest' | 'none' | null
   readonly isolation: 'read_committed' | 'read_uncommitted'
 }
 
@@ -92,12 +93,14 @@ function optionsOf(
   registry: RegistryClient | null,
 ): InstanceOptions {
   const reset = body['auto.offset.reset']
+  const offsetReset = reset === undefined ? defaults.offsetReset : OFFSET_RESETS[reset]
   return {
+    continuesAtLogStart: offsetReset === null,
     format: recordFormatOf(body['key.format'], body.format, registry, 'invalidConsumerConfig'),
     timeoutMs: body['consumer.request.timeout.ms'] ?? defaults.timeoutMs,
     consumer: {
       groupId,
-      offsetReset: reset === undefined ? defaults.offsetReset : OFFSET_RESETS[reset],
+      offsetReset: offsetReset ?? 'latest',
       // If the two names disagree, not committing is what skips no record.
       autoCommit: body['auto.commit.enable'] !== false && body['enable.auto.commit'] !== false,
       isolation: body['isolation.level'] ?? defaults.isolation,

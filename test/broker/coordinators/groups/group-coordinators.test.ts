@@ -25,7 +25,13 @@ function groupsOn({ clock }: ManagedWorld, partition: Partition, around: Surroun
     controllerLease: { holds: () => around.isLeaseHeld },
     partitions: { byName: () => partition, isConfirmedLeader: () => around.isFollowed },
     world: { clock, calendar: clock, log: silentLog },
-    settings: { boolean: () => true, number: () => 600_000, text: () => null, list: () => [] },
+    settings: {
+      boolean: () => true,
+      number: () => 600_000,
+      text: () => null,
+      list: () => [],
+      isConfigured: () => false,
+    },
   }
   return new GroupCoordinators(() => services as unknown as CoordinatorServices)
 }

@@ -1,13 +1,15 @@
 /** A group coordinator without a broker: one group `g`, an encoded log, and timers. Replies are immediate. */
+
 import { Settings } from '../../../../src/broker/config/settings.ts'
 import { groupsContext } from '../../../../src/broker/coordinators/groups/groups-context.ts'
 import { TopicPatterns } from '../../../../src/broker/coordinators/groups/topic-patterns.ts'
+import { configResourceType } from '../../../../src/coordination/configs/definition.ts'
 import { applyDecision, applyRecord } from '../../../../src/coordination/groups/apply.ts'
 import { decide } from '../../../../src/coordination/groups/decide.ts'
 import { storedValueVersion } from '../../../../src/coordination/groups/record.ts'
 import { emptyGroups } from '../../../../src/coordination/groups/state.ts'
 import { timersAfterLoad } from '../../../../src/coordination/groups/timers-after-load.ts'
-import { emptyImage } from '../../../../src/coordination/metadata/image/image.ts'
+import { configResourceKey, emptyImage } from '../../../../src/coordination/metadata/image/image.ts'
 import { OrderedMap } from '../../../../src/coordination/ordered-map.ts'
 import { decodeGroupRecord, encodeGroupRecord } from '../../../../src/protocol/stored/groups.ts'
 
@@ -37,7 +39,7 @@ export class TestCoordinator {
     return this.state.consumerGroups.get('g')
   }
 
-  get #context() {
+  get context() {
     const world = { clock: { wallMs: () => this.nowMs } }
     return groupsContext({ world, settings: this.#settings, quorum: { image: this.#image } }, this.#patterns)
   }
@@ -52,8 +54,16 @@ export class TestCoordinator {
     }
   }
 
+  setGroupConfig(name: string, value: string) {
+    const configs = this.#image.configs.with(
+      configResourceKey({ type: configResourceType.group, name: 'g' }),
+      { values: OrderedMap.of([[name, value]]) },
+    )
+    this.#image = { ...this.#image, configs }
+  }
+
   execute(command) {
-    const decision = decide(this.state, command, this.#context)
+    const decision = decide(this.state, command, this.context)
     this.lastDecision = decision
     this.state = applyDecision(this.state, decision, BigInt(this.#log.length))
     this.#log.push(...decision.records.map((record) => encodeGroupRecord(record, storedValueVersion(record))))
@@ -114,7 +124,7 @@ export class TestCoordinator {
       emptyGroups,
     )
     this.#timers.clear()
-    this.#changeTimers(timersAfterLoad(this.state, this.#context))
+    this.#changeTimers(timersAfterLoad(this.state, this.context))
   }
 
   #changeTimers(changes) {

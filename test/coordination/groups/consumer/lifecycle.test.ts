@@ -74,7 +74,7 @@ it('asks for fast heartbeats only around a rebalance', () => {
 })
 
 it('keeps offsets for the retention time after the last member has left', () => {
-  const coordinator = new TestCoordinator({ orders: 1 })
+  const coordinator = new TestCoordinator({ orders: 1 }, { 'offsets.retention.minutes': '10080' })
   coordinator.heartbeat('a', 0, onOrders)
   const topics = [
     { name: 'orders', partitions: [{ partitionIndex: 0, committedOffset: 5n, committedLeaderEpoch: -1 }] },

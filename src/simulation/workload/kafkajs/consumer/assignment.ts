@@ -67,7 +67,10 @@ export class Assignment {
     throwFirstError('OffsetFetch', [response, ...results])
 
     const offsets = new Map(results.map((result) => [result.partitionIndex, Number(result.committedOffset)]))
-    const uncommitted = partitionIndexes.filter((partition) => (offsets.get(partition) ?? 0) < 0)
+    // kafkajs keeps the partitions that the response repeats.
+    const uncommitted = results
+      .filter((result) => result.committedOffset < 0n)
+      .map((result) => result.partitionIndex)
     const byLeader = Map.groupBy(uncommitted, (partition) => this.#pool.leaders[partition] ?? -1)
     const defaults = await Promise.all([...byLeader].map(([leader, led]) => this.#listOffsets(leader, led)))
     for (const [partition, offset] of new Map([...offsets, ...defaults.flat()]))

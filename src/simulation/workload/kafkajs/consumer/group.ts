@@ -16,15 +16,15 @@ export interface GroupOptions {
   readonly id: string
   readonly topic: string
   readonly balancer?: Balancer | null
-  /** The seed selects it by default. */
-  readonly fromBeginning?: boolean
+  readonly fromBeginning: boolean
   /** A member is about to forget its positions. */
   readonly onJoining?: () => void
 }
 
 const MEMBER_COUNTS = [1, 1, 2, 2, 3, 4] as const
 const GATEWAY_SHARE = 0.7
-const FROM_BEGINNING_SHARE = 0.3
+/** Of the groups whose first member restarts before it has fetched. */
+const EARLY_STOP_SHARE = 0.3
 /** The defaults of kafkajs make a run long, so most groups have shorter times. */
 const TIMES = [
   { sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 60_000, heartbeatIntervalMs: 3_000, maxWaitMs: 5_000 },
@@ -61,12 +61,14 @@ export class Group {
   readonly #joinedNames = new Set<string>()
   /** The highest acknowledged commit of each partition. */
   readonly #committed = new Map<number, number>()
+  #hasBegunToJoin = false
+  #hasJoined = false
   #isStopped = false
 
   constructor(simulation: Simulation, options: GroupOptions) {
     const { id, topic } = options
     const random = simulation.random.stream(id)
-    this.history = { id, topic, promised: [], delivered: [], crashes: [] }
+    this.history = { id, topic, promised: [], excluded: [], delivered: [], crashes: [] }
     this.#simulation = simulation
     this.#options = options
     this.#random = random
@@ -75,7 +77,7 @@ export class Group {
     this.#config = {
       groupId: id,
       topic,
-      fromBeginning: options.fromBeginning ?? random.chance(FROM_BEGINNING_SHARE),
+      fromBeginning: options.fromBeginning,
       hasGateway: random.chance(GATEWAY_SHARE),
       retry: random.pick(RETRIES),
       ...random.pick(TIMES),
@@ -83,9 +85,14 @@ export class Group {
     }
   }
 
-  /** Without `fromBeginning`, the manual promises nothing until the group has committed on the topic. */
+  /** Whether a record that is sent now must reach the group. */
   get isPromisedRecords(): boolean {
-    return this.#config.fromBeginning || this.#committed.size > 0
+    return this.#config.fromBeginning || this.#hasJoined
+  }
+
+  /** Whether a record that is acknowledged now must not reach the group. */
+  get excludesRecords(): boolean {
+    return !this.#config.fromBeginning && !this.#hasBegunToJoin
   }
 
   get haveAllJoined(): boolean {
@@ -160,6 +167,7 @@ export class Group {
     return {
       onJoining: () => {
         note('joins')
+        this.#hasBegunToJoin = true
         this.#joinedNames.delete(name)
         this.#options.onJoining?.()
       },
@@ -167,6 +175,8 @@ export class Group {
         note(`has partitions [${partitions}] of ${partitionCount} known, as ${memberId}`)
         this.#joinedNames.add(name)
         hasPartitions = partitions.length > 0
+        if (!this.#hasJoined && this.#random.chance(EARLY_STOP_SHARE)) this.#consumers.get(name)?.stop()
+        this.#hasJoined = true
       },
       onCommitted: (offsets: Offsets) => {
         note(`committed ${[...offsets].map((entry) => entry.join('@')).join(' ')}`)

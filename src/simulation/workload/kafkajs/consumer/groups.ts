@@ -1,5 +1,6 @@
 /**
- * Groups of kafkajs consumers, and the producer of their topic. One partition stays empty for a while, and others are added.
+ * Groups of kafkajs consumers, and the producer of their topic. Two partitions have records before the groups join, one stays
+ * empty for a while, and others are added.
  *
  * Several faults may crash a kafkajs consumer, but the loss of one node must not. So some seeds begin with only that fault.
  */
@@ -25,6 +26,7 @@ const PADDING_BYTES = [0, 100, 400, 2_000] as const
 const WRITE_MS_MAX = 500
 const CHANGE_MS_MAX = 12_000
 const POLL_MS = 200
+const FROM_BEGINNING_SHARE = 0.5
 const COORDINATOR_LOSS_SHARE = 0.4
 /** A smaller cluster cannot spare a node. */
 const NODES_MIN = 3
@@ -37,7 +39,7 @@ export class KafkajsGroups implements Workload {
   readonly #cluster: Cluster
   readonly #producer: Producer
   readonly #groups: readonly Group[]
-  /** The partitions that the producer has written to. */
+  /** The partitions that the producer keeps writing to. */
   readonly #begun = new Set([0])
   #partitionCount = PARTITIONS
   #sentCount = 0
@@ -51,15 +53,17 @@ export class KafkajsGroups implements Workload {
     this.#cluster = simulation.client(TOPIC, CLIENT)
     this.#producer = new Producer(balancer?.client('writer', CLIENT) ?? this.#cluster)
     const onJoining = (): void => this.#beginPartition()
+    const fromBeginning = this.#random.chance(FROM_BEGINNING_SHARE)
     this.#groups = this.#random
       .pick(GROUP_IDS)
-      .map((id) => new Group(simulation, { id, topic: TOPIC, balancer, onJoining }))
+      .map((id) => new Group(simulation, { id, topic: TOPIC, fromBeginning, balancer, onJoining }))
     history.groups.push(...this.#groups.map((group) => group.history))
   }
 
   async prepare(topics: readonly string[]): Promise<void> {
     const topic = { name: TOPIC, partitions: PARTITIONS, replicationFactor: -1, configs: {} }
     await new Admin(this.#cluster).createTopics([topic], ONCE)
+    await Promise.all([0, 0, 1].map((partition) => this.#send(partition)))
     if (this.#simulation.nodes.length < NODES_MIN || !this.#random.chance(COORDINATOR_LOSS_SHARE)) return
 
     const awaitHealthy = () => awaitFullIsr(this.#simulation, this.#cluster, [...topics, TOPIC, OFFSETS.name])
@@ -151,10 +155,7 @@ export class KafkajsGroups implements Workload {
     this.#beginPartition(count - 1)
   }
 
-  /**
-   * Writes the first record of an empty partition, at a moment when a consumer without a start offset would skip it. A group is
-   * not promised a partition that has records before its first commit.
-   */
+  /** Resumes the writes to a partition without a commit, at a moment when a consumer without a start offset would skip them. */
   #beginPartition(partition = this.#random.below(this.#partitionCount)): void {
     if (!this.#isWriting || this.#begun.has(partition) || !this.#arePromisedRecords) return
     this.#begun.add(partition)
@@ -193,6 +194,8 @@ export class KafkajsGroups implements Workload {
       // The acknowledgement of a duplicate may lack the offset.
       if (offset < 0) return null
       for (const { history } of recipients) history.promised.push({ partition, offset, label })
+      for (const { history, excludesRecords } of this.#groups)
+        if (excludesRecords) history.excluded.push({ partition, offset, label })
       return { partition, offset, label }
     } catch (error) {
       if (!(error instanceof ClientError)) throw error

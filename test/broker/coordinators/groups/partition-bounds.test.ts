@@ -1,10 +1,9 @@
-/** The lookup of empty partitions, with leaders that are local, remote, being elected or silent. */
+/** The lookup of partitions' bounds, with leaders that are local, remote, being elected or silent. */
 import { expect, it } from 'vitest'
 import {
-  EMPTY_PARTITIONS_RETRY_MS,
-  EMPTY_PARTITIONS_WAIT_MS_MAX,
-  findEmptyPartitions,
-} from '../../../../src/broker/coordinators/groups/empty-partitions.ts'
+  BOUNDS_WAIT_MS_MAX,
+  fetchBounds,
+} from '../../../../src/broker/coordinators/groups/partition-bounds.ts'
 import { errorCode } from '../../../../src/protocol/errors.ts'
 
 interface Log {
@@ -12,6 +11,7 @@ interface Log {
   readonly start: number
   readonly end: number
   code?: number
+  readonly isHighWatermarkBehind?: boolean
 }
 
 /** Broker 1 looks up topic `t`. Broker 3 refuses connections, and `onPause` runs between the attempts. */
@@ -41,8 +41,13 @@ async function lookUp(logs: Log[], onPause = () => {}) {
     quorum: { image },
     partitions: {
       byName(_topic: string, index: number) {
-        const { start, end, code = 0 } = logs[index]
-        return { leaderError: () => code, records: { logStartOffset: start }, log: { logEndOffset: end } }
+        const { start, end, code = 0, isHighWatermarkBehind } = logs[index]
+        return {
+          leaderError: () => code,
+          isHighWatermarkBehind,
+          records: { logStartOffset: start },
+          log: { lastStableOffset: end },
+        }
       },
     },
     async connectToBroker(host: string) {
@@ -57,22 +62,25 @@ async function lookUp(logs: Log[], onPause = () => {}) {
       }
     },
   }
-  const found = await findEmptyPartitions(
+  const { found, unknown } = await fetchBounds(
     services,
     logs.map((_, partition) => ({ topic: 't', partition })),
   )
-  const empty = Object.fromEntries([...found].map(([{ partition }, offset]) => [partition, offset]))
-  return { empty, ...seen }
+  const bounds = found.map(
+    ({ partition, logStartOffset, endOffset }) => `${partition}: ${logStartOffset}-${endOffset}`,
+  )
+  return { bounds, unknown: unknown.map(({ partition }) => partition), ...seen }
 }
 
-it.each([1, 2])('finds the empty partitions of broker %i', async (leader) => {
-  const bounds = [
-    { start: 0, end: 0 },
-    { start: 0, end: 1 },
-    { start: 7, end: 7 },
-  ]
-  expect(await lookUp(bounds.map((one) => ({ leader, ...one })))).toEqual({
-    empty: { 0: 0n, 2: 7n },
+it.each([1, 2])('finds the bounds of the partitions of broker %i', async (leader) => {
+  expect(
+    await lookUp([
+      { leader, start: 0, end: 0 },
+      { leader, start: 3, end: 7 },
+    ]),
+  ).toEqual({
+    bounds: ['0: 0-0', '1: 3-7'],
+    unknown: [],
     waitedMs: 0,
     openConnections: 0,
   })
@@ -80,15 +88,13 @@ it.each([1, 2])('finds the empty partitions of broker %i', async (leader) => {
 
 it('waits for an election', async () => {
   const log = { leader: -1, start: 0, end: 0 }
-  expect(await lookUp([log], () => (log.leader = 2))).toMatchObject({
-    empty: { 0: 0n },
-    waitedMs: EMPTY_PARTITIONS_RETRY_MS,
-  })
+  expect(await lookUp([log], () => (log.leader = 2))).toMatchObject({ bounds: ['0: 0-0'], waitedMs: 100 })
 })
 
 it.each([
   { leader: 3 },
   { leader: 1, code: errorCode.NOT_LEADER_OR_FOLLOWER },
+  { leader: 1, isHighWatermarkBehind: true },
   { leader: 2, code: errorCode.NOT_LEADER_OR_FOLLOWER },
 ])('gives up on a partition with %j, and reports the others', async (fault) => {
   const bounds = { start: 0, end: 0 }
@@ -98,8 +104,9 @@ it.each([
       { leader: 2, ...bounds },
     ]),
   ).toEqual({
-    empty: { 1: 0n },
-    waitedMs: EMPTY_PARTITIONS_WAIT_MS_MAX,
+    bounds: ['1: 0-0'],
+    unknown: [0],
+    waitedMs: BOUNDS_WAIT_MS_MAX,
     openConnections: 0,
   })
 })

@@ -1,0 +1,88 @@
+/** Stores a group's start offsets before a member gets its assignment. `coordination/groups/start-offsets.ts` has the rules. */
+
+import { listFirst } from '../../../common/list-first.ts'
+import {
+  assignmentOf,
+  firstOfNewTopics,
+  NO_OFFSET,
+  type TopicPartition,
+  withoutStart,
+} from '../../../coordination/groups/start-offsets.ts'
+import { BOUNDS_WAIT_MS_MAX, fetchBounds } from '../../coordinators/groups/partition-bounds.ts'
+import type { Permissions } from '../../security/authorizer.ts'
+import { type Call, continueAfter } from '../common/handler.ts'
+import type { BrokerServices } from '../common/services.ts'
+
+const PARTITIONS_LISTED_MAX = 5
+
+export interface AssignedMember {
+  readonly groupId: string
+  readonly memberId: string
+  /** The client uses start offsets. Other clients apply their own reset policy, except in partitions that are added. */
+  readonly usesStarts: boolean
+}
+
+/** Calls `respond` with false if the member must not get its assignment yet, because it would skip records. */
+export function afterStoringStarts(
+  { groupId, memberId, usesStarts }: AssignedMember,
+  call: Call<never>,
+  permissions: Permissions,
+  respond: (isStored: boolean) => void,
+): void {
+  const { broker } = call
+  const state = broker.groups.stateOf(groupId)
+  if (typeof state === 'number') {
+    respond(!usesStarts)
+    return
+  }
+
+  // The group has joined once one member has its assignment, and another member may die before it gets its own.
+  const { topics } = broker.groups.context()
+  const assigned = assignmentOf(state, groupId, usesStarts ? null : memberId, topics)
+  const readable = (partitions: readonly TopicPartition[]): TopicPartition[] =>
+    partitions.filter(({ topic }) => permissions.allows('READ', 'Topic', topic))
+  if (usesStarts) {
+    const missing = readable(withoutStart(state, groupId, assigned, broker.groups.context()))
+    continueAfter(call, storeStarts(broker, groupId, missing), respond)
+    return
+  }
+
+  const starts = readable(firstOfNewTopics(state, groupId, assigned)).map((id) => ({
+    ...id,
+    topicId: topics.idOf(id.topic) ?? '',
+    logStartOffset: NO_OFFSET,
+    endOffset: NO_OFFSET,
+  }))
+  const coordinator = broker.groups.of(groupId)
+  if (starts.length > 0 && typeof coordinator !== 'number')
+    coordinator.execute({ type: 'starts-found', groupId, starts })
+  respond(true)
+}
+
+/** Resolves with whether the start offsets of all `partitions` have committed. */
+async function storeStarts(
+  broker: BrokerServices,
+  groupId: string,
+  partitions: readonly TopicPartition[],
+): Promise<boolean> {
+  const { groups, world } = broker
+  // All members get their assignments at once, and share one lookup.
+  const key = JSON.stringify([groupId, partitions])
+  const lookup = groups.boundsLookups.get(key) ?? fetchBounds(broker, partitions)
+  groups.boundsLookups.set(key, lookup)
+  const { found, unknown } = await lookup.finally(() => groups.boundsLookups.delete(key))
+
+  const coordinator = groups.of(groupId)
+  if (typeof coordinator === 'number' || coordinator.unavailableCode !== 0) return false
+  if (found.length > 0 && !coordinator.execute({ type: 'starts-found', groupId, starts: found })) return false
+  if (unknown.length === 0) return (await new Promise((resolve) => coordinator.whenCommitted(resolve))) === 0
+
+  const names = listFirst(
+    unknown.map(({ topic, partition }) => `${topic}-${partition}`),
+    PARTITIONS_LISTED_MAX,
+  )
+  world.log.warn(
+    `Group ${JSON.stringify(groupId)} cannot start yet: no leader has reported the end of ${names} within ${BOUNDS_WAIT_MS_MAX} ms`,
+  )
+  return false
+}

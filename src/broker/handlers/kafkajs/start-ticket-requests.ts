@@ -1,0 +1,179 @@
+/** Writes the tickets of `start-tickets.ts` into OffsetFetch responses, and redeems those in ListOffsets requests. */
+import type { GroupBody } from '../../../coordination/groups/describe/offset-fetch.ts'
+import { NO_OFFSET, positionsOf } from '../../../coordination/groups/start-offsets.ts'
+import type { GroupsState } from '../../../coordination/groups/state.ts'
+import { allBrokersHaveLevel, START_TICKETS_LEVEL } from '../../../coordination/metadata/feature-support.ts'
+import { errorCode } from '../../../protocol/errors.ts'
+import { startOffsetTag } from '../../../protocol/extensions/group-tags.ts'
+import {
+  type StartTicketRequest,
+  type StartTicketResponse,
+  startTicket,
+} from '../../../protocol/extensions/start-ticket.ts'
+import type { ListOffsetsRequest, ListOffsetsResponseInput } from '../../../protocol/messages/list-offsets.ts'
+import { brokerRequests } from '../../peers/broker-request.ts'
+import { clientOf } from '../../requests/call.ts'
+import { needsCluster } from '../common/access.ts'
+import { withOverrides } from '../common/call-overrides.ts'
+import { errorResponses } from '../common/error-responses.ts'
+import { type Call, continueAfter, serve } from '../common/handler.ts'
+import type { BrokerServices } from '../common/services.ts'
+import { isKafkajsRequest } from './consumer-requests.ts'
+import { issuerOf, type TicketHolder } from './start-tickets.ts'
+
+/** kafkajs takes quadratic time for these entries. It requests the partitions that a response omits again before its next fetch. */
+const REPEATED_ENTRIES_MAX = 50_000
+const REDEEM_TIMEOUT_MS = 2_000
+const LATEST = -1n
+
+type ListOffsetsHandler = (request: ListOffsetsRequest, call: Call<ListOffsetsResponseInput>) => void
+
+function holderOf(call: Call<never>): TicketHolder {
+  return { principal: clientOf(call).principal, clientId: call.clientId ?? '' }
+}
+
+/** Replaces the start offsets in a response with a ticket, if the client may be a kafkajs member. */
+export function withTicket(body: GroupBody, state: GroupsState, call: Call<never>): GroupBody {
+  const { groupId = '', topics = [] } = body
+  const { startTickets, quorum } = call.broker
+  const hasStart = (partition: object): boolean => startOffsetTag.read(partition) !== NO_OFFSET
+  const isDue =
+    isKafkajsRequest('OffsetFetch', call) &&
+    topics.some(({ partitions = [] }) => partitions.some(hasStart)) &&
+    allBrokersHaveLevel(quorum.image, START_TICKETS_LEVEL) &&
+    startTickets.mayBeMember(call.connection, call.clientId ?? '', state, groupId)
+  if (!isDue) return body
+
+  const ticket = startTickets.issue(holderOf(call), groupId, quorum.image)
+  let entryCount = 0
+  const repeat = <Partition extends object>(partition: Partition): Partition[] => {
+    if (!hasStart(partition)) return [partition]
+    if (entryCount >= REPEATED_ENTRIES_MAX) return []
+    entryCount += ticket
+    return Array.from({ length: ticket }, () => partition)
+  }
+  return {
+    ...body,
+    topics: topics.map((topic) => ({ ...topic, partitions: topic.partitions?.flatMap(repeat) })),
+  }
+}
+
+export function startTicketError(_request: unknown, code: number): StartTicketResponse {
+  return { errorCode: code, offsets: [] }
+}
+
+function redeemHere(
+  { startTickets, groups }: BrokerServices,
+  request: StartTicketRequest,
+): StartTicketResponse {
+  const groupId = startTickets.groupOf(request, request.ticket)
+  const state = groupId === undefined ? errorCode.NOT_COORDINATOR : groups.stateOf(groupId)
+  if (groupId === undefined || typeof state === 'number')
+    return startTicketError(request, errorCode.NOT_COORDINATOR)
+
+  // Each of the consumer's fetchers sends its own request, so the group may have committed since.
+  const positions = request.partitions.map(positionsOf(state, groupId, groups.context()))
+  return {
+    errorCode: 0,
+    offsets: positions.map(({ offset, startOffset }) => (offset >= 0n ? offset : startOffset)),
+  }
+}
+
+export const startTicketHandler = serve(
+  startTicket,
+  needsCluster('CLUSTER_ACTION', startTicketError),
+  (request, call) => call.reply(redeemHere(call.broker, request)),
+)
+
+async function redeem(broker: BrokerServices, request: StartTicketRequest): Promise<StartTicketResponse> {
+  const issuer = issuerOf(request.ticket, broker.quorum.image) ?? broker.config.nodeId
+  if (issuer === broker.config.nodeId) return redeemHere(broker, request)
+  try {
+    return await brokerRequests(() => broker, 'start-ticket')(issuer, startTicket, request, REDEEM_TIMEOUT_MS)
+  } catch (error) {
+    broker.world.log.debug('Cannot request start offsets', { broker: issuer, reason: String(error) })
+    return startTicketError(request, errorCode.NETWORK_EXCEPTION)
+  }
+}
+
+/** Serves a request with a ticket. `lookUp` gets each partition once, and only if the group has no start offset for it. */
+export function redeemingTickets(lookUp: ListOffsetsHandler): ListOffsetsHandler {
+  return (request, call) => {
+    const entries = isKafkajsRequest('ListOffsets', call) && request.replicaId < 0 ? entriesOf(request) : []
+    const ticket = entries.reduce((max, { count }) => Math.max(max, count), 0)
+    if (ticket <= 1) {
+      lookUp(request, call)
+      return
+    }
+
+    const atEnd = entries.filter(({ count, timestamp }) => count === ticket && timestamp === LATEST)
+    const redeeming =
+      atEnd.length === 0
+        ? Promise.resolve({ errorCode: 0, offsets: [] })
+        : redeem(call.broker, { ...holderOf(call), ticket, partitions: atEnd })
+    continueAfter(call, redeeming, ({ errorCode: code, offsets }) => {
+      // After this error kafkajs rejoins, and so finds its coordinator and gets a new ticket.
+      if (code !== 0)
+        call.reply(errorResponses.ListOffsets(request, errorCode.NOT_LEADER_OR_FOLLOWER, '', call.apiVersion))
+      else
+        respondWithStarts(
+          request,
+          call,
+          entries,
+          new Map(atEnd.map((entry, index) => [entry, offsets[index] ?? LATEST])),
+          lookUp,
+        )
+    })
+  }
+}
+
+interface Entry {
+  readonly topic: string
+  readonly partition: number
+  readonly timestamp: bigint
+  /** How often the request has the partition. */
+  readonly count: number
+}
+
+function entriesOf({ topics }: ListOffsetsRequest): Entry[] {
+  return topics.flatMap(({ name, partitions }) =>
+    [...Map.groupBy(partitions, ({ partitionIndex }) => partitionIndex)].map(([partition, repeats]) => ({
+      topic: name,
+      partition,
+      timestamp: repeats[0]?.timestamp ?? LATEST,
+      count: repeats.length,
+    })),
+  )
+}
+
+function respondWithStarts(
+  request: ListOffsetsRequest,
+  call: Call<ListOffsetsResponseInput>,
+  entries: readonly Entry[],
+  starts: ReadonlyMap<Entry, bigint>,
+  lookUp: ListOffsetsHandler,
+): void {
+  const byTopic = <Partition>(selected: readonly Entry[], partitionOf: (entry: Entry) => Partition) =>
+    [...Map.groupBy(selected, ({ topic }) => topic)].map(([name, ofTopic]) => ({
+      name,
+      partitions: ofTopic.map(partitionOf),
+    }))
+  const startOf = (entry: Entry): bigint => starts.get(entry) ?? LATEST
+
+  // kafkajs merges the entries of a topic that a response has twice.
+  const known = byTopic(
+    entries.filter((entry) => startOf(entry) >= 0n),
+    (entry) => ({ partitionIndex: entry.partition, errorCode: 0, timestamp: -1n, offset: startOf(entry) }),
+  )
+  const others = byTopic(
+    entries.filter((entry) => startOf(entry) < 0n),
+    (entry) => ({
+      partitionIndex: entry.partition,
+      currentLeaderEpoch: -1,
+      timestamp: starts.get(entry) ?? entry.timestamp,
+    }),
+  )
+  const reply = (found: ListOffsetsResponseInput): void =>
+    call.reply({ ...found, topics: [...known, ...found.topics] })
+  lookUp({ ...request, topics: others }, withOverrides(call, { reply }))
+}

@@ -1,0 +1,175 @@
+/** Where a group starts in the partitions in which it has not committed. */
+import { describe, expect, it } from 'vitest'
+import { groupRewinds } from '../../../src/coordination/backup/stale-positions.ts'
+import { groupChanges } from '../../../src/coordination/explain/group-changes.ts'
+import { applyTransactionEnd } from '../../../src/coordination/groups/apply.ts'
+import { assignmentOf, positionsOf, withoutStart } from '../../../src/coordination/groups/start-offsets.ts'
+import { errorCode } from '../../../src/protocol/errors.ts'
+import { startOffsetTag } from '../../../src/protocol/extensions/group-tags.ts'
+import { idOf } from './consumer/coordinator.ts'
+import { KafkajsGroup } from './kafkajs/kafkajs-group.ts'
+
+class Reader extends KafkajsGroup {
+  constructor(assignment: Record<string, number[]> = { a: [0, 1], b: [2] }) {
+    super({ t: 3 })
+    this.stabilize(assignment)
+  }
+
+  /** Each partition's committed offset, or else its start offset in brackets. */
+  get positions(): string {
+    const positionOf = positionsOf(this.state, 'g', this.context)
+    return Array.from({ length: this.context.topics.partitionCount('t') }, (_, partition) => {
+      const { offset, startOffset } = positionOf({ topic: 't', partition })
+      return offset >= 0n ? offset : `(${startOffset})`
+    }).join(' ')
+  }
+
+  get missing(): number[] {
+    const assigned = assignmentOf(this.state, 'g', null, this.context.topics)
+    return withoutStart(this.state, 'g', assigned, this.context).map(({ partition }) => partition)
+  }
+
+  /** `bounds` has each partition's log start offset and end. */
+  find(bounds: Record<number, [number, number]>, topicId = idOf('t')): this {
+    const starts = Object.entries(bounds).map(([index, [start, end]]) => ({
+      topic: 't',
+      topicId,
+      partition: Number(index),
+      logStartOffset: BigInt(start),
+      endOffset: BigInt(end),
+    }))
+    this.execute({ type: 'starts-found', groupId: 'g', starts })
+    return this
+  }
+
+  commit(offsets: Record<number, number>, type = 'offset-commit'): this {
+    const partitions = Object.entries(offsets).map(([index, offset]) => ({
+      partitionIndex: Number(index),
+      committedOffset: BigInt(offset),
+      committedLeaderEpoch: -1,
+    }))
+    const response = this.send(type, 'a', {
+      topics: [{ name: 't', partitions }],
+      retentionTimeMs: -1n,
+      producerId: 9n,
+    })
+    expect(response.topics[0].partitions[0].errorCode).toBe(0)
+    return this
+  }
+
+  grow(partitionCount: number): this {
+    this.setTopic('t', partitionCount)
+    return this
+  }
+}
+
+const started = () => new Reader().find({ 0: [0, 5], 1: [3, 3], 2: [2, 9] })
+
+describe('a start offset', () => {
+  it('is the end at the first assignment, and a commit if that is the beginning too', () => {
+    expect(new Reader().missing).toEqual([0, 1, 2])
+    expect(started()).toMatchObject({ positions: '(5) 3 (9)', missing: [] })
+  })
+
+  it('outlasts a later lookup and a move of the coordinator, until the group commits', () => {
+    const group = started().find({ 0: [0, 50], 1: [3, 30] })
+    group.reload()
+    expect(group.commit({ 2: 12 }).positions).toBe('(5) 3 12')
+  })
+
+  it('ends with a reset: the next assignment finds the end again, and the beginning needs no lookup', () => {
+    const group = started().commit({ 0: -1, 2: -2 })
+    expect(group).toMatchObject({ positions: '(-1) 3 (-2)', missing: [0] })
+    expect(group.find({ 0: [0, 50], 2: [2, 90] }).positions).toBe('(50) 3 (-2)')
+  })
+
+  it('does not override the offset of an open transaction, and outlasts an abort', () => {
+    const open = new Reader().commit({ 0: 4 }, 'txn-offset-commit').find({ 0: [0, 5] })
+    open.state = applyTransactionEnd(open.state, 9n, true)
+    const aborted = started().commit({ 0: 7 }, 'txn-offset-commit')
+    aborted.state = applyTransactionEnd(aborted.state, 9n, false)
+    expect([open.positions, aborted.positions]).toEqual(['4 (-1) (-1)', '(5) 3 (9)'])
+  })
+
+  it('is not stored for a topic that was recreated, or a group that was deleted, during the lookup', () => {
+    expect(new Reader().find({ 0: [0, 5] }, idOf('earlier')).state.offsets.size).toBe(0)
+    const deleted = new Reader()
+    deleted.state = { ...deleted.state, groups: deleted.state.groups.without('g') }
+    expect(deleted.find({ 0: [0, 5] }).state.offsets.size).toBe(0)
+  })
+
+  it('is needed only in assigned partitions that exist', () => {
+    const group = new Reader({ a: [1, 7], b: [2] })
+    expect(group.missing).toEqual([1, 2])
+    expect(assignmentOf(group.state, 'g', group.idOf('b'), group.context.topics)).toEqual([
+      { topic: 't', partition: 2 },
+    ])
+  })
+
+  it('is neither stored nor used with the group config off, but commits are', () => {
+    const [earlier, later] = [started().commit({ 2: 12 }).grow(4), new Reader()]
+    for (const group of [earlier, later]) group.setGroupConfig('start.offsets.enable', 'false')
+    expect([earlier.positions, later.missing]).toEqual(['(-1) (-1) 12 (-1)', []])
+  })
+
+  it('moves back to the end of a restored log', () => {
+    const rewinds = [...groupRewinds(started().state, { topicIds: new Map() }, () => 6)]
+    expect(
+      rewinds.map(({ key, value }) => [key.partition, value.offset, startOffsetTag.read(value)]),
+    ).toEqual([[2, -1n, 6n]])
+  })
+})
+
+describe('an added partition', () => {
+  it.each([
+    ['start offsets', () => started(), '(5) 3 (9)'],
+    ['a commit', () => new Reader().commit({ 1: 4 }), '(-1) 4 (-1)'],
+    [
+      'the record of a client without start offsets',
+      () => new Reader().find({ 1: [-1, -1] }),
+      '(-1) (-1) (-1)',
+    ],
+  ])('starts at its beginning in a group with %s', (_, start, positions) => {
+    const group = start().grow(4)
+    group.reload()
+    expect(group.positions).toBe(`${positions} 0`)
+  })
+
+  it('stays added while the group commits in the other partitions', () => {
+    expect(new Reader().commit({ 0: 1 }).grow(5).commit({ 0: 2, 1: 2, 4: 2 }).positions).toBe('2 2 (-1) 0 2')
+  })
+
+  it('gets its log start offset when it is assigned, unless it was reset', () => {
+    expect(
+      started()
+        .grow(5)
+        .commit({ 4: -1 })
+        .find({ 3: [2, 8], 4: [2, 8] }).positions,
+    ).toBe('(5) 3 (9) 2 (8)')
+  })
+
+  it('is an ordinary one for a group that begins later', () => {
+    expect(new Reader().grow(4).find({ 3: [0, 8] }).positions).toBe('(-1) (-1) (-1) (8)')
+  })
+
+  it("causes one rebalance at a kafkajs leader's heartbeat, also if the assigner leaves it out", () => {
+    const group = started()
+    expect(group.beat('a')).toBe(0)
+    expect(group.grow(4).beat('b')).toBe(0)
+    const before = group.state
+    expect(group.beat('a')).toBe(errorCode.REBALANCE_IN_PROGRESS)
+    const command = { type: 'heartbeat', request: { groupId: 'g', memberId: group.idOf('a') } }
+    expect(groupChanges(before, group.state, command)).toMatchObject([{ cause: 'topics-changed' }])
+
+    group.stabilize({ a: [0, 1], b: [2] })
+    expect(group.beat('a')).toBe(0)
+    expect(group.grow(5).beat('a')).toBe(errorCode.REBALANCE_IN_PROGRESS)
+    group.stabilize({ a: [0, 1, 4], b: [2, 3] })
+    expect(group.beat('a')).toBe(0)
+  })
+
+  it('causes no rebalance in a group of another client', () => {
+    const group = Object.assign(started(), { mayBeKafkajs: false })
+    expect(group.grow(4).beat('a')).toBe(0)
+  })
+})
