@@ -19,7 +19,7 @@ const REPLICATION_FACTORS = [
 const MIN_ISRS = [MIN_ISR_CONFIG, 'transaction.state.log.min.isr', 'share.coordinator.state.topic.min.isr']
 
 /** Unset, these configs follow the size of the cluster. */
-function checkTopicDefaults(findings: Findings, settings: Settings): void {
+function checkTopicDefaults(findings: Findings, settings: Settings, isMinIsrDefault: boolean): void {
   const below = (names: readonly string[], min: number): string[] =>
     names.filter((name) => settings.isConfigured(name) && settings.number(name) < min)
   for (const name of below(REPLICATION_FACTORS, DEFAULT_REPLICAS))
@@ -28,7 +28,7 @@ function checkTopicDefaults(findings: Findings, settings: Settings): void {
       `${name} is ${settings.number(name)}.`,
       'Remove it, so that it follows the size of the cluster.',
     )
-  for (const name of below(MIN_ISRS, 2))
+  for (const name of below(MIN_ISRS, 2).filter((one) => one !== MIN_ISR_CONFIG || !isMinIsrDefault))
     findings.warning(
       'min-isr',
       `${name} is 1, so one replica alone can acknowledge a write.`,
@@ -142,12 +142,18 @@ export function checkVoterCount(findings: Findings, count: number): void {
     )
 }
 
-export function checkConfigs(findings: Findings, config: BrokerConfig, settings: Settings): void {
+/** A running cluster stores its default minimum ISR, which then looks configured. */
+export function checkConfigs(
+  findings: Findings,
+  config: BrokerConfig,
+  settings: Settings,
+  isMinIsrDefault = false,
+): void {
   for (const [name, value] of config.statics) {
     const warning = isIrrelevantConfig(name) ? null : brokerConfigWarning(name, value)
     if (warning !== null) findings.warning('config', warning, 'Correct or remove it.')
   }
-  checkTopicDefaults(findings, settings)
+  checkTopicDefaults(findings, settings, isMinIsrDefault && !config.statics.has(MIN_ISR_CONFIG))
   checkDurability(findings, config, settings)
   checkListeners(findings, config)
   checkAuthorizer(findings, config, settings)

@@ -54,14 +54,15 @@ export function checkTopics(
   }
   const alter = (flags: string): string => `For each: sluice topic alter TOPIC ${flags}`
   const requireTwo = `--set ${MIN_ISR_CONFIG}=2`
-  const replicate =
-    (hostCount(image) < DEFAULT_REPLICAS ? `First run brokers on ${DEFAULT_REPLICAS} hosts. ` : '') +
-    alter(`--replication-factor ${DEFAULT_REPLICAS} --execute`)
+  const hasHosts = hostCount(image) >= DEFAULT_REPLICAS
+  const replicate = hasHosts
+    ? alter(`--replication-factor ${DEFAULT_REPLICAS} --execute`)
+    : `Run brokers on ${DEFAULT_REPLICAS} hosts. Topics with the default factor then get their replicas.`
   // With two replicas, a min ISR of 2 would stop writes at every restart. More than three replicas must stay.
   const minIsrRemedies = [
     {
       applies: (factor: number) => factor === 2,
-      remedy: `${replicate} && sluice topic alter TOPIC ${requireTwo}`,
+      remedy: hasHosts ? `${replicate} && sluice topic alter TOPIC ${requireTwo}` : replicate,
     },
     { applies: (factor: number) => factor > 2, remedy: alter(requireTwo) },
   ]

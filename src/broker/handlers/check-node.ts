@@ -4,6 +4,7 @@ import { formatAddress } from '../../common/address.ts'
 import { listFirst } from '../../common/list-first.ts'
 import { COMMIT_WAITS_REMEDY } from '../../common/reports/commit-waits.ts'
 import { listenerAddress } from '../../coordination/metadata/describe/shared-address.ts'
+import { CLUSTER_MIN_ISR, followsDefault } from '../../coordination/metadata/replication-defaults.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { checkNode, Findings } from '../../protocol/extensions/check-node.ts'
 import { SOFTWARE_VERSION } from '../../protocol/software-version.ts'
@@ -81,7 +82,7 @@ export const checkNodeHandler = serve(
     const wallMs = world.clock.wallMs()
 
     const node = new Findings()
-    checkConfigs(node, config, settings)
+    checkConfigs(node, config, settings, followsDefault(quorum.image, CLUSTER_MIN_ISR))
     checkCertificates(node, tls, wallMs)
     for (const directory of directories) checkDisk(node, directory)
     checkLimits(node, world, settings, directories.flatMap(({ replicas }) => replicas).length)

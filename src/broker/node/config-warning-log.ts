@@ -10,12 +10,12 @@ import {
   type ConfiguredNode,
   configWarnings,
   topicReplication,
-  unreplicatedTopicWarnings,
 } from '../../coordination/metadata/config-warnings.ts'
 import { hostCount } from '../../coordination/metadata/hosts.ts'
 import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
 import { type MetadataImage, topicByName } from '../../coordination/metadata/image/image.ts'
 import { targetReplicas } from '../../coordination/metadata/partitions/reassignment.ts'
+import { followsDefault } from '../../coordination/metadata/replication-defaults.ts'
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import type { Log } from '../../runtime/log.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
@@ -42,9 +42,10 @@ function restartWarningLog(
     const hosts = hostCount(image)
     const added: TopicReplication[] = []
     for (const name of names ?? [...image.topics.values()].map((topic) => topic.name)) {
-      // Internal topics get their replicas one by one while a cluster forms.
-      const topic = isInternalTopic(name) ? undefined : topicByName(image, name)
-      const replication = topic && topicReplication(image, node, topic)
+      const topic = topicByName(image, name)
+      // These topics get their replicas one by one while a cluster grows.
+      const isGrowing = topic === undefined || isInternalTopic(name) || followsDefault(image, topic.id)
+      const replication = isGrowing ? undefined : topicReplication(image, node, topic)
       if (replication === undefined || !needsRestartWarning(replication, hosts)) logged.delete(name)
       else if (!logged.has(name)) {
         logged.add(name)
@@ -73,7 +74,6 @@ export function logConfigWarnings(
     const warnings = configWarnings(image, node)
     for (const warning of warnings) if (!logged.includes(warning)) log.warn(warning)
     logged = warnings
-    if (hasResized) for (const warning of unreplicatedTopicWarnings(image, node)) log.warn(warning)
   }
   quorum.onLeadership({ lead: () => check(quorum.image), resign() {} })
   quorum.listen(async (image, delta) => {

@@ -38,6 +38,7 @@ function outlivesNodes(record: MetadataRecord): boolean {
   const { resourceType, resourceName, name } = record.value
   if (resourceType === configResourceType.broker || resourceType === privateResourceType.balancer)
     return resourceName === ''
+  if (resourceType === privateResourceType.replicationDefaults) return true
   return !isPrivateResourceType(resourceType) && !name.endsWith('.replication.throttled.replicas')
 }
 

@@ -25,8 +25,8 @@ function clusterDefaults(image: MetadataImage): ConfigLookup {
       // A cluster that began with release 0.1.0 may still have nodes that know neither.
       if (name === 'balancer.enable' || name === 'usage.metering.enable')
         return hasFlag(image, 'default') ? 'true' : undefined
-      const isReplicated = name === 'default.replication.factor' && hostCount(image) >= DEFAULT_REPLICAS
-      return isReplicated ? String(DEFAULT_REPLICAS) : undefined
+      const isReplicated = name === 'default.replication.factor' && hostCount(image) > 1
+      return isReplicated ? String(Math.min(hostCount(image), DEFAULT_REPLICAS)) : undefined
     },
   }
 }

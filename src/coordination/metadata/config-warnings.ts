@@ -13,7 +13,7 @@ import { brokerConfig, brokerLayers, DEFAULT_REPLICAS, type NodeFacts, topicConf
 import { hostCount } from './hosts.ts'
 import type { MetadataImage, TopicImage } from './image/image.ts'
 import { targetReplicas } from './partitions/reassignment.ts'
-import { isInternalTopic } from './topic-name.ts'
+import { CLUSTER_MIN_ISR, followsDefault } from './replication-defaults.ts'
 
 export interface ConfiguredNode extends NodeFacts {
   readonly statics: ReadonlyMap<string, string>
@@ -26,19 +26,6 @@ export function configWarnings(image: MetadataImage, node: ConfiguredNode): stri
     ...unsupportedDynamics(image),
     ...lowMinIsr(image, node),
     ...relaxedFlushing(image, node),
-  ]
-}
-
-/** Warns of topics with a single replica, which were typically created before the cluster had three hosts. */
-export function unreplicatedTopicWarnings(image: MetadataImage, node: NodeFacts): string[] {
-  if (numberValue(brokerConfig(image, node, 'default.replication.factor')) === 1) return []
-  const topics = [...image.topics.values()]
-    .filter(({ name, partitions }) => !isInternalTopic(name) && partitions.get(0)?.replicas.length === 1)
-    .map(({ name }) => name)
-  if (topics.length === 0 || hostCount(image) < DEFAULT_REPLICAS) return []
-  return [
-    `Topics with replication factor 1 lose their records if one disk fails: ${listTopics(topics)}. ` +
-      `To add replicas, run: sluice topic alter TOPIC --replication-factor ${DEFAULT_REPLICAS} --execute`,
   ]
 }
 
@@ -92,7 +79,7 @@ function* unsupportedDynamics(image: MetadataImage): Generator<string> {
 
 function* lowMinIsr(image: MetadataImage, node: NodeFacts): Generator<string> {
   if (hostCount(image) < DEFAULT_REPLICAS || node.statics.get(MIN_ISR) !== undefined) return
-  if (numberValue(brokerConfig(image, node, MIN_ISR)) > 1) return
+  if (numberValue(brokerConfig(image, node, MIN_ISR)) > 1 || followsDefault(image, CLUSTER_MIN_ISR)) return
   yield `The cluster has ${MIN_ISR}=1, so acks=all can succeed with a single copy. ` +
     `To require two, run: sluice config alter "" -t broker --set ${MIN_ISR}=2`
 }

@@ -14,6 +14,8 @@ export const privateResourceType = {
   reassignmentThrottles: 105,
   removedBrokers: 106,
   restartReservation: 107,
+  /** The resource of a topic id marks its replication factor as a default, and that of the empty name the cluster's minimum ISR. */
+  replicationDefaults: 108,
   /** Kafka refuses a FeatureLevelRecord that it does not know. */
   features: 120,
 } as const

@@ -12,6 +12,9 @@ export interface CompactedTopic extends StateTopic {
   readonly partitions?: number
 }
 
+/** What Sluice's default replication factor grows to. */
+const DEFAULT_REPLICAS = 3
+
 function unless(code: string): (error: unknown) => null {
   return (error) => {
     if (error instanceof ClientError && error.code === code) return null
@@ -23,9 +26,18 @@ async function create({ admin }: Client, topic: CompactedTopic, log: Log): Promi
   const { name } = topic
   const { brokers } = await admin.describeCluster()
   const replicationFactor = Math.min(topic.replicationFactor, replicationFactorMax(brokers))
-  const configs = { 'cleanup.policy': 'compact' }
+  const withDefault = { name, partitions: topic.partitions ?? 1, configs: { 'cleanup.policy': 'compact' } }
+  // Sluice adds replicas to a topic with the default factor as brokers join, so prefer that where it gives as many now.
+  const takesDefault =
+    replicationFactor < DEFAULT_REPLICAS &&
+    topic.replicationFactor >= DEFAULT_REPLICAS &&
+    (await admin.createTopics([withDefault], { validateOnly: true }).then(
+      ([planned]) => planned?.replicationFactor === replicationFactor,
+      // The default may exceed the brokers. The creation reports any other error.
+      () => false,
+    ))
   const created = await admin
-    .createTopics([{ name, partitions: topic.partitions ?? 1, replicationFactor, configs }])
+    .createTopics([takesDefault ? withDefault : { ...withDefault, replicationFactor }])
     .catch(unless('TOPIC_ALREADY_EXISTS'))
   if (created !== null) log.info(`Created topic ${name} with replication factor ${replicationFactor}`)
 }

@@ -1,8 +1,8 @@
 /**
  * Notices a state topic that has fewer replicas than it should.
  *
- * A new topic gets at most one replica for each registered broker, so that a service also runs on a single node. It keeps
- * that number when more brokers join.
+ * A new topic gets at most one replica for each registered broker, so that a service also runs on a single node. Kafka keeps
+ * that number when more brokers join, and so does Sluice unless it was the default factor.
  */
 
 import type { Client, TopicDetails } from '../../client/index.ts'

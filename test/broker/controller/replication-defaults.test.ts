@@ -80,7 +80,7 @@ it.each<[Role[], number[]]>([
   ],
   [
     ['controller', 'controller', 'controller', 'broker', 'broker'],
-    [1, 1],
+    [2, 1],
   ],
   [
     ['controller', 'controller', 'controller', 'broker', 'broker', 'broker'],
@@ -88,7 +88,7 @@ it.each<[Role[], number[]]>([
   ],
   [
     ['controller', COMBINED, COMBINED],
-    [1, 1],
+    [2, 1],
   ],
   [
     ['controller', 'controller', COMBINED],
@@ -144,15 +144,15 @@ it.each<[Configs, string]>([
   expect(cluster.remedies()).toContain('sluice config alter "" -t broker --set min.insync.replicas=2')
 })
 
-it('a cluster that grows to three brokers names its unreplicated topics', async () => {
+it('a cluster that grows to three brokers needs no remedy', async () => {
   const cluster = clusterOf([COMBINED, 'broker', 'broker'])
   await cluster.start([1])
   expect(await cluster.create('early')).toEqual([1, 1])
   await cluster.start([2, 3])
-  expect(await cluster.create('late')).toEqual([3, 1])
-  expect(cluster.remedies()).toContain(
-    'early. To add replicas, run: sluice topic alter TOPIC --replication-factor 3',
-  )
+  await cluster.simulation.pass(5_000)
+  expect(await cluster.create('late')).toEqual([3, 2])
+  expect(await cluster.isrOf('early')).toHaveLength(3)
+  expect(cluster.remedies()).toBe('')
 })
 
 it('logs that durability is relaxed', async () => {

@@ -27,7 +27,7 @@ const COMPUTED_DEFAULTS: Record<string, string> = {
   'balancer.enable': '`true`',
   'broker.id': '',
   'controller.listener.names': '`CONTROLLER`',
-  'default.replication.factor': '`3` with three or more hosts, else `1`',
+  'default.replication.factor': 'The number of hosts, up to `3`',
   'flush.messages': '',
   'flush.ms': '',
   'listener.security.protocol.map': '',

@@ -88,7 +88,7 @@ describe('placement', () => {
 
   it.each([
     ['aaaa', 1],
-    ['aabb', 1],
+    ['aabb', 2],
     ['aabc', 3],
     ['---', 3],
   ])('counts the hosts of %s for the default factor', (letters, factor) => {

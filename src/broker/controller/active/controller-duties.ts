@@ -1,6 +1,6 @@
 /**
- * The background work of the active controller: fencing brokers, electing preferred leaders and growing
- * internal topics.
+ * The background work of the active controller: fencing brokers, electing preferred leaders and adding
+ * replicas as the cluster grows.
  *
  * It runs only while this node leads the quorum. `broker-sessions.ts` decides which brokers to fence. A
  * closed connection only triggers a probe of the broker's listener.
@@ -15,9 +15,11 @@ import type { NodeFacts } from '../../../coordination/metadata/config-layers.ts'
 import { decideElectLeaders } from '../../../coordination/metadata/decide/elect-leaders.ts'
 import { decideFenceBroker } from '../../../coordination/metadata/decide/fence-broker.ts'
 import { decideGrowTopics, replicaTargetOf } from '../../../coordination/metadata/decide/grow-topics.ts'
+import { hostCount } from '../../../coordination/metadata/hosts.ts'
 import type { PartitionChange } from '../../../coordination/metadata/image/delta.ts'
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import { hasDisplacedLeader } from '../../../coordination/metadata/partitions/leader-imbalance.ts'
+import { followsDefault, raiseMinIsrRecords } from '../../../coordination/metadata/replication-defaults.ts'
 import { isInternalTopic } from '../../../coordination/metadata/topic-name.ts'
 import type { UserScramCredentialRecord } from '../../../protocol/stored/metadata/config-records.ts'
 import type { Timer } from '../../../runtime/clock.ts'
@@ -57,10 +59,11 @@ export interface ControllerDutiesConfig {
 
 type DutyWorld = Pick<World, 'clock' | 'network' | 'log'>
 
-/** Whether a reassignment that added replicas to an internal or restored topic has completed. */
+/** Whether a reassignment that added replicas to a topic that the controller grows has completed. */
 function hasGrown(image: MetadataImage, { topicName, topicId, before, after }: PartitionChange): boolean {
   if (before === undefined || after === undefined || after.addingReplicas.length > 0) return false
-  const mayGrow = isInternalTopic(topicName) || replicaTargetOf(image, topicId) > 0
+  const mayGrow =
+    isInternalTopic(topicName) || replicaTargetOf(image, topicId) > 0 || followsDefault(image, topicId)
   return mayGrow && before.addingReplicas.some((id) => after.replicas.includes(id))
 }
 
@@ -97,8 +100,13 @@ export class ControllerDuties {
           this.#startSession({ brokerId: id, brokerEpoch: after.epoch })
       }
       const hasNewBroker = delta.brokersChanged.some(({ after }) => after?.fenced === false)
+      // Any change of a partition may be the last one that the minimum ISR waits for.
+      const awaitsMinIsr = raiseMinIsrRecords(quorum.image, this.#node, hostCount(quorum.image)).length > 0
       // A partition that was being reassigned could not grow onto the brokers that joined meanwhile.
-      if (hasNewBroker || delta.partitionsChanged.some((change) => hasGrown(quorum.image, change)))
+      if (
+        hasNewBroker ||
+        delta.partitionsChanged.some((change) => awaitsMinIsr || hasGrown(quorum.image, change))
+      )
         void this.#growTopics()
     })
     quorum.onLeadership({ lead: () => this.#onElected(), resign: () => this.#onResigned() })
@@ -240,15 +248,11 @@ export class ControllerDuties {
     try {
       const { partitions } = await this.#quorum.submit((image) => decideGrowTopics(image, this.#node))
       if (partitions > 0)
-        this.#world.log.info(`Adding replicas to ${partitions} partitions of internal or restored topics`, {
+        this.#world.log.info(`Adding replicas to ${partitions} partitions, because the cluster has grown`, {
           partitions,
         })
     } catch (error) {
-      logFailedDuty(
-        this.#world.log,
-        'Failed to add replicas to internal or restored topics; retrying when a broker next joins',
-        error,
-      )
+      logFailedDuty(this.#world.log, 'Failed to add replicas; retrying when a broker next joins', error)
     }
   }
 

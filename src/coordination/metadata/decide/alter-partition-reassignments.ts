@@ -21,8 +21,14 @@ import { type MetadataImage, type PartitionImage, type TopicImage, topicByName }
 import { automaticElection, topicElection } from '../partitions/election-rules.ts'
 import { assignmentProblem } from '../partitions/new-partition.ts'
 import { changePartition } from '../partitions/partition-change.ts'
-import { isReassigning, originalReplicas, planReassignment } from '../partitions/reassignment.ts'
+import {
+  isReassigning,
+  originalReplicas,
+  planReassignment,
+  targetReplicas,
+} from '../partitions/reassignment.ts'
 import type { MetadataRecord } from '../record.ts'
+import { unmarkDefault } from '../replication-defaults.ts'
 
 type Response = AlterPartitionReassignmentsResponseInput
 
@@ -92,6 +98,8 @@ function alterReassignment(
     election: automaticElection(rules),
   })
   if (record !== null) records.push(record)
+  // The controller must not undo an operator's choice of a factor, which includes cancelling its own reassignment.
+  if (target.length !== targetReplicas(partition).length) records.push(...unmarkDefault(image, topic.id))
   return null
 }
 

@@ -13,6 +13,7 @@ import { ELIGIBLE_LEADERS_FEATURE, KRAFT_VERSION, supportedFeatures } from '../f
 import { emptyImage, type MetadataImage } from '../image/image.ts'
 import { elrConfigRecords } from '../partitions/eligible-leaders.ts'
 import type { MetadataRecord } from '../record.ts'
+import { CLUSTER_MIN_ISR, defaultMark } from '../replication-defaults.ts'
 
 /**
  * Every feature at its highest supported level, except kraft.version, which the quorum stores in control
@@ -41,6 +42,9 @@ export function bootstrapRecords(
     { type: 'BeginTransactionRecord', value: { name: 'Bootstrap records' } },
     ...levels,
     ...(keepsEligible ? elrConfigRecords(emptyImage, node) : []),
+    ...(keepsEligible && node.statics.get('min.insync.replicas') === undefined
+      ? [defaultMark(CLUSTER_MIN_ISR)]
+      : []),
     ...firstUserRecords(emptyImage, initialUsers),
     ...flagRecords(emptyImage, 'default', true),
     { type: 'EndTransactionRecord', value: {} },

@@ -12,6 +12,7 @@ import { brokerLayers, type NodeFacts } from '../config-layers.ts'
 import { type ConfigResource, configsOf, type MetadataImage, topicByName } from '../image/image.ts'
 import { keepsEligibleLeaders } from '../partitions/eligible-leaders.ts'
 import type { MetadataRecord } from '../record.ts'
+import { CLUSTER_MIN_ISR, unmarkDefault } from '../replication-defaults.ts'
 import { topicNameProblem } from '../topic-name.ts'
 import { topicTieringProblem } from './topic-tiering.ts'
 
@@ -77,7 +78,8 @@ export function configChangeRecords(
       value: { resourceType: resource.type, resourceName: resource.name, name, value },
     })
   }
-  return records
+  const setsMinIsr = resource.type === configResourceType.broker && changes.has('min.insync.replicas')
+  return setsMinIsr ? [...records, ...unmarkDefault(image, CLUSTER_MIN_ISR)] : records
 }
 
 function resultingConfigsProblem(

@@ -34,7 +34,7 @@ import { partitionRecord } from '../image/snapshot.ts'
 import { assignmentProblem, newPartition, noActiveReplicaProblem } from '../partitions/new-partition.ts'
 import { type PlacementBroker, placementBrokers, placePartitions } from '../partitions/placement.ts'
 import type { MetadataRecord } from '../record.ts'
-import { defaultMinIsrRecords } from '../replication-defaults.ts'
+import { defaultMark, defaultMinIsrRecords } from '../replication-defaults.ts'
 import { hasCollisionChars, metadataTopic, normalizeTopicName, topicNameProblem } from '../topic-name.ts'
 import { topicTieringProblem } from './topic-tiering.ts'
 
@@ -92,6 +92,7 @@ export function decideCreateTopics(
     const topicId = unusedIds.shift()
     if (topicId === undefined) throw new Error('The context has fewer topic ids than the request has topics')
     if (!request.validateOnly) records.push(...topicRecords(topic, topicId, partitions))
+    if (!request.validateOnly && mayGrow(image, topic, context)) records.push(defaultMark(topicId))
     topics.push(createdTopic(image, topic, topicId, partitions, context))
   }
   if (records.length > 0) records.unshift(...defaults)
@@ -112,6 +113,13 @@ function defaultReplicationFactor(image: MetadataImage, context: CreateTopicsCon
   const resolved = brokerConfig(image, context, 'default.replication.factor')
   const isForming = absentBrokers(image, context).length > 0
   return isForming && resolved.source === configSource.default ? DEFAULT_REPLICAS : numberValue(resolved)
+}
+
+/** Whether the topic takes a default replication factor that rises with the number of hosts. */
+function mayGrow(image: MetadataImage, topic: RequestedTopic, context: CreateTopicsContext): boolean {
+  if (topic.replicationFactor !== -1 || topic.assignments.length > 0) return false
+  const { source } = brokerConfig(image, context, 'default.replication.factor')
+  return source === configSource.default && defaultReplicationFactor(image, context) < DEFAULT_REPLICAS
 }
 
 function problem(code: number, errorMessage: string): Problem {

@@ -15,6 +15,7 @@ import { brokerConfig, type NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
 import { type MetadataImage, type TopicImage, topicByName } from '../image/image.ts'
 import type { MetadataRecord } from '../record.ts'
+import { unmarkDefault } from '../replication-defaults.ts'
 
 type TopicResponse = NonNullable<DeleteTopicsResponseInput['responses']>[number]
 
@@ -63,7 +64,10 @@ export function decideDeleteTopics(
     }
     mutations += found.partitions.size
     deleted.add(found.id)
-    records.push({ type: 'RemoveTopicRecord', value: { topicId: found.id } })
+    records.push(
+      { type: 'RemoveTopicRecord', value: { topicId: found.id } },
+      ...unmarkDefault(image, found.id),
+    )
     responses.push({ name: found.name, topicId: found.id, errorCode: 0, errorMessage: null })
   }
   return { records, reply: { throttleTimeMs: 0, responses } }

@@ -1,31 +1,25 @@
 /**
- * Raises the replication factor of internal and restored topics as brokers join.
+ * Adds replicas as brokers join, to internal topics, restored topics and topics with the default replication factor. Once they have
+ * them, it raises the default minimum ISR.
  *
- * A single node creates internal topics with one replica per partition, and a restore all topics. This adds replicas, preferring unused
- * racks and lightly loaded brokers. It never removes a replica, and skips partitions that are being
- * reassigned.
+ * It prefers unused racks and lightly loaded brokers, never removes a replica, and skips partitions that are being reassigned.
  */
 
 import { sharesHost } from '../../../common/hosts.ts'
 import { numberValue } from '../../configs/typed-value.ts'
-import type { NodeFacts } from '../config-layers.ts'
-import { brokerConfig } from '../config-layers.ts'
+import { isrSurplus } from '../../replication/insync-replicas.ts'
+import { brokerConfig, DEFAULT_REPLICAS, type NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
-import { hostsOf } from '../hosts.ts'
-import {
-  configsOf,
-  type MetadataImage,
-  type PartitionImage,
-  type TopicImage,
-  topicByName,
-} from '../image/image.ts'
+import { hostCount, hostsOf } from '../hosts.ts'
+import { configsOf, type MetadataImage, type TopicImage, topicByName } from '../image/image.ts'
 import { automaticElection, topicElection } from '../partitions/election-rules.ts'
 import { isActive } from '../partitions/new-partition.ts'
-import { changePartition } from '../partitions/partition-change.ts'
+import { changePartition, NO_LEADER } from '../partitions/partition-change.ts'
 import { isCordoned } from '../partitions/placement.ts'
-import { isReassigning, planReassignment } from '../partitions/reassignment.ts'
+import { isReassigning, originalReplicas, planReassignment } from '../partitions/reassignment.ts'
 import { restoreResource } from '../private-resources.ts'
 import type { MetadataRecord } from '../record.ts'
+import { DEFAULT_MIN_ISR, defaultMark, markedTopicIds, raiseMinIsrRecords } from '../replication-defaults.ts'
 import { USAGE_TOPIC } from '../topic-name.ts'
 
 /** Each internal topic and the config for its replication factor. */
@@ -62,6 +56,45 @@ export function countTopicsBelowTarget(image: MetadataImage, replicasMax: number
   ).length
 }
 
+/** The replication factor that each topic should have once there are enough hosts, by topic id. */
+function wantedFactors(image: MetadataImage, node: NodeFacts): Map<string, number> {
+  const configured = (name: string): number => numberValue(brokerConfig(image, node, name))
+  const wanted = new Map<string, number>()
+  for (const [name, configName] of INTERNAL_TOPICS) {
+    const topic = topicByName(image, name)
+    if (topic !== undefined) wanted.set(topic.id, configured(configName))
+  }
+  for (const [topicId, target] of configsOf(image, TARGETS)) wanted.set(topicId, Number(target))
+
+  const defaultFactor = Math.min(DEFAULT_REPLICAS, configured('default.replication.factor'))
+  for (const topicId of markedTopicIds(image))
+    wanted.set(topicId, Math.max(defaultFactor, wanted.get(topicId) ?? 0))
+  return wanted
+}
+
+/** Replicas that are still being added do not count. True of a deleted topic. */
+function hasReplicas(image: MetadataImage, topicId: string, count: number): boolean {
+  const partitions = [...(image.topics.get(topicId)?.partitions.values() ?? [])]
+  return partitions.every((partition) => originalReplicas(partition).length >= count)
+}
+
+/**
+ * Whether a higher minimum ISR would stop no writes. The minimum is capped at a partition's replicas, so one that has grown to two of
+ * its three would need both.
+ */
+function mayRaiseMinIsr(image: MetadataImage, wanted: ReadonlyMap<string, number>): boolean {
+  for (const [topicId, factor] of wanted)
+    if (!hasReplicas(image, topicId, Math.min(factor, DEFAULT_REPLICAS))) return false
+  for (const { partitions } of image.topics.values())
+    for (const partition of partitions.values())
+      if (
+        isrSurplus(partition, partition.isr, DEFAULT_MIN_ISR, hostsOf(image)) < 0 &&
+        partition.leader !== NO_LEADER
+      )
+        return false
+  return true
+}
+
 /** The response counts the partitions that get more replicas. */
 export function decideGrowTopics(
   image: MetadataImage,
@@ -69,22 +102,21 @@ export function decideGrowTopics(
 ): MetadataDecision<{ readonly partitions: number }> {
   const records: MetadataRecord[] = []
   const added = new Map<number, number>()
-  for (const [name, configName] of INTERNAL_TOPICS) {
-    const topic = topicByName(image, name)
-    if (topic !== undefined && replicaTargetOf(image, topic.id) === 0)
-      grow(image, node, topic, numberValue(brokerConfig(image, node, configName)), added, records)
-  }
-
-  const reached: MetadataRecord[] = []
-  for (const [topicId, target] of configsOf(image, TARGETS)) {
+  const wanted = wantedFactors(image, node)
+  for (const [topicId, factor] of wanted) {
     const topic = image.topics.get(topicId)
-    const isReached = (one: PartitionImage): boolean =>
-      !isReassigning(one) && one.replicas.length >= Number(target)
-    if (topic === undefined || [...topic.partitions.values()].every(isReached))
-      reached.push(replicaTargetRecord(topicId, null))
-    else grow(image, node, topic, Number(target), added, records)
+    if (topic !== undefined) grow(image, node, topic, factor, added, records)
   }
-  return { records: [...records, ...reached], reply: { partitions: records.length } }
+  const partitions = records.length
+
+  for (const [topicId, target] of configsOf(image, TARGETS))
+    if (hasReplicas(image, topicId, Number(target))) records.push(replicaTargetRecord(topicId, null))
+  for (const topicId of markedTopicIds(image))
+    if (hasReplicas(image, topicId, DEFAULT_REPLICAS)) records.push(defaultMark(topicId, null))
+
+  const raise = raiseMinIsrRecords(image, node, hostCount(image))
+  if (raise.length > 0 && mayRaiseMinIsr(image, wanted)) records.push(...raise)
+  return { records, reply: { partitions } }
 }
 
 function grow(
