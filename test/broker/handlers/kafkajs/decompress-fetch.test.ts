@@ -6,9 +6,11 @@ import { fetch } from '../../../../src/protocol/messages/fetch.ts'
 import { compressionCode, isCrcValid } from '../../../../src/protocol/records/batch.ts'
 import { buildBatch } from '../../../../src/protocol/records/builder.ts'
 import { limits } from '../../../../src/runtime/limits.ts'
+import { KafkajsConnection } from '../../../../src/simulation/workload/kafkajs/connection.ts'
 import { wholeBatch, withPayload } from '../../../../src/storage/segment/batch-records.ts'
 import { decompressBatch } from '../../../../src/storage/segment/decompress-batch.ts'
 import { PayloadStreams } from '../../../../src/storage/segment/payload-streams.ts'
+import { startEmpty } from '../../../tiering/support/archive.ts'
 import { forwardingCluster, TOPIC } from '../../forwarding/support.ts'
 
 const require = createRequire(import.meta.url)
@@ -47,6 +49,7 @@ describe.each([
   ['the leader', {}, 1, 'app'],
   ['a gateway with a replica', {}, 3, 'shop'],
   ['a gateway without a replica', { extraBrokers: 1 }, 4, 'shop'],
+  ['a shared address', { extraBrokers: 1 }, 4, 'app;sluice.address=localhost:19092'],
   ['the leader, without a gateway', {}, 1, 'app;sluice.direct'],
 ])('at %s', (_, options, node, clientId) => {
   it('reads every codec, and skips aborted records wherever a response ends', async () => {
@@ -67,6 +70,22 @@ describe.each([
     for (const maxBytes of [1, 6_000, 11_000, 16_000, MIB])
       expect(await run(consume(connect(node, clientId), { maxBytes }))).toEqual(wanted)
   })
+})
+
+it('decompresses batches from tiered storage', async () => {
+  using archive = await startEmpty({ configs: { 'segment.ms': '1000', 'local.retention.bytes': '1' } })
+  const via = archive.client.producer({ compression: 'lz4' })
+  for (const number of [0, 1]) {
+    await archive.write(number, number + 1, { via })
+    await archive.simulation.pass(2_000)
+  }
+  await archive.until(async () => expect(await archive.offsetAt(-4)).toBeGreaterThan(0))
+
+  const { world } = archive.simulation.client('app')
+  const connection = new KafkajsConnection(world, 'app', { host: 'node-1', port: 9092 })
+  const topics = [{ topic: 't', partitions: [{ partition: 0, fetchOffset: 0n, partitionMaxBytes: 1 }] }]
+  const request = { maxWaitMs: 5_000, minBytes: 1, maxBytes: MIB, topics }
+  expect(codecsIn({ lastFetch: await archive.run(connection.request(fetch, 11, request)) })).toEqual(['none'])
 })
 
 it('keeps gzip, writes valid checksums, and gives other clients the stored batches', async () => {
