@@ -16,9 +16,9 @@ export const forwardingMutations = [
   },
   {
     name: 'a reused sequence is out of order',
-    file: 'src/storage/producers/sequence-reuse.ts',
-    from: 'predecessor(entry, batch) !== undefined || (mayBeKafkajs && isRolledBack(entry, batch) && isFresh(entry, batch))',
-    to: 'false',
+    file: 'src/broker/handlers/produce/legacy-write.ts',
+    from: 'if (entry === undefined) return null',
+    to: 'if (entry === undefined || this.mayBeKafkajs) return null',
     invariant: 'kafkajs producers survive faults',
   },
   {

@@ -3,11 +3,11 @@ import { kafkajs, outcomeOf, type Stage } from '../support/differential.ts'
 
 export const FEW_RETRIES = { retry: { retries: 2, initialRetryTime: 1 } }
 
-/** Gives a program an admin. */
+/** Gives a program an admin. That of kafkajs sees the true leaders too, with this client id. */
 export const withAdmin =
   (program: (admin: kafkajs.Admin, stage: Stage) => Promise<unknown>, config?: kafkajs.AdminConfig) =>
   (stage: Stage) =>
-    program(stage.kafka({ connectionTimeout: 30_000 }).admin(config), stage)
+    program(stage.kafka({ clientId: 'admin;sluice.direct', connectionTimeout: 30_000 }).admin(config), stage)
 
 /** Calls the method with each argument in turn. */
 export async function outcomesOf(method, ...inputs) {
