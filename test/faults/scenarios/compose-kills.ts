@@ -1,12 +1,12 @@
 /**
- * Sends a text file with stock kafkajs to the cluster of `docker-compose.yml`, while each container is stopped and then
- * killed, and the topic grows.
+ * Sends a text file with stock kafkajs to the cluster of `docker-compose.yml`, while the consumers are deployed anew, each
+ * container is stopped and then killed, and the topic grows.
  *
  *   npm run faults -- compose-kills --file FILE
  *
  * It needs the ports 9092 to 9094. The producer and one group have default options, and another group has a large `minBytes`.
- * Both start at the end of the topic. Once they have committed, the file is sent again and again, and each must get every line of
- * every pass.
+ * Both start at the end of a topic that has records. From their first join on, the file is sent again and again. Each must get
+ * every line of every pass, and no older record.
  */
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
@@ -17,6 +17,7 @@ import { DefaultGroup } from '../support/default-group.ts'
 import { conclude, pause, textArgument } from '../support/script.ts'
 
 const TOPIC = 'lines'
+const OLDER = 'older'
 const LINES_PER_SEND = 20
 const STEP_MS_MAX = 300_000
 const NODES = ['sluice-1', 'sluice-2', 'sluice-3']
@@ -36,6 +37,15 @@ const groups = [
 const sent: string[] = []
 const partitions = new Set<number>()
 const sluice = (node: string, ...words: string[]) => project.run('exec', '-T', node, 'sluice', ...words)
+
+const addMember = ({ id, options, group }) =>
+  group.addMember(id, { ...config, clientId: id }, { topics: [TOPIC] }, options)
+
+async function deploy(): Promise<void> {
+  await Promise.all([...groups, ...groups].map(addMember))
+  await Promise.all(groups.map((one) => one.group.deploy(() => addMember(one))))
+  console.log(`After the deploy: ${sent.length} lines sent`)
+}
 
 async function killEach(): Promise<void> {
   for (const [at, node] of NODES.entries()) {
@@ -77,15 +87,19 @@ try {
   await project.up('--build', ...NODES)
   await sluice(NODES[0], 'topic', 'create', TOPIC, '--partitions', '6')
   await producer.connect()
-  for (const { id, options, group } of groups)
-    await group.addMember(id, { ...config, clientId: id }, { topics: [TOPIC] }, options)
-  await until('Each group has committed', STEP_MS_MAX, async () => {
-    await producer.send({ topic: TOPIC, messages: [{ value: 'first', partition: 0 }] })
-    return groups.every(({ group }) => group.commits > 0)
-  })
+  const older = Array.from({ length: 6 }, (_, partition) => ({ value: OLDER, partition }))
+  await producer.send({ topic: TOPIC, messages: older })
+  await Promise.all(groups.map(addMember))
 
+  // The only members stop before they have committed, and the first lines arrive while the groups are empty.
+  await Promise.all(groups.map(({ group }) => group.close()))
   let isDone = false
-  await Promise.all([send(() => isDone), killEach().finally(() => (isDone = true))])
+  await Promise.all([
+    send(() => isDone),
+    deploy()
+      .then(killEach)
+      .finally(() => (isDone = true)),
+  ])
   await until('Each group has every line', STEP_MS_MAX, () => findUnread().length === 0).catch(console.log)
   await Promise.all([producer.disconnect(), ...groups.map(({ group }) => group.close())])
 } finally {
@@ -100,4 +114,7 @@ for (const { id, group } of groups) {
     group.crashes,
   )
 }
-conclude(findUnread(), 'each group got every line')
+const tooOld = groups
+  .filter(({ group }) => group.received.has(OLDER))
+  .map(({ id }) => `group ${id} received an older record`)
+conclude([...findUnread(), ...tooOld], 'each group got every line, and no older record')

@@ -34,7 +34,16 @@ export class DefaultGroup {
     })
   }
 
+  /** Replaces each member in turn with one that `add` starts, as a rolling deploy does. */
+  async deploy(add: () => Promise<void>): Promise<void> {
+    for (const member of [...this.#members]) {
+      await member.disconnect()
+      this.#members.splice(this.#members.indexOf(member), 1)
+      await add()
+    }
+  }
+
   async close(): Promise<void> {
-    await Promise.all(this.#members.map((member) => member.disconnect()))
+    await Promise.all(this.#members.splice(0).map((member) => member.disconnect()))
   }
 }
