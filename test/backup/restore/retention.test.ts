@@ -10,14 +10,15 @@ import { startStage, URL } from '../support/stage.ts'
 const DAY_MS = 86_400_000
 const CHECKS = { 'log.retention.check.interval.ms': '1000' }
 const YEAR = { 'log.retention.hours': String(365 * 24) }
+const BY_TIMESTAMP = { 'retention.basis': 'timestamp' }
 const configsOf = (stage, topic: string) =>
   Object.fromEntries(stage.imageOf().configs.get(`2:${topic}`)?.values ?? [])
 
-/** The topic `old` has a record that is 30 days old, and `own` has its own retention. */
+/** The topic `old` has a record that is 30 days old by its timestamp, and `own` has its own retention. */
 async function startSource(settings) {
   const stage = await startStage({ nodes: 1, settings: { ...CHECKS, ...settings } })
   const own = { name: 'own', partitions: 1, configs: { 'retention.ms': String(DAY_MS) } }
-  await stage.run(stage.admin.createTopics([{ name: 'old', partitions: 1 }, own]))
+  await stage.run(stage.admin.createTopics([{ name: 'old', partitions: 1, configs: BY_TIMESTAMP }, own]))
   const timestampMs = Math.floor(stage.clock.wallMs()) - 30 * DAY_MS
   await stage.run(stage.client.producer().send('old', { key: 'key', value: 'kept', timestampMs }))
   await json(stage, 'backup create')
@@ -43,14 +44,14 @@ it.each([
   using source = await startSource(before)
   using next = await startRestored(source, after)
   expect(valuesOf(await next.read('old'))).toEqual([['kept']])
-  expect(configsOf(next, 'old')).toEqual(configs)
+  expect(configsOf(next, 'old')).toEqual({ ...BY_TIMESTAMP, ...configs })
   expect(configsOf(next, 'own')['retention.ms']).toBe(String(DAY_MS))
 })
 
 it("--config and the operator's later changes win over the saved retention", async () => {
   using source = await startSource(YEAR)
   using next = await startRestored(source, {}, ' --config old:retention.ms=-1')
-  expect(configsOf(next, 'old')).toEqual({ 'retention.ms': '-1' })
+  expect(configsOf(next, 'old')).toEqual({ ...BY_TIMESTAMP, 'retention.ms': '-1' })
 
   await next.run(next.admin.createTopics([{ name: 'later', partitions: 1 }]))
   await next.run(next.simulation.node(1).stop())
