@@ -18,10 +18,11 @@ export class Ballot {
     this.#node = node
   }
 
-  requestVotes(isPreVote: boolean, isTransfer: boolean): void {
+  /** With `peer`, requests only that voter's vote. */
+  requestVotes(isPreVote: boolean, isTransfer: boolean, peer?: number): void {
     const { epoch, self: candidate, log, voters } = this.#node
     for (const { id, directoryId } of voters.current) {
-      if (id === candidate.id) continue
+      if (id === candidate.id || (peer !== undefined && id !== peer)) continue
       const voter = { id, directoryId }
       this.#node.send(id, {
         type: 'vote-request',

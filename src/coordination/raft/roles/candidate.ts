@@ -40,6 +40,10 @@ export class CandidateRole implements Role {
         if (event.message.type !== 'vote-response' || event.message.isPreVote) return null
         this.#ballot.record(event.message.voter, event.message.granted)
         return this.#maybeBecomeLeader()
+      case 'connected':
+        // The voter may have been down when the request went out, and the wait for this election may be long.
+        this.#ballot.requestVotes(false, this.#isTransfer, event.peer)
+        return null
       case 'timer':
         return event.timer === 'election' ? this.#retry() : null
       default:

@@ -18,6 +18,8 @@ export class FollowerRole implements Role {
   readonly #node: NodeState
   readonly #watch: LeaderWatch
   #fastRetries = 0
+  /** Set while this voter waits longer than usual for the election of the candidate that it has voted for. */
+  #awaitedCandidate: number | null
   /**
    * The last pre-vote that was rejected while the leader seemed alive. The leader's next message clears it.
    */
@@ -26,6 +28,8 @@ export class FollowerRole implements Role {
   constructor(node: NodeState, receiver: LogReceiver, initialTimer: InitialTimer) {
     this.#node = node
     this.#watch = new LeaderWatch(node, receiver, initialTimer)
+    const hasLongWait = typeof initialTimer === 'object' && initialTimer.failedElections > 0
+    this.#awaitedCandidate = hasLongWait ? (node.votedFor?.id ?? null) : null
   }
 
   get hasLeaderContact(): boolean {
@@ -58,6 +62,7 @@ export class FollowerRole implements Role {
         return null
       case 'disconnected':
         if (event.peer === this.receiver.leaderId) this.#node.emit({ type: 'probe', peer: event.peer })
+        else if (event.peer === this.#awaitedCandidate) this.#onCandidateLost()
         return null
       case 'probed':
         if (event.peer === this.receiver.leaderId && !event.isListening) this.#onLeaderDead()
@@ -93,6 +98,12 @@ export class FollowerRole implements Role {
     // The snapshot is about to replace the log.
     this.#watch.wait('whole')
     return null
+  }
+
+  /** Only the first disconnect counts, so that a flapping link cannot postpone the timeout. */
+  #onCandidateLost(): void {
+    this.#awaitedCandidate = null
+    this.#watch.wait('whole')
   }
 
   #onLeaderDead(): void {
