@@ -392,8 +392,9 @@ it.each(releasesOfSuite(SEVENTH_RELEASE))(
     }
     await stopSenders()
     await readBack(client, TOPIC, senders)
-    // A stopping node of the release can repeat a send.
+    // A stopping node of the release can repeat a send, also beside nodes of its own release.
     expect(senders.flatMap((sender) => sender.violations({ mayRepeat: sender.name !== 'web' }))).toEqual([])
+    expect(logsOf(cluster)).not.toContain('Draining producers without broker')
     expect(logsOf(cluster)).toContain('proxied.listeners is unknown and has no effect')
 
     const storedConfigs = async () => (await sluice(cluster, 'config describe  -t broker')).text

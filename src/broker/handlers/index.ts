@@ -25,6 +25,7 @@ import { describeProducersHandler } from './describe-producers.ts'
 import { describeQuorumHandler } from './describe-quorum.ts'
 import { describeTopicPartitionsHandler } from './describe-topic-partitions.ts'
 import { describeTransactionsHandler } from './describe-transactions.ts'
+import { drainProducersHandler } from './drain-producers.ts'
 import { electLeadersHandler } from './elect-leaders.ts'
 import { endTxnHandler } from './end-txn.ts'
 import { explainHandler } from './explain.ts'
@@ -128,6 +129,7 @@ export const handlers: readonly Handler[] = [
   backupStepHandler,
   readReplicaHandler,
   replicaPushHandler,
+  drainProducersHandler,
   absentMembersHandler,
   startTicketHandler,
   forwardRequestHandler,

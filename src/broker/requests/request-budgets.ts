@@ -43,6 +43,7 @@ const BUDGETS: Readonly<Record<string, DecodeBudget>> = {
   DescribeTopicPartitions: everyPartition,
 
   FindCoordinator: everyId,
+  DrainProducers: everyId,
   JoinGroup: { ...shortLists, copiedBytes: everyPartition.copiedBytes },
   SyncGroup: everyPartition,
   AbsentMembers: everyPartition,

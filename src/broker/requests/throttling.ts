@@ -4,6 +4,7 @@
  */
 
 import { absentMembers } from '../../protocol/extensions/absent-members.ts'
+import { drainProducers } from '../../protocol/extensions/drain-producers.ts'
 import { forwardRequest } from '../../protocol/extensions/forward-request.ts'
 import { readForwardedClient, type Tagged } from '../../protocol/extensions/forwarding-tags.ts'
 import { readReplica } from '../../protocol/extensions/read-replica.ts'
@@ -49,6 +50,7 @@ function claimsToBeBroker({ api, apiVersion, request }: RequestContext): boolean
     case listOffsets.key:
     case offsetForLeaderEpoch.key:
       return (request as { readonly replicaId: number }).replicaId >= 0
+    case drainProducers.key:
     case forwardRequest.key:
     case readReplica.key:
     case absentMembers.key:

@@ -4,6 +4,7 @@ import { absentMembersError } from '../../broker/handlers/absent-members.ts'
 import { backupError } from '../../broker/handlers/backup.ts'
 import { errorResponses } from '../../broker/handlers/common/error-responses.ts'
 import { describeHealthError } from '../../broker/handlers/describe-health.ts'
+import { drainProducersResponse } from '../../broker/handlers/drain-producers.ts'
 import { explainError } from '../../broker/handlers/explain.ts'
 import { startTicketError } from '../../broker/handlers/kafkajs/start-ticket-requests.ts'
 import { readReplicaError } from '../../broker/handlers/read-replica.ts'
@@ -19,6 +20,7 @@ import { balance } from '../../protocol/extensions/balance.ts'
 import { manageBucket } from '../../protocol/extensions/bucket.ts'
 import { checkNode } from '../../protocol/extensions/check-node.ts'
 import { describeHealth } from '../../protocol/extensions/describe-health.ts'
+import { drainProducers } from '../../protocol/extensions/drain-producers.ts'
 import { explain } from '../../protocol/extensions/explain.ts'
 import { forwardRequest } from '../../protocol/extensions/forward-request.ts'
 import { readReplica } from '../../protocol/extensions/read-replica.ts'
@@ -169,6 +171,7 @@ export const errorResponders = {
   ReplicaPush: responder(replicaPush, replicaPushError),
   ForwardRequest: responder(forwardRequest, forwardRequestError),
   AbsentMembers: responder(absentMembers, absentMembersError),
+  DrainProducers: responder(drainProducers, drainProducersResponse),
   StartTicket: responder(startTicket, startTicketError),
   ReadReplica: responder(readReplica, readReplicaError),
   Explain: responder(explain, explainError),

@@ -12,6 +12,7 @@ import { manageBucket, updateBucket } from './bucket.ts'
 import { checkNode } from './check-node.ts'
 import { completeReassignment } from './complete-reassignment.ts'
 import { describeHealth } from './describe-health.ts'
+import { drainProducers } from './drain-producers.ts'
 import { explain } from './explain.ts'
 import { forwardRequest } from './forward-request.ts'
 import { readReplica } from './read-replica.ts'
@@ -33,6 +34,7 @@ export const extensionApis = [
   backupStep,
   updateBackup,
   updateTiers,
+  drainProducers,
   readReplica,
   verifyReplica,
   digestReplica,

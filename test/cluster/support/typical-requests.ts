@@ -12,6 +12,7 @@ import { balance, balanceAction } from '../../../src/protocol/extensions/balance
 import { bucketAction, manageBucket } from '../../../src/protocol/extensions/bucket.ts'
 import { checkNode } from '../../../src/protocol/extensions/check-node.ts'
 import { describeHealth } from '../../../src/protocol/extensions/describe-health.ts'
+import { drainProducers } from '../../../src/protocol/extensions/drain-producers.ts'
 import { explain } from '../../../src/protocol/extensions/explain.ts'
 import { forwardRequest } from '../../../src/protocol/extensions/forward-request.ts'
 import { readReplica } from '../../../src/protocol/extensions/read-replica.ts'
@@ -236,6 +237,7 @@ const adminRequests: readonly TypicalRequest[] = [
   typical(describeHealth, () => ({})),
   typical(usage, () => ({ action: usageAction.describe, toMs: 1 })),
   typical(startTicket, () => ({ principal: 'User:ANONYMOUS', clientId: 'app', ticket: 2, partitions: [] })),
+  typical(drainProducers, () => ({ brokerId: 1, producers: [], clientIds: [] })),
   typical(absentMembers, () => ({ brokerId: 1, members: [] })),
   typical(forwardRequest, () => ({
     ...{ principal: 'User:ANONYMOUS', address: '127.0.0.1', softwareName: 'unknown', clientId: null },

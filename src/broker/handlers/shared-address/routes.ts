@@ -148,6 +148,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   // Only brokers send these.
   AbsentMembers: nowhere,
   BackupStep: nowhere,
+  DrainProducers: nowhere,
   ForwardRequest: nowhere,
   ReadReplica: nowhere,
   ReplicaPush: nowhere,
