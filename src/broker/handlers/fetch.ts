@@ -209,18 +209,21 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     const { connection, broker } = this.#call
     const reservedBytes = connection.reserveMemory(this.#maxBytes)
     this.#bounds.maxBytes = reservedBytes
+    const finish = (outcome: FetchOutcome, waitMs: number): void => {
+      this.#isReading = false
+      connection.releaseMemory(reservedBytes)
+      if (waitMs > 0) this.#park(outcome, waitMs)
+      else this.#respond(outcome)
+    }
     const onRead = (stored: FetchOutcome): void => {
       // `min_bytes` counts stored bytes, so that a fetch decompresses only what it is about to send.
-      const finish = (outcome: FetchOutcome): void => {
-        this.#isReading = false
-        connection.releaseMemory(reservedBytes)
-        const waitMs = connection.closed || this.#isSuperseded ? 0 : this.#waitMs(stored, reservedBytes)
-        if (waitMs > 0) this.#park(outcome, waitMs)
-        else this.#respond(outcome)
-      }
-      if (this.#isKafkajs && this.#waitMs(stored, reservedBytes) <= 0 && needsDecompression(stored))
-        void decompressFetch(this.#call, stored, reservedBytes, this).then(finish)
-      else finish(stored)
+      const waitMs = this.#waitMs(stored, reservedBytes)
+      if (waitMs > 0 || !this.#isKafkajs || !needsDecompression(stored)) finish(stored, waitMs)
+      // The fetch waits after all if it is refused the memory for its first batch.
+      else
+        void decompressFetch(this.#call, stored, reservedBytes, this).then((outcome) =>
+          finish(outcome, this.#waitMs(stored, reservedBytes)),
+        )
     }
     if (this.#forwarder === null) fetchPartitions(broker.partitions, this.#targets, this.#bounds, onRead)
     else this.#forwarder.read(this, this.#targets, this.#bounds, onRead)
@@ -228,6 +231,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
 
   /** How much longer the fetch may wait for a better outcome. */
   #waitMs(outcome: FetchOutcome, reservedBytes: number): number {
+    if (this.#call.connection.closed || this.#isSuperseded) return 0
     const nowMs = this.#call.broker.world.clock.monotonicMs()
     const hasMinBytes =
       outcome.parts.some(({ remote, sizeBytes }) => remote === 'read' && sizeBytes > 0) ||
