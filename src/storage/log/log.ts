@@ -412,9 +412,10 @@ export class Log implements PartitionLog {
   /** Saves the arrival times if they are due. Returns null if there is nothing to wait for. */
   checkpointArrivals(): Promise<void> | null {
     const { state } = this
-    // The end of a corrupt log is uncertain, and the file may describe more of it.
-    if (this.#isOffline || this.isClosing || this.#corruption !== null) return null
+    if (this.#isOffline || this.isClosing) return null
     dateUnknownArrivals(state)
+    // The end of a corrupt log is uncertain, and the file may describe more of it.
+    if (this.#corruption !== null) return null
     const { isFull, isStalled } = state.environment.volume
     if (isFull || isStalled || !areArrivalsDue(state)) return null
     return new Promise((resolve) => this.#saveArrivals(resolve))
