@@ -55,7 +55,7 @@ export function planMoves(
     const left = staying.length + countHosts(hosts, free)
     if (left < replicas.length)
       throw new TooFewBrokers(
-        `${topic}-${partition} has ${replicas.length} replicas, but only ${left} ${unitOf(hosts)} are left for them`,
+        `${topic}-${partition} has ${replicas.length} replicas, but only ${left} ${unitOf(hosts)} are left for them. Add a broker, or lower the factor with: sluice topic alter ${topic} --replication-factor N --execute`,
       )
     const added: number[] = []
     while (staying.length + added.length < replicas.length)
