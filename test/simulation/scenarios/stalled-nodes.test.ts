@@ -87,6 +87,8 @@ it.each([1, 2, 3])('nothing changes while all disks are equally slow (seed %i)',
 it('nothing changes while equally slow disks have work on only three of six brokers', async () => {
   const cluster = await sickCluster({ extraBrokers: 3, settings: { 'balancer.enable': 'false' } })
   await cluster.create('busy', 1, {}, 3)
+  // A log's first write also syncs its epoch and arrival files, which is more work than the test means.
+  await cluster.attempt('busy', 0, 100)
   await cluster.simulation.pass(45_000)
   for (const node of cluster.simulation.nodes) node.slowDiskMs = 7_000
   cluster.changes.length = 0
