@@ -31,7 +31,7 @@ interface Exchange {
 }
 
 /** Returns null if the exchange is compared. */
-function skipReason({ api, version, listener, response, closed }: Exchange): string | null {
+function skipReason({ api, version, listener, request, response, closed }: Exchange): string | null {
   if (listener === 'controller') return 'there is no listener for controllers'
   if (response === undefined && closed !== true)
     return 'its response was recorded raw (basics.test.ts covers it)'
@@ -39,8 +39,14 @@ function skipReason({ api, version, listener, response, closed }: Exchange): str
     return 'it was recorded on a secured cluster (test/acls compares those)'
   if (/^(Consumer|Share)Group/.test(api) || (api === 'DescribeGroups' && version >= 6))
     return 'it needs a consumer or share group (test/consumer-groups compares those)'
+  if (api === 'Fetch' && version === 11 && isBelowLogStart(request))
+    return 'kafkajs continues at the log start offset (missed-records.test.ts covers it)'
   return null
 }
+
+/** The recording had deleted the first records of `plain`. */
+const isBelowLogStart = (request): boolean =>
+  request.topics.some(({ topic, partitions }) => topic === 'plain' && partitions[0]?.fetchOffset === '3')
 
 /** Lists with run-specific elements. Only their type is compared. */
 const RUN_SPECIFIC_LISTS = new Set([
