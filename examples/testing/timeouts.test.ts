@@ -48,8 +48,12 @@ it('rejoins after a session timeout', async () => {
   await Promise.all([producer.disconnect(), consumer.disconnect()])
 })
 
-it('expires the offsets of a group that was empty for a week', async () => {
-  await using cluster = await startCluster({ topics: ['orders'], records: { orders: ['one', 'two'] } })
+it('expires the offsets of a group that was empty for a week, as Kafka does', async () => {
+  await using cluster = await startCluster({
+    topics: ['orders'],
+    records: { orders: ['one', 'two'] },
+    configs: { 'offsets.retention.minutes': 10_080 },
+  })
   const kafka = new Kafka({ brokers: cluster.bootstrap, logLevel: logLevel.NOTHING })
   const admin = kafka.admin()
   const consumer = kafka.consumer({ groupId: 'shop', maxWaitTimeInMs: 100 })

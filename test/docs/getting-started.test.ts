@@ -73,7 +73,9 @@ async function followGettingStarted(cwd: string, port: number): Promise<void> {
 async function awaitRetentionCheck(port: number): Promise<void> {
   await using client = new Client({ bootstrap: `127.0.0.1:${port}` })
   const name = 'expired'
-  await client.admin.createTopics([{ name, replicas: [[1], [2], [3]] }])
+  await client.admin.createTopics([
+    { name, replicas: [[1], [2], [3]], configs: { 'retention.basis': 'timestamp' } },
+  ])
   const records = [0, 1, 2].map((partition) => ({ partition, value: 'old', timestampMs: 1 }))
   await client.producer().send(name, records)
   const starts = async () =>

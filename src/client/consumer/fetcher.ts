@@ -18,7 +18,7 @@ export class Fetcher {
   readonly #changed: Condition
   #mustRoute = true
 
-  /** `onReset` is called when ListOffsets has supplied a position. */
+  /** `onReset` is called when ListOffsets or the group's start offset has supplied a position. */
   constructor(context: ConsumerContext, topics: TopicWatcher, onReset: (state: PartitionState) => void) {
     this.#context = context
     this.#topics = topics

@@ -84,6 +84,7 @@ export class PartitionUpdates {
     const fallsBackToEnd = continuesAtLogStart === true && reason === 'out-of-range' && target === 'latest'
     assignment.seek(state, fallsBackToEnd ? 'earliest' : target)
     if (offset >= 0) state.replaced = { offset, isRecreated: false, version: state.version, fallsBackToEnd }
+    if (hasStart && chooseStart === undefined) this.#listener.onReset(state)
   }
 
   onListedOffset(state: PartitionState, { errorCode: code, offset }: ListedOffset): void {

@@ -26,7 +26,7 @@ import {
   decideResumeShareState,
   decideShareStateChanged,
 } from './share/share-state.ts'
-import { decideStartsFound } from './start-offsets.ts'
+import { decideStartsFound, decideStartsUsed } from './start-offsets.ts'
 import type { GroupsState } from './state.ts'
 import { decideStreamsGroupHeartbeat } from './streams/heartbeat.ts'
 
@@ -80,6 +80,8 @@ export function decide(state: GroupsState, command: GroupCommand, context: Group
       return decideEvictGroups(state, command.groupIds, context)
     case 'starts-found':
       return decideStartsFound(state, command, context)
+    case 'starts-used':
+      return decideStartsUsed(state, command, context)
     case 'topics-deleted':
       return decideTopicsDeleted(state, command.topics, context)
   }

@@ -163,6 +163,13 @@ export interface StartsFoundEvent {
   readonly starts: readonly PartitionBounds[]
 }
 
+/** A kafkajs member has looked up the end of these partitions, and so does not start at their beginning. */
+export interface StartsUsedEvent {
+  readonly type: 'starts-used'
+  readonly groupId: string
+  readonly partitions: readonly { readonly topic: string; readonly partition: number }[]
+}
+
 /** Commands from timers and metadata updates. */
 export type GroupEvent =
   | {
@@ -190,6 +197,7 @@ export type GroupEvent =
   | { readonly type: 'evict-groups'; readonly groupIds: readonly string[] }
   | { readonly type: 'topics-deleted'; readonly topics: readonly string[] }
   | StartsFoundEvent
+  | StartsUsedEvent
   /** The parts of a `ShareStateChange` that succeeded. */
   | {
       readonly type: 'share-state-changed'
@@ -258,6 +266,9 @@ export interface ExpiryPosition {
 export interface IdleGroup {
   readonly groupId: string
   readonly sinceMs: number
+  readonly offsetCount: number
+  /** False if it has only start offsets. */
+  readonly hasCommitted: boolean
 }
 
 /** Setting a timer replaces the timer with the same key, unless `keepsExisting` is set. */

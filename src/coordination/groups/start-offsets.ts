@@ -3,7 +3,7 @@
  *
  * A consumer that starts at the end looks that end up again after each rebalance and restart, and would skip what has arrived
  * in between. So the coordinator stores the end, in an offset record that has no committed offset. A consumer that starts at the
- * beginning ignores it.
+ * beginning ignores it. Once a kafkajs member has shown that it starts at the end, the start becomes the committed offset.
  *
  * Every offset record also has the topic's partition count from when the group began to read it. A partition beyond that count
  * has no records from before the group's time, so the group starts at its beginning.
@@ -12,7 +12,13 @@ import { partitionCountTag, startOffsetTag } from '../../protocol/extensions/gro
 import { usesConsumerProtocolType } from './classic-group.ts'
 import { assignedPartitions } from './consumer/classic-protocol.ts'
 import { eachPartition } from './consumer/partitions.ts'
-import type { GroupsContext, GroupsDecision, StartsFoundEvent, TopicLookup } from './decision.ts'
+import type {
+  GroupsContext,
+  GroupsDecision,
+  StartsFoundEvent,
+  StartsUsedEvent,
+  TopicLookup,
+} from './decision.ts'
 import { noChange } from './draft.ts'
 import type { OffsetRecord } from './record.ts'
 import {
@@ -57,7 +63,7 @@ function recordOf(
 }
 
 /** The topic's partition count when the group began to read it. 0 if no record has one. */
-function storedPartitionCount(
+export function storedPartitionCount(
   state: GroupsState,
   groupId: string,
   topic: string,
@@ -184,23 +190,49 @@ export function decideStartsFound(
   const current = starts.filter(({ topic, topicId }) => topics.idOf(topic) === topicId)
 
   const firstCountOf = partitionCounts(state, groupId, topics)
-  const records = withoutStart(state, groupId, current, context).map((start): OffsetRecord => {
+  const records = withoutStart(state, groupId, current, context).map((start) => {
     const { topic, topicId, partition, logStartOffset, endOffset } = start
-    const isAdded = partition >= firstCountOf(topic) && recordOf(state, groupId, start, topics) === undefined
+    const partitionCount = firstCountOf(topic)
+    const isAdded = partition >= partitionCount && recordOf(state, groupId, start, topics) === undefined
     const startOffset = isAdded ? logStartOffset : endOffset
-    const value = {
-      // If the start is the beginning, it suits every consumer. As a committed offset, all clients and tools see it.
-      offset: startOffset === logStartOffset ? startOffset : NO_OFFSET,
-      leaderEpoch: -1,
-      metadata: '',
-      commitTimestamp: BigInt(nowMs),
-      expireTimestamp: -1n,
-      topicId,
-      _unknownTaggedFields: offsetTags({ partitionCount: firstCountOf(topic), startOffset }),
-    }
-    return { type: 'OffsetCommit', key: { group: groupId, topic, partition }, value }
+    // If the start is the beginning, it suits every consumer.
+    const offset = startOffset === logStartOffset ? startOffset : NO_OFFSET
+    return startRecord(groupId, start, { offset, startOffset, topicId, partitionCount }, nowMs)
   })
   return { ...noChange, records }
+}
+
+/** As committed offsets, the starts hold for every client, and tools count the lag from them. */
+export function decideStartsUsed(
+  state: GroupsState,
+  { groupId, partitions }: StartsUsedEvent,
+  { topics, nowMs }: GroupsContext,
+): GroupsDecision {
+  const records = partitions.flatMap((id) => {
+    const stored = recordOf(state, groupId, id, topics)
+    const isDue = stored?.offset === NO_OFFSET && stored.startOffset >= 0n
+    if (!isDue || hasPendingOffset(state, groupId, id.topic, id.partition)) return []
+    return startRecord(groupId, id, { ...stored, offset: stored.startOffset }, nowMs)
+  })
+  return { ...noChange, records }
+}
+
+function startRecord(
+  group: string,
+  { topic, partition }: TopicPartition,
+  start: Pick<CommittedOffset, 'offset' | 'startOffset' | 'topicId' | 'partitionCount'>,
+  nowMs: number,
+): OffsetRecord {
+  const value = {
+    offset: start.offset,
+    leaderEpoch: -1,
+    metadata: '',
+    commitTimestamp: BigInt(nowMs),
+    expireTimestamp: -1n,
+    topicId: start.topicId,
+    _unknownTaggedFields: offsetTags(start),
+  }
+  return { type: 'OffsetCommit', key: { group, topic, partition }, value }
 }
 
 export function offsetTags({

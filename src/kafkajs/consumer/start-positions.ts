@@ -38,10 +38,10 @@ export class StartPositions {
 
     const previous = this.#previous.get(state.name)
     if (previous?.topicId === state.topicId && previous.finishedOffset >= 0) return previous.finishedOffset
-    if (state.startOffset >= 0) return state.startOffset
     const first = this.#firstSeen.get(state.topic)
     const isNew =
       first !== undefined && (state.partition >= first.partitionCount || state.isReplaced(first.topicId))
-    return isNew ? 'earliest' : 'latest'
+    if (isNew) return 'earliest'
+    return state.startOffset >= 0 ? state.startOffset : 'latest'
   }
 }

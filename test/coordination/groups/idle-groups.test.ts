@@ -1,12 +1,12 @@
 /** Which groups without members lose their offsets. */
 import { expect, it } from 'vitest'
-import { TestCoordinator } from './consumer/coordinator.ts'
+import { idOf, TestCoordinator } from './consumer/coordinator.ts'
 
 const DAY_MS = 86_400_000
 
 class Groups extends TestCoordinator {
   constructor(configs = {}) {
-    super({ t: 1 }, configs)
+    super({ t: 1, wide: 2_000 }, configs)
   }
 
   commit(groupId: string, offset = 1n, retentionTimeMs = -1n): this {
@@ -66,6 +66,37 @@ it('deletes many in short decisions, and spares a group that has returned since 
     ...Array.from({ length: 10 }, (_, index) => `g${1_490 + index}`),
   ])
 })
+
+/** Gives an existing group a start offset in that many more partitions. */
+function start(groups: Groups, groupId: string, length: number): void {
+  const bounds = { topic: 'wide', topicId: idOf('wide'), logStartOffset: 0n, endOffset: 5n }
+  groups.execute({
+    type: 'starts-found',
+    groupId,
+    starts: Array.from({ length }, (_, partition) => ({ ...bounds, partition })),
+  })
+}
+
+it('deletes the groups that never committed first', () => {
+  const groups = new Groups({ 'offsets.retention.groups.max': '1' })
+  groups.commit('older').advance(DAY_MS)
+  start(groups.commit('throwaway', -1n), 'throwaway', 1)
+  expect(groups.after(7)).toEqual(['older'])
+})
+
+it.each([
+  [9, 1, ['g']],
+  [10, 1, []],
+  [1_999, 99, []],
+  [1_999, 100, ['g']],
+])(
+  'counts a group once for each ten offsets, and at most 100 times: %i more, limit %i',
+  (count, limit, left) => {
+    const groups = new Groups({ 'offsets.retention.groups.max': String(limit) })
+    start(groups.commit('g'), 'g', count)
+    expect(groups.after(7)).toEqual(left)
+  },
+)
 
 it('applies no limit beside an explicit retention time', () => {
   const groups = new Groups({ 'offsets.retention.groups.max': '0', 'offsets.retention.minutes': '144000' })

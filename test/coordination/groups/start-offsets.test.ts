@@ -77,6 +77,18 @@ describe('a start offset', () => {
     expect(group.commit({ 2: 12 }).positions).toBe('(5) 3 12')
   })
 
+  it('becomes the committed offset once a member has used it, unless the group has moved on', () => {
+    const group = new Reader()
+      .find({ 0: [0, 5], 1: [0, 6], 2: [0, 7] })
+      .commit({ 1: 8 })
+      .commit({ 2: 9 }, 'txn-offset-commit')
+    const partitions = [0, 1, 2, 3].map((partition) => ({ topic: 't', partition }))
+    group.execute({ type: 'starts-used', groupId: 'g', partitions })
+    expect(group.positions).toBe('5 8 (7)')
+    group.setGroupConfig('start.offsets.enable', 'false')
+    expect(group.positions).toBe('(-1) 8 (-1)')
+  })
+
   it('ends with a reset: the next assignment finds the end again, and the beginning needs no lookup', () => {
     const group = started().commit({ 0: -1, 2: -2 })
     expect(group).toMatchObject({ positions: '(-1) 3 (-2)', missing: [0] })
@@ -166,6 +178,10 @@ describe('an added partition', () => {
     expect(group.grow(5).beat('a')).toBe(errorCode.REBALANCE_IN_PROGRESS)
     group.stabilize({ a: [0, 1, 4], b: [2, 3] })
     expect(group.beat('a')).toBe(0)
+  })
+
+  it('is not mistaken for one that the assigner has always left out', () => {
+    expect(new Reader({ a: [0], b: [] }).find({ 0: [0, 5] }).beat('a')).toBe(0)
   })
 
   it('causes no rebalance in a group of another client', () => {

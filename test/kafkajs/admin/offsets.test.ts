@@ -1,5 +1,7 @@
 /** The offsets of topics, and groups with their offsets. kafkajs takes up to five seconds to set an offset. */
+
 import { expect, it } from 'vitest'
+import { withoutStartOffsets } from '../support/consumers.ts'
 import { compare, kafkajs, outcomeOf, runOn, runOnBoth } from '../support/differential.ts'
 import {
   createFilledTopic,
@@ -98,6 +100,7 @@ it.concurrent.each([
     withAdmin(async (admin, stage) => {
       const topic = await createFilledTopic(stage)
       const groupId = stage.name('group')
+      await withoutStartOffsets(stage)
       return [
         await admin[method]({ groupId, topic, ...options }),
         await fetchOffsets(admin, { groupId, topics: [topic] }),
@@ -150,6 +153,7 @@ it.concurrent('lists, describes and deletes groups, and leaves an active one alo
     withAdmin(async (admin, stage) => {
       const topic = await stage.createTopic()
       const [groupId, absent] = ['group', 'absent'].map(stage.name)
+      await withoutStartOffsets(stage)
       const consumer = await joinGroup(stage, groupId, topic)
 
       const listed = (await admin.listGroups()).groups.filter((group) => group.groupId === groupId)

@@ -150,7 +150,7 @@ describe.concurrent("after a broker's error, a consumer", () => {
     ['NOT_COORDINATOR', 3],
   ])('ends commitOffsets alike for %s, %i times', ([code, times]) =>
     compare(async (stage) => {
-      const topic = await topicWith(stage, [0])
+      const topic = await topicWith(stage, [1])
       const { consumer, run } = await memberOf(stage, topic, { retry: retryOf(2) })
       await run(undefined, { autoCommit: false })
       stage.cluster.fail('OffsetCommit', { code, times })

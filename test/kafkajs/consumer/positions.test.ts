@@ -1,5 +1,13 @@
 import { describe, expect, it } from 'vitest'
-import { append, committed, memberOf, once, retryOf, topicWith } from '../support/consumers.ts'
+import {
+  append,
+  committed,
+  memberOf,
+  once,
+  retryOf,
+  topicWith,
+  withoutStartOffsets,
+} from '../support/consumers.ts'
 import { compare, runOn, runOnBoth, until } from '../support/differential.ts'
 
 /** Another member joins, and leaves again without having finished a record. */
@@ -125,6 +133,7 @@ describe.concurrent('seek', () => {
     ['-1', true, { kafkajs: [0, 1], replacement: [1] }],
   ])('to %s ignores fromBeginning, unlike in kafkajs', async ([offset, fromBeginning, expected]) => {
     const results = await runOnBoth(async (stage) => {
+      await withoutStartOffsets(stage)
       const topic = await topicWith(stage, [1])
       const member = await memberOf(stage, topic, { fromBeginning })
       void member.run()
@@ -263,10 +272,11 @@ describe.concurrent('pause', () => {
   })
 })
 
-describe.concurrent('without fromBeginning, kafkajs skips a record that the replacement delivers', () => {
+describe.concurrent('on Kafka without fromBeginning, kafkajs skips a record that the replacement delivers', () => {
   /** `prepare` appends the record to the partition that it returns. Another record follows it. */
   async function expectCured(prepare, config = {}, runConfig = {}) {
     const results = await runOnBoth(async (stage) => {
+      await withoutStartOffsets(stage)
       const topic = await topicWith(stage, [1])
       const member = await memberOf(stage, topic, { fromBeginning: false, ...config })
       const values = []

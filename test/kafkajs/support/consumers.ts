@@ -87,3 +87,11 @@ export function once(action) {
     return action(...values)
   }
 }
+
+/** Makes the brokers treat the stage's group as Kafka does. */
+export async function withoutStartOffsets({ client, name }): Promise<void> {
+  if (process.env.KAFKA_BOOTSTRAP) return
+  await client.admin.alterConfigs([
+    { type: 'group', name: name('group'), set: { 'start.offsets.enable': false } },
+  ])
+}

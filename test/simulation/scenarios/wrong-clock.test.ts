@@ -14,6 +14,7 @@ const RECORDS = 10
 const CHECKS_MS = 12_000
 const SETTINGS = {
   'log.retention.check.interval.ms': '2000',
+  'offsets.retention.minutes': '10080',
   'offsets.retention.check.interval.ms': '2000',
   'producer.id.expiration.check.interval.ms': '2000',
   'transaction.remove.expired.transaction.cleanup.interval.ms': '2000',

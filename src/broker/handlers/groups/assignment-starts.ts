@@ -60,14 +60,14 @@ export function afterStoringStarts(
 }
 
 /** Resolves with whether the start offsets of all `partitions` have committed. */
-async function storeStarts(
+export async function storeStarts(
   broker: BrokerServices,
   groupId: string,
   partitions: readonly TopicPartition[],
 ): Promise<boolean> {
   const { groups, world } = broker
   // All members get their assignments at once, and share one lookup.
-  const key = JSON.stringify([groupId, partitions])
+  const key = JSON.stringify([groupId, partitions.map(({ topic, partition }) => [topic, partition])])
   const lookup = groups.boundsLookups.get(key) ?? fetchBounds(broker, partitions)
   groups.boundsLookups.set(key, lookup)
   const { found, unknown } = await lookup.finally(() => groups.boundsLookups.delete(key))

@@ -1,10 +1,9 @@
 /** Writes the tickets of `start-tickets.ts` into OffsetFetch responses, and redeems those in ListOffsets requests. */
-import type { GroupBody } from '../../../coordination/groups/describe/offset-fetch.ts'
-import { NO_OFFSET, positionsOf } from '../../../coordination/groups/start-offsets.ts'
-import type { GroupsState } from '../../../coordination/groups/state.ts'
+import type { GroupBody, PartitionBody } from '../../../coordination/groups/describe/offset-fetch.ts'
+import { NO_OFFSET, positionsOf, withoutStart } from '../../../coordination/groups/start-offsets.ts'
+import { committedOffset, type GroupsState } from '../../../coordination/groups/state.ts'
 import { allBrokersHaveLevel, START_TICKETS_LEVEL } from '../../../coordination/metadata/feature-support.ts'
 import { errorCode } from '../../../protocol/errors.ts'
-import { startOffsetTag } from '../../../protocol/extensions/group-tags.ts'
 import {
   type StartTicketRequest,
   type StartTicketResponse,
@@ -16,14 +15,16 @@ import { clientOf } from '../../requests/call.ts'
 import { needsCluster } from '../common/access.ts'
 import { withOverrides } from '../common/call-overrides.ts'
 import { errorResponses } from '../common/error-responses.ts'
-import { type Call, continueAfter, serve } from '../common/handler.ts'
+import { type Call, continueAfter, replyAsync, serve } from '../common/handler.ts'
 import type { BrokerServices } from '../common/services.ts'
+import { storeStarts } from '../groups/assignment-starts.ts'
 import { isKafkajsRequest } from './consumer-requests.ts'
 import { issuerOf, type TicketHolder } from './start-tickets.ts'
 
 /** kafkajs takes quadratic time for these entries. It requests the partitions that a response omits again before its next fetch. */
-const REPEATED_ENTRIES_MAX = 50_000
-const REDEEM_TIMEOUT_MS = 2_000
+const REPEATED_ENTRIES_MAX = 10_000
+/** It covers the coordinator's wait for the leaders. */
+const REDEEM_TIMEOUT_MS = 5_000
 const LATEST = -1n
 
 type ListOffsetsHandler = (request: ListOffsetsRequest, call: Call<ListOffsetsResponseInput>) => void
@@ -32,22 +33,29 @@ function holderOf(call: Call<never>): TicketHolder {
   return { principal: clientOf(call).principal, clientId: call.clientId ?? '' }
 }
 
-/** Replaces the start offsets in a response with a ticket, if the client may be a kafkajs member. */
+/**
+ * Adds a ticket to a response that has partitions without an offset, if the client may be a kafkajs member. With a gateway, the
+ * member sends one ListOffsets request for all of them, so one partition carries the ticket. Otherwise each does.
+ */
 export function withTicket(body: GroupBody, state: GroupsState, call: Call<never>): GroupBody {
   const { groupId = '', topics = [] } = body
-  const { startTickets, quorum } = call.broker
-  const hasStart = (partition: object): boolean => startOffsetTag.read(partition) !== NO_OFFSET
+  const { connection, broker } = call
+  const { startTickets, quorum, groups, legacyProducers } = broker
+  const lacksOffset = (partition: PartitionBody): boolean => (partition.committedOffset ?? NO_OFFSET) < 0n
   const isDue =
     isKafkajsRequest('OffsetFetch', call) &&
-    topics.some(({ partitions = [] }) => partitions.some(hasStart)) &&
+    topics.some(({ partitions = [] }) => partitions.some(lacksOffset)) &&
+    groups.context().config.hasStartOffsets(groupId) &&
     allBrokersHaveLevel(quorum.image, START_TICKETS_LEVEL) &&
-    startTickets.mayBeMember(call.connection, call.clientId ?? '', state, groupId)
+    startTickets.mayBeMember(connection, call.clientId ?? '', state, groupId)
   if (!isDue) return body
 
   const ticket = startTickets.issue(holderOf(call), groupId, quorum.image)
+  const seesLeaders =
+    legacyProducers.isForwarding && (connection.isDirect || !legacyProducers.gateway.isEnabled)
   let entryCount = 0
-  const repeat = <Partition extends object>(partition: Partition): Partition[] => {
-    if (!hasStart(partition)) return [partition]
+  const repeat = (partition: PartitionBody): PartitionBody[] => {
+    if (!lacksOffset(partition) || (entryCount > 0 && !seesLeaders)) return [partition]
     if (entryCount >= REPEATED_ENTRIES_MAX) return []
     entryCount += ticket
     return Array.from({ length: ticket }, () => partition)
@@ -62,17 +70,26 @@ export function startTicketError(_request: unknown, code: number): StartTicketRe
   return { errorCode: code, offsets: [] }
 }
 
-function redeemHere(
-  { startTickets, groups }: BrokerServices,
-  request: StartTicketRequest,
-): StartTicketResponse {
-  const groupId = startTickets.groupOf(request, request.ticket)
+async function redeemHere(broker: BrokerServices, request: StartTicketRequest): Promise<StartTicketResponse> {
+  const { startTickets, groups } = broker
+  const { partitions, ticket } = request
+  const refusal = startTicketError(request, errorCode.NOT_COORDINATOR)
+  const groupId = startTickets.groupOf(request, ticket)
   const state = groupId === undefined ? errorCode.NOT_COORDINATOR : groups.stateOf(groupId)
-  if (groupId === undefined || typeof state === 'number')
-    return startTicketError(request, errorCode.NOT_COORDINATOR)
+  if (groupId === undefined || typeof state === 'number') return refusal
 
-  // Each of the consumer's fetchers sends its own request, so the group may have committed since.
-  const positions = request.partitions.map(positionsOf(state, groupId, groups.context()))
+  // A seek to the end, or an offset beyond it, has made the member commit -1 since its assignment.
+  const reset = withoutStart(state, groupId, partitions, groups.context()).filter(
+    ({ topic, partition }) => committedOffset(state, groupId, topic, partition) !== undefined,
+  )
+  if (reset.length > 0 && !(await storeStarts(broker, groupId, reset))) return refusal
+
+  const coordinator = groups.of(groupId)
+  if (typeof coordinator === 'number' || coordinator.unavailableCode !== 0) return refusal
+  // If this write fails, the start offsets stay as they are. Each of the member's fetchers sends its own request, so the group
+  // may also have committed by now.
+  coordinator.execute({ type: 'starts-used', groupId, partitions })
+  const positions = partitions.map(positionsOf(coordinator.state, groupId, groups.context()))
   return {
     errorCode: 0,
     offsets: positions.map(({ offset, startOffset }) => (offset >= 0n ? offset : startOffset)),
@@ -82,12 +99,12 @@ function redeemHere(
 export const startTicketHandler = serve(
   startTicket,
   needsCluster('CLUSTER_ACTION', startTicketError),
-  (request, call) => call.reply(redeemHere(call.broker, request)),
+  (request, call) => replyAsync(call, redeemHere(call.broker, request)),
 )
 
 async function redeem(broker: BrokerServices, request: StartTicketRequest): Promise<StartTicketResponse> {
   const issuer = issuerOf(request.ticket, broker.quorum.image) ?? broker.config.nodeId
-  if (issuer === broker.config.nodeId) return redeemHere(broker, request)
+  if (issuer === broker.config.nodeId) return await redeemHere(broker, request)
   try {
     return await brokerRequests(() => broker, 'start-ticket')(issuer, startTicket, request, REDEEM_TIMEOUT_MS)
   } catch (error) {
@@ -106,7 +123,7 @@ export function redeemingTickets(lookUp: ListOffsetsHandler): ListOffsetsHandler
       return
     }
 
-    const atEnd = entries.filter(({ count, timestamp }) => count === ticket && timestamp === LATEST)
+    const atEnd = entries.filter(({ timestamp }) => timestamp === LATEST)
     const redeeming =
       atEnd.length === 0
         ? Promise.resolve({ errorCode: 0, offsets: [] })

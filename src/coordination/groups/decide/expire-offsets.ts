@@ -4,8 +4,8 @@
  * Time alone expires offsets only if the operator or the commit has set a retention time. It counts from when the group became
  * empty, or from each commit in a simple group. In a stable consumer group, only offsets of unsubscribed topics expire.
  *
- * Otherwise a coordinator keeps a limited number of groups without members. Beyond that it deletes the longest idle ones, but none
- * within the default retention time.
+ * Otherwise a coordinator keeps a limited number of groups without members. Beyond that it deletes those that never committed, and
+ * then the longest idle ones, but none within the default retention time.
  */
 
 import { type ClassicGroup, subscribedTopics } from '../classic-group.ts'
@@ -38,6 +38,8 @@ interface Usage {
  */
 const CHECKS_PER_DECISION_MAX = 1_000
 const TOMBSTONES_PER_DECISION_MAX = 100
+const OFFSETS_PER_WEIGHT = 10
+const GROUP_WEIGHT_MAX = 100
 
 export function decideExpireOffsets(
   state: GroupsState,
@@ -54,10 +56,10 @@ export function decideExpireOffsets(
       if (checkCount++ >= CHECKS_PER_DECISION_MAX || records.length >= TOMBSTONES_PER_DECISION_MAX)
         return continuing(records, { type: 'expire-offsets', from: { typeIndex, groupId, idleGroups } })
 
-      const { tombstones, offsetCount, idleSinceMs } = checkGroup(state, groupId, context)
+      const { tombstones, offsetCount, idle } = checkGroup(state, groupId, context)
       checkCount += offsetCount
       for (const tombstone of tombstones) records.push(tombstone)
-      if (idleSinceMs !== null) idleGroups.push({ groupId, sinceMs: idleSinceMs })
+      if (idle !== null) idleGroups.push(idle)
     }
   }
 
@@ -80,8 +82,8 @@ export function decideEvictGroups(
       }
 
     // The group may have returned since the check.
-    const { idleSinceMs } = checkGroup(state, groupId, context)
-    if (idleSinceMs === null || !isPastRetention(idleSinceMs, context)) continue
+    const { idle } = checkGroup(state, groupId, context)
+    if (idle === null || !isPastRetention(idle.sinceMs, context)) continue
     for (const tombstone of tombstonesOf(state, groupId)) records.push(tombstone)
     evictedGroupIds.push(groupId)
   }
@@ -95,31 +97,45 @@ function continuing(records: readonly GroupRecord[], command: GroupEvent | null)
   return { ...noChange, records, timers: [timer] }
 }
 
+/** The limit bounds memory, so a large group counts several times. The cap keeps one group from exceeding the limit alone. */
+function weightOf({ offsetCount }: IdleGroup): number {
+  return Math.min(Math.ceil(offsetCount / OFFSETS_PER_WEIGHT), GROUP_WEIGHT_MAX)
+}
+
 function excessOf(idleGroups: readonly IdleGroup[], context: GroupsContext): string[] {
-  const excessCount = idleGroups.length - (context.config.idleGroupsMax ?? Number.POSITIVE_INFINITY)
-  if (excessCount <= 0) return []
-  return idleGroups
+  const totalWeight = idleGroups.reduce((sum, group) => sum + weightOf(group), 0)
+  let excess = totalWeight - (context.config.idleGroupsMax ?? Number.POSITIVE_INFINITY)
+  if (excess <= 0) return []
+
+  const candidates = idleGroups
     .filter(({ sinceMs }) => isPastRetention(sinceMs, context))
-    .sort((a, b) => a.sinceMs - b.sinceMs)
-    .slice(0, excessCount)
-    .map(({ groupId }) => groupId)
+    .sort((a, b) => Number(a.hasCommitted) - Number(b.hasCommitted) || a.sinceMs - b.sinceMs)
+  const groupIds: string[] = []
+  for (const group of candidates) {
+    if (excess <= 0) break
+    excess -= weightOf(group)
+    groupIds.push(group.groupId)
+  }
+  return groupIds
 }
 
 interface GroupCheck {
   readonly tombstones: readonly GroupRecord[]
   readonly offsetCount: number
   /** Null unless the group stays, and has no members. */
-  readonly idleSinceMs: number | null
+  readonly idle: IdleGroup | null
 }
 
 function checkGroup(state: GroupsState, groupId: string, context: GroupsContext): GroupCheck {
   const usage = usageOf(state, groupId)
   const tombstones: GroupRecord[] = []
   let offsetCount = 0
+  let hasCommitted = false
   let lastUsedMs: number | null = null
   for (const [topic, partitions] of state.offsets.get(groupId) ?? [])
     for (const [partition, committed] of partitions) {
       offsetCount++
+      hasCommitted ||= committed.offset >= 0n && committed.startOffset === NO_OFFSET
       const sinceMs = usage.retentionStart(topic, committed)
       if (hasExpired(committed, sinceMs, context) && !hasPendingOffset(state, groupId, topic, partition))
         tombstones.push(offsetTombstone(groupId, topic, partition))
@@ -128,11 +144,9 @@ function checkGroup(state: GroupsState, groupId: string, context: GroupsContext)
         lastUsedMs = Math.max(lastUsedMs ?? 0, sinceMs ?? context.nowMs)
     }
 
-  if (!usage.isUnused || hasPendingOffsets(state, groupId))
-    return { tombstones, offsetCount, idleSinceMs: null }
-  if (lastUsedMs === null)
-    return { tombstones: [...tombstonesOf(state, groupId)], offsetCount, idleSinceMs: null }
-  return { tombstones, offsetCount, idleSinceMs: lastUsedMs }
+  if (!usage.isUnused || hasPendingOffsets(state, groupId)) return { tombstones, offsetCount, idle: null }
+  if (lastUsedMs === null) return { tombstones: [...tombstonesOf(state, groupId)], offsetCount, idle: null }
+  return { tombstones, offsetCount, idle: { groupId, sinceMs: lastUsedMs, offsetCount, hasCommitted } }
 }
 
 function isPastRetention(sinceMs: number, { nowMs, config }: GroupsContext): boolean {

@@ -33,7 +33,7 @@ export function decideHeartbeat(
   markPresent(draft, member.id)
   // The session is suspended while the member has a parked request.
   if (member.joining === null && member.syncing === null) renewSession(draft, member)
-  if (member.id === group.leaderId && command.mayBeKafkajs) rebalanceIfTopicsGrew(draft)
+  if (member.id === group.leaderId && command.mayBeKafkajs) rebalanceIfTopicsGrew(state, draft)
   const mustRejoin =
     draft.group.phase === 'PreparingRebalance' || hasAbandonedSync(group, member, command, context)
   const code = mustRejoin ? errorCode.REBALANCE_IN_PROGRESS : 0

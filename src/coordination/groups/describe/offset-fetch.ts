@@ -38,7 +38,7 @@ export interface RequestedGroup {
 
 export type GroupBody = NonNullable<OffsetFetchResponseInput['groups']>[number]
 type TopicBody = NonNullable<GroupBody['topics']>[number]
-type PartitionBody = NonNullable<TopicBody['partitions']>[number]
+export type PartitionBody = NonNullable<TopicBody['partitions']>[number]
 
 /** Preserves the request order. */
 export function requestedGroups(request: OffsetFetchRequest, apiVersion: number): RequestedGroup[] {

@@ -38,7 +38,7 @@ it('gets every record through the kill of its coordinator, and no older ones', {
   await using reader = await startStockConsumer(kafka, { ...options, groupId })
   await send(kafka, 't', 'first0')
   await reader.committed()
-  expect(await offsetsOf(kafka, groupId)).toBe('1 0 0 -1')
+  expect(await offsetsOf(kafka, groupId)).toBe('1 0 0 1')
 
   await cluster.kill(2)
   await send(kafka, 't', 'after1', 'after2', 'after3')
@@ -72,7 +72,7 @@ it.each([
     const first = await start()
     await send(kafka, 't', 'running0')
     await first.received('running0')
-    expect(await offsetsOf(app)).toBe('-1 -1 -1 0')
+    expect(await offsetsOf(app)).toBe(fromBeginning ? '-1 -1 -1 0' : '1 1 1 0')
     await first.consumer.disconnect()
 
     await grow(kafka, 5)
@@ -322,6 +322,22 @@ it('starts at the beginning after a reset to it, and where a seek says', {
   seeking.consumer.seek({ topic: 't', partition: 0, offset: '2' })
   await seeking.received('c0')
   expect(seeking.values).toEqual(['c0'])
+})
+
+it('keeps the end that a seek has found through a restart', { timeout: TIMEOUT_MS }, async () => {
+  await using cluster = await startCluster({ nodes: 3, topics, configs })
+  const kafka = stockKafka(cluster.bootstrap)
+  const first = await startStockConsumer(kafka, options)
+  first.consumer.pause([{ topic: 't' }])
+  await send(kafka, 't', 'skipped0')
+  first.consumer.seek({ topic: 't', partition: 0, offset: '-1' })
+  await expect.poll(() => offsetsOf(kafka), { timeout: 30_000 }).toBe('1 0 0 0')
+  await first.consumer.disconnect()
+
+  await send(kafka, 't', 'away0')
+  await using second = await startStockConsumer(kafka, options)
+  await second.received('away0')
+  expect(second.values).toEqual(['away0'])
 })
 
 it('starts at the end each time once the group config is off', { timeout: TIMEOUT_MS }, async () => {
