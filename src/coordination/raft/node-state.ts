@@ -113,6 +113,11 @@ export class NodeState {
     return { failedElections: Math.max(0, this.#leaderlessEpochs - 1) }
   }
 
+  /** Whether this node may be in a doubled wait, for the election in which it has voted. */
+  get hasLongWait(): boolean {
+    return this.#votedFor !== null && this.#leaderlessEpochs > 1
+  }
+
   /** The current log is synced up to this offset. */
   get persistedOffset(): number {
     return this.#persistedOffset

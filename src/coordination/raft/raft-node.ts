@@ -214,8 +214,9 @@ class RaftNode implements RaftMachine {
   }
 
   #enterEpoch(epoch: number, leaderId: number | null): void {
-    // Only a leader has no election timer running. A vote request alone must not reset the timer.
-    const timer = this.#role.name === 'leader' ? 'whole' : 'as-is'
+    // Only a leader has no election timer running. A vote request alone must not reset the timer, but it ends a long
+    // wait for the previous epoch's election.
+    const timer = this.#role.name === 'leader' || this.#node.hasLongWait ? 'whole' : 'as-is'
     this.#role.end()
     this.#node.enterEpoch(epoch, null, leaderId)
     this.#node.setLeader(null, true)

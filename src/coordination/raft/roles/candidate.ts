@@ -44,6 +44,9 @@ export class CandidateRole implements Role {
         // The voter may have been down when the request went out, and the wait for this election may be long.
         this.#ballot.requestVotes(false, this.#isTransfer, event.peer)
         return null
+      case 'disconnected':
+        // That may have been the last undecided voter.
+        return this.#maybeBecomeLeader()
       case 'timer':
         return event.timer === 'election' ? this.#retry() : null
       default:

@@ -28,8 +28,7 @@ export class FollowerRole implements Role {
   constructor(node: NodeState, receiver: LogReceiver, initialTimer: InitialTimer) {
     this.#node = node
     this.#watch = new LeaderWatch(node, receiver, initialTimer)
-    const hasLongWait = typeof initialTimer === 'object' && initialTimer.failedElections > 0
-    this.#awaitedCandidate = hasLongWait ? (node.votedFor?.id ?? null) : null
+    this.#awaitedCandidate = node.hasLongWait ? (node.votedFor?.id ?? null) : null
   }
 
   get hasLeaderContact(): boolean {
