@@ -18,10 +18,11 @@ export const drainProducersHandler = serve(
   needsCluster('CLUSTER_ACTION', drainProducersResponse),
   (request, call) => {
     const { quorum, legacyProducers } = call.broker
-    const mode = configsOf(quorum.image, { type: configResourceType.broker, name: '' }).get(
-      'produce.gateway.mode',
-    )
-    const haveGateways = mode === 'always' && legacyProducers.gateway.isEnabled
+    const modeOf = (name: string): string | undefined =>
+      configsOf(quorum.image, { type: configResourceType.broker, name }).get('produce.gateway.mode')
+    const haveGateways =
+      legacyProducers.gateway.isEnabled &&
+      [...quorum.image.brokers.keys()].every((id) => (modeOf(String(id)) ?? modeOf('')) === 'always')
     call.reply(drainProducersResponse(request, haveGateways ? 0 : errorCode.UNSUPPORTED_VERSION))
   },
 )
