@@ -29,6 +29,7 @@ function fetchGroup(
   requested: RequestedGroup,
   requireStable: boolean,
   call: Call<OffsetFetchResponseInput>,
+  permissions: Permissions,
   done: (body: GroupBody) => void,
 ): void {
   const { groups } = call.broker
@@ -48,6 +49,7 @@ function fetchGroup(
             fetchOffsets(state, requested, requireStable, call.apiVersion, groups.context()),
             state,
             call,
+            permissions,
           )
         : fetchOffsetsError(requested, isKafkajs ? errorCode.NOT_COORDINATOR : code, call.apiVersion),
     ),
@@ -67,7 +69,7 @@ function fetchAuthorized(
     done(fetchOffsetsError(requested, groupCode, call.apiVersion))
     return
   }
-  fetchGroup(requested, requireStable, call, (body) => {
+  fetchGroup(requested, requireStable, call, permissions, (body) => {
     const topics = body.topics ?? []
     if (body.errorCode !== 0) done(body)
     else if (requested.topics === null)

@@ -77,11 +77,17 @@ function start(groups: Groups, groupId: string, length: number): void {
   })
 }
 
-it('deletes the groups that never committed first', () => {
+it('counts the groups that never committed apart from the others', () => {
   const groups = new Groups({ 'offsets.retention.groups.max': '1' })
-  groups.commit('older').advance(DAY_MS)
-  start(groups.commit('throwaway', -1n), 'throwaway', 1)
-  expect(groups.after(7)).toEqual(['older'])
+  groups.commit('oldest').advance(DAY_MS)
+  for (const id of ['throwaway 1', 'throwaway 2']) {
+    start(groups.commit(id, -1n), id, 1)
+    groups.advance(DAY_MS)
+  }
+  expect([groups.after(5), groups.after(1)]).toEqual([
+    ['oldest', 'throwaway 2'],
+    ['oldest', 'throwaway 2'],
+  ])
 })
 
 it.each([

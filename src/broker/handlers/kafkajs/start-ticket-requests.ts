@@ -1,4 +1,5 @@
 /** Writes the tickets of `start-tickets.ts` into OffsetFetch responses, and redeems those in ListOffsets requests. */
+
 import type { GroupBody, PartitionBody } from '../../../coordination/groups/describe/offset-fetch.ts'
 import { NO_OFFSET, positionsOf, withoutStart } from '../../../coordination/groups/start-offsets.ts'
 import { committedOffset, type GroupsState } from '../../../coordination/groups/state.ts'
@@ -12,6 +13,7 @@ import {
 import type { ListOffsetsRequest, ListOffsetsResponseInput } from '../../../protocol/messages/list-offsets.ts'
 import { brokerRequests } from '../../peers/broker-request.ts'
 import { clientOf } from '../../requests/call.ts'
+import type { Permissions } from '../../security/authorizer.ts'
 import { needsCluster } from '../common/access.ts'
 import { withOverrides } from '../common/call-overrides.ts'
 import { errorResponses } from '../common/error-responses.ts'
@@ -23,6 +25,8 @@ import { issuerOf, type TicketHolder } from './start-tickets.ts'
 
 /** kafkajs takes quadratic time for these entries. It requests the partitions that a response omits again before its next fetch. */
 const REPEATED_ENTRIES_MAX = 10_000
+/** With a gateway one partition would do, but a member may still have the true leaders in its cache. */
+const REPEATED_ENTRIES_WITH_GATEWAY_MAX = 1_000
 /** It covers the coordinator's wait for the leaders. */
 const REDEEM_TIMEOUT_MS = 5_000
 const LATEST = -1n
@@ -35,9 +39,14 @@ function holderOf(call: Call<never>): TicketHolder {
 
 /**
  * Adds a ticket to a response that has partitions without an offset, if the client may be a kafkajs member. With a gateway, the
- * member sends one ListOffsets request for all of them, so one partition carries the ticket. Otherwise each does.
+ * member sends one ListOffsets request for all of them, so only the first ones carry the ticket. Otherwise each does.
  */
-export function withTicket(body: GroupBody, state: GroupsState, call: Call<never>): GroupBody {
+export function withTicket(
+  body: GroupBody,
+  state: GroupsState,
+  call: Call<never>,
+  permissions: Permissions,
+): GroupBody {
   const { groupId = '', topics = [] } = body
   const { connection, broker } = call
   const { startTickets, quorum, groups, legacyProducers } = broker
@@ -45,6 +54,7 @@ export function withTicket(body: GroupBody, state: GroupsState, call: Call<never
   const isDue =
     isKafkajsRequest('OffsetFetch', call) &&
     topics.some(({ partitions = [] }) => partitions.some(lacksOffset)) &&
+    permissions.allows('READ', 'Group', groupId) &&
     groups.context().config.hasStartOffsets(groupId) &&
     allBrokersHaveLevel(quorum.image, START_TICKETS_LEVEL) &&
     startTickets.mayBeMember(connection, call.clientId ?? '', state, groupId)
@@ -55,7 +65,8 @@ export function withTicket(body: GroupBody, state: GroupsState, call: Call<never
     legacyProducers.isForwarding && (connection.isDirect || !legacyProducers.gateway.isEnabled)
   let entryCount = 0
   const repeat = (partition: PartitionBody): PartitionBody[] => {
-    if (!lacksOffset(partition) || (entryCount > 0 && !seesLeaders)) return [partition]
+    if (!lacksOffset(partition) || (entryCount >= REPEATED_ENTRIES_WITH_GATEWAY_MAX && !seesLeaders))
+      return [partition]
     if (entryCount >= REPEATED_ENTRIES_MAX) return []
     entryCount += ticket
     return Array.from({ length: ticket }, () => partition)
@@ -114,8 +125,12 @@ async function redeem(broker: BrokerServices, request: StartTicketRequest): Prom
 }
 
 /** Serves a request with a ticket. `lookUp` gets each partition once, and only if the group has no start offset for it. */
-export function redeemingTickets(lookUp: ListOffsetsHandler): ListOffsetsHandler {
-  return (request, call) => {
+export function redeemingTickets(lookUp: ListOffsetsHandler) {
+  return (
+    request: ListOffsetsRequest,
+    call: Call<ListOffsetsResponseInput>,
+    permissions: Permissions,
+  ): void => {
     const entries = isKafkajsRequest('ListOffsets', call) && request.replicaId < 0 ? entriesOf(request) : []
     const ticket = entries.reduce((max, { count }) => Math.max(max, count), 0)
     if (ticket <= 1) {
@@ -123,7 +138,10 @@ export function redeemingTickets(lookUp: ListOffsetsHandler): ListOffsetsHandler
       return
     }
 
-    const atEnd = entries.filter(({ timestamp }) => timestamp === LATEST)
+    // Redeeming commits offsets, so it needs the rights of a commit.
+    const atEnd = entries.filter(
+      ({ topic, timestamp }) => timestamp === LATEST && permissions.allows('READ', 'Topic', topic),
+    )
     const redeeming =
       atEnd.length === 0
         ? Promise.resolve({ errorCode: 0, offsets: [] })

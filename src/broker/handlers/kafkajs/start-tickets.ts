@@ -5,7 +5,7 @@
  * group's start offset instead. But only the coordinator knows the group, and only ListOffsets shows the option.
  *
  * kafkajs builds that request from the entries of its OffsetFetch response, and keeps repeated ones. So their number is a ticket:
- * 1. The coordinator responds with one such partition five times, and notes that this client's ticket 5 stands for group "billing".
+ * 1. The coordinator responds with such a partition five times, and notes that this client's ticket 5 stands for group "billing".
  * 2. The consumer's gateway gets a ListOffsets request with that partition five times. The number also shows which broker issued it.
  * 3. The gateway sends StartTicket to that broker, and responds with the start offsets.
  */

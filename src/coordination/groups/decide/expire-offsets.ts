@@ -4,8 +4,8 @@
  * Time alone expires offsets only if the operator or the commit has set a retention time. It counts from when the group became
  * empty, or from each commit in a simple group. In a stable consumer group, only offsets of unsubscribed topics expire.
  *
- * Otherwise a coordinator keeps a limited number of groups without members. Beyond that it deletes those that never committed, and
- * then the longest idle ones, but none within the default retention time.
+ * Otherwise a coordinator keeps a limited number of groups without members. Beyond that it deletes the longest idle ones, but none
+ * within the default retention time.
  */
 
 import { type ClassicGroup, subscribedTopics } from '../classic-group.ts'
@@ -63,7 +63,9 @@ export function decideExpireOffsets(
     }
   }
 
-  const groupIds = excessOf(idleGroups, context)
+  // The groups that never committed have a limit of their own, so that throwaway groups do not displace the others.
+  const kinds = Map.groupBy(idleGroups, ({ hasCommitted }) => hasCommitted)
+  const groupIds = [...kinds.values()].flatMap((ofKind) => excessOf(ofKind, context))
   return continuing(records, groupIds.length === 0 ? null : { type: 'evict-groups', groupIds })
 }
 
@@ -109,7 +111,7 @@ function excessOf(idleGroups: readonly IdleGroup[], context: GroupsContext): str
 
   const candidates = idleGroups
     .filter(({ sinceMs }) => isPastRetention(sinceMs, context))
-    .sort((a, b) => Number(a.hasCommitted) - Number(b.hasCommitted) || a.sinceMs - b.sinceMs)
+    .sort((a, b) => a.sinceMs - b.sinceMs)
   const groupIds: string[] = []
   for (const group of candidates) {
     if (excess <= 0) break

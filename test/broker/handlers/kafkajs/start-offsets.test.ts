@@ -340,6 +340,23 @@ it('keeps the end that a seek has found through a restart', { timeout: TIMEOUT_M
   expect(second.values).toEqual(['away0'])
 })
 
+it('gives no ticket to a client that may not commit for the group', { timeout: TIMEOUT_MS }, async () => {
+  const acls = [{ user: 'viewer', allow: ['DESCRIBE'], topic: 't', group: 'g' }]
+  await using cluster = await startCluster({ topics, configs, users: { viewer: 'secret' }, acls })
+  const [owner, viewer] = [undefined, 'viewer'].map(
+    (user) => new kafkajs.Kafka({ ...cluster.clientOptions(user), logLevel: kafkajs.logLevel.NOTHING }),
+  )
+  await send(owner, 't', 'old0')
+  // The member stays in the group, and its connection closes.
+  const fault = cluster.fail('LeaveGroup', { code: 'UNKNOWN_SERVER_ERROR' })
+  await (
+    await startStockConsumer(owner, { ...options, fromBeginning: true, autoCommit: false })
+  ).consumer.disconnect()
+  fault.end()
+  await expect.poll(() => offsetsOf(owner)).toBe('-1 -1 0 0 0')
+  expect(await offsetsOf(viewer)).toBe('-1 0 0 0')
+})
+
 it('starts at the end each time once the group config is off', { timeout: TIMEOUT_MS }, async () => {
   await using cluster = await startCluster({ topics, configs })
   const kafka = stockKafka(cluster.bootstrap)
