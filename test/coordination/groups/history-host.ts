@@ -76,6 +76,7 @@ export class HistoryHost {
       topics: {
         idOf: (topic) => topics.get(topic)?.id,
         nameOf: (id) => [...topics].find(([, topic]) => topic.id === id)?.[0],
+        partitionCount: (topic) => topics.get(topic)?.partitions ?? 0,
         hasPartition: (topic, partition) =>
           partition >= 0 && partition < (topics.get(topic)?.partitions ?? 0),
       },

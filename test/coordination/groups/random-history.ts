@@ -62,7 +62,9 @@ export class RandomHistory {
         initialRebalanceDelayMs: this.#dice.of([0, 3_000]),
         offsetMetadataBytesMax: 100,
         offsetsRetentionMs: 40_000,
+        idleGroupsMax: null,
         commitDelayMs: () => 0,
+        hasStartOffsets: () => true,
       },
       (reply) => this.#answered(reply),
     )
