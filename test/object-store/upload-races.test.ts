@@ -6,6 +6,7 @@ import { errorCode } from '../../src/protocol/errors.ts'
 import { silentLog } from '../../src/runtime/log.ts'
 import { Pacer } from '../../src/runtime/scheduling/waiting.ts'
 import { SeededRandom } from '../../src/runtime/seeded-random.ts'
+import { ArrivalTimes } from '../../src/storage/arrival/arrival-times.ts'
 import { readFailure } from '../../src/storage/log/read/log-reader.ts'
 import { Semaphore } from '../../src/storage/semaphore.ts'
 import { sizedBatch } from '../storage/support/batches.ts'
@@ -25,6 +26,7 @@ function leaderWith(change = (_leader) => {}) {
     sizeBytes: 12e6,
     config: {},
     purgeMark: { count: 0, offset: 0 },
+    arrivals: new ArrivalTimes(),
     failure: null,
     leaderEpochOf: (offset) => offset,
     segmentAt: (offset) => ({ baseOffset: offset & ~1, nextOffset: (offset & ~1) + 2 }),

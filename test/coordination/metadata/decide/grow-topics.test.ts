@@ -36,8 +36,10 @@ describe('internal topics', () => {
     ])
   })
 
-  it('are the only topics that grow', () => {
+  it('grow, but a topic with assigned replicas does not', () => {
     const image = withTopic(cluster(null, null, null), 'mine', { assignments: [[1]] })
-    expect(decideGrowTopics(image, node).records).toEqual([])
+    const decision = decideGrowTopics(image, node)
+    expect(decision.reply.partitions).toBe(0)
+    expect(replicas(applied(image, decision.records), 'mine')).toEqual([[1]])
   })
 })
