@@ -59,7 +59,8 @@ describe('sluice restore', () => {
       const { nodes, partitions } = await next.run(clusterHealth(next.cluster, 4_000))
       expect([nodes.filter(({ isVoter }) => isVoter).length, partitions]).toEqual([after, []])
       const isrs = [...topicByName(next.imageOf(), 'orders').partitions.values()].map(({ isr }) => isr.length)
-      expect(isrs).toEqual([Math.min(before, after), Math.min(before, after)])
+      // The topic has the default replication factor, which follows the number of brokers.
+      expect(isrs).toEqual([after, after])
     })
     if (before === 3 && after === 3) {
       next.simulation.node(1).wipe()
