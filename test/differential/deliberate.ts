@@ -207,6 +207,15 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
     changesState: true,
   },
   {
+    title: 'Start tickets',
+    apis: ['OffsetFetch'],
+    matches: ({ version, path, sluice, peer }) =>
+      version === 4 &&
+      path === 'topics.partitions' &&
+      sluice.length > peer.length &&
+      valuesOf(sluice, 'committedOffset').some((offset) => Number(offset) < 0),
+  },
+  {
     title: 'Codecs that kafkajs lacks',
     apis: ['Fetch'],
     matches: ({ version, path, sluice, peer }) =>
