@@ -180,7 +180,7 @@ describe('a single node whose voter list grows to three', () => {
   test('becomes one cluster with its data', async () => {
     await start([1])
     await start([2, 3])
-    await expectServed(3, ['orders'], 1)
+    await expectServed(3, ['orders'], 3)
     await expectVoters(2, ALL)
   })
 

@@ -119,7 +119,7 @@ it.each([false, true])(
     const sending = producer.send({ topic, messages: [{ partition: 0, value: 'refused' }] })
     await expect(sending).rejects.toMatchObject({ type: 'POLICY_VIOLATION' })
     expect(attempts).toBe(1)
-    expect(cluster.node(1).errors()).toContain('Give the producer a client id without it')
+    await expect.poll(() => cluster.node(1).errors()).toContain('Give the producer a client id without it')
     expect(await readTopic(kafka, topic, 9)).toHaveLength(9)
   },
 )
