@@ -89,7 +89,7 @@ export async function decompressFetch(
 }
 
 /**
- * Returns a copy that kafkajs can read, or the number of bytes that were decompressed in vain. Only the response's first batch has a
+ * Returns a copy that kafkajs can read, or the number of bytes decompressed and then discarded. Only the response's first batch has a
  * `gate`, and may exceed `freeBytes`.
  *
  * A batch that cannot be decompressed is returned as stored. The consumer then reads it with a codec of its own or crashes, but skips nothing.
