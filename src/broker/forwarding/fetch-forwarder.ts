@@ -28,9 +28,7 @@ import {
 import { isFollowerFetchingEnabled } from '../fetch/preferred-replica.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
-import type { ChannelServices } from '../peers/broker-channel.ts'
-import { LeaderFetch } from './leader-fetch.ts'
-import { mayBeKafkajs } from './legacy-producer.ts'
+import { FORWARDED_READ_WAIT_MS, LeaderFetch, type LeaderFetchServices } from './leader-fetch.ts'
 import { LocalBacklog } from './local-backlog.ts'
 import { type ReadLimit, RemotePartition } from './remote-partition.ts'
 
@@ -67,15 +65,15 @@ interface Route {
 type NeedsRead = (route: Route, target: FetchTarget, limit: ReadLimit) => boolean
 
 interface ForwardingGateway {
-  readonly isEnabled: boolean
+  serves(connection: ClientConnection): boolean
   readonly forwarders: Map<ClientConnection, FetchForwarder>
   isChosenFor(call: Pick<FetchCall, 'clientId' | 'connection'>): boolean
 }
 
-interface ForwarderServices extends ChannelServices {
+interface ForwarderServices extends LeaderFetchServices {
   readonly partitions: PartitionRegistry
   readonly settings: Pick<Settings, 'text'>
-  readonly legacyProducers: { readonly gateway: ForwardingGateway }
+  readonly gateway: ForwardingGateway
 }
 
 interface FetchCall {
@@ -85,18 +83,15 @@ interface FetchCall {
   readonly broker: ForwarderServices
 }
 
-/** What the clients of Kafka 2.0 send, which have kafkajs's Metadata version too. */
-const LAST_KAFKA_2_0_FETCH_VERSION = 8
-const KAFKAJS_FETCH_VERSION = 11
+const LAST_FORWARDED_VERSION = 11
 
-/** Returns null if the consumer cannot have the gateway view. */
+/** Returns null if the consumer sees the true leaders. */
 export function fetchForwarderFor(call: FetchCall): FetchForwarder | null {
   const { apiVersion, connection, broker } = call
-  const lastVersion = mayBeKafkajs(connection) ? KAFKAJS_FETCH_VERSION : LAST_KAFKA_2_0_FETCH_VERSION
-  const mayHaveGateway = apiVersion <= lastVersion && broker.legacyProducers.gateway.isEnabled
-  if (connection.closed || !(mayHaveGateway || connection.sharedAddress)) return null
+  if (connection.closed || apiVersion > LAST_FORWARDED_VERSION || !broker.gateway.serves(connection))
+    return null
 
-  const { forwarders } = broker.legacyProducers.gateway
+  const { forwarders } = broker.gateway
   const forwarder = forwarders.get(connection) ?? new FetchForwarder(call)
   forwarders.set(connection, forwarder)
   return forwarder
@@ -127,10 +122,9 @@ export class FetchForwarder {
     this.#connection = connection
     this.#clientId = clientId
     connection.onClosed(() => {
-      for (const leader of this.#leaders.values()) leader.disconnect()
       this.#retryTimer?.cancel()
       this.#dropBatches()
-      broker.legacyProducers.gateway.forwarders.delete(connection)
+      broker.gateway.forwarders.delete(connection)
     })
   }
 
@@ -168,6 +162,14 @@ export class FetchForwarder {
     const needsRead: NeedsRead = (route, target, limit) =>
       !isKnown(route, limit) && !backlog.mayFill(target, route.partition, limit)
 
+    // As on a leader, a first batch above the limit needs the gate's memory. After one refusal, the fetch waits for that.
+    let isRefused = false
+    const lacksMemory = ({ heldBytes, neededBytes }: RemotePartition, limit: ReadLimit): boolean => {
+      if (heldBytes > 0 || !limit.atLeastOneBatch || neededBytes <= limit.sizeBytesMax) return false
+      isRefused ||= params.gate?.admitsOversized(neededBytes) === false
+      return isRefused
+    }
+
     let roundCount = 0
     const countsWhenRead = new Map<RemotePartition, number>()
     const readRemote: RemoteReader = (target, freeBytes, atLeastOneBatch, onRead) => {
@@ -182,7 +184,7 @@ export class FetchForwarder {
         backlog.read(target, route.partition, limit, (part) => (part === null ? readAgain() : onRead(part)))
         return true
       }
-      if (isKnown(route, limit)) {
+      if (isKnown(route, limit) || lacksMemory(route.partition, limit)) {
         countsWhenRead.set(route.partition, route.partition.responseCount)
         onRead(this.#partOf(target, route.partition, limit))
         return true
@@ -324,14 +326,20 @@ export class FetchForwarder {
       minBytes: 0,
       maxWaitMs: 0,
       maxBytes: Math.max(0, space.sizeBytesMax),
+      atLeastOneBatch: false,
     }
     const first = this.#routes.get(targets[0] as FetchTarget)
     assert(first !== undefined, 'the reads begin at a partition that another broker leads')
+    const neededBytes = space.atLeastOneBatch ? first.partition.neededBytes : 0
+    // The fetch's own memory goes to the first leader. That leader may have to wait for its memory too.
+    const firstBounds = {
+      ...bounds,
+      maxWaitMs: neededBytes > 0 ? FORWARDED_READ_WAIT_MS / 2 : 0,
+      atLeastOneBatch: space.atLeastOneBatch,
+      reservedBytes: Math.max(bounds.maxBytes, neededBytes),
+    }
     for (const [leader, partitions] of reads)
-      leader.send(partitions, {
-        ...bounds,
-        atLeastOneBatch: space.atLeastOneBatch && leader === first.leader,
-      })
+      leader.send(partitions, leader === first.leader ? firstBounds : bounds)
   }
 
   #localLagOf({ topic, index, fetchOffset }: FetchTarget): number {
@@ -360,11 +368,11 @@ export class FetchForwarder {
       const retries = new Map<RemotePartition, number>()
       let heldBytes = 0
       for (const [{ partitionMaxBytes }, { partition }] of led) {
-        const { failure, isExhausted, isRejected } = partition
+        const { failure, isExhausted, isRejected, neededBytes } = partition
         const hasSpace = partition.heldBytes < Math.max(1, partitionMaxBytes) && !backlog.hasFilled(partition)
         heldBytes += partition.heldBytes
         if (failure === null) {
-          if (hasSpace && !isRejected && (isExhausted || missingBytes > 0))
+          if (hasSpace && !isRejected && neededBytes === 0 && (isExhausted || missingBytes > 0))
             polls.set(partition, partitionMaxBytes)
         } else if (failure.retryMs > nowMs) retryMs = Math.min(retryMs, failure.retryMs)
         else retries.set(partition, partitionMaxBytes)
@@ -383,10 +391,10 @@ export class FetchForwarder {
 
   /** A lasting failure is reported only if a metadata refresh would send the consumer to another broker. */
   #partOf(target: FetchTarget, partition: RemotePartition, limit: ReadLimit): FetchedPartition {
-    const { world, legacyProducers } = this.#services
+    const { world, gateway } = this.#services
     const failingMs = world.clock.monotonicMs() - (partition.failure?.sinceMs ?? Number.POSITIVE_INFINITY)
     const call = { clientId: this.#clientId, connection: this.#connection }
-    return failingMs >= limits.forwardWaitMsShort && !legacyProducers.gateway.isChosenFor(call)
+    return failingMs >= limits.forwardWaitMsShort && !gateway.isChosenFor(call)
       ? emptyPart(target, errorCode.NOT_LEADER_OR_FOLLOWER)
       : partition.read(target, limit)
   }
@@ -397,7 +405,7 @@ export class FetchForwarder {
     this.#connection.releaseMemory(this.#reservedBytes)
     this.#reservedBytes = this.#connection.reserveMemory(heldBytes)
 
-    // A waiting fetch keeps them even without memory, or bulk sends at this broker would starve its consumers.
+    // A waiting fetch keeps them, because it had the memory when it requested them. Otherwise bulk sends would starve consumers.
     const mustDrop = this.#waiting === null && (this.#isHoldOver || this.#reservedBytes < heldBytes)
     if (heldBytes === 0 || mustDrop || this.#connection.closed) this.#dropBatches()
     else

@@ -10,7 +10,7 @@ import { errorCode } from '../../protocol/errors.ts'
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import { canShareRequest, type ForwardedWrite, type LeaderResponse } from './forwarded-write.ts'
-import type { LeaderRouter } from './leader-router.ts'
+import type { WriteForwarder } from './write-forwarder.ts'
 
 interface Lane {
   readonly key: string
@@ -44,7 +44,7 @@ function hasRoom({ writes, sizeBytes }: PeerRequest, write: ForwardedWrite): boo
 
 export class ForwardQueue {
   readonly #clock: Clock
-  readonly #router: Pick<LeaderRouter, 'route' | 'send' | 'mayRetry'>
+  readonly #forwarder: Pick<WriteForwarder, 'route' | 'send' | 'mayRetry'>
   readonly #deferredAppends: () => Promise<void> | undefined
   readonly #lanes = new Map<string, Lane>()
   #isPassScheduled = false
@@ -53,11 +53,11 @@ export class ForwardQueue {
   /** `deferredAppends` returns a promise for the end of the connection's asynchronous appends, if any are pending. */
   constructor(
     clock: Clock,
-    router: Pick<LeaderRouter, 'route' | 'send' | 'mayRetry'>,
+    forwarder: Pick<WriteForwarder, 'route' | 'send' | 'mayRetry'>,
     deferredAppends: () => Promise<void> | undefined,
   ) {
     this.#clock = clock
-    this.#router = router
+    this.#forwarder = forwarder
     this.#deferredAppends = deferredAppends
   }
 
@@ -77,8 +77,8 @@ export class ForwardQueue {
     const key = laneKey(write)
     let lane = this.#lanes.get(key)
     if (lane === undefined) {
-      const isLocal = this.#router.route(write, 0) === 'local'
-      if (isLocal && !this.#router.mayRetry(write)) {
+      const isLocal = this.#forwarder.route(write, 0) === 'local'
+      if (isLocal && !this.#forwarder.mayRetry(write)) {
         write.settle()
         return
       }
@@ -141,7 +141,7 @@ export class ForwardQueue {
     for (const write of lane.writes) if (!write.isSettled && write.origin.isAbandoned) write.settle()
     const [first] = this.#removeSettled(lane)
     if (first === undefined) return
-    const route = this.#router.route(first, lane.failures)
+    const route = this.#forwarder.route(first, lane.failures)
     if (typeof route === 'number') this.#addToRequest(lane, route, requests)
     else if (route === 'local') this.#retryLocally(lane)
     else if (route === 'no-leader') this.#onAttempt(lane, [...lane.writes], null)
@@ -177,7 +177,7 @@ export class ForwardQueue {
   }
 
   async #send({ brokerId, lanes, writes }: PeerRequest): Promise<void> {
-    const responses = await this.#router.send(brokerId, writes)
+    const responses = await this.#forwarder.send(brokerId, writes)
     for (const [lane, sent] of lanes) {
       assert(this.#lanes.get(lane.key) === lane, 'a lane lasts as long as its request')
       lane.isSending = false
@@ -201,7 +201,7 @@ export class ForwardQueue {
       write.attempts = response?.attempts ?? write.attempts
       // If the leader did not respond, a client that can reach the next leader itself decides whether to retry.
       const isInDoubt = responses !== null && response === undefined && !write.mustNotFailEarly
-      if (!isInDoubt && this.#router.mayRetry(write)) hasFailed = true
+      if (!isInDoubt && this.#forwarder.mayRetry(write)) hasFailed = true
       else write.settle(response)
     }
 

@@ -12,9 +12,9 @@ import {
   writeForwardContext,
   writeForwardedClient,
 } from '../../protocol/extensions/forwarding-tags.ts'
-import { readReplica } from '../../protocol/extensions/read-replica.ts'
 import { type ProduceResponse, produce } from '../../protocol/messages/produce.ts'
 import { atMostVersion, type BrokerConnection } from '../peers/broker-channel.ts'
+import type { LeaderHint } from './router.ts'
 
 export interface WriteResult {
   readonly errorCode: number
@@ -72,11 +72,6 @@ export interface ForwardedWrite {
   settle(result?: WriteResult): void
 }
 
-export interface LeaderHint {
-  readonly leaderId: number
-  readonly leaderEpoch: number
-}
-
 export interface LeaderResponse extends WriteResult {
   readonly position: AppendPosition | null
   /** Replaces the write's attempts, now that the outcome of the last one is known. */
@@ -90,23 +85,8 @@ export interface LeaderResponse extends WriteResult {
  */
 const forwardedProduce = atMostVersion(produce, 11)
 
-const RESOURCE_DENIALS: ReadonlySet<number> = new Set([
-  errorCode.GROUP_AUTHORIZATION_FAILED,
-  errorCode.TOPIC_AUTHORIZATION_FAILED,
-  errorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
-])
-
-/** A broker of a release without ReadReplica authorizes the forwarding broker in place of the client. */
-export function authorizesClient(peer: BrokerConnection): boolean {
-  return peer.versionOf(readReplica) !== null
-}
-
-/** Whether the error denies access to the forwarding broker. The client must not receive it as its own authorization failure. */
-export function isPeerDenial(peer: BrokerConnection, code: number): boolean {
-  return (
-    code === errorCode.CLUSTER_AUTHORIZATION_FAILED || (RESOURCE_DENIALS.has(code) && !authorizesClient(peer))
-  )
-}
+/** Denies access to the forwarding broker. The client must not receive it as its own authorization failure. */
+export const PEER_DENIAL = errorCode.CLUSTER_AUTHORIZATION_FAILED
 
 export function canShareRequest(one: WriteOrigin, other: WriteOrigin): boolean {
   return (
@@ -157,16 +137,10 @@ export async function sendWrites(
     })),
     _unknownTaggedFields: writeForwardedClient('Produce', origin),
   }
-  return await connection.request(
-    forwardedProduce,
-    request,
-    (response) => match(connection, writes, response),
-    timeoutMs,
-  )
+  return await connection.request(forwardedProduce, request, (response) => match(writes, response), timeoutMs)
 }
 
 function match(
-  connection: BrokerConnection,
   writes: readonly ForwardedWrite[],
   { responses }: ProduceResponse,
 ): Map<ForwardedWrite, LeaderResponse> {
@@ -176,9 +150,7 @@ function match(
     if (responses[at]?.name !== write.topicName || partition?.index !== write.index)
       throw new Error('the Produce response does not match its request')
     results.set(write, {
-      errorCode: isPeerDenial(connection, partition.errorCode)
-        ? errorCode.NOT_LEADER_OR_FOLLOWER
-        : partition.errorCode,
+      errorCode: partition.errorCode === PEER_DENIAL ? errorCode.NOT_LEADER_OR_FOLLOWER : partition.errorCode,
       message: partition.errorMessage,
       baseOffset: Number(partition.baseOffset),
       logAppendTimeMs: Number(partition.logAppendTimeMs),

@@ -8,42 +8,31 @@ import {
 } from '../../coordination/metadata/describe/gateway.ts'
 import { GATEWAY_FEATURE } from '../../coordination/metadata/features.ts'
 import type { MetadataRequest, MetadataResponseInput } from '../../protocol/messages/metadata.ts'
-import { limits } from '../../runtime/limits.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
-import { BrokerChannel, type BrokerConnection, type ChannelServices } from '../peers/broker-channel.ts'
+import type { ChannelServices } from '../peers/broker-channel.ts'
 import type { FetchForwarder } from './fetch-forwarder.ts'
-
-export interface GatewayServices extends ChannelServices {
-  readonly legacyProducers: { readonly isForwarding: boolean }
-}
 
 /** What the gateway needs of a request. */
 export interface GatewayCall {
   readonly clientId: string | null
-  readonly connection: Pick<ClientConnection, 'listenerName' | 'sharedAddress' | 'isDirect'>
+  readonly connection: Pick<ClientConnection, 'listenerName' | 'view' | 'isDirect'>
 }
 
-type PeerRequest = (connection: BrokerConnection) => Promise<unknown>
-
 export class Gateway {
-  /** Carries the clients' requests other than Produce and Fetch to the leaders. */
-  readonly channel: BrokerChannel<PeerRequest, unknown>
   readonly forwarders = new Map<ClientConnection, FetchForwarder>()
   /** A broker that is cut off does not learn that the others have fenced it, and would keep choosing itself. */
   isCutOff = false
   /** The broker takes no new clients at a shared address. */
   isStopping = false
-  readonly #services: () => GatewayServices
+  readonly #services: () => Pick<ChannelServices, 'quorum' | 'config'>
 
-  constructor(services: () => GatewayServices) {
+  constructor(services: () => Pick<ChannelServices, 'quorum' | 'config'>) {
     this.#services = services
-    this.channel = new BrokerChannel(
-      services,
-      'gateway',
-      (connection, requests) => Promise.all(requests.map((request) => request(connection))),
-      undefined,
-      limits.forwardConnectionsPerBrokerMax,
-    )
+  }
+
+  /** With one broker a send is one request, and its retry is complete. */
+  get isForwarding(): boolean {
+    return this.#services().quorum.image.brokers.size > 1
   }
 
   /**
@@ -51,13 +40,12 @@ export class Gateway {
    * first to see the gateway view, and the gateway has responded to its part of the send.
    */
   get isEnabled(): boolean {
-    const { quorum, legacyProducers } = this.#services()
-    return legacyProducers.isForwarding && quorum.image.features.has(GATEWAY_FEATURE)
+    return this.isForwarding && this.#services().quorum.image.features.has(GATEWAY_FEATURE)
   }
 
-  /** Whether a kafkajs producer on this connection sends everything to one broker. */
-  serves({ sharedAddress }: GatewayCall['connection']): boolean {
-    return Boolean(sharedAddress) || this.isEnabled
+  /** Whether the client may take this broker for the leader of every partition. */
+  serves({ view }: GatewayCall['connection']): boolean {
+    return view === 'shared' || (view === 'gateway' && this.isEnabled)
   }
 
   /** Returns `response` unchanged unless the client may be kafkajs. */
@@ -66,7 +54,7 @@ export class Gateway {
     call: GatewayCall & { readonly apiVersion: number },
     response: MetadataResponseInput,
   ): MetadataResponseInput {
-    if (call.apiVersion !== KAFKAJS_METADATA_VERSION || !this.isEnabled) return response
+    if (call.apiVersion !== KAFKAJS_METADATA_VERSION || !this.serves(call.connection)) return response
     const { quorum, config } = this.#services()
     // Monitoring tools request all topics. A producer names its topics before it sends.
     const seesLeaders = call.connection.isDirect || request.topics === null
@@ -77,7 +65,7 @@ export class Gateway {
 
   /** Whether the client would be sent here again if it refreshed its metadata. */
   isChosenFor(call: GatewayCall): boolean {
-    if (call.connection.sharedAddress) return true
+    if (call.connection.view === 'shared') return true
     return this.isEnabled && this.#choose(call) === this.#services().config.nodeId
   }
 

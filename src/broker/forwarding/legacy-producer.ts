@@ -9,6 +9,7 @@ import {
 } from '../../protocol/records/batch.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { ForwardQueue } from './forward-queue.ts'
+import type { ForwardedWrite } from './forwarded-write.ts'
 
 export interface PendingProduce {
   /** Stops waiting for this broker's followers, and forwards the writes to the current leader. */
@@ -16,6 +17,10 @@ export interface PendingProduce {
 }
 
 const NEVER = Number.NEGATIVE_INFINITY
+/** How long an error may take to reach the client. */
+const RESPONSE_DELAY_MS_MAX = 1_000
+
+type Write = Pick<ForwardedWrite, 'topicName' | 'index' | 'arrivedMs'>
 
 /** kafkajs is too old to name its software in ApiVersions. The clients that do name it retry correctly. */
 export function mayBeKafkajs(connection: Pick<ClientConnection, 'softwareName'>): boolean {
@@ -42,6 +47,8 @@ export class LegacyProducer {
   producedMs = NEVER
   respondedMs = NEVER
   lookupMs = NEVER
+  /** When a write last got a retriable error, by partition. */
+  readonly #failedMs = new Map<string, number>()
 
   constructor(connection: ClientConnection, queue: ForwardQueue) {
     this.connection = connection
@@ -53,6 +60,15 @@ export class LegacyProducer {
     this.producedMs = nowMs
     this.wasMetadataRefused = false
     return this.pending.add(request)
+  }
+
+  onWriteFailed({ topicName, index }: Write, nowMs: number): void {
+    this.#failedMs.set(`${topicName}-${index}`, nowMs)
+  }
+
+  /** Whether the client may have sent the write before it learned that another one to that partition had failed. */
+  wasSentBeforeFailure({ topicName, index, arrivedMs }: Write): boolean {
+    return arrivedMs < (this.#failedMs.get(`${topicName}-${index}`) ?? NEVER) + RESPONSE_DELAY_MS_MAX
   }
 
   /** For how long the client has had nothing to send to this broker. A throttled client may be keeping requests back. */

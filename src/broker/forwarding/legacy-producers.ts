@@ -4,7 +4,6 @@
  * The retry of kafkajs can repeat records, and an idempotent producer's sequence numbers are unreliable after an error. So an
  * error is the last resort, unless nothing of the request is stored.
  */
-import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { errorCode, errorName } from '../../protocol/errors.ts'
 import type { AppendAttempt } from '../../protocol/extensions/forwarding-tags.ts'
 import { DIRECT_MARKER } from '../../protocol/extensions/index.ts'
@@ -16,15 +15,16 @@ import type { ClientConnection } from '../network/client-connection.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import { ForwardQueue } from './forward-queue.ts'
 import type { ForwardedWrite } from './forwarded-write.ts'
-import { Gateway, type GatewayServices } from './gateway.ts'
-import { LeaderRouter, type RouterServices } from './leader-router.ts'
+import type { Gateway } from './gateway.ts'
 import { LegacyProducer, mayBeKafkajs } from './legacy-producer.ts'
+import { WriteForwarder, type WriteServices } from './write-forwarder.ts'
 
 export const LAST_LEGACY_PRODUCE_VERSION = 7
 /** Applies to AddPartitionsToTxn, AddOffsetsToTxn, TxnOffsetCommit and EndTxn. */
 export const LAST_LEGACY_TRANSACTION_VERSION = 1
 
-export interface ForwardingServices extends RouterServices, Pick<GatewayServices, 'legacyProducers'> {
+export interface ForwardingServices extends WriteServices {
+  readonly gateway: Gateway
   readonly partitions: Pick<PartitionRegistry, 'appendOrder' | 'byTopicId'>
 }
 
@@ -35,8 +35,7 @@ interface LegacyCall {
 }
 
 export class LegacyProducers {
-  readonly gateway: Gateway
-  readonly router: LeaderRouter
+  readonly writes: WriteForwarder
   /** A retry that differs from its original in the timestamps. */
   readonly inexactRetries: RateLimitedWarning
   readonly reusedSequences: Counter
@@ -57,8 +56,7 @@ export class LegacyProducers {
     metrics: MetricsRegistry,
   ) {
     this.#services = services
-    this.gateway = new Gateway(services)
-    this.router = new LeaderRouter(services, metrics)
+    this.writes = new WriteForwarder(services, metrics)
     this.inexactRetries = new RateLimitedWarning(
       clock,
       log,
@@ -84,11 +82,6 @@ export class LegacyProducers {
     )
   }
 
-  /** With one broker a send is one request, and its retry is complete. */
-  get isForwarding(): boolean {
-    return this.#services().quorum.image.brokers.size > 1
-  }
-
   /** Includes closed connections whose requests are still being stored. */
   get all(): LegacyProducer[] {
     return [...this.#producers.values()]
@@ -103,11 +96,11 @@ export class LegacyProducers {
     const known = this.#producers.get(connection)
     // A later request must not overtake the queue, even if the other brokers have just been removed.
     if (known?.queue.isEmpty === false) return known
-    if (!this.isForwarding || (this.#isLeaving && !mayBeKafkajs(connection))) return null
+    const { world, partitions, gateway } = this.#services()
+    if (!gateway.isForwarding || (this.#isLeaving && !mayBeKafkajs(connection))) return null
     if (known !== undefined) return known
 
-    const { world, partitions } = this.#services()
-    const queue = new ForwardQueue(world.clock, this.router, () => partitions.appendOrder.pending(connection))
+    const queue = new ForwardQueue(world.clock, this.writes, () => partitions.appendOrder.pending(connection))
     const producer = new LegacyProducer(connection, queue)
     connection.onClosed(() => this.onRequestEnded(producer))
     this.#producers.set(connection, producer)
@@ -160,7 +153,7 @@ export class LegacyProducers {
     return (
       (this.isRefusing || !connection.canRespond) &&
       mayBeKafkajs(connection) &&
-      this.gateway.serves(connection)
+      this.#services().gateway.serves(connection)
     )
   }
 
@@ -169,15 +162,15 @@ export class LegacyProducers {
    * kafkajs sends each lookup to a random broker of its metadata, and a commit can fail if that broker has stopped.
    */
   redirectsLookup(connection: ClientConnection): boolean {
-    const producer = mayBeKafkajs(connection) && !connection.sharedAddress ? this.admit(connection) : null
+    const producer = mayBeKafkajs(connection) ? this.admit(connection) : null
     if (producer === null) return false
     producer.lookupMs = this.#services().world.clock.monotonicMs()
-    return this.#isLeaving
+    return this.#isLeaving && connection.view === 'gateway'
   }
 
   /** A broker with stale metadata would never learn that its pending acks have failed. */
   setMetadataStale(isStale: boolean): void {
-    this.router.isMetadataStale = isStale
+    this.#services().router.isMetadataStale = isStale
     if (!isStale) return
     for (const { pending } of this.all) for (const request of [...pending]) request.forwardUnacknowledged()
   }
@@ -188,17 +181,6 @@ export class LegacyProducers {
    */
   onLeaving(): void {
     this.#isLeaving = true
-    this.router.waitMsMax = limits.forwardWaitMsShort
-  }
-
-  follow(image: MetadataImage): void {
-    this.router.channel.follow(image)
-    this.gateway.channel.follow(image)
-  }
-
-  close(): void {
-    this.router.waitMsMax = 0
-    this.router.channel.close()
-    this.gateway.channel.close()
+    this.#services().router.waitMsMax = limits.forwardWaitMsShort
   }
 }

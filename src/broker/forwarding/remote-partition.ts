@@ -47,6 +47,8 @@ export class RemotePartition {
   heldBytes = 0
   /** The leader had nothing more to send: the log ends here, or its next batch is being loaded or repaired. */
   isExhausted = true
+  /** If the leader has left out the next batch for lack of memory at this broker, at least that batch's size. */
+  neededBytes = 0
   reportedMs = Number.NEGATIVE_INFINITY
   responseCount = 0
   /** Set while the leader does not serve the partition. */
@@ -84,8 +86,9 @@ export class RemotePartition {
   }
 
   /** `response` is for `nextOffset`, and `granted` is the space that the leader had for it. */
-  onResponse(response: PartitionResponse, granted: ReadLimit, nowMs: number): void {
+  onResponse(response: PartitionResponse, granted: ReadLimit, neededBytes: number, nowMs: number): void {
     this.failure = null
+    this.neededBytes = 0
     this.reportedMs = nowMs
     this.responseCount++
     this.#report = {
@@ -106,7 +109,8 @@ export class RemotePartition {
     const { records } = response
     const completeBytes = this.heldBytes + granted.sizeBytesMax
     if (records?.length) this.#append(records, response.abortedTransactions ?? [])
-    this.isExhausted = this.lag === 0 || (granted.atLeastOneBatch && !records?.length)
+    else if (this.lag > 0) this.neededBytes = neededBytes
+    this.isExhausted = this.lag === 0 || (granted.atLeastOneBatch && !records?.length && neededBytes === 0)
     this.#completeBytes = Math.max(this.heldBytes, this.isExhausted ? 0 : completeBytes)
   }
 

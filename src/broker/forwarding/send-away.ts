@@ -5,13 +5,16 @@
  * It prefers to close a connection in a pause. Refusing an idempotent producer's queued sends can leave a gap in its sequence
  * numbers, which delays its next send (`maySkipSequences`).
  */
+
 import { isActive } from '../../coordination/metadata/partitions/new-partition.ts'
 import { pause } from '../../runtime/scheduling/waiting.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { Listeners } from '../network/listeners.ts'
 import type { ChannelServices } from '../peers/broker-channel.ts'
+import type { Gateway } from './gateway.ts'
 import { type LegacyProducer, mayBeKafkajs } from './legacy-producer.ts'
 import type { LegacyProducers } from './legacy-producers.ts'
+import type { Router } from './router.ts'
 
 const POLL_MS = 5
 /** A producer that has sends queued makes its next request within this time. */
@@ -22,16 +25,40 @@ export const PAUSE_WAIT_MS = 1_000
 export const LOOKUP_WAIT_MS = 4_000
 /** How long the broker waits for clients to close in return. Until then, it stores their requests with acks=0. */
 const CLOSE_WAIT_MS = 300
-/** How long it waits for the results of the writes that it has accepted. */
+/** How long it waits for the results of the writes and forwarded requests that it has accepted. */
 const WRITE_WAIT_MS = 15_000
 
 interface StoppingServices extends ChannelServices {
+  readonly router: Router
+  readonly gateway: Gateway
   readonly legacyProducers: LegacyProducers
+}
+
+function mayLookUp({ lookupMs }: LegacyProducer, nowMs: number): boolean {
+  return nowMs - lookupMs < LOOKUP_WAIT_MS
+}
+
+/**
+ * Call when the broker begins to stop. The clients of a shared address reconnect, and their balancer chooses another node.
+ *
+ * A close fails a kafkajs transaction unless it meets a request that kafkajs retries. So such a producer keeps its connection until
+ * its next write (`handlers/routing/admission.ts`), or until it has paused for so long that no request is likely to cross the close.
+ */
+export function sendSharedClientsAway(
+  { world, gateway, legacyProducers }: StoppingServices,
+  connections: Iterable<ClientConnection>,
+): void {
+  gateway.isStopping = true
+  for (const connection of connections) {
+    const producer = legacyProducers.find(connection)
+    const isInTransaction = producer !== undefined && mayLookUp(producer, world.clock.monotonicMs())
+    if (connection.view === 'shared' && !isInTransaction) connection.halfClose()
+  }
 }
 
 /** Call when the broker has handed over its partitions, and so is no client's gateway. */
 export async function sendKafkajsAway(
-  { world: { clock, log }, quorum, config, legacyProducers: producers }: StoppingServices,
+  { world: { clock, log }, quorum, config, router, gateway, legacyProducers: producers }: StoppingServices,
   listeners: Pick<Listeners, 'stopListening' | 'connections'>,
 ): Promise<void> {
   const hasSuccessor = (): boolean =>
@@ -42,9 +69,8 @@ export async function sendKafkajsAway(
   }
   const open = (): LegacyProducer[] =>
     producers.all.filter(({ connection }) => mayBeKafkajs(connection) && connection.canRespond)
-  const mayLookUp = ({ lookupMs }: LegacyProducer): boolean => clock.monotonicMs() - lookupMs < LOOKUP_WAIT_MS
 
-  if (!producers.gateway.isEnabled && open().length > 0)
+  if (!gateway.isEnabled && open().length > 0)
     log.warn(
       'kafkajs producers have no gateway, and can lose records in this shutdown. Run: sluice cluster upgrade',
     )
@@ -53,17 +79,17 @@ export async function sendKafkajsAway(
 
   await until(PAUSE_WAIT_MS, () => {
     for (const producer of open())
-      if (producer.idleMs(clock.monotonicMs()) >= PAUSE_MS && !mayLookUp(producer))
+      if (producer.idleMs(clock.monotonicMs()) >= PAUSE_MS && !mayLookUp(producer, clock.monotonicMs()))
         producer.connection.halfClose()
     return open().length === 0
   })
   producers.isRefusing = true
   // `LegacyProducers.redirectsLookup` makes such a producer disconnect.
-  await until(LOOKUP_WAIT_MS, () => !open().some(mayLookUp))
+  await until(LOOKUP_WAIT_MS, () => !open().some((producer) => mayLookUp(producer, clock.monotonicMs())))
 
   // A connection that has not produced yet may have its first request on the way.
   const connections: ClientConnection[] = [...listeners.connections].filter(mayBeKafkajs)
   for (const connection of connections) connection.halfClose()
-  await until(WRITE_WAIT_MS, () => producers.all.every(({ pending }) => pending.count === 0))
+  await until(WRITE_WAIT_MS, () => router.isIdle && producers.all.every(({ pending }) => pending.count === 0))
   await until(CLOSE_WAIT_MS, () => connections.every(({ closed, busy }) => closed || busy))
 }

@@ -5,13 +5,11 @@ import { topicByName } from '../../coordination/metadata/image/image.ts'
 import { OFFSETS_TOPIC } from '../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type AddOffsetsToTxnRequest, addOffsetsToTxn } from '../../protocol/messages/add-offsets-to-txn.ts'
-import { TRANSACTIONS_TOPIC } from '../coordinators/transactions/add-partitions.ts'
 import { codeForVersion } from '../requests/legacy-error-codes.ts'
 import { allOf, needsGroup, needsTransactionalId } from './common/access.ts'
 import { ensureOffsetsTopic } from './common/auto-topic-creation.ts'
-import { serveByCoordinator } from './common/coordinator-forwarding.ts'
 import { errorResponses } from './common/error-responses.ts'
-import type { AccessTo } from './common/handler.ts'
+import { type AccessTo, continueAfter, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 
 const access: AccessTo<typeof addOffsetsToTxn> = allOf(
@@ -48,13 +46,15 @@ async function addOffsets(
   )
 }
 
-export const addOffsetsToTxnHandler = serveByCoordinator({
-  api: addOffsetsToTxn,
+export const addOffsetsToTxnHandler = serve(
+  addOffsetsToTxn,
   access,
-  errorResponse: errorResponses.AddOffsetsToTxn,
-  locate: ({ transactionalId }) => ({ topic: TRANSACTIONS_TOPIC, key: transactionalId }),
-  async handle(request, { broker, apiVersion }) {
-    const code = await addOffsets(request, broker)
-    return { throttleTimeMs: 0, errorCode: codeForVersion(addOffsetsToTxn.key, apiVersion, code) }
-  },
-})
+  (request, call) =>
+    continueAfter(call, addOffsets(request, call.broker), (code) =>
+      call.reply({
+        throttleTimeMs: 0,
+        errorCode: codeForVersion(addOffsetsToTxn.key, call.apiVersion, code),
+      }),
+    ),
+  { forwardingDenial: errorResponses.AddOffsetsToTxn },
+)

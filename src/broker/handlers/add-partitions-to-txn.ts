@@ -14,16 +14,11 @@ import {
   type AddPartitionsToTxnResponseInput,
   addPartitionsToTxn,
 } from '../../protocol/messages/add-partitions-to-txn.ts'
-import {
-  FIRST_BATCHED_VERSION,
-  TRANSACTIONS_TOPIC,
-  topicResults,
-} from '../coordinators/transactions/add-partitions.ts'
+import { FIRST_BATCHED_VERSION, topicResults } from '../coordinators/transactions/add-partitions.ts'
 import { codeForVersion } from '../requests/legacy-error-codes.ts'
 import { allOf, denialCode, dependsOn, needs, needsCluster } from './common/access.ts'
-import { serveByCoordinator } from './common/coordinator-forwarding.ts'
 import { errorResponses } from './common/error-responses.ts'
-import type { AccessTo, Call } from './common/handler.ts'
+import { type AccessTo, type Call, replyAsync, serve } from './common/handler.ts'
 
 type Response = AddPartitionsToTxnResponseInput
 
@@ -91,14 +86,10 @@ const access: AccessTo<typeof addPartitionsToTxn> = dependsOn((_request, _permis
     : producerAccess,
 )
 
-export const addPartitionsToTxnHandler = serveByCoordinator({
-  api: addPartitionsToTxn,
+export const addPartitionsToTxnHandler = serve(
+  addPartitionsToTxn,
   access,
-  errorResponse: errorResponses.AddPartitionsToTxn,
-  locate: (request) => ({
-    topic: TRANSACTIONS_TOPIC,
-    key: request.v3AndBelowTransactionalId,
-  }),
-  handle: (request, call) =>
-    call.apiVersion >= FIRST_BATCHED_VERSION ? addBatched(request, call) : addSingle(request, call),
-})
+  (request, call) =>
+    replyAsync(call, (call.apiVersion >= FIRST_BATCHED_VERSION ? addBatched : addSingle)(request, call)),
+  { forwardingDenial: errorResponses.AddPartitionsToTxn },
+)

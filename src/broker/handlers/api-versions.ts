@@ -19,7 +19,7 @@ import type { SupportedApi } from '../requests/call.ts'
 import { publicAccess } from './common/access.ts'
 import { type Call, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
-import { maxSharedVersion } from './shared-address/routes.ts'
+import { maxSharedVersion } from './routing/routes.ts'
 
 const FIRST_VERSION_WITH_SOFTWARE_NAME = 3
 const FIRST_VERSION_WITH_ZERO_MINIMUM = 4

@@ -26,8 +26,8 @@ function shortClientId(clientId: string | null): string {
   return (clientId ?? '').slice(0, 100)
 }
 
-function checkGateways(findings: Findings, { legacyProducers }: BrokerServices): void {
-  if (!legacyProducers.isForwarding || legacyProducers.gateway.isEnabled) return
+function checkGateways(findings: Findings, { gateway }: BrokerServices): void {
+  if (!gateway.isForwarding || gateway.isEnabled) return
   findings.warning(
     'clients',
     'kafkajs producers have no gateway, and can lose acknowledged records when a broker stops or crashes.',

@@ -7,6 +7,7 @@ import { CLUSTER_NAME } from '../../coordination/acls/acl.ts'
 import { markAssignedTopics } from '../../coordination/balancer/manual-assignments.ts'
 import { decideCreateTopics } from '../../coordination/metadata/decide/create-topics.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import { SHARED_BROKER_ID } from '../../protocol/extensions/index.ts'
 import {
   type CreateTopicsRequest,
   type CreateTopicsResponseInput,
@@ -17,10 +18,11 @@ import { decisionCommand } from '../controller/commands/command.ts'
 import type { Requester } from '../controller/commands/envelope.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { allOf, filtersResponse, needsEach } from './common/access.ts'
-import { type AccessTo, replyAsync, requesterOf, serve } from './common/handler.ts'
+import { type AccessTo, type Call, replyAsync, requesterOf, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 
 const FIRST_VERSION_WITH_QUOTA_ERROR = 6
+const TOPICS_LOGGED_MAX = 10
 
 const creation = decisionCommand(createTopics, {
   decide: (
@@ -112,6 +114,38 @@ const access: AccessTo<typeof createTopics> = allOf(
   })),
 )
 
+/**
+ * A client that sees one broker may request as many replicas as it sees brokers, or assign them all to that one. Such a topic gets
+ * the cluster's default replication factor.
+ */
+function forOneBroker(
+  request: CreateTopicsRequest,
+  { broker, connection, clientId }: Call<never>,
+): CreateTopicsRequest {
+  const seesOneBroker = connection.view === 'shared' && connection.namedNodeId === null
+  if (!seesOneBroker || broker.quorum.image.brokers.size === 1) return request
+
+  const topics = request.topics.map((topic) => {
+    const { assignments } = topic
+    const isAssigned =
+      assignments.length > 0 &&
+      assignments.every(({ brokerIds }) => brokerIds.length === 1 && brokerIds[0] === SHARED_BROKER_ID)
+    if (!isAssigned && (topic.replicationFactor !== 1 || assignments.length > 0)) return topic
+    const numPartitions = isAssigned ? assignments.length : topic.numPartitions
+    return { ...topic, numPartitions, replicationFactor: -1, assignments: [] }
+  })
+  const changed = topics.filter((topic, index) => topic !== request.topics[index]).map(({ name }) => name)
+  if (changed.length > 0 && !request.validateOnly)
+    broker.world.log.info(
+      'Using the default replication factor instead of 1, because the client sees one broker at a shared address',
+      { topics: changed.slice(0, TOPICS_LOGGED_MAX).join(', '), clientId },
+    )
+  return { ...request, topics }
+}
+
 export const createTopicsHandler = serve(createTopics, access, (request, call) =>
-  replyAsync(call, forwardCreateTopics(call.broker, call.apiVersion, request, requesterOf(call))),
+  replyAsync(
+    call,
+    forwardCreateTopics(call.broker, call.apiVersion, forOneBroker(request, call), requesterOf(call)),
+  ),
 )

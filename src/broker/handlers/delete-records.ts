@@ -18,11 +18,10 @@ import {
 } from '../../protocol/messages/delete-records.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import type { Partition } from '../partitions/partition.ts'
-import { atMostVersion } from '../peers/broker-channel.ts'
 import { needsEachTopic } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, type Call, serve } from './common/handler.ts'
-import { forwardedToLeaders } from './common/leader-forwarding.ts'
+import { atLeaders } from './routing/leader-requests.ts'
 
 interface PartitionResult {
   readonly partitionIndex: number
@@ -34,8 +33,6 @@ const HIGH_WATERMARK = -1n
 const NO_OFFSET = -1n
 /** How often to check the log start offsets that followers report in their fetches. */
 const POLL_MS = 20
-const FIRST_VERSION_WITH_TAGS = 2
-const forwardedDeleteRecords = atMostVersion(deleteRecords, FIRST_VERSION_WITH_TAGS)
 /** The least time that the leader gets for its own deletion. Without a limit, a stalled disk would block the connection. */
 const LEADER_TIMEOUT_MS_MIN = 10_000
 
@@ -133,14 +130,6 @@ function respond(request: DeleteRecordsRequest, call: Call<DeleteRecordsResponse
   deletion.poll()
 }
 
-const respondOrForward = forwardedToLeaders<DeleteRecordsRequest, DeleteRecordsResponseInput>({
-  name: deleteRecords.name,
-  isForwarded: (_request, version) => version < FIRST_VERSION_WITH_TAGS,
-  handle: respond,
-  forward: (peer, request) =>
-    peer.request(forwardedDeleteRecords, request, (response) => response, Math.max(0, request.timeoutMs)),
-})
-
-export const deleteRecordsHandler = serve(deleteRecords, access, respondOrForward, {
+export const deleteRecordsHandler = serve(deleteRecords, access, atLeaders(deleteRecords, respond), {
   forwardingDenial: errorResponses.DeleteRecords,
 })

@@ -17,11 +17,11 @@ export const drainProducersHandler = serve(
   drainProducers,
   needsCluster('CLUSTER_ACTION', drainProducersResponse),
   (request, call) => {
-    const { quorum, legacyProducers } = call.broker
+    const { quorum, gateway } = call.broker
     const modeOf = (name: string): string | undefined =>
       configsOf(quorum.image, { type: configResourceType.broker, name }).get('produce.gateway.mode')
     const haveGateways =
-      legacyProducers.gateway.isEnabled &&
+      gateway.isEnabled &&
       [...quorum.image.brokers.keys()].every((id) => (modeOf(String(id)) ?? modeOf('')) === 'always')
     call.reply(drainProducersResponse(request, haveGateways ? 0 : errorCode.UNSUPPORTED_VERSION))
   },

@@ -131,11 +131,11 @@ function commitsOf(
 }
 
 function busyConsumersOf(
-  { legacyProducers, world }: BrokerServices,
+  { gateway, world }: BrokerServices,
   partitions: readonly TopicPartition[],
 ): ExplainResponse['busyConsumers'] {
   const consumers: ExplainResponse['busyConsumers'][number][] = []
-  for (const { lastResponse } of legacyProducers.gateway.forwarders.values()) {
+  for (const { lastResponse } of gateway.forwarders.values()) {
     const busyMs = Math.floor(world.clock.monotonicMs() - (lastResponse?.sentMs ?? Number.POSITIVE_INFINITY))
     if (lastResponse === null || busyMs < BUSY_MS_MIN) continue
     const read = within(partitions, lastResponse.partitions)

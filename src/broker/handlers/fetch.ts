@@ -14,7 +14,9 @@ import { assert } from '../../common/assert.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
+  allowedBytesTag,
   type ForwardedRead,
+  neededBytesTag,
   readForwardedClient,
   readForwardedRead,
 } from '../../protocol/extensions/forwarding-tags.ts'
@@ -140,6 +142,10 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
   /** The request comes from the consumer's gateway. */
   readonly #isForwarded: boolean
   readonly #forwardedRead: ForwardedRead | null
+  /** The memory that the consumer's gateway has for the response. */
+  readonly #allowedBytes: number
+  /** The largest batch that exceeded it. The gateway must learn of that at once, to reserve more. */
+  #neededBytes = 0
   readonly #isKafkajs: boolean
   readonly #watched = new Map<Partition, WatchedPartition>()
   /** Null until the fetch meets an oversized batch. */
@@ -152,7 +158,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
   #missingBytes = 0
   #isWakeScheduled = false
   #isReading = false
-  #isSuperseded = false
+  #isEnded = false
   #isDone = false
 
   constructor(
@@ -166,12 +172,14 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     this.#forwarder = fetchForwarderFor(call)
     this.#isForwarded = readForwardedClient('Fetch', request) !== null
     this.#forwardedRead = readForwardedRead(request)
+    this.#allowedBytes = allowedBytesTag.read(request) || Number.POSITIVE_INFINITY
     this.#isKafkajs = isKafkajsRequest('Fetch', call)
     this.#context = context
     this.#targets = context.targets
     this.#minBytes = request.minBytes
     const allowedBytes = Math.min(
       limits.fetchResponseBytesMax,
+      this.#allowedBytes,
       call.broker.settings.number('fetch.max.bytes'),
     )
     this.#maxBytes = Math.min(Math.max(0, request.maxBytes), allowedBytes)
@@ -201,6 +209,12 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     }
     this.startMs = call.broker.world.clock.monotonicMs()
     this.#deadlineMs = this.startMs + Math.max(0, request.maxWaitMs)
+    call.connection.longPoll = this
+  }
+
+  end(): void {
+    this.#isEnded = true
+    this.wake()
   }
 
   read(): void {
@@ -231,7 +245,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
 
   /** How much longer the fetch may wait for a better outcome. */
   #waitMs(outcome: FetchOutcome, reservedBytes: number): number {
-    if (this.#call.connection.closed || this.#isSuperseded) return 0
+    if (this.#call.connection.closed || this.#isEnded || this.#neededBytes > 0) return 0
     const nowMs = this.#call.broker.world.clock.monotonicMs()
     const hasMinBytes =
       outcome.parts.some(({ remote, sizeBytes }) => remote === 'read' && sizeBytes > 0) ||
@@ -257,6 +271,10 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
   }
 
   admitsOversized(sizeBytes: number): boolean {
+    if (sizeBytes > this.#allowedBytes) {
+      this.#neededBytes = Math.max(this.#neededBytes, sizeBytes)
+      return false
+    }
     this.#claim ??= this.#call.connection.oversizedBatches.claim(this.#call.connection)
     return this.#claim.admitsOversized(sizeBytes)
   }
@@ -323,10 +341,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     if (hasAdvanced) this.wake()
     // A gateway sends its next request only if it has given up this one.
     if (this.#isForwarded)
-      this.#unsubscribeNextRequest ??= this.#call.connection.onRequestWaiting(() => {
-        this.#isSuperseded = true
-        this.wake()
-      })
+      this.#unsubscribeNextRequest ??= this.#call.connection.onRequestWaiting(() => this.end())
   }
 
   wake(): void {
@@ -349,6 +364,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
   #respond(outcome: FetchOutcome): void {
     assert(!this.#isDone, 'a fetch gets one response')
     this.#isDone = true
+    this.#call.connection.longPoll = null
     this.#unwatch()
     this.#timer?.cancel()
     this.#unsubscribeClose?.()
@@ -376,6 +392,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
         sessionId: session?.id ?? NO_SESSION,
         responses,
         nodeEndpoints: leaders?.endpoints,
+        ...neededBytesTag.write(this.#neededBytes),
       },
       claim === null
         ? outcome.release

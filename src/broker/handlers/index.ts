@@ -54,14 +54,14 @@ import { addRaftVoterHandler, removeRaftVoterHandler } from './raft-voters.ts'
 import { readReplicaHandler } from './read-replica.ts'
 import { replicaPushHandler } from './replica-push.ts'
 import { reserveRestartHandler } from './reserve-restart.ts'
+import { forwardRequestHandler } from './routing/node-requests.ts'
+import { routed } from './routing/request-routing.ts'
 import { aclHandlers } from './security/acls.ts'
 import { quotaHandlers } from './security/client-quotas.ts'
 import { tokenHandlers } from './security/delegation-tokens.ts'
 import { saslHandlers } from './security/sasl.ts'
 import { scramHandlers } from './security/scram-credentials.ts'
 import { shareHandlers } from './share/index.ts'
-import { forwardRequestHandler } from './shared-address/forwarded-requests.ts'
-import { routedAtSharedAddress } from './shared-address/request-routing.ts'
 import { syncGroupHandler } from './sync-group.ts'
 import { txnOffsetCommitHandler } from './txn-offset-commit.ts'
 import { unregisterBrokerHandler } from './unregister-broker.ts'
@@ -140,4 +140,4 @@ export const handlers: readonly Handler[] = [
   ...quotaHandlers,
   ...tokenHandlers,
   ...shareHandlers,
-].map(routedAtSharedAddress)
+].map(routed)

@@ -18,13 +18,12 @@ import {
 } from '../../protocol/messages/list-offsets.ts'
 import type { TimestampedOffset } from '../../storage/log/read/read-outcome.ts'
 import type { Partition } from '../partitions/partition.ts'
-import { atMostVersion } from '../peers/broker-channel.ts'
 import { codeForVersion } from '../requests/legacy-error-codes.ts'
 import { dependsOn, needsEachTopic, publicAccess } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, type Call, serve } from './common/handler.ts'
-import { forwardedToLeaders } from './common/leader-forwarding.ts'
 import { redeemingTickets } from './kafkajs/start-ticket-requests.ts'
+import { atLeaders } from './routing/leader-requests.ts'
 
 type PartitionRequest = ListOffsetsRequest['topics'][number]['partitions'][number]
 type PartitionResponse = ListOffsetsResponseInput['topics'][number]['partitions'][number]
@@ -39,8 +38,6 @@ const PENDING_UPLOAD = -6n
 const LATEST_TIME = 2n ** 63n - 1n
 const READ_COMMITTED = 1
 const FIRST_VERSION_WITH_EPOCH = 4
-/** The first version with tagged fields. */
-const forwardedListOffsets = atMostVersion(listOffsets, 6)
 
 interface LookupOptions {
   readonly readCommitted: boolean
@@ -196,19 +193,6 @@ function forVersion(found: PartitionResponse, version: number): PartitionRespons
   }
 }
 
-const respondOrForward = forwardedToLeaders<ListOffsetsRequest, ListOffsetsResponseInput>({
-  name: listOffsets.name,
-  isForwarded: ({ replicaId }, version) => replicaId < 0 && version < FIRST_VERSION_WITH_EPOCH,
-  handle: respond,
-  forward: (peer, request, version) =>
-    peer.request(forwardedListOffsets, request, ({ topics }) => ({
-      topics: topics.map(({ name, partitions }) => ({
-        name,
-        partitions: partitions.map((found) => forVersion(found, version)),
-      })),
-    })),
-})
-
 /** Kafka requires DESCRIBE of followers too. Here CLUSTER_ACTION covers all of replication. */
 const access: AccessTo<typeof listOffsets> = dependsOn(({ replicaId }, permissions) =>
   replicaId >= 0 && permissions.allows('CLUSTER_ACTION', 'Cluster', CLUSTER_NAME)
@@ -216,6 +200,11 @@ const access: AccessTo<typeof listOffsets> = dependsOn(({ replicaId }, permissio
     : needsEachTopic('DESCRIBE', 'topics', errorResponses.ListOffsets),
 )
 
-export const listOffsetsHandler = serve(listOffsets, access, redeemingTickets(respondOrForward), {
-  forwardingDenial: errorResponses.ListOffsets,
-})
+export const listOffsetsHandler = serve(
+  listOffsets,
+  access,
+  redeemingTickets(atLeaders(listOffsets, respond)),
+  {
+    forwardingDenial: errorResponses.ListOffsets,
+  },
+)

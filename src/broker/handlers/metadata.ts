@@ -60,7 +60,7 @@ function describe(
   const response = describeMetadata(call.broker.quorum.image, request, call.apiVersion, view)
   const { sharedAddress, namedNodeId } = call.connection
   if (sharedAddress) return namedNodeId === null ? withSingleBroker(response, sharedAddress) : response
-  return call.broker.legacyProducers.gateway.applyView(request, call, response)
+  return call.broker.gateway.applyView(request, call, response)
 }
 
 function* leadersIn({ topics }: MetadataResponseInput): Generator<number, void, void> {
@@ -100,7 +100,7 @@ async function createAndDescribe(
 }
 
 export const metadataHandler = serve(metadata, checkedByHandler(), (request, call, permissions) => {
-  if (!call.connection.sharedAddress) call.broker.loopbackHint.onMetadataRequest(call.connection)
+  if (call.connection.view !== 'shared') call.broker.loopbackHint.onMetadataRequest(call.connection)
   const missing = missingTopics(request, call).filter(({ name }) =>
     permissions.allows('DESCRIBE', 'Topic', name),
   )

@@ -94,7 +94,7 @@ function authorizedTopic(topic: TopicBody, { broker }: Call<never>, permissions:
  * the coordinator and repeats the request. `requireStable` distinguishes it from an admin client, by their defaults.
  */
 function needsDisconnect({ errorCode: code }: GroupBody, requireStable: boolean, call: Call<never>): boolean {
-  if (code !== errorCode.NOT_COORDINATOR || !requireStable || call.connection.sharedAddress) return false
+  if (code !== errorCode.NOT_COORDINATOR || !requireStable || call.connection.view === 'shared') return false
   const isLibrdkafka = /rdkafka|^confluent-kafka/.test(call.connection.softwareName)
   return isLibrdkafka && call.broker.settings.boolean('group.member.redirect.enable')
 }

@@ -3,15 +3,18 @@
  * divergence (KIP-101, KIP-320). The current epoch ends at the high watermark for a consumer, and at the log
  * end offset for a replica.
  */
+
 import { CLUSTER_NAME } from '../../coordination/acls/acl.ts'
 import {
+  type OffsetForLeaderEpochRequest,
   type OffsetForLeaderEpochResponseInput,
   offsetForLeaderEpoch,
 } from '../../protocol/messages/offset-for-leader-epoch.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { denialCode, dependsOn, needsEach, publicAccess } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
-import { type AccessTo, serve } from './common/handler.ts'
+import { type AccessTo, type Call, serve } from './common/handler.ts'
+import { atLeaders } from './routing/leader-requests.ts'
 
 type PartitionResponse = OffsetForLeaderEpochResponseInput['topics'][number]['partitions'][number]
 
@@ -46,7 +49,7 @@ const access: AccessTo<typeof offsetForLeaderEpoch> = dependsOn((_request, permi
       }),
 )
 
-export const offsetForLeaderEpochHandler = serve(offsetForLeaderEpoch, access, (request, call) => {
+function respond(request: OffsetForLeaderEpochRequest, call: Call<OffsetForLeaderEpochResponseInput>): void {
   const { partitions } = call.broker
   call.reply({
     throttleTimeMs: 0,
@@ -63,4 +66,10 @@ export const offsetForLeaderEpochHandler = serve(offsetForLeaderEpoch, access, (
       ),
     })),
   })
-})
+}
+
+export const offsetForLeaderEpochHandler = serve(
+  offsetForLeaderEpoch,
+  access,
+  atLeaders(offsetForLeaderEpoch, respond),
+)

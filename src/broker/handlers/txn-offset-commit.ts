@@ -6,7 +6,6 @@
  */
 
 import { topicByName } from '../../coordination/metadata/image/image.ts'
-import { OFFSETS_TOPIC } from '../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
   type TxnOffsetCommitRequest,
@@ -16,9 +15,8 @@ import {
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { codeForVersion } from '../requests/legacy-error-codes.ts'
 import { allOf, needsEachTopic, needsGroup, needsTransactionalId } from './common/access.ts'
-import { serveByCoordinator } from './common/coordinator-forwarding.ts'
 import { errorResponses } from './common/error-responses.ts'
-import type { AccessTo, Call } from './common/handler.ts'
+import { type AccessTo, type Call, replyAsync, serve } from './common/handler.ts'
 
 type Response = TxnOffsetCommitResponseInput
 
@@ -91,11 +89,9 @@ const access: AccessTo<typeof txnOffsetCommit> = allOf(
   needsEachTopic('READ', 'topics', errorResponses.TxnOffsetCommit),
 )
 
-export const txnOffsetCommitHandler = serveByCoordinator({
-  api: txnOffsetCommit,
-  versions,
+export const txnOffsetCommitHandler = serve(
+  txnOffsetCommit,
   access,
-  errorResponse: errorResponses.TxnOffsetCommit,
-  locate: ({ groupId }) => ({ topic: OFFSETS_TOPIC, key: groupId }),
-  handle: commit,
-})
+  (request, call) => replyAsync(call, commit(request, call)),
+  { versions, forwardingDenial: errorResponses.TxnOffsetCommit },
+)

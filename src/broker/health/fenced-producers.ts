@@ -3,6 +3,7 @@
  *
  * It forwards their writes to brokers that authorize them again. Lookups get an error, after which kafkajs tries another broker.
  */
+
 import { errorCode } from '../../protocol/errors.ts'
 import { addOffsetsToTxn } from '../../protocol/messages/add-offsets-to-txn.ts'
 import { addPartitionsToTxn } from '../../protocol/messages/add-partitions-to-txn.ts'
@@ -11,6 +12,7 @@ import { findCoordinator } from '../../protocol/messages/find-coordinator.ts'
 import { type MetadataRequest, metadata } from '../../protocol/messages/metadata.ts'
 import { type ProduceRequest, produce } from '../../protocol/messages/produce.ts'
 import { txnOffsetCommit } from '../../protocol/messages/txn-offset-commit.ts'
+import type { Gateway } from '../forwarding/gateway.ts'
 import { mayBeKafkajs } from '../forwarding/legacy-producer.ts'
 import {
   LAST_LEGACY_PRODUCE_VERSION,
@@ -31,22 +33,27 @@ const LAST_FORWARDED_VERSIONS: ReadonlyMap<number, number> = new Map([
   ),
 ])
 
+interface Services {
+  readonly gateway: Gateway
+  readonly legacyProducers: LegacyProducers
+}
+
 export class FencedProducers {
-  readonly #producers: LegacyProducers
+  readonly #services: () => Services
   readonly #errorResponse: ErrorResponseOf
 
-  constructor(producers: LegacyProducers, errorResponse: ErrorResponseOf) {
-    this.#producers = producers
+  constructor(services: () => Services, errorResponse: ErrorResponseOf) {
+    this.#services = services
     this.#errorResponse = errorResponse
   }
 
   setState(state: MetadataState): void {
-    this.#producers.setMetadataStale(state === 'fenced')
-    this.#producers.gateway.isCutOff = state === 'cut-off'
+    this.#services().legacyProducers.setMetadataStale(state === 'fenced')
+    this.#services().gateway.isCutOff = state === 'cut-off'
   }
 
   keeps(connection: ClientConnection): boolean {
-    return this.#mayForwardFor(connection) && this.#producers.find(connection) !== undefined
+    return this.#mayForwardFor(connection) && this.#services().legacyProducers.find(connection) !== undefined
   }
 
   /** A new login was checked against stale users, so it gets nothing forwarded. */
@@ -70,7 +77,7 @@ export class FencedProducers {
       return hasResponse && !this.forwards(call) ? errorCode.BROKER_NOT_AVAILABLE : undefined
     }
 
-    const producer = this.#producers.find(connection)
+    const producer = this.#services().legacyProducers.find(connection)
     if (producer === undefined) return undefined
     if (api.key === findCoordinator.key) return errorCode.NOT_COORDINATOR
     // Only a topic can carry the error of a Metadata response.
@@ -82,6 +89,6 @@ export class FencedProducers {
   }
 
   #mayForwardFor(connection: ClientConnection): boolean {
-    return mayBeKafkajs(connection) && this.#producers.isForwarding
+    return mayBeKafkajs(connection) && this.#services().gateway.isForwarding
   }
 }

@@ -150,6 +150,8 @@ export class ClientConnection implements ExchangeOwner {
   /** When the connection opened, a request last arrived, or a large request was admitted. */
   lastActiveMs: number
   requestsStarted = 0
+  /** The consumer's fetch in flight. `end` makes it respond without waiting for records. */
+  longPoll: { end(): void } | null = null
   readonly #transportPrincipal: string
   readonly #host: ConnectionHost
   readonly #receiver: FrameReceiver
@@ -208,6 +210,15 @@ export class ClientConnection implements ExchangeOwner {
       drained: () => this.#onDrained(),
       closed: (error) => this.#onDisconnected(error),
     })
+  }
+
+  /**
+   * What the client sees: the true cluster, one broker at a shared address, or a gateway that leads every partition. The handshake
+   * settles it. kafkajs is too old to name its software there, and the clients that do name it need no gateway.
+   */
+  get view(): 'cluster' | 'gateway' | 'shared' {
+    if (this.sharedAddress) return 'shared'
+    return this.softwareName === 'unknown' ? 'gateway' : 'cluster'
   }
 
   /** In Kafka's `type:name` form. */

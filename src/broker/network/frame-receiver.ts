@@ -45,6 +45,8 @@ export class FrameReceiver {
   /** Size of the next slab. Grows with this connection's traffic. */
   #slabBytes = FIRST_SLAB_BYTES
   #broken = false
+  /** Set for connections that are many, and rarely receive a large frame. Such a frame's slab then goes back to the pool. */
+  returnsLargeSlabs = false
 
   constructor(pool: SlabPool, sink: FrameSink, frameSizeBytesMax: () => number) {
     this.#pool = pool
@@ -107,6 +109,10 @@ export class FrameReceiver {
   /** Makes space for the next read. Copies only the partly received frame. */
   #ensureSpace(): void {
     const partialBytes = this.#end - this.#start
+    if (partialBytes === 0 && this.returnsLargeSlabs && this.#slab.buffer.length > limits.receiveSlabBytes) {
+      this.#slabBytes = limits.receiveSlabBytes
+      this.#moveTo(this.#pool.lend(this.#slabBytes), 0)
+    }
     if (partialBytes === 0 && this.#slab.unshared) {
       this.#start = 0
       this.#end = 0
@@ -133,6 +139,8 @@ export class FrameReceiver {
   }
 
   #nextSlabBytes(wantedBytes: number, partialBytes: number): number {
+    // Such a connection has requested the frame, so its size can be trusted.
+    if (this.returnsLargeSlabs) return wantedBytes
     return Math.min(wantedBytes, Math.max(this.#slabBytes, 2 * partialBytes))
   }
 

@@ -96,7 +96,7 @@ export class Listeners {
     const memoryBytes = budget(limits.requestMemoryBytesMax)
     const oversizedShare = limits.oversizedBatchesBytesMax / limits.requestMemoryBytesMax
     this.#memory = new MemoryBudget(memoryBytes)
-    this.#oversizedBatches = new OversizedBatches(memoryBytes * oversizedShare)
+    this.#oversizedBatches = new OversizedBatches(memoryBytes * oversizedShare, world.clock)
     this.#arrivals = new LargeRequestAdmission(budget(limits.arrivingRequestsBytesMax))
 
     this.#host = {

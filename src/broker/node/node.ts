@@ -27,7 +27,7 @@ import type { Endpoint } from '../config/endpoints.ts'
 import { Settings } from '../config/settings.ts'
 import { ClusterCounts } from '../controller/cluster-counts.ts'
 import { ControllerMetrics } from '../controller/controller-metrics.ts'
-import { sendKafkajsAway } from '../forwarding/send-away.ts'
+import { sendKafkajsAway, sendSharedClientsAway } from '../forwarding/send-away.ts'
 import type { Handler } from '../handlers/common/handler.ts'
 import { handlers } from '../handlers/index.ts'
 import type { ServingBroker } from '../health/node-health.ts'
@@ -367,7 +367,7 @@ export class Node {
       parts.services.shares.follow(image, delta.topicsDeleted.length > 0)
       parts.services.shareLeaders.follow(image)
     }
-    parts.services.legacyProducers.follow(image)
+    parts.services.router.onMetadataChanged()
     parts.services.suspectedLeaders.onMetadataChanged()
     if (image.brokers.get(this.#config.nodeId)?.inControlledShutdown) this.#listeners?.resumeProduce()
   }
@@ -495,12 +495,10 @@ export class Node {
 
   /** They reconnect to the same address, and their balancer chooses another node. */
   #turnSharedClientsAway(): void {
-    if (this.#parts !== null) this.#parts.services.legacyProducers.gateway.isStopping = true
     // A balancer tries the next node at once if its connection is refused. Its checks would take seconds.
     if (this.#config.sharedListener !== null)
       this.#listeners?.stopListeningOn(this.#config.sharedListener.name)
-    for (const connection of this.#listeners?.connections ?? [])
-      if (connection.sharedAddress) connection.halfClose()
+    if (this.#parts !== null) sendSharedClientsAway(this.#parts.services, this.#listeners?.connections ?? [])
   }
 
   async #handOver(): Promise<void> {

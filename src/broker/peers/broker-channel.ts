@@ -38,6 +38,7 @@ export function atMostVersion<Q extends Fields, R extends Fields>(api: Api<Q, R>
 export interface ConnectOptions {
   /** See `PeerConnectionOptions`. */
   readonly resetsRequests?: boolean
+  readonly returnsLargeSlabs?: boolean
   readonly brokerId: number
   readonly clientId: string
   readonly connectTimeoutMs: number

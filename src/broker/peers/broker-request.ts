@@ -29,6 +29,7 @@ export async function connectTo(
     connectTimeoutMs: timeoutMs,
     responseTimeoutMs: timeoutMs,
     resetsRequests: true,
+    returnsLargeSlabs: true,
   })
 }
 

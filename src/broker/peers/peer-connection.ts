@@ -40,6 +40,8 @@ export interface PeerConnectionOptions {
   readonly responseTimeoutMs: number
   /** A request in flight is reset with the connection. After a plain close, the kernel would deliver it when a cut link heals. */
   readonly resetsRequests?: boolean
+  /** See `FrameReceiver`. */
+  readonly returnsLargeSlabs?: boolean
   /** Like the `onResponse` of a request. If it throws, the connection closes. */
   readonly onPush?: (push: Push, memory: RecordsMemory) => void
 }
@@ -94,6 +96,7 @@ export class PeerConnection {
       },
       () => limits.frameSizeBytesMax,
     )
+    this.#receiver.returnsLargeSlabs = options.returnsLargeSlabs === true
     socket.start({
       nextBuffer: () => this.#receiver.nextBuffer(),
       received: (bytesRead) => {

@@ -45,16 +45,21 @@ function logInternalError({ world }: DispatcherServices, api: Api, error: unknow
   world.log.error('Request failed with an internal error', { api: api.name, error: text })
 }
 
+/** The address ends at the last digit of its port, because frameworks append to a client id. A malformed one takes all the rest. */
+const NAMED_ADDRESS = /^(?:\[[^\]]*\]|[^:]*):\d+|.*/s
+
 /** Returns the client id without its options, which are no part of the id in quotas, metrics or logs. */
 function takeOptions(clientId: string | null, connection: ClientConnection): string | null {
   if (clientId === null) return null
   connection.isDirect ||= clientId.includes(DIRECT_MARKER)
-  const at = clientId.indexOf(ADDRESS_SUFFIX)
-  if (at < 0) return clientId.replace(DIRECT_MARKER, '')
+  const id = clientId.replace(DIRECT_MARKER, '')
+  const at = id.indexOf(ADDRESS_SUFFIX)
+  if (at < 0) return id
 
-  const [address = ''] = clientId.slice(at + ADDRESS_SUFFIX.length).split(DIRECT_MARKER)
+  const rest = id.slice(at + ADDRESS_SUFFIX.length)
+  const [address = ''] = NAMED_ADDRESS.exec(rest) ?? []
   connection.namedAddress ??= address
-  return clientId.slice(0, at).replace(DIRECT_MARKER, '')
+  return id.slice(0, at) + rest.slice(address.length)
 }
 
 class DispatchedCall<Services extends DispatcherServices> implements Call<unknown, Services>, RequestContext {

@@ -19,6 +19,7 @@ export interface ShareFetchParams extends AcquireRequest {
 }
 
 export interface FetchConnection {
+  readonly lastActiveMs: number
   readonly oversizedBatches: OversizedBatches
   onClosed(callback: () => void): () => void
   reserveMemory(wantedBytes: number): number

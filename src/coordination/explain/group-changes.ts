@@ -178,14 +178,19 @@ function completionOf(before: GroupsState, after: GroupsState, groupId: string):
   return [{ groupId, cause: 'rebalance-completed', memberId: '', message }]
 }
 
+/** Null for a command that concerns several groups. */
+export function groupIdOf(command: GroupCommand): string | null {
+  if ('request' in command) return command.request.groupId
+  return 'groupId' in command ? command.groupId : null
+}
+
 export function groupChanges(
   before: GroupsState,
   after: GroupsState,
   command: GroupCommand,
 ): GroupChangeEvent[] {
   if (GROUP_MAPS.every((map) => before[map] === after[map])) return []
-  const groupId =
-    'request' in command ? command.request.groupId : 'groupId' in command ? command.groupId : null
+  const groupId = groupIdOf(command)
   if (groupId === null) return []
   const from = membersOf(before, groupId)
   const to = membersOf(after, groupId)

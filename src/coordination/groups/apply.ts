@@ -231,6 +231,7 @@ function storedGroup(groupId: string, value: GroupMetadataValue): ClassicGroup {
       syncing: null,
       hasSynced: true,
       isNew: false,
+      mayBeKafkajs: true,
     }
     group = withMember(group, member)
   }

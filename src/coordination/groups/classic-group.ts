@@ -39,6 +39,8 @@ export interface Member {
   readonly hasSynced: boolean
   /** True until the member's first JoinGroup completes. */
   readonly isNew: boolean
+  /** By its last JoinGroup. True if this coordinator has received none. */
+  readonly mayBeKafkajs: boolean
 }
 
 /** Kafka's group states. A Dead group is simply absent. */

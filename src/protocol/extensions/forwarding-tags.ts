@@ -18,6 +18,29 @@ export interface Tagged {
   readonly _unknownTaggedFields?: Tags | undefined
 }
 
+export interface CountTag {
+  /** Zero is stored as no field. */
+  write(count: number): Tagged
+  read(struct: Tagged): number
+}
+
+const INT32_BYTES = 4
+
+export function countTag(tag: number): CountTag {
+  return {
+    write(count) {
+      if (count === 0) return {}
+      const data = Buffer.alloc(INT32_BYTES)
+      data.writeInt32BE(count)
+      return { _unknownTaggedFields: [{ tag, data }] }
+    },
+    read({ _unknownTaggedFields: fields }) {
+      const data = fields?.find((field) => field.tag === tag)?.data
+      return data?.length === INT32_BYTES ? data.readInt32BE() : 0
+    },
+  }
+}
+
 export interface ForwardedClient {
   readonly address: string
   readonly principal: string
@@ -104,6 +127,12 @@ export function readForwardedRead(request: Tagged): ForwardedRead | null {
   const data = tagData(request, FETCH_READ_TAG)
   return data === undefined ? null : { atLeastOneBatch: data[0] === 1 }
 }
+
+/** Of a forwarded Fetch: the memory that the gateway has for the response. Not even the first batch may exceed it. */
+export const allowedBytesTag: CountTag = countTag(10_006)
+
+/** Of the response: the size of the largest batch that was left out for that reason. */
+export const neededBytesTag: CountTag = countTag(10_006)
 
 /** In a topic of a Produce request, which holds one write. */
 export function writeForwardContext(context: Value<typeof forwardContext>): Tags {

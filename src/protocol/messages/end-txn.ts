@@ -1,5 +1,5 @@
 /** EndTxn (26): commits or aborts a transaction; returns a new epoch since version 5 (KIP-890). */
-import { bool, int16, int32, int64, string } from '../schema/field.ts'
+import { bool, type Input, int16, int32, int64, string, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const endTxn = api({
@@ -16,3 +16,6 @@ export const endTxn = api({
     producerEpoch: int16({ since: 5, default: -1, ignorable: true }),
   },
 })
+
+export type EndTxnRequest = Value<typeof endTxn.request>
+export type EndTxnResponseInput = Input<typeof endTxn.response>

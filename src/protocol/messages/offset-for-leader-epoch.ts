@@ -1,7 +1,7 @@
 /**
  * OffsetForLeaderEpoch (23): returns the end offset of a leader epoch in the leader's log (KIP-101, KIP-320).
  */
-import { array, type Input, int16, int32, int64, string, struct } from '../schema/field.ts'
+import { array, type Input, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const offsetForLeaderEpoch = api({
@@ -44,3 +44,4 @@ export const offsetForLeaderEpoch = api({
 })
 
 export type OffsetForLeaderEpochResponseInput = Input<typeof offsetForLeaderEpoch.response>
+export type OffsetForLeaderEpochRequest = Value<typeof offsetForLeaderEpoch.request>

@@ -1,7 +1,7 @@
 /** A broker passes Produce v7 and below on to the leader, and waits out short retriable states. */
 
 import { describe, expect, it } from 'vitest'
-import { FORWARD_SEQUENCE_WAIT_MS } from '../../../src/broker/forwarding/leader-router.ts'
+import { FORWARD_SEQUENCE_WAIT_MS } from '../../../src/broker/forwarding/write-forwarder.ts'
 import { PREDECESSOR_WAIT_MS } from '../../../src/broker/handlers/produce/legacy-write.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { writeForwardedClient } from '../../../src/protocol/extensions/forwarding-tags.ts'

@@ -151,12 +151,12 @@ export async function forwardingCluster({
     },
 
     /** A producer of classic transactions on partition 0. `via` selects the broker of a request. */
-    async transactional(transactionalId = 'payments') {
+    async transactional(transactionalId = 'payments', connectTo = connect) {
       const { nodeId } = await run(
-        connect(1).request(findCoordinator, 2, { key: transactionalId, keyType: 1 }),
+        connectTo(1).request(findCoordinator, 2, { key: transactionalId, keyType: 1 }),
       )
       await simulation.pass(500)
-      const coordinator = connect(nodeId)
+      const coordinator = connectTo(nodeId)
       const { producerId, producerEpoch, errorCode } = await run(
         coordinator.request(initProducerId, 1, { transactionalId, transactionTimeoutMs: 60_000 }),
       )

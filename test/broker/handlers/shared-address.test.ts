@@ -1,7 +1,7 @@
 /** Clients that reach the cluster through one address see one broker, and any node serves all their requests. */
 import { describe, expect, it, vi } from 'vitest'
 import { handlers } from '../../../src/broker/handlers/index.ts'
-import { ROUTES } from '../../../src/broker/handlers/shared-address/routes.ts'
+import { ROUTES } from '../../../src/broker/handlers/routing/routes.ts'
 import { encodeToBuffer } from '../../../src/protocol/codec/compile.ts'
 import { errorName } from '../../../src/protocol/errors.ts'
 import { describeHealth } from '../../../src/protocol/extensions/describe-health.ts'

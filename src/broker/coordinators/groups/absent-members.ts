@@ -1,15 +1,19 @@
 /**
- * Lets every broker know which members have not found their new coordinator, because they may fetch from any broker.
+ * Lets every broker know which kafkajs members a coordinator is waiting for, because they may fetch from any broker.
  *
- * A coordinator lists its absent members only while a replica of its partition is out of the ISR. Otherwise the former
- * coordinator is running, and responds with NOT_COORDINATOR itself.
+ * A member is absent from a rebalance until it rejoins, and from a new coordinator until it finds it. The second kind is listed only
+ * while a replica of the coordinator's partition is out of the ISR. Otherwise the former coordinator is running, and responds with
+ * NOT_COORDINATOR itself.
  *
- * A fetch names no group, and a needless rejoin can make a consumer skip records. So each broker responds with the listed members
+ * A fetch names no group, and a needless rejoin can make a consumer repeat records. So each broker responds with the listed members
  * that none of its present members resembles, and a member counts only once all brokers have named it.
  */
-import { assert } from '../../../common/assert.ts'
 import { type ClassicGroup, usesConsumerProtocolType } from '../../../coordination/groups/classic-group.ts'
-import { withoutLookalikes } from '../../../coordination/groups/kafkajs/absent-members.ts'
+import {
+  lostMembers,
+  rebalancingMembers,
+  withoutLookalikes,
+} from '../../../coordination/groups/kafkajs/absent-members.ts'
 import { type PartitionImage, topicByName } from '../../../coordination/metadata/image/image.ts'
 import { OFFSETS_TOPIC } from '../../../coordination/metadata/topic-name.ts'
 import {
@@ -30,24 +34,41 @@ export const ABSENT_MEMBERS_INTERVAL_MS = 200
 export const ABSENT_MEMBERS_LEASE_MS = 2_000
 
 type GroupCoordinator = Coordinator<GroupTypes>
-type Absence = Omit<AbsentMember, 'isUnique'>
 
 interface Services extends ChannelServices {
   readonly settings: Pick<Settings, 'boolean'>
-  readonly groups: Pick<GroupCoordinators, 'at'>
+  readonly groups: Pick<GroupCoordinators, 'at' | 'of' | 'context'>
+}
+
+/** Identifies one wait for a member. */
+export function absenceOf(member: Omit<AbsentMember, 'isUnique'> & { readonly generation?: number }): string {
+  return `${member.coordinatorEpoch}/${member.generation ?? ''}/${member.memberId}`
+}
+
+function membersOf({ members, rebalancing }: AbsentMembersRequest): AbsentMember[] {
+  return [...members, ...rebalancing]
 }
 
 export class AbsentMembers {
+  /** Runs when a broker's list has members that count. */
+  onListed: () => void = () => {}
   readonly #services: () => Services
   readonly #channel: BrokerChannel<AbsentMembersRequest, readonly string[]>
-  /** The latest list of each broker, including this one. */
-  readonly #lists = new Map<number, { readonly members: readonly AbsentMember[]; readonly expiry: Timer }>()
-  /** Only a load makes members absent, so a coordinator's groups are searched once. */
+  /** The members that count in the latest list of each broker, including this one, by client id. */
+  readonly #lists = new Map<
+    number,
+    { readonly members: Map<string, AbsentMember[]>; readonly expiry: Timer }
+  >()
+  /** Only a load makes members lose their coordinator, so its groups are searched once. */
   readonly #groupIds = new WeakMap<GroupCoordinator, readonly string[]>()
-  /** Each broker's latest response to this broker's list. */
-  readonly #uniqueIds = new Map<number, ReadonlySet<string>>()
-  readonly #requestsInFlight = new Set<number>()
+  readonly #rebalancingIds = new Set<string>()
+  /** The absences that each broker has named in its latest response. */
+  readonly #unique = new Map<number, ReadonlySet<string>>()
+  /** For each broker with a request in flight, the list that must follow it. */
+  readonly #nextRequests = new Map<number, AbsentMembersRequest | null>()
   #timer: Timer | null = null
+  #isDue = false
+  #wasListing = false
   #isClosed = false
 
   constructor(services: () => Services) {
@@ -63,29 +84,44 @@ export class AbsentMembers {
 
   /** The absent members of all coordinators that have this client id and host. */
   ofClient(clientId: string, clientHost: string): AbsentMember[] {
-    return [...this.#lists.values()].flatMap(({ members }) =>
-      members.filter(
-        (member) => member.isUnique && member.clientId === clientId && member.clientHost === clientHost,
-      ),
-    )
+    return [...this.#lists.values()]
+      .flatMap(({ members }) => members.get(clientId) ?? [])
+      .filter((member) => member.clientHost === clientHost)
   }
 
   /** Returns the ids of the members that no present member of this broker's groups resembles. */
-  onList({ brokerId, members }: AbsentMembersRequest): string[] {
+  onList(request: AbsentMembersRequest): string[] {
+    const { brokerId } = request
+    const listed = membersOf(request)
     this.#lists.get(brokerId)?.expiry.cancel()
-    const { clock } = this.#services().world
-    const expiry = clock.schedule(ABSENT_MEMBERS_LEASE_MS, () => this.#lists.delete(brokerId))
-    this.#lists.set(brokerId, { members, expiry })
-    if (members.length === 0) return []
+    this.#lists.delete(brokerId)
+    if (listed.length === 0) return []
+
+    // The assignment points into the request's memory, which is reused.
+    const unique = listed.flatMap((one) =>
+      one.isUnique ? { ...one, assignment: Buffer.from(one.assignment) } : [],
+    )
+    if (unique.length > 0) {
+      const { clock } = this.#services().world
+      const expiry = clock.schedule(ABSENT_MEMBERS_LEASE_MS, () => this.#lists.delete(brokerId))
+      this.#lists.set(brokerId, { members: Map.groupBy(unique, ({ clientId }) => clientId), expiry })
+      this.onListed()
+    }
 
     const groups = this.#coordinators(() => true).flatMap((one) => [...(one?.state.groups.values() ?? [])])
-    return withoutLookalikes(members, groups).map(({ memberId }) => memberId)
+    return withoutLookalikes(listed, groups).map(({ memberId }) => memberId)
   }
 
   /** Call after the coordinators have followed a metadata update. */
   onMetadataChanged(): void {
     this.#channel.follow(this.#services().quorum.image)
-    if (this.#timer === null && !this.#isClosed) this.#announce()
+    if (this.#timer === null) this.#announce()
+  }
+
+  /** Call when a rebalance of the group begins or ends, and after each commit during it. */
+  onRebalanceChanged(groupId: string): void {
+    this.#rebalancingIds.add(groupId)
+    this.#announceSoon()
   }
 
   close(): void {
@@ -95,68 +131,101 @@ export class AbsentMembers {
     this.#channel.close()
   }
 
+  #announceSoon(): void {
+    if (this.#isDue) return
+    this.#isDue = true
+    this.#services().world.clock.endOfTurn(() => {
+      this.#isDue = false
+      this.#announce()
+    })
+  }
+
   /** Repeats until no member is absent and every coordinator has loaded its groups. */
   #announce(): void {
+    if (this.#isClosed) return
     const { world, config, quorum } = this.#services()
-    const successors = this.#coordinators(({ isr, replicas }) => isr.length < replicas.length)
     const running = [...quorum.image.brokers.values()].filter(({ fenced }) => !fenced).map(({ id }) => id)
-    const members = successors
-      .flatMap((one) => (one === null ? [] : this.#absentFrom(one)))
-      .slice(0, limits.absentMembersListedMax)
-      .map((member) => ({
+    const listed = <Member extends Parameters<typeof absenceOf>[0]>(members: readonly Member[]) =>
+      members.slice(0, limits.absentMembersListedMax).map((member) => ({
         ...member,
-        isUnique: running.every((id) => this.#uniqueIds.get(id)?.has(member.memberId)),
+        isUnique: running.every((id) => this.#unique.get(id)?.has(absenceOf(member))),
       }))
-
-    const wasListing = (this.#lists.get(config.nodeId)?.members.length ?? 0) > 0
-    if (members.length > 0 || wasListing) {
-      const request = { brokerId: config.nodeId, members }
-      this.#uniqueIds.set(config.nodeId, new Set(this.onList(request)))
-      for (const id of running) if (id !== config.nodeId) void this.#send(id, request)
+    const successors = this.#coordinators(({ isr, replicas }) => isr.length < replicas.length)
+    const request = {
+      brokerId: config.nodeId,
+      members: listed(successors.flatMap((one) => (one === null ? [] : this.#lostFrom(one)))),
+      rebalancing: listed([...this.#rebalancingIds].flatMap((id) => this.#rebalancingIn(id))),
     }
 
-    const isDone = members.length === 0 && !successors.includes(null)
+    const isListing = membersOf(request).length > 0
+    if (isListing || this.#wasListing) {
+      this.#onResponse(config.nodeId, request, this.onList(request))
+      for (const id of running) if (id !== config.nodeId) void this.#send(id, request)
+    }
+    this.#wasListing = isListing
+
+    this.#timer?.cancel()
+    const isDone = !isListing && !successors.includes(null)
     this.#timer = isDone ? null : world.clock.schedule(ABSENT_MEMBERS_INTERVAL_MS, () => this.#announce())
   }
 
   /** The coordinators that the metadata assigns to this broker. Null for one that is not serving yet. */
   #coordinators(isWanted: (partition: PartitionImage) => boolean): (GroupCoordinator | null)[] {
-    const { config, quorum, settings, groups } = this.#services()
-    if (!settings.boolean('group.member.redirect.enable')) return []
+    const { config, quorum, groups } = this.#services()
     return [...(topicByName(quorum.image, OFFSETS_TOPIC)?.partitions ?? [])]
-      .filter(([, partition]) => partition.leader === config.nodeId && isWanted(partition))
+      .filter(([, partition]) => this.#isEnabled && partition.leader === config.nodeId && isWanted(partition))
       .map(([index]) => groups.at(index))
       .map((one) => (typeof one !== 'number' && one.phase === 'serving' ? one : null))
   }
 
-  #absentFrom(coordinator: GroupCoordinator): Absence[] {
+  get #isEnabled(): boolean {
+    return this.#services().settings.boolean('group.member.redirect.enable')
+  }
+
+  #lostFrom(coordinator: GroupCoordinator) {
     const { groups } = coordinator.state
-    const waiting = [...(this.#groupIds.get(coordinator) ?? groups.keys())]
+    const waiting: ClassicGroup[] = [...(this.#groupIds.get(coordinator) ?? groups.keys())]
       .flatMap((id) => groups.get(id) ?? [])
       .filter((group) => group.absentMembers.size > 0 && usesConsumerProtocolType(group))
     const groupIds = waiting.map(({ id }) => id)
     this.#groupIds.set(coordinator, groupIds)
-    return waiting.flatMap((group) => describeAbsent(group, coordinator.partition.leaderEpoch))
+    const coordinatorEpoch = coordinator.partition.leaderEpoch
+    return waiting.flatMap(lostMembers).map((member) => ({ ...member, coordinatorEpoch }))
   }
 
-  /** A slow broker misses lists instead of queuing them. A failed request needs no retry, because the next list follows. */
-  async #send(brokerId: number, request: AbsentMembersRequest): Promise<void> {
-    if (this.#requestsInFlight.has(brokerId)) return
-    this.#requestsInFlight.add(brokerId)
-    this.#uniqueIds.set(brokerId, new Set(await this.#channel.send(brokerId, request)))
-    this.#requestsInFlight.delete(brokerId)
-  }
-}
-
-function describeAbsent(group: ClassicGroup, coordinatorEpoch: number): Absence[] {
-  assert(usesConsumerProtocolType(group), "only a consumer's assignment names partitions")
-  return [...group.members.values()]
-    .filter(({ id }) => group.absentMembers.has(id))
-    .map(({ id, clientId, clientHost, assignment }) => ({
-      memberId: id,
-      coordinatorEpoch,
-      clientId,
-      clientHost,
-      assignment,
+  #rebalancingIn(groupId: string) {
+    const { groups } = this.#services()
+    const coordinator = groups.of(groupId)
+    const isServing = typeof coordinator !== 'number' && coordinator.unavailableCode === 0 && this.#isEnabled
+    const members = isServing ? rebalancingMembers(coordinator.state, groupId, groups.context()) : []
+    if (members.length === 0) this.#rebalancingIds.delete(groupId)
+    return members.map((member) => ({
+      ...member,
+      coordinatorEpoch: isServing ? coordinator.partition.leaderEpoch : -1,
     }))
+  }
+
+  /** A slow broker misses all lists but the latest. A failed request needs no retry, because the next list follows. */
+  async #send(brokerId: number, request: AbsentMembersRequest): Promise<void> {
+    const isBusy = this.#nextRequests.has(brokerId)
+    this.#nextRequests.set(brokerId, isBusy ? request : null)
+    if (isBusy) return
+
+    const uniqueIds = await this.#channel.send(brokerId, request)
+    const next = this.#nextRequests.get(brokerId)
+    this.#nextRequests.delete(brokerId)
+    this.#onResponse(brokerId, request, uniqueIds ?? [])
+    if (next) void this.#send(brokerId, next)
+  }
+
+  /** A member that a broker names for the first time may count now, so the next list follows at once. */
+  #onResponse(brokerId: number, request: AbsentMembersRequest, uniqueIds: readonly string[]): void {
+    const ids = new Set(uniqueIds)
+    const absences = membersOf(request).flatMap((member) =>
+      ids.has(member.memberId) ? absenceOf(member) : [],
+    )
+    const known = this.#unique.get(brokerId)
+    this.#unique.set(brokerId, new Set(absences))
+    if (absences.some((absence) => !known?.has(absence))) this.#announceSoon()
+  }
 }

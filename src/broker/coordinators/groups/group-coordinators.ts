@@ -29,7 +29,10 @@ import { TopicPatterns } from './topic-patterns.ts'
 const PROTOCOLS = 'group.coordinator.rebalance.protocols'
 const FEATURES = { consumer: GROUP_FEATURE, share: SHARE_FEATURE, streams: STREAMS_FEATURE }
 
-type Services = GroupServices & { readonly shares: { readonly persister: SharePersister } }
+type Services = GroupServices & {
+  readonly shares: { readonly persister: SharePersister }
+  readonly absentMembers: { onRebalanceChanged(groupId: string): void }
+}
 
 export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
   readonly context: () => GroupsContext
@@ -58,6 +61,7 @@ export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
           )
         },
         (groupIds) => this.#onEvicted(groupIds),
+        (groupId) => services().absentMembers.onRebalanceChanged(groupId),
       ),
       commitTimeoutMs: () => services().settings.number('offsets.commit.timeout.ms'),
       periodic: {

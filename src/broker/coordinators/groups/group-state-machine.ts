@@ -1,5 +1,9 @@
 /** Adapts the group logic in `coordination/groups` and the `__consumer_offsets` record format to the coordinator runtime. */
-import { type GroupChangeEvent, groupChanges } from '../../../coordination/explain/group-changes.ts'
+import {
+  type GroupChangeEvent,
+  groupChanges,
+  groupIdOf,
+} from '../../../coordination/explain/group-changes.ts'
 import { applyDecision, applyRecord, applyTransactionEnd } from '../../../coordination/groups/apply.ts'
 import { decide } from '../../../coordination/groups/decide.ts'
 import type {
@@ -70,6 +74,7 @@ export function groupStateMachine(
   onChange: (change: GroupChangeEvent) => void = () => {},
   changeShareState: (change: ShareStateChange) => Effect<GroupEvent> = () => () => {},
   onEvicted: (groupIds: readonly string[]) => void = () => {},
+  onRebalanceChanged: (groupId: string) => void = () => {},
 ): StateMachine<GroupTypes> {
   return {
     name: 'group',
@@ -86,6 +91,12 @@ export function groupStateMachine(
     },
     observe(before, after, command) {
       for (const change of groupChanges(before, after, command)) onChange(change)
+      const groupId = groupIdOf(command)
+      if (groupId === null) return
+      const isRebalancing = after.groups.get(groupId)?.phase === 'PreparingRebalance'
+      const wasRebalancing = before.groups.get(groupId)?.phase === 'PreparingRebalance'
+      if (isRebalancing !== wasRebalancing || (isRebalancing && before.offsets !== after.offsets))
+        onRebalanceChanged(groupId)
     },
     keepsRecentStates: true,
   }

@@ -20,7 +20,10 @@ import type { ShareCoordinators } from '../../coordinators/share/share-coordinat
 import type { TransactionCoordinators } from '../../coordinators/transactions/transaction-coordinators.ts'
 import type { FetchSessions } from '../../fetch/fetch-sessions.ts'
 import type { MissedRecords } from '../../fetch/missed-records.ts'
+import type { Gateway } from '../../forwarding/gateway.ts'
+import type { LateCopies } from '../../forwarding/late-copies.ts'
 import type { LegacyProducers } from '../../forwarding/legacy-producers.ts'
+import type { Router } from '../../forwarding/router.ts'
 import type { TopicTraffic } from '../../monitoring/topic-traffic.ts'
 import type { LogDirectoryMoves } from '../../partitions/log-directory-moves.ts'
 import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
@@ -63,6 +66,9 @@ export interface BrokerServices {
   readonly producerIds: ProducerIdManager
   readonly producerAdmission: ProducerAdmission
   readonly connectToBroker: ChannelServices['connectToBroker']
+  readonly router: Router
+  readonly lateCopies: LateCopies
+  readonly gateway: Gateway
   readonly legacyProducers: LegacyProducers
   readonly repairs: LogRepairs
   readonly groups: GroupCoordinators

@@ -1,18 +1,22 @@
 /**
- * Makes a kafkajs consumer look up its coordinator, by failing its fetch with NOT_LEADER_OR_FOLLOWER.
+ * Makes an absent kafkajs member join, by failing its fetch with NOT_LEADER_OR_FOLLOWER. After that error kafkajs looks up its
+ * coordinator and joins at once, with the id that it has.
  *
- * kafkajs looks up its coordinator only when it joins. If that broker is gone, it dials it until its retries run out,
- * crashes, and joins under a new member id. After this error it joins at once, with the id that it has.
+ * A fetch names no group. It needs the member's client id and host, and `AbsentMembers` omits a member that another one resembles.
  *
- * A fetch names no group. It is attributed to an absent member if it has that member's client id and host, reads only
- * that member's partitions, and follows a pause: a consumer that cannot reach its coordinator backs off, while
- * the others fetch again at once. `AbsentMembers` omits a member that a present one resembles.
+ * - **A member that has lost its coordinator** dials it until its retries run out, crashes, and joins under a new id. Its fetch reads
+ *   only its partitions and follows a pause: it backs off, while other consumers fetch again at once.
+ * - **A member of a rebalancing group** learns of that from a heartbeat, and then waits for its sleeping fetchers. Its fetch must read
+ *   all its partitions, so that no handler is running, and from the group's offsets, so that the rejoin repeats nothing.
  */
 import { assignedPartitions } from '../../../coordination/groups/consumer/classic-protocol.ts'
 import { errorCode } from '../../../protocol/errors.ts'
-import type { AbsentMember } from '../../../protocol/extensions/absent-members.ts'
-import { type FetchRequest, fetch } from '../../../protocol/messages/fetch.ts'
+import type { AbsentMember, RebalancingMember } from '../../../protocol/extensions/absent-members.ts'
+import { type FetchRequest, type FetchResponseInput, fetch } from '../../../protocol/messages/fetch.ts'
+import { batchSizeBytes, isControl, lastOffset } from '../../../protocol/records/batch.ts'
 import { limits } from '../../../runtime/limits.ts'
+import { absenceOf } from '../../coordinators/groups/absent-members.ts'
+import type { Call } from '../../requests/call.ts'
 import type { RequestContext, RequestInterceptor } from '../../requests/interceptor.ts'
 import { errorResponses } from '../common/error-responses.ts'
 import type { BrokerServices } from '../common/services.ts'
@@ -20,17 +24,37 @@ import { isKafkajsRequest } from './consumer-requests.ts'
 
 /** A shorter time between a fetch response and the next fetch is no back-off. kafkajs backs off for at least 240 ms by default. */
 const MEMBER_REDIRECT_PAUSE_MS_MIN = 100
-
-type Connection = RequestContext['connection']
-
 const NO_SESSION_EPOCH = -1
+
+/** Offsets that hold only transaction markers. kafkajs moves past them without a commit. */
+interface Markers {
+  readonly fromOffset: bigint
+  readonly nextOffset: bigint
+}
+
+/** What is known of a consumer's connection for fetches. */
+interface Fetcher {
+  respondedMs: number
+  /** How often it was redirected for each of the absences that its last redirect matched. */
+  redirectCounts: ReadonlyMap<string, number>
+  /** The fetch in flight must end with a redirect. */
+  isRedirected: boolean
+  /** The last markers that it has received of each partition. */
+  readonly markers: Map<string, Markers>
+}
 
 function isKafkajsFetch(context: RequestContext): boolean {
   if (context.api.key !== fetch.key || !isKafkajsRequest('Fetch', context)) return false
-  // Behind a shared address, a member does not need to find its coordinator.
-  if (context.connection.sharedAddress) return false
   const { replicaId, sessionEpoch } = context.request as FetchRequest
   return replicaId < 0 && sessionEpoch === NO_SESSION_EPOCH
+}
+
+function fetchOffsetsOf({ topics }: FetchRequest): Map<string, bigint> {
+  return new Map(
+    topics.flatMap(({ topic, partitions }) =>
+      partitions.map(({ partition, fetchOffset }) => [`${topic}-${partition}`, fetchOffset] as const),
+    ),
+  )
 }
 
 function readsOnlyPartitionsOf({ assignment }: AbsentMember, { topics }: FetchRequest): boolean {
@@ -40,35 +64,143 @@ function readsOnlyPartitionsOf({ assignment }: AbsentMember, { topics }: FetchRe
   )
 }
 
-export function memberRedirect({
-  world: { clock },
-  absentMembers,
-}: Pick<BrokerServices, 'world' | 'absentMembers'>): RequestInterceptor {
-  const lastResponseMs = new WeakMap<Connection, number>()
-  /** How often a connection was redirected for each of the absences that its last redirect matched. */
-  const redirectCounts = new WeakMap<Connection, ReadonlyMap<string, number>>()
+function resumesAt(
+  { positions }: RebalancingMember,
+  fetchOffsets: ReadonlyMap<string, bigint>,
+  { markers }: Fetcher,
+): boolean {
+  return (
+    positions.length === fetchOffsets.size &&
+    positions.every(({ topic, partition, offset }) => {
+      const key = `${topic}-${partition}`
+      const fetchOffset = fetchOffsets.get(key)
+      const skipped = markers.get(key)
+      if (skipped === undefined || skipped.nextOffset !== fetchOffset) return offset === fetchOffset
+      return skipped.fromOffset <= offset && offset <= fetchOffset
+    })
+  )
+}
 
-  return {
-    onRequest(body, call) {
-      if (!isKafkajsFetch(call)) return true
-      const { connection } = call
-      const pauseMs = call.receivedMs - (lastResponseMs.get(connection) ?? Number.NEGATIVE_INFINITY)
-      if (pauseMs < MEMBER_REDIRECT_PAUSE_MS_MIN) return true
+/** The offset after the records if all are transaction markers, and otherwise null. */
+function offsetAfterMarkers(records: readonly Buffer[]): bigint | null {
+  let nextOffset: bigint | null = null
+  for (const buffer of records)
+    for (let at = 0; at < buffer.length; at += batchSizeBytes(buffer, at)) {
+      if (!isControl(buffer, at)) return null
+      nextOffset = BigInt(lastOffset(buffer, at) + 1)
+    }
+  return nextOffset
+}
 
-      const request = body as FetchRequest
-      const absences = absentMembers
-        .ofClient(call.clientId ?? '', `/${call.clientAddress}`)
-        .filter((member) => readsOnlyPartitionsOf(member, request))
-        .map(({ coordinatorEpoch, memberId }) => `${coordinatorEpoch}/${memberId}`)
-      const countOf = (absence: string): number => redirectCounts.get(connection)?.get(absence) ?? 0
-      if (absences.every((absence) => countOf(absence) >= limits.memberRedirectsMax)) return true
+function noteMarkers(
+  { markers }: Fetcher,
+  request: FetchRequest,
+  { responses = [] }: FetchResponseInput,
+): void {
+  let fetchOffsets: Map<string, bigint> | undefined
+  for (const { topic, partitions = [] } of responses)
+    for (const { partitionIndex, records } of partitions) {
+      // A kafkajs consumer gets no file regions.
+      const nextOffset = offsetAfterMarkers((records ?? []) as readonly Buffer[])
+      if (nextOffset === null) continue
 
-      redirectCounts.set(connection, new Map(absences.map((absence) => [absence, countOf(absence) + 1])))
-      call.reply(errorResponses.Fetch(request, errorCode.NOT_LEADER_OR_FOLLOWER, '', call.apiVersion))
+      const key = `${topic}-${partitionIndex}`
+      fetchOffsets ??= fetchOffsetsOf(request)
+      const fetchOffset = fetchOffsets.get(key) ?? nextOffset
+      const earlier = markers.get(key)
+      markers.set(key, {
+        fromOffset: earlier?.nextOffset === fetchOffset ? earlier.fromOffset : fetchOffset,
+        nextOffset,
+      })
+    }
+}
+
+function redirectOf({ request, apiVersion }: RequestContext): FetchResponseInput {
+  return errorResponses.Fetch(request as FetchRequest, errorCode.NOT_LEADER_OR_FOLLOWER, '', apiVersion)
+}
+
+export class MemberRedirect implements RequestInterceptor {
+  readonly #services: Pick<BrokerServices, 'world' | 'absentMembers'>
+  readonly #fetchers = new WeakMap<RequestContext['connection'], Fetcher>()
+  readonly #inFlight = new Map<RequestContext, Fetcher>()
+
+  constructor(services: Pick<BrokerServices, 'world' | 'absentMembers'>) {
+    this.#services = services
+    services.absentMembers.onListed = () => this.#endWaitingFetches()
+  }
+
+  onRequest(_request: unknown, call: RequestContext & Call<unknown>): boolean {
+    if (!isKafkajsFetch(call)) return true
+    const { connection } = call
+    const fetcher = this.#fetchers.get(connection) ?? this.#addFetcher(connection)
+
+    // Behind a shared address, a member does not need to find its coordinator.
+    const mayBeLost =
+      connection.view !== 'shared' && call.receivedMs - fetcher.respondedMs >= MEMBER_REDIRECT_PAUSE_MS_MIN
+    if (this.#takeRedirect(call, fetcher, mayBeLost)) {
+      call.reply(redirectOf(call))
       return false
-    },
-    onComplete(context) {
-      if (isKafkajsFetch(context)) lastResponseMs.set(context.connection, clock.monotonicMs())
-    },
+    }
+    this.#inFlight.set(call, fetcher)
+    return true
+  }
+
+  onResponse(body: unknown, context: RequestContext): unknown {
+    if (!isKafkajsFetch(context)) return body
+    const fetcher = this.#inFlight.get(context)
+    this.#inFlight.delete(context)
+    const known = this.#fetchers.get(context.connection)
+    if (known !== undefined) known.respondedMs = this.#services.world.clock.monotonicMs()
+    if (fetcher === undefined) return body
+
+    const response = body as FetchResponseInput
+    if (!fetcher.isRedirected) {
+      noteMarkers(fetcher, context.request as FetchRequest, response)
+      return response
+    }
+    fetcher.isRedirected = false
+    return { ...response, responses: redirectOf(context).responses }
+  }
+
+  #addFetcher(connection: RequestContext['connection']): Fetcher {
+    const fetcher: Fetcher = {
+      respondedMs: Number.NEGATIVE_INFINITY,
+      redirectCounts: new Map(),
+      isRedirected: false,
+      markers: new Map(),
+    }
+    this.#fetchers.set(connection, fetcher)
+    return fetcher
+  }
+
+  #endWaitingFetches(): void {
+    for (const [call, fetcher] of this.#inFlight) {
+      if (call.connection.closed) this.#inFlight.delete(call)
+      else if (!fetcher.isRedirected && this.#takeRedirect(call, fetcher, false)) {
+        fetcher.isRedirected = true
+        call.connection.longPoll?.end()
+      }
+    }
+  }
+
+  /** Returns whether the fetch belongs to an absent member that has a redirect left, and counts that. */
+  #takeRedirect(call: RequestContext, fetcher: Fetcher, mayBeLost: boolean): boolean {
+    const candidates = this.#services.absentMembers.ofClient(call.clientId ?? '', `/${call.clientAddress}`)
+    if (candidates.length === 0) return false
+
+    const request = call.request as FetchRequest
+    const fetchOffsets = fetchOffsetsOf(request)
+    const members = candidates.filter((member) =>
+      'positions' in member
+        ? resumesAt(member, fetchOffsets, fetcher)
+        : mayBeLost && readsOnlyPartitionsOf(member, request),
+    )
+    const countOf = (member: AbsentMember): number => fetcher.redirectCounts.get(absenceOf(member)) ?? 0
+    // A list may still have a member that has rejoined, so a rebalance redirects it once.
+    if (members.every((member) => countOf(member) >= ('positions' in member ? 1 : limits.memberRedirectsMax)))
+      return false
+
+    fetcher.redirectCounts = new Map(members.map((member) => [absenceOf(member), countOf(member) + 1]))
+    return true
   }
 }

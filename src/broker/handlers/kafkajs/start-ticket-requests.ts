@@ -49,7 +49,7 @@ export function withTicket(
 ): GroupBody {
   const { groupId = '', topics = [] } = body
   const { connection, broker } = call
-  const { startTickets, quorum, groups, legacyProducers } = broker
+  const { startTickets, quorum, groups, gateway } = broker
   const lacksOffset = (partition: PartitionBody): boolean => (partition.committedOffset ?? NO_OFFSET) < 0n
   const isDue =
     isKafkajsRequest('OffsetFetch', call) &&
@@ -61,8 +61,7 @@ export function withTicket(
   if (!isDue) return body
 
   const ticket = startTickets.issue(holderOf(call), groupId, quorum.image)
-  const seesLeaders =
-    legacyProducers.isForwarding && (connection.isDirect || !legacyProducers.gateway.isEnabled)
+  const seesLeaders = gateway.isForwarding && (connection.isDirect || !gateway.isEnabled)
   let entryCount = 0
   const repeat = (partition: PartitionBody): PartitionBody[] => {
     if (!lacksOffset(partition) || (entryCount >= REPEATED_ENTRIES_WITH_GATEWAY_MAX && !seesLeaders))

@@ -78,7 +78,7 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
   }
 
   get hasOtherGateway(): boolean {
-    const { gateway } = this.call.broker.legacyProducers
+    const { gateway } = this.call.broker
     return gateway.isEnabled && !gateway.isChosenFor(this.call)
   }
 
@@ -185,7 +185,7 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
    */
   #needsOfflinePartition(): boolean {
     const { apiVersion, broker, connection } = this.call
-    const { gateway, router } = broker.legacyProducers
+    const { gateway, router } = broker
     const isKafkajs = apiVersion === LAST_LEGACY_PRODUCE_VERSION && mayBeKafkajs(connection)
     if (!isKafkajs || !gateway.serves(connection) || router.isMetadataStale) return false
     return this.#request.topicData.some(({ name, partitionData }) => {

@@ -34,8 +34,8 @@ import type { BatchInfo } from '../../../storage/segment/batch-info.ts'
 import { wholeBatch } from '../../../storage/segment/batch-records.ts'
 import type { PendingVerification } from '../../coordinators/transactions/partition-verifier.ts'
 import type { ForwardedWrite, WriteResult } from '../../forwarding/forwarded-write.ts'
-import { isRetriable } from '../../forwarding/leader-router.ts'
 import { type LegacyProducer, mayBeKafkajs, mayBeKafkajsBatch } from '../../forwarding/legacy-producer.ts'
+import { isRetriable } from '../../forwarding/write-forwarder.ts'
 import type { Partition } from '../../partitions/partition.ts'
 import { PartitionWrite, type StoredRange, type TopicData, type WriteRequest } from './partition-write.ts'
 
@@ -81,7 +81,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
   }
 
   get mustNotFailEarly(): boolean {
-    return this.mayBeKafkajs || Boolean(this.origin.call.connection.sharedAddress)
+    return this.mayBeKafkajs || this.origin.call.connection.view === 'shared'
   }
 
   /** Takes over what the forwarding broker knows of the write. */
@@ -134,8 +134,23 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
 
     const { producer, call } = this.origin
     if (producer !== null && this.errorCode === MAY_BE_STORED) this.errorCode = errorCode.REQUEST_TIMED_OUT
+    if (producer !== null && this.#followsFailure(producer)) this.errorCode = errorCode.REQUEST_TIMED_OUT
+    else if (producer !== null && isRetriable(this.errorCode))
+      producer.onWriteFailed(this, call.broker.world.clock.monotonicMs())
     if (producer !== null && isRetriable(this.errorCode)) call.broker.legacyProducers.onGivenUp(call, this)
     super.settle()
+  }
+
+  /**
+   * Whether the gap before this write's sequence is only an earlier write that its client is about to retry. After
+   * OUT_OF_ORDER_SEQUENCE_NUMBER, librdkafka would send those again under a new epoch, also the ones that timed out but were stored.
+   */
+  #followsFailure(producer: LegacyProducer): boolean {
+    return (
+      this.errorCode === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER &&
+      !this.mayBeKafkajs &&
+      producer.wasSentBeforeFailure(this)
+    )
   }
 
   protected override retryLater(partition: Partition | null): boolean {
@@ -168,7 +183,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
   #mustDeferAppend(partition: Partition): boolean {
     const { producer, partitionsAwaitingRetry, call } = this.origin
     if (producer === null) return partitionsAwaitingRetry?.has(partition) === true
-    return producer.queue.precedes(this) || call.broker.legacyProducers.router.isMetadataStale
+    return producer.queue.precedes(this) || call.broker.router.isMetadataStale
   }
 
   /**
@@ -414,7 +429,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
   }
 
   #onAcknowledged(result: number): void {
-    if (this.isRetry) this.origin.call.broker.legacyProducers.router.onRecovered(this)
+    if (this.isRetry) this.origin.call.broker.legacyProducers.writes.onRecovered(this)
     this.errorCode = result
   }
 }

@@ -21,7 +21,10 @@ import { ShareCoordinators } from '../../coordinators/share/share-coordinators.t
 import { TransactionCoordinators } from '../../coordinators/transactions/transaction-coordinators.ts'
 import { FetchSessions } from '../../fetch/fetch-sessions.ts'
 import { MissedRecords } from '../../fetch/missed-records.ts'
+import { Gateway } from '../../forwarding/gateway.ts'
+import { LateCopies } from '../../forwarding/late-copies.ts'
 import { LegacyProducers } from '../../forwarding/legacy-producers.ts'
+import { Router } from '../../forwarding/router.ts'
 import { createDeadLetterTopic, ensureShareStateTopic } from '../../handlers/common/auto-topic-creation.ts'
 import { LoopbackHint } from '../../handlers/common/loopback-hint.ts'
 import type { BrokerServices } from '../../handlers/common/services.ts'
@@ -81,10 +84,9 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
   const reporter = reportLoad(context, controller, partitions, brokerEpoch)
   const majority = new MajorityContact(config.nodeId, quorum, world.clock)
   const lease = createControllerLease(quorum, majority)
-  const legacyProducers = new LegacyProducers(() => services, world, metrics)
   const { connectToBroker, probes } = createProbedConnector(context, fetchers)
   const comparison: LeaderComparison = new LeaderComparison(() => services)
-  const watched = { controller, lease, majority, partitions, fetchers, legacyProducers, probes, comparison }
+  const watched = { controller, lease, majority, partitions, fetchers, probes, comparison }
   const health: HealthParts = assembleHealth(context, watched, () => services)
 
   const services: BrokerServices = {
@@ -108,7 +110,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     producerIds: new ProducerIdManager(config.nodeId, controller, quorum),
     producerAdmission: new ProducerAdmission(storage.manager.producerBudget, world.clock, metrics),
     connectToBroker,
-    legacyProducers,
+    ...createForwarding(context, () => services),
     repairs: new LogRepairs(() => services, metrics),
     ...createGroupServices(context, () => services),
     transactions: new TransactionCoordinators(() => services, metrics),
@@ -177,7 +179,7 @@ function createPartitions(
 }
 
 function closeServices({
-  legacyProducers,
+  router,
   shareLeaders,
   shares,
   transactions,
@@ -186,7 +188,7 @@ function closeServices({
   health,
 }: BrokerServices): void {
   absentMembers.close()
-  for (const part of [legacyProducers, shareLeaders, shares, transactions, groups, health]) part.close()
+  for (const part of [router, shareLeaders, shares, transactions, groups, health]) part.close()
 }
 
 /** Connects to other brokers. The connections share their receive buffers. */
@@ -200,6 +202,18 @@ function peerConnector(
     const opening = PeerConnection.open(world, slabs, host, port, withCluster, security.interBroker)
     opening.catch(() => onFailed(host, port))
     return opening
+  }
+}
+
+function createForwarding(
+  { world, metrics }: NodeContext,
+  services: () => BrokerServices,
+): Pick<BrokerServices, 'router' | 'lateCopies' | 'gateway' | 'legacyProducers'> {
+  return {
+    router: new Router(services),
+    lateCopies: new LateCopies(),
+    gateway: new Gateway(services),
+    legacyProducers: new LegacyProducers(services, world, metrics),
   }
 }
 

@@ -5,8 +5,8 @@ import type { Network } from '../../../runtime/network.ts'
 import { anyErrorResponse } from '../../handlers/any-error-response.ts'
 import type { Handler } from '../../handlers/common/handler.ts'
 import type { BrokerServices } from '../../handlers/common/services.ts'
-import { memberRedirect } from '../../handlers/kafkajs/member-redirect.ts'
-import { SharedAdmission } from '../../handlers/shared-address/admission.ts'
+import { MemberRedirect } from '../../handlers/kafkajs/member-redirect.ts'
+import { SharedAdmission } from '../../handlers/routing/admission.ts'
 import type { StaleMetadataGuard } from '../../health/stale-metadata-guard.ts'
 import type { ListenerSecurity } from '../../network/acceptor.ts'
 import { type ConnectionLimits, Listeners } from '../../network/listeners.ts'
@@ -31,7 +31,7 @@ export function createListeners(
   const dispatcher = new Dispatcher(
     services,
     handlers,
-    [admission, guard, throttling, changeAudit(audit), memberRedirect(services)],
+    [admission, guard, throttling, changeAudit(audit), new MemberRedirect(services)],
     anyErrorResponse,
   )
   return new Listeners(

@@ -5,7 +5,6 @@ import { addressProblems } from '../../../coordination/metadata/describe/shared-
 import type { ControllerLease } from '../../controller/broker-side/controller-lease.ts'
 import { ClusterHealth } from '../../controller/cluster-health.ts'
 import type { Controller } from '../../controller/controller.ts'
-import type { LegacyProducers } from '../../forwarding/legacy-producers.ts'
 import { anyErrorResponse } from '../../handlers/any-error-response.ts'
 import type { BrokerServices } from '../../handlers/common/services.ts'
 import { DirectoryAssignments } from '../../health/directory-assignments.ts'
@@ -33,15 +32,17 @@ export interface WatchedParts {
   readonly majority: MajorityContact
   readonly partitions: PartitionRegistry
   readonly fetchers: ReplicaFetchers
-  readonly legacyProducers: LegacyProducers
   readonly probes: LinkProbes
   readonly comparison: LeaderComparison
 }
 
 export function assembleHealth(
   { config, world, metrics, settings, storage, volumes, quorum, clusterClock }: NodeContext,
-  { controller, lease, majority, partitions, fetchers, legacyProducers, probes, comparison }: WatchedParts,
-  services: () => Pick<BrokerServices, 'repairs' | 'groups' | 'transactions' | 'shares'>,
+  { controller, lease, majority, partitions, fetchers, probes, comparison }: WatchedParts,
+  services: () => Pick<
+    BrokerServices,
+    'gateway' | 'legacyProducers' | 'repairs' | 'groups' | 'transactions' | 'shares'
+  >,
 ): HealthParts {
   const { nodeId } = config
   const selfCheck = new SelfCheck({
@@ -60,7 +61,7 @@ export function assembleHealth(
     leaderWaits: () => partitions.leaderWaits,
     log: world.log,
   })
-  const producers = new FencedProducers(legacyProducers, anyErrorResponse)
+  const producers = new FencedProducers(services, anyErrorResponse)
   const coordinators = () => [services().groups, services().transactions, services().shares]
   const node = new NodeHealth({
     nodeId,

@@ -215,6 +215,7 @@ function downgradedMember(
     syncing: null,
     hasSynced: true,
     isNew: false,
+    mayBeKafkajs: true,
   }
 }
 

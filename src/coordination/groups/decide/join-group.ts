@@ -262,6 +262,7 @@ function memberFromRequest(command: JoinGroupCommand) {
     sessionTimeoutMs: request.sessionTimeoutMs,
     rebalanceTimeoutMs: Math.max(timeoutMs, coordinationLimits.rebalanceTimeoutMsMin),
     protocols: request.protocols,
+    mayBeKafkajs: command.mayBeKafkajs === true,
     joining: { token: command.token, apiVersion: command.apiVersion },
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Tracks the members that have not contacted the coordinator since it loaded their group.
+ * Finds the members that a coordinator is waiting for, and tracks those that have not contacted it since it loaded their group.
  *
  * A load starts every session again. With a session timeout of 30 s:
  *
@@ -7,12 +7,14 @@
  * 2. The coordinator has waited 20 s for the old id when it moves to another broker.
  * 3. The next coordinator would wait 30 s more. So the absence of 20 s is stored, and it waits only 10 s.
  */
+import { assert } from '../../../common/assert.ts'
 import { absentMsTag } from '../../../protocol/extensions/group-tags.ts'
 import { coordinationLimits } from '../../limits.ts'
-import { type ClassicGroup, usesConsumerProtocolType } from '../classic-group.ts'
+import { type ClassicGroup, type Member, usesConsumerProtocolType } from '../classic-group.ts'
 import { assignedPartitions } from '../consumer/classic-protocol.ts'
 import { type GroupsContext, type GroupsDecision, type TimerChange, timerKey } from '../decision.ts'
 import { draftOf, type GroupDraft, noChange, store, toDecision } from '../draft.ts'
+import { positionsOf } from '../start-offsets.ts'
 import type { GroupsState } from '../state.ts'
 
 export function markPresent(draft: GroupDraft, memberId: string): void {
@@ -22,42 +24,88 @@ export function markPresent(draft: GroupDraft, memberId: string): void {
 }
 
 interface Fetcher {
+  readonly memberId: string
   readonly clientId: string
   readonly clientHost: string
   readonly assignment: Buffer
 }
 
-function sharePartition(one: Fetcher, other: Fetcher): boolean {
-  const assigned = assignedPartitions(other.assignment)
-  return [...assignedPartitions(one.assignment)].some(([topic, partitions]) =>
-    [...partitions].some((partition) => assigned.get(topic)?.has(partition)),
+interface RebalancingFetcher extends Fetcher {
+  readonly generation: number
+  readonly positions: readonly {
+    readonly topic: string
+    readonly partition: number
+    readonly offset: bigint
+  }[]
+}
+
+function fetcherOf({ id, clientId, clientHost, assignment }: Member): Fetcher {
+  return { memberId: id, clientId, clientHost, assignment }
+}
+
+function partitionsOf({ assignment }: Pick<Fetcher, 'assignment'>): { topic: string; partition: number }[] {
+  return [...assignedPartitions(assignment)].flatMap(([topic, partitions]) =>
+    [...partitions].map((partition) => ({ topic, partition })),
   )
 }
 
+/** The members that have not found this coordinator. */
+export function lostMembers(group: ClassicGroup): Fetcher[] {
+  assert(usesConsumerProtocolType(group), "only a consumer's assignment names partitions")
+  return [...group.members.values()].filter(({ id }) => group.absentMembers.has(id)).map(fetcherOf)
+}
+
+/** The kafkajs members with partitions that have yet to join the group's rebalance. */
+export function rebalancingMembers(
+  state: GroupsState,
+  groupId: string,
+  context: GroupsContext,
+): RebalancingFetcher[] {
+  const group = state.groups.get(groupId)
+  if (group?.phase !== 'PreparingRebalance' || !usesConsumerProtocolType(group)) return []
+
+  const positionOf = positionsOf(state, groupId, context)
+  const resumeOffset = ({ offset, startOffset }: ReturnType<typeof positionOf>): bigint =>
+    [offset, startOffset].find((one) => one >= 0n) ?? 0n
+  return [...group.members.values()]
+    .filter(({ joining, mayBeKafkajs }) => joining === null && mayBeKafkajs)
+    .map((member) => ({
+      ...fetcherOf(member),
+      generation: group.generation,
+      positions: partitionsOf(member).map((id) => ({ ...id, offset: resumeOffset(positionOf(id)) })),
+    }))
+    .filter(({ positions }) => positions.length > 0)
+}
+
 /**
- * Omits each member that shares its client id, its host and a partition with a present member of `groups`. It runs five times a second
- * during a failover, so a member with another client id costs only one lookup.
+ * Omits each member that shares its client id, its host and a partition with another, present member of `groups`. It runs several
+ * times in each rebalance, so a member with another client id costs only one lookup.
  */
-export function withoutLookalikes<Member extends Fetcher>(
-  absent: readonly Member[],
+export function withoutLookalikes<Listed extends Fetcher>(
+  listed: readonly Listed[],
   groups: readonly ClassicGroup[],
-): Member[] {
-  const byClientId = Map.groupBy(absent, ({ clientId }) => clientId)
-  const resembled = new Set<Member>()
+): Listed[] {
+  const keysOf = (member: Omit<Fetcher, 'memberId'>): string[] =>
+    partitionsOf(member).map(
+      ({ topic, partition }) => `${partition} ${topic} ${member.clientHost} ${member.clientId}`,
+    )
+  const clientIds = new Set(listed.map(({ clientId }) => clientId))
+  const readers = new Map<string, string[]>()
   for (const group of groups)
     for (const present of group.members.values()) {
-      const candidates = byClientId.get(present.clientId)
-      if (candidates === undefined || group.absentMembers.has(present.id) || !usesConsumerProtocolType(group))
+      if (
+        !clientIds.has(present.clientId) ||
+        group.absentMembers.has(present.id) ||
+        !usesConsumerProtocolType(group)
+      )
         continue
-      for (const member of candidates)
-        if (
-          member.clientHost === present.clientHost &&
-          !resembled.has(member) &&
-          sharePartition(member, present)
-        )
-          resembled.add(member)
+      // Two readers are enough to show that one of them is another member.
+      for (const key of keysOf(present))
+        readers.set(key, [present.id, ...(readers.get(key)?.slice(0, 1) ?? [])])
     }
-  return absent.filter((member) => !resembled.has(member))
+  return listed.filter((member) =>
+    keysOf(member).every((key) => (readers.get(key) ?? []).every((id) => id === member.memberId)),
+  )
 }
 
 /** For how long earlier coordinators have waited, by member id. Omits the members that were present. */

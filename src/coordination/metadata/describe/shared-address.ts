@@ -96,6 +96,8 @@ export function withSingleBroker(
       ...partition,
       errorCode: errorCode.NONE,
       leaderId: SHARED_BROKER_ID,
+      // A client would fence this broker with the epoch of a true leader.
+      leaderEpoch: -1,
     })),
   }))
   const brokers = [{ nodeId: SHARED_BROKER_ID, host: address.host, port: address.port, rack: null }]

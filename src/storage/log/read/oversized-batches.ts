@@ -1,13 +1,16 @@
 /**
  * Limits the memory of batches that exceed what their fetch has reserved.
  *
- * A fetch returns its first batch whatever the size (KIP-74), and holds it until the consumer has read it. Three rules
+ * A fetch returns its first batch whatever the size (KIP-74), and holds it until the consumer has read it. Four rules
  * keep stalled consumers from taking all memory, and from starving the others:
  *
  * 1. A batch may take at most half of the free bytes, so large batches leave memory for smaller ones.
  * 2. One batch at a time is exempt, so a batch of any size is served in its turn.
  * 3. The turn belongs to the connection, so a consumer keeps its place when its fetch times out.
+ * 4. Half of the bytes are kept for consumers that have just sent a request. A frozen one sends none, and the others do when their
+ *    fetches time out.
  */
+import type { Clock } from '../../../runtime/clock.ts'
 import type { OversizedBatchGate } from './read-outcome.ts'
 
 /** One fetch's claim on the memory for oversized batches. The fetch holds admitted memory until `release`. */
@@ -20,14 +23,24 @@ export interface BatchClaim extends OversizedBatchGate {
   release(): void
 }
 
+/** For how long a request shows that its consumer is running. */
+export const RECENT_REQUEST_MS = 1_000
+
+interface Consumer {
+  /** The monotonic time of its last request. */
+  readonly lastActiveMs: number
+}
+
 interface Holder {
-  readonly connection: object
+  readonly connection: Consumer
   heldBytes: number
   /** The smallest batch that was refused since the last wait, or 0. */
   refusedBytes: number
 }
 
 export class OversizedBatches {
+  readonly #keptBytes: number
+  readonly #clock: Pick<Clock, 'monotonicMs'>
   #freeBytes: number
   #exempt: Holder | null = null
   readonly #waiting = new Map<Holder, () => void>()
@@ -36,7 +49,9 @@ export class OversizedBatches {
   #nextTurn = 0
   #hasRefused = false
 
-  constructor(sizeBytesMax: number) {
+  constructor(sizeBytesMax: number, clock: Pick<Clock, 'monotonicMs'>) {
+    this.#keptBytes = sizeBytesMax / 2
+    this.#clock = clock
     this.#freeBytes = sizeBytesMax
   }
 
@@ -47,7 +62,7 @@ export class OversizedBatches {
     return wasShort
   }
 
-  claim(connection: object): BatchClaim {
+  claim(connection: Consumer): BatchClaim {
     const holder: Holder = { connection, heldBytes: 0, refusedBytes: 0 }
     return {
       admitsOversized: (sizeBytes) => {
@@ -79,7 +94,8 @@ export class OversizedBatches {
   #tryHold(holder: Holder, sizeBytes: number): boolean {
     const addedBytes = sizeBytes - holder.heldBytes
     if (addedBytes <= 0 || this.#exempt === holder) return true
-    if (addedBytes <= this.#freeBytes / 2) {
+    const isRunning = this.#clock.monotonicMs() - holder.connection.lastActiveMs < RECENT_REQUEST_MS
+    if (addedBytes <= (this.#freeBytes - (isRunning ? 0 : this.#keptBytes)) / 2) {
       this.#freeBytes -= addedBytes
       holder.heldBytes = sizeBytes
       return true

@@ -5,7 +5,7 @@ import {
   ABSENT_MEMBERS_LEASE_MS,
   AbsentMembers,
 } from '../../../../src/broker/coordinators/groups/absent-members.ts'
-import { memberRedirect } from '../../../../src/broker/handlers/kafkajs/member-redirect.ts'
+import { MemberRedirect } from '../../../../src/broker/handlers/kafkajs/member-redirect.ts'
 import { emptyImage } from '../../../../src/coordination/metadata/image/image.ts'
 import { errorCode } from '../../../../src/protocol/errors.ts'
 import { fetch } from '../../../../src/protocol/messages/fetch.ts'
@@ -15,6 +15,7 @@ class TestClock {
   nowMs = 0
   readonly timers = new Set<{ dueMs: number; callback: () => void }>()
   monotonicMs = () => this.nowMs
+  endOfTurn = (callback) => queueMicrotask(callback)
 
   schedule(delayMs: number, callback: () => void) {
     const timer = { dueMs: this.nowMs + delayMs, callback }
@@ -118,7 +119,7 @@ describe('the list of absent members', () => {
       absent: { assignment: assignmentOf({ t: [1] }) },
     }
     const members = Object.entries(differences).map(([memberId, one]) => ({ memberId, ...lookalike, ...one }))
-    expect(list.onList({ brokerId: 2, members })).toEqual(['id', 'host', 'topic', 'absent'])
+    expect(list.onList({ brokerId: 2, members, rebalancing: [] })).toEqual(['id', 'host', 'topic', 'absent'])
   })
 
   it.each([{ isr: [1, 2, 3] }, { leader: 2 }, { isEnabled: false }])(
@@ -167,7 +168,8 @@ describe('the list of absent members', () => {
     const { clock, list, listed } = successor()
     const request = {
       brokerId: 2,
-      members: [{ memberId: 'm', clientId: 'c', clientHost: '/::1', isUnique: true }],
+      members: [{ memberId: 'm', clientId: 'c', clientHost: '/::1', assignment: assignmentOf({ t: [0] }), isUnique: true }],
+      rebalancing: [],
     }
     for (let i = 0; i < 2; i++) {
       list.onList(request)
@@ -185,7 +187,7 @@ describe('a fetch', () => {
     const member = { memberId: 'm', coordinatorEpoch: 1, assignment: assignmentOf({ t: [0, 1] }) }
     const absent = [member]
     const ofClient = (clientId, host) => (clientId === 'c' && host === '/::1' ? absent : [])
-    const interceptor = memberRedirect({ world: { clock }, absentMembers: { ofClient } })
+    const interceptor = new MemberRedirect({ world: { clock }, absentMembers: { ofClient } })
     const connection = { softwareName: 'unknown' }
 
     /** Returns the error code of the first partition, or 0 if the fetch reaches its handler. */
@@ -204,7 +206,7 @@ describe('a fetch', () => {
         ...context,
       }
       if (interceptor.onRequest(request, call)) codes.push(0)
-      interceptor.onComplete(call)
+      interceptor.onResponse({}, call)
       expect(codes).toHaveLength(1)
       return codes[0]
     }

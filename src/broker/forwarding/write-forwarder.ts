@@ -1,4 +1,4 @@
-/** Finds the leader for a forwarded write, sends the write there, and decides for how long to retry after a failure. */
+/** Sends forwarded writes through the router, and decides for how long to retry each after a failure. */
 import type { PartitionImage } from '../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { AppendAttempt } from '../../protocol/extensions/forwarding-tags.ts'
@@ -6,21 +6,17 @@ import { limits } from '../../runtime/limits.ts'
 import type { Counter, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { World } from '../../runtime/world.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
-import { BrokerChannel, type BrokerConnection, type ChannelServices } from '../peers/broker-channel.ts'
-import {
-  authorizesClient,
-  type ForwardedWrite,
-  type LeaderHint,
-  type LeaderResponse,
-  sendWrites,
-} from './forwarded-write.ts'
+import type { BrokerConnection, ChannelServices } from '../peers/broker-channel.ts'
+import { type ForwardedWrite, type LeaderResponse, sendWrites } from './forwarded-write.ts'
+import type { Router } from './router.ts'
 
 /** How long a write is retried while its sequence is out of order. */
 export const FORWARD_SEQUENCE_WAIT_MS = 2_000
 
 export type Route = number | 'local' | 'no-leader' | 'deleted'
 
-export interface RouterServices extends ChannelServices {
+export interface WriteServices extends ChannelServices {
+  readonly router: Router
   readonly world: Pick<World, 'clock' | 'log' | 'random'>
   readonly partitions: Pick<PartitionRegistry, 'byTopicId'>
 }
@@ -44,41 +40,16 @@ export function isRetriable(code: number): boolean {
   return RETRIABLE.has(code)
 }
 
-export class LeaderRouter {
-  readonly channel: BrokerChannel<readonly ForwardedWrite[], Responses>
-  /**
-   * Set while this broker's metadata does not advance. The broker then routes no write to itself, even if its image names it as
-   * leader.
-   */
-  isMetadataStale = false
-  waitMsMax: number = limits.forwardWaitMsMax
-  readonly #services: () => RouterServices
+export class WriteForwarder {
+  readonly #services: () => WriteServices
   readonly #forwarded: Counter
-  /** These three maps are keyed by the partition's image, so any change to the partition drops its entries. */
-  readonly #hints = new WeakMap<PartitionImage, LeaderHint>()
+  /** These two maps are keyed by the partition's image, so any change to the partition drops its entries. */
   /** The offset of the last forwarded write that has committed. */
   readonly #committed = new WeakMap<PartitionImage, number>()
   readonly #outages = new WeakMap<PartitionImage, { readonly sinceMs: number; readonly lastMs: number }>()
 
-  constructor(services: () => RouterServices, metrics: MetricsRegistry) {
+  constructor(services: () => WriteServices, metrics: MetricsRegistry) {
     this.#services = services
-    this.channel = new BrokerChannel(
-      services,
-      'forwarding',
-      async (connection, requests) => {
-        if (!this.mayForwardTo(connection)) return []
-        const { clock, random } = services().world
-        const send = (writes: readonly ForwardedWrite[]): Promise<Responses> => {
-          const requestId = random.below(2 ** 21) * 2 ** 32 + random.below(2 ** 32)
-          return sendWrites(connection, writes, clock.monotonicMs(), (write) =>
-            this.#attemptFor(write, requestId),
-          )
-        }
-        return await Promise.all(requests.map(send))
-      },
-      undefined,
-      limits.forwardConnectionsPerBrokerMax,
-    )
     this.#forwarded = metrics.counter(
       'sluice_produce_forwarded_total',
       "Writes to a partition that this broker passed on, and that the partition's leader acknowledged.",
@@ -89,33 +60,22 @@ export class LeaderRouter {
   route(write: ForwardedWrite, attempt: number): Route {
     const partition = this.#partitionOf(write)
     if (partition === undefined) return 'deleted'
-    const { config } = this.#services()
-    const leaderId = this.#hints.get(partition)?.leaderId ?? partition.leader
-    if (!this.isMetadataStale) {
-      if (leaderId < 0) return 'no-leader'
-      return leaderId === config.nodeId ? 'local' : leaderId
-    }
-
-    // Any other broker names the leader in its response. Every second attempt tries one, in case the known leader is gone.
-    if (leaderId >= 0 && leaderId !== config.nodeId && attempt % 2 === 0) return leaderId
-    return this.otherBroker(attempt >> 1) ?? 'no-leader'
-  }
-
-  /** Each of the other brokers in turn. */
-  otherBroker(turn: number): number | undefined {
-    const { config, quorum } = this.#services()
-    const others = [...quorum.image.brokers.keys()].filter((id) => id !== config.nodeId)
-    return others[turn % others.length]
-  }
-
-  /** If this broker's metadata is stale, so are its ACLs. The peer must then authorize the client again. */
-  mayForwardTo(peer: BrokerConnection): boolean {
-    return !this.isMetadataStale || authorizesClient(peer)
+    const { config, router } = this.#services()
+    const leaderId = router.locate(partition, attempt)
+    if (leaderId < 0) return 'no-leader'
+    return leaderId === config.nodeId ? 'local' : leaderId
   }
 
   /** A write without a response may have been stored all the same. */
   async send(brokerId: number, writes: readonly ForwardedWrite[]): Promise<Responses> {
-    const responses: Responses = (await this.channel.send(brokerId, writes)) ?? new Map()
+    const { router, world } = this.#services()
+    const exchange = (peer: BrokerConnection): Promise<Responses> => {
+      const requestId = world.random.below(2 ** 21) * 2 ** 32 + world.random.below(2 ** 32)
+      return sendWrites(peer, writes, world.clock.monotonicMs(), (write) =>
+        this.#attemptFor(write, requestId),
+      )
+    }
+    const responses: Responses = (await router.sendPooled(brokerId, exchange)) ?? new Map()
     for (const [write, { errorCode: code, baseOffset, currentLeader }] of responses) {
       const partition = this.#partitionOf(write)
       if (partition === undefined) continue
@@ -123,8 +83,7 @@ export class LeaderRouter {
         this.#forwarded.add()
         if (write.origin.acks === ACKS_ALL) this.#committed.set(partition, baseOffset)
         this.onRecovered(write)
-      } else if (currentLeader.leaderEpoch > (this.#hints.get(partition) ?? partition).leaderEpoch)
-        this.#hints.set(partition, currentLeader)
+      } else router.onLeaderHint(partition, currentLeader)
     }
     return responses
   }
@@ -134,14 +93,15 @@ export class LeaderRouter {
    * gets the real error instead of a timeout.
    */
   mayRetry(write: ForwardedWrite): boolean {
-    const nowMs = this.#services().world.clock.monotonicMs()
+    const { world, router } = this.#services()
+    const nowMs = world.clock.monotonicMs()
     if (write.origin.deadlineMs - nowMs < 2 * limits.forwardBackoff.maxMs && write.failedSinceMs !== null)
       return false
 
     // After a metadata refresh, a kafkajs batch can overtake its predecessor, which another broker is still forwarding.
     if (write.errorCode === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && write.mayBeKafkajs) {
       write.outOfOrderSinceMs ??= nowMs
-      return nowMs - write.outOfOrderSinceMs < Math.min(this.waitMsMax, FORWARD_SEQUENCE_WAIT_MS)
+      return nowMs - write.outOfOrderSinceMs < Math.min(router.waitMsMax, FORWARD_SEQUENCE_WAIT_MS)
     }
 
     const partition = this.#partitionOf(write)
@@ -152,9 +112,9 @@ export class LeaderRouter {
     const isOngoing = outage !== undefined && nowMs - outage.lastMs < limits.forwardWaitMsMax
     const sinceMs = Math.min(write.failedSinceMs, isOngoing ? outage.sinceMs : nowMs)
     this.#outages.set(partition, { sinceMs, lastMs: nowMs })
-    if (nowMs - sinceMs < Math.min(this.waitMsMax, limits.forwardWaitMsShort)) return true
+    if (nowMs - sinceMs < Math.min(router.waitMsMax, limits.forwardWaitMsShort)) return true
     // Another gateway may reach the leader that this one cannot.
-    return write.mustNotFailEarly && nowMs - sinceMs < this.waitMsMax && !write.origin.hasOtherGateway
+    return write.mustNotFailEarly && nowMs - sinceMs < router.waitMsMax && !write.origin.hasOtherGateway
   }
 
   /** Call when a retried write has succeeded. */
@@ -168,7 +128,7 @@ export class LeaderRouter {
    */
   #attemptFor(write: ForwardedWrite, requestId: number): AppendAttempt {
     const partition = this.#partitionOf(write)
-    const leaderEpoch = partition === undefined ? -1 : (this.#hints.get(partition) ?? partition).leaderEpoch
+    const leaderEpoch = partition === undefined ? -1 : this.#services().router.leaderEpochOf(partition)
     const replica = this.#services().partitions.byTopicId(write.topicId, write.index)
     const highWatermark = typeof replica === 'number' ? 0 : replica.log.highWatermark
     const offset = Math.max(highWatermark, (partition && this.#committed.get(partition)) ?? 0)

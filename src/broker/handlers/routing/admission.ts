@@ -2,6 +2,7 @@
  * Decides with a connection's first request whether its client sees the cluster as one broker, and turns such clients away while
  * this node cannot serve them. Their balancer then leads them to another node.
  */
+
 import { assert } from '../../../common/assert.ts'
 import {
   hasBrokenLink,
@@ -10,17 +11,19 @@ import {
 } from '../../../coordination/metadata/describe/shared-address.ts'
 import type { Tagged } from '../../../protocol/extensions/forwarding-tags.ts'
 import { readNamedNode } from '../../../protocol/extensions/handshake-tags.ts'
+import { addPartitionsToTxn } from '../../../protocol/messages/add-partitions-to-txn.ts'
 import { apiVersions } from '../../../protocol/messages/api-versions.ts'
 import { type FetchRequest, fetch } from '../../../protocol/messages/fetch.ts'
 import { metadata } from '../../../protocol/messages/metadata.ts'
+import { type ProduceRequest, produce } from '../../../protocol/messages/produce.ts'
 import { RateLimitedWarning } from '../../../runtime/rate-limited-warning.ts'
 import { type Address, parseEndpoint } from '../../config/endpoints.ts'
 import type { Call } from '../../requests/call.ts'
 import type { RequestContext, RequestInterceptor } from '../../requests/interceptor.ts'
 import type { BrokerServices } from '../common/services.ts'
-import { maxSharedVersion } from './routes.ts'
+import { maxSharedVersion, ROUTES } from './routes.ts'
 
-type Services = Pick<BrokerServices, 'world' | 'config' | 'quorum' | 'legacyProducers'>
+type Services = Pick<BrokerServices, 'world' | 'config' | 'quorum' | 'gateway'>
 
 /** The longest name in DNS. */
 const HOST_LENGTH_MAX = 253
@@ -31,6 +34,13 @@ function parseNamedAddress(text: string): Address | null {
   if (!parsed.ok || text.includes('/')) return null
   const { host, port } = parsed.value
   return port > 0 && host.length <= HOST_LENGTH_MAX && HOST.test(host) ? { host, port } : null
+}
+
+/** kafkajs repeats these requests if their connection closes. At any other request, its transaction fails. */
+function isRetriedInTransaction({ api, request }: RequestContext): boolean {
+  return api.key === produce.key
+    ? (request as ProduceRequest).transactionalId !== null
+    : api.key === addPartitionsToTxn.key
 }
 
 export class SharedAdmission implements RequestInterceptor {
@@ -65,21 +75,29 @@ export class SharedAdmission implements RequestInterceptor {
       call.disconnect('this node does not serve a shared address now')
       return false
     }
-    if (api.key !== fetch.key) return true
+    // A stopping node has kept this connection open to close it here (`send-away.ts`).
+    if (this.#services.gateway.isStopping && connection.canRespond && isRetriedInTransaction(call)) {
+      call.disconnect('this node is stopping')
+      return false
+    }
 
-    const { replicaId, topics } = request as FetchRequest
-    if (replicaId >= 0) return this.#refuse(call, 'brokers cannot replicate through it')
-    // A leader would name a replica in the client's rack, which this client does not know.
-    Object.assign(request as FetchRequest, { rackId: '' })
+    const route = ROUTES[api.name]
+    if (api.key === fetch.key) {
+      if ((request as FetchRequest).replicaId >= 0)
+        return this.#refuse(call, 'brokers cannot replicate through it')
+      // A leader would name a replica in the client's rack, which this client does not know.
+      Object.assign(request as FetchRequest, { rackId: '' })
+    }
     // This view has no leader epochs, but sarama sends 0 for them.
-    for (const { partitions } of topics)
-      for (const one of partitions) Object.assign(one, { currentLeaderEpoch: -1 })
+    if (api.key === fetch.key || (route?.at === 'leaders' && connection.namedNodeId === null))
+      for (const { partitions } of (request as FetchRequest).topics)
+        for (const one of partitions) Object.assign(one, { currentLeaderEpoch: -1 })
     return true
   }
 
   #serves({ namedAddress }: RequestContext['connection'], isFirst: boolean): boolean {
-    const { quorum, config, legacyProducers } = this.#services
-    if (!this.#isMetadataCurrent() || (isFirst && legacyProducers.gateway.isStopping)) return false
+    const { quorum, config, gateway } = this.#services
+    if (!this.#isMetadataCurrent() || (isFirst && gateway.isStopping)) return false
     // A tunnel leads to no other node, so its clients keep what this one can reach.
     return namedAddress !== null || !hasBrokenLink(quorum.image, config.nodeId)
   }
@@ -92,7 +110,7 @@ export class SharedAdmission implements RequestInterceptor {
     else {
       connection.sharedAddress = parseNamedAddress(namedAddress)
       if (connection.sharedAddress === null)
-        return `the client id must end in ;sluice.address=HOST:PORT, and has the address ${JSON.stringify(namedAddress.slice(0, 100))}`
+        return `the client id must contain ;sluice.address=HOST:PORT, and has the address ${JSON.stringify(namedAddress.slice(0, 100))}`
     }
 
     // The usual view is no fallback. Its addresses may lead to another cluster, or make kafkajs drop records.

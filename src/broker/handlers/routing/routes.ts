@@ -1,13 +1,16 @@
 /**
- * Where each API is served for a client of a shared address, and up to which version.
+ * Where each API is served for a client of a shared address or a gateway, and up to which version.
  *
- * The newer versions would need leader epochs, leader hints or KIP-890, none of which one broker can offer for many.
+ * A shared address offers at least what Kafka 2.3 does. The newer versions would need topic ids, leader hints or KIP-890, none of
+ * which one broker can offer for many.
  *
  * Sluice's own client names a node in its handshake, and sees the true brokers and the topics' ids. Its requests that concern one
  * node go to that node.
  */
 import { OFFSETS_TOPIC } from '../../../coordination/metadata/topic-name.ts'
 import { TRANSACTIONS_TOPIC } from '../../coordinators/transactions/add-partitions.ts'
+import { LAST_LEGACY_TRANSACTION_VERSION } from '../../forwarding/legacy-producers.ts'
+import type { Call } from '../common/handler.ts'
 
 export interface CoordinatorRoute {
   readonly at: 'coordinator'
@@ -18,24 +21,40 @@ export interface CoordinatorRoute {
   readonly results?: string
   /** The coordinator may hold the request for as long as a rebalance lasts. */
   readonly isLongPoll?: boolean
-  /** A copy that arrives late could act on the next transaction, so a request without a response is not sent again. */
-  readonly isSentOnce?: boolean
+  /** A client may send the request and disconnect at once. */
+  readonly outlivesClient?: boolean
+  /** For a request within a transaction: its field with the transactional id. A late copy of it is refused. */
+  readonly transactionalId?: string
+}
+
+export interface LeadersRoute {
+  readonly at: 'leaders'
+  /** The fields that name a topic and a partition, in the request and the response. */
+  readonly topicKey: string
+  readonly indexKey: string
 }
 
 export interface ListRoute {
-  readonly at: 'all nodes'
+  readonly at: 'all coordinators'
   readonly topic: string
   /** The response's list, and the field that identifies its entries. */
   readonly results: string
   readonly key: string
 }
 
-/** The handlers themselves forward to the leaders and to the controller. */
+/** The handlers themselves forward records, and requests for the controller. */
 export type Route = {
   readonly maxVersion?: number
+  /** A gateway follows the route too, up to this version. */
+  readonly maxGatewayVersion?: number
   /** Replaces the route, and lifts its limit on versions, for a client that has named a node. */
   readonly ifNamed?: 'here' | 'named node'
-} & ({ readonly at: 'here' | 'leaders' | 'controller' | 'nowhere' } | CoordinatorRoute | ListRoute)
+} & (
+  | { readonly at: 'here' | 'records' | 'controller' | 'log dirs' | 'nowhere' }
+  | LeadersRoute
+  | CoordinatorRoute
+  | ListRoute
+)
 
 const here: Route = { at: 'here' }
 const controller: Route = { at: 'controller' }
@@ -44,13 +63,19 @@ const perNode = { ifNamed: 'named node' } as const
 const onlyPerNode: Route = { ...nowhere, ...perNode }
 const group: CoordinatorRoute = { at: 'coordinator', topic: OFFSETS_TOPIC, key: 'groupId' }
 const transaction: CoordinatorRoute = { at: 'coordinator', topic: TRANSACTIONS_TOPIC, key: 'transactionalId' }
-const inTransaction: Route = { ...transaction, isSentOnce: true, maxVersion: 3 }
+const leaders: LeadersRoute = { at: 'leaders', topicKey: 'name', indexKey: 'partitionIndex' }
+/** kafkajs does not retry these requests, so a gateway hides a move of their coordinator. */
+const inTransaction = {
+  transactionalId: 'transactionalId',
+  maxVersion: 3,
+  maxGatewayVersion: LAST_LEGACY_TRANSACTION_VERSION,
+} as const
 
 export const ROUTES: Readonly<Record<string, Route>> = {
   ApiVersions: { ...here, ...perNode },
   SaslHandshake: here,
   SaslAuthenticate: here,
-  Metadata: { at: 'here', maxVersion: 6, ifNamed: 'here' },
+  Metadata: { at: 'here', maxVersion: 8, ifNamed: 'here' },
   FindCoordinator: { at: 'here', maxVersion: 3 },
   DescribeConfigs: { ...here, ...perNode },
   ListConfigResources: here,
@@ -62,30 +87,38 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   ListPartitionReassignments: here,
   DescribeHealth: { ...here, ...perNode },
 
-  Produce: { at: 'leaders', maxVersion: 7 },
-  Fetch: { at: 'leaders', maxVersion: 11 },
-  ListOffsets: { at: 'leaders', maxVersion: 3, ...perNode },
-  DeleteRecords: { at: 'leaders', maxVersion: 1 },
+  Produce: { at: 'records', maxVersion: 7 },
+  Fetch: { at: 'records', maxVersion: 11 },
+  ListOffsets: { ...leaders, maxVersion: 5, maxGatewayVersion: 3, ...perNode },
+  DeleteRecords: { ...leaders, maxVersion: 1, maxGatewayVersion: 1 },
+  OffsetForLeaderEpoch: { ...leaders, topicKey: 'topic', indexKey: 'partition', maxVersion: 3, ...perNode },
+  DescribeLogDirs: { at: 'log dirs', ...perNode },
+  AlterReplicaLogDirs: { at: 'log dirs', ...perNode },
 
   JoinGroup: { ...group, isLongPoll: true },
   SyncGroup: { ...group, isLongPoll: true },
   Heartbeat: group,
-  LeaveGroup: group,
+  LeaveGroup: { ...group, outlivesClient: true },
   OffsetCommit: { ...group, maxVersion: 8 },
   OffsetFetch: { ...group, maxVersion: 7 },
   OffsetDelete: group,
   DescribeGroups: { ...group, key: 'groups', results: 'groups' },
   DeleteGroups: { ...group, key: 'groupsNames', results: 'results' },
-  TxnOffsetCommit: { ...group, isSentOnce: true, maxVersion: 3 },
+  TxnOffsetCommit: { ...group, ...inTransaction },
   InitProducerId: { ...transaction, maxVersion: 4 },
-  AddPartitionsToTxn: { ...inTransaction, key: 'v3AndBelowTransactionalId' },
-  AddOffsetsToTxn: inTransaction,
-  EndTxn: inTransaction,
+  AddPartitionsToTxn: {
+    ...transaction,
+    ...inTransaction,
+    key: 'v3AndBelowTransactionalId',
+    transactionalId: 'v3AndBelowTransactionalId',
+  },
+  AddOffsetsToTxn: { ...transaction, ...inTransaction },
+  EndTxn: { ...transaction, ...inTransaction },
   DescribeTransactions: { ...transaction, key: 'transactionalIds', results: 'transactionStates' },
 
-  ListGroups: { at: 'all nodes', topic: OFFSETS_TOPIC, results: 'groups', key: 'groupId', ...perNode },
+  ListGroups: { at: 'all coordinators', topic: OFFSETS_TOPIC, results: 'groups', key: 'groupId', ...perNode },
   ListTransactions: {
-    at: 'all nodes',
+    at: 'all coordinators',
     topic: TRANSACTIONS_TOPIC,
     results: 'transactionStates',
     key: 'transactionalId',
@@ -131,11 +164,8 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   DeleteShareGroupOffsets: onlyPerNode,
 
   // These concern one node, and other clients cannot choose it.
-  OffsetForLeaderEpoch: onlyPerNode,
   DescribeProducers: onlyPerNode,
   WriteTxnMarkers: onlyPerNode,
-  DescribeLogDirs: onlyPerNode,
-  AlterReplicaLogDirs: onlyPerNode,
   CheckNode: onlyPerNode,
   Explain: onlyPerNode,
   Usage: onlyPerNode,
@@ -170,5 +200,18 @@ export function maxSharedVersion(apiName: string, namesNode: boolean): number {
 /** Whether ForwardRequest may carry the API. */
 export function isForwardable(apiName: string): boolean {
   const { at, ifNamed } = ROUTES[apiName] ?? nowhere
-  return at === 'coordinator' || at === 'all nodes' || ifNamed === 'named node'
+  return at === 'coordinator' || at === 'leaders' || ifNamed === 'named node'
+}
+
+/** Where the request of this call is served. A request is forwarded only once, so none can loop. */
+export function destinationOf(
+  route: Route,
+  { broker, connection, apiVersion, forwardedFor }: Call<never>,
+): Route['at'] | 'named node' {
+  const { view, namedNodeId } = connection
+  if (view === 'cluster' || forwardedFor !== undefined) return 'here'
+  if (view === 'gateway')
+    return apiVersion <= (route.maxGatewayVersion ?? -1) && broker.gateway.isForwarding ? route.at : 'here'
+  if (namedNodeId === null || route.ifNamed === undefined) return route.at
+  return namedNodeId < 0 ? 'here' : route.ifNamed
 }
