@@ -80,6 +80,11 @@ export const interop: Suite = {
       needs: 'Java, Maven, Python, the npm registry',
       duration: MINUTES,
     },
+    'shared-address': {
+      summary: "Runs sarama's defaults, kafka-go, Java's admin client and librdkafka at a shared address",
+      needs: 'Java, Maven, Python, Go',
+      duration: MINUTES,
+    },
     sinks: {
       summary: "Reads the sinks' files with pyarrow, DuckDB and Apache Avro",
       needs: 'the connector servers, Python with pyarrow, duckdb, avro, fastavro and cramjam',

@@ -1,10 +1,12 @@
 /** What is measured, in order. */
+
 import { backlog, bulkWrites, KAFKAJS_PATHS, restart, singleRecords } from './applications.ts'
 import { fastClient, history, smallBatches, steadyStream, throughput } from './bulk.ts'
 import { capacity, commits } from './capacity.ts'
 import { footprint, gracefulShutdown, metadataOfAll } from './footprint.ts'
 import { SMALL_RECORDS } from './loads.ts'
 import { memory } from './memory.ts'
+import { rebalance } from './rebalance.ts'
 import type { Scenario } from './scenario.ts'
 
 /** The scenarios whose figures the manual states. */
@@ -18,6 +20,7 @@ export const MANUAL_SCENARIOS: readonly Scenario[] = [
     measureMs: 25_000,
     openFloor: undefined,
   },
+  rebalance,
   bulkWrites,
   backlog,
   fastClient,

@@ -14,6 +14,7 @@ const KAFKAJS_CLOUD = 'kafkajs, single records, cloud disk'
 const REPLACEMENT = 'replacement, single records, local disk'
 const CAPACITY = 'Capacity for single sends, local disk'
 const CAPACITY_CLOUD = 'Capacity for single sends, cloud disk'
+const REBALANCE = 'kafkajs rebalance'
 const COMMITS = 'Offset commits'
 const BULK_WRITES = 'kafkajs, bulk writes'
 const BACKLOG = 'kafkajs, reading a backlog'
@@ -135,6 +136,7 @@ export const SECTIONS: Readonly<Record<string, Readonly<Record<string, (run: Run
         [IDLE_MEMORY]: 'Idle memory',
         [`${KAFKAJS}, broker CPU`]: 'A single kafkajs send and its commit, on three nodes',
         [`${KAFKAJS}, acknowledgement p50`]: 'Time until that send is acknowledged, p50',
+        [`${REBALANCE}, a member joins`]: 'A kafkajs group takes in a new member',
         [`${CAPACITY}, rate`]: 'Capacity of three nodes for single sends',
         [`${SMALL_BATCHES}, rate`]: 'Small batches to 100 partitions of one node',
         [`${LARGE_BATCHES}, rate`]: 'Large batches to one node',
@@ -153,6 +155,8 @@ export const SECTIONS: Readonly<Record<string, Readonly<Record<string, (run: Run
           'end-to-end p99',
         ]),
       }),
+    rebalance: (run) =>
+      table(run, BESIDE_KAFKA, labelsOf(REBALANCE, 'Rebalance', ['a member joins', 'a member leaves'])),
     capacity: (run) =>
       table(run, BESIDE_KAFKA, {
         ...labelsOf(CAPACITY, 'Single sends', CLOSED_LOOP),

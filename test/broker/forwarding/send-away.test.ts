@@ -1,6 +1,8 @@
 /** A broker that shuts down sends its kafkajs producers to other gateways, and no send is lost, repeated or rejected. */
+
 import { describe, expect, it } from 'vitest'
 import { LOOKUP_WAIT_MS, PAUSE_WAIT_MS } from '../../../src/broker/forwarding/send-away.ts'
+import { SHARED_BROKER_ID } from '../../../src/protocol/extensions/index.ts'
 import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
 import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
 import { forwardingCluster, restartEach, undoFeature } from './support.ts'
@@ -126,6 +128,50 @@ describe('a producer that has looked up the coordinator of its transactions here
   it('delays the shutdown only for a limited time', async () => {
     const { timed, stopping } = await afterLookup()
     expect((await timed(stopping)).ms).toBeLessThan(LOOKUP_WAIT_MS + 500)
+  })
+})
+
+describe('a transactional producer at a shared address', () => {
+  async function whileStopping() {
+    const cluster = await forwardingCluster({ extraBrokers: 1 })
+    const transaction = await cluster.transactional()
+    await cluster.move([2, 3, 1], 0, '__transaction_state')
+    const connection = cluster.connect(4, 'app;sluice.address=localhost:19092')
+    await cluster.run(connection.request(findCoordinator, 2, { key: 'payments', keyType: 1 }))
+    await cluster.run(transaction.begin(connection))
+    await cluster.run(connection.send('a', { ...transaction.batch, baseSequence: 0 }))
+    const stopping = cluster.simulation.node(4).stop()
+    // By now the controller has fenced the node.
+    await cluster.simulation.pass(2_000)
+    return { ...cluster, ...transaction, connection, stopping }
+  }
+
+  it('commits, and loses its connection only at the next request that kafkajs retries', async () => {
+    const { run, timed, read, begin, end, connection, stopping } = await whileStopping()
+    const { nodeId } = await run(connection.request(findCoordinator, 2, { key: 'payments', keyType: 1 }))
+    expect(nodeId).toBe(SHARED_BROKER_ID)
+    expect(await run(end(true, connection))).toBe('NONE')
+    expect(await run(begin(connection).catch(({ kind }) => kind))).toBe('closed')
+    expect((await timed(stopping)).ms).toBeLessThan(500)
+    expect(await read()).toEqual(['a'])
+  })
+
+  it('loses its connection at a write, which is not stored', async () => {
+    const { run, read, connect, batch, end, connection, stopping } = await whileStopping()
+    const sending = connection.send('b', { ...batch, baseSequence: 1 })
+    expect(await run(sending.catch(({ kind }) => kind))).toBe('closed')
+    await run(stopping)
+    await run(end(true, connect(2)))
+    expect(await read()).toEqual(['a'])
+  })
+
+  it('gets the response to a commit that is still on its way when the wait for it ends', async () => {
+    const { run, simulation, read, end, connection, stopping } = await whileStopping()
+    await simulation.pass(LOOKUP_WAIT_MS - 2_100)
+    simulation.node(2).freeze(1_000)
+    expect(await run(end(true, connection))).toBe('NONE')
+    await run(stopping)
+    expect(await read()).toEqual(['a'])
   })
 })
 

@@ -1,5 +1,7 @@
 /** Clients that reach the cluster through one address see one broker, and any node serves all their requests. */
+
 import { describe, expect, it, vi } from 'vitest'
+import { FORWARD_TIMEOUT_MS } from '../../../src/broker/forwarding/router.ts'
 import { handlers } from '../../../src/broker/handlers/index.ts'
 import { ROUTES } from '../../../src/broker/handlers/routing/routes.ts'
 import { encodeToBuffer } from '../../../src/protocol/codec/compile.ts'
@@ -17,6 +19,7 @@ import { findCoordinator } from '../../../src/protocol/messages/find-coordinator
 import { heartbeat } from '../../../src/protocol/messages/heartbeat.ts'
 import { initProducerId } from '../../../src/protocol/messages/init-producer-id.ts'
 import { joinGroup } from '../../../src/protocol/messages/join-group.ts'
+import { leaveGroup } from '../../../src/protocol/messages/leave-group.ts'
 import { listGroups } from '../../../src/protocol/messages/list-groups.ts'
 import { listTransactions } from '../../../src/protocol/messages/list-transactions.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
@@ -136,13 +139,13 @@ describe('the view', () => {
     const software = { clientSoftwareName: 'librdkafka', clientSoftwareVersion: '2' }
     const { apiKeys, finalizedFeatures } = await run(connection.request(apiVersions, 3, software))
     const maxVersionOf = (key: number) => apiKeys.find(({ apiKey }) => apiKey === key)?.maxVersion
-    expect([produce, fetch, metadata, endTxn].map(({ key }) => maxVersionOf(key))).toEqual([7, 11, 6, 3])
+    expect([produce, fetch, metadata, endTxn].map(({ key }) => maxVersionOf(key))).toEqual([7, 11, 8, 3])
     const consumerGroupHeartbeatKey = 68
     expect(maxVersionOf(consumerGroupHeartbeatKey)).toBeUndefined()
     expect(finalizedFeatures).toEqual([])
 
-    expect(await run(outcomeOf(connection.request(metadata, 7, { topics: [] })))).toBe('closed')
-    expect(log()).toContain('Metadata version 7 is not offered there')
+    expect(await run(outcomeOf(connection.request(metadata, 9, { topics: [] })))).toBe('closed')
+    expect(log()).toContain('Metadata version 9 is not offered there')
     expect(await run(outcomeOf(tunnel().poll({ 0: 0 }, { replicaId: 0 })))).toBe('closed')
   })
 
@@ -159,7 +162,7 @@ describe('the view', () => {
     const { connect, run, simulation } = await forwardingCluster()
     const connection = connect(1, `app;sluice.address=${address}`)
     expect(await run(outcomeOf(connection.request(apiVersions, 2, {})))).toBe('closed')
-    expect(simulation.transcript.lines.join('\n')).toContain('must end in ;sluice.address=HOST:PORT')
+    expect(simulation.transcript.lines.join('\n')).toContain('must contain ;sluice.address=HOST:PORT')
   })
 
   it('is refused before the upgrade is finalized, because the advertised addresses may lead to another cluster', async () => {
@@ -213,6 +216,55 @@ it.each([`${'a'.repeat(253)}:1`, '[::1]:65535'])('accepts the address %s', async
   expect(await run(outcomeOf(connect(1, `app;sluice.address=${address}`).request(apiVersions, 2, {})))).toBe(
     'NONE',
   )
+})
+
+it.each([
+  [`app${SUFFIX}-client`, 'app-client'],
+  [`app${SUFFIX}-0`, 'app-0'],
+  ['app;sluice.address=[::1]:19092-StreamThread-1-consumer', 'app-StreamThread-1-consumer'],
+  [`app${SUFFIX};sluice.direct-server`, 'app-server'],
+  [`app;sluice.direct-1${SUFFIX}:2`, 'app-1:2'],
+])('takes the client id %s for %s and a tunnel', async (clientId, id) => {
+  const { connect, run } = await sharedCluster()
+  const connection = connect(4, clientId)
+  const { brokers } = await run(connection.request(metadata, 6, { topics: [] }))
+  expect(brokers).toMatchObject([{ nodeId: SHARED_BROKER_ID, port: 19_092 }])
+  await run(join(connection, 'a'))
+  const { groups } = await run(connection.request(describeGroups, 2, { groups: ['a'] }))
+  expect(groups[0].members).toMatchObject([{ clientId: id }])
+})
+
+it('delivers a LeaveGroup whose client disconnects at once', async () => {
+  const { tunnel, run, simulation } = await sharedCluster()
+  const { groupId, memberId } = await run(join(tunnel(), 'a'))
+  const leaving = tunnel()
+  await run(leaving.request(apiVersions, 2, {}))
+  void outcomeOf(leaving.request(leaveGroup, 1, { groupId, memberId }))
+  await simulation.pass(0.01)
+  leaving.disconnect()
+  await simulation.pass(500)
+  expect((await run(tunnel().request(describeGroups, 2, { groups: ['a'] }))).groups[0].members).toEqual([])
+})
+
+it('does not report a gap in the sequence behind a write that has timed out', async () => {
+  const { tunnel, run, simulation, read } = await sharedCluster()
+  const connection = tunnel()
+  await run(
+    connection.request(apiVersions, 3, { clientSoftwareName: 'librdkafka', clientSoftwareVersion: '2' }),
+  )
+  const { producerId, producerEpoch } = await run(
+    connection.request(initProducerId, 1, { transactionalId: null, transactionTimeoutMs: 0 }),
+  )
+  const send = (baseSequence: number, timeoutMs = 30_000) =>
+    connection.send(`v${baseSequence}`, { producerId, producerEpoch, baseSequence, request: { timeoutMs } })
+  await run(send(0))
+
+  simulation.node(1).freeze(Number.MAX_SAFE_INTEGER)
+  // After OUT_OF_ORDER_SEQUENCE_NUMBER, librdkafka would send both again under a new epoch, whether the first is stored or not.
+  expect(await run(Promise.all([send(1, 500), send(2)]))).toEqual(['REQUEST_TIMED_OUT', 'REQUEST_TIMED_OUT'])
+  expect(await run(Promise.all([send(1), send(2)]))).toEqual([1, 2])
+  expect(await run(send(4))).toBe('OUT_OF_ORDER_SEQUENCE_NUMBER')
+  expect(await read()).toEqual(['v0', 'v1', 'v2'])
 })
 
 it('serves a request without a coordinator itself', async () => {
@@ -385,40 +437,6 @@ it('commits a transaction through a node that has no part in it', async () => {
   expect(await read()).toEqual(['a'])
 })
 
-it('does not send the end of a transaction again if its response is lost', async () => {
-  const { tunnel, run, transactional, move, simulation } = await sharedCluster()
-  const { begin, end } = await transactional()
-  await move([2, 3, 1], 0, '__transaction_state')
-  const connection = tunnel()
-  await run(begin(connection))
-  simulation.node(2).freeze(Number.MAX_SAFE_INTEGER)
-  expect(await run(end(true, connection))).toBe('COORDINATOR_NOT_AVAILABLE')
-  expect(await run(end(true, connection))).toBe('NONE')
-})
-
-it('ignores the end of a transaction that arrives from a dead node during the next one', async () => {
-  const { tunnel, run, transactional, move, simulation, read } = await sharedCluster()
-  const { batch, begin, end } = await transactional()
-  await move([2, 3, 1], 0, '__transaction_state')
-  const first = tunnel()
-  await run(begin(first))
-  simulation.links.cut('node-4', 'node-2')
-  const lost = end(true, first).catch(({ kind }) => kind)
-  await simulation.pass(100)
-  simulation.node(4).kill()
-  expect(await run(lost)).toBe('closed')
-
-  const second = tunnel('app', 1)
-  expect(await run(end(true, second))).toBe('NONE')
-  await simulation.pass(5_000)
-  await run(begin(second))
-  await run(second.send('aborted', { ...batch, baseSequence: 0 }))
-  simulation.links.heal()
-  await simulation.pass(500)
-  expect(await run(end(false, second))).toBe('NONE')
-  expect(await read()).toEqual([])
-})
-
 it("applies the client's ACLs at the coordinator, and lets only a node claim its identity", async () => {
   const { tunnel, connect, run, admin, coordinatorOf } = await sharedCluster({
     'authorizer.class.name': 'StandardAuthorizer',
@@ -471,9 +489,9 @@ it('accepts no forwarded request for an API that has no coordinator, nor a malfo
     producerEpoch: 0,
     committed: true,
   })
-  const outdated = { ...client, brokerId: 2, brokerEpoch: 0n, apiKey: endTxn.key, apiVersion: 1, body }
-  expect(await run(outcomeOf(connect(1).request(forwardRequest, 0, outdated)))).toBe('STALE_BROKER_EPOCH')
-  const harmless = { ...outdated, apiKey: listGroups.key, apiVersion: 0, body: Buffer.alloc(0) }
+  const unclaimed = { ...client, apiKey: endTxn.key, apiVersion: 1, body }
+  expect(await run(outcomeOf(connect(1).request(forwardRequest, 0, unclaimed)))).toBe('STALE_BROKER_EPOCH')
+  const harmless = { ...unclaimed, apiKey: listGroups.key, apiVersion: 0, body: Buffer.alloc(0) }
   expect(await run(outcomeOf(connect(1).request(forwardRequest, 0, harmless)))).toBe('NONE')
   // Node 1 does not coordinate that partition, so its list would be incomplete.
   expect(await run(outcomeOf(connect(1).request(forwardRequest, 0, { ...harmless, partitions: [99] })))).toBe(
@@ -496,7 +514,7 @@ it('stops repeating a request when its client has left', async () => {
     port: 9092,
   })
   void commit(connection, 'a', 2n)
-  await simulation.pass(3_000)
+  await simulation.pass(FORWARD_TIMEOUT_MS + 1_000)
   expect(countDials()).toBeGreaterThan(1)
   client.kill()
   await simulation.pass(100)

@@ -1,6 +1,6 @@
 """Sends numbers with an idempotent producer until standard input ends, and prints each result.
 
-Arguments: BOOTSTRAP TOPIC PARTITIONS
+Arguments: BOOTSTRAP TOPIC PARTITIONS [KEY=VALUE...]
 """
 import itertools
 import select
@@ -17,7 +17,8 @@ def report(error, message):
 
 
 print("librdkafka", libversion()[0], file=sys.stderr)
-producer = Producer({"bootstrap.servers": bootstrap, "enable.idempotence": True, "on_delivery": report})
+config = dict(pair.split("=", 1) for pair in sys.argv[4:])
+producer = Producer({"bootstrap.servers": bootstrap, "enable.idempotence": True, "on_delivery": report, **config})
 for number in itertools.count():
     if select.select([sys.stdin], [], [], 0.002)[0]:
         break

@@ -1,20 +1,23 @@
 import { expect, it } from 'vitest'
-import { OversizedBatches } from '../../../src/storage/log/read/oversized-batches.ts'
+import { OversizedBatches, RECENT_REQUEST_MS } from '../../../src/storage/log/read/oversized-batches.ts'
 
-function hold(batches: OversizedBatches, sizeBytes: number, connection = {}) {
+const clock = { monotonicMs: () => RECENT_REQUEST_MS }
+const running = () => ({ lastActiveMs: 1 })
+
+function hold(batches: OversizedBatches, sizeBytes: number, connection = running()) {
   const claim = batches.claim(connection)
   return { claim, isAdmitted: claim.admitsOversized(sizeBytes) }
 }
 
 it('leaves room for small batches when large ones are refused', () => {
-  const batches = new OversizedBatches(40)
+  const batches = new OversizedBatches(40, clock)
   const admitted = [10, 10, 10, 10, 10, 1].map((sizeBytes) => hold(batches, sizeBytes).isAdmitted)
   expect(admitted).toEqual([true, true, true, true, false, true])
   expect([batches.takeShortage(), batches.takeShortage()]).toEqual([true, false])
 })
 
 it('serves batches above the whole limit one at a time, in the order of their waiting', () => {
-  const batches = new OversizedBatches(40)
+  const batches = new OversizedBatches(40, clock)
   const claims = [0, 1, 2, 3].map(() => hold(batches, 100).claim)
   const woken: number[] = []
   for (const index of [1, 2, 3]) claims[index].waitIfRefused(() => woken.push(index))
@@ -28,7 +31,7 @@ it('serves batches above the whole limit one at a time, in the order of their wa
 })
 
 it("keeps a connection's place from one fetch to the next, until it is served", () => {
-  const batches = new OversizedBatches(40)
+  const batches = new OversizedBatches(40, clock)
   const [impatient, patient] = [{}, {}]
   const woken: object[] = []
   const queue = (connection: object) => {
@@ -48,4 +51,12 @@ it("keeps a connection's place from one fetch to the next, until it is served", 
   queue(impatient)
   second.release()
   expect(woken[1]).toBe(patient)
+})
+
+it('keeps half of the bytes from consumers that have sent no request lately', () => {
+  const batches = new OversizedBatches(40, clock)
+  const frozen = [5, 5, 5, 5, 5].map((sizeBytes) => hold(batches, sizeBytes, { lastActiveMs: 0 }).isAdmitted)
+  // The fourth is the exempt one.
+  expect(frozen).toEqual([true, true, true, true, false])
+  expect(hold(batches, 10).isAdmitted).toBe(true)
 })

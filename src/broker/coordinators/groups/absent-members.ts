@@ -143,12 +143,12 @@ export class AbsentMembers {
   /** Repeats until no member is absent and every coordinator has loaded its groups. */
   #announce(): void {
     if (this.#isClosed) return
-    const { world, config, quorum } = this.#services()
-    const running = [...quorum.image.brokers.values()].filter(({ fenced }) => !fenced).map(({ id }) => id)
+    const { world, config } = this.#services()
+    const running = this.#runningIds
     const listed = <Member extends Parameters<typeof absenceOf>[0]>(members: readonly Member[]) =>
       members.slice(0, limits.absentMembersListedMax).map((member) => ({
         ...member,
-        isUnique: running.every((id) => this.#unique.get(id)?.has(absenceOf(member))),
+        isUnique: this.#isUnique(absenceOf(member), running),
       }))
     const successors = this.#coordinators(({ isr, replicas }) => isr.length < replicas.length)
     const request = {
@@ -176,6 +176,16 @@ export class AbsentMembers {
       .filter(([, partition]) => this.#isEnabled && partition.leader === config.nodeId && isWanted(partition))
       .map(([index]) => groups.at(index))
       .map((one) => (typeof one !== 'number' && one.phase === 'serving' ? one : null))
+  }
+
+  get #runningIds(): number[] {
+    return [...this.#services().quorum.image.brokers.values()]
+      .filter(({ fenced }) => !fenced)
+      .map(({ id }) => id)
+  }
+
+  #isUnique(absence: string, runningIds: readonly number[]): boolean {
+    return runningIds.every((id) => this.#unique.get(id)?.has(absence))
   }
 
   get #isEnabled(): boolean {
@@ -218,7 +228,7 @@ export class AbsentMembers {
     if (next) void this.#send(brokerId, next)
   }
 
-  /** A member that a broker names for the first time may count now, so the next list follows at once. */
+  /** Once the last broker has named a member, the next list follows at once. */
   #onResponse(brokerId: number, request: AbsentMembersRequest, uniqueIds: readonly string[]): void {
     const ids = new Set(uniqueIds)
     const absences = membersOf(request).flatMap((member) =>
@@ -226,6 +236,8 @@ export class AbsentMembers {
     )
     const known = this.#unique.get(brokerId)
     this.#unique.set(brokerId, new Set(absences))
-    if (absences.some((absence) => !known?.has(absence))) this.#announceSoon()
+    const running = this.#runningIds
+    if (absences.some((absence) => !known?.has(absence) && this.#isUnique(absence, running)))
+      this.#announceSoon()
   }
 }

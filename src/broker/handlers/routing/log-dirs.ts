@@ -36,11 +36,12 @@ async function describe(handler: Handler, request: Body, call: Call<unknown>): P
         ...result,
         logDir: `${nodeId}:${result.logDir}`,
       }))
-      return { errorCode: response.errorCode, results }
+      return { throttleTimeMs: 0, errorCode: response.errorCode, results }
     }),
   )
   return (
     responses.find((response) => response.errorCode !== 0) ?? {
+      throttleTimeMs: 0,
       errorCode: 0,
       results: responses.flatMap(({ results }) => results),
     }
@@ -57,5 +58,5 @@ async function alter(handler: Handler, request: Body, call: Call<unknown>): Prom
       (anyErrorResponse(handler.api, forNode, errorCode.LOG_DIR_NOT_FOUND, call.apiVersion) as Body)
     results.push(...(response.results as Body[]))
   }
-  return { results }
+  return { throttleTimeMs: 0, results }
 }

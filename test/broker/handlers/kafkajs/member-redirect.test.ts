@@ -86,8 +86,6 @@ describe('the list of absent members', () => {
 
     coordinator.phase = 'serving'
     await clock.pass(ABSENT_MEMBERS_INTERVAL_MS)
-    expect(listed()).toEqual([])
-    await clock.pass(ABSENT_MEMBERS_INTERVAL_MS)
     expect(listed()).toEqual(['c-a', 'c-b'])
     expect([...list.ofClient('c', '/::2'), ...list.ofClient('d', '/::1')]).toEqual([])
     for (const name of ['a', 'b']) {
@@ -147,7 +145,8 @@ describe('the list of absent members', () => {
   })
 
   it('is sent once per interval, however often the metadata changes', async () => {
-    const { clock, list, sent } = successor()
+    const { clock, list, sent, peer } = successor()
+    peer.response = Promise.resolve([])
     for (let i = 0; i < 3; i++) {
       list.onMetadataChanged()
       await clock.pass(0)
@@ -168,7 +167,15 @@ describe('the list of absent members', () => {
     const { clock, list, listed } = successor()
     const request = {
       brokerId: 2,
-      members: [{ memberId: 'm', clientId: 'c', clientHost: '/::1', assignment: assignmentOf({ t: [0] }), isUnique: true }],
+      members: [
+        {
+          memberId: 'm',
+          clientId: 'c',
+          clientHost: '/::1',
+          assignment: assignmentOf({ t: [0] }),
+          isUnique: true,
+        },
+      ],
       rebalancing: [],
     }
     for (let i = 0; i < 2; i++) {

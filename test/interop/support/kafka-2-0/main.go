@@ -1,5 +1,5 @@
 // Writes and reads with the clients that send Metadata v6, and prints results that do not depend on the placement of partitions.
-// Arguments: BOOTSTRAP sarama|kafka-go. The topic has the client's name and six partitions.
+// Arguments: BOOTSTRAP sarama|sarama-default|kafka-go. The topic has the client's name and six partitions.
 package main
 
 import (
@@ -50,8 +50,10 @@ func (c collector) ConsumeClaim(session sarama.ConsumerGroupSession, claim saram
 
 func runSarama() {
 	config := sarama.NewConfig()
-	config.Version = sarama.V2_0_0_0
-	config.Metadata.Full = false
+	if topic == "sarama" {
+		config.Version = sarama.V2_0_0_0
+		config.Metadata.Full = false
+	}
 	config.Producer.RequiredAcks = sarama.WaitForAll
 	config.Producer.Partitioner = sarama.NewManualPartitioner
 	config.Producer.Return.Successes = true
@@ -123,7 +125,7 @@ func runKafkaGo() {
 }
 
 func main() {
-	if topic == "sarama" {
+	if strings.HasPrefix(topic, "sarama") {
 		runSarama()
 	} else {
 		runKafkaGo()
