@@ -78,7 +78,7 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'group.max.session.timeout.ms': 'Longest session timeout that a member may request.',
   'group.max.size': 'Most members in one group.',
   'group.member.redirect.enable':
-    'Leads [kafkajs](compatibility.md#kafkajs-consumers) and [librdkafka](compatibility.md#coordinators-in-doubt) consumers to their new coordinator.',
+    'Leads [kafkajs](compatibility.md#kafkajs-consumers) and [librdkafka](compatibility.md#coordinators-in-doubt) consumers to their new coordinator, and makes kafkajs members join a rebalance at once.',
   'group.min.session.timeout.ms': 'Shortest session timeout that a member may request.',
   'inter.broker.listener.name': 'Listener that followers fetch from.',
   'leader.imbalance.check.interval.seconds': 'Time between preferred leader elections.',

@@ -19,7 +19,8 @@ import { java, kafka20Clients, librdkafka } from '../support/programs.ts'
 const GO_CLIENTS = ['sarama-default', 'kafka-go']
 const TIMEOUT_MS = 180_000
 const PRODUCERS = 9
-const FREEZE_MS = 6_000
+const FREEZE_MS = 8_000
+const LINGER_MS = 200
 const programs = {
   go: kafka20Clients(),
   admin: java('AdminCalls', 'Client'),
@@ -57,23 +58,27 @@ async function resultsOf(cluster: BrokerCluster, address: string): Promise<Recor
   return results
 }
 
-/** Returns the violations. */
-async function freezeLeaders(cluster: BrokerCluster, shared: string): Promise<string[]> {
+/**
+ * Each producer's first write in flight is stored but not acknowledged when its leader freezes. Its next ones time out around the
+ * election. Returns the violations.
+ */
+async function freezeLeader(cluster: BrokerCluster, shared: string): Promise<string[]> {
   const topics = Array.from({ length: PRODUCERS }, (_, index) => `numbers-${index}`)
+  const replicaAssignment = [{ partition: 0, replicas: [1, 2, 3] }]
   await withAdmin(kafkaOf(cluster), (admin) =>
-    admin.createTopics({
-      topics: topics.map((topic) => ({ topic, numPartitions: 4, replicationFactor: 3 })),
-    }),
+    admin.createTopics({ topics: topics.map((topic) => ({ topic, replicaAssignment })) }),
   )
-  const producers = topics.map((topic) =>
-    launch([...programs.numbers, shared, topic, '4', 'request.timeout.ms=2500'], { stdio: 'pipe' }),
-  )
-  for (const node of [1, 2, 3]) {
-    await sleep(FREEZE_MS)
-    cluster.signal(node, 'SIGSTOP')
-    await sleep(FREEZE_MS)
-    cluster.signal(node, 'SIGCONT')
-  }
+  const producers = topics.map((topic, index) => {
+    const configs = [`request.timeout.ms=${1_400 + 250 * index}`, `linger.ms=${LINGER_MS}`]
+    return launch([...programs.numbers, shared, topic, '1', ...configs], { stdio: 'pipe' })
+  })
+  await Promise.all(producers.map((producer) => producer.printed('acknowledged', TIMEOUT_MS)))
+  cluster.signal(3, 'SIGSTOP')
+  await sleep(LINGER_MS + 50)
+  cluster.signal(1, 'SIGSTOP')
+  cluster.signal(3, 'SIGCONT')
+  await sleep(FREEZE_MS)
+  cluster.signal(1, 'SIGCONT')
   for (const { child } of producers) child.stdin.end()
   await Promise.all(producers.map(({ exited }) => exited))
 
@@ -95,5 +100,5 @@ const violations: string[] = []
 for (const [name, result] of Object.entries(await withCluster(resultsOf)))
   if (result === expected[name] && !result.includes('FAILED')) console.log(`${name} is the same`)
   else violations.push(`${name} got\n${result}\ninstead of\n${expected[name]}`)
-violations.push(...(await withCluster(freezeLeaders)))
+violations.push(...(await withCluster(freezeLeader)))
 conclude(violations, 'every client got the same results, and librdkafka repeated nothing')
