@@ -21,12 +21,15 @@ import {
   metadata,
 } from '../../protocol/messages/metadata.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
+import { isLibrdkafka } from '../requests/call.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { checkedByHandler } from './common/access.ts'
 import { createMissingTopics, offsetsTopic, type TopicSpec } from './common/auto-topic-creation.ts'
 import { clientView } from './common/client-view.ts'
 import { type Call, replyAsync, requesterOf, serve } from './common/handler.ts'
 import { authorizeCreation } from './create-topics.ts'
+
+const LIBRDKAFKA_ALIASES = 4
 
 /** The requested topics that do not exist and may be created automatically. */
 function missingTopics(request: MetadataRequest, call: Call<MetadataResponseInput>): TopicSpec[] {
@@ -51,6 +54,19 @@ function missingTopics(request: MetadataRequest, call: Call<MetadataResponseInpu
   return [...specs.values()]
 }
 
+/**
+ * From version 2.10, librdkafka discards its brokers when all are down, and a transaction that commits offsets then hangs. With one
+ * broker, any lost connection does that. An alias to which it has never connected does not count as down.
+ *
+ * Only producers and consumers get aliases, because they name their topics. An admin client would list each group once per broker.
+ */
+function aliasCountFor({ topics }: MetadataRequest, { connection }: Call<never>): number {
+  if (!topics?.length || !isLibrdkafka(connection)) return 0
+  // A binding's version ends with that of librdkafka.
+  const [, major, minor] = /(\d+)\.(\d+)\.\d+[^.]*$/.exec(connection.softwareVersion) ?? []
+  return Number(major) > 2 || (Number(major) === 2 && Number(minor) >= 10) ? LIBRDKAFKA_ALIASES : 0
+}
+
 function describe(
   request: MetadataRequest,
   call: Call<MetadataResponseInput>,
@@ -59,7 +75,10 @@ function describe(
   const view = clientView(call, permissions, requestsAllTopics(request, call.apiVersion))
   const response = describeMetadata(call.broker.quorum.image, request, call.apiVersion, view)
   const { sharedAddress, namedNodeId } = call.connection
-  if (sharedAddress) return namedNodeId === null ? withSingleBroker(response, sharedAddress) : response
+  if (sharedAddress)
+    return namedNodeId === null
+      ? withSingleBroker(response, sharedAddress, aliasCountFor(request, call))
+      : response
   return call.broker.gateway.applyView(request, call, response)
 }
 

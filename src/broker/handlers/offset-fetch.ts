@@ -17,6 +17,7 @@ import {
 import { errorCode } from '../../protocol/errors.ts'
 import { type OffsetFetchResponseInput, offsetFetch } from '../../protocol/messages/offset-fetch.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
+import { isLibrdkafka } from '../requests/call.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { checkedByHandler, denialCode, topicDenialCode } from './common/access.ts'
 import { type Call, serve } from './common/handler.ts'
@@ -95,8 +96,7 @@ function authorizedTopic(topic: TopicBody, { broker }: Call<never>, permissions:
  */
 function needsDisconnect({ errorCode: code }: GroupBody, requireStable: boolean, call: Call<never>): boolean {
   if (code !== errorCode.NOT_COORDINATOR || !requireStable || call.connection.view === 'shared') return false
-  const isLibrdkafka = /rdkafka|^confluent-kafka/.test(call.connection.softwareName)
-  return isLibrdkafka && call.broker.settings.boolean('group.member.redirect.enable')
+  return isLibrdkafka(call.connection) && call.broker.settings.boolean('group.member.redirect.enable')
 }
 
 export const offsetFetchHandler = serve(offsetFetch, checkedByHandler(), (request, call, permissions) => {

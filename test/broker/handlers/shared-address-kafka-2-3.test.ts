@@ -65,6 +65,26 @@ it('shows no leader epochs, and ignores those that a client sends', async () => 
   )
 })
 
+it.each([
+  ['librdkafka', '2.10.0', [{ name: TOPIC }], 5],
+  ['confluent-kafka-javascript', '1.4.0-librdkafka-2.11.0', [{ name: TOPIC }], 5],
+  ['librdkafka', '3.0.0-RC1', [{ name: TOPIC }], 5],
+  ['librdkafka', '2.10.0', [], 1],
+  ['librdkafka', '2.10.0', null, 1],
+  ['confluent-kafka-python', '2.8.0-rdkafka-2.8.0', [{ name: TOPIC }], 1],
+  ['apache-kafka-java', '4.3.1', [{ name: TOPIC }], 1],
+])(
+  'shows %s %s, for the topics %j, %i broker ids',
+  async (clientSoftwareName, clientSoftwareVersion, topics, count) => {
+    const { request } = await sharedCluster({ nodes: 1 })
+    await request(apiVersions, 3, { clientSoftwareName, clientSoftwareVersion })
+    const { brokers } = await request(metadata, 8, { topics })
+    expect(brokers).toMatchObject(
+      Array.from({ length: count }, (_, index) => ({ nodeId: SHARED_BROKER_ID + index, port: 19_092 })),
+    )
+  },
+)
+
 describe('the log directories', () => {
   it('are those of all nodes, and a node that is down shows as a failed one', async () => {
     const { request, simulation } = await sharedCluster()

@@ -10,7 +10,7 @@ const script = [process.execPath, join(import.meta.dirname, 'pipeline-client.ts'
 const CLIENTS = {
   kafkajs: () => script,
   replacement: () => script,
-  librdkafka: () => [...librdkafka('librdkafka-pipeline.py'), 'metadata.recovery.strategy=none'],
+  librdkafka: () => librdkafka('librdkafka-pipeline.py'),
   java: () => java('Pipeline', 'Client'),
   'franz-go': () => franzGo('./pipeline'),
 }

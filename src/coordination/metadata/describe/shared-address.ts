@@ -85,10 +85,13 @@ export function addressProblems(image: MetadataImage, node: ListenerFacts): stri
  *
  * A partition without a leader has no error. kafkajs would discard the whole response, and the node that
  * receives the partition's requests waits for a leader.
+ *
+ * An alias is a further broker id at the same address, which leads nothing.
  */
 export function withSingleBroker(
   response: MetadataResponseInput,
   address: SharedAddress,
+  aliasCount: number,
 ): MetadataResponseInput {
   const topics = response.topics.map((topic) => ({
     ...topic,
@@ -100,6 +103,12 @@ export function withSingleBroker(
       leaderEpoch: -1,
     })),
   }))
-  const brokers = [{ nodeId: SHARED_BROKER_ID, host: address.host, port: address.port, rack: null }]
+  const { host, port } = address
+  const brokers = Array.from({ length: 1 + aliasCount }, (_, index) => ({
+    nodeId: SHARED_BROKER_ID + index,
+    host,
+    port,
+    rack: null,
+  }))
   return { ...response, brokers, controllerId: SHARED_BROKER_ID, topics }
 }
