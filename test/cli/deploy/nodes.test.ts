@@ -196,9 +196,11 @@ it("keeps the shared address and the balancer's servers current, with the operat
   )
   expect(describeCertificate(read(`${directory}/node-4/node.pem`)).alternativeNames).toContain('DNS:a.test')
   for (const _attempt of [1, 2]) deployment.writeBootstrap(deployment.nodes().filter(({ id }) => id !== 3))
-  expect(read(file).split('\n').slice(-5, -1)).toEqual([
+  expect(read(file).split('\n').slice(-7, -1)).toEqual([
     '  server node-1 a.test:9095',
+    '  server node-1-dns a.test:9095 backup resolvers dns resolve-opts allow-dup-ip',
     '  server node-2 b.test:9095 weight 2',
+    '  server node-2-dns b.test:9095 backup resolvers dns resolve-opts allow-dup-ip',
     '  server node-4 [fd00::4]:9095',
     '  maxconn 500',
   ])
