@@ -117,6 +117,17 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
     expect(stdout).toContain('passed for resource statefulset/sluice-sql')
   }, 300_000)
 
+  it.each(Object.keys(COMBINATIONS))(
+    'routes to the brokers that can serve its Services: %s',
+    async (name) => {
+      const { spec } = (await objectsOf(name, 'StatefulSet')).find(
+        ({ metadata }) => metadata.name === 'sluice',
+      )
+      const path = COMBINATIONS[name].shared ? '/health/shared-address' : '/readyz'
+      expect(spec.template.spec.containers[0].readinessProbe.httpGet.path).toBe(path)
+    },
+  )
+
   it.each(Object.keys(COMBINATIONS))('renders configs that a broker accepts: %s', async (name) => {
     const { data } = (await objectsOf(name, 'ConfigMap')).find(({ metadata }) => metadata.name === 'sluice')
     const files = { server: data['server.properties'], '/etc/sluice-key/key': 'A'.repeat(43) }

@@ -96,9 +96,10 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 30
             failureThreshold: 1000000000
-          # These two depend on no other broker, so one failure does not spread.
+          # Liveness depends on no other broker, so one failure does not spread. Nor does readiness, except with a shared
+          # address: its Service must drop a broker that is fenced or cut off, because that broker closes every connection.
           readinessProbe:
-            httpGet: { port: metrics, path: /readyz }
+            httpGet: { port: metrics, path: {{ if (include "sluice.shared" . | fromJson).enabled }}/health/shared-address{{ else }}/readyz{{ end }} }
             periodSeconds: 5
             timeoutSeconds: 5
           livenessProbe:
