@@ -94,6 +94,21 @@ function removeEntry(document: Document, { host }: DeployedNode): boolean {
 
 const serviceOf = ({ id }: DeployedNode): string => `sluice-${id}`
 
+interface ComposeService {
+  readonly restart?: string
+  readonly healthcheck?: { readonly disable?: boolean }
+}
+
+/** The services that are meant to keep running. `up --wait` fails when any other, such as a migration, exits, even with code 0. */
+function lastingServices(configJson: string): string[] {
+  const services: Record<string, ComposeService> = JSON.parse(configJson).services
+  const isLasting = ({ restart, healthcheck }: ComposeService): boolean =>
+    restart === 'always' ||
+    restart === 'unless-stopped' ||
+    (healthcheck !== undefined && !healthcheck.disable)
+  return Object.entries(services).flatMap(([name, service]) => (isLasting(service) ? [name] : []))
+}
+
 type ProjectSteps = Pick<
   Machines,
   'startStore' | 'startApplications' | 'stopApplications' | 'resetServices' | 'showLogs' | 'locateStore'
@@ -117,10 +132,14 @@ function projectSteps(
       if (store !== undefined)
         await run(ifDefined(store, `docker compose up --detach --wait --no-recreate ${store}`))
     },
-    startApplications: (timeoutMs) =>
-      run(
-        `${enter} && docker compose up --detach --wait --wait-timeout ${Math.ceil(timeoutMs / 1_000)} --no-recreate`,
-      ),
+    async startApplications(timeoutMs) {
+      await run(`${enter} && docker compose up --detach --no-recreate`)
+      const services = lastingServices(await exchange(`${enter} && docker compose config --format json`, ''))
+      const wait = `--wait --wait-timeout ${Math.ceil(timeoutMs / 1_000)}`
+      await run(
+        `${enter} && docker compose up --detach ${wait} --no-recreate --no-deps ${services.join(' ')}`,
+      )
+    },
     stopApplications: () =>
       run(
         `${enter} && all=$(docker compose --profile platform ps --services) && others=$(echo "$all" | grep -vxE ${quote([...nodes(), store ?? ''].join('|'))} || true) && ` +

@@ -40,6 +40,13 @@ const DISKS = {
   away: null,
 }
 
+const SERVICES = {
+  'sluice-1': { restart: 'unless-stopped' },
+  app: { healthcheck: { test: ['CMD', 'true'] } },
+  migration: {},
+  apply: { restart: 'no', healthcheck: { disable: true } },
+}
+
 /** `kinds` names each node's disk. No node runs, and starting them fails, until the test calls `allowStart`. */
 async function stoppedDeployment(kinds: string, pointTime = '2020-01-01T00:00:00.000Z') {
   const root = testDirectory()
@@ -67,6 +74,8 @@ async function stoppedDeployment(kinds: string, pointTime = '2020-01-01T00:00:00
   }
   const changes: string[] = []
   const run = async (line: string) => {
+    const [, configFile] = /config --format json; \} <\S+ >(\S+)$/.exec(line) ?? []
+    if (configFile !== undefined) writeFileSync(configFile, JSON.stringify({ services: SERVICES }))
     const [, id, input, output] = /-T sluice-(\d) sh -es; \} <(\S+) >(\S+)$/.exec(line) ?? []
     if (id === undefined) {
       const [, verb] = /docker compose (up|stop)/.exec(line) ?? []
@@ -86,10 +95,10 @@ async function stoppedDeployment(kinds: string, pointTime = '2020-01-01T00:00:00
     directory,
     replies,
     /** From now on the commands reach a running cluster. */
-    async allowStart(onApplications: () => string | null = () => null) {
+    async allowStart(onApplications: (line: string) => string | null = () => null) {
       await world[Symbol.asyncDispose]()
       world = await startSimulation({ nodes: 3, topics: ['orders'], records: { orders: ['a', 'b'] } })
-      onUp = (line) => (line.includes('--wait') ? onApplications() : null)
+      onUp = (line) => (line.includes('--wait') ? onApplications(line) : null)
       return world
     },
     changes,
@@ -122,6 +131,12 @@ it.each([
   const { changes, deploy } = await stoppedDeployment(kinds)
   await deploy(words)
   expect(changes).toEqual(['up'])
+})
+
+it('does not wait for the services that run once', async () => {
+  const { deploy, allowStart } = await stoppedDeployment('data data data')
+  await allowStart((line) => (line.endsWith('--no-deps sluice-1 app') ? null : 'a container exited (0)'))
+  expect(await deploy('start')).toMatchObject({ exitCode: 0, output: expect.stringContaining('is healthy') })
 })
 
 it('starts an empty cluster only once it knows that the backup is empty', async () => {
