@@ -3,6 +3,7 @@
 import type { RecordHeaders } from '../../client/index.ts'
 import { utf8Of } from '../../formats/bytes.ts'
 import { type InputRecord, NotARecordError, parseRecord } from '../../formats/record-json.ts'
+import { detectLineEnd } from '../../formats/text-layout.ts'
 import { printable } from './bytes.ts'
 import type { DecimalMark } from './csv-cells.ts'
 import type { TypedCodecs } from './field-codec.ts'
@@ -163,8 +164,7 @@ export class RecordInput {
     // The first chunk of a pipe is too arbitrary to tell its line endings.
     if (file === '-') return piecesOf(text)
     const [head, all] = await peek(text)
-    const endsLinesWithCr = !head.includes(LINE_FEED) && head.subarray(0, -1).includes(CARRIAGE_RETURN)
-    return piecesOf(all, endsLinesWithCr ? CARRIAGE_RETURN : undefined)
+    return piecesOf(all, detectLineEnd(head.toString('latin1')) === '\r' ? CARRIAGE_RETURN : undefined)
   }
 
   /** Returns null for a line that is skipped. */

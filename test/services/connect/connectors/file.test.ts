@@ -248,6 +248,43 @@ it.each([
   ])
 })
 
+/** In UTF-16, the last three characters contain the bytes of an LF at an odd position. */
+const LINES = ['a', '', '\u0100\u0a05\u0100', 'z']
+const utf16 = (text) => Buffer.from(text, 'utf16le')
+
+it.each([
+  ['UTF-8 with a mark', {}, (text) => Buffer.from(`\uFEFF${text}`)],
+  ['UTF-16LE', {}, (text) => utf16(`\uFEFF${text}`)],
+  ['UTF-16BE', {}, (text) => utf16(`\uFEFF${text}`).swap16()],
+  ['UTF-16 that is named', { 'file.encoding': 'utf-16le' }, utf16],
+])('reads %s with each line end, byte by byte and across restarts', async (_, configs, encode) => {
+  const { file, offsets, start } = setUp(null)
+  for (const lineEnd of ['\n', '\r\n', '\r']) {
+    writeFileSync(file, '')
+    offsets.clear()
+    const values = []
+    for (const byte of encode(LINES.join(lineEnd) + lineEnd)) {
+      appendFileSync(file, Buffer.of(byte))
+      await using source = await start(configs)
+      values.push(...(await source.poll()).map(({ value }) => value))
+    }
+    expect({ lineEnd, values }).toEqual({ lineEnd, values: LINES })
+  }
+})
+
+it('goes on when a file that began with CR gets other line ends', async () => {
+  const { file, start } = setUp('a\rb\r')
+  await using source = await start()
+  expect(await take(source, 2)).toEqual(['a', 'b'])
+  appendFileSync(file, '\nc\nd\r\ne\r')
+  expect(await take(source, 3)).toEqual(['c', 'd', 'e'])
+})
+
+it('does not guess UTF-16 without a mark', async () => {
+  await using source = await setUp(utf16('first\n')).start()
+  await expect(source.poll()).rejects.toThrow('without a byte order mark; set file.encoding=utf-16le')
+})
+
 it('reads Latin-1, locates a line, and reads nothing once it is halted', async () => {
   const { file, clock } = setUp(Buffer.from('a\né\nb\n', 'latin1'))
   const context = { clock, readOffset: async () => null, resolvePath: async (path) => path }

@@ -1,9 +1,10 @@
 /** Reads the lines of one open file, and identifies the file across renames and restarts. */
-import { isUtf8 } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import type { BigIntStats } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
+import { messageOf } from '../../../../common/errors.ts'
 import { DataError, type SourceOffset } from '../../api/index.ts'
+import { type LineBounds, LineSyntax, SAMPLE_BYTES } from './line-syntax.ts'
 
 const CHUNK_BYTES = 256 * 1024
 const LINE_BYTES_MAX = 16 * 1024 * 1024
@@ -11,8 +12,6 @@ const LINE_BYTES_MAX = 16 * 1024 * 1024
 const HEAD_BYTES = 256
 /** Files that begin with the same header or banner differ before the position. */
 const TAIL_BYTES = 1024
-const NEWLINE = 0x0a
-const RETURN = 0x0d
 const EMPTY: Buffer = Buffer.alloc(0)
 
 export interface Line {
@@ -32,7 +31,8 @@ export class LineReader {
   readonly path: string
   readonly inode: string
   readonly #file: FileHandle
-  readonly #encoding: 'utf8' | 'latin1'
+  readonly #encoding: string
+  #syntax: LineSyntax | null = null
   /** From the last time that the file had the content that was read. */
   #stats: BigIntStats
   #buffer = Buffer.allocUnsafe(CHUNK_BYTES)
@@ -45,7 +45,7 @@ export class LineReader {
   /** Set while the rest of a line that is too long is passed over. */
   #longLineStart: number | null = null
 
-  private constructor(path: string, file: FileHandle, stats: BigIntStats, encoding: 'utf8' | 'latin1') {
+  private constructor(path: string, file: FileHandle, stats: BigIntStats, encoding: string) {
     this.path = path
     this.inode = String(stats.ino)
     this.#file = file
@@ -54,7 +54,7 @@ export class LineReader {
   }
 
   /** Null if there is no such file. */
-  static async open(path: string, encoding: 'utf8' | 'latin1'): Promise<LineReader | null> {
+  static async open(path: string, encoding: string): Promise<LineReader | null> {
     const file = await open(path, 'r').catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'ENOENT') throw error
       return null
@@ -106,53 +106,74 @@ export class LineReader {
 
   /** Returns up to `countMax` complete lines, or one bad line. With `isFinal`, the end of the file completes a line too. */
   async read(countMax: number, isFinal: boolean): Promise<Line[]> {
-    while (!this.#unread.includes(NEWLINE)) {
+    for (;;) {
+      const syntax = await this.#detectSyntax()
+      if (this.#position === 0 && this.#unread.length >= syntax.bomLength) this.#consume(syntax.bomLength)
+      const first = this.#findLine(syntax, 0)
+      if (first !== null) return this.#takeLines(syntax, first, countMax)
+
       if (this.#unread.length >= LINE_BYTES_MAX) {
         this.#longLineStart ??= this.#position
-        this.#consume(this.#unread.length)
+        // Half of a line end in UTF-16 stays.
+        this.#consume(this.#unread.length - ((this.#position + this.#unread.length) % 2))
       }
       if (await this.#fill()) continue
-      if (!isFinal || (this.#unread.length === 0 && this.#longLineStart === null)) return []
-      break
+      const { length } = this.#unread
+      if (!isFinal || (length === 0 && this.#longLineStart === null)) return []
+      return this.#takeLines(syntax, { start: 0, end: length, next: length }, 1)
     }
-    return this.#longLineStart === null
-      ? this.#takeLines(countMax)
-      : [this.#takeLongLine(this.#longLineStart)]
   }
 
   close(): Promise<void> {
     return this.#file.close()
   }
 
-  #takeLines(countMax: number): Line[] {
-    const unread = this.#unread
+  async #detectSyntax(): Promise<LineSyntax> {
+    if (this.#syntax?.isCertain) return this.#syntax
+    const sample = await this.#readRange(0, SAMPLE_BYTES)
+    try {
+      this.#syntax = new LineSyntax(sample, this.#encoding)
+    } catch (cause) {
+      throw new Error(`Cannot read ${this.path}: ${messageOf(cause)}`, { cause })
+    }
+    return this.#syntax
+  }
+
+  #findLine(syntax: LineSyntax, start: number): LineBounds | null {
+    return syntax.find(this.#unread, start, this.#position, this.#tail)
+  }
+
+  #takeLines(syntax: LineSyntax, first: LineBounds, countMax: number): Line[] {
+    if (this.#longLineStart !== null) return [this.#takeLongLine(this.#longLineStart, first)]
     const lines: Line[] = []
-    let start = 0
-
-    do {
-      const found = unread.indexOf(NEWLINE, start)
-      if (found < 0 && lines.length > 0) break
-      const next = found < 0 ? unread.length : found + 1
-      const end = found < 0 ? next : found > start && unread[found - 1] === RETURN ? found - 1 : found
-      const value = unread.toString(this.#encoding, start, end)
-
-      if (value.includes('\uFFFD') && !isUtf8(unread.subarray(start, end))) {
-        if (lines.length > 0) break
-        const error = new DataError('It is not valid UTF-8. For Latin-1, set file.encoding=ISO-8859-1')
-        const line = { start: this.#position, value: Buffer.from(unread.subarray(0, end)), error }
-        this.#consume(next)
-        return [line]
-      }
-      lines.push({ start: this.#position + start, value })
-      start = next
-    } while (lines.length < countMax)
-
-    this.#consume(start)
+    let taken = 0
+    for (let line: LineBounds | null = first; line !== null; line = this.#findLine(syntax, taken)) {
+      const value = syntax.decode(this.#unread, line.start, line.end)
+      if (value === null && lines.length === 0) return [this.#takeInvalidLine(syntax, line)]
+      if (value === null) break
+      lines.push({ start: this.#position + line.start, value })
+      taken = line.next
+      if (lines.length === countMax) break
+    }
+    this.#consume(taken)
     return lines
   }
 
-  #takeLongLine(start: number): Line {
-    this.#consume(this.#unread.indexOf(NEWLINE) + 1 || this.#unread.length)
+  #takeInvalidLine({ encoding }: LineSyntax, { start, end, next }: LineBounds): Line {
+    const error = new DataError(
+      `It is not valid ${encoding.toUpperCase()}. For Latin-1, set file.encoding=ISO-8859-1`,
+    )
+    const line = {
+      start: this.#position + start,
+      value: Buffer.from(this.#unread.subarray(start, end)),
+      error,
+    }
+    this.#consume(next)
+    return line
+  }
+
+  #takeLongLine(start: number, rest: LineBounds): Line {
+    this.#consume(rest.next)
     this.#longLineStart = null
     return { start, value: null, error: new DataError(`It is longer than ${LINE_BYTES_MAX} bytes`) }
   }

@@ -2,6 +2,7 @@
 
 import { readdir, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
+import { standardEncodingName } from '../../../../formats/text-layout.ts'
 import { pause } from '../../../../runtime/scheduling/waiting.ts'
 import {
   type ConfigOf,
@@ -31,7 +32,14 @@ const definition = defineConfig({
     importance: 'HIGH',
     check: (topic) => (/^[\w.-]{1,249}$/.test(topic) ? undefined : 'expected the name of one topic'),
   }),
-  'file.encoding': key.choice(['UTF-8', 'ISO-8859-1'], { doc: 'The character set.', default: 'UTF-8' }),
+  'file.encoding': key.string({
+    doc: 'The character set. auto is UTF-8, or UTF-16 with a byte order mark.',
+    default: 'auto',
+    check: (name) =>
+      name === 'auto' || standardEncodingName(name) !== null
+        ? undefined
+        : 'expected auto, or an encoding such as utf-16le or windows-1252',
+  }),
   'batch.size': key.int({ doc: 'The most lines in one poll.', default: 2000, min: 1, importance: 'LOW' }),
 })
 
@@ -194,8 +202,7 @@ class FileSourceTask implements SourceTask {
   }
 
   async #open(path: string): Promise<LineReader[]> {
-    const encoding = this.#config['file.encoding'] === 'UTF-8' ? 'utf8' : 'latin1'
-    const reader = await LineReader.open(await this.#context.resolvePath(path), encoding)
+    const reader = await LineReader.open(await this.#context.resolvePath(path), this.#config['file.encoding'])
     return reader === null ? [] : [reader]
   }
 
