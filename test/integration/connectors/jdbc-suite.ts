@@ -21,6 +21,8 @@ const named = (topic: string, id: bigint, name: string | null) => ({
 /** `server` returns the running server. `tls` has URL parameters, given the paths of a right and a wrong authority. */
 export function jdbcCases(server, { datetime, instant, serial, tls }) {
   const sql = (text: string) => server().sql(text)
+  const isPostgres = () => server().asRoot === undefined
+  const asOwner = (text: string) => (isPostgres() ? sql(text) : server().asRoot(text))
   const rows = async (text: string) => (await sql(text)).map((row) => row.map(String).join(' '))
   const source = (table: string, configs, options?) => {
     const defaults = { 'poll.interval.ms': '10', 'timestamp.delay.interval.ms': '0', 'batch.max.rows': '2' }
@@ -104,6 +106,77 @@ export function jdbcCases(server, { datetime, instant, serial, tls }) {
     const configs = { mode: 'incrementing', 'incrementing.gap.timeout.ms': '100' }
     await using restarted = await source('late', configs, { offsets: patient.offsets })
     expect(ids(await restarted.take(1))).toEqual([5])
+  })
+
+  /** A user who may only read the table. */
+  async function readerOf(table: string) {
+    const user = `${table}_reader`
+    const login = isPostgres() ? 'PASSWORD' : 'IDENTIFIED BY'
+    await asOwner(
+      `CREATE USER ${user} ${login} '${PASSWORD}'; GRANT SELECT ON ${isPostgres() ? '' : 'shop.'}${table} TO ${user}`,
+    )
+    return { 'connection.user': user }
+  }
+
+  it.each(['incrementing', 'timestamp', 'timestamp+incrementing'])(
+    'in %s mode copies a row whose transaction outlasts the delay, also across a restart',
+    async (mode) => {
+      const table = `outlast${mode.length}`
+      await sql(
+        `CREATE TABLE ${table} (id ${serial} PRIMARY KEY, n INT, at ${instant}(6) NOT NULL DEFAULT CURRENT_TIMESTAMP(6))`,
+      )
+      const insert = `INSERT INTO ${table} (n) VALUES (0)`
+      const login = await readerOf(table)
+      if (!isPostgres()) await asOwner(`GRANT PROCESS ON *.* TO ${login['connection.user']}`)
+      const configs = { ...login, mode, 'timestamp.column.name': 'at', 'incrementing.gap.timeout.ms': '0' }
+      await sql(insert)
+      await using first = await source(table, configs)
+      expect(ids(await first.take(1))).toEqual([1])
+
+      const slow = await server().connect()
+      await slow.sql(`BEGIN; ${insert}`)
+      await sql(insert)
+      await using second = await source(table, configs, { offsets: first.offsets })
+      expect([...(await first.poll()), ...(await second.poll()), ...(await second.poll())]).toEqual([])
+      await slow.sql('COMMIT')
+      await slow.end()
+      expect(ids(await second.take(2))).toEqual([2, 3])
+    },
+  )
+
+  it('waits only for the transactions that can commit an earlier row', async () => {
+    await sql(`CREATE TABLE aside (n INT);
+      CREATE TABLE timely (id ${serial} PRIMARY KEY, n INT, at ${instant}(6) NOT NULL DEFAULT CURRENT_TIMESTAMP(6))`)
+    const insert = 'INSERT INTO timely (n) VALUES (0)'
+    const other = await server().connect()
+    await other.sql(`BEGIN; ${insert}; ROLLBACK`)
+    await other.sql(isPostgres() ? 'BEGIN; INSERT INTO aside VALUES (1)' : 'BEGIN; SELECT * FROM timely')
+    await sql(insert)
+    await using byId = await source('timely', { mode: 'incrementing', 'incrementing.gap.timeout.ms': '0' })
+    expect(ids(await byId.poll())).toEqual([2])
+
+    // PostgreSQL dates the later insert with the start of its transaction, and MySQL with that of its statement.
+    await using byTime = await source('timely', { mode: 'timestamp', 'timestamp.column.name': 'at' })
+    expect(ids(await byTime.poll())).toEqual(isPostgres() ? [] : [2])
+    await other.sql(`${insert}; COMMIT`)
+    await other.end()
+    expect(ids(await byTime.take(isPostgres() ? 2 : 1))).toEqual(isPostgres() ? [3, 2] : [3])
+  })
+
+  it('halts when the ids start again, and not when the newest row is deleted', async () => {
+    await sql(
+      `CREATE TABLE again (id ${serial} PRIMARY KEY, n INT); INSERT INTO again (n) VALUES (0), (0), (0)`,
+    )
+    await using first = await source('again', { mode: 'incrementing' })
+    await first.take(3)
+    await sql('DELETE FROM again WHERE id = 3')
+    await sql(`${isPostgres() ? 'VACUUM FULL' : 'OPTIMIZE TABLE'} again`)
+    expect([await first.poll(), first.halts, first.warnings.size]).toEqual([[], [], 0])
+
+    await sql(`TRUNCATE again ${isPostgres() ? 'RESTART IDENTITY' : ''}; INSERT INTO again (n) VALUES (1)`)
+    await using second = await source('again', { mode: 'incrementing' }, { offsets: first.offsets })
+    expect(await second.poll()).toEqual([])
+    expect(second.halts[0].error.message).toContain('its ids have started again, because the next id is 2')
   })
 
   it('pages through a query whose ids repeat and exceed 2^53', async () => {

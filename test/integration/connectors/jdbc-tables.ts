@@ -1,10 +1,12 @@
 /** The JDBC connectors on tables that are odd, or that change under them, in real databases. */
+
 import { expect, it, onTestFinished } from 'vitest'
 import { Decimal, schemas, Timestamp, testSink, testSource } from '../../../src/services/connect/api/index.ts'
 import { jdbcSink } from '../../../src/services/connect/connectors/jdbc/sink/connector.ts'
 import { jdbcSource } from '../../../src/services/connect/connectors/jdbc/source/connector.ts'
 import { TestClock } from '../../services/connect/test-clock.ts'
 import { struct } from '../../services/connect/values.ts'
+import { PASSWORD } from './servers.ts'
 
 const TOLERANT = { toleratesErrors: true }
 const UPSERT = { 'auto.create': 'true', 'insert.mode': 'upsert' }
@@ -71,15 +73,18 @@ export function tableCases(server) {
     expect(copied).toEqual([copied[0], copied[0]])
   })
 
-  it('warns after a TRUNCATE, and halts only a table that it cannot track', async () => {
+  it('halts a table that it cannot track, and one without a counter at the second row after a TRUNCATE', async () => {
     await sql(`CREATE TABLE emptied (id INT PRIMARY KEY); INSERT INTO emptied VALUES (1), (2), (3);
       CREATE TABLE aimless (n INT)`)
     await using reader = await source('aimless,emptied', { mode: 'incrementing' })
     expect(outcomes(await reader.take(3))).toEqual([1, 2, 3])
     await sql('TRUNCATE emptied; INSERT INTO emptied VALUES (1)')
     expect(await reader.poll()).toEqual([])
-    expect([...reader.warnings.values()]).toEqual([expect.stringContaining('was 1, below the offset 3')])
+    expect([...reader.warnings.values()]).toEqual([expect.stringContaining('is 1, below the offset 3')])
     expect(reader.halts).toMatchObject([{ partition: { table: expect.stringContaining('aimless') } }])
+    await sql('INSERT INTO emptied VALUES (2)')
+    expect(await reader.poll()).toEqual([])
+    expect(reader.halts[1].error.message).toContain('a row with id 2 has appeared')
   })
 
   it("converts Debezium's times by the type of the column", async () => {
@@ -206,6 +211,19 @@ export function mysqlCases(server, authority: string) {
     expect(second.halts).toEqual([])
   })
 
+  it('needs PROCESS to see open transactions, or else an explicit timeout', async () => {
+    await sql('CREATE TABLE blind (id INT PRIMARY KEY); INSERT INTO blind VALUES (1)')
+    await server().asRoot(
+      `CREATE USER blind IDENTIFIED BY '${PASSWORD}'; GRANT SELECT ON shop.blind TO blind`,
+    )
+    const configs = { mode: 'incrementing', 'connection.user': 'blind' }
+    await using unsafe = await source('blind', configs)
+    expect(await unsafe.poll()).toEqual([])
+    expect(unsafe.halts[0].error.message).toMatch(/PROCESS.*or set incrementing.gap.timeout.ms/)
+    await using explicit = await source('blind', { ...configs, 'incrementing.gap.timeout.ms': '60000' })
+    expect(outcomes(await explicit.poll())).toEqual([1])
+  })
+
   it('passes ids above 2^63 once', async () => {
     await sql(
       `CREATE TABLE huge (id BIGINT UNSIGNED PRIMARY KEY); INSERT INTO huge VALUES (1), (${2n ** 64n - 1n})`,
@@ -263,6 +281,33 @@ export function mysqlCases(server, authority: string) {
 
 export function postgresCases(server) {
   const { sql, rows, source, sink, recordsOf } = toolsFor(server)
+
+  it('halts after a reload whose ids have passed the offset again, without a right on the sequence', async () => {
+    await sql(`CREATE TABLE reloaded (id INT GENERATED ALWAYS AS IDENTITY, n INT); INSERT INTO reloaded (n) VALUES (0);
+      CREATE USER reloader PASSWORD '${PASSWORD}'; GRANT SELECT ON reloaded TO reloader`)
+    const configs = { mode: 'incrementing', 'connection.user': 'reloader' }
+    await using first = await source('reloaded', configs)
+    await first.take(1)
+    await sql('TRUNCATE reloaded RESTART IDENTITY; INSERT INTO reloaded (n) VALUES (1), (1)')
+    await using second = await source('reloaded', configs, { offsets: first.offsets })
+    expect(await second.poll()).toEqual([])
+    expect(second.halts[0].error.message).toContain('the table and its sequence were both truncated')
+  })
+
+  it.each([
+    ['a partition', 'parted', 'INSERT INTO parted_all VALUES (2)'],
+    ['a shared sequence', 'sequenced', "SELECT nextval('shared')"],
+  ])('holds a gap for a transaction that has only used %s', async (_, table, statement) => {
+    await sql(`CREATE TABLE ${table} (id INT NOT NULL) PARTITION BY HASH (id); CREATE SEQUENCE IF NOT EXISTS shared;
+      CREATE TABLE ${table}_all PARTITION OF ${table} FOR VALUES WITH (MODULUS 1, REMAINDER 0); INSERT INTO ${table} VALUES (1), (3)`)
+    const slow = await server().connect()
+    await slow.sql(`BEGIN; ${statement}`)
+    await using reader = await source(table, { mode: 'incrementing', 'incrementing.gap.timeout.ms': '0' })
+    expect(outcomes([...(await reader.poll()), ...(await reader.poll())])).toEqual([1])
+    await slow.sql('ROLLBACK')
+    await slow.end()
+    expect(outcomes(await reader.take(1))).toEqual([3])
+  })
 
   it('reports infinities and NaN as bad rows, and reads their neighbours', async () => {
     await sql(`CREATE TABLE endless (id INT PRIMARY KEY, at TIMESTAMP NOT NULL, till DATE, n NUMERIC(5,2), f REAL);

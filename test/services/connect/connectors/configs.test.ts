@@ -8,6 +8,7 @@ import { sinkConfig } from '../../../../src/services/connect/connectors/jdbc/sin
 import { sourceConfig } from '../../../../src/services/connect/connectors/jdbc/source/config.ts'
 import { IdHorizon } from '../../../../src/services/connect/connectors/jdbc/source/id-horizon.ts'
 import { s3Config } from '../../../../src/services/connect/connectors/s3/config.ts'
+import { TestClock } from '../test-clock.ts'
 
 describe('JDBC URLs', () => {
   it.each([
@@ -186,13 +187,18 @@ describe('configs', () => {
   })
 })
 
-it('settles the gaps below an id once the timeout has passed since it was seen', () => {
-  const horizon = new IdHorizon(100)
-  horizon.observe(50n, 0)
-  horizon.observe(90n, 60)
-  horizon.advance(99)
+it('settles the gaps below an id once the timeout has passed since it was seen', async () => {
+  const clock = new TestClock()
+  const transactions = { survey: async () => ({ open: [], atMs: clock.nowMs }) }
+  const horizon = new IdHorizon({ clock, transactions, warn() {} }, 100)
+  horizon.observe(50n)
+  await clock.pass(60)
+  horizon.observe(90n)
+  await clock.pass(39)
+  await horizon.advance(null, 6n)
   expect([horizon.allows(6n, 7n), horizon.allows(6n, 8n)]).toEqual([true, false])
-  horizon.advance(100)
+  await clock.pass(1)
+  await horizon.advance(null, 6n)
   expect([horizon.allows(6n, 50n), horizon.allows(50n, 52n)]).toEqual([true, false])
 })
 

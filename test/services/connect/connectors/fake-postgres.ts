@@ -44,6 +44,9 @@ export class FakePostgres {
   sessions = new Set()
   /** Called before each statement, and with `CONNECT` and `FETCH`. It may throw or wait. */
   intercept = (_sql) => {}
+  /** The rows of the query of open transactions: id, process, user, start, and whether it writes to the table. */
+  transactions = []
+  isStandby = false
   #database = new DatabaseSync(':memory:')
 
   constructor(script = '') {
@@ -93,6 +96,9 @@ export class FakePostgres {
   }
 
   #respond(sql, values) {
+    if (sql.includes('pg_is_in_recovery')) return { rows: [[this.isStandby]] }
+    if (sql.includes('pg_locks')) return { rows: this.transactions }
+    if (sql.includes('pg_sequence')) return { rows: [] }
     if (sql.includes('pg_class'))
       return this.#execute(
         "SELECT 'main', name, type = 'view' FROM sqlite_schema WHERE type <> 'index' AND 'main' LIKE $1 ORDER BY 2",

@@ -119,19 +119,43 @@ describe('incrementing mode', () => {
     expect(await source.poll()).toEqual([])
   })
 
-  it('warns when the ids start again below the offset, also after they have passed it', async () => {
-    const database = new FakePostgres(`${SERIAL} ${insert(1, 2)}`)
+  it('holds a gap until its writer has ended, also under another id, and names a slow one', async () => {
+    const database = new FakePostgres(`${SERIAL} ${insert(1, 3)}`)
+    database.transactions = [['3/1', 71, 'batch', null, 1]]
+    const source = await start(database, { mode, 'poll.interval.ms': '10000' })
+    expect((await source.polls(5)).flat()).toEqual([1])
+    expect([...source.warnings.values()]).toEqual([expect.stringContaining('of process 71 (user batch)')])
+
+    database.transactions = [['-1/900', null, null, null, 1]]
+    expect(await source.poll()).toEqual([])
+    database.transactions = [['4/1', 72, 'report', null, 0]]
+    database.sql(insert(2, 5))
+    expect({ ids: (await source.polls(4)).flat(), warnings: source.warnings.size }).toEqual({
+      ids: [2, 3, 5],
+      warnings: 0,
+    })
+  })
+
+  it('passes gaps although some writer is always open', async () => {
+    const database = new FakePostgres(`${SERIAL} ${insert(2, 4)}`)
+    let count = 0
+    database.intercept = () => void (database.transactions = [[`3/${count++}`, 71, 'app', null, 1]])
+    const source = await start(database, { mode, 'poll.interval.ms': '10000' })
+    expect(await source.polls(3)).toEqual([[], [], [2, 4]])
+  })
+
+  it.each([
+    ['all', 'DELETE FROM t', 0],
+    ['the newest', 'DELETE FROM t WHERE id > 1', 1],
+  ])('halts at a row below the offset, and not when %s rows are deleted', async (_, deletion, warnings) => {
+    const database = new FakePostgres(`${SERIAL} ${insert(1, 2, 3)}`)
     const source = await start(database, { mode })
     await source.polls(2)
-    database.sql('DELETE FROM t')
-    expect([await source.poll(), source.warnings.size]).toEqual([[], 0])
-    database.sql(insert(1))
+    database.sql(deletion)
+    expect([await source.poll(), source.halts, source.warnings.size]).toEqual([[], [], warnings])
+    database.sql(insert(2, 3, 4))
     expect(await source.poll()).toEqual([])
-    database.sql(insert(2, 3))
-    expect(await source.polls(2)).toEqual([[3], []])
-    expect([...source.warnings.values()]).toEqual([
-      expect.stringContaining('The highest id of table main.t was 1, below the offset 2'),
-    ])
+    expect(source.halts[0].error.message).toContain('started again, because a row with id 3 has appeared')
   })
 
   it.each([
@@ -184,6 +208,33 @@ describe('the timestamp modes', () => {
     expect(await second.polls(3)).toEqual(rest)
     database.sql("UPDATE t SET changed = '2020-01-01 00:00:00.001004' WHERE id = 1")
     expect(await second.polls(2)).toEqual([[1], []])
+  })
+
+  it.each([
+    ['shows', '2024-12-31 23:00:00+00', [1]],
+    ['hides', null, []],
+  ])('stays before an open transaction whose start the database %s', async (_, startText, early) => {
+    const database = new FakePostgres(
+      table('TIMESTAMP', '2024-12-31 22:00:00.000000', '2024-12-31 23:30:00.000000'),
+    )
+    database.transactions = [['3/1', 71, 'batch', startText, 0]]
+    const source = await start(database, configs)
+    expect((await source.polls(3)).flat()).toEqual(early)
+    database.sql("INSERT INTO t (at) VALUES ('2024-12-31 23:00:00.000000')")
+    database.transactions = [['3/2', 71, 'batch', null, 1]]
+    expect([...early, ...(await source.polls(2)).flat()]).toEqual([1, 3, 2])
+  })
+
+  it.each([
+    ['timestamp', 'timestamp.delay.interval.ms'],
+    ['incrementing', 'incrementing.gap.timeout.ms'],
+  ])('like %s mode, need an explicit %s on a standby', async (mode, name) => {
+    const database = new FakePostgres(table('TIMESTAMP', '2020-01-01 00:00:00.000000'))
+    database.isStandby = true
+    const unsafe = await start(database, { ...configs, mode })
+    expect(await unsafe.poll()).toEqual([])
+    expect(unsafe.halts[0].error.message).toContain(`Connect to the primary, or set ${name}`)
+    expect(await (await start(database, { ...configs, mode, [name]: '60000' })).poll()).toEqual([1])
   })
 
   it('reads a row once it is older than the delay, and its whole second is over', async () => {

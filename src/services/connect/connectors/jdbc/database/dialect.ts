@@ -44,6 +44,14 @@ export interface TableColumn {
   readonly collation: string | null
 }
 
+/** What supplies the ids of a column. */
+export interface IdCounter {
+  /** Null if the column has no counter, or the user may not read it. */
+  readonly next: bigint | null
+  /** Only in PostgreSQL, and named as in an offset. `TRUNCATE … RESTART IDENTITY` changes both numbers. */
+  readonly files: { readonly table_file: bigint; readonly sequence_file: bigint } | null
+}
+
 export interface Address {
   readonly host: string
   readonly port: number
@@ -102,6 +110,7 @@ export interface Dialect {
   listTables(session: Session, schemaPattern: string | null): Promise<Result>
   /** Empty if the table does not exist. */
   describeTable(session: Session, table: TableId): Promise<TableColumn[]>
+  describeCounter(session: Session, table: TableId, column: string): Promise<IdCounter>
   /** False if a rollback would leave the table's rows in place. */
   isTransactional(session: Session, table: TableId): Promise<boolean>
   /** Selects the database's time in UTC, as text. */

@@ -1,6 +1,6 @@
 /** MySQL's SQL, types and error codes. */
 import { logicalTypeOf, type Schema } from '../../../api/index.ts'
-import { type Dialect, tableColumnsOf } from './dialect.ts'
+import { type Dialect, quoteTable, tableColumnsOf } from './dialect.ts'
 
 const TRANSIENT_ERRORS = new Set([
   ...[1040, 1203, 1226], // too many connections
@@ -20,6 +20,8 @@ const RECORD_ERRORS = new Set([
 ])
 /** A trigger's SIGNAL, whose SQLSTATE says whether it is about the row. */
 const SIGNALLED = 1644
+/** As for a user who may select only some of the columns. */
+const TABLE_ACCESS_DENIED = 1142
 
 const DECIMAL_SCALE_MAX = 30
 const ESCAPES: Readonly<Record<string, string>> = { 0: '\0', n: '\n', r: '\r', Z: '\x1a' }
@@ -97,6 +99,26 @@ export const mysqlDialect: Dialect = {
       ),
       decodeString,
     ),
+
+  /** MySQL's catalog caches the counter for a day, so this reads the table's definition. */
+  async describeCounter(session, table, column) {
+    const columns = await mysqlDialect.describeTable(session, table)
+    if (
+      !columns.some(
+        ({ name, isAutoIncrement }) => isAutoIncrement && name.toLowerCase() === column.toLowerCase(),
+      )
+    )
+      return { next: null, files: null }
+    const rows = await session.query(`SHOW CREATE TABLE ${quoteTable(mysqlDialect, table)}`).then(
+      (result) => result.rows,
+      (error: { errno?: number }) => {
+        if (error.errno === TABLE_ACCESS_DENIED) return []
+        throw error
+      },
+    )
+    const [, next] = /^\) ENGINE=\w+ AUTO_INCREMENT=(\d+)/m.exec(String(rows[0]?.[1])) ?? []
+    return { next: next === undefined ? null : BigInt(next), files: null }
+  },
 
   nowQuery: 'SELECT UTC_TIMESTAMP(6)',
 

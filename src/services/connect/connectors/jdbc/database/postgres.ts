@@ -102,6 +102,25 @@ export const postgresDialect: Dialect = {
       decodeString,
     ),
 
+  async describeCounter(session, table, column) {
+    const { rows } = await session.query(
+      `SELECT CASE WHEN has_sequence_privilege(seqrelid, 'SELECT, USAGE')
+           THEN pg_sequence_last_value(seqrelid)::numeric + seqincrement END,
+         COALESCE(pg_relation_filenode(refobjid)::bigint,
+           (SELECT sum(pg_relation_filenode(inhrelid)::bigint) FROM pg_inherits WHERE inhparent = refobjid), 0),
+         pg_relation_filenode(seqrelid)
+       FROM pg_sequence JOIN pg_depend ON classid = 'pg_class'::regclass AND objid = seqrelid AND deptype IN ('a', 'i')
+         JOIN pg_attribute ON (attrelid, attnum) = (refobjid, refobjsubid)
+       WHERE refobjid = to_regclass($1) AND attname = $2`,
+      [quoteTable(postgresDialect, table), column],
+    )
+    const [next = null, tableFile = null, sequenceFile = null] = (rows[0] ?? []).map((value) =>
+      value === null ? null : BigInt(String(value)),
+    )
+    const hasFiles = tableFile !== null && sequenceFile !== null
+    return { next, files: hasFiles ? { table_file: tableFile, sequence_file: sequenceFile } : null }
+  },
+
   nowQuery: 'SELECT clock_timestamp()',
 
   columnTypeFor(schema) {

@@ -4,6 +4,10 @@ import { type ConfigOf, defineConfig, key } from '../../../api/index.ts'
 import { patternsProblem } from '../../../config/patterns.ts'
 import { ACCEPTED_CONNECTION_KEYS, checkConnection, connectionConfig } from '../database/config.ts'
 
+/** The defaults of two configs. They apply only where the database shows its open transactions. */
+export const GAP_TIMEOUT_MS = 10_000
+export const TIMESTAMP_DELAY_MS = 5000
+
 /** Splits `PATTERN:column` or `PATTERN:[column|column]`. */
 export function parseMapping(entry: string): { readonly pattern: string; readonly columns: string[] } {
   const colon = entry.lastIndexOf(':')
@@ -49,13 +53,13 @@ export const sourceConfig = defineConfig(
       check: checkMappings,
     }),
     'incrementing.gap.timeout.ms': key.long({
-      doc: 'In incrementing mode, how long rows behind a missing id wait for its transaction to commit.',
-      default: 10_000,
+      doc: `In incrementing mode, how long rows behind a missing id wait at least. The default is ${GAP_TIMEOUT_MS}. Required if the database hides its open transactions.`,
+      default: null,
       min: 0,
     }),
     'timestamp.delay.interval.ms': key.long({
-      doc: 'How old a timestamp must be before its row is read, so that earlier transactions have committed.',
-      default: 5000,
+      doc: `How old a timestamp must be at least before its row is read. The default is ${TIMESTAMP_DELAY_MS}. Required if the database hides its open transactions.`,
+      default: null,
       min: 0,
     }),
     'timestamp.initial': key.long({

@@ -1,22 +1,39 @@
 /** The JDBC source: copies tables or a query from MySQL or PostgreSQL. */
+import { messageOf } from '../../../../../common/errors.ts'
 import { pause } from '../../../../../runtime/scheduling/waiting.ts'
 import {
+  type ConfigProblems,
   type ConnectorContext,
   type ConnectorInstance,
   defineSource,
   isRetriable,
+  type PluginContext,
   type SourceTask,
   type SourceTaskContext,
 } from '../../../api/index.ts'
-import { Database, validateLogin } from '../database/database.ts'
+import { Database } from '../database/database.ts'
 import type { TableId } from '../database/dialect.ts'
 import { type SourceConfig, sourceConfig } from './config.ts'
+import { OpenTransactions } from './open-transactions.ts'
 import { TableReader } from './table-reader.ts'
 import { findTables } from './tables.ts'
 import { JdbcSourceTask } from './task.ts'
 
 /** A task's tables, as JSON. */
 const TASK_TABLES = 'task.tables'
+
+async function validate(config: SourceConfig, context: PluginContext): Promise<ConfigProblems> {
+  const database = new Database(config, context)
+  try {
+    const session = await database.open()
+    if (config.mode !== 'bulk') await new OpenTransactions(database, config, context).survey(session, null)
+    return {}
+  } catch (error) {
+    return { 'connection.url': messageOf(error) }
+  } finally {
+    database.close()
+  }
+}
 
 async function start(config: SourceConfig, context: ConnectorContext): Promise<ConnectorInstance> {
   if (config.query) return { taskConfigs: () => [{}] }
@@ -57,14 +74,15 @@ function startTask(config: SourceConfig, context: SourceTaskContext): SourceTask
   const tables: (TableId | null)[] = config.query
     ? [null]
     : JSON.parse(context.properties[TASK_TABLES] ?? '[]')
-  const readers = tables.map((table) => new TableReader(database, config, context, table))
+  const transactions = new OpenTransactions(database, config, context)
+  const readers = tables.map((table) => new TableReader(database, config, context, transactions, table))
   return new JdbcSourceTask(database, readers, context)
 }
 
 export const jdbcSource = defineSource<SourceConfig>({
   name: 'io.confluent.connect.jdbc.JdbcSourceConnector',
   config: sourceConfig,
-  validate: validateLogin,
+  validate,
   start,
   startTask,
   supportsExactlyOnce: (config) => config.mode.endsWith('incrementing'),
@@ -73,9 +91,11 @@ export const jdbcSource = defineSource<SourceConfig>({
       throw new Error('The partition must be {"protocol":"1","table":"SCHEMA.TABLE"} or {"query":"query"}')
     for (const [name, value] of Object.entries(offset ?? {}))
       if (
-        !/^(incrementing|timestamp(_nanos)?)$/.test(name) ||
+        !/^(incrementing|timestamp(_nanos)?|(table|sequence)_file)$/.test(name) ||
         !(typeof value === 'bigint' || Number.isInteger(value))
       )
-        throw new Error('An offset may only hold the integers incrementing, timestamp and timestamp_nanos')
+        throw new Error(
+          'An offset may only hold the integers incrementing, timestamp, timestamp_nanos, table_file and sequence_file',
+        )
   },
 })

@@ -2,6 +2,7 @@
 import type { SourceOffset } from '../../../api/index.ts'
 import type { Result, Session } from '../database/dialect.ts'
 import { IdHorizon } from './id-horizon.ts'
+import { IdRestartCheck } from './id-restart.ts'
 import { type Batch, columnIndex, idOf, idPlaceholder, type Scan, type ScanTarget } from './scan.ts'
 
 const ROWS_PER_ID_MAX = 100_000
@@ -10,69 +11,59 @@ export class IncrementingScan implements Scan {
   readonly #target: ScanTarget
   readonly #column: string
   readonly #horizon: IdHorizon
+  /** Null for a query, whose filter may well hide the rows that were read, and show them again. */
+  readonly #restartCheck: IdRestartCheck | null
   #lastId: bigint | null
-  #hasWarned = false
 
   constructor(target: ScanTarget, column: string, gapTimeoutMs: number, offset: SourceOffset | null) {
     this.#target = target
     this.#column = column
-    this.#horizon = new IdHorizon(gapTimeoutMs)
+    this.#horizon = new IdHorizon(target, gapTimeoutMs)
+    this.#restartCheck = target.table && new IdRestartCheck(target, target.table, column, offset)
     this.#lastId = offset?.incrementing == null ? null : BigInt(offset.incrementing)
   }
 
-  async next(session: Session): Promise<Batch> {
-    const { clock } = this.#target
-    this.#horizon.advance(clock.monotonicMs())
+  async next(session: Session, isFirst: boolean): Promise<Batch> {
+    if (isFirst) {
+      await this.#restartCheck?.run(session, this.#lastId)
+      await this.#observeHighestId(session)
+      await this.#horizon.advance(session, this.#lastId)
+    }
     const { columns, rows, ids, hasMore } = await this.#readPage(session)
-    if (rows.length === 0) await this.#checkForReset(session)
-
     const gap = ids.findIndex((id, index) => !this.#horizon.allows(ids[index - 1] ?? this.#lastId, id))
-    if (gap >= 0)
-      this.#horizon.observe(
-        (await this.#fetchHighestId(session)) ?? (ids.at(-1) as bigint),
-        clock.monotonicMs(),
-      )
 
     const taken = gap < 0 ? ids : ids.slice(0, gap)
-    this.#lastId = taken.at(-1) ?? this.#lastId
-    const offsets = taken.map((id, index) => (id === taken[index + 1] ? undefined : { incrementing: id }))
+    const lastId = taken.at(-1)
+    const files = lastId === undefined ? null : this.#restartCheck?.onRead(lastId)
+    this.#lastId = lastId ?? this.#lastId
+    const offsets = taken.map((id, index) =>
+      id === taken[index + 1] ? undefined : { incrementing: id, ...files },
+    )
     return { columns, rows: rows.slice(0, taken.length), offsets, isLast: gap >= 0 || !hasMore }
   }
 
-  async #fetchHighestId(session: Session): Promise<bigint | null> {
-    const { database, from } = this.#target
+  async #observeHighestId(session: Session): Promise<void> {
+    const { condition, values } = this.#unread()
+    const id = this.#target.database.dialect.quote(this.#column)
     const { rows } = await session.query(
-      `SELECT MAX(${database.dialect.quote(this.#column)}) FROM ${from}`,
-      [],
+      `SELECT MAX(${id}) FROM ${this.#target.from} WHERE ${id} ${condition}`,
+      values,
     )
     const highest = rows[0]?.[0] ?? null
-    return highest === null ? null : idOf(this.#target, highest)
+    if (highest !== null) this.#horizon.observe(idOf(this.#target, highest))
   }
 
-  /**
-   * After a TRUNCATE, ids start again below the offset. The deletion of the newest rows looks the same, so starting over could
-   * repeat a whole table. The warning stays when the ids pass the offset, because the rows below it are still missing.
-   */
-  async #checkForReset(session: Session): Promise<void> {
-    const { label, isQuery } = this.#target
-    // The filter of a query may well hide the rows that were read.
-    if (this.#lastId === null || this.#hasWarned || isQuery) return
-    const highest = await this.#fetchHighestId(session)
-    if (highest === null || highest >= this.#lastId) return
-
-    this.#hasWarned = true
-    this.#target.warn(
-      `The highest ${this.#column} of ${label} was ${highest}, below the offset ${this.#lastId}. If the table was truncated or recreated, its rows up to ${this.#lastId} are not copied: stop the connector, remove this table's offset, and resume it`,
-    )
+  /** The condition follows the id's column. */
+  #unread(): { readonly condition: string; readonly values: string[] } {
+    if (this.#lastId === null) return { condition: 'IS NOT NULL', values: [] }
+    return { condition: `> ${idPlaceholder(this.#target, 1, this.#lastId)}`, values: [String(this.#lastId)] }
   }
 
   /** A join can repeat an id. A page never ends among the rows of one id, because the next page starts above it. */
   async #readPage(session: Session): Promise<Result & { readonly ids: bigint[]; readonly hasMore: boolean }> {
     const { database, from, label, batchRows } = this.#target
     const id = database.dialect.quote(this.#column)
-    const condition =
-      this.#lastId === null ? 'IS NOT NULL' : `> ${idPlaceholder(this.#target, 1, this.#lastId)}`
-    const values = this.#lastId === null ? [] : [String(this.#lastId)]
+    const { condition, values } = this.#unread()
     for (let limit = batchRows; ; limit *= 2) {
       const sql = `SELECT * FROM ${from} WHERE ${id} ${condition} ORDER BY ${id} LIMIT ${limit + 1}`
       const { columns, rows } = await session.query(sql, values)

@@ -2,7 +2,8 @@
 import type { Clock } from '../../../../../runtime/clock.ts'
 import { type SourceOffset, schemas } from '../../../api/index.ts'
 import type { Database } from '../database/database.ts'
-import type { Result, ResultColumn, Session } from '../database/dialect.ts'
+import type { Result, ResultColumn, Session, TableId } from '../database/dialect.ts'
+import type { OpenTransactions } from './open-transactions.ts'
 
 export interface Batch extends Result {
   /** Where to resume after each row. A row has none if a restart there would skip the next one. */
@@ -24,9 +25,11 @@ export interface ScanTarget {
   /** What follows FROM. */
   readonly from: string
   readonly batchRows: number
-  readonly isQuery: boolean
-  /** Shows a message in the task's status until its next start, or until a call with null. */
-  warn(message: string | null): void
+  /** Null for a query. */
+  readonly table: TableId | null
+  readonly transactions: OpenTransactions
+  /** Shows a message in the task's status until its next start, or until a call with the same subject and null. */
+  warn(subject: string, message: string | null): void
 }
 
 export function columnIndex(

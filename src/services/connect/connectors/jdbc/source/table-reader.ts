@@ -15,8 +15,9 @@ import {
   type TableId,
   tableLabel,
 } from '../database/dialect.ts'
-import { parseMapping, type SourceConfig } from './config.ts'
+import { GAP_TIMEOUT_MS, parseMapping, type SourceConfig, TIMESTAMP_DELAY_MS } from './config.ts'
 import { IncrementingScan } from './incrementing-scan.ts'
+import type { OpenTransactions } from './open-transactions.ts'
 import { type RowMapper, rowMapper, UnreadableValueError } from './row-mapper.ts'
 import { bulkScan, type Scan, type ScanTarget } from './scan.ts'
 import { matchesTable } from './tables.ts'
@@ -32,6 +33,7 @@ export class TableReader {
   readonly #database: Database
   readonly #config: SourceConfig
   readonly #context: SourceTaskContext
+  readonly #transactions: OpenTransactions
   /** Null for a query. */
   readonly #table: TableId | null
   #scan: Scan | null = null
@@ -40,10 +42,17 @@ export class TableReader {
   #tableColumns: readonly TableColumn[] = []
   #mapper: (RowMapper & { readonly signature: string }) | null = null
 
-  constructor(database: Database, config: SourceConfig, context: SourceTaskContext, table: TableId | null) {
+  constructor(
+    database: Database,
+    config: SourceConfig,
+    context: SourceTaskContext,
+    transactions: OpenTransactions,
+    table: TableId | null,
+  ) {
     this.#database = database
     this.#config = config
     this.#context = context
+    this.#transactions = transactions
     this.#table = table
     this.label = table === null ? 'the query' : `table ${tableLabel(table)}`
     this.partition = table === null ? { query: 'query' } : { protocol: '1', table: tableLabel(table) }
@@ -64,7 +73,7 @@ export class TableReader {
   async read(session: Session): Promise<SourceRecord[]> {
     if (!this.isReading && !(await this.describe(session))) return []
 
-    this.#scan ??= await this.#createScan()
+    this.#scan ??= await this.#createScan(session)
     const { columns, rows, offsets, isLast } = await this.#scan.next(session, !this.isReading)
     this.isReading = !isLast
     if (isLast) this.dueAtMs = this.#context.clock.monotonicMs() + this.#config['poll.interval.ms']
@@ -122,7 +131,7 @@ export class TableReader {
     return this.#mapper
   }
 
-  async #createScan(): Promise<Scan> {
+  async #createScan(session: Session): Promise<Scan> {
     const database = this.#database
     const config = this.#config
     const query = config.query.replace(/;\s*$/, '')
@@ -134,21 +143,25 @@ export class TableReader {
       label: this.label,
       from,
       batchRows: config['batch.max.rows'],
-      isQuery: this.#table === null,
-      warn: (message) => this.#context.setWarning(`the offset of ${this.label}`, message),
+      table: this.#table,
+      transactions: this.#transactions,
+      warn: (subject, message) => this.#context.setWarning(`${subject} of ${this.label}`, message),
     }
     if (config.mode === 'bulk') return bulkScan(query || `SELECT * FROM ${from}`, target.batchRows)
 
     const offset = await this.#context.readOffset(this.partition)
     if (config.mode === 'incrementing') {
       this.#tracked = [this.#idColumn()]
-      return new IncrementingScan(target, this.#idColumn(), config['incrementing.gap.timeout.ms'], offset)
+      // A database that hides its transactions halts the table now, and not at its first gap.
+      await this.#transactions.survey(session, this.#table)
+      const timeoutMs = config['incrementing.gap.timeout.ms'] ?? GAP_TIMEOUT_MS
+      return new IncrementingScan(target, this.#idColumn(), timeoutMs, offset)
     }
 
     const options = {
       timeColumns: this.#trackingColumns('timestamp.columns.mapping', config['timestamp.column.name']),
       idColumn: config.mode === 'timestamp' ? null : this.#idColumn(),
-      delayMs: config['timestamp.delay.interval.ms'],
+      delayMs: config['timestamp.delay.interval.ms'] ?? TIMESTAMP_DELAY_MS,
       initialMs: config['timestamp.initial'],
     }
     this.#tracked = options.idColumn === null ? options.timeColumns : [options.idColumn]

@@ -7,6 +7,7 @@ import { type TimeZone, UTC } from '../../../../common/java/time-zone.ts'
 import { type SourceOffset, Timestamp } from '../../../api/index.ts'
 import type { ResultColumn, Session, SqlValue } from '../database/dialect.ts'
 import { DatetimeParser, firstDayAfter, formatDatetime, ZERO_DATE } from '../database/temporal.ts'
+import { CommitHorizon } from './commit-horizon.ts'
 import { type Batch, columnIndex, idOf, idPlaceholder, type Scan, type ScanTarget } from './scan.ts'
 
 export interface TimestampOptions {
@@ -66,6 +67,7 @@ function precedes(position: Position, next: Position): boolean {
 export class TimestampScan implements Scan {
   readonly #target: ScanTarget
   readonly #options: TimestampOptions
+  readonly #commits: CommitHorizon
   #position: Position | null
   #zone: TimeZone = UTC
   /** The columns have no zone of their own, so `db.timezone` applies. */
@@ -77,6 +79,7 @@ export class TimestampScan implements Scan {
   constructor(target: ScanTarget, options: TimestampOptions, offset: SourceOffset | null) {
     this.#target = target
     this.#options = options
+    this.#commits = new CommitHorizon(target)
     this.#position = positionOf(offset)
   }
 
@@ -125,10 +128,10 @@ export class TimestampScan implements Scan {
     const time = timeColumns.length > 1 ? `COALESCE(${quoted})` : quoted
     const id = idColumn === null ? null : dialect.quote(idColumn)
 
-    const bound = await this.#upperBound(session)
-    await this.#warnOfRowsAhead(session, time, bound)
-    const values = [formatDatetime(bound, this.#zone)]
-    const conditions = [`${time} < ${dialect.placeholder(1)}`]
+    const { now, bound } = await this.#upperBound(session)
+    await this.#warnOfRowsAhead(session, time, now)
+    const values = bound === null ? [] : [formatDatetime(bound, this.#zone)]
+    const conditions = [bound === null ? 'FALSE' : `${time} < ${dialect.placeholder(1)}`]
     if (this.#position !== null) conditions.push(this.#conditionAfter(this.#position, time, id, values))
 
     this.#lookahead = []
@@ -139,12 +142,12 @@ export class TimestampScan implements Scan {
   }
 
   /** Such rows wait until the database's time reaches them, which takes hours if they were written in another zone. */
-  async #warnOfRowsAhead(session: Session, time: string, bound: Timestamp): Promise<void> {
+  async #warnOfRowsAhead(session: Session, time: string, now: Timestamp): Promise<void> {
     const { database, clock, from, label } = this.#target
-    const { timeColumns, delayMs } = this.#options
+    const { timeColumns } = this.#options
     if (clock.monotonicMs() < this.#aheadCheckDueMs) return
 
-    const limit = new Timestamp(bound.epochNanos + (BigInt(delayMs) + AHEAD_TOLERANCE_MS) * NANOS_PER_MS)
+    const limit = new Timestamp(now.epochNanos + AHEAD_TOLERANCE_MS * NANOS_PER_MS)
     const { rows } = await session.query(
       `SELECT MAX(${time}) FROM ${from} WHERE ${time} > ${database.dialect.placeholder(1)}`,
       [formatDatetime(limit, this.#zone)],
@@ -156,6 +159,7 @@ export class TimestampScan implements Scan {
       ? 'If the column has local times, set db.timezone to their zone'
       : 'Check the clock of the program that writes them'
     this.#target.warn(
+      'the offset',
       latest === null
         ? null
         : `Rows of ${label} are withheld until their ${timeColumns.join(' or ')} has passed. The latest has ${latest}, which is ahead of the database's time. ${advice}`,
@@ -178,9 +182,11 @@ export class TimestampScan implements Scan {
     return `${time} >= ${bindTime()} AND (${time} > ${bindTime()} OR ${id} > ${bindId()})`
   }
 
-  /** Also learns the zone of the columns, and the initial position. */
-  async #upperBound(session: Session): Promise<Timestamp> {
-    const { database, from, label } = this.#target
+  /** The bound is null while a transaction of unknown age is open. Also learns the zone of the columns, and the initial position. */
+  async #upperBound(
+    session: Session,
+  ): Promise<{ readonly now: Timestamp; readonly bound: Timestamp | null }> {
+    const { database, from, label, transactions, table } = this.#target
     const { timeColumns, delayMs, initialMs } = this.#options
     const { columns } = await session.query(`SELECT * FROM ${from} LIMIT 0`, [])
     let digits = 6
@@ -193,13 +199,15 @@ export class TimestampScan implements Scan {
       this.#zone = this.#isLocal ? database.zone : UTC
     }
 
-    const now = new DatetimeParser(UTC).parse(
-      String((await session.query(database.dialect.nowQuery)).rows[0]?.[0]),
-    )
+    const survey = await transactions.survey(session, table)
+    const { now } = survey
     if (initialMs !== null)
       this.#position ??= positionAt(initialMs < 0 ? now : new Timestamp(BigInt(initialMs) * NANOS_PER_MS))
+
+    // A writer may read its own clock shortly before its transaction starts.
+    const delayed = (time: Timestamp): bigint => time.epochNanos - BigInt(delayMs) * NANOS_PER_MS
+    const bound = this.#commits.advance(delayed(now), survey, ({ start }) => start && delayed(start))
     // A column of whole seconds gives more rows the current second until that is over.
-    const bound = now.epochNanos - BigInt(delayMs) * NANOS_PER_MS
-    return new Timestamp(bound - (bound % 10n ** BigInt(9 - digits)))
+    return { now, bound: bound === null ? null : new Timestamp(bound - (bound % 10n ** BigInt(9 - digits))) }
   }
 }
