@@ -35,7 +35,12 @@ const HARMLESS = {
 }
 
 const configOf = (server, tables: string, more = {}) =>
-  binlogConfig(server, 'db', { 'table.include.list': tables, 'include.schema.changes': false, ...more })
+  binlogConfig(server, 'db', {
+    'table.include.list': tables,
+    'include.schema.changes': false,
+    'skipped.operations': 't',
+    ...more,
+  })
 
 async function namesChangedTables(server): Promise<void> {
   const unlogged = { ...UNLOGGED, ...(server.flavor === 'mariadb' && UNLOGGED_IN_MARIADB) }

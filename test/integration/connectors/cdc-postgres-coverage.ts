@@ -99,7 +99,11 @@ function changeCases({ sql, start, drain }): void {
     'names exactly the tables that changed without events: %s',
     async (scope) => {
       const cases = Object.entries({ ...CHANGES, ...CHANGES_BY_PUBLICATION[scope] })
-      const config = { 'table.include.list': 'cdc.[a-z]+', 'snapshot.mode': 'no_data' }
+      const config = {
+        'table.include.list': 'cdc.[a-z]+',
+        'snapshot.mode': 'no_data',
+        'skipped.operations': 't',
+      }
       await sql(cases.map(([table, [definition]]) => on(table, definition)).join(';'))
       await sql(`CREATE ${PUBLICATION} ${scope} WITH (publish_via_partition_root)`)
       await using first = await start(config)

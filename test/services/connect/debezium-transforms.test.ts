@@ -34,6 +34,11 @@ it.each([
   expect([event('d'), { topic: 't', value: null }].map((record) => unwrap(record)?.value)).toEqual(values)
 })
 
+it('drops a truncate if the config says so', async () => {
+  const unwrap = await create('ExtractNewRecordState', { 'truncate.handling.mode': 'drop' })
+  expect(unwrap(event('t'))).toBeNull()
+})
+
 it("takes an outbox's timestamp from a column with a zone", async () => {
   const route = await create('EventRouter', { 'table.field.event.timestamp': 'at' })
   expect(route(event('c')).timestampMs).toBe(1500)

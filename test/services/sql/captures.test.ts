@@ -6,6 +6,8 @@ import { parseConfig, schemas } from '../../../src/services/connect/api/index.ts
 import { jsonConverter } from '../../../src/services/connect/converters/json.ts'
 import { avroWriter } from '../../../src/services/connect/converters/registry/avro.ts'
 import { jsonSchemaWriter } from '../../../src/services/connect/converters/registry/json-schema.ts'
+import { protobufWriter } from '../../../src/services/connect/converters/registry/protobuf.ts'
+import { readableTopic } from '../../../src/services/sql/execution/topics.ts'
 import { Sandbox } from '../../../src/services/sql/testing/sandbox.ts'
 import { on, rowsOf, run } from './sandbox.ts'
 
@@ -103,6 +105,32 @@ describe.each(Object.keys(ENCODERS))('a capture in %s', (format) => {
     expect(await rowsOf(await captured(format, sql), 'R')).toEqual([`7: ${timeMs} ${text}`])
   })
 })
+
+it.each([...Object.keys(ENCODERS), 'PROTOBUF'])(
+  'cannot read a truncate in %s as a row of a table',
+  async (format) => {
+    const after = struct({ n: schemas.int32() }, { name: 'shop.Value', optional: true })
+    const source = struct({ connector: schemas.string() }, { name: 'shop.Source' })
+    const envelope = struct({ after, source, op: schemas.string() }, { name: 'shop.Envelope' })
+    const encode = ENCODERS[format] ?? registered('PROTOBUF', protobufWriter)
+    const clause = on('t', `KEY_FORMAT='KAFKA', VALUE_FORMAT='${format}'`)
+    const sandbox = await run(`CREATE TABLE t (id INT PRIMARY KEY, after STRUCT<n INT>) ${clause};
+    CREATE STREAM s (id INT KEY, after STRUCT<n INT>) ${clause};`)
+    const read = async (name: string, op: string) => {
+      const bytes = await encode(sandbox, 't-value', envelope, {
+        after: null,
+        source: { connector: 'mysql' },
+        op,
+      })
+      return readableTopic(sandbox.catalog.sources.get(name), sandbox.schemas).value.deserialize(bytes, {})
+    }
+    await expect(read('T', 't')).rejects.toThrow('The captured table was truncated')
+    expect({ deletion: await read('T', 'd'), inStream: await read('S', 't') }).toEqual({
+      deletion: [null],
+      inStream: [null],
+    })
+  },
+)
 
 it('takes event time from an inferred column of microseconds, which stays exact', async () => {
   const sql = `CREATE STREAM t ${on('t', "FORMAT='AVRO', TIMESTAMP='at'")};

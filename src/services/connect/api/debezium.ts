@@ -1,5 +1,6 @@
 /** Recognizes Debezium's change events, its logical types, and its placeholder for a value that the database did not send. */
 import { createHash } from 'node:crypto'
+import type { Blame } from '../../../common/failures.ts'
 import { Decimal } from '../../../serde/values.ts'
 import { key } from './config.ts'
 import { DataError } from './errors.ts'
@@ -30,6 +31,26 @@ export function readVariableDecimal(value: Data): Decimal {
 export function isEnvelope(schema: Schema | null | undefined): schema is StructSchema {
   if (schema?.type !== 'struct' || !schema.name?.endsWith('.Envelope')) return false
   return ['before', 'after', 'op'].every((name) => schema.fields.some((field) => field.name === name))
+}
+
+/** Also without a schema. */
+export function isTruncate({ value }: Pick<ConnectRecord, 'value'>): boolean {
+  return isStruct(value) && value.op === 't' && 'after' in value && value.after === null
+}
+
+/**
+ * Stops at a truncate, whatever `errors.tolerance` says: skipping it would keep every old row. Partitions have no common order, so
+ * emptying the copy could remove rows that were inserted later. A repair deletes exactly the old ones.
+ */
+export class TruncateError extends Error {
+  readonly blame: Blame = 'setup'
+
+  /** `pass` says how to get past the event. */
+  constructor(obstacle: string, pass = 'Pass the event with "sluice connector set-offsets"') {
+    super(
+      `The event is a truncate, which ${obstacle}. ${pass}, and delete the old rows with "sluice connector verify CAPTURE --repair"`,
+    )
+  }
 }
 
 /** True for the insert with which a change of the primary key ends. */

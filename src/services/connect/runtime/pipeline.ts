@@ -2,7 +2,7 @@
 
 import type { ConsumerRecord, ProducerRecord } from '../../../client/index.ts'
 import type { PluginWorld } from '../api/connector.ts'
-import { isEnvelope } from '../api/debezium.ts'
+import { isEnvelope, isTruncate, TruncateError } from '../api/debezium.ts'
 import type {
   Awaitable,
   ConnectRecord,
@@ -144,6 +144,8 @@ export class Pipeline implements RecordCodec {
       if (selects?.(record) === false) continue
       const result = apply(record)
       if (result === null) return null
+      if (result.value === null && isTruncate(record))
+        throw new TruncateError('this transform would turn into an empty record', 'Filter the event out')
       if (checkNulls && isRowRebuilt(record, result)) checkNulls(record.topic, record.valueSchema)
       record = result
       if ((given as SinkRecord).hasKeySuffix && step.className.endsWith('.ValueToKey'))

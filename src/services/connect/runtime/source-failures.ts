@@ -1,6 +1,7 @@
 /** Decides what a source's failed record leads to: a skip, the halt of its source partition, or the end of the task. */
 
 import { ClientError } from '../../../client/index.ts'
+import { isTruncate, TruncateError } from '../api/debezium.ts'
 import type { SourcePartition, SourceRecord, SourceTask } from '../api/index.ts'
 import { describeFields, sourcePartitionKey } from '../api/records.ts'
 import { printExactJson } from '../converters/exact-json.ts'
@@ -14,8 +15,10 @@ const DEAD_LETTER_VALUE_BYTES_MAX = 256 * 1024
 
 /** A compacted topic refuses every record of a source that has no keys. Kafka names that cause only in its message. */
 function reconsider(record: SourceRecord, encoded: EncodedRecord | null | undefined, error: Error): Error {
-  const hasNoKeys = record.keySchema == null && record.key === undefined && encoded?.key == null
-  if (!hasNoKeys || !(error instanceof ClientError) || !/compacted topic/i.test(error.message)) return error
+  if (!(error instanceof ClientError) || !/compacted topic/i.test(error.message)) return error
+  if (isTruncate(record))
+    return new TruncateError('has no key, and so cannot go to a compacted topic', 'Set skipped.operations=t')
+  if (record.keySchema != null || record.key !== undefined || encoded?.key != null) return error
   return new Error(`${error.message}. The source's records have none; add the ValueToKey transform`)
 }
 

@@ -5,6 +5,7 @@ import type { RowSerializer } from '../formats/format.ts'
 import { noColumns } from '../formats/plain.ts'
 import type { SchemaStore } from '../formats/schema-store.ts'
 import { type Layout, openReader, openWriter } from '../formats/serializers.ts'
+import { openTableReader } from '../formats/truncates.ts'
 import type { InsertedRow } from '../planner/insert-values.ts'
 import { type Row, TIMESTAMP } from '../types/sql-types.ts'
 import { type Key, keyOfRow, keySerializer, windowFieldsSerializer } from './keys.ts'
@@ -32,10 +33,11 @@ function topicOf(source: Source, keys: RowSerializer, value: RowSerializer): Row
 
 /** A source without value columns still tells a record from a tombstone. */
 export function readableTopic(source: Source, schemas: SchemaStore): RowTopic {
+  const openValues = source.kind === 'TABLE' ? openTableReader : openReader
   const value =
     columnsOf(source, 'value').length === 0
       ? { ...noColumns, deserialize: () => [] }
-      : openReader(layoutOf(source, 'value'), schemas)
+      : openValues(layoutOf(source, 'value'), schemas)
   return topicOf(source, openReader(keyLayoutOf(source), schemas), value)
 }
 

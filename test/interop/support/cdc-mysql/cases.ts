@@ -212,7 +212,7 @@ const only = (...tables: string[]) => ({ 'table.include.list': tables.map((name)
 
 /** By the end of `topic.prefix`. */
 export const CONFIGS = {
-  plain: { 'database.zeroDateTimeBehavior': 'CONVERT_TO_NULL' },
+  plain: { 'database.zeroDateTimeBehavior': 'CONVERT_TO_NULL', 'skipped.operations': 't' },
   text: {
     ...only('fractions', 'integers', 'orders', 'texts', 'times'),
     'decimal.handling.mode': 'string',

@@ -153,7 +153,8 @@ export const CHANGES = [
 ]
 
 export const CONFIGS = {
-  defaults: {},
+  // Debezium's default.
+  defaults: { 'skipped.operations': 't' },
   modes: {
     'decimal.handling.mode': 'string',
     'time.precision.mode': 'connect',
@@ -182,6 +183,7 @@ export const CONFIGS = {
     'snapshot.select.statement.overrides.public.shard_1': 'SELECT * FROM shard_1 WHERE id > 1',
   },
   unwrap: {
+    'skipped.operations': 't',
     transforms: 't',
     'transforms.t.type': 'io.debezium.transforms.ExtractNewRecordState',
     'transforms.t.delete.tombstone.handling.mode': 'rewrite',

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { Ledger } from '../../../../src/services/connect/connectors/cdc/common/ledger.ts'
-import { column, diverge, listed, PATH, startCapture } from './support.ts'
+import { column, diverge, flat, listed, PATH, startCapture } from './support.ts'
 
 const SIGNALS = { 'signal.enabled.channels': 'source,kafka' }
 const TOPIC = { topics: ['p-signal'] }
@@ -14,6 +14,45 @@ async function signal({ virtual, client }, value, key = 'p', topic = 'p-signal')
 }
 
 const countReads = async (capture) => (await capture.events()).filter(({ value }) => value?.op === 'r').length
+
+describe('a truncate', () => {
+  async function truncate({ database, virtual }) {
+    database.silently(() => [1, 2, 3, 4].map((id) => database.write('t', id)))
+    database.log.push({ table: database.tables.get('t'), op: 't', before: null, after: null })
+    database.write('t', 1, 'new', 'large')
+    await virtual.pass(2_000)
+  }
+
+  it('has an event, and a repair then deletes exactly the older rows', async () => {
+    await using capture = await startCapture()
+    await truncate(capture)
+    await capture.verify({ repair: true })
+    const events = (await capture.events()).flatMap(({ key, value }) =>
+      value ? `${value.op}${key?.id ?? ''}` : [],
+    )
+    expect(events.slice(4).sort()).toEqual(['c1', 'd2', 'd3', 'd4', 't'])
+  })
+
+  const COMPACTED = Object.fromEntries(
+    Object.entries({ 'cleanup.policy': 'compact', partitions: 1, 'replication.factor': 1 }).map(
+      ([name, value]) => [`topic.creation.default.${name}`, value],
+    ),
+  )
+  const AFTER = { transforms: 'a', 'transforms.a.type': 'ExtractField$Value', 'transforms.a.field': 'after' }
+
+  it.each([
+    ['has no row to extract', flat('delete-to-tombstone')],
+    ['into an empty record', AFTER],
+    ['cannot go to a compacted topic', COMPACTED],
+  ])('stops a tolerant capture until it is left out: %s', async (reason, config) => {
+    await using capture = await startCapture({ ...config, 'errors.tolerance': 'all' })
+    await truncate(capture)
+    const [task] = (await capture.worker.status('c')).tasks
+    expect(task).toMatchObject({ state: 'FAILED', trace: expect.stringContaining(reason) })
+    await capture.configure({ 'skipped.operations': 't' })
+    expect((await capture.events()).at(-1).key).toEqual({ id: 1 })
+  })
+})
 
 describe('a gap', () => {
   it.each([

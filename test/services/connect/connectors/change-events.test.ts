@@ -56,6 +56,14 @@ it('leaves an unchanged value out of an upsert, and halts before it would replac
   expect(await index({}, update)).toMatch(/field body.*write.method=upsert/)
 })
 
+it('halts an index at a truncate, also if it tolerates bad records', async () => {
+  const server = new FakeSearch()
+  const options = { http: server.http, toleratesErrors: true }
+  await using sink = await testSink(elasticsearchSink, { 'connection.url': server.url }, options)
+  await sink.put([{ key: null, value: { op: 't', before: null, after: null } }])
+  expect(sink.halts[0].error.message).toContain('is a truncate')
+})
+
 it('writes dates and decimals to Parquet', async () => {
   const sink = await start({ 'flush.size': '1', 'format.class': 'ParquetFormat', 'parquet.codec': 'none' })
   await sink.put(at(0, { value, valueSchema }))

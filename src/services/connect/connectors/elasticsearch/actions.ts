@@ -1,4 +1,5 @@
 /** Turns a record into an action of the bulk API. */
+import { isTruncate, TruncateError } from '../../api/debezium.ts'
 import { DataError, Decimal, type SinkRecord } from '../../api/index.ts'
 import { refuseWindowedKey } from '../../api/windowed-keys.ts'
 import type { ElasticsearchConfig } from './config.ts'
@@ -31,6 +32,7 @@ export function indexOf(topic: string, config: ElasticsearchConfig): string {
 
 function idOf(record: SinkRecord): string {
   const { key } = record
+  if (isTruncate(record)) throw new TruncateError('the sink does not apply')
   refuseWindowedKey(record, 'the ValueToKey transform, or set key.ignore=true')
   if (key === null || key === '')
     throw new DataError('The key is the id of the document, but it is empty; set key.ignore=true')

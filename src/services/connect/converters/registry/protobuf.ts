@@ -245,9 +245,14 @@ function messageReader(message: DescMessage, described: Described, path: readonl
   }
 }
 
+export const protobufWriter = (schema: Schema): { text: string; toValue(data: Data): unknown } => ({
+  text: fileText(schema),
+  toValue: (data) => toValue(schema, data, toLeaf),
+})
+
 export const protobufConverter = registryConverter('io.confluent.connect.protobuf.ProtobufConverter', {
   schemaType: 'PROTOBUF',
-  writer: (schema) => ({ text: fileText(schema), toValue: (data) => toValue(schema, data, toLeaf) }),
+  writer: protobufWriter,
   reader(writer, keepsUnmapped) {
     const readers = new Map<string | undefined, Reader>()
     return (payload) => {

@@ -1,5 +1,5 @@
 /** Debezium's ExtractNewRecordState, which replaces a change event by its row. */
-import { isEnvelope } from '../../api/debezium.ts'
+import { isEnvelope, TruncateError } from '../../api/debezium.ts'
 import {
   type ConfigOf,
   type ConnectRecord,
@@ -60,6 +60,10 @@ const stateConfig = defineConfig(
       default: null,
     }),
     'drop.tombstones': key.boolean({ doc: 'The older config for tombstones.', default: null }),
+    'truncate.handling.mode': key.choice(['fail', 'drop'], {
+      doc: 'What becomes of a truncate, which has no row. It is always dropped if deletes are.',
+      default: 'fail',
+    }),
     'add.fields': metadataKey('Fields of the envelope to add to the row, such as op or source.ts_ms.'),
     'add.fields.prefix': key.string({ doc: 'Precedes the names of added fields.', default: '__' }),
     'add.headers': metadataKey('Fields of the envelope to add as headers.'),
@@ -147,7 +151,14 @@ class RowExtractor {
     if (!isEnvelope(envelope) || !isStruct(event)) return record
 
     const isDelete = event.op === 'd'
-    if (event.op === 't' || (isDelete && this.#handling.deletes === 'drop')) return null
+    if ((isDelete || event.op === 't') && this.#handling.deletes === 'drop') return null
+    if (event.op === 't') {
+      if (this.#config['truncate.handling.mode'] === 'drop') return null
+      throw new TruncateError(
+        'has no row to extract',
+        "Set the capture's skipped.operations=t, or in a sink this transform's truncate.handling.mode=drop",
+      )
+    }
 
     const row = getField(event, isDelete ? 'before' : 'after')
     const headers = presentIn(envelope, this.#headers).map(

@@ -105,7 +105,8 @@ describe('a statement', () => {
     [['ALTER TABLE t MODIFY n BIGINT', 'CREATE TABLE IF NOT EXISTS t (id INT)'], null],
     [['TRUNCATE u', 'ALTER TABLE u DROP n', 'DROP DATABASE other', 'DELETE FROM u'], null],
   ])('%j leaves the lasting gap %s', async (statements, kind) => {
-    const scene = await streaming('mariadb', only('shop.t'), { lower_case_table_names: 1 })
+    const config = { ...only('shop.t'), 'skipped.operations': 't' }
+    const scene = await streaming('mariadb', config, { lower_case_table_names: 1 })
     scene.server.commit(insert('t', 2))
     scene.server.run(...statements)
     expect(await scene.pass()).toEqual(['c 2'])
@@ -115,14 +116,14 @@ describe('a statement', () => {
   })
 
   it('is passed by the offset that stores its gap', async () => {
-    const scene = await streaming()
+    const scene = await streaming('mysql', { 'skipped.operations': 't' })
     scene.server.run('TRUNCATE t')
     await scene.pass(0)
     expect([scene.gaps, scene.offset.pos]).toEqual([['shop.t deletes'], scene.server.pos])
   })
 
   it('leaves no gap if its changes have events', async () => {
-    const scene = await streaming('mysql', { 'skipped.operations': 'none' })
+    const scene = await streaming()
     scene.server.run('TRUNCATE t', `ALTER TABLE t ADD ${CASCADE}`)
     await scene.pass()
     expect([scene.records.at(-1).value.op, scene.status]).toEqual(['t', ''])

@@ -96,8 +96,13 @@ it.each([
 const WIDER = { columns: columns({}, {}, column('x', 3)) }
 
 it.each([
-  [/s.t may be incomplete: it was truncated.*To close/, [table()], wire.truncate(10)],
-  [/^$/, [table()], wire.truncate(10), { 'skipped.operations': 'none' }],
+  [
+    /s.t may be incomplete: it was truncated.*To close/,
+    [table()],
+    wire.truncate(10),
+    { 'skipped.operations': 't' },
+  ],
+  [/^$/, [table()], wire.truncate(10)],
   [/^$/, [other(), other({ id: 21 })], wire.truncate(20, 21), { 'table.include.list': 's.t' }],
   [/changed under the name s.old/, [table({ name: 'old' })], INSERT],
   [/its partition s.u was detached/, [table(), other()], INSERT],

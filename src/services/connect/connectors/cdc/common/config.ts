@@ -44,7 +44,7 @@ export const commonConfig = defineConfig({
   'tombstones.on.delete': key.boolean({ doc: 'Follows each delete with a tombstone.', default: true }),
   'skipped.operations': key.list({
     doc: 'The operations that have no events: c, u, d, t, or none.',
-    default: ['t'],
+    default: ['none'],
     check: (list) =>
       list.every((op) => /^([cudt]|none)$/.test(op)) ? undefined : 'expected c, u, d, t or none',
   }),

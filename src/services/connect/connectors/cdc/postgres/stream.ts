@@ -198,7 +198,7 @@ export class ChangeStream {
       host.ledger.openGap(
         tables.map(({ name }) => name),
         'deletes',
-        'it was truncated, which has no event unless skipped.operations is none',
+        'it was truncated, and skipped.operations omits that event',
       )
 
     const records = tables.flatMap((table) => {

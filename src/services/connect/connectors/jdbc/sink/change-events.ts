@@ -1,5 +1,5 @@
 /** Turns Debezium's change events into the rows and tombstones that the sink writes. */
-import { isEnvelope, isKeyChange, lostValueError, Placeholder } from '../../../api/debezium.ts'
+import { isEnvelope, isKeyChange, lostValueError, Placeholder, TruncateError } from '../../../api/debezium.ts'
 import { DataError, getField, type SinkRecord, type Struct, type StructSchema } from '../../../api/index.ts'
 import type { SinkConfig } from './config.ts'
 
@@ -43,11 +43,7 @@ export class ChangeEvents {
       if (this.#config['delete.enabled']) return { ...record, value: null, valueSchema: null }
       throw new Error('The event is a delete; set delete.enabled=true and pk.mode=record_key, or filter it')
     }
-    // Partitions have no common order, so a truncate could remove rows that were inserted after it.
-    if (op === 't')
-      throw new Error(
-        'The event is a truncate, which the sink does not apply; empty the table, and filter the event',
-      )
+    if (op === 't') throw new TruncateError('the sink does not apply')
 
     const after = getField(value as Struct, 'after')
     if (after === null) throw new DataError('The change event has no row in its field after')
