@@ -48,7 +48,7 @@ export interface SerializerOptions {
   readonly message?: string | undefined
   /** Avro and Protobuf decode into this schema. With `writer`, each record keeps the shape it was written in. Default: `schema`. */
   readonly readerSchema?: string | object | undefined
-  /** Refuses a property that the schema does not name, such as a misspelt one. Protobuf always does. Default: false. */
+  /** Refuses a property that the schema does not name, such as a misspelt one. Protobuf always does. Default: true for Avro, which would drop it, and false for JSON Schema, which keeps it. */
   readonly rejectUnknownFields?: boolean | undefined
 }
 
@@ -137,7 +137,8 @@ class RegistrySerializer<T, Input> implements SchemaSerializer<T, Input> {
       // The options choose the schema, so even "schema not found" would fail every record.
       throw blameOf(error) === 'transient' ? error : withBlame(error, 'setup')
     }
-    return writeFrame(writer.id, writer.schema.codec(this.#options.message).encode(value, this.#options))
+    const { message, rejectUnknownFields = writer.schema.schemaType === 'AVRO' } = this.#options
+    return writeFrame(writer.id, writer.schema.codec(message).encode(value, { rejectUnknownFields }))
   }
 
   async deserialize(bytes: Buffer, context: SerdeContext): Promise<T> {

@@ -34,6 +34,16 @@ afterAll(() => cluster.close())
 
 const at = (topic: string) => ({ topic, field: 'value' })
 
+it('refuses a property that Avro would drop, unless it is asked to drop it', async () => {
+  const options = await orderOptions(registry, 'AVRO')
+  const misspelt = { ...ORDER, total: { ...ORDER.total, curency: 'EUR' } }
+  const lenient = avroSerializer(registry, { ...options, rejectUnknownFields: false })
+  const bytes = await lenient.serialize(misspelt, at('dropping'))
+  expect(JSON.parse(await decodeReadable(registry, bytes))).toEqual(ORDER)
+  for (const serializer of [avroSerializer(registry, options), registrySerializer(registry)])
+    await expect(serializer.serialize(misspelt, at('dropping'))).rejects.toThrow('"curency"')
+})
+
 describe.each([
   ['AVRO', avroSerializer],
   ['JSON', jsonSchemaSerializer],

@@ -111,7 +111,6 @@ function toBytes(type: AvroType, value: unknown, { ignorePrecision }: DatumOptio
   return bytes
 }
 
-/** By default, properties that are not fields are ignored, as in TypeScript's structural typing. */
 function toRecord(type: RecordType, value: unknown, options: DatumOptions, depth: number): Datum {
   if (!isRecord(value)) throw mismatch(`an object for ${type.fullName}`, value)
   if (options.rejectUnknownFields) {
