@@ -1,7 +1,16 @@
 /** `client.transform` in virtual time. */
 import { describe, expect, it } from 'vitest'
 import { ProducerFencedError } from '../../../src/client/index.ts'
-import { copy, headersOf, OPTIONS, outputOf, range, startWith, untilCommitted } from './support.ts'
+import {
+  copy,
+  GROUP_KINDS,
+  headersOf,
+  OPTIONS,
+  outputOf,
+  range,
+  startWith,
+  untilCommitted,
+} from './support.ts'
 
 it.each([
   ['Produce', { code: 'TRANSACTION_ABORTABLE', topic: 'output', times: 2 }],
@@ -21,6 +30,23 @@ it.each([
   expect(await outputOf(test)).toEqual(range(50))
   expect(await test.read('dead')).toEqual([])
 })
+
+it.each(GROUP_KINDS)(
+  'skips nothing in a restart before its first commit, from the end and $name',
+  async ({ consumer }) => {
+    const test = await startWith({ records: 3 })
+    const options = { ...OPTIONS, consumer: { ...consumer, offsetReset: 'latest' } }
+    const first = test.newClient()
+    const done = first.transform(options, copy)
+    await test.cluster.settled(test.sleep(10_000))
+    await test.cluster.settled(Promise.all([first.close(), done]))
+
+    await test.cluster.settled(test.producer.send('input', { value: '3' }))
+    void test.client.transform(options, copy)
+    await untilCommitted(test, 4)
+    expect(await outputOf(test)).toEqual([3])
+  },
+)
 
 it("discards a failed handler's writes, and stores its record in the same transaction as the offset", async () => {
   const test = await startWith({ records: 10 })
