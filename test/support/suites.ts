@@ -16,7 +16,7 @@ const NIGHTLY_TESTS: Record<string, string[]> = {
   'test/integration/capture/upgrade.nightly.test.ts': ['test/integration/capture/upgrade.ts'],
   'test/integration/connectors/cdc-mysql.test.ts': [
     'src/services/connect/connectors/cdc/**',
-    'test/integration/connectors/cdc-{kills,mysql-*}.ts',
+    'test/integration/connectors/{captured-extremes,cdc-kills,cdc-mysql-*}.ts',
   ],
   'test/integration/connectors/upgrade.nightly.test.ts': ['test/integration/connectors/upgrade.ts'],
   'test/integration/docker/drop-in.test.ts': ['Dockerfile', '{docker,test/integration/docker/compose}/**'],

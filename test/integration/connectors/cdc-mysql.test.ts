@@ -1,6 +1,7 @@
 /** Change data capture on real servers: the guards of MySQL and MariaDB, and a short run with kills for each database. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { hasSnapshot, startTask, takeUntil } from '../../interop/support/cdc-mysql/comparison.ts'
+import { describeExtremes } from './captured-extremes.ts'
 import { runCaptureKills } from './cdc-kills.ts'
 import { describeAudit } from './cdc-mysql-audit.ts'
 import { describeHistory } from './cdc-mysql-history.ts'
@@ -25,6 +26,8 @@ beforeAll(async () => {
 }, 240_000)
 
 afterAll(() => Promise.all(Object.values(servers).map((server) => server.close())))
+
+describeExtremes(servers)
 
 describe.each(['mysql', 'mariadb'])('a capture of %s', (flavor) => {
   let server = null

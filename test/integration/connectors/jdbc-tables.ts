@@ -87,6 +87,14 @@ export function tableCases(server) {
     expect(reader.halts[1].error.message).toContain('a row with id 2 has appeared')
   })
 
+  it('does not let the database guess the unit of a number in a column of dates', async () => {
+    await sql('CREATE TABLE unitless (born DATE)')
+    await using writer = await sink({})
+    await writer.put(recordsOf('unitless', { born: schemas.int32() }, { born: 20_101 }))
+    expect(await rows('SELECT * FROM unitless')).toEqual([])
+    expect(writer.halts[0].error.message).toContain('a number without a unit to column born')
+  })
+
   it("converts Debezium's times by the type of the column", async () => {
     await sql(`CREATE TABLE as_numbers (born INT, created BIGINT, updated BIGINT);
       CREATE TABLE as_times (born DATE, created TIMESTAMP(3) NULL, updated TIMESTAMP(6) NULL)`)

@@ -305,8 +305,8 @@ describe('bad records', () => {
     [{}, of({ id: schemas.array(KEY) }, { id: {} }), 'does not match its schema, array'],
     [
       {},
-      of({ name: schemas.timestamp() }, { name: new Timestamp(10n ** 21n) }),
-      'not a date in the years 1 to 9999',
+      of({ name: schemas.timestamp() }, { name: new Timestamp(10n ** 22n) }),
+      'not a date within 270,000 years',
     ],
     [KEYED, named(1, 'a', { key: null }), 'The key is null'],
     [KEYED, named(1, 'a', { keySchema: null }), 'The key has no schema'],

@@ -9,6 +9,8 @@ export type DeclaredType =
 
 const DECLARATION = /^([a-z]+(?: varying)?)(?:\((\d+)(?:,(-?\d+))?\))?(?: (with|without) time zone)?/
 
+export const isTemporal = ({ kind }: DeclaredType): boolean => /^(date|time|datetime|instant)$/.test(kind)
+
 export function parseDeclaredType(declaration: string): DeclaredType {
   const [, name = '', size, scale, zone] = DECLARATION.exec(declaration) ?? []
   // Also MySQL's FLOAT(M,D), which rounds as a decimal does.

@@ -9,6 +9,8 @@ export const ZERO_DATE = '0000-00-00'
 const DATETIME = /^\d{4}-\d\d-\d\d(?: \d\d:\d\d:\d\d(?:\.\d{1,9})?(?:\+00)?)?$/
 const FRACTION_START = 20
 const TIME = /^(-?)(\d+):(\d\d):(\d\d)(?:\.(\d{1,9}))?$/
+/** JavaScript's limit, less a day for the zone. */
+const DATE_MS_MAX = 8.64e15 - DAY_MS
 const NANOS_PER_MS = 1_000_000n
 const NANOS_PER_SECOND = 1_000_000_000n
 
@@ -98,6 +100,17 @@ export function formatDatetime(value: Timestamp, zone: TimeZone): string {
   const wall = Math.abs(epochMs) < 1e15 ? new Date(epochMs + zone.offsetMsAt(epochMs)).toISOString() : ''
   if (!/^\d/.test(wall)) throw new DataError('it is not a date in the years 1 to 9999')
   return `${wall.slice(0, 10)} ${wall.slice(11, 19)}${fractionText(value.nanos)}`
+}
+
+/** PostgreSQL has years beyond 9999, and no year 0: the year before 1 is 1 BC. */
+export function formatPostgresDatetime(value: Timestamp, zone: TimeZone): string {
+  const epochMs = Number(value.seconds) * 1000
+  if (Math.abs(epochMs) > DATE_MS_MAX) throw new DataError('it is not a date within 270,000 years of 1970')
+  const wall = new Date(epochMs + zone.offsetMsAt(epochMs))
+  const year = wall.getUTCFullYear()
+  const afterYear = wall.toISOString().slice(-20, -5).replace('T', ' ')
+  const yearText = String(year < 1 ? 1 - year : year).padStart(4, '0')
+  return `${yearText}${afterYear}${fractionText(value.nanos)}${year < 1 ? ' BC' : ''}`
 }
 
 export function formatTime({ epochNanos }: Timestamp): string {

@@ -3,9 +3,9 @@
 import { javaFloat } from '../../../../../common/java-number.ts'
 import { type TimeZone, UTC } from '../../../../common/java/time-zone.ts'
 import { type Data, DataError, logicalTypeOf, type Schema, schemas, toPrimitive } from '../../../api/index.ts'
-import type { DeclaredType } from '../database/declared-type.ts'
+import { type DeclaredType, isTemporal } from '../database/declared-type.ts'
 import type { SqlValue, TableColumn } from '../database/dialect.ts'
-import { type Conversion, type DialectName, debeziumConversion } from './debezium-columns.ts'
+import { type Conversion, type DialectName, debeziumConversion, isMysqlVector } from './debezium-columns.ts'
 import { roundingCheckOf } from './rounding.ts'
 import { arrayText, toSqlValue } from './sql-values.ts'
 
@@ -43,10 +43,12 @@ export function columnEncoder(
   column: Pick<TableColumn, 'name' | 'type' | 'declaration'>,
   options: EncoderOptions,
 ): ColumnEncoder {
-  if (field.type === 'array') {
+  if (field.type === 'array' && !isMysqlVector(field, options.dialect)) {
     const items = columnEncoder(field.items, column, options)
     const encode = (value: Data): SqlValue =>
-      Array.isArray(value) ? arrayText(value.map(items.encode)) : toSqlValue(field, value, options.zone)
+      Array.isArray(value)
+        ? arrayText(value.map(items.encode))
+        : toSqlValue(field, value, options.zone, options.dialect)
     return { schema: field, encode }
   }
 
@@ -56,6 +58,11 @@ export function columnEncoder(
   // MySQL would read 10:11:12 as a day in 2010.
   if (logicalTypeOf(schema)?.kind === 'time' && /^(date|datetime|instant)$/.test(type.kind))
     throw new Error(`Cannot write a time of day to ${place}, which is ${declaration}; make it a TIME`)
+  // MySQL would read 20101 days as 2002-01-01.
+  if (logicalTypeOf(schema) === null && schema.type.startsWith('int') && isTemporal(type))
+    throw new Error(
+      `Cannot write a number without a unit to ${place}, which is ${declaration}; use the TimestampConverter transform, or a converter that keeps the field's type`,
+    )
 
   const zone = type.kind === 'instant' ? UTC : options.zone
   const isRounded = options.allowsRounding ? () => false : roundingCheckOf(type)
@@ -63,7 +70,7 @@ export function columnEncoder(
   const RoundingError = schema.type === 'string' ? DataError : Error
   const send = (value: Data): SqlValue => {
     try {
-      return toSqlValue(schema, convert(value), zone)
+      return toSqlValue(schema, convert(value), zone, options.dialect)
     } catch (error) {
       throw error instanceof DataError ? new DataError(`Cannot write to ${place}: ${error.message}`) : error
     }

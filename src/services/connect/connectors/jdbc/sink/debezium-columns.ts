@@ -19,6 +19,7 @@ import {
 import { LOGICAL_NAMES } from '../../../api/schema.ts'
 import { parseExactJson } from '../../../converters/exact-json.ts'
 import type { Database } from '../database/database.ts'
+import { isTemporal } from '../database/declared-type.ts'
 import type { TableColumn } from '../database/dialect.ts'
 
 /** A field's values as the column takes them. */
@@ -31,6 +32,9 @@ export type DialectName = Database['url']['dialect']
 
 const BITS = 'io.debezium.data.Bits'
 const DURATION = 'io.debezium.time.MicroDuration'
+const GEOMETRY = 'io.debezium.data.geometry.Geometry'
+const VECTOR = 'io.debezium.data.FloatVector'
+const MYSQL_BITS_MAX = 64
 const POINT = 'io.debezium.data.geometry.Point'
 
 /** Spelled as the catalogs print them. MySQL's JSON is absent because it rounds numbers. */
@@ -47,10 +51,19 @@ const COLUMN_TYPES = new Map<string, Partial<Record<DialectName, string>>>([
   ['io.debezium.data.Tsvector', { postgresql: 'tsvector' }],
   [BITS, { postgresql: 'bit varying' }],
   [POINT, { postgresql: 'point', mysql: 'geometry' }],
+  [GEOMETRY, { mysql: 'geometry' }],
 ])
+
+export function isMysqlVector(schema: Schema, dialect: DialectName): boolean {
+  return schema.name === VECTOR && dialect === 'mysql'
+}
 
 /** Undefined if the schema's primitive type decides. */
 export function debeziumColumnType(schema: Schema, dialect: DialectName): string | undefined {
+  // The schema does not have the number of dimensions, so the column takes the most.
+  if (isMysqlVector(schema, dialect)) return 'vector(16383)'
+  const bitCount = schema.name === BITS ? Number(schema.parameters?.length) : Number.NaN
+  if (dialect === 'mysql' && bitCount <= MYSQL_BITS_MAX) return `bit(${bitCount})`
   if (schema.type !== 'array') return COLUMN_TYPES.get(schema.name ?? '')?.[dialect]
   const items = dialect === 'postgresql' ? debeziumColumnType(schema.items, dialect) : undefined
   return items && `${items}[]`
@@ -67,7 +80,8 @@ function infinityOf(count: bigint): string | undefined {
 /** Debezium also sends `infinity`, which PostgreSQL reads itself. */
 function parseZoned(value: Data): Data {
   try {
-    return Timestamp.from(value as string)
+    // Java pads a signed year to four digits, and JavaScript expects six.
+    return Timestamp.from((value as string).replace(/(?<=^[+-])\d+/, (year) => year.padStart(6, '0')))
   } catch {
     return value
   }
@@ -111,6 +125,18 @@ function mysqlPoint({ x, y, srid }: Struct): Buffer {
   return bytes
 }
 
+function mysqlGeometry({ wkb, srid }: Struct): Buffer {
+  const bytes = Buffer.concat([Buffer.alloc(4), wkb as Buffer])
+  bytes.writeUInt32LE(Number(srid ?? 0))
+  return bytes
+}
+
+function mysqlVector(items: readonly number[]): Buffer {
+  const bytes = Buffer.alloc(4 * items.length)
+  for (const [index, item] of items.entries()) bytes.writeFloatLE(item, 4 * index)
+  return bytes
+}
+
 /** Debezium sends an hstore as a JSON object. */
 function hstoreText(json: Data): string {
   const pairs = parseExactJson(String(json))
@@ -129,13 +155,17 @@ export function debeziumConversion(
   { type, declaration }: Pick<TableColumn, 'type' | 'declaration'>,
   dialect: DialectName,
 ): Conversion | undefined {
-  if (/^(date|time|datetime|instant)$/.test(type.kind)) return temporalConversion(schema)
+  if (isTemporal(type)) return temporalConversion(schema)
   if (schema.name === VARIABLE_DECIMAL) return { schema: schemas.decimal(30), convert: readVariableDecimal }
   if (schema.name === DURATION && declaration.startsWith('interval'))
     return { schema: schemas.string(), convert: (value) => `${value} microseconds` }
   if (schema.name === BITS && declaration.startsWith('bit')) return bitsConversion(schema, dialect)
   if (schema.name === 'io.debezium.data.Json' && /\bhstore\b/.test(declaration))
     return { schema, convert: hstoreText }
+  if (isMysqlVector(schema, dialect))
+    return { schema: schemas.bytes(), convert: (value) => mysqlVector(value as number[]) }
+  if (schema.name === GEOMETRY)
+    return { schema: schemas.bytes(), convert: (value) => mysqlGeometry(value as Struct) }
   if (schema.name !== POINT) return undefined
 
   if (dialect === 'mysql') return { schema: schemas.bytes(), convert: (value) => mysqlPoint(value as Struct) }

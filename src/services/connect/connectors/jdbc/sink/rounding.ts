@@ -38,7 +38,7 @@ function fitsFloat(value: number | string, kind: 'float32' | 'float64'): boolean
 function temporalCheck(type: DeclaredType): (value: number | string) => boolean {
   const losses = 'fractionDigits' in type ? [`:\\d\\d\\.\\d{${type.fractionDigits}}0*[1-9]`] : []
   if (type.kind === 'date') losses.push('\\d[ T][0:.]*[1-9]')
-  if (type.kind === 'time') losses.push('^(?!1970-01-01)\\d{4}-')
+  if (type.kind === 'time') losses.push('^(?!1970-01-01)\\d{4,}-')
   const loss = new RegExp(losses.join('|'))
   return (value) => !loss.test(String(value))
 }

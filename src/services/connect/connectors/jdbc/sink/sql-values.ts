@@ -3,7 +3,8 @@
 import { type TimeZone, UTC } from '../../../../common/java/time-zone.ts'
 import { type Data, DataError, Decimal, logicalTypeOf, type Schema, Timestamp } from '../../../api/index.ts'
 import type { SqlValue } from '../database/dialect.ts'
-import { formatDatetime, formatTime } from '../database/temporal.ts'
+import { formatDatetime, formatPostgresDatetime, formatTime } from '../database/temporal.ts'
+import type { DialectName } from './debezium-columns.ts'
 
 /** PostgreSQL's text form of an array. */
 export function arrayText(items: readonly SqlValue[]): string {
@@ -16,17 +17,20 @@ export function arrayText(items: readonly SqlValue[]): string {
 }
 
 /** `zone` is that of the column. */
-export function toSqlValue(schema: Schema, value: Data, zone: TimeZone): SqlValue {
+export function toSqlValue(schema: Schema, value: Data, zone: TimeZone, dialect: DialectName): SqlValue {
   if (typeof value === 'string' && !value.isWellFormed())
     throw new DataError('the text has half of a surrogate pair, which UTF-8 cannot hold')
   if (typeof value === 'bigint' || value instanceof Decimal) return String(value)
+  // The drivers drop its sign.
+  if (Object.is(value, -0)) return '-0'
   if (typeof value !== 'object' || value === null || Buffer.isBuffer(value)) return value
   if (value instanceof Timestamp) {
     const kind = logicalTypeOf(schema)?.kind
     if (kind === 'time') return formatTime(value)
-    return kind === 'date' ? formatDatetime(value, UTC).slice(0, 10) : formatDatetime(value, zone)
+    const format = dialect === 'postgresql' ? formatPostgresDatetime : formatDatetime
+    return kind === 'date' ? format(value, UTC).replace(/ [\d:.]+/, '') : format(value, zone)
   }
   if (schema.type === 'array' && Array.isArray(value))
-    return arrayText(value.map((item) => toSqlValue(schema.items, item, zone)))
+    return arrayText(value.map((item) => toSqlValue(schema.items, item, zone, dialect)))
   throw new DataError(`the value does not match its schema, ${schema.type}`)
 }

@@ -176,7 +176,7 @@ export class TableCatalog {
     const { url, zone } = this.#database
     const value = schema.defaultValue ?? null
     const declaration = debeziumColumnType(schema, url.dialect)
-    if (declaration === undefined) return toSqlValue(schema, value, zone)
+    if (declaration === undefined) return toSqlValue(schema, value, zone, url.dialect)
 
     const column = { name, declaration, type: parseDeclaredType(declaration) }
     const options = { table: tableLabel(table), zone, dialect: url.dialect, allowsRounding: false }
