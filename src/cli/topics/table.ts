@@ -46,7 +46,7 @@ const FORMATS: Record<
   'json-envelope': {
     name: "JSON with Connect's schema",
     converter: 'JsonConverter',
-    configs: { 'schemas.enable': 'true', 'replace.null.with.default': 'false' },
+    configs: { 'schemas.enable': 'true' },
   },
   avro: { name: 'Avro', converter: 'AvroConverter', configs: KEEPS_UNMAPPED },
   protobuf: { name: 'Protobuf', converter: 'ProtobufConverter', configs: KEEPS_UNMAPPED },

@@ -64,7 +64,6 @@ export class Capture {
       'incremental.snapshot.chunk.size': 10,
       'key.converter': 'JsonConverter',
       'value.converter': 'JsonConverter',
-      'value.converter.replace.null.with.default': false,
       ...more,
     }
     await this.stage.worker.create(

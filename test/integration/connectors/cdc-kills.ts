@@ -17,7 +17,6 @@ const ROWS_PER_INSERT = 1000
 const CONVERTERS = {
   'key.converter': 'JsonConverter',
   'value.converter': 'JsonConverter',
-  'value.converter.replace.null.with.default': false,
 }
 
 /** The config that captures one table of a server from `startPostgres` or `startWithBinlog`, and that table's topic. */

@@ -12,7 +12,7 @@ import { PASSWORD, startPostgres } from '../../integration/connectors/servers.ts
 import { startWorker } from '../../services/connect/support.ts'
 import { eventually } from '../../support/wait.ts'
 import { decodeFromRegistry, encodeInJava, KNOWN_AVRO_DIFFERENCES } from '../support/cdc/avro.ts'
-import { CHANGES, CONFIGS, SETUP } from '../support/cdc/cases.ts'
+import { CHANGES, CONFIGS, JAVA_DEFAULTS, SETUP } from '../support/cdc/cases.ts'
 import { compareEvents, KNOWN_DIFFERENCES, toEvents } from '../support/cdc/compare.ts'
 import { spawnDebezium } from '../support/cdc/debezium.ts'
 import { checkHandover } from '../support/cdc/handover.ts'
@@ -69,7 +69,7 @@ function report(format: string, { debezium, sluice }, known): void {
 async function checkEvents(postgres): Promise<void> {
   await using cluster = await startCluster()
   const traffic = recordTraffic(Object.keys(CONFIGS))
-  const records = await captureWithBoth(postgres, cluster, CONFIGS)
+  const records = await captureWithBoth(postgres, cluster, CONFIGS, { debezium: {}, sluice: JAVA_DEFAULTS })
   report('JSON', records, KNOWN_DIFFERENCES)
   if (words.includes('--record')) saveRecording({ traffic, events: toEvents(records.debezium) })
 }

@@ -169,7 +169,12 @@ function readPrimitive(schema: Schema, json: Data, options: JsonOptions): Data {
       const struct: Record<string, Data> = {}
       for (const { name, schema: own } of schema.fields)
         try {
-          setField(struct, name, readValue(own, getField(json, name), options))
+          const isGiven = Object.hasOwn(json, name)
+          setField(
+            struct,
+            name,
+            isGiven ? readValue(own, getField(json, name), options) : resolveNull(own, true),
+          )
         } catch (error) {
           throw inField(error, name)
         }

@@ -84,7 +84,7 @@ export const jsonConverter = defineConverter({
         doc: 'How decimals are written.',
         default: 'BASE64',
       }),
-      'replace.null.with.default': key.boolean({ doc: "A field's default replaces null.", default: true }),
+      'replace.null.with.default': key.boolean({ doc: "A field's default replaces null.", default: false }),
     },
     // Configs that switch between converters often keep the registry's URL.
     { accepted: ['schemas.cache.size', 'schema.registry.url'] },

@@ -2,7 +2,7 @@
 
 import type { ConsumerRecord, ProducerRecord } from '../../../client/index.ts'
 import type { PluginWorld } from '../api/connector.ts'
-import { isEnvelope, isTruncate, TruncateError } from '../api/debezium.ts'
+import { isTruncate, TruncateError } from '../api/debezium.ts'
 import type {
   Awaitable,
   ConnectRecord,
@@ -17,7 +17,6 @@ import type {
 import type { RecordCodec } from '../api/verification.ts'
 import type { ConnectorConfig, Stage } from '../config/connector-config.ts'
 import type { ConverterRole } from '../config/worker-config.ts'
-import { isRowRebuilt, type NullCheck, nullCheckOf, type Warn } from './null-defaults.ts'
 
 export interface EncodedRecord extends ProducerRecord {
   readonly topic: string
@@ -47,10 +46,7 @@ export class Pipeline implements RecordCodec {
     readonly step: Step
     readonly selects: ((record: ConnectRecord) => boolean) | undefined
     readonly apply: Transform
-    readonly checkNulls: NullCheck | undefined
   }[]
-  readonly #checkConverterNulls: NullCheck | undefined
-  readonly #checkSinkNulls: NullCheck | undefined
   readonly #isRaw: boolean
   /** Added to the transforms' time during `transformLater`. */
   #aheadMs = 0
@@ -59,7 +55,6 @@ export class Pipeline implements RecordCodec {
     config: ConnectorConfig,
     converters: Record<ConverterRole, Converter>,
     { clock, log }: TransformContext,
-    warn: Warn,
   ) {
     const context: TransformContext = {
       log,
@@ -77,24 +72,16 @@ export class Pipeline implements RecordCodec {
     })
     this.converters = converters
     this.#steps = { key: stepOf('key'), value: stepOf('value'), header: stepOf('header') }
-    this.#transforms = config.stages.map((stage, index) => ({
+    this.#transforms = config.stages.map((stage) => ({
       step: { stage: 'TRANSFORMATION', className: stage.plugin.name, unclaimed: 'record' },
       apply: stage.plugin.create(stage.config, context),
       selects: selectorOf(stage),
-      checkNulls: nullCheckOf(stage, `transforms.${config.common.transforms[index]}.`, warn),
     }))
-    this.#checkConverterNulls = nullCheckOf(config.converters.value, 'value.converter.', warn)
-    this.#checkSinkNulls = nullCheckOf(config, '', warn)
     this.#isRaw = config.plugin.usesRawBytes === true && config.stages.length === 0
     this.step = this.#steps.key
   }
 
-  static async open(
-    connector: ConnectorConfig,
-    { clock, http }: PluginWorld,
-    log: Log,
-    warn: Warn = (_, message) => log.warn(message),
-  ): Promise<Pipeline> {
+  static async open(connector: ConnectorConfig, { clock, http }: PluginWorld, log: Log): Promise<Pipeline> {
     const create = (role: ConverterRole): Awaitable<Converter> => {
       const { plugin, config, properties } = connector.converters[role]
       return plugin.create(config, { isKey: role === 'key', properties, clock, http })
@@ -107,7 +94,6 @@ export class Pipeline implements RecordCodec {
         header: await create('header'),
       },
       { clock, log },
-      warn,
     )
   }
 
@@ -139,14 +125,13 @@ export class Pipeline implements RecordCodec {
 
   transform(given: ConnectRecord): ConnectRecord | null {
     let record = given
-    for (const { step, selects, apply, checkNulls } of this.#transforms) {
+    for (const { step, selects, apply } of this.#transforms) {
       this.step = step
       if (selects?.(record) === false) continue
       const result = apply(record)
       if (result === null) return null
       if (result.value === null && isTruncate(record))
         throw new TruncateError('this transform would turn into an empty record', 'Filter the event out')
-      if (checkNulls && isRowRebuilt(record, result)) checkNulls(record.topic, record.valueSchema)
       record = result
       if ((given as SinkRecord).hasKeySuffix && step.className.endsWith('.ValueToKey'))
         record = { ...record, hasKeySuffix: false } as SinkRecord
@@ -175,7 +160,6 @@ export class Pipeline implements RecordCodec {
 
   #encodeValue(record: ConnectRecord, key: Buffer | string | null): Awaitable<EncodedRecord> {
     const { topic, partition, timestampMs, headers = NO_HEADERS } = record
-    this.#checkConverterNulls?.(topic, record.valueSchema)
     const value = this.#use('value').serialize(topic, record.valueSchema ?? null, record.value)
     const finish = (bytes: Buffer | string | null): Awaitable<EncodedRecord> =>
       headers.length === 0
@@ -243,11 +227,7 @@ export class Pipeline implements RecordCodec {
       headers,
       original,
     }
-    this.#checkConverterNulls?.(topic, value.schema)
     const result = this.transform(record)
-    // A sink keeps the nulls of an envelope's row.
-    if (this.#checkSinkNulls && !isEnvelope(result?.valueSchema))
-      this.#checkSinkNulls(topic, result?.valueSchema)
     // A transform cannot change which offset is committed.
     return result === record || result === null
       ? (result as SinkRecord | null)

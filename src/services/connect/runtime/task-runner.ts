@@ -49,7 +49,7 @@ export async function runTask(
 
   const setWarning = (subject: string, message: string | null): void =>
     run.health.note('warning', subject, message)
-  const pipeline = await Pipeline.open(config, worker.world, run.log, setWarning)
+  const pipeline = await Pipeline.open(config, worker.world, run.log)
   await withPluginContext(worker, config, run, connection, (context) => {
     const environment: TaskEnvironment = {
       worker,

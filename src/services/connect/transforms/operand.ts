@@ -21,7 +21,7 @@ export const PACKAGE = 'org.apache.kafka.connect.transforms'
 
 export type Operation = (operand: SchemaAndValue, record: ConnectRecord) => SchemaAndValue
 
-export const replacesNull = key.boolean({ doc: "A field's default replaces null.", default: true })
+export const replacesNull = key.boolean({ doc: "A field's default replaces null.", default: false })
 export const syntaxVersion = key.choice(['V1', 'V2'], {
   doc: 'With V2, dots select nested fields, and backticks quote a name.',
   default: 'V1',

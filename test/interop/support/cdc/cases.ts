@@ -152,6 +152,9 @@ export const CHANGES = [
    INSERT INTO outbox VALUES ('b0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11', 'customer', '8', NULL, '{"name": "é"}')`,
 ]
 
+/** Java's defaults, where Sluice has others. */
+export const JAVA_DEFAULTS = { 'value.converter.replace.null.with.default': 'true' }
+
 export const CONFIGS = {
   // Debezium's default.
   defaults: { 'skipped.operations': 't' },
@@ -188,6 +191,7 @@ export const CONFIGS = {
     'transforms.t.type': 'io.debezium.transforms.ExtractNewRecordState',
     'transforms.t.delete.tombstone.handling.mode': 'rewrite',
     'transforms.t.add.fields': 'op,table',
+    'transforms.t.replace.null.with.default': 'true',
   },
   outbox: {
     'table.include.list': 'public.outbox',

@@ -98,11 +98,17 @@ export function printSnapshot(results: string[]): string {
   }).join('')
 }
 
+const NULL_SWITCH = 'replace.null.with.default'
 const CLOCK = { wallMs: () => Date.parse('2027-01-01') }
 
 async function create(kind, [name, properties]) {
   const plugin = await plugins.load(kind, name)
-  return plugin.create(parseConfig(plugin.config, properties), { isKey: false, properties, clock: CLOCK })
+  const javaDefaults = NULL_SWITCH in plugin.config.keys ? { [NULL_SWITCH]: 'true' } : {}
+  return plugin.create(parseConfig(plugin.config, { ...javaDefaults, ...properties }), {
+    isKey: false,
+    properties,
+    clock: CLOCK,
+  })
 }
 
 async function apply({ reader, input, chain, writer, key: keyText }) {

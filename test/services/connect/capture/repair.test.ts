@@ -342,10 +342,9 @@ it.each([
 })
 
 it.each([
-  [undefined, 1],
-  [true, 0],
-  [false, 0],
-])('with replace.null.with.default=%s, reports %i NULL that became a default', async (replaces, count) => {
+  [undefined, null],
+  [true, 'none'],
+])('with replace.null.with.default=%s, captures a NULL as %s, and verifies that', async (replaces, value) => {
   await using capture = await startCapture({ 'value.converter.replace.null.with.default': replaces })
   capture.database.define('t', [
     column('id', 'int32'),
@@ -355,8 +354,8 @@ it.each([
   expect((await capture.verify()).notes).toEqual([])
   for (const id of [1, 2]) capture.database.write('t', id, null, null)
   const report = await capture.verify()
-  expect(report.notes).toEqual(Array(count).fill(expect.stringContaining('Where v of db.t is NULL')))
-  expect([report.totals.unproven, isProven(report)]).toEqual([count, count === 0])
+  expect((await capture.events()).at(-1).value.after.v).toBe(value)
+  expect(isProven(report)).toBe(true)
 })
 
 it("takes no registered key schema as proof, because one table's keys get the id of another's", async () => {

@@ -8,7 +8,7 @@ import {
 } from '../../../../src/services/connect/connectors/cdc/postgres/column-types.ts'
 import { postgresSource } from '../../../../src/services/connect/connectors/cdc/postgres/connector.ts'
 import { isDelivered, parseOffset } from '../../../../src/services/connect/connectors/cdc/postgres/offsets.ts'
-import { CONFIGS } from '../../../interop/support/cdc/cases.ts'
+import { CONFIGS, JAVA_DEFAULTS } from '../../../interop/support/cdc/cases.ts'
 import { compareEvents, toEvents } from '../../../interop/support/cdc/compare.ts'
 import { loadRecording, playTraffic } from '../../../interop/support/cdc/traffic.ts'
 import { eventually } from '../../../support/wait.ts'
@@ -37,7 +37,7 @@ function play(recorded, onStatus?) {
 it("writes Debezium's records, also through its transforms", async () => {
   play(traffic)
   await using virtual = await startVirtual()
-  const worker = await startWorker(virtual)
+  const worker = await startWorker(virtual, JAVA_DEFAULTS)
   for (const name of Object.keys(CONFIGS))
     await worker.create(name, { 'connector.class': 'PostgresConnector', ...configOf(name) })
 

@@ -160,8 +160,10 @@ describe('writes', () => {
     }
     const part = (index) =>
       Object.fromEntries(Object.entries(columns).map(([name, pair]) => [name, pair[index]]))
-    await (await start(database, { 'db.timezone': 'America/Lima' })).put([of(part(0), part(1))])
-    await (await start(database, { 'replace.null.with.default': 'false' })).put([of(part(0), part(1))])
+    await (await start(database, { 'db.timezone': 'America/Lima', 'replace.null.with.default': 'true' })).put(
+      [of(part(0), part(1))],
+    )
+    await (await start(database, {})).put([of(part(0), part(1))])
     expect(database.sql('SELECT * FROM t')[0]).toBe(
       String.raw`9223372036854775807 0.10 2024-06-30 18:00:00.123456 2024-06-30 23:00:00.123456 0999-02-28 -01:02:03.000000001 {"a\"\\",NULL} {"\\xff"} d`,
     )

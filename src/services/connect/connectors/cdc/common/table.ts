@@ -127,8 +127,6 @@ export class CapturedTable<Raw> {
   readonly envelopeSchema: StructSchema
   /** The columns that a mask names, but cannot hide because they are not text. */
   readonly unmasked: readonly string[]
-  /** The optional fields with a default, which a converter or a transform may write in place of NULL. */
-  readonly defaultedFields: readonly string[]
   readonly #keyCells: readonly Cell<Raw>[]
   readonly #valueCells: readonly Cell<Raw>[]
 
@@ -155,9 +153,6 @@ export class CapturedTable<Raw> {
         ({ column, mask }) => mask === undefined && filters.maskOf(description, column)?.kind === 'mask',
       )
       .map(({ column }) => column)
-    this.defaultedFields = this.#valueCells
-      .filter(({ schema }) => schema.optional && schema.defaultValue != null)
-      .map(({ name }) => name)
 
     const nameOf = (suffix: string): string => adjustSchemaName(config, `${this.topic}.${suffix}`)
     const fields = (own: readonly Cell<Raw>[]): Field[] => own.map(({ name, schema }) => ({ name, schema }))

@@ -15,12 +15,11 @@
 import type { DifferenceKind } from '../../../../../admin-tools/connector-verification.ts'
 import type { ConsumerRecord } from '../../../../../client/index.ts'
 import { messageOf } from '../../../../../common/errors.ts'
-import type { Struct } from '../../../api/index.ts'
 import { printExactJson } from '../../../converters/exact-json.ts'
 import { identityOf } from '../common/incremental-snapshots.ts'
 import { TopicTail } from '../common/topic-tail.ts'
 import { KeyGroups } from './key-groups.ts'
-import { decodeImage, hashesOf, hashOf, hashOfOthers, type Image, imageOf, rowOf } from './row-image.ts'
+import { decodeImage, hashesOf, hashOf, hashOfOthers, type Image, imageOf } from './row-image.ts'
 import type { TableProfile } from './table-profile.ts'
 import { scanTable } from './table-scan.ts'
 import type { VerifyContext } from './verify-context.ts'
@@ -88,8 +87,6 @@ const keyHashOf = ({ keyBytes }: Image): number => hashOf(keyBytes?.toString('la
 export interface ComparisonListener {
   count(name: 'rows' | 'changing', count: number): void
   onFinding(finding: Finding): void
-  /** The pipeline writes a value where the table has NULL. No repair changes that. */
-  onNullReplaced(table: string, column: string): void
 }
 
 export class Comparison {
@@ -161,7 +158,6 @@ export class Comparison {
     const { table } = profile
     const index = this.#profiles.indexOf(profile)
     const source = stream.sourceOf(table.description)
-    const defaulted = new Set(kind === 'row' ? table.defaultedFields : [])
     for await (const rows of scanTable(this.#verify, table, {
       query: kind === 'row' ? undefined : profile.query,
     })) {
@@ -172,7 +168,6 @@ export class Comparison {
         const image = converted instanceof Promise ? await converted : converted
         // Without this row, its key would look deleted.
         if (image?.topic !== this.#topic) throw new Error('a transform drops or routes rows by their content')
-        const row = rowOf(image.value) ?? {}
         const identity = identityOf(table.description, after)
         entries.push([
           printExactJson(image.key),
@@ -182,14 +177,6 @@ export class Comparison {
           index,
           identity,
         ])
-
-        for (const name of defaulted)
-          if (
-            ((event.value as Struct).after as Struct)[name] === null &&
-            row[name] != null &&
-            defaulted.delete(name)
-          )
-            this.#listener.onNullReplaced(table.name, name)
       }
       await this.#groups.add(entries)
       if (kind === 'row') this.#listener.count('rows', rows.length)

@@ -19,8 +19,6 @@ import { addNote, type VerifyContext } from './verify-context.ts'
 /** These keep the report within the size of a record. */
 const LISTED_MAX = { topics: 500, tables: 5, differences: 500, perTopic: 100, keyLength: 200, columns: 5 }
 
-const NULL_SWITCH = 'replace.null.with.default'
-
 function skip(verify: VerifyContext, tables: readonly string[], error: unknown): void {
   verify.signal.throwIfAborted()
   verify.result.totals.skipped += tables.length
@@ -74,17 +72,6 @@ async function requireNoNewGap(
   }
 }
 
-function reportReplacedNull(verify: VerifyContext, table: string, column: string): void {
-  const { properties } = verify.context
-  if (Object.keys(properties).some((name) => name.endsWith(NULL_SWITCH) && properties[name] === 'true'))
-    return
-  verify.result.totals.unproven++
-  addNote(
-    verify,
-    `Where ${column} of ${table} is NULL, the topic has its default. Set ${NULL_SWITCH}=false for the converter or the transform, and repair`,
-  )
-}
-
 /** A consumer may still have a row whose records are gone from the topic. No comparison finds it, so none can send its delete. */
 async function closeGaps(
   verify: VerifyContext,
@@ -126,9 +113,6 @@ async function verifyTopic(
         remaining++
         repair?.add(finding)
         if (isFirst) tally.onFinding(finding)
-      },
-      onNullReplaced(table, column) {
-        if (isFirst) reportReplacedNull(verify, table, column)
       },
     })
     // The last repair may have opened a gap itself, by writing a key of a new type.

@@ -31,7 +31,7 @@ export const sinkConfig = defineConfig(
     'auto.evolve': key.boolean({ doc: 'Add missing columns.', default: false }),
     'replace.null.with.default': key.boolean({
       doc: "Write a field's default instead of NULL.",
-      default: true,
+      default: false,
     }),
     'rounding.allowed': key.boolean({
       doc: 'Let the database round a number or time that is finer than its column.',
