@@ -75,19 +75,23 @@ function converting(conversions: ReadonlyMap<string, Conversion>, usesDefaults: 
 
 const CAST_TYPES = ['int8', 'int16', 'int32', 'int64', 'float32', 'float64', 'boolean', 'string']
 
-/** As in Java, a number is truncated and wraps around, but a string must fit. */
+/** Null for NaN and the infinities. */
+function wholePartOf(value: Data): bigint | null {
+  if (value instanceof Decimal) return BigInt(String(value).split('.')[0] as string)
+  if (typeof value !== 'number') return BigInt(value as bigint | boolean)
+  return Number.isFinite(value) ? BigInt(Math.trunc(value)) : null
+}
+
+/** A number loses its fraction. Where Java would wrap it around, it is refused. */
 function toInteger(value: Data, bits: number): bigint {
   if (typeof value === 'string') {
     if (/^[+-]?\d{1,30}$/.test(value) && BigInt.asIntN(bits, BigInt(value)) === BigInt(value))
       return BigInt(value)
     throw new DataError(`A string is not an int${bits}`)
   }
-  if (value instanceof Decimal) return BigInt.asIntN(bits, BigInt(String(value).split('.')[0] as string))
-  if (typeof value !== 'number' || Number.isSafeInteger(value))
-    return BigInt.asIntN(bits, BigInt(value as number))
-  const limit = 2n ** (bits === 64 ? 63n : 31n)
-  const whole = BigInt(Math.trunc(Math.max(-1e19, Math.min(1e19, value))) || 0)
-  return BigInt.asIntN(bits, whole >= limit ? limit - 1n : whole < -limit ? -limit : whole)
+  const whole = wholePartOf(value)
+  if (whole !== null && BigInt.asIntN(bits, whole) === whole) return whole
+  throw new DataError(`A number does not fit in int${bits}`)
 }
 
 function castValue(given: Data, schema: Schema | null, type: PrimitiveType): Data {
@@ -101,7 +105,7 @@ function castValue(given: Data, schema: Schema | null, type: PrimitiveType): Dat
   if (type === 'string') return toText(schema, given)
   const value = given instanceof Timestamp ? toPrimitive(schema ?? schemas.timestamp(), given) : given
   if (type === 'boolean')
-    return typeof value === 'string' ? value.toLowerCase() === 'true' : toInteger(value, 64) !== 0n
+    return typeof value === 'string' ? value.toLowerCase() === 'true' : Boolean(wholePartOf(value) ?? value)
   if (type === 'int64') return toInteger(value, 64)
   if (type.startsWith('int')) return Number(toInteger(value, Number(type.slice(3))))
   if (
