@@ -58,9 +58,18 @@ describe('requests', () => {
     [{ 'batch.max.size': '2', 'request.body.format': 'json' }, ['["a",9007199254740993]', '["c"]']],
     [{ 'request.body.format': 'json', 'batch.json.as.array': 'false' }, ['"a"', '9007199254740993', '"c"']],
   ])('are batched with %j', async (configs, bodies) => {
-    const sink = await start(configs)
+    const sink = await start({ ...configs, 'behavior.on.null.values': 'ignore' })
     await sink.put(values('a', 9007199254740993n, null, 'c'))
     expect([sink.bodies(), await sink.offsets()]).toEqual([bodies, [4]])
+  })
+
+  it('stop at a tombstone by default', async () => {
+    const sink = await start({})
+    await sink.put(values('a', null, 'c'))
+    expect({ bodies: sink.bodies(), halts: sink.halts.map(({ error }) => error.message) }).toEqual({
+      bodies: ['a'],
+      halts: [expect.stringContaining('is a tombstone')],
+    })
   })
 
   it("keep a record's text as text in the URL and the headers", async () => {

@@ -74,7 +74,7 @@ export const httpConfig = defineConfig(
     }),
     'behavior.on.null.values': key.choice(['ignore', 'log', 'delete', 'fail'], {
       doc: 'For tombstones. delete sends a DELETE request.',
-      default: 'ignore',
+      default: 'fail',
     }),
     'behavior.on.error': key.choice(['fail', 'log', 'ignore'], {
       doc: 'For a bad record, unless errors.tolerance is all. log and ignore log and skip it.',
