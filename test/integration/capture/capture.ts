@@ -62,6 +62,8 @@ export class Capture {
       'database.user': name,
       'table.include.list': [...TABLES, 'marks'].map((table) => `${name}.${table}`).join(),
       'incremental.snapshot.chunk.size': 10,
+      // A truncate is one of the changes without events that the tests repair.
+      'skipped.operations': 't',
       'key.converter': 'JsonConverter',
       'value.converter': 'JsonConverter',
       ...more,

@@ -125,6 +125,7 @@ it.each(SEEDS)(
 
 it('has a view that equals the table through every kind of change, in a topic with several partitions', async () => {
   const { stage, each } = await startStage(105, MAIN, ['postgres', 'mysql'], () => ({
+    'skipped.operations': 'none',
     'topic.creation.default.partitions': 3,
     'topic.creation.default.replication.factor': 1,
     'topic.creation.default.message.timestamp.type': 'LogAppendTime',

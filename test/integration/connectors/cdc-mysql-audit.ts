@@ -35,17 +35,13 @@ const HARMLESS = {
 }
 
 const configOf = (server, tables: string, more = {}) =>
-  binlogConfig(server, 'db', {
-    'table.include.list': tables,
-    'include.schema.changes': false,
-    'skipped.operations': 't',
-    ...more,
-  })
+  binlogConfig(server, 'db', { 'table.include.list': tables, 'include.schema.changes': false, ...more })
 
 async function namesChangedTables(server): Promise<void> {
   const unlogged = { ...UNLOGGED, ...(server.flavor === 'mariadb' && UNLOGGED_IN_MARIADB) }
   const { start } = await captured(server, 'ddl_marks', 'note TEXT', {
     'table.include.list': 'shop.ddl_[a-z]+',
+    'skipped.operations': 't',
   })
   for (const [name, sql] of Object.entries({ ...HARMLESS, ...unlogged }))
     await server.sql(
