@@ -41,6 +41,7 @@ async function namesChangedTables(server): Promise<void> {
   const unlogged = { ...UNLOGGED, ...(server.flavor === 'mariadb' && UNLOGGED_IN_MARIADB) }
   const { start } = await captured(server, 'ddl_marks', 'note TEXT', {
     'table.include.list': 'shop.ddl_[a-z]+',
+    'skipped.operations': 't',
   })
   for (const [name, sql] of Object.entries({ ...HARMLESS, ...unlogged }))
     await server.sql(
