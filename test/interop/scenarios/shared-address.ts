@@ -20,7 +20,8 @@ const GO_CLIENTS = ['sarama-default', 'kafka-go']
 const TIMEOUT_MS = 180_000
 const PRODUCERS = 9
 const FREEZE_MS = 8_000
-const LINGER_MS = 200
+/** librdkafka has several writes of a partition in flight only if they have fewer than five records together. */
+const INTERVAL_MS = 250
 const programs = {
   go: kafka20Clients(),
   admin: java('AdminCalls', 'Client'),
@@ -69,12 +70,12 @@ async function freezeLeader(cluster: BrokerCluster, shared: string): Promise<str
     admin.createTopics({ topics: topics.map((topic) => ({ topic, replicaAssignment })) }),
   )
   const producers = topics.map((topic, index) => {
-    const configs = [`request.timeout.ms=${1_400 + 250 * index}`, `linger.ms=${LINGER_MS}`]
+    const configs = [`request.timeout.ms=${1_500 + 200 * index}`, `interval.ms=${INTERVAL_MS}`]
     return launch([...programs.numbers, shared, topic, '1', ...configs], { stdio: 'pipe' })
   })
   await Promise.all(producers.map((producer) => producer.printed('acknowledged', TIMEOUT_MS)))
   cluster.signal(3, 'SIGSTOP')
-  await sleep(LINGER_MS + 50)
+  await sleep(INTERVAL_MS + 50)
   cluster.signal(1, 'SIGSTOP')
   cluster.signal(3, 'SIGCONT')
   await sleep(FREEZE_MS)

@@ -32,6 +32,8 @@ import type { GroupTypes } from './group-state-machine.ts'
 /** How often a group coordinator sends its absent members to the other brokers, and how long they keep the list. */
 export const ABSENT_MEMBERS_INTERVAL_MS = 200
 export const ABSENT_MEMBERS_LEASE_MS = 2_000
+/** For how long a rebalance counts on its members' next fetches. It delays one that needs heartbeats by at most this. */
+export const FETCH_EXPECTED_MS = 500
 
 type GroupCoordinator = Coordinator<GroupTypes>
 
@@ -61,7 +63,8 @@ export class AbsentMembers {
   >()
   /** Only a load makes members lose their coordinator, so its groups are searched once. */
   readonly #groupIds = new WeakMap<GroupCoordinator, readonly string[]>()
-  readonly #rebalancingIds = new Set<string>()
+  /** When each rebalance began, by group id. */
+  readonly #rebalances = new Map<string, number>()
   /** The absences that each broker has named in its latest response. */
   readonly #unique = new Map<number, ReadonlySet<string>>()
   /** For each broker with a request in flight, the list that must follow it. */
@@ -120,8 +123,18 @@ export class AbsentMembers {
 
   /** Call when a rebalance of the group begins or ends, and after each commit during it. */
   onRebalanceChanged(groupId: string): void {
-    this.#rebalancingIds.add(groupId)
+    if (!this.#rebalances.has(groupId))
+      this.#rebalances.set(groupId, this.#services().world.clock.monotonicMs())
     this.#announceSoon()
+  }
+
+  /** Whether the member's rebalance has only just begun, so that its next fetch may yet make it rejoin. */
+  expectsFetch(groupId: string, memberId: string): boolean {
+    const ageMs =
+      this.#services().world.clock.monotonicMs() - (this.#rebalances.get(groupId) ?? Number.NEGATIVE_INFINITY)
+    return (
+      ageMs < FETCH_EXPECTED_MS && this.#rebalancingIn(groupId).some((member) => member.memberId === memberId)
+    )
   }
 
   close(): void {
@@ -154,7 +167,7 @@ export class AbsentMembers {
     const request = {
       brokerId: config.nodeId,
       members: listed(successors.flatMap((one) => (one === null ? [] : this.#lostFrom(one)))),
-      rebalancing: listed([...this.#rebalancingIds].flatMap((id) => this.#rebalancingIn(id))),
+      rebalancing: listed([...this.#rebalances.keys()].flatMap((id) => this.#rebalancingIn(id))),
     }
 
     const isListing = membersOf(request).length > 0
@@ -208,7 +221,7 @@ export class AbsentMembers {
     const coordinator = groups.of(groupId)
     const isServing = typeof coordinator !== 'number' && coordinator.unavailableCode === 0 && this.#isEnabled
     const members = isServing ? rebalancingMembers(coordinator.state, groupId, groups.context()) : []
-    if (members.length === 0) this.#rebalancingIds.delete(groupId)
+    if (members.length === 0) this.#rebalances.delete(groupId)
     return members.map((member) => ({
       ...member,
       coordinatorEpoch: isServing ? coordinator.partition.leaderEpoch : -1,

@@ -1,8 +1,12 @@
 /** A rebalance ends the waiting fetch of a kafkajs member, unless a rejoin could interrupt or repeat its work, or be another's. */
+
 import { describe, expect, it } from 'vitest'
+import { FETCH_EXPECTED_MS } from '../../../../src/broker/coordinators/groups/absent-members.ts'
 import { encodeSubscription } from '../../../../src/coordination/groups/consumer/classic-protocol.ts'
+import { errorName } from '../../../../src/protocol/errors.ts'
 import { apiVersions } from '../../../../src/protocol/messages/api-versions.ts'
 import { findCoordinator } from '../../../../src/protocol/messages/find-coordinator.ts'
+import { heartbeat } from '../../../../src/protocol/messages/heartbeat.ts'
 import { joinGroup } from '../../../../src/protocol/messages/join-group.ts'
 import { offsetCommit } from '../../../../src/protocol/messages/offset-commit.ts'
 import { syncGroup } from '../../../../src/protocol/messages/sync-group.ts'
@@ -55,10 +59,12 @@ async function withMember({ clientId = 'app', node = 1, settings = {}, ...option
           topics: [{ name: TOPIC, partitions: [{ partitionIndex: 0, committedOffset }] }],
         }),
       )
-    return { commit }
+    const beat = async () =>
+      errorName((await run(connection.request(heartbeat, 3, { groupId, memberId, generationId }))).errorCode)
+    return { commit, beat }
   }
 
-  const { commit } = await addMember('g', [0, 1])
+  const { commit, beat } = await addMember('g', [0, 1])
   const send = (value: string) => run(connect(node).send(`<${value}>`))
   await send('a')
   await commit(1n)
@@ -77,7 +83,7 @@ async function withMember({ clientId = 'app', node = 1, settings = {}, ...option
       return ms > WAIT_MS / 2 ? 'waited' : `returned early: ${JSON.stringify(result)}`
     return ms < 20 ? 'redirected' : `redirected after ${ms} ms`
   }
-  return { ...cluster, addMember, commit, send, rebalance, poll, outcomeOf }
+  return { ...cluster, addMember, commit, beat, send, rebalance, poll, outcomeOf }
 }
 
 it.each([
@@ -115,6 +121,19 @@ it('ends the fetch of a member that has moved past transaction markers without a
     if (offset === 2) await run(begin().then(() => end(true)))
   }
   expect(await outcomeOf(poll({ 0: 4, 1: 0 }))).toBe('redirected')
+})
+
+it.each([
+  ['after a moment, if the member has sleeping fetchers', {}, 'NONE'],
+  ['at once at a shared address', { clientId: SHARED_ID }, 'REBALANCE_IN_PROGRESS'],
+  ['at once on a single node', { nodes: 1 }, 'REBALANCE_IN_PROGRESS'],
+])('reports the rebalance in a heartbeat %s', async (_when, options, first) => {
+  const { rebalance, beat, simulation } = await withMember(options)
+  rebalance()
+  await simulation.pass(FETCH_EXPECTED_MS - 50)
+  expect(await beat()).toBe(first)
+  await simulation.pass(100)
+  expect(await beat()).toBe('REBALANCE_IN_PROGRESS')
 })
 
 describe('leaves a fetch waiting', () => {
