@@ -30,9 +30,9 @@ const rank = (condition: string) => `SUM(CASE WHEN ${condition} THEN 1 ELSE 0 EN
 const SELECTS = {
   q1: 'STREAM SELECT id, auction, bidder, price * 908 / 1000 AS price, channel, dateTime, extra FROM bids',
   q3: "STREAM SELECT seller_id, name, city, state, id FROM auctions JOIN people ON seller_id = person_id WHERE category = 10 AND state IN ('OR', 'ID', 'CA')",
-  q7: "TABLE SELECT 'all' AS k, TOPK(price, auction, bidder, 1) FROM bids WINDOW TUMBLING (SIZE 10 SECONDS) GROUP BY 'all' EMIT FINAL",
+  q7: "TABLE SELECT 'all' AS k, TOPK(price, auction, bidder, 1) FROM bids WINDOW TUMBLING (SIZE 10 SECONDS, GRACE PERIOD 0 SECONDS) GROUP BY 'all' EMIT FINAL",
   q8: 'STREAM SELECT person_id, name, p.dateTime / 10000 FROM persons p JOIN auctions a WITHIN 10 SECONDS GRACE PERIOD 0 SECONDS ON person_id = seller_id WHERE p.dateTime / 10000 = a.dateTime / 10000',
-  q11: 'TABLE SELECT bidder, COUNT(*) FROM bids WINDOW SESSION (10 SECONDS) GROUP BY bidder EMIT FINAL',
+  q11: 'TABLE SELECT bidder, COUNT(*) FROM bids WINDOW SESSION (10 SECONDS, GRACE PERIOD 0 SECONDS) GROUP BY bidder EMIT FINAL',
   q17: `TABLE SELECT id, COUNT(*), ${['price < 10000', 'price BETWEEN 10000 AND 999999', 'price >= 1000000'].map(rank)}, MIN(price), MAX(price), SUM(price) FROM bids WINDOW TUMBLING (SIZE 1 DAY) GROUP BY id`,
 }
 const PULLS_PER_SECOND = 1_000

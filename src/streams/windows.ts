@@ -1,7 +1,12 @@
-/** The kinds of windows. A window accepts records until stream time passes its end plus `graceMs`, which defaults to 0. */
+/** The kinds of windows. A window accepts records until stream time passes its end plus `graceMs`. */
 import { checkedInteger, TopologyError } from './errors.ts'
 
-export interface TimeWindows {
+interface Graced {
+  /** @internal False if `graceMs` is the default, which is too long to wait for a final result. */
+  readonly hasStatedGrace: boolean
+}
+
+export interface TimeWindows extends Graced {
   readonly kind: 'time'
   readonly sizeMs: number
   readonly advanceMs: number
@@ -10,14 +15,14 @@ export interface TimeWindows {
   readonly retentionMs: number
 }
 
-export interface SlidingWindows {
+export interface SlidingWindows extends Graced {
   readonly kind: 'sliding'
   readonly sizeMs: number
   readonly graceMs: number
   readonly retentionMs: number
 }
 
-export interface SessionWindows {
+export interface SessionWindows extends Graced {
   readonly kind: 'session'
   readonly gapMs: number
   readonly graceMs: number
@@ -28,6 +33,7 @@ export interface SessionWindows {
 export type Windows = TimeWindows | SlidingWindows | SessionWindows
 
 export interface WindowOptions {
+  /** How long a window takes late records after its end. Default: a day, or what a shorter `retentionMs` leaves. */
   readonly graceMs?: number | undefined
   /** Default: until the window closes. */
   readonly retentionMs?: number | undefined
@@ -36,10 +42,26 @@ export interface WindowOptions {
 /** Each record updates this many hopping windows at most. */
 const OVERLAP_MAX = 10_000
 
-function lifetimeOf(lengthMs: number, options: WindowOptions): { graceMs: number; retentionMs: number } {
-  const graceMs = checkedInteger('graceMs', options.graceMs ?? 0)
+/** For windows and joins, in Streams and in SQL. */
+export const DEFAULT_GRACE_MS = 86_400_000
+
+/** A window of `lengthMs` takes no record beyond the retention that the user has chosen. */
+export function defaultGraceMs(lengthMs: number, retentionMs: number = Number.POSITIVE_INFINITY): number {
+  return Math.max(0, Math.min(DEFAULT_GRACE_MS, retentionMs - lengthMs))
+}
+
+function lifetimeOf(
+  lengthMs: number,
+  options: WindowOptions,
+): Pick<Windows, 'graceMs' | 'retentionMs' | 'hasStatedGrace'> {
+  if (options.retentionMs !== undefined) checkedInteger('retentionMs', options.retentionMs, lengthMs)
+  const graceMs = checkedInteger('graceMs', options.graceMs ?? defaultGraceMs(lengthMs, options.retentionMs))
   const neededMs = lengthMs + graceMs
-  return { graceMs, retentionMs: checkedInteger('retentionMs', options.retentionMs ?? neededMs, neededMs) }
+  return {
+    graceMs,
+    retentionMs: checkedInteger('retentionMs', options.retentionMs ?? neededMs, neededMs),
+    hasStatedGrace: options.graceMs !== undefined,
+  }
 }
 
 function hopping(

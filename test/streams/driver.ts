@@ -6,7 +6,7 @@ export const a = topic('a')
 export const b = topic('b')
 export const numbered = defineTopic('numbered', { key: serializers.int32, value: serializers.json() })
 export const pair = (x, y) => `${x}${y}`
-export const tumbling = windows.tumbling({ sizeMs: 10 })
+export const tumbling = windows.tumbling({ sizeMs: 10, graceMs: 0 })
 export const counted = (builder, chosen = tumbling, from = a) =>
   builder.stream(from).groupByKey().windowedBy(chosen).count()
 export const byWindow = (table) =>

@@ -58,7 +58,7 @@ describe('windows', () => {
         builder
           .stream(a)
           .groupByKey()
-          .windowedBy(windows.session({ gapMs: 10 }))
+          .windowedBy(windows.session({ gapMs: 10, graceMs: 0 }))
           .count()
           .suppress({ until: 'window-closes' }),
       ),

@@ -21,7 +21,7 @@ const metadataOf = (streamTimeMs, watermarkMs = streamTimeMs, drops = []) =>
 const inWindows = (stream) =>
   stream
     .groupByKey()
-    .windowedBy(windows.tumbling({ sizeMs: 10 }))
+    .windowedBy(windows.tumbling({ sizeMs: 10, graceMs: 0 }))
     .count()
 const through = (stream, name) => stream.repartition({ name })
 

@@ -15,7 +15,7 @@ describe('a window', () => {
 
   it('that slides includes its end, and each that a record misses counts as late', () => {
     const { pipe, dropped } = driverOf((builder) =>
-      byWindow(counted(builder, windows.sliding({ sizeMs: 10 }))),
+      byWindow(counted(builder, windows.sliding({ sizeMs: 10, graceMs: 0 }))),
     )
     expect(pipe('a k 1 100', 'a k 1 110', 'a j 1 100', 'a j 1 99', 'a j null 200', 'a j 1 110')).toEqual([
       'k[90,100]=1@100',
@@ -30,8 +30,8 @@ describe('a window', () => {
 
   it.each([
     ['tumbling', tumbling],
-    ['sliding', windows.sliding({ sizeMs: 10 })],
-    ['session', windows.session({ gapMs: 10 })],
+    ['sliding', windows.sliding({ sizeMs: 10, graceMs: 0 })],
+    ['session', windows.session({ gapMs: 10, graceMs: 0 })],
   ])('(%s) can be joined, and its updates have the old value', (_name, chosen) => {
     const joined = driverOf((builder) =>
       counted(builder, chosen)
@@ -117,7 +117,7 @@ describe('a join of streams', () => {
   })
 
   it('counts records that it cannot store', () => {
-    const { pipe, dropped } = joining('join', { withinMs: 1 })
+    const { pipe, dropped } = joining('join', { withinMs: 1, graceMs: 0 })
     pipe('a k x 10', 'a k x 9', 'a k x 8', 'a null x 10', 'b k null 10')
     expect(dropped).toMatchObject({ late: 1, 'null-key': 1, 'null-value': 1 })
   })

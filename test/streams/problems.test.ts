@@ -187,7 +187,7 @@ describe('an event time far in the future', () => {
         builder
           .stream(clicks, { timestamp: ({ value }) => value })
           .groupByKey()
-          .windowedBy(windows.tumbling({ sizeMs: 1_000 }))
+          .windowedBy(windows.tumbling({ sizeMs: 1_000, graceMs: 0 }))
           .count({ name: 'counts' }),
       )
     await cluster.send(clicks, ...[nowMs, 2 * nowMs, nowMs].map((value) => ({ key: 'a', value })))

@@ -139,7 +139,7 @@ it('keeps the sessions that a refused input would have merged', async () => {
 const closing = (stream) =>
   stream
     .groupByKey()
-    .windowedBy(windows.tumbling({ sizeMs: 10 }))
+    .windowedBy(windows.tumbling({ sizeMs: 10, graceMs: 0 }))
     .reduce((a, b) => a + b)
     .suppress({ until: 'window-closes' })
     .toStream()

@@ -57,7 +57,7 @@ it('closes windows when the input is idle', async () => {
     builder
       .stream(clicks)
       .groupByKey()
-      .windowedBy(windows.tumbling({ sizeMs: 5_000 }))
+      .windowedBy(windows.tumbling({ sizeMs: 5_000, graceMs: 0 }))
       .count()
       .suppress({ until: 'window-closes' })
       .toStream()

@@ -18,7 +18,7 @@ const errors = (stream) => stream.filter((_key, value) => value === 'error')
 /** Writes the count of each window of 10 ms, by its start after `baseMs`. */
 const count = (grouped, baseMs = 0) =>
   grouped
-    .windowedBy(windows.tumbling({ sizeMs: 10 }))
+    .windowedBy(windows.tumbling({ sizeMs: 10, graceMs: 0 }))
     .count()
     .suppress({ until: 'window-closes' })
     .toStream()
@@ -171,7 +171,7 @@ describe('the test driver', () => {
     const driver = new TestDriver(
       topologyOf((builder) =>
         errors(builder.stream(clicks))
-          .leftJoin(builder.stream(names), () => 'none', { withinMs: 5 })
+          .leftJoin(builder.stream(names), () => 'none', { withinMs: 5, graceMs: 0 })
           .to(out),
       ),
     )
@@ -300,7 +300,7 @@ describe('the reader of another application', () => {
       builder
         .stream(middle, { writtenBy: 'first' })
         .groupByKey()
-        .windowedBy(windows.tumbling({ sizeMs: 10 }))
+        .windowedBy(windows.tumbling({ sizeMs: 10, graceMs: 0 }))
         .count()
     const instance = start(topologyOf(updates))
     await until(() => first.streams.state === 'running' && instance.streams.state === 'running')

@@ -21,7 +21,7 @@ const finalCounts = ({ inspect = () => {}, onResult = () => {} } = {}) =>
       .stream(clicks)
       .peek((_key, value) => inspect(value))
       .groupBy(() => 'all')
-      .windowedBy(windows.tumbling({ sizeMs: 10 }))
+      .windowedBy(windows.tumbling({ sizeMs: 10, graceMs: 0 }))
       .count()
       .suppress({ until: 'window-closes' })
       .toStream()
@@ -132,7 +132,7 @@ describe('a window whose task gets no later record', () => {
   const click = (value, timestampMs) => ({ key: 'k', value, partition: 0, timestampMs })
   const finalsOf = (grouped) =>
     grouped
-      .windowedBy(windows.tumbling({ sizeMs: 10 }))
+      .windowedBy(windows.tumbling({ sizeMs: 10, graceMs: 0 }))
       .count()
       .suppress({ until: 'window-closes' })
       .toStream()
@@ -206,7 +206,7 @@ it('joins a stream with its own repartitioned copy, and emits what has no match'
       .leftJoin(
         stream.selectKey((_key, value) => value),
         (_own, other) => other ?? 'none',
-        { withinMs: 5 },
+        { withinMs: 5, graceMs: 0 },
       )
       .to(out)
   })

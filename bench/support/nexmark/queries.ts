@@ -48,7 +48,7 @@ export const QUERIES = {
     build: (builder) =>
       read(builder, bids)
         .groupByKey()
-        .windowedBy(windows.hopping({ sizeMs: WINDOW_MS, advanceMs: 2_000 }))
+        .windowedBy(windows.hopping({ sizeMs: WINDOW_MS, advanceMs: 2_000, graceMs: 0 }))
         .count()
         .suppress(FINAL)
         .toStream()
@@ -64,7 +64,7 @@ export const QUERIES = {
     build: (builder) =>
       read(builder, bids)
         .groupBy(() => 'all')
-        .windowedBy(windows.tumbling({ sizeMs: WINDOW_MS }))
+        .windowedBy(windows.tumbling({ sizeMs: WINDOW_MS, graceMs: 0 }))
         .reduce((a, b) => (b.price > a.price ? b : a))
         .suppress(FINAL)
         .toStream()
@@ -82,7 +82,7 @@ export const QUERIES = {
             windowOf(dateTime) === windowOf(auction.dateTime)
               ? { id, name, startMs: windowOf(dateTime) }
               : null,
-          { withinMs: WINDOW_MS },
+          { withinMs: WINDOW_MS, graceMs: 0 },
         )
         .nonNull(),
   },
@@ -93,7 +93,7 @@ export const QUERIES = {
     build: (builder) =>
       read(builder, bids)
         .groupBy((_auction, { bidder }) => String(bidder))
-        .windowedBy(windows.session({ gapMs: WINDOW_MS }))
+        .windowedBy(windows.session({ gapMs: WINDOW_MS, graceMs: 0 }))
         .count()
         .suppress(FINAL)
         .toStream()
@@ -106,7 +106,7 @@ export const QUERIES = {
     build: (builder) =>
       read(builder, bids)
         .groupByKey()
-        .windowedBy(windows.tumbling({ sizeMs: DAY_MS }))
+        .windowedBy(windows.tumbling({ sizeMs: DAY_MS, graceMs: 0 }))
         .aggregate(
           () => ({ total: 0, rank1: 0, rank2: 0, rank3: 0, min: Number.MAX_SAFE_INTEGER, max: 0, sum: 0 }),
           addToStatistics,

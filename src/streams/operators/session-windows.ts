@@ -1,7 +1,7 @@
 /** Aggregates a record into a session. The sessions that it connects are merged, and a tombstone for each precedes the result. */
 import type { StreamRecord } from '../record.ts'
 import type { SessionStore } from '../state/session-store.ts'
-import { closeDelayMs, type SessionWindows } from '../windows.ts'
+import type { SessionWindows } from '../windows.ts'
 import type { Aggregator } from './aggregates.ts'
 import { forwardWindow, type WindowedInput } from './window-updates.ts'
 
@@ -18,7 +18,7 @@ export function addToSession(
   ]
   const startMs = merged.reduce((earliest, session) => Math.min(earliest, session.key.startMs), timestampMs)
   const endMs = Math.max(timestampMs, merged.at(-1)?.key.endMs ?? 0)
-  if (endMs + closeDelayMs(windows) < input.streamTime.value) {
+  if (input.isClosed(endMs + windows.gapMs)) {
     context.drop('late')
     return
   }

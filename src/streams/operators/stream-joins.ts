@@ -7,7 +7,7 @@ import {
   NUMBER_SIZE,
   readDelimited,
 } from '../encoding/bytes.ts'
-import { checkedInteger } from '../errors.ts'
+import { checkedInteger, TopologyError } from '../errors.ts'
 import { derive, NO_HEADERS, type StreamRecord } from '../record.ts'
 import type { BufferedStore } from '../state/buffered-store.ts'
 import type { Codecs } from '../state/codecs.ts'
@@ -16,6 +16,7 @@ import { defineStore, type Storage, type StoreDefinition, stores } from '../stat
 import { TimeQueue } from '../state/time-queue.ts'
 import type { WindowStore } from '../state/window-store.ts'
 import type { NodeContext, Operator } from '../topology/graph.ts'
+import { DEFAULT_GRACE_MS } from '../windows.ts'
 import { dropsNull, type StreamPlan, withNode } from './plan.ts'
 import type { Joiner, JoinKind } from './table-joins.ts'
 import { commonKeyFormat, copartition, merge, partitioned } from './topics.ts'
@@ -25,7 +26,7 @@ export type JoinWindow = (
   | { readonly withinMs: number }
   | { readonly beforeMs: number; readonly afterMs: number }
 ) & {
-  /** How long records are kept for late ones of the other side. Default: 0. */
+  /** How long records are kept for late ones of the other side. Default: a day. A join that emits unmatched records on close must have it. */
   readonly graceMs?: number | undefined
 }
 
@@ -208,7 +209,12 @@ export function joinStreams(
     'withinMs' in options ? options.withinMs : options.beforeMs,
   )
   const afterMs = checkedInteger('afterMs', 'withinMs' in options ? options.withinMs : options.afterMs)
-  const graceMs = checkedInteger('graceMs', options.graceMs ?? 0)
+  const graceMs = checkedInteger('graceMs', options.graceMs ?? DEFAULT_GRACE_MS)
+  const waits = kind !== 'inner' && options.emitUnmatched !== 'at-once'
+  if (waits && options.graceMs === undefined)
+    throw new TopologyError(
+      `${kind}Join of two streams needs a grace period, because it reports a record as unmatched once that has ended. Add to the window how long to wait for a late match, such as graceMs: 60_000.`,
+    )
   const name = options.name ?? graph.uniqueName(`${label}-with-${streams[1].label}`)
   const { storage } = options
 
@@ -235,7 +241,6 @@ export function joinStreams(
     join: (own, other, joinKey) => joiner(other, own, joinKey),
   }
 
-  const waits = kind !== 'inner' && options.emitUnmatched !== 'at-once'
   const unmatched = waits ? defineUnmatched(`${name}-unmatched`, storage) : null
   const used = [leftSide.store, rightSide.store, ...(unmatched ? [unmatched] : [])]
 

@@ -21,7 +21,7 @@ import { type Materialized, storeName } from './materialized.ts'
 import { type TablePlan, withNode } from './plan.ts'
 
 export type Suppression =
-  /** Emits each window once, when it closes. */
+  /** Emits each window once, when it closes. The windows must have a `graceMs`. */
   | { readonly until: 'window-closes' }
   /** Emits a row `forMs` of stream time after its first held update. With `maxRows`, the oldest rows leave early. */
   | { readonly forMs: number; readonly maxRows?: number | undefined }
@@ -165,6 +165,10 @@ export function suppress(table: TablePlan, suppression: Suppression, options: Ma
   const isFinal = 'until' in suppression
   if (isFinal && (windows === null || suppression.until !== 'window-closes'))
     throw new TopologyError("suppress({ until: 'window-closes' }) needs a windowed aggregate")
+  if (isFinal && !windows?.hasStatedGrace)
+    throw new TopologyError(
+      "suppress({ until: 'window-closes' }) needs a grace period, because a final result lacks the records that arrive after it. Add to the windows how long to wait for them, such as graceMs: 60_000.",
+    )
   if (table.isVersioned) throw new TopologyError('A versioned table cannot be suppressed')
   const delayMs = isFinal
     ? closeDelayMs(windows as NonNullable<typeof windows>)

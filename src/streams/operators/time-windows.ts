@@ -34,12 +34,12 @@ function addToWindow(
 export function addToTimeWindows(
   input: Input,
   record: StreamRecord,
-  { sizeMs, advanceMs, graceMs }: TimeWindows,
+  { sizeMs, advanceMs }: TimeWindows,
 ): void {
   const { key, timestampMs } = record
   const firstMs = Math.floor(Math.max(0, timestampMs - sizeMs + advanceMs) / advanceMs) * advanceMs
   for (let startMs = firstMs; startMs <= timestampMs; startMs += advanceMs) {
-    if (startMs + sizeMs + graceMs <= input.streamTime.value) input.context.drop('late')
+    if (input.isClosed(startMs + sizeMs - 1)) input.context.drop('late')
     else addToWindow(input, record, startMs, sizeMs, input.store.get(key, startMs))
   }
 }
@@ -126,14 +126,13 @@ class SlidingUpdate {
   }
 
   #add(startMs: number, base = this.#existing.get(startMs) ?? null): void {
-    const { sizeMs, graceMs } = this.#windows
-    if (startMs + sizeMs + graceMs < this.#input.streamTime.value) this.#input.context.drop('late')
+    const { sizeMs } = this.#windows
+    if (this.#input.isClosed(startMs + sizeMs)) this.#input.context.drop('late')
     else addToWindow(this.#input, this.#record, startMs, sizeMs, base)
   }
 }
 
 export function addToSlidingWindows(input: Input, record: StreamRecord, windows: SlidingWindows): void {
-  if (record.timestampMs + windows.sizeMs + windows.graceMs < input.streamTime.value)
-    input.context.drop('late')
+  if (input.isClosed(record.timestampMs + windows.sizeMs)) input.context.drop('late')
   else new SlidingUpdate(input, record, windows).apply()
 }

@@ -1,6 +1,5 @@
 /** What the three kinds of windowed aggregates share. */
 import { change, derive, type StreamRecord, type Timestamped, type Windowed } from '../record.ts'
-import type { EventTime } from '../state/event-time.ts'
 import type { NodeContext } from '../topology/graph.ts'
 import type { Aggregator } from './aggregates.ts'
 
@@ -8,7 +7,8 @@ import type { Aggregator } from './aggregates.ts'
 export interface WindowedInput<Store> {
   readonly context: NodeContext
   readonly store: Store
-  readonly streamTime: EventTime
+  /** Whether the grace period of a window that takes records up to `lastMs` has ended. */
+  isClosed(lastMs: number): boolean
   readonly initial: () => unknown
   readonly add: Aggregator
   /** Whether a later operator needs each change's previous value. */

@@ -52,6 +52,29 @@ function storageOf(
   return timed
 }
 
+/**
+ * A longer grace period reopens no window. The last run had none, and has deleted the window of 10:00 with its count of 500. If this run
+ * accepted a record for that window, it would report a count of 1.
+ */
+function closingOf(
+  context: NodeContext,
+  definition: StoreDefinition,
+  name: string,
+  { graceMs, hasStatedGrace }: Windows,
+): WindowedInput<unknown>['isClosed'] {
+  const streamTime = context.eventTime(definition, name)
+  const lastGrace = context.mark(definition, `${name}-grace`)
+  const closedBefore = context.mark(definition, `${name}-closed`)
+  // Releases up to 0.6.0 store no grace period, and their default is 0.
+  const lastGraceMs = lastGrace.value >= 0 ? lastGrace.value : hasStatedGrace ? graceMs : 0
+  if (lastGraceMs < graceMs) closedBefore.value = Math.max(closedBefore.value, streamTime.value - lastGraceMs)
+  lastGrace.value = graceMs
+
+  // Time that was ahead of the clock may have been taken back.
+  return (lastMs) =>
+    lastMs < streamTime.value - graceMs || lastMs < Math.min(closedBefore.value, streamTime.value)
+}
+
 export function aggregateWindows(aggregation: Aggregation, windows: Windows): TablePlan {
   const { operator, initial, options } = aggregation
   if (options.ttlMs !== undefined || options.historyMs !== undefined)
@@ -66,7 +89,8 @@ export function aggregateWindows(aggregation: Aggregation, windows: Windows): Ta
   let sendsOldValues = false
   const plan = addAggregators(aggregation, grouped, definition, (context, add, index) => {
     const streamTime = context.eventTime(definition, `input-${index}`)
-    const input = { context, store: context.store(definition), streamTime, initial, add, sendsOldValues }
+    const isClosed = closingOf(context, definition, `input-${index}`, windows)
+    const input = { context, store: context.store(definition), isClosed, initial, add, sendsOldValues }
     return {
       advanceTime: (timeMs) => streamTime.observe(timeMs),
       process(record) {

@@ -390,6 +390,7 @@ export class TaskProcessor {
       forwardHeld: (record) => this.#runHeld(() => forward(record)),
       store: (definition) => this.store(definition),
       eventTime: (definition, name) => host.bytesOf(definition).eventTime(name),
+      mark: (definition, name) => host.bytesOf(definition).mark(name),
       drop: (reason) => this.#drop(reason),
       send: (sink, record) => this.outbox.add(sink, record, this.#span, onLateFailure),
       schedule: (intervalMs, clock, callback) =>

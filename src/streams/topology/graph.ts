@@ -2,7 +2,7 @@
 import type { Serializer, Topic } from '../../client/index.ts'
 import { TopologyError } from '../errors.ts'
 import type { StreamRecord } from '../record.ts'
-import type { EventTime } from '../state/event-time.ts'
+import type { EventTime, Mark } from '../state/event-time.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
 
 export type DropReason = 'late' | 'null-key' | 'null-value' | 'duplicate'
@@ -41,6 +41,7 @@ export interface NodeContext {
   forwardHeld(record: StreamRecord): void
   store<Store>(definition: StoreDefinition<Store>): Store
   eventTime(definition: StoreDefinition, name: string): EventTime
+  mark(definition: StoreDefinition, name: string): Mark
   /** `unprocessable` is for a failure that the operator has handled itself. */
   drop(reason: DropReason | 'unprocessable'): void
   send(sink: Sink, record: StreamRecord): void

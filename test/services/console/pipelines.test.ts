@@ -65,7 +65,7 @@ it('names the paused query that another one waits for', { timeout: 180_000 }, as
   const [, writer, reader] = (
     await sql.execute(`${stream('visits', 'k STRING KEY, n INT')}
       CREATE STREAM passed AS SELECT * FROM visits;
-      CREATE TABLE finals AS SELECT k, COUNT(*) AS n FROM passed WINDOW TUMBLING (SIZE 1 SECOND) GROUP BY k EMIT FINAL;`)
+      CREATE TABLE finals AS SELECT k, COUNT(*) AS n FROM passed WINDOW TUMBLING (SIZE 1 SECOND, GRACE PERIOD 0 SECONDS) GROUP BY k EMIT FINAL;`)
   ).map(({ commandStatus }) => commandStatus.queryId)
   await send('visits', { key: 'a', value: '{"n":1}' })
   await virtual.pass(5_000)

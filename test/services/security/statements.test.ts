@@ -89,7 +89,7 @@ it('names what a query waits for upstream only to those who may read it', { time
     `CREATE STREAM salaries (k INT) WITH (kafka_topic='salaries', format='JSON', partitions=1);
     CREATE STREAM payments WITH (kafka_topic='payments') AS SELECT * FROM salaries WHERE k > 0;
     CREATE TABLE minutes WITH (kafka_topic='minutes') AS SELECT k, COUNT(*) AS n FROM payments
-      WINDOW TUMBLING (SIZE 1 MINUTE) GROUP BY k EMIT FINAL;`,
+      WINDOW TUMBLING (SIZE 1 MINUTE, GRACE PERIOD 0 SECONDS) GROUP BY k EMIT FINAL;`,
   )
   const id = created.body.at(-1).commandStatus.queryId
   const explain = async (call) => (await run(call, `EXPLAIN ${id};`)).text

@@ -13,7 +13,7 @@ afterAll(() => own[Symbol.asyncDispose]())
 
 const MINUTE_MS = 60_000
 const START_MS = Math.floor(virtual.clock.wallMs() / MINUTE_MS - 240) * MINUTE_MS
-const BY_MINUTE = 'WINDOW TUMBLING (SIZE 1 MINUTE)'
+const BY_MINUTE = 'WINDOW TUMBLING (SIZE 1 MINUTE, GRACE PERIOD 0 SECONDS)'
 
 const on = (topic, partitions = 3) => `WITH (KAFKA_TOPIC='${topic}', PARTITIONS=${partitions}, FORMAT='JSON')`
 const generate = (length, make) => Array.from({ length }, (_, index) => make(index))

@@ -94,7 +94,7 @@ describe('a persistent query', () => {
     await using own = await startSqlCluster()
     const api = await own.start({ 'ksql.query.persistent.active.limit': 2 })
     const final = (name) =>
-      `CREATE OR REPLACE TABLE ${name} WITH (PARTITIONS=3) AS SELECT k, COUNT(*) AS n FROM e WINDOW TUMBLING (SIZE 1 SECOND) GROUP BY k EMIT FINAL;`
+      `CREATE OR REPLACE TABLE ${name} WITH (PARTITIONS=3) AS SELECT k, COUNT(*) AS n FROM e WINDOW TUMBLING (SIZE 1 SECOND, GRACE PERIOD 0 SECONDS) GROUP BY k EMIT FINAL;`
     await api.execute(
       `${stream('e', 'k STRING KEY')} SET 'ksql.idle.timeout.ms'='1000'; ${final('once')} SET 'processing.guarantee'='at_least_once'; ${final('plain')} ${final('plain')}`,
     )

@@ -109,7 +109,7 @@ describe('persistent queries', () => {
       ['a@0-10: 2', 'a@10-20: 1'],
     ],
     [
-      'HOPPING (SIZE 20 MILLISECONDS, ADVANCE BY 10 MILLISECONDS) GROUP BY shop EMIT FINAL',
+      'HOPPING (SIZE 20 MILLISECONDS, ADVANCE BY 10 MILLISECONDS, GRACE PERIOD 0 SECONDS) GROUP BY shop EMIT FINAL',
       ['a@0-20: 3', 'a@10-30: 1'],
     ],
     [

@@ -22,7 +22,7 @@ export function topology() {
   input.groupByKey().count({ name: 'counts' }).toStream().to(counts)
   input
     .groupByKey()
-    .windowedBy(windows.hopping({ sizeMs: 20_000, advanceMs: 10_000 }))
+    .windowedBy(windows.hopping({ sizeMs: 20_000, advanceMs: 10_000, graceMs: 0 }))
     .count()
     .suppress({ until: 'window-closes' })
     .toStream()

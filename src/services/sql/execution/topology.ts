@@ -10,7 +10,6 @@ import type { AsOf } from '../../../streams/state/history-store.ts'
 import type { Drops } from '../../../streams/tasks/drops.ts'
 import type { FailureAction } from '../../../streams/tasks/failures.ts'
 import type { Topology } from '../../../streams/topology/topology.ts'
-import { DAY_MS } from '../../common/java/time-zone.ts'
 import type { Source } from '../catalog/source.ts'
 import type { SchemaStore } from '../formats/schema-store.ts'
 import { openReader } from '../formats/serializers.ts'
@@ -162,12 +161,12 @@ class Compiler {
     }
 
     const { beforeMs, afterMs } = within
-    // Without GRACE PERIOD, ksqlDB keeps records for a day and emits an unmatched one at once.
+    // Without GRACE PERIOD, an outer join emits an unmatched record at once, as in ksqlDB.
     const options = {
       name,
       beforeMs,
       afterMs,
-      graceMs: within.graceMs ?? Math.max(0, DAY_MS - beforeMs - afterMs),
+      graceMs: within.graceMs ?? undefined,
       emitUnmatched: within.graceMs === null ? 'at-once' : 'on-close',
     } as const
 

@@ -18,7 +18,7 @@ import type { FunctionLibrary } from '../functions/library.ts'
 import type { CreateAsSelect, CreateSource, Query, Statement, StatementOf } from '../syntax/ast.ts'
 import { type Field, printField, printType, quoteName } from '../types/sql-types.ts'
 import { checkWritable, withDecimalLiterals } from './insert-values.ts'
-import type { Plan } from './plan.ts'
+import { type Plan, stepsOf } from './plan.ts'
 import { namedSource, type PlannerInput, Planning, readSource } from './relation.ts'
 import { planSelect, type Selection, sourceNamesOf } from './select.ts'
 import { type NewTopic, planTopic, type TopicLookup } from './topics.ts'
@@ -162,8 +162,9 @@ function planReplacing(
   query: Query,
   old: Source | undefined,
   oldPlan: Plan | undefined,
-  input: PlannerInput,
+  given: PlannerInput,
 ): Selection {
+  const input = { ...given, replaced: oldPlan && stepsOf(oldPlan.root) }
   const selection = planSelect(query, false, input)
   const startsWithOld = ({ keys, step }: Selection): boolean =>
     old?.columns.every(({ name }, index) => [...keys, ...step.columns][index]?.name === name) ?? true

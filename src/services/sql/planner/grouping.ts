@@ -1,6 +1,6 @@
 /** Plans the steps that replace calls in SELECT by columns: aggregates, and table functions. */
 
-import { DAY_MS } from '../../common/java/time-zone.ts'
+import { defaultGraceMs } from '../../../streams/windows.ts'
 import { WINDOW_COLUMNS } from '../catalog/source.ts'
 import { SqlError } from '../errors.ts'
 import { compileAggregate, compileCall } from '../expressions/calls.ts'
@@ -81,11 +81,19 @@ export function planTableFunctions({ relation, selected }: Rewritten, planning: 
   }
 }
 
-/** Without GRACE PERIOD a window takes records for a day, as in ksqlDB. But then EMIT FINAL would wait as long. */
-function windowsOf(window: WindowClause, emitsFinal: boolean): StepOf<'aggregate'>['windows'] {
+/** The default grace period is too long to wait for a final result, and any shorter one would drop records that the user expects. */
+function windowsOf(
+  window: WindowClause,
+  emitsFinal: boolean,
+  replaced: StepOf<'aggregate'> | undefined,
+): StepOf<'aggregate'>['windows'] {
   const { kind, sizeMs, advanceMs, retentionMs } = window
-  const graceMs =
-    window.graceMs ?? (emitsFinal ? 0 : Math.max(0, Math.min(DAY_MS, retentionMs ?? DAY_MS) - sizeMs))
+  const chosenMs = window.graceMs ?? replaced?.windows?.graceMs
+  if (emitsFinal && chosenMs === undefined)
+    throw new SqlError(
+      `EMIT FINAL needs a grace period, because a final result lacks the records that arrive after it. Add how long to wait for them, as in WINDOW ${kind} (…, GRACE PERIOD 1 MINUTE).`,
+    )
+  const graceMs = chosenMs ?? defaultGraceMs(sizeMs, retentionMs ?? undefined)
   if (sizeMs < 1 || advanceMs > sizeMs || advanceMs * OVERLAP_MAX < sizeMs)
     throw new SqlError(
       `A ${kind} window needs a positive size, and must advance by at most that and at least 1/${OVERLAP_MAX} of it`,
@@ -164,7 +172,7 @@ export function planAggregate(
       keepsKey,
       calls,
       emitsFinal,
-      windows: window && windowsOf(window, emitsFinal),
+      windows: window && windowsOf(window, emitsFinal, planning.replacedStep('aggregate', name)),
     },
     keys: groupBy.map((key) => [grouped(key)]),
     partitioning: keepsKey ? relation.partitioning : { format: null, partitions: Number.NaN },

@@ -38,6 +38,8 @@ export interface PlannerInput {
   readonly keepsOldColumns?: boolean
   /** Joins as releases up to 0.4.0 did, which assume that all clients partition alike, to replace a query that one has created. */
   readonly keepsOldJoins?: boolean
+  /** The steps of the query that OR REPLACE continues. What the statement leaves to a default stays as it is there. */
+  readonly replaced?: readonly Step[] | undefined
 }
 
 export class Planning {
@@ -56,6 +58,12 @@ export class Planning {
     const count = (this.#counts.get(kind) ?? 0) + 1
     this.#counts.set(kind, count)
     return `${kind}-${count}`
+  }
+
+  replacedStep<Kind extends 'aggregate' | 'join'>(kind: Kind, name: string): StepOf<Kind> | undefined {
+    return this.input.replaced?.find(
+      (step): step is StepOf<Kind> => step.kind === kind && 'name' in step && step.name === name,
+    )
   }
 
   scopeOf({ columns }: Step): Scope {

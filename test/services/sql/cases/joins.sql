@@ -14,11 +14,11 @@ INSERT INTO r (ROWTIME, k, v) VALUES (15, 1, 'last');
 ASSERT VALUES j (ROWTIME, k, x, y) VALUES (10, 1, 'left', 'first');
 ASSERT VALUES j (ROWTIME, k, x, y) VALUES (15, 1, 'left', 'last');
 
---@test: stream, inner, stream: without GRACE PERIOD a record may be almost a day late
+--@test: stream, inner, stream: without GRACE PERIOD a record may be a day late
 CREATE STREAM j AS SELECT l.k AS k, l.v AS x, r.v AS y FROM l INNER JOIN r WITHIN 1 SECOND ON r.k = l.k;
 INSERT INTO l (ROWTIME, k, v) VALUES (0, 1, 'expired');
 INSERT INTO l (ROWTIME, k, v) VALUES (1, 1, 'kept');
-INSERT INTO l (ROWTIME, k, v) VALUES (86400000, 2, 'a day later');
+INSERT INTO l (ROWTIME, k, v) VALUES (86402000, 2, 'a day later');
 INSERT INTO r (ROWTIME, k, v) VALUES (1, 1, 'late');
 ASSERT VALUES j VALUES (1, 'kept', 'late');
 
