@@ -30,6 +30,8 @@ export interface StreamsMetrics extends Readonly<RecordCounts> {
   readonly lag: number
   /** The input offsets that were deleted before they were read. */
   readonly lost: number
+  /** The records that its tasks have dropped or skipped. Unlike the other counts, it survives a restart and has each record once. */
+  readonly droppedTotal: number
   /** Empty while everything that has work advances. */
   readonly problems: readonly Problem[]
   readonly warnings: Readonly<Record<WarningKind, number>>
@@ -119,6 +121,7 @@ export class Streams implements AsyncDisposable {
       tasks: this.#instance?.taskMetrics ?? [],
       lag: this.#instance?.lag ?? 0,
       lost: this.#status.lost,
+      droppedTotal: this.#status.drops.reduce((sum, { count }) => sum + count, 0),
       problems: this.#status.problems,
       warnings: { ...this.#status.warnings },
     }

@@ -406,7 +406,7 @@ describe('an instance', () => {
       copying((stream) =>
         stream
           .groupByKey()
-          .windowedBy(windows.tumbling({ sizeMs: 10, retentionMs: 1_000 }))
+          .windowedBy(windows.tumbling({ sizeMs: 10, graceMs: 0, retentionMs: 1_000 }))
           .count()
           .toStream()
           .selectKey(({ key }) => key),

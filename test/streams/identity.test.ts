@@ -230,7 +230,7 @@ describe('an input', () => {
 })
 
 it.each([
-  [{}, 2],
+  [{}, 3],
   [{ replicationFactor: 1 }, 0],
 ])('with the options %o, reports %i internal topics that lack replicas', async (options, count) => {
   const { world, start } = await simulated(ONE_PARTITION, { 'default.replication.factor': 1 }, 3)

@@ -34,7 +34,13 @@ describe('internal topics', () => {
       await instance.close()
     }
     const created = await topics()
-    expect(created).toEqual(['app-counts-changelog', 'app-r-repartition', 'app-topology', 'created'])
+    expect(created).toEqual([
+      'app-counts-changelog',
+      'app-dropped-records',
+      'app-r-repartition',
+      'app-topology',
+      'created',
+    ])
     const layouts = []
     for (const name of created) {
       const [{ configs }] = await world.settled(client.admin.describeConfigs([{ type: 'topic', name }]))
@@ -48,6 +54,7 @@ describe('internal topics', () => {
     }
     expect(layouts).toEqual([
       [4, 'compact', false, true],
+      [1, 'delete', false, true],
       [4, 'delete', true, true],
       [1, 'compact', false, true],
       [1, 'delete', false, false],
@@ -81,7 +88,7 @@ describe('internal topics', () => {
     )
     expect(
       (await world.settled(client.admin.listTopics())).filter((name) => name.startsWith('app')).sort(),
-    ).toEqual(['app-counts-changelog', 'app-topology'])
+    ).toEqual(['app-counts-changelog', 'app-dropped-records', 'app-topology'])
     await send('app-topology', { key: 'manifest', value: '{"version":2}' })
     expect((await start(counting()).ended()).message).toBe(
       'The state of app has format version 2, and this release reads 1',

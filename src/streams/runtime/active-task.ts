@@ -29,6 +29,7 @@ import { type Advance, InputTime, latestOf, PartitionClock, timeOfStream } from 
 import type { Output } from '../tasks/outbox.ts'
 import { type RecordCounts, TaskProcessor, type Watermarks } from '../tasks/task-processor.ts'
 import type { TopicCatalog } from '../topics/catalog.ts'
+import { droppedTopicOf } from '../topics/dropped-records.ts'
 import type { PlacementCheck } from '../topics/placement-check.ts'
 import type { TopicWatch } from '../topics/topic-watch.ts'
 import { type GraphNode, isInternal, type RecordSource, topicOf } from '../topology/graph.ts'
@@ -111,7 +112,8 @@ export class ActiveTask {
   hasCommitted = false
   readonly #stop: Stop | null
   readonly #services: TaskServices
-  readonly #repartitionTopics: ReadonlySet<string>
+  /** The topics that it may write, and that no other application reads as its output. */
+  readonly #internalTopics: ReadonlySet<string>
   #hasOffsets = false
   #hasWarnedOfFuture = false
   #committedStreamTimeMs = -1
@@ -158,7 +160,11 @@ export class ActiveTask {
     this.partition = partition
     this.#services = services
     const internal = [...services.topology.graph.sources.keys()].filter(isInternal)
-    this.#repartitionTopics = new Set(internal.map((name) => topicOf(services.config.applicationId, name)))
+    const { applicationId } = services.config
+    this.#internalTopics = new Set([
+      ...internal.map((name) => topicOf(applicationId, name)),
+      droppedTopicOf(applicationId),
+    ])
   }
 
   get bufferedBytes(): number {
@@ -246,6 +252,7 @@ export class ActiveTask {
     const clocks = this.#streams.map((queue) => [queue.source.node, queue.clock] as const)
     this.#time = new InputTime(new Map(clocks), () => clock.wallMs())
     this.#drops = new DropLedger(drops)
+    this.#services.status.followDrops(this.id, this.#drops)
     for (const store of this.stores)
       this.#services.restorer.follow(store, changelogs[changelogKey(store.topicId)])
     this.#hasOffsets = true
@@ -273,7 +280,9 @@ export class ActiveTask {
     const aheadMs = Math.max(...this.queues.map((queue) => queue.clock.ahead?.[1][0] ?? -1)) - clock.wallMs()
     if (aheadMs > (config.maxFutureMs ?? FUTURE_WARNING_MS)) this.#onFuture(null)
 
+    const droppedTopic = droppedTopicOf(config.applicationId)
     const host = {
+      droppedTopic: catalog.has(droppedTopic) ? droppedTopic : undefined,
       applicationId: config.applicationId,
       onError: config.onError,
       maxFutureMs: config.maxFutureMs,
@@ -292,7 +301,7 @@ export class ActiveTask {
         const advancedBy = dropped.reason === 'late' ? this.#findAdvance(dropped.timestampMs) : undefined
         const drop = advancedBy === undefined ? dropped : { ...dropped, advancedBy }
         this.#drops.add(drop)
-        this.#services.status.onDrop(drop)
+        config.onDrop?.(drop)
       },
       onAsyncSettled,
     }
@@ -393,7 +402,7 @@ export class ActiveTask {
 
   /** Its time goes to the partitions that it has written to. That of a repartition topic goes to all. */
   onSent(topic: string, sent: readonly RecordMetadata[]): void {
-    if (this.#repartitionTopics.has(topic)) return
+    if (this.#internalTopics.has(topic)) return
     for (const partition of new Set(sent.map((one) => one.partition))) this.#written |= maskOf(partition)
   }
 

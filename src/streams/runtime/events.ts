@@ -31,7 +31,7 @@ export interface Warning extends Partial<RecordSource> {
   readonly message: string
   /** Where an input continues, in place of `offset`. */
   readonly nextOffset?: number
-  /** Why records were dropped, and how many since the instance started. The position is the last one's. */
+  /** Why records were dropped, and how many by this instance's tasks since the application first started. The position is the last one's. */
   readonly reason?: LossReason
   readonly count?: number
 }

@@ -52,7 +52,7 @@ export interface StreamsOptions {
   /** Lets instances answer each other's queries. */
   readonly queries?: QueryEndpoint | undefined
   readonly onEvent?: ((event: StreamsEvent) => void) | undefined
-  /** @internal Receives each dropped record at once. */
+  /** @internal Receives each dropped record at once, in place of the topic for them. */
   readonly onDrop?: ((drop: Drops) => void) | undefined
   /** @internal Replaces `writtenBy`, for a service whose applications come and go. A topic's first writer needs a restart. */
   readonly writersOf?: WritersOf | undefined

@@ -53,7 +53,9 @@ export class Status {
   readonly #warned = new Set<string>()
   /** By partition. Work that is repeated meets the same gap again. */
   readonly #lastResets = new Map<string, string>()
-  readonly #drops = new DropLedger()
+  /** By task. Each starts from its commit, so the counts survive a restart, and repeated work counts once. */
+  readonly #ledgers = new Map<string, DropLedger>()
+  readonly #globalDrops = new DropLedger()
   readonly #dropWarnings = new Map<LossReason, { count: number; warnings: number; nextMs: number }>()
   #waiting = new Map<string | null, Wait>()
   #problems = new Map<string | null, Problem>()
@@ -67,6 +69,11 @@ export class Status {
 
   get problems(): Problem[] {
     return [...this.#problems.values()]
+  }
+
+  /** What the tasks that have run here have dropped since the application first started. */
+  get drops(): Drops[] {
+    return new DropLedger([this.#globalDrops, ...this.#ledgers.values()].flatMap(({ all }) => all)).all
   }
 
   /** It has its own timer, because the processing loop may be what is stuck. */
@@ -134,16 +141,20 @@ export class Status {
     this.warn({ kind, message, topic, partition, offset, nextOffset })
   }
 
+  /** For a global table, which commits nothing. */
   onDrop(drop: Drops): void {
-    this.#drops.add(drop)
-    this.#config.onDrop?.(drop)
+    this.#globalDrops.add(drop)
+  }
+
+  followDrops(task: string, ledger: DropLedger): void {
+    this.#ledgers.set(task, ledger)
   }
 
   #warnOfDrops(nowMs: number): void {
-    for (const drops of this.#drops.all) {
+    for (const drops of this.drops) {
       const { reason, count, topic, partition, offset } = drops
       const last = this.#dropWarnings.get(reason) ?? { count: 0, warnings: 0, nextMs: nowMs }
-      if (count === last.count || nowMs < last.nextMs) continue
+      if (count <= last.count || nowMs < last.nextMs) continue
       const nextMs = nowMs + backoffMs(DROPS_BACKOFF, last.warnings)
       this.#dropWarnings.set(reason, { count, warnings: last.warnings + 1, nextMs })
       this.warn({

@@ -1,6 +1,6 @@
 /** Runs the nodes of one task. A record passes through all of them, depth first, before the next one starts. It does no I/O. */
 
-import type { ConsumerRecord } from '../../client/index.ts'
+import type { ConsumerRecord, ProducerRecord } from '../../client/index.ts'
 import { type ConsumerSpans, errorTypeOf } from '../../client/internal.ts'
 import { withBlame } from '../../common/failures.ts'
 import type { Span } from '../../runtime/tracing/tracer.ts'
@@ -8,6 +8,7 @@ import { type FailedStage, RefusedWriteError } from '../errors.ts'
 import type { StreamRecord } from '../record.ts'
 import type { BufferedStore } from '../state/buffered-store.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
+import { copyOfDropped } from '../topics/dropped-records.ts'
 import type { DropReason, GraphNode, NodeContext, Operator } from '../topology/graph.ts'
 import { type TimePaths, timePathsOf } from '../topology/time-paths.ts'
 import { AsyncLane } from './async-lane.ts'
@@ -38,6 +39,8 @@ export interface TaskHost extends OutboxOptions, FutureOptions {
   /** By source. */
   readonly time: InputTime<GraphNode>
   readonly spans?: ConsumerSpans
+  /** It gets a copy of each record that is dropped or skipped. */
+  readonly droppedTopic?: string | undefined
   bytesOf(definition: StoreDefinition): BufferedStore
   wallMs(): number
   /** Called once for a record, however many windows it has missed. */
@@ -313,16 +316,27 @@ export class TaskProcessor {
       if (store.watermark !== null) this.#host.bytesOf(store).setWatermark(watermarks[store.watermark])
   }
 
-  #drop(reason: DropReason | 'unprocessable'): void {
+  #drop(reason: DropReason | 'unprocessable', cause: unknown): void {
     if (reason === 'unprocessable') this.#host.counts.failed++
     else this.#host.counts.dropped[reason]++
     if (reason === 'duplicate' || this.#raw === null || this.#raw === this.#lastDropped) return
     this.#lastDropped = this.#raw
-    this.#reportDrop(reason, this.#raw, this.#timestampMs)
+    const copy = this.#reportDrop(reason, this.#raw, this.#timestampMs, cause)
+    if (copy !== null) this.outbox.push(copy)
   }
 
-  #reportDrop(reason: LossReason, { topic, partition, offset }: ConsumerRecord, timestampMs: number): void {
-    this.#host.onDrop?.(dropOf(reason, { topic, partition, offset, timestampMs }, this.#host.wallMs()))
+  /** Returns the record's copy for the topic of dropped records. */
+  #reportDrop(reason: LossReason, raw: ConsumerRecord, timestampMs: number, cause: unknown): Output | null {
+    const host = this.#host
+    const drop = dropOf(reason, { ...raw, timestampMs }, host.wallMs())
+    host.onDrop?.(drop)
+
+    const { droppedTopic: topic, applicationId } = host
+    if (topic === undefined) return null
+    // What is dropped is then a result of earlier records, and not the record that has released it.
+    const source = this.#isForwardingHeld ? { ...raw, key: null, value: null, headers: [] } : raw
+    const check = (record: ProducerRecord): void => host.checkWrite?.(topic, record)
+    return { topic, record: copyOfDropped(applicationId, source, drop, cause, check) }
   }
 
   #punctuate(clock: 'stream-time' | 'wall-clock', timeMs: number): void {
@@ -342,8 +356,13 @@ export class TaskProcessor {
     if (raw === null) throw error
     const deadLetter = handleFailure(this.#host, stage, raw, error)
     this.#host.counts.failed++
-    this.#reportDrop(stage === 'decode' ? 'undecodable' : 'unprocessable', raw, raw.timestampMs)
-    return deadLetter
+    const copy = this.#reportDrop(
+      stage === 'decode' ? 'undecodable' : 'unprocessable',
+      raw,
+      raw.timestampMs,
+      error,
+    )
+    return deadLetter ?? copy
   }
 
   #forwarderOf({ children }: GraphNode): (record: StreamRecord) => void {
@@ -391,7 +410,7 @@ export class TaskProcessor {
       store: (definition) => this.store(definition),
       eventTime: (definition, name) => host.bytesOf(definition).eventTime(name),
       mark: (definition, name) => host.bytesOf(definition).mark(name),
-      drop: (reason) => this.#drop(reason),
+      drop: (reason, cause) => this.#drop(reason, cause),
       send: (sink, record) => this.outbox.add(sink, record, this.#span, onLateFailure),
       schedule: (intervalMs, clock, callback) =>
         this.#punctuations[clock].add(

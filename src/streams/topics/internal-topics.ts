@@ -9,6 +9,7 @@ import { isInternal, type TopicName, topicOf } from '../topology/graph.ts'
 import type { Topology } from '../topology/topology.ts'
 import { shapesOf } from '../watermarks/stages.ts'
 import { describeExisting, type TopicCatalog } from './catalog.ts'
+import { droppedTopicOf, prepareDroppedTopic } from './dropped-records.ts'
 import { checkOffsets, fetchCommittedTopics, withCommits } from './lost-offsets.ts'
 import { findLostTopics } from './lost-topics.ts'
 import {
@@ -162,6 +163,10 @@ export async function prepareTopics(
     identified(staged, applicationId, created, firstInputs),
   )
 
+  const droppedTopic = internalTopic(config, droppedTopicOf(applicationId), 1, { 'cleanup.policy': 'delete' })
+  const dropped =
+    config.onDrop === undefined ? await prepareDroppedTopic(cluster, client, droppedTopic, warn) : []
+
   const withHistory = [...inputs].map(([name, facts]) => {
     const first = firstInputs[name]
     return [
@@ -169,5 +174,5 @@ export async function prepareTopics(
       { ...facts, firstPartitionCount: first?.partitionCount, hasOffsets: first?.hasOffsets },
     ] as const
   })
-  return new Map([...outputs, ...withHistory, ...created])
+  return new Map([...outputs, ...withHistory, ...created, ...dropped])
 }

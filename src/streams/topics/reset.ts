@@ -2,6 +2,7 @@
 import { type Client, ClientError } from '../../client/index.ts'
 import { TopologyError } from '../errors.ts'
 import { describeExisting } from './catalog.ts'
+import { droppedTopicOf } from './dropped-records.ts'
 import { manifestTopicOf, readManifest } from './manifest.ts'
 
 export interface ResetPlan {
@@ -28,8 +29,12 @@ export async function planReset(client: Client, applicationId: string): Promise<
 
   const listed =
     (await readManifest(client, applicationId))?.entries.map(({ topic }) => `${applicationId}-${topic}`) ?? []
+  // An application may lack the right to that topic, and then has none.
+  const dropped = (await client.admin.listTopics({ includeInternal: true })).filter(
+    (name) => name === droppedTopicOf(applicationId),
+  )
   return {
-    topics: [...(await describeExisting(client.admin, listed)).keys(), manifestTopic],
+    topics: [...(await describeExisting(client.admin, listed)).keys(), ...dropped, manifestTopic],
     hasGroup: group !== undefined,
   }
 }

@@ -10,6 +10,7 @@ import { isInternal, topicOf } from '../topology/graph.ts'
 import { holdsResults } from '../topology/time-paths.ts'
 import type { Topology } from '../topology/topology.ts'
 import { fetchOffsets, isGone, type TopicCatalog } from './catalog.ts'
+import { droppedTopicOf } from './dropped-records.ts'
 import { changelogOf } from './internal-topics.ts'
 import { recordCommits } from './lost-offsets.ts'
 import { manifestTopicOf } from './manifest.ts'
@@ -65,7 +66,11 @@ export class TopicWatch {
     this.#admin = new Admin(cluster)
     this.#lifetime = new Condition(cluster.world.clock)
     this.#stores = new Map(stores.map(({ name }) => [changelogOf(applicationId, name), name]))
-    this.#internal = [...this.#stores.keys(), ...repartitions.map((name) => topicOf(applicationId, name))]
+    this.#internal = [
+      ...this.#stores.keys(),
+      ...repartitions.map((name) => topicOf(applicationId, name)),
+      ...[droppedTopicOf(applicationId)].filter((name) => catalog.has(name)),
+    ]
 
     for (const name of topology.graph.sources.keys())
       if (!isInternal(name) && !catalog.get(name)?.hasOffsets) this.#newInputs.set(name, false)

@@ -43,7 +43,7 @@ export interface NodeContext {
   eventTime(definition: StoreDefinition, name: string): EventTime
   mark(definition: StoreDefinition, name: string): Mark
   /** `unprocessable` is for a failure that the operator has handled itself. */
-  drop(reason: DropReason | 'unprocessable'): void
+  drop(reason: DropReason | 'unprocessable', cause?: unknown): void
   send(sink: Sink, record: StreamRecord): void
   schedule(
     intervalMs: number,

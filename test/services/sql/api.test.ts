@@ -53,7 +53,7 @@ describe('the responses', () => {
       'CREATE TABLE r AS SELECT x, MAX(total) FROM (SELECT EXPLODE(ARRAY[n]) AS x, total FROM s LEFT JOIN t ON UCASE(s.k) = t.k WHERE n > 0) WINDOW SESSION (1 SECOND) GROUP BY x;',
       [
         ' > [ PROJECT ] | `KSQL_COL_0` INTEGER',
-        '   > [ AGGREGATE ] | MAX(SUBQUERY.TOTAL) by SUBQUERY.X, SESSION 1000 ms with a grace of 86399000 ms',
+        '   > [ AGGREGATE ] | MAX(SUBQUERY.TOTAL) by SUBQUERY.X, SESSION 1000 ms with a grace of 86400000 ms',
         '     > [ PROJECT ] | `X` INTEGER, `TOTAL` INTEGER',
         '       > [ FLATTEN ] | EXPLODE(ARRAY[S.N])',
         '         > [ FILTER ] | (S.N > 0)',

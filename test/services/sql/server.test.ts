@@ -293,6 +293,7 @@ describe('a SQL server', () => {
     expect((await internalTopics('stored--query.')).map((name) => name.split('.2-')[1]).sort()).toEqual([
       'aggregate-1-changelog',
       'aggregate-1-repartition',
+      'dropped-records',
       'repartition-1-repartition',
       'source-2-changelog',
       'topology',

@@ -241,7 +241,7 @@ async function writeTo(
         } catch (error) {
           if (!(error instanceof TimestampError) || throwsOnInvalidTimestamps(environment)) throw error
           environment.report(error.message)
-          context.drop('unprocessable')
+          context.drop('unprocessable', error)
         }
       },
     }),

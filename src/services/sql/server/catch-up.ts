@@ -4,7 +4,6 @@ import type { Client, PartitionOffset } from '../../../client/index.ts'
 import { type Backoff, backoffMs } from '../../../common/backoff.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { pause } from '../../../runtime/scheduling/waiting.ts'
-import { manifestTopicOf } from '../../../streams/topics/manifest.ts'
 
 /** Counted from the first pull query, so that a long backlog delays only the first few. */
 const WAIT_MS = 5_000
@@ -67,10 +66,7 @@ export class CatchUp {
   async #listInternalTopics(): Promise<string[]> {
     const { client, applicationId } = this.#parts
     return (await client.admin.listTopics({ includeInternal: true })).filter(
-      (name) =>
-        name.startsWith(`${applicationId}-`) &&
-        !name.endsWith('-changelog') &&
-        name !== manifestTopicOf(applicationId),
+      (name) => name.startsWith(`${applicationId}-`) && name.endsWith('-repartition'),
     )
   }
 

@@ -9,6 +9,7 @@ import { pause } from '../../../runtime/scheduling/waiting.ts'
 import type { StreamsEvent } from '../../../streams/runtime/events.ts'
 import type { Streams } from '../../../streams/streams.ts'
 import { type Drops, describeDrops } from '../../../streams/tasks/drops.ts'
+import { droppedTopicOf } from '../../../streams/topics/dropped-records.ts'
 import type { Catalog, PersistentQuery } from '../catalog/catalog.ts'
 import type { TopologyEnvironment } from '../execution/topology.ts'
 import { stepsOf } from '../planner/plan.ts'
@@ -65,6 +66,8 @@ export class QueryRun {
   readonly #done: Promise<void>
   readonly #catchUp: CatchUp
   readonly #drops: DropWatch
+  readonly #droppedTopic: string
+  readonly #client: Client
   readonly #expiry: ExpiryWatch | null
   /** The inputs that no query wrote when it started. */
   readonly unwrittenTopics: readonly string[]
@@ -84,6 +87,8 @@ export class QueryRun {
         this.health.warn({ kind: 'output-expired', message }),
       )
     this.#drops = new DropWatch(client, clock, applications.idOf(query))
+    this.#droppedTopic = droppedTopicOf(applications.idOf(query))
+    this.#client = client
     this.#catchUp = new CatchUp({
       client,
       clock,
@@ -161,10 +166,13 @@ export class QueryRun {
 
   /** For EXPLAIN: this server's warnings, and what all servers have dropped. */
   async fetchWarnings(): Promise<QueryHealth['warnings']> {
-    const dropped = (await this.#drops.fetch()).map((drops) => ({
+    const all = await this.#drops.fetch()
+    if (all.some(({ reason }) => reason === 'undecodable' || reason === 'unprocessable'))
+      await this.processingLog.restore(this.#client, this.#droppedTopic)
+    const dropped = all.map((drops) => ({
       timestamp: drops.wallMs,
       kind: 'records-dropped' as const,
-      message: describeDrops(drops),
+      message: `${describeDrops(drops)}. See topic ${this.#droppedTopic}.`,
     }))
     return [...this.health.warnings, ...dropped]
   }
