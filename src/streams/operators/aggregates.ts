@@ -2,12 +2,11 @@
 import type { Serializer } from '../../client/index.ts'
 import { defaultKeyCodec, defaultValueSerializer } from '../encoding/codec.ts'
 import { whenReady } from '../encoding/windowed.ts'
-import { type Change, change, derive } from '../record.ts'
+import { type Change, change, derive, type StreamRecord } from '../record.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
 import type { NodeContext, Operator } from '../topology/graph.ts'
 import { Materialization, type TableOptions } from './materialized.ts'
 import { dropsNull, type StreamPlan, type TablePlan, withNode } from './plan.ts'
-import { transform } from './stateless.ts'
 import { storedTable } from './tables.ts'
 import {
   commonKeyFormat,
@@ -77,6 +76,15 @@ export function addAggregators(
     : { ...merge([first, ...others], 'cogroup'), partitionedBy: first.partitionedBy }
 }
 
+function noteAggregate(
+  { graph, node }: StreamPlan,
+  store: Materialization,
+  { inTimeOrder }: TableOptions,
+): void {
+  node.role = 'aggregate'
+  graph.aggregates.push({ node, name: store.definition.name, inTimeOrder })
+}
+
 export function aggregateStream(aggregation: Aggregation): TablePlan {
   const grouped = groupedInputs(aggregation)
   const store = new Materialization(grouped[0], aggregation.operator, aggregation.options)
@@ -95,12 +103,21 @@ export function aggregateStream(aggregation: Aggregation): TablePlan {
       },
     }
   })
+  noteAggregate(plan, store, aggregation.options)
   return storedTable(plan, store, () => {
     sendsOldValues = true
   })
 }
 
-/** Writes each side as a length, or -1 for null, and its bytes. */
+/** A change on its way to its group. */
+interface GroupChange extends Change {
+  /** Unlike the timestamps, it never falls within one task, so a row's changes keep their order. It is 0 up to release 0.6.0. */
+  readonly orderMs: number
+}
+
+const ORDER_SIZE = 8
+
+/** Writes the length of each side, or -1 for null, then their bytes, and then the order. */
 function changeSerializer(inner: Serializer<unknown>): Serializer<unknown> {
   const both = <T>(a: T | Promise<T>, b: T | Promise<T>): T[] | Promise<T[]> =>
     a instanceof Promise || b instanceof Promise ? Promise.all([a, b]) : [a, b]
@@ -110,7 +127,9 @@ function changeSerializer(inner: Serializer<unknown>): Serializer<unknown> {
       return whenReady(both(encode((value as Change).next), encode((value as Change).previous)), (sides) => {
         const lengths = Buffer.allocUnsafe(8)
         for (const [index, side] of sides.entries()) lengths.writeInt32BE(side?.length ?? -1, 4 * index)
-        return Buffer.concat([lengths, ...sides.filter((side) => side !== null)])
+        const order = Buffer.allocUnsafe(ORDER_SIZE)
+        order.writeDoubleBE((value as GroupChange).orderMs)
+        return Buffer.concat([lengths, ...sides.filter((side) => side !== null), order])
       })
     },
     deserialize(bytes, context) {
@@ -119,7 +138,9 @@ function changeSerializer(inner: Serializer<unknown>): Serializer<unknown> {
       const nextLength = bytes.readInt32BE(0)
       const previousLength = bytes.readInt32BE(4)
       const sides = both(decode(8, nextLength), decode(8 + Math.max(0, nextLength), previousLength))
-      return whenReady(sides, ([next, previous]) => change(next, previous))
+      const end = 8 + Math.max(0, nextLength) + Math.max(0, previousLength)
+      const orderMs = bytes.length >= end + ORDER_SIZE ? bytes.readDoubleBE(end) : 0
+      return whenReady(sides, ([next, previous]): GroupChange => ({ ...change(next, previous), orderMs }))
     },
   }
 }
@@ -131,7 +152,24 @@ export function regroup(
   options: RepartitionOptions,
 ): PartitionedPlan {
   table.requestOldValues(true)
-  const changes = transform(table, 'group-by', (record, emit, context) => {
+  const changes = withNode(table, 'group-by', (context) => regrouper(context, selector))
+  return repartition([changes], {
+    ...options,
+    value: changeSerializer(options.value ?? defaultValueSerializer),
+    orderOf: ({ value }) => (value as GroupChange).orderMs,
+  })
+}
+
+function regrouper(
+  context: NodeContext,
+  selector: (key: unknown, value: unknown) => readonly [unknown, unknown],
+): Operator {
+  let orderMs = Math.max(0, context.streamTimeMs)
+  const emit = (record: StreamRecord, group: unknown, next: unknown, previous: unknown): void =>
+    context.forward(derive(record, group, { next, previous, orderMs } satisfies GroupChange))
+
+  const process = (record: StreamRecord): void => {
+    orderMs = Math.max(orderMs, Math.min(record.timestampMs, context.streamTimeMs))
     const { next, previous, isStale } = record.value as Change
     if (isStale) return
     const pairs = [next, previous].map((value) => (value === null ? null : selector(record.key, value)))
@@ -141,14 +179,13 @@ export function regroup(
     if (next !== null && !added) context.drop((pairs[0]?.[0] ?? null) === null ? 'null-key' : 'null-value')
 
     if (added && removed && defaultKeyCodec.encode(added[0]) === defaultKeyCodec.encode(removed[0]))
-      return emit(derive(record, added[0], change(added[1], removed[1])))
-    if (removed) emit(derive(record, removed[0], change(null, removed[1])))
-    if (added) emit(derive(record, added[0], change(added[1], null)))
-  })
-  return repartition([changes], {
-    ...options,
-    value: changeSerializer(options.value ?? defaultValueSerializer),
-  })
+      emit(record, added[0], added[1], removed[1])
+    else {
+      if (removed) emit(record, removed[0], null, removed[1])
+      if (added) emit(record, added[0], added[1], null)
+    }
+  }
+  return { process }
 }
 
 export function aggregateTable(
@@ -174,7 +211,9 @@ export function aggregateTable(
       },
     }
   }
-  return storedTable(withNode(changes, operator, create, store.stores), store, () => {
+  const plan = withNode(changes, operator, create, store.stores)
+  noteAggregate(plan, store, options)
+  return storedTable(plan, store, () => {
     sendsOldValues = true
   })
 }

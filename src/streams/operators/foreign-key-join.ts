@@ -187,6 +187,7 @@ export function joinOnForeignKey(
     keepsNullKeys: true,
   })
   copartition([requests, right])
+  requests.node.role = 'table'
 
   const partitioner = (_key: unknown, { partition }: Response): number => partition
   const responses = repartition(responders(requests, right, name, options), {
@@ -194,6 +195,7 @@ export function joinOnForeignKey(
     partitioner,
   })
   copartition([responses, left])
+  responses.node.role = 'table'
 
   const rows = left.reader()
   const store = new Materialization(left, 'join', { ...options, name })

@@ -18,6 +18,11 @@ export interface TableOptions<Key = unknown, Value = unknown> extends Materializ
   readonly ttlMs?: number | undefined
   /** Keeps each row's versions for this long, so that a stream joins the row of its own time. */
   readonly historyMs?: number | undefined
+  /**
+   * For an aggregate: after a repartitioning, it takes its records in the order of event time, so that each update has the value of its
+   * timestamp. Default: if a stream of this topology joins it.
+   */
+  readonly inTimeOrder?: boolean | undefined
   /** @internal For a table that one stream joins: a record finds the row of its own time, even if the table is read first. */
   readonly asOf?: AsOf | undefined
 }

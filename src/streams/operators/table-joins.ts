@@ -55,7 +55,10 @@ export function joinStreamWithTable(
   copartition([aligned, table])
   const reader = table.reader()
   if (keepsHistory(reader)) for (const topic of table.topics) table.graph.lookups.add(topic)
-  return joinByLookup(aligned, reader, kind, (key) => key, joiner)
+  table.graph.joinedTables.add(table.node)
+  const joined = joinByLookup(aligned, reader, kind, (key) => key, joiner)
+  joined.node.role = 'lookup'
+  return joined
 }
 
 export function joinStreamWithGlobal(

@@ -30,6 +30,7 @@ export function toTable(
       },
     }
   })
+  plan.node.role = 'table'
   copartition([stream])
   plan.graph.finishers.push(() => {
     if (hasStore) plan.graph.connect(plan.node, store.definition)

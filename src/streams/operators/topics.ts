@@ -28,6 +28,7 @@ interface InternalOptions extends RepartitionOptions {
   readonly keyTopic?: string | undefined
   /** Otherwise a record without a key is dropped, as in Kafka Streams, unless a left or outer join follows. */
   readonly keepsNullKeys?: boolean
+  readonly orderOf?: Source['orderOf']
 }
 
 function forTopic(serializer: Serializer<unknown>, topic: string | undefined): Serializer<unknown> {
@@ -113,7 +114,10 @@ export function repartition(
   }
 
   const partitionCount = partitions === undefined ? undefined : checkedInteger('partitions', partitions, 1)
-  return { ...addSource(graph, label, { name, ...formats, partitionCount }), partitionedBy: key }
+  return {
+    ...addSource(graph, label, { name, ...formats, partitionCount, orderOf: options.orderOf }),
+    partitionedBy: key,
+  }
 }
 
 /**

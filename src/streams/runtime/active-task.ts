@@ -13,7 +13,6 @@ import type {
   PositionReset,
   ProducerRecord,
   RecordMetadata,
-  TopicPartition,
 } from '../../client/index.ts'
 import type { ConsumerSpans } from '../../client/internal.ts'
 import { without } from '../../client/internal.ts'
@@ -125,6 +124,7 @@ export class ActiveTask {
   #hasClockPassed = false
   /** The watermarks that the processor has reached. Null if its windows close by stream time. */
   #reached: Watermarks | null = null
+  #isStepping = false
   #drops = new DropLedger()
   #written: PartitionMask = 0n
   /** Since when no record has arrived, and the stream time then. */
@@ -180,6 +180,11 @@ export class ActiveTask {
     return this.processor?.acceptsInput === true && this.#nextQueue() !== null
   }
 
+  /** Its watermark has risen in a step, and has further to go. */
+  get isStepping(): boolean {
+    return this.#isStepping
+  }
+
   get fetches(): boolean {
     return this.#stop !== 'at-once'
   }
@@ -219,8 +224,11 @@ export class ActiveTask {
     return offsets.reduce<number>((sum, offset) => sum + (offset ?? 0), 0)
   }
 
-  committedOffsetOf({ topic }: TopicPartition): number | null {
-    return this.queues.find((queue) => queue.topic === topic)?.committedOffset ?? null
+  /** The task has not got past a record that it still holds. */
+  committedOffsetOf(position: RecordSource): number | null {
+    const offset = this.queues.find(({ topic }) => topic === position.topic)?.committedOffset ?? null
+    const isHeld = offset !== null && offset > position.offset && this.processor?.isHolding(position)
+    return isHeld ? position.offset : offset
   }
 
   /** Starts the restore. `committed` may include the offsets of other tasks. */
@@ -281,7 +289,14 @@ export class ActiveTask {
     if (aheadMs > (config.maxFutureMs ?? FUTURE_WARNING_MS)) this.#onFuture(null)
 
     const droppedTopic = droppedTopicOf(config.applicationId)
+    const following = this.#services.followingOf(this.subTopology)
     const host = {
+      ordered: this.#streams.map(({ source, topic, partition }) => ({
+        source,
+        topic,
+        partition,
+        isMixed: following?.covered.has(source.name) ?? false,
+      })),
       droppedTopic: catalog.has(droppedTopic) ? droppedTopic : undefined,
       applicationId: config.applicationId,
       onError: config.onError,
@@ -305,7 +320,6 @@ export class ActiveTask {
       },
       onAsyncSettled,
     }
-    const following = this.#services.followingOf(this.subTopology)
     const committed = { watermarkMs: this.#committedWatermarkMs, advancedBy: this.#committedAdvance }
     if (following !== null)
       this.watermark = new TaskWatermark(this.queues, following.covered, this.#time, committed)
@@ -375,19 +389,26 @@ export class ActiveTask {
     const { processor, watermark } = this
     if (processor === null || watermark === null) return
     watermark.updateJoinable()
+    this.#isStepping = false
     if (processor.hasAsyncWork || this.#stop !== null) return
     const targets = watermark.updateTargets(processor.streamTimeMs)
     if (targets === this.#reached) return
 
+    const fromMs = processor.watermarkMs
+    const placeholder = (this.queues[0] as InputQueue).placeholderAt(targets.windows)
     try {
       processor.advanceStreamTime(targets.windows)
       if (this.#reached === null) return
-      processor.advanceWatermarks(targets, (this.queues[0] as InputQueue).placeholderAt(targets.windows))
+      processor.advanceWatermarks(targets, placeholder)
     } catch (error) {
-      // No record follows that could end a halt.
-      throw new TaskError(this, error, null)
+      // Only a record that the task has held can end a halt.
+      const isOfRecord =
+        error instanceof RecordError &&
+        (error.topic !== placeholder.topic || error.offset !== placeholder.offset)
+      throw new TaskError(this, error, isOfRecord ? error : null)
     }
     if (processor.watermarkMs === targets.windows) this.#reached = targets
+    else this.#isStepping = processor.watermarkMs > fromMs
   }
 
   async takeOutputs(): Promise<Output[]> {
@@ -422,6 +443,7 @@ export class ActiveTask {
     const { processor } = this
     const { idleTimeoutMs } = this.#services.config
     if (processor === null || !this.hasPosition || this.#stop !== null) return
+    if (this.#reached === null) processor.releaseInput()
     processor.punctuateWallClock()
     this.#countPassedRecords(processor)
 

@@ -162,7 +162,7 @@ export class ProcessingLoop {
     const { tasks, pacer, services } = this.#parts
     const { active, running } = tasks
     if (pacer.select(running, services.clock.monotonicMs()).some(({ canProcess }) => canProcess)) return 0
-    if (running.some(({ processor }) => processor?.acceptsInput === false)) return 0
+    if (running.some(({ processor, isStepping }) => isStepping || processor?.acceptsInput === false)) return 0
 
     // Neither a restore nor a deserializer or an asynchronous call ends a poll when it finishes.
     const isWaiting = active.some(

@@ -28,6 +28,8 @@ export interface StoreDefinition<Store = unknown> {
   readonly watermark: 'windows' | 'history' | null
   /** @internal It has results that are emitted only when event time has passed them. */
   readonly holdsResults?: boolean
+  /** @internal It has the task's input records that wait for their turn in event time. */
+  readonly holdsInput?: boolean
   /** @internal */
   readonly codecs: Codecs
   /** @internal */

@@ -7,9 +7,10 @@ import type { Span } from '../../runtime/tracing/tracer.ts'
 import { type FailedStage, RefusedWriteError } from '../errors.ts'
 import type { StreamRecord } from '../record.ts'
 import type { BufferedStore } from '../state/buffered-store.ts'
+import { heldInputAmong } from '../state/held-input.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
 import { copyOfDropped } from '../topics/dropped-records.ts'
-import type { DropReason, GraphNode, NodeContext, Operator } from '../topology/graph.ts'
+import type { DropReason, GraphNode, NodeContext, Operator, RecordSource } from '../topology/graph.ts'
 import { type TimePaths, timePathsOf } from '../topology/time-paths.ts'
 import { AsyncLane } from './async-lane.ts'
 import { type Drops, dropOf, type LossReason } from './drops.ts'
@@ -19,6 +20,7 @@ import type { Input } from './input.ts'
 import type { InputTime } from './input-time.ts'
 import { Outbox, type OutboxOptions, type Output } from './outbox.ts'
 import { Punctuations } from './punctuations.ts'
+import { type DueInput, type OrderedSource, TimeOrder } from './time-order.ts'
 
 export interface RecordCounts {
   processed: number
@@ -39,6 +41,8 @@ export interface TaskHost extends OutboxOptions, FutureOptions {
   /** By source. */
   readonly time: InputTime<GraphNode>
   readonly spans?: ConsumerSpans
+  /** The sources whose records wait for their turn, if the task has a store for them. */
+  readonly ordered?: readonly OrderedSource[]
   /** It gets a copy of each record that is dropped or skipped. */
   readonly droppedTopic?: string | undefined
   bytesOf(definition: StoreDefinition): BufferedStore
@@ -81,6 +85,7 @@ export class TaskProcessor {
   readonly #lanes: AsyncLane<Origin>[] = []
   readonly #punctuations = { 'stream-time': new Punctuations(), 'wall-clock': new Punctuations() }
   readonly #future: FutureGuard
+  readonly #order: TimeOrder | null
   /** For each source that leads to held results, its path and the time that has gone along it. */
   readonly #paths = new Map<GraphNode, { readonly nodes: TimePaths['nodes']; passedMs: number }>()
   /** Without a watermark, what limits the stores' time while a record is ahead of the clock. */
@@ -107,6 +112,8 @@ export class TaskProcessor {
     this.#nodes = nodes
     this.#streamTimeMs = streamTimeMs
     this.#watermarkMs = watermarkMs
+    const held = heldInputAmong(nodes.flatMap(({ stores }) => stores))
+    this.#order = held && host.ordered ? new TimeOrder(this.store(held), host.ordered, streamTimeMs) : null
     const history = watermarkMs === Number.POSITIVE_INFINITY ? watermarkMs : -1
     for (const node of nodes) this.#setWatermarks(node, { windows: watermarkMs, history })
     this.#updateCeiling()
@@ -152,23 +159,21 @@ export class TaskProcessor {
       return
     }
 
-    this.#raw = raw
-    this.#timestampMs = record.timestampMs
     const hasCeilingRisen = !isLookup && this.#observe(source, record.timestampMs, raw.offset)
-    const span = this.#host.spans?.startProcess(raw) ?? null
-    this.#span = span
-    try {
-      const operator = this.#operators.get(source)
-      if (span === null) operator?.process(record)
-      else span.run(() => operator?.process(record))
-      if (this.#paths.size > 0) this.#releaseResults(hasCeilingRisen)
-    } catch (error) {
-      span?.fail(errorTypeOf(error))
-      this.#fail('process', raw, error)
-    } finally {
-      span?.end()
-    }
+    if (this.#order === null || !this.#hold(this.#order, source, input, record))
+      this.#run(source, raw, record, hasCeilingRisen)
     this.#punctuate('stream-time', this.#streamTimeMs)
+  }
+
+  /** Whether the record has been read, and waits for its turn. */
+  isHolding(position: RecordSource): boolean {
+    return this.#order?.isHolding(position) ?? false
+  }
+
+  /** For a task without a watermark. It may hold records from a run in which it had one. */
+  releaseInput(): void {
+    const { due = [] } = this.#order?.nextStep(-1, Number.MAX_SAFE_INTEGER) ?? {}
+    for (const one of due) this.#runDue(one)
   }
 
   /** Forwards the results of asynchronous operators. Returns whether there were any. */
@@ -229,17 +234,27 @@ export class TaskProcessor {
    * children. `position` stands in for the record that has closed them, if a result fails.
    */
   advanceWatermarks(targets: Watermarks, position: ConsumerRecord): void {
+    const inputStep = this.#order?.nextStep(this.#watermarkMs, targets.windows)
+    if (inputStep === null) return
     const steps = [...this.#operators.values()].map(
       (operator) => operator.stepTowards?.(targets.windows) ?? -1,
     )
     // An operator whose own records end earlier releases nothing, and would repeat its step.
-    this.#watermarkMs = Math.min(targets.windows, ...steps.filter((stepMs) => stepMs > this.#watermarkMs))
+    const untilMs = inputStep?.untilMs ?? targets.windows
+    const watermarkMs = Math.min(untilMs, ...steps.filter((stepMs) => stepMs > this.#watermarkMs))
+
+    // The held input goes before any window closes, and before a table forgets the rows of its time.
+    for (const due of inputStep?.due ?? []) if (due.entry.timeMs <= watermarkMs) this.#runDue(due)
+    if (this.hasAsyncWork) return
+    const mayHoldInput = this.#order !== null && watermarkMs < this.#streamTimeMs
+    const history = mayHoldInput ? Math.min(targets.history, watermarkMs) : targets.history
+    this.#watermarkMs = watermarkMs
 
     this.#raw = position
     this.#timestampMs = Math.max(0, this.#watermarkMs)
     this.#span = null
     for (const node of this.#nodes) {
-      this.#setWatermarks(node, { ...targets, windows: this.#watermarkMs })
+      this.#setWatermarks(node, { history, windows: watermarkMs })
       for (let isDone = false; !isDone; )
         try {
           this.#operators.get(node)?.onWatermark?.()
@@ -263,6 +278,41 @@ export class TaskProcessor {
   close(): void {
     for (const lane of this.#lanes) lane.close()
     for (const node of this.#nodes) this.#operators.get(node)?.close?.()
+  }
+
+  #run(source: GraphNode, raw: ConsumerRecord, record: StreamRecord, hasCeilingRisen: boolean): void {
+    this.#raw = raw
+    this.#timestampMs = record.timestampMs
+    const span = this.#host.spans?.startProcess(raw) ?? null
+    this.#span = span
+    try {
+      const operator = this.#operators.get(source)
+      if (span === null) operator?.process(record)
+      else span.run(() => operator?.process(record))
+      if (this.#paths.size > 0) this.#releaseResults(hasCeilingRisen)
+    } catch (error) {
+      span?.fail(errorTypeOf(error))
+      this.#fail('process', raw, error)
+    } finally {
+      span?.end()
+    }
+  }
+
+  /** Returns false if the record's turn has come. It fails if the store's changelog would refuse it. */
+  #hold(order: TimeOrder, source: GraphNode, input: Input, record: StreamRecord): boolean {
+    try {
+      return order.hold(source, input, record, this.#streamTimeMs, this.#watermarkMs)
+    } catch (error) {
+      this.#fail('process', input.raw, error)
+      return true
+    }
+  }
+
+  #runDue(due: DueInput): void {
+    const { node, input } = due
+    this.#order?.remove(due)
+    if (input.record === null) this.#fail('decode', input.raw, input.error)
+    else this.#run(node, input.raw, input.record, false)
   }
 
   /** Returns whether the ceiling has risen. */
@@ -289,6 +339,7 @@ export class TaskProcessor {
       this.store(store)
       this.#host.bytesOf(store).rewind()
     }
+    this.#order?.rewind()
     this.#host.onRewind?.()
   }
 

@@ -54,6 +54,9 @@ export interface NodeContext {
   asyncWork(concurrency: number): AsyncWork
 }
 
+/** What a node's result depends on: a table on the order of offsets, an aggregate's history on that of time, and a lookup on the rows so far. */
+export type NodeRole = 'table' | 'aggregate' | 'lookup'
+
 export interface GraphNode {
   readonly name: string
   readonly children: GraphNode[]
@@ -67,6 +70,7 @@ export interface GraphNode {
   setsTime: boolean
   /** How far the results that it holds back may be behind the time of its input. */
   holdMs: number
+  role: NodeRole | null
   create(context: NodeContext): Operator
 }
 
@@ -98,6 +102,8 @@ export interface Source extends Topic<unknown, unknown>, SourceOptions {
   readonly node: GraphNode
   /** For an internal topic, the count that the user chose. */
   readonly partitionCount?: number | undefined
+  /** For a task that takes its input in the order of time, it replaces the record's timestamp. */
+  readonly orderOf?: ((record: StreamRecord) => number) | undefined
 }
 
 export interface GlobalSource extends Topic<unknown, unknown> {
@@ -130,6 +136,14 @@ export class Graph {
   readonly copartitioned: (readonly TopicName[])[] = []
   /** The topics of the tables that keep their history for a stream's join. Their records go first, and leave stream time alone. */
   readonly lookups = new Set<TopicName>()
+  /** The aggregates without windows, with the names of their stores. */
+  readonly aggregates: {
+    readonly node: GraphNode
+    readonly name: string
+    readonly inTimeOrder: boolean | undefined
+  }[] = []
+  /** The tables that a stream joins. */
+  readonly joinedTables = new Set<GraphNode>()
   /** Run once before the topology is built. A table's store is only added when something needs it. */
   readonly finishers: (() => void)[] = []
   readonly #nameCounts = new Map<string, number>()
@@ -162,6 +176,7 @@ export class Graph {
       usesNullKeys: false,
       setsTime: false,
       holdMs: 0,
+      role: null,
       create,
     }
     for (const parent of parents) parent.children.push(node)

@@ -3,6 +3,7 @@ import { TopologyError } from '../errors.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
 import { describeAsMermaid, describeAsText } from './describe.ts'
 import type { Graph } from './graph.ts'
+import { addHeldInputs } from './ordered-input.ts'
 import { type SubTopology, subTopologiesOf } from './sub-topology.ts'
 
 export class Topology {
@@ -14,6 +15,7 @@ export class Topology {
   /** @internal Use `StreamsBuilder.build`. */
   constructor(graph: Graph) {
     graph.seal()
+    addHeldInputs(graph)
     if (graph.sources.size === 0) throw new TopologyError('The topology has no stream and no table')
     this.graph = graph
     this.subTopologies = subTopologiesOf(graph)

@@ -1,5 +1,6 @@
 /** A stage is a sub-topology, as far as it matters to event time. Topics link the stages of one application, and those of several. */
 import type { TopicPartition } from '../../client/index.ts'
+import { heldInputAmong } from '../state/held-input.ts'
 import { isInternal, type Sink, type TopicName, topicOf } from '../topology/graph.ts'
 import type { SubTopology } from '../topology/sub-topology.ts'
 import { holdsResults, timePathsOf } from '../topology/time-paths.ts'
@@ -76,6 +77,7 @@ export function shapesOf(
   const isWritten = (name: TopicName): boolean => hasWriters(topology, config, name)
 
   return all.map((own) => {
+    const holdsInput = heldInputAmong(own.stores) !== undefined
     const inputs = own.sources.map(({ name, node, timestamp, writtenBy }): InputShape => {
       const isLookup = graph.lookups.has(name)
       const paths = isLookup ? { nodes: [], topics: [] } : timePathsOf(own.nodes, node)
@@ -85,7 +87,7 @@ export function shapesOf(
         isLookup,
         writtenBy: writtenBy === undefined ? undefined : [writtenBy].flat(),
         keepsTime: timestamp === undefined,
-        releasesResults: paths.nodes.length > 0,
+        releasesResults: paths.nodes.length > 0 || (holdsInput && !isLookup && !holdsResults(own)),
         reaches: paths.topics.map(({ topic, delayMs }) => ({ topic: realName(topic), delayMs })),
       }
     })
@@ -99,7 +101,7 @@ export function shapesOf(
       inputs,
       outputs: namesOf(sinks),
       ...(rekeyed.length > 0 && { rekeyed }),
-      holdsResults: holdsResults(own),
+      holdsResults: holdsResults(own) || holdsInput,
       hasWatermark: needsWatermark(all, own, taskCountOf, isWritten),
       // With `idleTimeoutMs`, the clock closes an idle task's windows, and must not close those of a busy one.
       sharesTime: holdsResults(own) && isCovered && config.idleTimeoutMs === undefined,

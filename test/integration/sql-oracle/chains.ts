@@ -38,6 +38,6 @@ export function chainOf(random, output: string, { sluice, where, cut }, isPartit
   }
 
   first = first.replace(SOURCE, (source) => names.get(source))
-  last = last?.replace('FROM joined', `FROM ${add(first)}`)
+  last = last?.replace(/\bjoined\b/, add(first))
   return [...statements, creationOf(output, last ?? first)]
 }

@@ -13,6 +13,8 @@ export const DISORDER_MS = MINUTE_MS
 const PHASES = 6
 const IDS = 10
 const SHOPS = 4
+/** The id and the buyer of the orders that are ahead of the clock. */
+export const FAST_ID = IDS + 1
 
 /** Every key is spelled `{"id":7}`, and so differs from Sluice's `{"ID":7}`. */
 export const COLUMNS = {
@@ -62,7 +64,7 @@ export function generateInput(random, lagsMs: readonly number[], hasFastClock: b
   }
 
   // No table has this id, so a join's result does not depend on when it reads these orders.
-  const id = IDS + 1
+  const id = FAST_ID
   const fast = () => ({
     topic: 'orders',
     id,

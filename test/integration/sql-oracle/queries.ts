@@ -2,7 +2,7 @@
  * Generates queries, each in Sluice's SQL and in DuckDB's. Both have the same value columns. With `closes`, the results of the records that
  * only close windows are left out. `where` is a filter on the orders, and `cut` is the query as two statements.
  */
-import { DISORDER_MS, END_MS, MINUTE_MS } from './inputs.ts'
+import { DISORDER_MS, END_MS, FAST_ID, MINUTE_MS } from './inputs.ts'
 
 const minutes = (ms: number) => `${ms / MINUTE_MS} MINUTES`
 const struct = (id: string) => `STRUCT(id := ${id})`
@@ -138,6 +138,22 @@ function tableJoinInWindows(random) {
   }
 }
 
+/** An order joins the totals of the payments up to its own time. */
+function aggregateJoin(random) {
+  const column = random.pick(['buyer', 'buyer', 'id'])
+  const [key, number] = column === 'id' ? ['k', 'k->id'] : [column, column]
+  const kind = random.pick(['INNER', 'LEFT'])
+  const totals = `SELECT ${key}, ${AGGREGATES} FROM payments WHERE ${number} < ${FAST_ID} GROUP BY ${key}`
+  const joinWith = (table: string) =>
+    `STREAM AS SELECT t.${key}, o.n AS a, c, total, highest FROM orders o ${kind} JOIN ${table} t ON o.${key} = t.${key}`
+  return {
+    sluice: joinWith(`(${totals})`),
+    cut: [`TABLE AS ${totals}`, joinWith('joined')],
+    duckDb: `SELECT o.n, nullif(COUNT(p.n), 0), SUM(p.amount), MAX(p.n) FROM orders o
+      ${kind} JOIN (FROM payments WHERE ${column} < ${FAST_ID}) p ON o.${column} = p.${column} AND p.ts <= o.ts GROUP BY o.n`,
+  }
+}
+
 function tablesJoin(random) {
   const kind = random.pick(['INNER', 'LEFT', 'RIGHT', 'FULL OUTER'])
   return {
@@ -159,7 +175,7 @@ export function generateQueries(random, input: { readonly isOrdered: boolean; re
   const windows = input.hasLate ? [tumbling, hopping] : [tumbling, hopping, session]
   const joins = [streamJoin, streamJoin, tableJoin, tableJoin, tableJoinInWindows]
   const others = [filter, aggregate, tablesJoin, foreignKeyJoin]
-  return [windows, input.isOrdered ? joins : windows, others].map((kinds) =>
+  return [windows, ...(input.isOrdered ? [joins, [aggregateJoin]] : [windows]), others].map((kinds) =>
     random.pick(kinds)(random, input),
   )
 }

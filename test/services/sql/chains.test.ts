@@ -270,3 +270,27 @@ it('passes time between the queries of a test too', async () => {
   )
   expect(sandbox.recordsOf('ALERTS').map(({ value }) => String(value))).toEqual(['{"N":1}'])
 })
+
+it('joins each payment with the running count of its time, although they alternate between partitions', async () => {
+  await virtual.run(client.admin.createTopics([{ name: 'payments', partitions: 2 }]))
+  const numbers = Array.from({ length: 200 }, (_, index) => index + 1)
+  await send(
+    'payments',
+    numbers.map((n) => ({ value: `{"account":"a","seq":${n}}`, partition: n % 2, timestampMs: 1_000 * n })),
+  )
+  await api.execute(
+    `CREATE STREAM payments (account STRING, seq INT) WITH (KAFKA_TOPIC='payments', VALUE_FORMAT='JSON');
+    CREATE TABLE running AS SELECT account, COUNT(*) AS n FROM payments WHERE seq > 2 GROUP BY account;`,
+    EARLIEST,
+  )
+  // The first pull query waits for the records that the aggregate holds.
+  expect(await api.rows('SELECT n FROM running;')).toEqual([[198]])
+
+  await api.execute(
+    'CREATE STREAM checked AS SELECT p.account, seq, n FROM payments p LEFT JOIN running t ON p.account = t.account;',
+    EARLIEST,
+  )
+  const found = async () => (await api.rows('SELECT seq, n FROM checked;')).sort(([a], [b]) => a - b)
+  await virtual.until(async () => (await found()).length === numbers.length)
+  expect(await found()).toEqual(numbers.map((n) => [n, n > 2 ? n - 2 : null]))
+})

@@ -27,7 +27,7 @@ it('names the topic of dropped records, and has its warnings and its processing 
     expect.stringContaining('Failed to decode the record at offset 1 of e-0: '),
   ])
 
-  await first.stop()
+  await first.close()
   const second = await cluster.start()
   await cluster.virtual.until(async () => expect(await explain(second)).toEqual(before))
 

@@ -1,7 +1,7 @@
 /** The aggregate step. A key's aggregate is one state per call. */
 import { type KGroupedStream, KStream, type KTable } from '../../../streams/dsl/fluent.ts'
+import type { TableOptions } from '../../../streams/operators/materialized.ts'
 import { transform } from '../../../streams/operators/stateless.ts'
-import type { AsOf } from '../../../streams/state/history-store.ts'
 import { type Windows, windows } from '../../../streams/windows.ts'
 import { compileAggregate } from '../expressions/calls.ts'
 import { compile } from '../expressions/compiler.ts'
@@ -74,14 +74,14 @@ export function aggregateTable(
   step: StepOf<'aggregate'>,
   table: KTable<Key, Row>,
   environment: Environment,
-  asOf: AsOf | undefined,
+  options: Pick<TableOptions, 'asOf' | 'inTimeOrder'>,
 ): KTable<Key, Row> {
   const { name } = step
   const { inputsOf, initial, add, remove, rowOf } = aggregateFunctions(step, environment)
   const keyOf = grouping(step, environment)
   const aggregated = table
     .groupBy((_key, row) => [keyOf(row), inputsOf(row)], { name })
-    .aggregate(initial, add, remove, { name, asOf })
+    .aggregate(initial, add, remove, { name, ...options })
   return aggregated.mapValues(rowOf) as KTable<Key, Row>
 }
 
@@ -89,7 +89,7 @@ export function aggregateStream(
   step: StepOf<'aggregate'>,
   stream: KStream<Key, Row | null>,
   environment: Environment,
-  asOf: AsOf | undefined,
+  options: Pick<TableOptions, 'asOf' | 'inTimeOrder'>,
 ): KTable<Key, Row> {
   const { name } = step
   const { inputsOf, initial, add, merge, rowOf } = aggregateFunctions(step, environment)
@@ -105,7 +105,7 @@ export function aggregateStream(
   const windowed = (step.windows === null
     ? grouped
     : grouped.windowedBy(windowsOf(step.windows))) as unknown as KGroupedStream<Key, Inputs>
-  const aggregated = windowed.aggregate(initial, add, { name, merge, asOf })
+  const aggregated = windowed.aggregate(initial, add, { name, merge, ...options })
   return (
     step.emitsFinal ? aggregated.suppress({ until: 'window-closes', name: `${name}-final` }) : aggregated
   ).mapValues(rowOf)

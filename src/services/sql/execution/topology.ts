@@ -13,7 +13,7 @@ import type { Topology } from '../../../streams/topology/topology.ts'
 import type { Source } from '../catalog/source.ts'
 import type { SchemaStore } from '../formats/schema-store.ts'
 import { openReader } from '../formats/serializers.ts'
-import type { Plan, Step, StepOf } from '../planner/plan.ts'
+import { isOrderedAggregate, type Plan, type Step, type StepOf, stepsOf } from '../planner/plan.ts'
 import type { Row, SqlValue } from '../types/sql-types.ts'
 import { aggregateStream, aggregateTable } from './aggregation.ts'
 import { type Key, keyOfRow, keySerializer, rowOfKey } from './keys.ts'
@@ -48,8 +48,11 @@ class Compiler {
   readonly #environment: TopologyEnvironment
   /** The step whose store serves pull queries. */
   readonly #queryable: Step | null
+  /** Whether a stream may join its tables, in this query or in another. */
+  readonly #mayBeJoined: boolean
 
-  constructor(environment: TopologyEnvironment, queryable: Step | null) {
+  constructor(environment: TopologyEnvironment, queryable: Step | null, mayBeJoined: boolean) {
+    this.#mayBeJoined = mayBeJoined
     this.#environment = environment
     this.#queryable = queryable
   }
@@ -103,10 +106,12 @@ class Compiler {
           ? input.filter((_key, row) => apply(row) !== null)
           : input.mapValues(apply)
       }
-      case 'aggregate':
+      case 'aggregate': {
+        const options = { asOf, inTimeOrder: this.#mayBeJoined && isOrderedAggregate(step) }
         return step.input.isTable
-          ? aggregateTable(step, this.table(step.input), environment, asOf)
-          : aggregateStream(step, this.stream(step.input), environment, asOf)
+          ? aggregateTable(step, this.table(step.input), environment, options)
+          : aggregateStream(step, this.stream(step.input), environment, options)
+      }
       default:
         return this.#joinTables(step as StepOf<'join' | 'foreign-key-join'>, asOf)
     }
@@ -285,7 +290,10 @@ export async function buildTopology(
   environment: TopologyEnvironment,
   consume?: (rows: RowStream) => void,
 ): Promise<Topology> {
-  const compiler = new Compiler(environment, root.isTable && consume === undefined ? baseOf(root) : null)
+  const queryable = root.isTable && consume === undefined ? baseOf(root) : null
+  const mayBeJoined =
+    sink !== null || stepsOf(root).some((step) => step.kind === 'join' && step.asOf !== undefined)
+  const compiler = new Compiler(environment, queryable, mayBeJoined)
   const rows = compiler.stream(root)
   consume?.(rows)
   if (sink !== null) await writeTo(rows, root, sink, environment)

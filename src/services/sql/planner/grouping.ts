@@ -10,7 +10,7 @@ import type { AggregateFunction, ScalarFunction, SqlFunction } from '../function
 import type { Call, Expression, Query, WindowClause } from '../syntax/ast.ts'
 import { column, partsOf, printExpression, rewrite } from '../syntax/expressions.ts'
 import type { Selected } from './analysis.ts'
-import { outputOf, type StepOf } from './plan.ts'
+import { outputOf, type Step, type StepOf, stepsOf } from './plan.ts'
 import { filter, isKeyedBy, keyTypesOf, type Planning, type Relation } from './relation.ts'
 
 export interface Rewritten {
@@ -103,6 +103,17 @@ function windowsOf(
   return { ...window, graceMs }
 }
 
+/**
+ * Any later query may join the table, and then needs the row of each time. Records can only be out of that order if tasks have written
+ * them. The functions that go by offset keep the order of the offsets.
+ */
+function needsTimeOrder(input: Step, calls: readonly Call[], keepsKey: boolean, planning: Planning): boolean {
+  const mixes = (step: Step): boolean =>
+    step.kind === 'repartition' ||
+    (step.kind === 'source' && planning.input.catalog.written.has(step.source.topic))
+  return (!keepsKey || stepsOf(input).some(mixes)) && !calls.some(({ name }) => name.endsWith('_BY_OFFSET'))
+}
+
 export function planAggregate(
   { relation, selected }: Rewritten,
   clauses: Pick<Query, 'groupBy' | 'having' | 'window' | 'emit'>,
@@ -162,6 +173,11 @@ export function planAggregate(
     window: window && { kind: window.kind, sizeMs: window.kind === 'SESSION' ? null : window.sizeMs },
   }
 
+  const replaced = planning.replacedStep('aggregate', name)
+  const inTimeOrder =
+    replaced === undefined
+      ? window === null && needsTimeOrder(input, calls, keepsKey, planning)
+      : replaced.inTimeOrder
   const aggregated: Relation = {
     step: {
       ...output,
@@ -172,7 +188,8 @@ export function planAggregate(
       keepsKey,
       calls,
       emitsFinal,
-      windows: window && windowsOf(window, emitsFinal, planning.replacedStep('aggregate', name)),
+      windows: window && windowsOf(window, emitsFinal, replaced),
+      ...(inTimeOrder && { inTimeOrder }),
     },
     keys: groupBy.map((key) => [grouped(key)]),
     partitioning: keepsKey ? relation.partitioning : { format: null, partitions: Number.NaN },

@@ -7,7 +7,7 @@ import type { Expression, Join } from '../syntax/ast.ts'
 import { column, columnsIn, printExpression } from '../syntax/expressions.ts'
 import { printType, sameType } from '../types/sql-types.ts'
 import type { Names } from './analysis.ts'
-import { outputOf, type Step, stepsOf } from './plan.ts'
+import { isOrderedAggregate, outputOf, type Step, stepsOf } from './plan.ts'
 import { isKeyedBy, type Planning, type Relation, rekey } from './relation.ts'
 
 type Sides<T> = readonly [left: T, right: T]
@@ -113,19 +113,21 @@ function copartition(sides: Sides<Relation>, planning: Planning): Sides<Relation
 /**
  * A stream that gets a new key is often a history, beside a later snapshot of the table. Its records join their row's first version if they
  * are older than that. The same applies to an indirect table, which may skip the early versions of a backlog. Both hold whichever query
- * has taken that step.
+ * has taken that step. A running total is no snapshot: its first version would be a value of the record's future.
  */
 function asOfFor([left, right]: Sides<Relation>, key: Expression, { input }: Planning): { asOf?: AsOf } {
   if (left.step.isTable || !right.step.isTable || input.keepsOldJoins) return {}
   const { written } = input.catalog
   const keepsKey = isKeyedBy(left, [key]) && !lineageOf(left.step, written).hasNewKey
-  return { asOf: keepsKey && !lineageOf(right.step, written).isIndirect ? 'exact' : 'or-first' }
+  const { isRunning, isIndirect } = lineageOf(right.step, written)
+  return { asOf: isRunning || (keepsKey && !isIndirect) ? 'exact' : 'or-first' }
 }
 
-/** A stream can only wait for rows that its task reads from a topic, so an indirect table is repartitioned like a foreign one. */
+/** A stream can only wait for rows that its task reads from a topic, so an indirect table is repartitioned like a foreign one. So is an aggregate that holds its input. */
 function asLookup(table: Relation): Relation {
   const { partitioning } = table
-  return partitioning && stepsOf(table.step).some(isIndirectJoin)
+  const waits = (step: Step): boolean => isIndirectJoin(step) || isOrderedAggregate(step)
+  return partitioning && stepsOf(table.step).some(waits)
     ? { ...table, partitioning: { ...partitioning, isForeign: true } }
     : table
 }

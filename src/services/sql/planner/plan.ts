@@ -56,6 +56,8 @@ export type Step =
       readonly calls: readonly Call[]
       readonly windows: (WindowClause & { readonly graceMs: number }) | null
       readonly emitsFinal: boolean
+      /** Each update has the value of its timestamp, as a join needs. Absent up to release 0.6.0. */
+      readonly inTimeOrder?: boolean
     })
 
 export type StepOf<Kind extends Step['kind']> = Extract<Step, { kind: Kind }>
@@ -77,4 +79,8 @@ export function inputsOf(step: Step): Step[] {
 /** Each step follows its inputs. */
 export function stepsOf(step: Step): Step[] {
   return [...inputsOf(step).flatMap(stepsOf), step]
+}
+
+export function isOrderedAggregate(step: Step): boolean {
+  return step.kind === 'aggregate' && step.inTimeOrder === true
 }

@@ -4,6 +4,7 @@ import type { Client, PartitionOffset } from '../../../client/index.ts'
 import { type Backoff, backoffMs } from '../../../common/backoff.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { pause } from '../../../runtime/scheduling/waiting.ts'
+import { decodeCommitMetadata } from '../../../streams/runtime/commit-metadata.ts'
 
 /** Counted from the first pull query, so that a long backlog delays only the first few. */
 const WAIT_MS = 5_000
@@ -14,6 +15,8 @@ interface CatchUpParts {
   readonly clock: Clock
   readonly applicationId: string
   readonly sourceTopics: readonly string[]
+  /** A record that it has read may still wait for its turn in event time. */
+  readonly holdsInput: boolean
   readonly signal: AbortSignal
 }
 
@@ -49,9 +52,29 @@ export class CatchUp {
   /** A record may pass the internal topics in any order, so there is a round for each. */
   async #follow(): Promise<void> {
     await this.#awaitEnds(this.#parts.sourceTopics)
+    await this.#awaitWatermarks()
     // If there was a record, the application has created them by now.
     const internal = await this.#listInternalTopics()
-    for (const _ of internal) await this.#awaitEnds(internal)
+    for (const _ of internal) {
+      await this.#awaitEnds(internal)
+      await this.#awaitWatermarks()
+    }
+  }
+
+  /** Waits until each task's watermark has reached the stream time that the task has now. */
+  async #awaitWatermarks(): Promise<void> {
+    const { client, applicationId, clock, signal, holdsInput } = this.#parts
+    const dueMs = new Map<string, number>()
+    const isPassed = (commit: PartitionOffset): boolean => {
+      const { streamTimeMs, watermarkMs } = decodeCommitMetadata([commit.metadata ?? ''])
+      dueMs.set(nameOf(commit), Math.min(streamTimeMs, dueMs.get(nameOf(commit)) ?? streamTimeMs))
+      return watermarkMs >= (dueMs.get(nameOf(commit)) as number)
+    }
+    for (let polls = 0; holdsInput; polls++) {
+      if (!(await client.admin.listGroupOffsets(applicationId)).map(isPassed).includes(false)) return
+      signal.throwIfAborted()
+      await pause(clock, backoffMs(POLL_BACKOFF, polls), signal)
+    }
   }
 
   async #awaitEnds(topics: readonly string[]): Promise<void> {

@@ -12,7 +12,7 @@ import { type Drops, describeDrops } from '../../../streams/tasks/drops.ts'
 import { droppedTopicOf } from '../../../streams/topics/dropped-records.ts'
 import type { Catalog, PersistentQuery } from '../catalog/catalog.ts'
 import type { TopologyEnvironment } from '../execution/topology.ts'
-import { stepsOf } from '../planner/plan.ts'
+import { isOrderedAggregate, stepsOf } from '../planner/plan.ts'
 import type { Applications } from './applications.ts'
 import { CatchUp } from './catch-up.ts'
 import { DropWatch } from './drop-watch.ts'
@@ -94,6 +94,7 @@ export class QueryRun {
       clock,
       applicationId: applications.idOf(query),
       sourceTopics,
+      holdsInput: stepsOf(root).some(isOrderedAggregate),
       signal: this.#stop.signal,
     })
 

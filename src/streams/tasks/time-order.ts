@@ -1,0 +1,150 @@
+/**
+ * Gives a task its input in the order of event time. A repartition topic may have payments 1, 3 and 5 before 2 and 4. A count would then
+ * never be 2 at the time of payment 2, and a join could not find that row. So each record waits in a store until the watermark has passed it.
+ */
+import type { Bytes } from '../encoding/bytes.ts'
+import { TopologyError } from '../errors.ts'
+import type { StreamRecord } from '../record.ts'
+import type { Mark } from '../state/event-time.ts'
+import type { HeldEntry, HeldInput } from '../state/held-input.ts'
+import type { GraphNode, RecordSource, Source } from '../topology/graph.ts'
+import { rolesFedBy } from '../topology/ordered-input.ts'
+import { type Input, inputDecoder } from './input.ts'
+
+export interface OrderedSource {
+  readonly source: Source
+  readonly topic: string
+  readonly partition: number
+  /** Several tasks write it, so the order of its offsets is an accident. */
+  readonly isMixed: boolean
+}
+
+interface Lane extends OrderedSource {
+  readonly decode: ReturnType<typeof inputDecoder>
+  /** A row goes before a stream's record of the same time. */
+  readonly rank: 0 | 1
+  /** Null if its records may pass each other. */
+  readonly last: Mark | null
+}
+
+export interface DueInput {
+  readonly entry: HeldEntry
+  readonly node: GraphNode
+  readonly input: Input
+}
+
+/** A watermark that has waited long releases this many records at a time, so that they fit into a transaction. */
+const STEP_LENGTH = 5_000
+/** Beyond this, a record is decoded again when it is due. */
+const DECODED_MAX = 10_000
+
+export class TimeOrder {
+  readonly #store: HeldInput
+  readonly #lanes: ReadonlyMap<GraphNode, Lane>
+  readonly #lanesByName: ReadonlyMap<string, Lane>
+  /** By the entry's id. Null while an asynchronous deserializer has it. */
+  readonly #decoded = new Map<Bytes, Input | null>()
+  /** The last result of `isHolding`, which a halt asks again and again. */
+  #found: { readonly position: RecordSource; readonly entry: HeldEntry } | null = null
+
+  constructor(store: HeldInput, sources: readonly OrderedSource[], streamTimeMs: number) {
+    const lanes = sources.map((one): Lane => {
+      const { source, topic, isMixed } = one
+      const roles = rolesFedBy(source.node)
+      return {
+        ...one,
+        decode: inputDecoder(source, topic),
+        rank: roles.has('lookup') ? 1 : 0,
+        last: isMixed && !roles.has('table') ? null : store.lastTimeOf(source.name),
+      }
+    })
+    this.#store = store
+    this.#lanes = new Map(lanes.map((lane) => [lane.source.node, lane]))
+    this.#lanesByName = new Map(lanes.map((lane) => [lane.source.name, lane]))
+    // A tool that resets offsets also clears the task's time.
+    if (store.latestMs > streamTimeMs) this.rewind()
+  }
+
+  /** Returns false if the record's turn has come. No record waits beyond stream time, which the watermark is sure to reach. */
+  hold(
+    node: GraphNode,
+    input: Input,
+    record: StreamRecord,
+    streamTimeMs: number,
+    watermarkMs: number,
+  ): boolean {
+    const lane = this.#lanes.get(node)
+    if (lane === undefined) return false
+    const { source, last, rank } = lane
+    const ownMs = Math.min(source.orderOf?.(record) ?? record.timestampMs, streamTimeMs)
+    const timeMs = Math.max(0, ownMs, last?.value ?? 0)
+    if (timeMs <= watermarkMs) return false
+
+    const id = this.#store.add(timeMs, rank, source.name, input.raw)
+    if (last !== null) last.value = timeMs
+    if (this.#decoded.size < DECODED_MAX) this.#decoded.set(id, input)
+    return true
+  }
+
+  /**
+   * The next records on the way from one watermark to another, and the watermark that they complete. Null while a deserializer is at work.
+   * The caller removes those that it processes.
+   */
+  nextStep(fromMs: number, toMs: number): { readonly due: DueInput[]; readonly untilMs: number } | null {
+    const due: DueInput[] = []
+    let untilMs = toMs
+    let count = 0
+    if (this.#store.hasDue(toMs))
+      for (const entry of this.#store.due((timeMs) => timeMs <= untilMs)) {
+        if (++count >= STEP_LENGTH && entry.timeMs > fromMs) untilMs = entry.timeMs
+        const lane = this.#laneOf(entry)
+        const input = this.#inputOf(entry, lane)
+        if (input !== null) due.push({ entry, node: lane.source.node, input })
+      }
+    return due.length < count ? null : { due, untilMs }
+  }
+
+  isHolding(position: RecordSource): boolean {
+    if (this.#found?.position === position && this.#store.has(this.#found.entry)) return true
+    for (const entry of this.#store.due(() => true)) {
+      if (
+        this.#lanesByName.get(entry.source)?.topic !== position.topic ||
+        entry.read().offset !== position.offset
+      )
+        continue
+      this.#found = { position, entry }
+      return true
+    }
+    return false
+  }
+
+  remove({ entry }: DueInput): void {
+    this.#store.remove(entry)
+    this.#decoded.delete(entry.id)
+  }
+
+  /** The task's time starts again, so the records that it holds would wait for a time that may be far away. */
+  rewind(): void {
+    this.#store.expedite()
+    this.#decoded.clear()
+    for (const { last } of this.#lanes.values()) if (last !== null) last.value = -1
+  }
+
+  #laneOf({ source }: HeldEntry): Lane {
+    const lane = this.#lanesByName.get(source)
+    if (lane !== undefined) return lane
+    throw new TopologyError(
+      `The task holds unprocessed records of ${source.replace('~', '')}, which it no longer reads. Run the former topology until it is idle.`,
+    )
+  }
+
+  #inputOf(entry: HeldEntry, { decode, topic, partition }: Lane): Input | null {
+    const known = this.#decoded.get(entry.id)
+    if (known !== undefined) return known
+
+    const input = decode({ topic, partition, ...entry.read() })
+    if (input instanceof Promise) void input.then((decoded) => this.#decoded.set(entry.id, decoded))
+    this.#decoded.set(entry.id, input instanceof Promise ? null : input)
+    return input instanceof Promise ? null : input
+  }
+}
