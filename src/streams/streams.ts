@@ -13,8 +13,7 @@ import { Status, type UnitReport } from './runtime/status.ts'
 import { ROCKSDB_NODE_VERSIONS } from './state/rocksdb-support.ts'
 import type { StateDirectory } from './state/state-directory.ts'
 import { emptyCounts, type RecordCounts } from './tasks/task-processor.ts'
-import type { TopicCatalog } from './topics/catalog.ts'
-import { prepareTopics } from './topics/internal-topics.ts'
+import { type PreparedTopics, prepareTopics } from './topics/internal-topics.ts'
 import type { Topology } from './topology/topology.ts'
 import { mayNeedWatermarks } from './topology/upstream.ts'
 
@@ -55,6 +54,8 @@ export class Streams implements AsyncDisposable {
   #state: StreamsState = 'created'
   readonly #status: Status
   readonly #totals = { commits: 0, retries: 0, rebalances: 0 }
+  /** The inputs in which an instance has met a key outside its partition. */
+  readonly #misplaced = new Set<string>()
   #instance: Instance | null = null
   #running: Promise<void> | null = null
 
@@ -139,7 +140,6 @@ export class Streams implements AsyncDisposable {
   }
 
   async #run(): Promise<void> {
-    const topology = this.#topology
     const config = this.#config
     const cluster = this.#cluster
     const { signal } = this.#stop
@@ -148,12 +148,11 @@ export class Streams implements AsyncDisposable {
     try {
       directory = config.stateDirectory ?? (await this.#openDirectory())
       this.#status.start()
-      let catalog = await this.#prepareTopics((warning) => this.#status.warn(warning))
+      let prepared = await this.#prepareTopics((warning) => this.#status.warn(warning))
       transport = await this.#serveQueries()
 
       const parts = {
         cluster,
-        topology,
         config,
         directory,
         transport,
@@ -163,7 +162,7 @@ export class Streams implements AsyncDisposable {
         onState: (state: StreamsState) => this.#setState(state),
       }
       for (;;) {
-        const instance = new Instance({ ...parts, catalog })
+        const instance = new Instance({ ...parts, ...prepared })
         this.#instance = instance
         this.#setState('rebalancing')
         await instance.run(signal)
@@ -172,7 +171,8 @@ export class Streams implements AsyncDisposable {
         // Topics that have changed get the checks of a start. The instance has reported the change already.
         this.#instance = null
         this.#setState('rebalancing')
-        catalog = await this.#prepareTopics(() => {})
+        if (instance.misplacedTopic !== null) this.#misplaced.add(instance.misplacedTopic)
+        prepared = await this.#prepareTopics(() => {})
       }
     } catch (error) {
       if (!signal.aborted || error !== signal.reason) throw error
@@ -186,12 +186,12 @@ export class Streams implements AsyncDisposable {
     }
   }
 
-  #prepareTopics(warn: (warning: Warning) => void): Promise<TopicCatalog> {
+  #prepareTopics(warn: (warning: Warning) => void): Promise<PreparedTopics> {
     const cluster = this.#cluster
     const { signal } = this.#stop
     const client = Client.untraced(cluster)
     const prepared = cluster.retrying(
-      () => prepareTopics(cluster, client, this.#topology, this.#config, warn),
+      () => prepareTopics(cluster, client, this.#topology, this.#config, this.#misplaced, warn),
       START_TIMEOUT_MS,
       signal,
     )

@@ -167,13 +167,14 @@ describe('a window whose task gets no later record', () => {
           .to(out)
       }),
     )
-    await send(clicks, ...at(0, 1, 11), ...at(1, 2))
+    const keyed = (key, ...timestamps) => timestamps.map((timestampMs) => ({ key, value: 1, timestampMs }))
+    await send(clicks, ...keyed('a', 1, 11), ...keyed('d', 2))
     await until(() => received.length > 0)
     await world.advance('500ms')
 
-    await send(clicks, ...at(1, 3, 12))
+    await send(clicks, ...keyed('d', 3, 12))
     await until(() => received.length === 2)
-    expect(received).toEqual(['k=1', 'k=2'])
+    expect(received).toEqual(['a=1', 'd=2'])
   })
 
   it('is not closed by a task that follows the clock, with idleTimeoutMs', async () => {
@@ -215,7 +216,7 @@ it('joins a stream with its own repartitioned copy, and emits what has no match'
   expect(received.toSorted()).toEqual(['a=a', 'a=none', 'd=d'])
 })
 
-describe('a key that its producer has put into another partition', () => {
+describe('a key in another partition, of a topic that the application has read before it joined it', () => {
   const keys = Array.from({ length: 40 }, (_, index) => `k${index}`)
   const rows = (partition?) => keys.map((key) => ({ key, value: key, partition }))
   const rekeyed = (stream) => stream.selectKey((_key, value) => value)
@@ -227,6 +228,9 @@ describe('a key that its producer has put into another partition', () => {
     ['is not suspected where there is none', rekeyed, 0, undefined, []],
   ])('%s', async (_, prepare, clickPartition, namePartition, topics) => {
     const { start, send, until, received } = await simulated(TOPICS, CONFIGS)
+    const before = start(topologyOf((builder) => builder.table(names)))
+    await until(() => before.streams.state === 'running')
+    await before.close()
     await send(names, ...rows(namePartition))
     await send(clicks, ...rows(clickPartition))
     const { eventsOf } = start(

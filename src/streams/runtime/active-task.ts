@@ -29,6 +29,7 @@ import type { Output } from '../tasks/outbox.ts'
 import { type RecordCounts, TaskProcessor, type Watermarks } from '../tasks/task-processor.ts'
 import type { TopicCatalog } from '../topics/catalog.ts'
 import { droppedTopicOf } from '../topics/dropped-records.ts'
+import type { PlacementGuard } from '../topics/placement.ts'
 import type { PlacementCheck } from '../topics/placement-check.ts'
 import type { TopicWatch } from '../topics/topic-watch.ts'
 import { type GraphNode, isInternal, type RecordSource, topicOf } from '../topology/graph.ts'
@@ -61,6 +62,9 @@ export interface TaskServices {
   readonly status: Status
   readonly spans: ConsumerSpans
   readonly placement: PlacementCheck
+  readonly guard: PlacementGuard
+  /** The guard has refused a record. */
+  onMisplaced(): void
   followingOf(subTopology: SubTopology): Following | null
   globalBytesOf(definition: StoreDefinition): BufferedStore
   onAsyncSettled(): void
@@ -364,6 +368,10 @@ export class ActiveTask {
       ) {
         const queue = this.#nextQueue()
         if (queue === null) break
+        if (!this.#services.guard.admits(queue.head as Input)) {
+          this.#services.onMisplaced()
+          break
+        }
         input = queue.shift()
         processor.process(queue.source.node, input, queue.isLookup)
         this.#services.placement.check(input)

@@ -9,12 +9,11 @@ import type { BufferedStore } from '../state/buffered-store.ts'
 import type { StateDirectory } from '../state/state-directory.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
 import type { RecordCounts } from '../tasks/task-processor.ts'
-import type { TopicCatalog } from '../topics/catalog.ts'
-import { changelogOf } from '../topics/internal-topics.ts'
+import { changelogOf, type PreparedTopics } from '../topics/internal-topics.ts'
+import { PlacementGuard } from '../topics/placement.ts'
 import { PlacementCheck } from '../topics/placement-check.ts'
 import { TopicWatch } from '../topics/topic-watch.ts'
-import { topicOf } from '../topology/graph.ts'
-import type { Topology } from '../topology/topology.ts'
+import { type RecordSource, topicOf } from '../topology/graph.ts'
 import { WatermarkPoller } from '../watermarks/watermark-poller.ts'
 import type { ActiveTask, TaskServices } from './active-task.ts'
 import { type Assignment, streamsAssignor } from './assignor.ts'
@@ -28,11 +27,9 @@ import type { Status, UnitReport } from './status.ts'
 import { taskIdOf } from './task-id.ts'
 import { TaskManager } from './task-manager.ts'
 
-export interface InstanceParts {
+export interface InstanceParts extends PreparedTopics {
   readonly cluster: Cluster
-  readonly topology: Topology
   readonly config: StreamsConfig
-  readonly catalog: TopicCatalog
   readonly directory: StateDirectory | null
   readonly transport: QueryTransport | null
   readonly counts: RecordCounts
@@ -58,6 +55,8 @@ const FETCH_WAIT_MS = 100
 export class Instance {
   /** It has stopped because its topics have changed, and another instance is to take over. */
   isOutdated = false
+  /** It has stopped at a key of this input that is outside its partition. */
+  misplacedTopic: string | null = null
   readonly loop: ProcessingLoop
   readonly #topics: TopicWatch
   readonly #watermarks: WatermarkPoller
@@ -91,6 +90,7 @@ export class Instance {
     const running = (): readonly ActiveTask[] => this.#tasks.running
     this.#watermarks = new WatermarkPoller(cluster, topology, config, catalog, running)
 
+    const guard = new PlacementGuard(topology.graph, parts.guarded, catalog)
     const services: TaskServices = {
       topology,
       config,
@@ -102,7 +102,9 @@ export class Instance {
       spans: new ConsumerSpans(cluster.world.tracer, config.applicationId),
       consumer: this.#consumer,
       restorer: this.#restorer,
-      placement: new PlacementCheck(topology.graph, catalog, (warning) => status.warnOnce(warning)),
+      placement: new PlacementCheck(topology.graph, catalog, (warning) => status.warnOnce(warning), guard),
+      guard,
+      onMisplaced: () => this.#onMisplaced(guard.misplaced),
       followingOf: (subTopology) => this.#watermarks.followingOf(subTopology),
       globalBytesOf: (definition) => this.#globalOf(definition)?.bytes as BufferedStore,
       onAsyncSettled: () => this.loop.wake(),
@@ -258,6 +260,16 @@ export class Instance {
 
   #globalOf(definition: StoreDefinition): GlobalTable | undefined {
     return this.#globals.find((table) => table.definition === definition)
+  }
+
+  #onMisplaced(record: RecordSource | null): void {
+    if (record === null || this.misplacedTopic !== null) return
+    const { topic, partition, offset } = record
+    const message = `The key at offset ${offset} of ${topic}-${partition} is not where Sluice would put it. From now on, the application repartitions the topics that it combines with that one.`
+    this.#parts.status.warn({ kind: 'topic-changed', message, topic, partition, offset })
+    this.misplacedTopic = topic
+    this.isOutdated = true
+    this.loop.stop()
   }
 
   #fail(error: unknown): void {

@@ -6,11 +6,12 @@ import {
   encodeNumber,
   fromBuffer,
   NUMBER_SIZE,
+  prefixEnd,
   toBuffer,
 } from '../encoding/bytes.ts'
 import { defaultValueCodec } from '../encoding/codec.ts'
 import { NO_HEADERS } from '../record.ts'
-import type { BufferedStore } from './buffered-store.ts'
+import { type BufferedStore, keyspace } from './buffered-store.ts'
 import type { Mark } from './event-time.ts'
 import { defineStore, type StoreDefinition } from './store-definition.ts'
 import { TimeQueue } from './time-queue.ts'
@@ -51,6 +52,10 @@ function decodeRecord(stored: Bytes, start: number): HeldRecord {
   }
 }
 
+function indexOf(source: string, key: Buffer): Bytes {
+  return keyspace.data + encodePart(source) + fromBuffer(key)
+}
+
 export class HeldInput {
   readonly #store: BufferedStore
   readonly #queue: TimeQueue
@@ -72,6 +77,16 @@ export class HeldInput {
   /** The time of a source's last record, for one whose records keep the order of their offsets. */
   lastTimeOf(source: string): Mark {
     return this.#store.mark(`last-${source}`)
+  }
+
+  /** The time of the last entry with this key, for a source that keeps the order of each key. -1 if it has none. */
+  keyTimeOf(source: string, key: Buffer): number {
+    const stored = this.#store.get(indexOf(source, key))
+    return stored === null ? -1 : decodeNumber(stored)
+  }
+
+  setKeyTime(source: string, key: Buffer, timeMs: number | null): void {
+    this.#store.put(indexOf(source, key), timeMs === null ? null : encodeNumber(timeMs))
   }
 
   /** Of the records of one millisecond, those of a lower `rank` go first. Returns the entry's id. */
@@ -120,6 +135,8 @@ export class HeldInput {
       this.#queue.put(timeMs, id, null)
       this.#queue.put(0, `0${encodeNumber(++this.#sequence.value)}`, value)
     }
+    for (const [key] of this.#store.range({ from: keyspace.data, to: prefixEnd(keyspace.data) }))
+      this.#store.put(key, null)
     this.#latest.value = -1
   }
 }

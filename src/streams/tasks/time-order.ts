@@ -25,6 +25,8 @@ interface Lane extends OrderedSource {
   readonly rank: 0 | 1
   /** Null if its records may pass each other. */
   readonly last: Mark | null
+  /** They may, except for those of one key, which are the updates of a row. */
+  readonly keepsKeyOrder: boolean
 }
 
 export interface DueInput {
@@ -55,7 +57,8 @@ export class TimeOrder {
         ...one,
         decode: inputDecoder(source, topic),
         rank: roles.has('lookup') ? 1 : 0,
-        last: isMixed && !roles.has('table') ? null : store.lastTimeOf(source.name),
+        last: isMixed ? null : store.lastTimeOf(source.name),
+        keepsKeyOrder: isMixed && roles.has('table'),
       }
     })
     this.#store = store
@@ -77,11 +80,17 @@ export class TimeOrder {
     if (lane === undefined) return false
     const { source, last, rank } = lane
     const ownMs = Math.min(source.orderOf?.(record) ?? record.timestampMs, streamTimeMs)
-    const timeMs = Math.max(0, ownMs, last?.value ?? 0)
+    const key = lane.keepsKeyOrder ? input.raw.key : null
+    const timeMs = Math.max(
+      0,
+      ownMs,
+      last?.value ?? (key === null ? 0 : this.#store.keyTimeOf(source.name, key)),
+    )
     if (timeMs <= watermarkMs) return false
 
     const id = this.#store.add(timeMs, rank, source.name, input.raw)
     if (last !== null) last.value = timeMs
+    if (key !== null) this.#store.setKeyTime(source.name, key, timeMs)
     if (this.#decoded.size < DECODED_MAX) this.#decoded.set(id, input)
     return true
   }
@@ -118,7 +127,10 @@ export class TimeOrder {
     return false
   }
 
-  remove({ entry }: DueInput): void {
+  remove({ entry, input }: DueInput): void {
+    const key = this.#laneOf(entry).keepsKeyOrder ? input.raw.key : null
+    if (key !== null && this.#store.keyTimeOf(entry.source, key) === entry.timeMs)
+      this.#store.setKeyTime(entry.source, key, null)
     this.#store.remove(entry)
     this.#decoded.delete(entry.id)
   }

@@ -6,6 +6,7 @@ import { RESET_ADVICE, TopologyError } from '../errors.ts'
 import type { Warning } from '../runtime/events.ts'
 import type { StreamsConfig } from '../runtime/options.ts'
 import { isInternal, type TopicName, topicOf } from '../topology/graph.ts'
+import { rerouted } from '../topology/rerouting.ts'
 import type { Topology } from '../topology/topology.ts'
 import { shapesOf } from '../watermarks/stages.ts'
 import { describeExisting, type TopicCatalog } from './catalog.ts'
@@ -22,6 +23,7 @@ import {
   updateManifest,
 } from './manifest.ts'
 import { planPartitions, taskCountOf } from './partition-plan.ts'
+import { type Placement, planPlacement } from './placement.ts'
 
 /** Local state that is older may have missed deletions. */
 export const TOMBSTONE_RETENTION_MS = 86_400_000
@@ -94,18 +96,27 @@ function internalTopic(
   }
 }
 
+export interface PreparedTopics extends Pick<Placement, 'guarded'> {
+  /** What the instance runs. It may reroute inputs of the user's topology. */
+  readonly topology: Topology
+  readonly catalog: TopicCatalog
+}
+
+const NO_PLACEMENT: Placement = { rerouted: [], guarded: [] }
+
 /** Nothing is deleted, and no internal topic but the manifest's is created, unless the checks pass. */
 export async function prepareTopics(
   cluster: Cluster,
   client: Client,
-  topology: Topology,
+  built: Topology,
   config: StreamsConfig,
+  misplaced: ReadonlySet<string>,
   warn: (warning: Warning) => void,
-): Promise<TopicCatalog> {
+): Promise<PreparedTopics> {
   const { applicationId } = config
   const realName = (name: TopicName): string => topicOf(applicationId, name)
 
-  const { read, written } = externalTopics(topology, config)
+  const { read, written } = externalTopics(built, config)
   const inputs = await describeExisting(client.admin, read)
   const absent = read.filter((name) => !inputs.has(name) && !written.includes(name))
   if (absent.length > 0)
@@ -116,7 +127,14 @@ export async function prepareTopics(
   })
   const outputs = await createMissing(client, [manifestTopic, ...written.map((name) => ({ name }))])
   const previous = await readManifest(client, applicationId)
-  const manifest = manifestOf(topology)
+  // A service that names the writers has planned its repartitioning itself.
+  const { guarded, rerouted: groups } =
+    config.writersOf === undefined
+      ? await planPlacement(client, cluster.world.clock, built.graph, previous, inputs, misplaced)
+      : NO_PLACEMENT
+  const topology = rerouted(built, groups)
+  const placed = guarded.flatMap(({ topics }) => topics)
+  const manifest = { ...manifestOf(topology), ...(placed.length > 0 && { placed }) }
   const orphans = [
     ...orphanedTopics(previous, manifest, config.discardState),
     // A producer may have created a lost topic again, with the wrong configs.
@@ -174,5 +192,5 @@ export async function prepareTopics(
       { ...facts, firstPartitionCount: first?.partitionCount, hasOffsets: first?.hasOffsets },
     ] as const
   })
-  return new Map([...outputs, ...withHistory, ...created, ...dropped])
+  return { topology, guarded, catalog: new Map([...outputs, ...withHistory, ...created, ...dropped]) }
 }

@@ -30,6 +30,8 @@ export interface Manifest {
   readonly inputs?: FirstInputs
   /** How event time passes through the application, for those that read its outputs. Releases up to 0.5.0 omit it. */
   readonly stages?: readonly StageShape[]
+  /** The inputs whose keys have all been in Sluice's partitions so far. Releases up to 0.6.0 omit it. */
+  readonly placed?: readonly string[]
 }
 
 /** Each input's present id, how many of its partitions existed when the application first started, and whether it has had offsets. */

@@ -1,5 +1,6 @@
 /**
- * Detects inputs that are combined by key, although their producers have put equal keys into different partitions.
+ * Detects inputs that are combined by key, although their producers have put equal keys into different partitions. It is for
+ * the inputs that cannot be rerouted, because their stores were filled without `PlacementGuard`.
  *
  * It compares a sample of each input with where Sluice would put the keys. Inputs that all deviate may share another partitioner. So it
  * warns only if one deviates and another conforms, as a repartition topic does.
@@ -8,11 +9,12 @@
 import type { ConsumerRecord, Serializer } from '../../client/index.ts'
 import { partitionOfKey } from '../../client/internal.ts'
 import { assert } from '../../common/assert.ts'
-import { reportedElsewhere } from '../../common/errors.ts'
 import type { Warning } from '../runtime/events.ts'
 import type { Input } from '../tasks/input.ts'
 import { type Graph, isInternal, type Source } from '../topology/graph.ts'
+import { bytesToHash, routingOf } from '../topology/rerouting.ts'
 import type { TopicCatalog } from './catalog.ts'
+import type { PlacementGuard } from './placement.ts'
 
 /** Every record of the first ones is checked, and then one in `SAMPLE_INTERVAL`. */
 const FIRST_RECORDS = 1_000
@@ -25,40 +27,23 @@ interface Sample {
   readonly partitionCount: number
   /** The serializer by which the other side is repartitioned, if it is. */
   readonly routing: Serializer<unknown> | undefined
-  readonly own: Serializer<unknown>
+  readonly source: Source
   readonly partners: Sample[]
   readonly conformingKeys: Set<string>
   recordCount: number
   deviation: { readonly partition: number; readonly offset: number; readonly expected: number } | null
 }
 
-/** Null if the serializer is asynchronous or fails. */
-function bytesToHash({ topic, routing, own }: Sample, key: unknown, raw: Buffer): Uint8Array | null {
-  // The bytes may start with a schema id, and serializing them again could register a schema.
-  if (routing === undefined && raw[0] === 0) return raw
-  try {
-    const bytes = (routing ?? own).serialize(key, { topic, field: 'key' })
-    if (!(bytes instanceof Promise)) return Buffer.from(bytes)
-    void reportedElsewhere(bytes)
-  } catch {
-    // The serializer of an input need not be able to write.
-  }
-  return null
-}
-
 export class PlacementCheck {
   readonly #samples = new Map<string, Sample>()
   readonly #warn: (warning: Warning) => void
 
-  constructor(graph: Graph, catalog: TopicCatalog, warn: (warning: Warning) => void) {
+  constructor(graph: Graph, catalog: TopicCatalog, warn: (warning: Warning) => void, guard?: PlacementGuard) {
     this.#warn = warn
-    const sinks = graph.nodes.flatMap((node) => node.sinks)
     for (const topics of graph.copartitioned) {
-      const routing = sinks.find(
-        ({ topic, partitioner }) => topics.some((name) => name === topic && isInternal(name)) && !partitioner,
-      )?.key
+      const routing = routingOf(graph, topics)
       const inputs = topics.filter(
-        (name) => !isInternal(name) && (catalog.get(name)?.partitionCount ?? 0) > 1,
+        (name) => !isInternal(name) && !guard?.covers(name) && (catalog.get(name)?.partitionCount ?? 0) > 1,
       )
       if (routing === undefined && inputs.length < 2) continue
 
@@ -70,7 +55,7 @@ export class PlacementCheck {
             topic,
             partitionCount: catalog.get(topic)?.partitionCount ?? 0,
             routing: routing ?? known?.routing,
-            own: (graph.sources.get(topic) as Source).key,
+            source: graph.sources.get(topic) as Source,
           },
         )
       })
@@ -85,7 +70,7 @@ export class PlacementCheck {
     const sample = this.#samples.get(raw.topic)
     if (sample === undefined || sample.deviation !== null || record === null || raw.key === null) return
     if (++sample.recordCount > FIRST_RECORDS && sample.recordCount % SAMPLE_INTERVAL !== 0) return
-    const bytes = bytesToHash(sample, record.key, raw.key)
+    const bytes = bytesToHash(sample.source, sample.routing, record.key, raw.key)
     if (bytes !== null) this.#compare(sample, raw, partitionOfKey(bytes, sample.partitionCount))
   }
 
@@ -105,7 +90,7 @@ export class PlacementCheck {
     if (deviation === null || (routing === undefined && !partners.some(conforms))) return
 
     const { partition, offset, expected } = deviation
-    const message = `A join misses matches: the key at offset ${offset} of ${topic}-${partition} is in partition ${expected} on the other side. Its producer hashes or spells keys in another way. In Streams, read the topic with stream(topic).repartition(). In SQL, drop the query and create it again.`
+    const message = `A join misses matches: the key at offset ${offset} of ${topic}-${partition} is in partition ${expected} on the other side. Its producer hashes or spells keys in another way. In Streams, reset the application, or read the topic with stream(topic).repartition(). In SQL, drop the query and create it again.`
     this.#warn({ kind: 'misplaced-key', message, topic, partition, offset })
   }
 }

@@ -1,19 +1,21 @@
 /** Checks a running application's topics: that they are still those that it started with, where they end, and what they accept. */
 
-import { AdminError, type TopicDetails, type TopicPartition } from '../../client/index.ts'
+import { AdminError, Client, type TopicDetails, type TopicPartition } from '../../client/index.ts'
 import { Admin, type Cluster, Condition, existingOnly, partitionName } from '../../client/internal.ts'
 import { bestEffort, messageOf } from '../../common/errors.ts'
 import { replicationFactorMax } from '../../common/hosts.ts'
 import type { StreamsConfig } from '../runtime/options.ts'
 import type { Status } from '../runtime/status.ts'
 import { isInternal, topicOf } from '../topology/graph.ts'
+import type { KeyedGroup } from '../topology/rerouting.ts'
 import { holdsResults } from '../topology/time-paths.ts'
 import type { Topology } from '../topology/topology.ts'
 import { fetchOffsets, isGone, type TopicCatalog } from './catalog.ts'
 import { droppedTopicOf } from './dropped-records.ts'
 import { changelogOf } from './internal-topics.ts'
 import { recordCommits } from './lost-offsets.ts'
-import { manifestTopicOf } from './manifest.ts'
+import { manifestTopicOf, readManifest } from './manifest.ts'
+import { isRerouted } from './placement.ts'
 import { WriteLimits } from './write-limits.ts'
 
 export interface WatchParts {
@@ -21,6 +23,7 @@ export interface WatchParts {
   readonly topology: Topology
   readonly config: StreamsConfig
   readonly catalog: TopicCatalog
+  readonly guarded: readonly KeyedGroup[]
   readonly status: Status
   /** The input partitions of this instance. */
   assigned(): readonly TopicPartition[]
@@ -144,6 +147,7 @@ export class TopicWatch {
     const topics = new Map(found.map((details) => [details.name, details]))
     this.#topics = topics
     await this.#checkIdentities(topics)
+    await this.#checkRerouting()
     if (isFull) await Promise.all([this.#fetchLimits(), this.#checkReplicas(topics)])
 
     if (topology.subTopologies.some(holdsResults))
@@ -169,6 +173,18 @@ export class TopicWatch {
     this.#hasChanged = true
     for (const [topic, change] of changes)
       status.warn({ kind: 'topic-changed', topic, message: `Topic ${topic} ${change}` })
+    onChanged()
+  }
+
+  /** Another instance may have met a misplaced key. Once that one leads the group, this one gets no tasks for its topology. */
+  async #checkRerouting(): Promise<void> {
+    const { cluster, config, guarded, assigned, onChanged } = this.#parts
+    if (guarded.length === 0 || assigned().length > 0) return
+    const client = Client.untraced(cluster)
+    const manifest = await readManifest(client, config.applicationId).finally(() => client.close())
+    if (this.#hasChanged || this.#lifetime.isClosed || !guarded.some((group) => isRerouted(manifest, group)))
+      return
+    this.#hasChanged = true
     onChanged()
   }
 
