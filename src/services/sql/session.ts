@@ -20,6 +20,7 @@ export const PROPERTIES: ReadonlyMap<string, RegExp> = new Map([
   ['commit.interval.ms', COUNT],
   ['num.standby.replicas', COUNT],
   ['ksql.idle.timeout.ms', COUNT],
+  ['ksql.fail.on.error', FLAG],
   ['ksql.fail.on.deserialization.error', FLAG],
   ['ksql.fail.on.production.error', FLAG],
   ['ksql.timestamp.throw.on.invalid', FLAG],

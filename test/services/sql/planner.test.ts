@@ -142,6 +142,7 @@ SELECT k FROM s WINDOW SESSION (1 SECOND) EMIT CHANGES ==> ! WINDOW needs a GROU
 SELECT COUNT(*) FROM s GROUP BY k PARTITION BY k EMIT CHANGES ==> ! cannot also have PARTITION BY
 SELECT COUNT(*) FROM s GROUP BY k EMIT FINAL ==> ! EMIT FINAL applies only
 SELECT COUNT(*) FROM s WINDOW SESSION (1 HOUR) GROUP BY k EMIT FINAL ==> ! as in WINDOW SESSION (…, GRACE PERIOD 1 MINUTE)
+SELECT 1 FROM s LEFT JOIN s2 WITHIN 1 DAY ON s.k = s2.k EMIT CHANGES ==> ! as in WITHIN … GRACE PERIOD 1 MINUTE
 SELECT k FROM s GROUP BY k EMIT CHANGES ==> ! needs an aggregate function
 SELECT k FROM s GROUP BY k HAVING MAX(n) > 1 EMIT CHANGES ==> ok
 SELECT COUNT(*) FROM s GROUP BY k, k EMIT CHANGES ==> ! GROUP BY has S.K twice
@@ -217,7 +218,7 @@ ${joined('avro JOIN ta ON avro.k = ta.k')} ==> join(to default(avro), to default
 ${joined('t JOIN u ON ref = u.k')} ==> foreign-key-join(t, u)
 ${joined('t JOIN ta ON ref = ta.k')} ==> foreign-key-join(t, to default(ta))
 ${joined('s JOIN t ON s.k = t.k JOIN u ON t.k = u.k')} ==> join(join(s, t), u)
-${joined('s FULL JOIN s2 WITHIN 1 DAY ON s.k = s2.k JOIN u ON s.k = u.k')} ==> join(to KAFKA(rekey(join(s, s2))), u)
+${joined('s FULL JOIN s2 WITHIN 1 DAY GRACE PERIOD 1 DAY ON s.k = s2.k JOIN u ON s.k = u.k')} ==> join(to KAFKA(rekey(join(s, s2))), u)
 ${joined('timed JOIN hops WITHIN 1 DAY ON timed.k = hops.k')} ==> join(timed, hops)
 ${joined('s JOIN (SELECT k, MAX(w) FROM s2 GROUP BY k) g ON s.k = g.k')} ==> join(s, aggregate(s2))
 ${joined('s JOIN (SELECT w, MAX(k) FROM s2 GROUP BY w) g ON v = w')} ==> join(to default(rekey(s)), to default(regroup(s2)))

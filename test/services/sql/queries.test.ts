@@ -127,13 +127,22 @@ describe('persistent queries', () => {
 
   it.each([
     ['JOIN payments p WITHIN 5 MILLISECONDS', ['1: 1 1']],
-    ['LEFT JOIN payments p WITHIN 5 MILLISECONDS', ['1: 1 null', '1: 1 1', '2: 2 null']],
     ['LEFT JOIN payments p WITHIN 5 MILLISECONDS GRACE PERIOD 0 SECONDS', ['1: 1 1', '2: 2 null']],
-    ['RIGHT JOIN payments p WITHIN (0 SECONDS, 5 MILLISECONDS)', ['1: 1 1', '3: null 3']],
+    [
+      'RIGHT JOIN payments p WITHIN (0 SECONDS, 5 MILLISECONDS) GRACE PERIOD 0 SECONDS',
+      ['1: 1 1', '3: null 3'],
+    ],
   ])('joins streams with %s', async (join, expected) => {
     const sql = `CREATE STREAM result AS SELECT id, AS_VALUE(id), order_id FROM orders o ${join} ON id = order_id;`
     expect(
-      await results(sql, order(1, 'a', 1, 0), payment(1, 5), order(2, 'a', 1, 6), payment(3, 50)),
+      await results(
+        sql,
+        order(1, 'a', 1, 0),
+        payment(1, 5),
+        order(2, 'a', 1, 6),
+        payment(3, 50),
+        order(4, 'a', 1, 99),
+      ),
     ).toEqual(expected)
   })
 

@@ -85,10 +85,10 @@ export function planTableFunctions({ relation, selected }: Rewritten, planning: 
 function windowsOf(
   window: WindowClause,
   emitsFinal: boolean,
-  replaced: StepOf<'aggregate'> | undefined,
+  inheritedGraceMs: number | undefined,
 ): StepOf<'aggregate'>['windows'] {
   const { kind, sizeMs, advanceMs, retentionMs } = window
-  const chosenMs = window.graceMs ?? replaced?.windows?.graceMs
+  const chosenMs = window.graceMs ?? inheritedGraceMs
   if (emitsFinal && chosenMs === undefined)
     throw new SqlError(
       `EMIT FINAL needs a grace period, because a final result lacks the records that arrive after it. Add how long to wait for them, as in WINDOW ${kind} (…, GRACE PERIOD 1 MINUTE).`,
@@ -178,6 +178,7 @@ export function planAggregate(
     replaced === undefined
       ? window === null && needsTimeOrder(input, calls, keepsKey, planning)
       : replaced.inTimeOrder
+  const graceMs = replaced?.windows?.graceMs ?? (emitsFinal && planning.mayOmitGrace ? 0 : undefined)
   const aggregated: Relation = {
     step: {
       ...output,
@@ -188,7 +189,7 @@ export function planAggregate(
       keepsKey,
       calls,
       emitsFinal,
-      windows: window && windowsOf(window, emitsFinal, replaced),
+      windows: window && windowsOf(window, emitsFinal, graceMs),
       ...(inTimeOrder && { inTimeOrder }),
     },
     keys: groupBy.map((key) => [grouped(key)]),

@@ -7,7 +7,7 @@ import type { Expression, Join } from '../syntax/ast.ts'
 import { column, columnsIn, printExpression } from '../syntax/expressions.ts'
 import { printType, sameType } from '../types/sql-types.ts'
 import type { Names } from './analysis.ts'
-import { isOrderedAggregate, outputOf, type Step, stepsOf } from './plan.ts'
+import { isOrderedAggregate, outputOf, type Step, type StepOf, stepsOf } from './plan.ts'
 import { isKeyedBy, type Planning, type Relation, rekey } from './relation.ts'
 
 type Sides<T> = readonly [left: T, right: T]
@@ -52,6 +52,14 @@ function checkSides([left, right]: Sides<Relation>, keys: Sides<Expression>, { k
     throw new SqlError('A source with session windows can only join another one')
   if (leftWindow !== undefined && !(isKeyedBy(left, [keys[0]]) && isKeyedBy(right, [keys[1]])))
     throw new SqlError('Windowed sources are joined on their keys')
+}
+
+/** Without a grace period, the join would emit a row with nulls at once, also for a record whose match is about to arrive. */
+function checkGrace({ kind, within }: Join, replaced: StepOf<'join'> | undefined): void {
+  if (kind === 'INNER' || within?.graceMs !== null || replaced !== undefined) return
+  throw new SqlError(
+    'An outer join of two streams needs a grace period, because it reports a row as unmatched once that has ended. Add how long to wait for a late match, as in WITHIN … GRACE PERIOD 1 MINUTE.',
+  )
 }
 
 /** Whether the other side can be sent to where these keys are. A key's bytes may include a schema or its id, which may differ. */
@@ -146,6 +154,7 @@ export function planJoin(sides: Sides<Relation>, join: Join, names: Names, plann
     type: join.kind,
     columns: sides.flatMap(({ step }) => step.columns),
   }
+  if (!planning.mayOmitGrace) checkGrace(join, planning.replacedStep('join', common.name))
   if (sides[0].step.isTable && !isKeyedBy(sides[0], [keys[0]])) {
     if (join.kind !== 'INNER' && join.kind !== 'LEFT')
       throw new SqlError('A join on a foreign key is a JOIN or a LEFT JOIN')

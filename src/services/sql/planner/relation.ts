@@ -60,6 +60,11 @@ export class Planning {
     return `${kind}-${count}`
   }
 
+  /** Whether the query has asked for ksqlDB's results, which do not wait for a late record before they count as final. */
+  get mayOmitGrace(): boolean {
+    return this.input.config.get('ksql.fail.on.error') === 'false'
+  }
+
   replacedStep<Kind extends 'aggregate' | 'join'>(kind: Kind, name: string): StepOf<Kind> | undefined {
     return this.input.replaced?.find(
       (step): step is StepOf<Kind> => step.kind === kind && 'name' in step && step.name === name,

@@ -43,6 +43,7 @@ function compareCatalog({ sources = [] }, { catalog }: Sandbox): string | null {
 
 async function execute(run, sandbox: Sandbox): Promise<void> {
   sandbox.defaultPartitions = 4
+  sandbox.session.set({ scope: 'property', name: 'ksql.fail.on.error', value: 'false' })
   for (const [name, value] of Object.entries(run.properties ?? {}))
     if (!FOREIGN_PROPERTIES.test(name)) sandbox.session.set({ scope: 'property', name, value: textOf(value) })
   const { topics, schemas } = fixturesOf(run)

@@ -101,7 +101,10 @@ async function exercise(run, url: string, client: Client, registry: RegistryClie
   const sourceOf = (topic: string) =>
     [...sandbox.catalog.sources.values()].find((source) => source.topic === topic)
   const streamsProperties = Object.fromEntries(
-    Object.entries(run.properties ?? {}).map(([name, value]) => [name, textOf(value)]),
+    Object.entries({ 'ksql.fail.on.error': 'false', ...run.properties }).map(([name, value]) => [
+      name,
+      textOf(value),
+    ]),
   )
   const refused = ({ status, text }) =>
     run.kind === 'error' && status === Number(run.expectedError.status?.text ?? 400)
