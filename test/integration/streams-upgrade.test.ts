@@ -167,6 +167,51 @@ it.each(RELEASES)('continues a Streams application of %s', TEST, async (commit) 
   await upgrade(shop, start, async () => ['shop'])
 })
 
+it.each(RELEASES)('keeps the closed windows and the joined aggregates of %s', TEST, async (commit) => {
+  await using cluster = await startCluster({ topics: [{ name: 'orders', partitions: 2 }] })
+  await using client = new Client({ bootstrap: cluster.bootstrap })
+  const results = { windows: [], joined: [] }
+  const run = async (library, times: number[], isDone: () => boolean) => {
+    const { defineTopic, serializers, Streams, StreamsBuilder, windows } = library
+    const builder = new StreamsBuilder()
+    const orders = builder.stream(
+      defineTopic('orders', { key: serializers.string, value: serializers.json() }),
+    )
+    orders
+      .groupByKey()
+      .windowedBy(windows.tumbling({ sizeMs: HOUR_MS }))
+      .count({ name: 'hourly' })
+      .toStream()
+      .forEach(({ startMs }, count) => void results.windows.push(`${startMs / HOUR_MS}h: ${count}`))
+    const all = orders.selectKey(() => 'all').repartition({ name: 'all' })
+    all
+      .join(all.groupByKey().count({ name: 'total' }), (_order, count) => count)
+      .forEach((_key, count) => void results.joined.push(count))
+
+    await client.producer().send(
+      'orders',
+      times.map((timestampMs) => ({ key: 'k', value: '1', timestampMs })),
+    )
+    await using streams = new Streams(builder.build(), {
+      applicationId: 'totals',
+      client: { bootstrap: cluster.bootstrap },
+      storage: 'memory',
+      onEvent() {},
+    })
+    const running = streams.run()
+    await Promise.race([running, expect.poll(isDone, WAIT).toBe(true)])
+  }
+
+  const old = await import(pathToFileURL(join(directory.path, commit, 'src/streams/index.ts')).href)
+  await run(old, [1, 2, 5 * HOUR_MS], () => results.joined.length === 3)
+  // The first hour has closed without a grace period. The fifth now takes a record after its end.
+  await run(current, [3, 7 * HOUR_MS, 5 * HOUR_MS + 1], () => results.joined.length === 6)
+  expect(results).toEqual({
+    windows: ['0h: 1', '0h: 2', '5h: 1', '7h: 1', '5h: 2'],
+    joined: [1, 2, 3, 4, 5, 6],
+  })
+})
+
 const SQL = `
   CREATE STREAM orders (id STRING KEY, shop STRING) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');
   CREATE STREAM payments (order_id STRING KEY, shop STRING) WITH (KAFKA_TOPIC='payments', VALUE_FORMAT='JSON');
@@ -208,5 +253,8 @@ it.each(RELEASES)('continues the SQL queries of %s', TEST, async (commit) => {
   await upgrade(shop, start, async () => (await queries()).map(({ consumerGroupId }) => consumerGroupId))
 
   await start('new', 'first')
+  // A new statement would need a grace period for EMIT FINAL, and would get another one by default.
+  const tables = SQL.split('\n').filter((line) => line.includes('CREATE TABLE'))
+  await api.execute(tables.join('\n').replaceAll('CREATE TABLE', 'CREATE OR REPLACE TABLE'))
   await shop.closeWindow()
 })

@@ -90,7 +90,7 @@ export const bugs = [
   {
     name: 'a pull query does not wait for records that are being repartitioned',
     file: `${SOURCE}/server/catch-up.ts`,
-    from: 'for (const _ of internal) await this.#awaitEnds(internal)',
+    from: 'await this.#awaitEnds(internal)',
     to: '',
     tests: [`${TESTS}/warnings.test.ts`],
   },

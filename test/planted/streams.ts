@@ -6,8 +6,8 @@ export const bugs = [
   {
     name: 'a session drops a record on its boundary as late',
     file: `${SOURCE}/operators/session-windows.ts`,
-    from: 'closeDelayMs(windows) < input',
-    to: 'closeDelayMs(windows) <= input',
+    from: 'isClosed(endMs + windows.gapMs)',
+    to: 'isClosed(endMs + windows.gapMs - 1)',
     tests: [`${TESTS}/operators.test.ts`],
   },
   {
