@@ -1,8 +1,10 @@
 /** Internal topics, resets and queries, in virtual time. */
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { defaultKeyCodec } from '../../src/streams/encoding/codec.ts'
 import { StoreUnavailableError, Streams, stores, windows } from '../../src/streams/index.ts'
 import { startQueryServer } from '../../src/streams/node/query-server.ts'
 import { executeQuery } from '../../src/streams/queries/raw-query.ts'
+import { StoreQuery } from '../../src/streams/queries/store-query.ts'
 import { MemoryBackend } from '../../src/streams/state/backend.ts'
 import { planPartitions } from '../../src/streams/topics/partition-plan.ts'
 import { executeReset, planReset } from '../../src/streams/topics/reset.ts'
@@ -301,4 +303,19 @@ describe('a query', () => {
     owner.close()
     await expect(peer.send(owner.endpoint, { store: 's' })).rejects.toThrow(StoreUnavailableError)
   })
+})
+
+it('returns all rows of a query without a limit, or fails', async () => {
+  const rangeOver = (length: number) => {
+    const execute = async ({ limit }) =>
+      Array.from({ length: Math.min(length, limit) }, () => ({
+        key: defaultKeyCodec.encode('k'),
+        value: '1',
+        timestampMs: 0,
+      }))
+    const router = { clock: { monotonicMs: () => 0 }, layoutOf: () => ({ partitionCount: 1 }), execute }
+    return new StoreQuery(stores.keyValue('s'), router).range()
+  }
+  expect(await rangeOver(1_001)).toHaveLength(1_001)
+  await expect(rangeOver(100_001)).rejects.toThrow('Narrow the range, or set a limit')
 })

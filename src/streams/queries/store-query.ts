@@ -21,7 +21,7 @@ export interface QueryOptions {
 }
 
 export interface ScanOptions extends QueryOptions {
-  /** Default: 1,000. At most 100,000. */
+  /** At most 100,000. Without it, a query returns all its rows, and fails if it reaches that many. */
   readonly limit?: number | undefined
 }
 
@@ -37,7 +37,6 @@ export interface QueryRouter {
 }
 
 const TIMEOUT_MS_DEFAULT = 10_000
-const LIMIT_DEFAULT = 1_000
 
 function compareRows({ key: a }: RawRow, { key: b }: RawRow): number {
   if (typeof a === 'string' || typeof b === 'string') return a < b ? -1 : 1
@@ -97,13 +96,15 @@ export class StoreQuery<Key, Value> {
       throw new TopologyError(
         `Store ${store} (${layout}) is queried with ${isWindowed ? 'get or range' : 'windows'}`,
       )
-    const limit = checkedInteger('limit', options.limit ?? LIMIT_DEFAULT, 1)
+    const limit = checkedInteger('limit', options.limit ?? QUERY_ROWS_MAX, 1)
     if (limit > QUERY_ROWS_MAX) throw new TopologyError(`limit must be at most ${QUERY_ROWS_MAX}`)
 
     const query = { ...bounds, store, limit, key: key === undefined ? undefined : codecs.key.encode(key) }
     const rows = await this.#retrying(options.timeoutMs ?? TIMEOUT_MS_DEFAULT, async () =>
       this.#router.execute({ ...query, partitions: await this.#choosePartitions(key, options.partition) }),
     )
+    if (options.limit === undefined && rows.length >= limit)
+      throw new RangeError(`The result has ${limit} rows or more. Narrow the range, or set a limit.`)
 
     return rows
       .sort(compareRows)

@@ -75,22 +75,26 @@ async function sampleFindsMisplaced(
   const open = new Map(ends.filter(({ offset }) => offset > 0).map((end) => [partitionName(end), end]))
   if (open.size === 0) return false
 
-  await using consumer = client.consumer({ fetchMaxWaitMs: 10 })
-  consumer.assign(
-    [...open.values()].map(({ topic, partition }) => ({ topic, partition, offset: 'earliest' })),
-  )
-  const endMs = clock.monotonicMs() + SAMPLE_TIMEOUT_MS
-  while (open.size > 0 && clock.monotonicMs() < endMs) {
-    for (const batch of await consumer.poll({ timeoutMs: 10 })) {
-      const decode = inputDecoder(graph.sources.get(batch.topic) as Source, batch.topic)
-      const sample = await Promise.all(batch.records.slice(0, SAMPLE_LENGTH).map(decode))
-      if (!sample.every((input) => guard.admits(input))) return true
-      consumer.pause([batch])
-      open.delete(partitionName(batch))
+  const consumer = client.consumer({ fetchMaxWaitMs: 10 })
+  try {
+    consumer.assign(
+      [...open.values()].map(({ topic, partition }) => ({ topic, partition, offset: 'earliest' })),
+    )
+    const endMs = clock.monotonicMs() + SAMPLE_TIMEOUT_MS
+    while (open.size > 0 && clock.monotonicMs() < endMs) {
+      for (const batch of await consumer.poll({ timeoutMs: 10 })) {
+        const decode = inputDecoder(graph.sources.get(batch.topic) as Source, batch.topic)
+        const sample = await Promise.all(batch.records.slice(0, SAMPLE_LENGTH).map(decode))
+        if (!sample.every((input) => guard.admits(input))) return true
+        consumer.pause([batch])
+        open.delete(partitionName(batch))
+      }
+      for (const [name, end] of open) if ((consumer.position(end) ?? -1) >= end.offset) open.delete(name)
     }
-    for (const [name, end] of open) if ((consumer.position(end) ?? -1) >= end.offset) open.delete(name)
+    return false
+  } finally {
+    await consumer.close()
   }
-  return false
 }
 
 /** `misplaced` has the topics in which this instance has found a misplaced key. */

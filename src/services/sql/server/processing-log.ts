@@ -42,13 +42,17 @@ async function fetchEntries(client: Client, topic: string, signal: AbortSignal):
   const [end] = await client.admin.listOffsets([partition], 'latest', { signal, isolation: 'read_committed' })
   if (start === undefined || end === undefined || start.offset === end.offset) return []
 
-  await using consumer = client.consumer({ fetchMaxWaitMs: 10 })
-  consumer.assign([{ ...partition, offset: Math.max(start.offset, end.offset - RESTORED_OFFSETS_MAX) }])
-  const entries: Entry[] = []
-  while ((consumer.position(partition) ?? 0) < end.offset)
-    for (const { records } of await consumer.poll({ timeoutMs: 10, signal }))
-      entries.push(...records.flatMap(entriesOf))
-  return entries
+  const consumer = client.consumer({ fetchMaxWaitMs: 10 })
+  try {
+    consumer.assign([{ ...partition, offset: Math.max(start.offset, end.offset - RESTORED_OFFSETS_MAX) }])
+    const entries: Entry[] = []
+    while ((consumer.position(partition) ?? 0) < end.offset)
+      for (const { records } of await consumer.poll({ timeoutMs: 10, signal }))
+        entries.push(...records.flatMap(entriesOf))
+    return entries
+  } finally {
+    await consumer.close()
+  }
 }
 
 export class ProcessingLog {
