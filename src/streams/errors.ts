@@ -62,10 +62,16 @@ export class RecordError extends Error {
   readonly topic: string
   readonly partition: number
   readonly offset: number
+  /** @internal The record's own, or -1. */
+  readonly timestampMs: number
   /** @internal What `onError` has decided. Null if that was not its decision. */
   action: 'fail' | 'halt' | null = null
 
-  constructor(stage: FailedStage, source: TopicPartition & { readonly offset: number }, cause: unknown) {
+  constructor(
+    stage: FailedStage,
+    source: TopicPartition & { readonly offset: number; readonly timestampMs?: number },
+    cause: unknown,
+  ) {
     const { topic, partition, offset } = source
     super(`Failed to ${stage} the record at offset ${offset} of ${topic}-${partition}: ${messageOf(cause)}`, {
       cause,
@@ -74,6 +80,7 @@ export class RecordError extends Error {
     this.topic = topic
     this.partition = partition
     this.offset = offset
+    this.timestampMs = source.timestampMs ?? -1
   }
 }
 

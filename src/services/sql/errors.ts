@@ -15,13 +15,18 @@ export class SqlError extends Error {
 export const TOPIC_ADVICE =
   "To query a topic, first declare it with CREATE STREAM … WITH (KAFKA_TOPIC='…'), or use PRINT."
 
-/** An expression cannot be evaluated for one row. Its result is null, and the processing log gets an entry. */
+/** A value cannot be read or computed for one row. `execution/failures.ts` decides what follows. */
 export class EvaluationError extends Error {
   override readonly name = 'EvaluationError'
 
   get blame(): Blame {
     return 'record'
   }
+}
+
+/** Adds the column or the field to the error about a value that cannot be read. */
+export function inColumn(name: string, error: unknown): unknown {
+  return isUserError(error) ? new EvaluationError(`${name}: ${error.message}`, { cause: error }) : error
 }
 
 /** An expression can also fail while its statement is planned, if it is a constant. */

@@ -12,5 +12,7 @@ export const DECIMAL_PRECISION_MAX = 400
 export const GENERATED_LENGTH_MAX = 1_000_000
 /** What a step of a query may compute and build for one row, in characters. `RowBudget` has the costs. */
 export const ROW_BUDGET = 50_000_000
-/** The items that COLLECT_LIST, COLLECT_SET, HISTOGRAM and TOPK keep for one key. */
+/** The items of COLLECT_LIST, COLLECT_SET and HISTOGRAM for one key. */
 export const COLLECTED_ITEMS_DEFAULT = 1_000
+/** Of COUNT_DISTINCT for one key. Its state must fit into one record of a changelog. */
+export const DISTINCT_VALUES_MAX = 50_000

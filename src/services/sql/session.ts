@@ -26,6 +26,7 @@ export const PROPERTIES: ReadonlyMap<string, RegExp> = new Map([
   ['ksql.timestamp.throw.on.invalid', FLAG],
   ['ksql.timestamp.max.future.ms', COUNT],
   ['ksql.query.row.budget', COUNT],
+  ['ksql.functions.max.items', COUNT],
   ['ksql.functions.collect_list.limit', COUNT],
   ['ksql.functions.collect_set.limit', COUNT],
   ['ksql.output.topic.name.prefix', /^[\w.-]*$/],

@@ -304,6 +304,7 @@ export class ActiveTask {
       droppedTopic: catalog.has(droppedTopic) ? droppedTopic : undefined,
       applicationId: config.applicationId,
       onError: config.onError,
+      reject: config.reject,
       maxFutureMs: config.maxFutureMs,
       onFuture: (raw: ConsumerRecord) => this.#onFuture(raw),
       checkWrite: (topic: string, record: ProducerRecord) => topics.limits.of(topic).check(record),

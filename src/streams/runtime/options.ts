@@ -9,7 +9,7 @@ import { supportsRocksDb } from '../state/rocksdb-support.ts'
 import type { StateDirectory } from '../state/state-directory.ts'
 import { checkedName, type Storage } from '../state/store-definition.ts'
 import type { Drops } from '../tasks/drops.ts'
-import type { FailurePolicy } from '../tasks/failures.ts'
+import type { FailureOptions, FailurePolicy } from '../tasks/failures.ts'
 import type { WritersOf } from '../watermarks/stages.ts'
 import type { StreamsEvent } from './events.ts'
 
@@ -58,6 +58,8 @@ export interface StreamsOptions {
   readonly writersOf?: WritersOf | undefined
   /** @internal For a service that has lowered `replicationFactor` to the brokers that were running. */
   readonly wantedReplicas?: number | undefined
+  /** @internal For a service whose user can skip the record at which a task has halted. */
+  readonly reject?: FailureOptions['reject']
   /** @internal Replaces the disk, in a simulation. */
   readonly stateDirectory?: StateDirectory | undefined
   /** @internal Replaces `queries`, for a service that has a listener already. */
@@ -95,6 +97,7 @@ const RULES: OptionRules<StreamsOptions> = {
   onDrop: rule.function,
   writersOf: rule.function,
   wantedReplicas: rule.integer(1),
+  reject: rule.function,
   stateDirectory: rule.object,
   queryTransport: rule.function,
 }

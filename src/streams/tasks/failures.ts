@@ -19,6 +19,8 @@ export interface DeadLetter {
 export interface FailureOptions {
   readonly applicationId: string
   readonly onError?: FailurePolicy | undefined
+  /** Returns the error with which a record fails before any operator sees it, or null. */
+  readonly reject?: ((raw: ConsumerRecord) => Error | null) | undefined
   /** Throws `RefusedWriteError`. */
   checkWrite?(topic: string, record: ProducerRecord): void
 }

@@ -14,7 +14,7 @@ import type { DropReason, GraphNode, NodeContext, Operator, RecordSource } from 
 import { type TimePaths, timePathsOf } from '../topology/time-paths.ts'
 import { AsyncLane } from './async-lane.ts'
 import { type Drops, dropOf, type LossReason } from './drops.ts'
-import { type FailurePolicy, handleFailure } from './failures.ts'
+import { type FailureOptions, handleFailure } from './failures.ts'
 import { FutureGuard, type FutureOptions } from './future-guard.ts'
 import type { Input } from './input.ts'
 import type { InputTime } from './input-time.ts'
@@ -34,9 +34,8 @@ export function emptyCounts(): RecordCounts {
   return { processed: 0, failed: 0, dropped: { late: 0, 'null-key': 0, 'null-value': 0, duplicate: 0 } }
 }
 
-export interface TaskHost extends OutboxOptions, FutureOptions {
+export interface TaskHost extends OutboxOptions, FutureOptions, FailureOptions {
   readonly partition: number
-  readonly onError?: FailurePolicy | undefined
   readonly counts: RecordCounts
   /** By source. */
   readonly time: InputTime<GraphNode>
@@ -286,6 +285,8 @@ export class TaskProcessor {
     const span = this.#host.spans?.startProcess(raw) ?? null
     this.#span = span
     try {
+      const refusal = this.#host.reject?.(raw)
+      if (refusal) throw refusal
       const operator = this.#operators.get(source)
       if (span === null) operator?.process(record)
       else span.run(() => operator?.process(record))

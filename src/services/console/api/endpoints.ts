@@ -301,6 +301,10 @@ export const ENDPOINTS = {
     id: name,
     action: s.choice(['pause', 'resume', 'terminate']),
   }),
+  'sql/query/skip': command('Skip a failure at which a persistent query has halted', {
+    id: name,
+    failure: text,
+  }),
   // Whether read-only mode refuses it depends on the statements.
   'sql/run': {
     ...post('Run SQL, and stream its results', sql.sqlRunInput, sql.sqlRunEvent),

@@ -14,10 +14,14 @@ export const queryView = s.object({
   state: s.string,
   canTerminate: s.described('The query of a SOURCE TABLE ends only with its table.', s.boolean),
   problems: s.described('Why it does not advance now.', strings),
+  skips: s.described(
+    'The problems that SKIP ends.',
+    s.array(s.object({ id: s.string, of: s.choice(['record', 'value']), message: s.string })),
+  ),
   warnings: s.array(entry),
   pastErrors: s.array(entry),
   processingLog: s.array(entry),
-  withheld: s.described('Why those four are empty for this user.', stringOrNull),
+  withheld: s.described('Why those five are empty for this user.', stringOrNull),
   sections: s.described('The rest of EXPLAIN.', s.array(section)),
 })
 export type QueryView = s.Infer<typeof queryView>

@@ -42,7 +42,7 @@ const CONTROL_TIMEOUT_MS = 60_000
 const STATEMENTS_MAX = 1_000
 const READING = ['SELECT', 'PRINT', 'SHOW', 'LIST', 'DESCRIBE', 'EXPLAIN', ...SESSION_KEYWORDS]
 /** A statement without a keyword starts with a variable, which could be either. */
-const DESTRUCTIVE = ['DROP', 'TERMINATE', '']
+const DESTRUCTIVE = ['DROP', 'TERMINATE', 'SKIP', '']
 
 interface Shared {
   readonly slots: ScanSlots
@@ -147,6 +147,7 @@ function viewOf(query: QueryDescription, maySeeRecords: boolean): QueryView {
     problems: problems.map(({ message, server }) =>
       server === undefined ? message : `On ${server}: ${message}`,
     ),
+    skips: problems.flatMap(({ skip, message }) => (skip === undefined ? [] : { ...skip, message })),
     warnings: warnings
       .map(({ timestamp, message }) => ({ timestamp, message }))
       .sort((a, b) => a.timestamp - b.timestamp),
@@ -184,17 +185,23 @@ export function addSqlRoutes(router: Router, access: SqlAccess, shared: Shared):
       readCatalog(router, access, call.session, async (client, maySeeRecords) =>
         present(await fetchDescription(call, client), maySeeRecords),
       )
+  const control = async (ksql: string, session: Session): Promise<void> => {
+    router.refuseIfMasked('Running SQL')
+    const client = await access.forStatements(session)
+    await client
+      .statement({ ksql }, timeoutSignal(session.clock, CONTROL_TIMEOUT_MS))
+      .catch((error) => rethrow(error, client !== access.asConsole))
+  }
 
   add('sql', ({ session }) => readCatalog(router, access, session, fetchOverview))
   add('sql/query', describing(explanationOf))
   add('sql/query/status', describing(viewOf))
-  add('sql/query/control', async ({ input: { id, action }, session }) => {
-    router.refuseIfMasked('Running SQL')
-    const client = await access.forStatements(session)
-    await client
-      .statement({ ksql: `${action} ${quoted(id)};` }, timeoutSignal(session.clock, CONTROL_TIMEOUT_MS))
-      .catch((error) => rethrow(error, client !== access.asConsole))
-  })
+  add('sql/query/control', ({ input: { id, action }, session }) =>
+    control(`${action} ${quoted(id)};`, session),
+  )
+  add('sql/query/skip', ({ input: { id, failure }, session }) =>
+    control(`SKIP ${quoted(id)} '${failure.replaceAll("'", "''")}';`, session),
+  )
   add('sql/run', async (call) => {
     router.refuseIfMasked('Running SQL')
     const client = await access.forStatements(call.session)

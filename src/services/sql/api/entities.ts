@@ -121,6 +121,7 @@ const queryDescription = s.named(
         partition: s.optional(s.natural),
         offset: s.optional(s.natural),
         server: optionalText,
+        skip: s.optional(s.object({ id: s.string, of: s.choice(['record', 'value']) })),
       }),
     ),
     warnings: s.array(s.object({ timestamp: s.integer, kind: s.string, message: s.string })),

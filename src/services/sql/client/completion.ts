@@ -30,6 +30,7 @@ const STATEMENTS = [
   'SET',
   'SHOW',
   'SPOOL',
+  'SKIP',
   'TERMINATE',
   'UNDEFINE',
   'UNSET',

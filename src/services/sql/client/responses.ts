@@ -105,7 +105,12 @@ export interface QueryDescription {
   readonly ksqlHostQueryStatus: Readonly<Record<string, string>>
   readonly overriddenProperties: Readonly<Record<string, string>>
   readonly queryErrors: readonly { readonly timestamp: number; readonly errorMessage: string }[]
-  readonly problems?: readonly { readonly kind: string; readonly message: string; readonly server?: string }[]
+  readonly problems?: readonly {
+    readonly kind: string
+    readonly message: string
+    readonly server?: string
+    readonly skip?: { readonly id: string; readonly of: 'record' | 'value' }
+  }[]
   readonly warnings?: readonly { readonly timestamp: number; readonly message: string }[]
   readonly processingLog?: readonly { readonly timestamp: number; readonly message: string }[]
   readonly tasks?: readonly {

@@ -126,6 +126,15 @@ function sourceSections(source: SourceDescription): Section[] {
   ]
 }
 
+function skipSections({ id, problems = [] }: QueryDescription): Section[] {
+  const lines = problems.flatMap(({ skip }) =>
+    skip === undefined
+      ? []
+      : `SKIP ${id} '${skip.id}';  -- ${skip.of === 'record' ? 'leaves that record out of the results' : 'makes that value null'}`,
+  )
+  return lines.length === 0 ? [] : [{ title: 'To go on', lines }]
+}
+
 export function querySections(query: QueryDescription): Section[] {
   const { queryErrors, problems = [], warnings = [], processingLog = [], tasks = [] } = query
   const Time = ({ timestamp }: { timestamp: number }): string => timeOf(timestamp)
@@ -148,6 +157,7 @@ export function querySections(query: QueryDescription): Section[] {
         Reason: ({ message }) => oneLine(message),
       }),
     ),
+    ...skipSections(query),
     ...part('Warnings', table(warnings, { Time, Warning: ({ message }) => oneLine(message) })),
     ...part('Errors', table(queryErrors, { Time, Error: ({ errorMessage }) => oneLine(errorMessage) })),
     ...part('Processing log', table(processingLog, { Time, Message: ({ message }) => message })),

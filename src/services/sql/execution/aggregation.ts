@@ -1,4 +1,5 @@
 /** The aggregate step. A key's aggregate is one state per call. */
+import { messageOf } from '../../../common/errors.ts'
 import { type KGroupedStream, KStream, type KTable } from '../../../streams/dsl/fluent.ts'
 import type { TableOptions } from '../../../streams/operators/materialized.ts'
 import { transform } from '../../../streams/operators/stateless.ts'
@@ -7,7 +8,11 @@ import { compileAggregate } from '../expressions/calls.ts'
 import { compile } from '../expressions/compiler.ts'
 import type { AggregateFunction } from '../functions/definition.ts'
 import type { StepOf } from '../planner/plan.ts'
+import type { Call } from '../syntax/ast.ts'
+import { printExpression } from '../syntax/expressions.ts'
 import type { Row } from '../types/sql-types.ts'
+import { printValue } from '../types/text.ts'
+import { failValue } from './failures.ts'
 import { boundsOfKey, type Key, keyOfRow, rowOfKey } from './keys.ts'
 import { type Environment, guarded, projection, scopeOf } from './rows.ts'
 
@@ -15,20 +20,63 @@ export type States = unknown[]
 /** The arguments of each call. They are all that is repartitioned. */
 type Inputs = Row[]
 
+/** The state of a call that has missed a value. Its result is null from then on, because any other would be wrong. */
+const FAILED = '\0failed'
+
+/** An aggregator receives the key without its window. */
+function describeGroup(key: Key, { keyTypes }: StepOf<'aggregate'>): string {
+  const values = rowOfKey(key, { keyTypes, window: null })
+  return keyTypes.map((type, index) => printValue(values[index] ?? null, type)).join(', ')
+}
+
 export function aggregateFunctions(step: StepOf<'aggregate'>, environment: Environment) {
   const scope = scopeOf(step.input, environment)
-  const compiled = step.calls.map((call) => {
+  const compiled = step.calls.map((call, index) => {
     const definition = environment.functions.require(call.name) as AggregateFunction
-    const { inputs, accumulator } = compileAggregate(call, definition, environment.config, scope, compile)
-    return { accumulator, inputs: inputs.map(({ evaluate }) => guarded(evaluate, call, environment)) }
+    const type = step.columns[step.keyTypes.length + index]?.type
+    const { inputs, accumulator } = compileAggregate(
+      call,
+      definition,
+      environment.config,
+      scope,
+      compile,
+      type,
+    )
+    return {
+      accumulator,
+      inputs: inputs.map(({ evaluate }) => guarded(evaluate, call, step.input, environment)),
+    }
   })
 
+  const describe = (index: number, key: Key): string =>
+    `${printExpression(step.calls[index] as Call)} for the key ${describeGroup(key, step)}`
+  /** A change of a table cannot be left out, because the next one takes its value back. */
+  const fail = (index: number, key: Key, error: unknown, isHeld = false): null => {
+    const message = `Failed to evaluate ${describe(index, key)}: ${messageOf(error)}`
+    return failValue(environment, message, step.input.isTable || isHeld ? [] : undefined, 'aggregate')
+  }
   const applying =
     (method: 'add' | 'remove') =>
-    (_key: unknown, inputs: Inputs, states: States): States =>
-      compiled.map(({ accumulator }, index) =>
-        accumulator[method]?.(states[index], ...(inputs[index] as never[])),
-      )
+    (key: Key, inputs: Inputs, states: States): States =>
+      compiled.map(({ accumulator }, index) => {
+        try {
+          if (states[index] === FAILED) return FAILED
+          return accumulator[method]?.(states[index], ...(inputs[index] as never[]))
+        } catch (error) {
+          return fail(index, key, error) ?? FAILED
+        }
+      })
+  const resultsOf = (states: States, key: Row): Row =>
+    compiled.map(({ accumulator }, index) => {
+      try {
+        if (states[index] !== FAILED) return accumulator.result(states[index])
+        environment.report(`${describe(index, keyOfRow(key))} is null since it has failed`)
+        return null
+      } catch (error) {
+        return fail(index, keyOfRow(key), error, step.emitsFinal)
+      }
+    })
+
   return {
     inputsOf(row: Row): Inputs {
       scope.startRow()
@@ -37,14 +85,19 @@ export function aggregateFunctions(step: StepOf<'aggregate'>, environment: Envir
     initial: (): States => compiled.map(({ accumulator }) => accumulator.initial()),
     add: applying('add'),
     remove: applying('remove'),
-    merge: (_key: unknown, a: States, b: States): States =>
-      compiled.map(({ accumulator }, index) => accumulator.merge(a[index], b[index])),
+    merge: (key: Key, a: States, b: States): States =>
+      compiled.map(({ accumulator }, index) => {
+        try {
+          return a[index] === FAILED || b[index] === FAILED ? FAILED : accumulator.merge(a[index], b[index])
+        } catch (error) {
+          return fail(index, key, error) ?? FAILED
+        }
+      }),
     /** Turns what the step's store holds into the step's row. */
-    rowOf: (states: States, key: Key): Row => [
-      ...rowOfKey(key, step),
-      ...compiled.map(({ accumulator }, index) => accumulator.result(states[index])),
-      ...(step.window === null ? [] : boundsOfKey(key)),
-    ],
+    rowOf(states: States, key: Key): Row {
+      const group = rowOfKey(key, step)
+      return [...group, ...resultsOf(states, group), ...(step.window === null ? [] : boundsOfKey(key))]
+    },
   }
 }
 

@@ -3,7 +3,6 @@
 import type { RecordHeaders } from '../../../client/index.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { UTC } from '../../common/java/time-zone.ts'
-import type { Config } from '../catalog/declared-source.ts'
 import { columnsOf, type Source } from '../catalog/source.ts'
 import { EvaluationError } from '../errors.ts'
 import { BudgetError, RowBudget, VALUE_COST } from '../expressions/budget.ts'
@@ -14,21 +13,23 @@ import { mismatchOf } from '../formats/field-matching.ts'
 import type { ScalarFunction } from '../functions/definition.ts'
 import type { FunctionLibrary } from '../functions/library.ts'
 import { parseTimePattern } from '../functions/time-patterns.ts'
-import type { Step, StepOf } from '../planner/plan.ts'
+import { type Step, type StepOf, stepsOf } from '../planner/plan.ts'
 import type { Expression } from '../syntax/ast.ts'
-import { columnsIn, NULL_LITERAL, printExpression, sameExpression } from '../syntax/expressions.ts'
+import { columnsIn, NULL_LITERAL, printExpression, rewrite, sameExpression } from '../syntax/expressions.ts'
 import { quoteName, type Row, type SqlValue } from '../types/sql-types.ts'
 import { parseTimestamp } from '../types/text.ts'
+import {
+  asksForNulls,
+  type FailureEnvironment,
+  failValue,
+  haltsOnError,
+  hasStoredRows,
+  TimestampError,
+} from './failures.ts'
 import { boundsOfKey, type Key, keyOfRow, rowOfKey } from './keys.ts'
 
-/** A record that was skipped or probably `misread`, an expression or a write that `failed`, a row beyond its `budget`, or something else that affects the result. */
-export type ReportKind = 'unreadable' | 'misread' | 'failed' | 'budget' | 'input'
-
-export interface Environment {
+export interface Environment extends FailureEnvironment {
   readonly functions: FunctionLibrary
-  readonly config: Config
-  /** Receives each entry of the processing log. The kind defaults to `failed`. */
-  report(message: string, kind?: ReportKind): void
 }
 
 export interface InputRecord {
@@ -68,32 +69,60 @@ export interface RowScope extends Scope {
 }
 
 export function scopeOf(input: Step, environment: Environment, own = newBudget(environment)): RowScope {
-  const { functions, report } = environment
+  const { functions, config } = environment
   const shared = explosionBudgetOf(input, environment)
-  const startRow = shared === null ? () => own.refill() : () => {}
-  return { columns: input.columns, functions, report, budget: shared ?? own, startRow }
+  return {
+    columns: input.columns,
+    functions,
+    budget: shared ?? own,
+    isRunning: true,
+    report: haltsOnError(environment) ? undefined : environment.report,
+    allowsNonFinite: asksForNulls(config),
+    startRow: shared === null ? () => own.refill() : () => {},
+  }
 }
 
-/** A failure gives null, and an entry in the processing log. */
-export function guarded(evaluate: Evaluator, expression: Expression, { report }: Environment): Evaluator {
+/** The expression as it was written: with the keys and calls that the planner has replaced by columns of an aggregate. */
+function textOf(expression: Expression, input: Step): string {
+  const aggregates = stepsOf(input).filter((step) => step.kind === 'aggregate')
+  const written = new Map(
+    aggregates.flatMap(({ groupBy, calls, columns }) =>
+      [...groupBy, ...calls].map((part, index) => [columns[index]?.name, part] as const),
+    ),
+  )
+  return printExpression(
+    rewrite(expression, (part) => (part.kind === 'column' ? written.get(part.name) : undefined)),
+  )
+}
+
+/** A failure halts the task, or gives null. `input` is the step whose rows it evaluates, and `column` is where the value goes. */
+export function guarded(
+  evaluate: Evaluator,
+  expression: Expression,
+  input: Step,
+  environment: Environment,
+  column?: string,
+): Evaluator {
   if (expression.kind === 'column') return evaluate
-  const text = printExpression(expression)
+  let subject: string | undefined
   return (row) => {
     try {
       return evaluate(row)
     } catch (error) {
-      report(
-        `Failed to evaluate ${text}: ${messageOf(error)}`,
+      subject ??= textOf(expression, input) + (column === undefined ? '' : ` for column ${column}`)
+      return failValue(
+        environment,
+        `Failed to evaluate ${subject}: ${messageOf(error)}`,
+        hasStoredRows(input) ? row : undefined,
         error instanceof BudgetError ? 'budget' : 'failed',
       )
-      return null
     }
   }
 }
 
 export function evaluatorOf(expression: Expression, input: Step, environment: Environment): Evaluator {
   const scope = scopeOf(input, environment)
-  const evaluate = guarded(compile(expression, scope).evaluate, expression, environment)
+  const evaluate = guarded(compile(expression, scope).evaluate, expression, input, environment)
   return (row) => {
     scope.startRow()
     return evaluate(row)
@@ -104,9 +133,12 @@ export function projection(
   values: readonly Expression[],
   input: Step,
   environment: Environment,
+  columns: readonly Column[] = [],
 ): (row: Row) => Row {
   const scope = scopeOf(input, environment)
-  const evaluators = values.map((value) => guarded(compile(value, scope).evaluate, value, environment))
+  const evaluators = values.map((value, index) =>
+    guarded(compile(value, scope).evaluate, value, input, environment, columns[index]?.name),
+  )
   return (row) => {
     scope.startRow()
     return evaluators.map((evaluate) => evaluate(row))
@@ -172,8 +204,6 @@ export function inputReader(
   }
 }
 
-export class TimestampError extends EvaluationError {}
-
 /** Null if the source uses the record's own timestamp. A tombstone keeps that. */
 export function timestampReader(source: Source): ((record: InputRecord) => number) | null {
   if (source.timestamp === null) return null
@@ -197,13 +227,14 @@ export function timestampReader(source: Source): ((record: InputRecord) => numbe
 }
 
 /** Null if the budget does not cover the rows, which is reported once. */
-function withinBudget<Rows>(budget: RowBudget, { report }: Environment, build: () => Rows): Rows | null {
-  if (budget.isExhausted) return null
+function withinBudget<Rows>(budget: RowBudget, environment: Environment, build: () => Rows): Rows | null {
+  if (budget.isExhausted && !haltsOnError(environment)) return null
   try {
     return build()
   } catch (error) {
     if (!(error instanceof BudgetError)) throw error
-    report(`Dropped the remaining rows of a table function: ${error.message}`, 'budget')
+    if (haltsOnError(environment)) throw error
+    environment.report(`Dropped the remaining rows of a table function: ${error.message}`, 'budget')
     return null
   }
 }
@@ -214,7 +245,7 @@ export function flattening(step: StepOf<'flatten'>, environment: Environment): (
   const scope = scopeOf(step.input, environment, budget)
   const evaluators = step.calls.map((call) => {
     const definition = environment.functions.require(call.name) as ScalarFunction
-    return guarded(compileCall(call, definition, scope, compile).evaluate, call, environment)
+    return guarded(compileCall(call, definition, scope, compile).evaluate, call, step.input, environment)
   })
 
   const rowsOf = (row: Row): Row[] => {
@@ -264,7 +295,7 @@ export function rowFunction(
   environment: Environment,
 ): (row: Row) => Row | null {
   if (step.kind === 'project') {
-    const select = projection(step.values, step.input, environment)
+    const select = projection(step.values, step.input, environment, step.columns)
     const budget = explosionBudgetOf(step, environment)
     return budget === null ? select : explodedProjection(select, budget, environment)
   }

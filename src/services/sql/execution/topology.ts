@@ -4,11 +4,9 @@ import type { Serializer, Topic } from '../../../client/index.ts'
 import { partitionOfKey } from '../../../client/internal.ts'
 import { StreamsBuilder } from '../../../streams/dsl/builder.ts'
 import type { KStream, KTable } from '../../../streams/dsl/fluent.ts'
-import { FutureTimestampError, type RecordError, RefusedWriteError } from '../../../streams/errors.ts'
 import type { Windowed } from '../../../streams/record.ts'
 import type { AsOf } from '../../../streams/state/history-store.ts'
 import type { Drops } from '../../../streams/tasks/drops.ts'
-import type { FailureAction } from '../../../streams/tasks/failures.ts'
 import type { Topology } from '../../../streams/topology/topology.ts'
 import type { Source } from '../catalog/source.ts'
 import type { SchemaStore } from '../formats/schema-store.ts'
@@ -16,6 +14,7 @@ import { openReader } from '../formats/serializers.ts'
 import { isOrderedAggregate, type Plan, type Step, type StepOf, stepsOf } from '../planner/plan.ts'
 import type { Row, SqlValue } from '../types/sql-types.ts'
 import { aggregateStream, aggregateTable } from './aggregation.ts'
+import { TimestampError, throwsOnInvalidTimestamps } from './failures.ts'
 import { type Key, keyOfRow, keySerializer, rowOfKey } from './keys.ts'
 import {
   baseOf,
@@ -27,7 +26,6 @@ import {
   inputReader,
   rekeying,
   rowFunction,
-  TimestampError,
   timestampReader,
 } from './rows.ts'
 import { readableTopic, recordValue, writableTopic } from './topics.ts'
@@ -223,10 +221,6 @@ function joinerOf(
   ]
 }
 
-function throwsOnInvalidTimestamps({ config }: Environment): boolean {
-  return config.get('ksql.timestamp.throw.on.invalid') === 'true'
-}
-
 async function writeTo(
   rows: RowStream,
   root: Step,
@@ -264,24 +258,6 @@ async function writeTo(
           count,
         )
   stamped.to(topic, { partitioner })
-}
-
-function maySkip({ stage, cause }: RecordError, environment: Environment): boolean {
-  const { config } = environment
-  if (cause instanceof RefusedWriteError) return config.get('ksql.fail.on.production.error') === 'false'
-  if (stage !== 'decode') return false
-  if (cause instanceof TimestampError || cause instanceof FutureTimestampError)
-    return !throwsOnInvalidTimestamps(environment)
-  return config.get('ksql.fail.on.deserialization.error') !== 'true'
-}
-
-/** For a record that is at fault. By default, one that cannot be read is logged and skipped, as in ksqlDB. Any other halts its task. */
-export function failurePolicy(environment: Environment): (error: RecordError) => FailureAction {
-  return (error) => {
-    if (!maySkip(error, environment)) return 'halt'
-    environment.report(error.message, error.stage === 'decode' ? 'unreadable' : 'failed')
-    return 'skip'
-  }
 }
 
 /** `consume` receives the results of a push query. */

@@ -1,4 +1,4 @@
-/** The arithmetic operators. INT and BIGINT wrap around, as in Java. */
+/** The arithmetic operators. A result that does not fit its type is an error. */
 import { Decimal } from '../../../serde/values.ts'
 import { EvaluationError, SqlError } from '../errors.ts'
 import type { ArithmeticOperator } from '../syntax/ast.ts'
@@ -9,6 +9,7 @@ import {
   multiplyDecimals,
   subtractDecimals,
 } from '../types/decimals.ts'
+import { checkedBigint, checkedDouble, checkedInteger, overflow, underflow } from '../types/ranges.ts'
 import {
   asDecimalType,
   type DecimalType,
@@ -19,7 +20,7 @@ import {
   type SqlValue,
   wideningSteps,
 } from '../types/sql-types.ts'
-import { type Compiled, cast } from './compiled.ts'
+import { type Compiled, cast, type Scope } from './compiled.ts'
 
 type Operations<T> = Readonly<Record<ArithmeticOperator, (a: T, b: T) => T>>
 
@@ -28,26 +29,49 @@ function nonZero<T extends number | bigint>(divisor: T): T {
   return divisor
 }
 
+/** A product above 2^53 has lost digits, which the error must not show. */
+function multiplyIntegers(a: number, b: number): number {
+  const product = a * b
+  return (product | 0) === product ? product | 0 : overflow(BigInt(a) * BigInt(b), 'INTEGER')
+}
+
+function multiplyDoubles(a: number, b: number): number {
+  const product = a * b
+  return product === 0 && a !== 0 && b !== 0 ? underflow() : checkedDouble(product, a, b)
+}
+
+function divideDoubles(a: number, b: number): number {
+  const quotient = a / (Number.isNaN(a) ? b : nonZero(b))
+  return quotient === 0 && a !== 0 && Number.isFinite(b) ? underflow() : checkedDouble(quotient, a, b)
+}
+
 const INTEGERS: Operations<number> = {
-  '+': (a, b) => (a + b) | 0,
-  '-': (a, b) => (a - b) | 0,
-  '*': Math.imul,
-  '/': (a, b) => (a / nonZero(b)) | 0,
+  '+': (a, b) => checkedInteger(a + b),
+  '-': (a, b) => checkedInteger(a - b),
+  '*': multiplyIntegers,
+  '/': (a, b) => checkedInteger(Math.trunc(a / nonZero(b))),
   '%': (a, b) => (a % nonZero(b)) | 0,
 }
+const BIGINTS: Operations<bigint> = {
+  '+': (a, b) => checkedBigint(a + b),
+  '-': (a, b) => checkedBigint(a - b),
+  '*': (a, b) => checkedBigint(a * b),
+  '/': (a, b) => checkedBigint(a / nonZero(b)),
+  '%': (a, b) => a % nonZero(b),
+}
 const DOUBLES: Operations<number> = {
+  '+': (a, b) => checkedDouble(a + b, a, b),
+  '-': (a, b) => checkedDouble(a - b, a, b),
+  '*': multiplyDoubles,
+  '/': divideDoubles,
+  '%': (a, b) => a % nonZero(b),
+}
+const UNCHECKED_DOUBLES: Operations<number> = {
   '+': (a, b) => a + b,
   '-': (a, b) => a - b,
   '*': (a, b) => a * b,
   '/': (a, b) => a / b,
   '%': (a, b) => a % b,
-}
-const BIGINTS: Operations<bigint> = {
-  '+': (a, b) => BigInt.asIntN(64, a + b),
-  '-': (a, b) => BigInt.asIntN(64, a - b),
-  '*': (a, b) => BigInt.asIntN(64, a * b),
-  '/': (a, b) => BigInt.asIntN(64, a / nonZero(b)),
-  '%': (a, b) => a % nonZero(b),
 }
 
 /** The result's precision holds every possible value. */
@@ -78,14 +102,20 @@ function binary(
   }
 }
 
-export function compileArithmetic(operator: ArithmeticOperator, left: Compiled, right: Compiled): Compiled {
+export function compileArithmetic(
+  operator: ArithmeticOperator,
+  left: Compiled,
+  right: Compiled,
+  scope: Scope,
+): Compiled {
   if (operator === '+' && left.type.kind === 'STRING' && right.type.kind === 'STRING')
     return binary(left.type, left, right, (a: string, b: string) => a + b)
   if (!isNumeric(left.type) || !isNumeric(right.type))
     throw new SqlError(`There is no operator ${printType(left.type)} ${operator} ${printType(right.type)}`)
   const type = wideningSteps(left.type.kind, right.type.kind) > 0 ? right.type : left.type
   if (type.kind !== 'DECIMAL') {
-    const operations = type.kind === 'INTEGER' ? INTEGERS : type.kind === 'BIGINT' ? BIGINTS : DOUBLES
+    const doubles = scope.allowsNonFinite ? UNCHECKED_DOUBLES : DOUBLES
+    const operations = type.kind === 'INTEGER' ? INTEGERS : type.kind === 'BIGINT' ? BIGINTS : doubles
     return binary(type, cast(left, type), cast(right, type), operations[operator])
   }
 
@@ -106,8 +136,8 @@ export function compileNegation({ type, evaluate }: Compiled): Compiled {
   if (!isNumeric(type)) throw new SqlError(`There is no operator - ${printType(type)}`)
   const negate = (value: SqlValue): SqlValue => {
     if (value instanceof Decimal) return new Decimal(-value.unscaled, value.scale)
-    if (typeof value === 'bigint') return BigInt.asIntN(64, -value)
-    return value === null ? null : type.kind === 'INTEGER' ? -value | 0 : -value
+    if (typeof value === 'bigint') return checkedBigint(-value)
+    return value === null ? null : type.kind === 'INTEGER' ? checkedInteger(-value) : -value
   }
   return { type, evaluate: (row) => negate(evaluate(row)) }
 }

@@ -5,6 +5,7 @@ import type {
   Accumulator,
   AggregateFunction,
   CallSite,
+  Implementation,
   ScalarFunction,
   ScalarOverload,
 } from '../functions/definition.ts'
@@ -20,7 +21,8 @@ import {
 } from '../functions/signature.ts'
 import type { Call, Lambda } from '../syntax/ast.ts'
 import { columnsIn, partsOf, printExpression } from '../syntax/expressions.ts'
-import { printType, type Row, type SqlType, type SqlValue, typesIn } from '../types/sql-types.ts'
+import { checkedDouble } from '../types/ranges.ts'
+import { isNumeric, printType, type Row, type SqlType, type SqlValue, typesIn } from '../types/sql-types.ts'
 import { BudgetError } from './budget.ts'
 import { type Compile, type Compiled, cast, type Scope } from './compiled.ts'
 
@@ -126,7 +128,7 @@ function resolve<Chosen extends Overload>(
   return { overload, parameters, operands, types, result, world: scope.functions.world, budget: scope.budget }
 }
 
-/** Undefined if it fails. Then it is null in every row, and the function that encloses it may expect that. */
+/** Undefined if it fails. TRY may expect that. */
 function tryConstant({ evaluate }: Compiled): SqlValue | undefined {
   try {
     return evaluate([])
@@ -152,19 +154,43 @@ function checkConstants(call: Call, { overload, parameters, operands }: Resolved
   }
 }
 
+function withFiniteResult(run: Implementation): Implementation {
+  return (...values) => {
+    const result = run(...values)
+    return typeof result === 'number' ? checkedDouble(result, ...values) : result
+  }
+}
+
 /** A table function evaluates to the array of its rows, or to null for none. */
 export function compileCall(
   call: Call,
-  { overloads }: ScalarFunction,
+  { overloads, catchesFailures }: ScalarFunction,
   scope: Scope,
   compile: Compile,
 ): Compiled {
-  const resolved = resolve(call, overloads, scope, compile)
+  const resolved = resolve(
+    call,
+    overloads,
+    catchesFailures ? { ...scope, report: undefined } : scope,
+    compile,
+  )
   const { overload, operands } = resolved
   const { budget } = scope
-  if (scope.report === undefined) checkConstants(call, resolved)
+  if (!scope.isRunning) checkConstants(call, resolved)
 
-  const run = overload.create(resolved)
+  const created = overload.create(resolved)
+  if (overload.isLazy) {
+    const evaluators = operands.map(({ evaluate }) => evaluate)
+    return {
+      type: resolved.result,
+      evaluate: (row) => budget.spendOn(created(evaluators as never, row as never)),
+    }
+  }
+
+  // The arguments of other functions, such as ARRAY_MAX, can hold an infinity inside.
+  const checksResult =
+    !scope.allowsNonFinite && resolved.result.kind === 'DOUBLE' && resolved.types.every(isNumeric)
+  const run = checksResult ? withFiniteResult(created) : created
   return {
     type: resolved.result,
     evaluate(row) {
@@ -191,14 +217,17 @@ export interface CompiledAggregate {
   readonly accumulator: Accumulator<unknown>
 }
 
+/** `storedType` is the type of the result in a stored plan, which a later release keeps. */
 export function compileAggregate(
   call: Call,
   { overloads }: AggregateFunction,
   config: ReadonlyMap<string, string>,
   scope: Scope,
   compile: Compile,
+  storedType?: SqlType,
 ): CompiledAggregate {
   const resolved = resolve(call, overloads, scope, compile)
+  const result = storedType ?? resolved.result
   const isConstant = (index: number): boolean => resolved.parameters[index]?.isConstant ?? false
   for (const [index, operand] of call.operands.entries())
     if (isConstant(index) && columnsIn(operand).length > 0)
@@ -210,8 +239,8 @@ export function compileAggregate(
     .filter((_, index) => isConstant(index))
     .map(({ evaluate }) => evaluate([]))
   return {
-    type: resolved.result,
+    type: result,
     inputs: resolved.operands.filter((_, index) => !isConstant(index)),
-    accumulator: resolved.overload.create({ ...resolved, constants, config }),
+    accumulator: resolved.overload.create({ ...resolved, result, constants, config }),
   }
 }

@@ -123,9 +123,8 @@ function isAssignable(from: SqlType, to: SqlType): boolean {
   if (from.kind === 'MAP' && to.kind === 'MAP')
     return isAssignable(from.key, to.key) && isAssignable(from.value, to.value)
   if (from.kind === 'STRUCT' && to.kind === 'STRUCT')
-    // As in ksqlDB, a field that the column does not declare is dropped.
     return from.fields.every((field) =>
-      to.fields.every(({ name, type }) => name !== field.name || isAssignable(field.type, type)),
+      to.fields.some(({ name, type }) => name === field.name && isAssignable(field.type, type)),
     )
   return isNumeric(from) && isNumeric(to) ? widerNumber(from, to).kind === to.kind : from.kind === to.kind
 }

@@ -26,11 +26,12 @@ export interface Scope {
   readonly columns: readonly Column[]
   readonly functions: FunctionLibrary
   readonly budget: RowBudget
-  /**
-   * Set for a query that runs: a function that fails gives null, so that COALESCE can fall back. Without it, a statement is being
-   * planned: the failure is thrown, and constant arguments are checked.
-   */
-  readonly report?: (message: string) => void
+  /** Otherwise a statement is being planned, and constant arguments are checked. */
+  readonly isRunning?: boolean
+  /** If set, a function that fails gives null, so that COALESCE can fall back. Otherwise the failure is thrown. */
+  readonly report?: ((message: string) => void) | undefined
+  /** An operation on finite DOUBLEs may give an infinity or NaN, as in ksqlDB. */
+  readonly allowsNonFinite?: boolean
   /** The parameters of the enclosing lambdas. */
   readonly variables?: ReadonlyMap<string, Compiled>
 }

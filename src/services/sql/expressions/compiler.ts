@@ -93,7 +93,7 @@ function compileOperator({ operator, operands }: Of<'operator'>, scope: Scope): 
     case '*':
     case '/':
     case '%':
-      return compileArithmetic(operator, compile(first, scope), compile(second, scope))
+      return compileArithmetic(operator, compile(first, scope), compile(second, scope), scope)
     case 'NEGATE':
       return compileNegation(compile(first, scope))
     case 'AND':

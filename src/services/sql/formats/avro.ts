@@ -11,14 +11,14 @@ import {
   BYTES,
   DATE,
   DOUBLE,
-  decimalType,
   INTEGER,
   type SqlType,
   STRING,
   TIME,
   TIMESTAMP,
 } from '../types/sql-types.ts'
-import { countOf, MEANINGS } from './connect-types.ts'
+import { countOfTimestamp, timestampOfCount } from '../types/temporal.ts'
+import { countOf, decimalShape, MEANINGS } from './connect-types.ts'
 import { DEBEZIUM_TYPES, mapShape, type Shape } from './shape.ts'
 
 export const AVRO_NAMESPACE = 'io.confluent.ksql.avro_schemas'
@@ -79,8 +79,7 @@ function unionShape(union: UnionType): Shape {
 
 function leafShape(type: Exclude<AvroType, { kind: 'union' | 'array' | 'map' | 'record' }>): Shape {
   const logical = logicalTypeOf(type)
-  if (logical?.kind === 'decimal')
-    return { kind: 'leaf', type: decimalType(logical.precision, logical.scale) }
+  if (logical?.kind === 'decimal') return decimalShape(logical.precision, logical.scale)
   if (logical?.kind === 'timestamp') {
     // An inferred TIMESTAMP would drop microseconds.
     const isMs = logical.nanosPerUnit === 1_000_000n
@@ -88,7 +87,10 @@ function leafShape(type: Exclude<AvroType, { kind: 'union' | 'array' | 'map' | '
       kind: 'leaf',
       type: isMs ? TIMESTAMP : BIGINT,
       meaning: isMs ? undefined : countOf(TIMESTAMP, 1_000_000n / logical.nanosPerUnit),
-      decode: ({ epochNanos }: Timestamp) => (isMs ? Number : BigInt)(epochNanos / logical.nanosPerUnit),
+      decode: ({ epochNanos }: Timestamp) =>
+        (isMs ? timestampOfCount : BigInt)(epochNanos / logical.nanosPerUnit),
+      encode: (value: number | bigint) =>
+        new Timestamp((typeof value === 'number' ? countOfTimestamp(value) : value) * logical.nanosPerUnit),
     }
   }
   const name = type.kind === 'int' ? type.properties.logicalType : undefined

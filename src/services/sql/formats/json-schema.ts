@@ -10,14 +10,13 @@ import {
   BYTES,
   DATE,
   DOUBLE,
-  decimalType,
   INTEGER,
   type SqlType,
   STRING,
   TIME,
   TIMESTAMP,
 } from '../types/sql-types.ts'
-import { CONNECT_PREFIX as LOGICAL, MEANINGS } from './connect-types.ts'
+import { decimalShape, CONNECT_PREFIX as LOGICAL, MEANINGS } from './connect-types.ts'
 import { DEBEZIUM_TYPES, mapShape, type Shape } from './shape.ts'
 
 interface Schema {
@@ -43,9 +42,7 @@ const TITLES: ReadonlyMap<unknown, SqlType> = new Map([
 ])
 
 function leafType(schema: Schema, type: string | undefined): SqlType {
-  const { title, 'connect.type': connectType = '', 'connect.parameters': parameters = {} } = schema
-  if (title === `${LOGICAL}Decimal`)
-    return decimalType(Number(parameters['connect.decimal.precision'] ?? 64), Number(parameters.scale ?? 0))
+  const { title, 'connect.type': connectType = '' } = schema
   const titled = TITLES.get(title)
   if (titled !== undefined) return titled
 
@@ -93,6 +90,10 @@ export function jsonSchemaShape(text: string, dependencies: readonly Dependency[
     const type = types.length === 1 ? types[0] : undefined
     if (type === 'array')
       return { kind: 'array', item: inner(schema.items), isMap: schema['connect.type'] === 'map' }
+    if (schema.title === `${LOGICAL}Decimal`) {
+      const { scale = 0, 'connect.decimal.precision': precision = 64 } = schema['connect.parameters'] ?? {}
+      return decimalShape(Number(precision), Number(scale))
+    }
     const meaning = MEANINGS.get(schema.title)
     if (type !== 'object') return { kind: 'leaf', type: leafType(schema, type), meaning }
     if (schema.properties === undefined)

@@ -1,10 +1,12 @@
 /** The formats JSON, JSON_SR and JSON_CONNECT. A record that has a schema is read in that schema's units. */
 import { isFramed, readFrame } from '../../../serde/framing.ts'
 import { isJsonObject, type Json, JsonNumber } from '../../../serde/json.ts'
-import { EvaluationError } from '../errors.ts'
+import { EvaluationError, inColumn } from '../errors.ts'
 import { jsonReader, readJson, rowJsonReader, rowParser } from '../types/json-readers.ts'
 import { jsonWriter, objectWriter } from '../types/json-writers.ts'
 import { type Field, isNested, type Row, type SqlType } from '../types/sql-types.ts'
+import { printCount } from '../types/temporal.ts'
+import { decodeText } from '../types/text.ts'
 import { envelopeReader, envelopeWriter } from './envelope.ts'
 import { eventTimeField, noteIfUnmatched, soleKeyField } from './field-matching.ts'
 import { type RowLayout, type RowSerializer, refuseTypes, wrappingOf } from './format.ts'
@@ -24,10 +26,11 @@ function leafAdapter(shape: Shape, type: SqlType): Adapter | null {
   const meaning = isDecimal && type.kind !== 'BYTES' ? shape.meaning : meaningFor(shape, type)
   if (meaning === undefined) return null
   const readStored = jsonReader(inferType(shape, true))
-  return (json) =>
-    isDecimal && json instanceof JsonNumber
-      ? json
-      : new JsonNumber(String(meaning.decode?.(readStored(json) as never)))
+  return (json) => {
+    if (isDecimal && json instanceof JsonNumber) return json
+    const value = meaning.decode?.(readStored(json) as never)
+    return new JsonNumber(typeof value === 'number' ? printCount(value) : String(value))
+  }
 }
 
 /** Rewrites the values that have a meaning as plain JSON has them. Null if there are none. */
@@ -59,7 +62,11 @@ function adapterOf(shape: Shape, type: SqlType): Adapter | null {
   return (json) => {
     if (!isJsonObject(json)) return json
     for (const [name, adapt] of adapters)
-      if (Object.hasOwn(json, name)) json[name] = adapt(json[name] ?? null)
+      try {
+        if (Object.hasOwn(json, name)) json[name] = adapt(json[name] ?? null)
+      } catch (error) {
+        throw inColumn(name, error)
+      }
     return json
   }
 }
@@ -122,9 +129,9 @@ export function jsonSerializer(layout: RowLayout): RowSerializer {
   return {
     serialize: (row) => Buffer.from(writeValue ? writeValue(row?.[0] ?? null) : writeRow(row as Row)),
     deserialize(bytes) {
-      if (!isFramed(bytes)) return readText(bytes.toString())
+      if (!isFramed(bytes)) return readText(decodeText(bytes))
       try {
-        return readPlain(readFrame(bytes).payload.toString())
+        return readPlain(decodeText(readFrame(bytes).payload))
       } catch (cause) {
         if (!(cause instanceof SyntaxError)) throw cause
         throw new EvaluationError(

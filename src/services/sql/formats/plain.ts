@@ -1,17 +1,11 @@
 /** The formats that need no schema: KAFKA, DELIMITED and NONE. */
 import { parse } from 'csv-parse/sync'
 import { JsonNumber } from '../../../serde/json.ts'
-import { EvaluationError, SqlError } from '../errors.ts'
+import { EvaluationError, inColumn, SqlError } from '../errors.ts'
 import { jsonReader } from '../types/json-readers.ts'
-import {
-  type Field,
-  isNested,
-  isTemporal,
-  type Row,
-  type SqlType,
-  type SqlValue,
-} from '../types/sql-types.ts'
-import { parseBoolean, printValue } from '../types/text.ts'
+import { type Field, isNested, isTemporal, type Row, type SqlValue } from '../types/sql-types.ts'
+import { countOfTimestamp, printCount, timestampOfCount } from '../types/temporal.ts'
+import { decodeText, printValue, requireBoolean } from '../types/text.ts'
 import { type Format, type RowSerializer, refuseTypes } from './format.ts'
 
 interface Primitive {
@@ -57,10 +51,10 @@ const PRIMITIVES: Readonly<Record<string, Primitive>> = {
   ),
   TIMESTAMP: fixedSize<number>(
     8,
-    (bytes, value) => bytes.writeBigInt64BE(BigInt(value)),
-    (bytes) => Number(bytes.readBigInt64BE()),
+    (bytes, value) => bytes.writeBigInt64BE(countOfTimestamp(value)),
+    (bytes) => timestampOfCount(bytes.readBigInt64BE()),
   ),
-  STRING: { write: (text: string) => Buffer.from(text), read: (bytes) => bytes.toString() },
+  STRING: { write: (text: string) => Buffer.from(text), read: decodeText },
   BYTES: { write: (bytes: Buffer) => bytes, read: (bytes) => Buffer.from(bytes) },
 }
 
@@ -72,24 +66,52 @@ export function kafkaSerializer(format: Format, fields: readonly Field[]): RowSe
     throw new SqlError(
       `The format KAFKA holds one column, but there are ${fields.length}. Use another format, such as JSON.`,
     )
-  const { write, read } = PRIMITIVES[fields[0]?.type.kind ?? ''] as Primitive
-  return { serialize: (row) => write(row?.[0] as never), deserialize: (bytes) => [read(bytes)] }
+  const { name, type } = fields[0] as Field
+  const { write, read } = PRIMITIVES[type.kind] as Primitive
+  return {
+    serialize: (row) => write(row?.[0] as never),
+    deserialize(bytes) {
+      try {
+        return [read(bytes)]
+      } catch (error) {
+        throw inColumn(name, error)
+      }
+    },
+  }
 }
 
-function cellReader(type: SqlType): (text: string) => SqlValue {
+function cellReader({ name, type }: Field): (text: string) => SqlValue {
   const read = jsonReader(type)
-  if (type.kind === 'BOOLEAN') return (text) => parseBoolean(text) ?? false
-  return isTemporal(type) || type.kind === 'DECIMAL' ? (text) => read(new JsonNumber(text)) : read
+  const isNumber = isTemporal(type) || type.kind === 'DECIMAL'
+  return (text) => {
+    try {
+      return type.kind === 'BOOLEAN' ? requireBoolean(text) : read(isNumber ? new JsonNumber(text) : text)
+    } catch (error) {
+      throw inColumn(name, error)
+    }
+  }
+}
+
+function parseLine(text: string, delimiter: string): string[] {
+  const [cells = [], next] = parse(text, {
+    delimiter,
+    relax_quotes: true,
+    relax_column_count: true,
+    skip_empty_lines: true,
+    to: 2,
+  })
+  if (next !== undefined) throw new EvaluationError('Expected one line, but found several')
+  return cells
 }
 
 export function delimitedSerializer(format: Format, fields: readonly Field[]): RowSerializer {
   refuseTypes(format, fields, 'ARRAY, MAP and STRUCT', isNested)
   const { delimiter = ',' } = format
-  const readers = fields.map(({ type }) => cellReader(type))
+  const readers = fields.map(cellReader)
   const printCell = (value: SqlValue, index: number): string => {
     if (value === null) return ''
     const { type } = fields[index] as Field
-    const text = isTemporal(type) ? String(value) : printValue(value, type)
+    const text = isTemporal(type) ? printCount(value as number) : printValue(value, type)
     // The rules of Commons CSV, so that a key has the same bytes, and partition, as with ksqlDB.
     const needsQuotes =
       text.includes(delimiter) ||
@@ -100,10 +122,8 @@ export function delimitedSerializer(format: Format, fields: readonly Field[]): R
   return {
     serialize: (row) => Buffer.from((row as Row).map(printCell).join(delimiter)),
     deserialize(bytes) {
-      const text = bytes.toString()
-      const cells = /["\r\n]/.test(text)
-        ? (parse(text, { delimiter, relax_quotes: true, to: 1 })[0] ?? [])
-        : text.split(delimiter)
+      const text = decodeText(bytes)
+      const cells = /["\r\n]/.test(text) ? parseLine(text, delimiter) : text.split(delimiter)
       if (cells.length !== fields.length)
         throw new EvaluationError(`Expected ${fields.length} fields, but found ${cells.length}`)
       return readers.map((read, index) => (cells[index] === '' ? null : read(cells[index] as string)))

@@ -4,7 +4,7 @@ import type { ProtobufCodec } from '../../../serde/protobuf/codec.ts'
 import { parametersOf } from '../../../serde/protobuf/confluent-options.ts'
 import { is64Bit } from '../../../serde/protobuf/from-message.ts'
 import type { Codec } from '../../../serde/schema.ts'
-import type { Timestamp } from '../../../serde/values.ts'
+import { Timestamp } from '../../../serde/values.ts'
 import { DAY_MS, epochDayOf } from '../../common/java/time-zone.ts'
 import { SqlError } from '../errors.ts'
 import {
@@ -13,7 +13,6 @@ import {
   BYTES,
   DATE,
   DOUBLE,
-  decimalType,
   type Field,
   INTEGER,
   quoteName,
@@ -22,6 +21,8 @@ import {
   TIME,
   TIMESTAMP,
 } from '../types/sql-types.ts'
+import { checkedDate, countOfTimestamp, timestampOfCount } from '../types/temporal.ts'
+import { decimalShape, MEANINGS } from './connect-types.ts'
 import type { Format } from './format.ts'
 import { mapShape, type Shape, type ShapeField } from './shape.ts'
 
@@ -30,8 +31,7 @@ type Fields = Record<string, unknown>
 const leaf = (type: SqlType): Shape => ({ kind: 'leaf', type })
 
 function scalarShape(scalar: ScalarType): Shape {
-  if (is64Bit(scalar))
-    return { ...leaf(BIGINT), decode: (value: bigint | string) => BigInt.asIntN(64, BigInt(value)) }
+  if (is64Bit(scalar)) return { ...leaf(BIGINT), decode: BigInt }
   if (scalar === ScalarType.UINT32 || scalar === ScalarType.FIXED32)
     return { ...leaf(BIGINT), decode: BigInt, encode: Number }
   if (scalar === ScalarType.FLOAT || scalar === ScalarType.DOUBLE)
@@ -47,13 +47,15 @@ function scalarShape(scalar: ScalarType): Shape {
 const TIME_SHAPES: Readonly<Record<string, Shape>> = {
   'google.protobuf.Timestamp': {
     ...leaf(TIMESTAMP),
-    decode: (value: Timestamp) => value.toDate().getTime(),
-    encode: (ms: number) => new Date(ms),
+    // In microseconds, the infinities of both units are at or beyond the bounds of 64 bits.
+    decode: ({ epochNanos }: Timestamp) =>
+      timestampOfCount(epochNanos / 1_000n - (epochNanos % 1_000n < 0n ? 1n : 0n), 1_000n),
+    encode: (ms: number) => new Timestamp(countOfTimestamp(ms) * 1_000_000n),
   },
   'google.type.Date': {
     ...leaf(DATE),
     decode: ({ year, month, day }: Record<'year' | 'month' | 'day', number>) =>
-      epochDayOf(year, month || 1, day || 1),
+      checkedDate(epochDayOf(year, month || 1, day || 1)),
     encode(days: number) {
       const date = new Date(days * DAY_MS)
       return { year: date.getUTCFullYear(), month: date.getUTCMonth() + 1, day: date.getUTCDate() }
@@ -64,24 +66,24 @@ const TIME_SHAPES: Readonly<Record<string, Shape>> = {
     decode: ({ hours, minutes, seconds, nanos }: Record<'hours' | 'minutes' | 'seconds' | 'nanos', number>) =>
       ((hours * 60 + minutes) * 60 + seconds) * 1_000 + Math.floor(nanos / 1e6),
     encode: (ms: number) => ({
-      hours: Math.floor(ms / 3_600_000),
-      minutes: Math.floor(ms / 60_000) % 60,
-      seconds: Math.floor(ms / 1_000) % 60,
+      hours: Math.trunc(ms / 3_600_000),
+      minutes: Math.trunc(ms / 60_000) % 60,
+      seconds: Math.trunc(ms / 1_000) % 60,
       nanos: (ms % 1_000) * 1e6,
     }),
   },
 }
 
-function decimalShape(field: DescField): Shape {
+function decimalOf(field: DescField): Shape {
   const { precision = 64, scale = 0 } = parametersOf(field)
-  return leaf(decimalType(Number(precision), Number(scale)))
+  return decimalShape(Number(precision), Number(scale))
 }
 
 function itemShape(field: DescField): Shape {
   const { message } = field
   if (message === undefined)
     return field.enum ? { ...leaf(STRING), decode: String } : scalarShape(field.scalar as ScalarType)
-  if (message.typeName === 'confluent.type.Decimal') return decimalShape(field)
+  if (message.typeName === 'confluent.type.Decimal') return decimalOf(field)
   if (message.file.name !== 'google/protobuf/wrappers')
     return TIME_SHAPES[message.typeName] ?? messageShape(message)
   const inner = scalarShape(message.fields[0]?.scalar as ScalarType)
@@ -101,6 +103,8 @@ function fieldShape(field: DescField): ShapeField {
   return { name, shape: field.fieldKind === 'list' ? { kind: 'array', item, isMap } : item }
 }
 
+const VARIABLE_SCALE_FIELDS = `scale ${ScalarType.INT32},value ${ScalarType.BYTES}`
+
 /** A oneof is a struct, named by its name and its position. */
 function messageShape(message: DescMessage): Shape {
   const oneofs = message.oneofs.map(({ name, fields }, index) => ({ name: `${name}_${index}`, fields }))
@@ -113,7 +117,11 @@ function messageShape(message: DescMessage): Shape {
     ),
     ...message.fields.filter(({ oneof }) => oneof === undefined).map((field) => fieldShape(field)),
   ]
-  if (oneofs.length === 0) return { kind: 'struct', fields }
+  // Connect's converter drops the name of Debezium's struct. The meaning applies only to a column that is no struct.
+  const isDecimal =
+    message.fields.map(({ name, scalar }) => `${name} ${scalar}`).join() === VARIABLE_SCALE_FIELDS
+  const meaning = isDecimal ? MEANINGS.get('io.debezium.data.VariableScaleDecimal') : undefined
+  if (oneofs.length === 0) return { kind: 'struct', fields, meaning }
   return {
     kind: 'struct',
     fields,

@@ -8,6 +8,7 @@ import { EvaluationError, SqlError } from '../errors.ts'
 import { readJson } from '../types/json-readers.ts'
 import { jsonWriter } from '../types/json-writers.ts'
 import { type Field, printField, type Row, type SqlType, typesIn } from '../types/sql-types.ts'
+import { decodeText } from '../types/text.ts'
 import { avroSchemaText, avroShape } from './avro.ts'
 import { eventTimeField, noteIfUnmatched, soleKeyField } from './field-matching.ts'
 import {
@@ -184,7 +185,7 @@ async function jsonDecoder(
     if (!hasOtherUnits(layout, shape) && !soleKeyField(layout, shape) && !eventTimeField(layout, shape))
       return null
     const read = schemaJsonReader(layout, shape)
-    return (payload) => read(readJson(payload.toString()))
+    return (payload) => read(readJson(decodeText(payload)))
   } catch (error) {
     if (error instanceof SqlError) return null
     throw error

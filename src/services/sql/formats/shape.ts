@@ -2,14 +2,16 @@
 
 import { withBlame } from '../../../common/failures.ts'
 import { javaFloat } from '../../../common/java-number.ts'
-import { EvaluationError, SqlError } from '../errors.ts'
+import { EvaluationError, inColumn, SqlError } from '../errors.ts'
 import { NESTING_MAX, TYPE_SIZE_MAX } from '../limits.ts'
 import { assignmentOf } from '../types/casts.ts'
 import type { Spelling } from '../types/json-writers.ts'
+import { checkedBigint } from '../types/ranges.ts'
 import {
   arrayType,
   DATE,
   type Field,
+  isTemporal,
   mapType,
   printType,
   type SqlMap,
@@ -20,6 +22,7 @@ import {
   TIME,
   TIMESTAMP,
 } from '../types/sql-types.ts'
+import { countOfTimestamp, TEMPORAL_READERS } from '../types/temporal.ts'
 
 type Fields = Record<string, unknown>
 
@@ -118,7 +121,8 @@ export function fieldFor<Named extends { readonly name: string }>(
 /** The meaning applies to a column of its type. Any other, such as a BIGINT for microseconds, gets the value as it is stored. */
 export function meaningFor({ meaning }: Shape, { kind }: SqlType): Shape | undefined {
   if (meaning?.kind !== 'leaf') return undefined
-  return meaning.type.kind === kind || (meaning.type.kind === 'DECIMAL' && kind === 'DOUBLE')
+  return meaning.type.kind === kind ||
+    (meaning.type.kind === 'DECIMAL' && (kind === 'DOUBLE' || kind === 'STRING'))
     ? meaning
     : undefined
 }
@@ -135,11 +139,15 @@ function mismatch(shape: Shape, type: SqlType): () => never {
 /** The numbers of dates and times are also integers. */
 function leafConversion(from: SqlType, to: SqlType): ((value: never) => SqlValue) | null {
   const pair = `${from.kind} ${to.kind}`
-  if (/^(DATE|TIME|TIMESTAMP) BIGINT$/.test(pair)) return BigInt
-  if (/^(DATE|TIME) INTEGER$|^(INTEGER|BIGINT) (DATE|TIME|TIMESTAMP)$/.test(pair)) return Number
+  // Protobuf also has unsigned integers.
+  if (pair === 'BIGINT BIGINT') return checkedBigint
+  if (/^(DATE|TIME|TIMESTAMP) BIGINT$/.test(pair)) return (value: number) => countOfTimestamp(value)
+  if (/^(DATE|TIME) INTEGER$/.test(pair)) return Number
+  if (/^(INTEGER|BIGINT) (DATE|TIME|TIMESTAMP)$/.test(pair)) return TEMPORAL_READERS[to.kind] ?? null
+  if (pair === 'DATE DATE' || pair === 'TIME TIME') return TEMPORAL_READERS[to.kind] ?? null
   const losesData =
     /^(BIGINT|DOUBLE|DECIMAL) INTEGER$|^(DOUBLE|DECIMAL) BIGINT$/.test(pair) ||
-    (from.kind === 'STRING' && to.kind !== 'STRING')
+    (from.kind === 'STRING' && to.kind !== 'STRING' && !isTemporal(to))
   return losesData ? null : assignmentOf(from, to)
 }
 
@@ -165,10 +173,16 @@ function bareReader(shape: Shape, type: SqlType): (value: never) => SqlValue {
   const readers = type.fields.map((field) => {
     const source = fieldFor(written, field.name)
     const read = source && readerOf(source.shape, field.type)
-    return (record: Fields): [string, SqlValue] => [
-      field.name,
-      source && read && Object.hasOwn(record, source.name) ? read(record[source.name]) : null,
-    ]
+    return (record: Fields): [string, SqlValue] => {
+      try {
+        return [
+          field.name,
+          source && read && Object.hasOwn(record, source.name) ? read(record[source.name]) : null,
+        ]
+      } catch (error) {
+        throw inColumn(field.name, error)
+      }
+    }
   })
   return (record: Fields) => Object.fromEntries(readers.map((read) => read(record)))
 }

@@ -1,11 +1,10 @@
 /** The aggregates that keep numbers. */
 
-import { createHash } from 'node:crypto'
-import { binarySearch } from '../../../common/collections/binary-search.ts'
 import { Decimal } from '../../../serde/values.ts'
+import { EvaluationError } from '../errors.ts'
 import { addDecimals, fitDecimal, subtractDecimals } from '../types/decimals.ts'
+import { checkedBigint, checkedDouble, checkedInteger } from '../types/ranges.ts'
 import type { SqlType, SqlValue } from '../types/sql-types.ts'
-import { identityOf } from '../types/values.ts'
 import { type Accumulator, type AggregateFunction, aggregate } from './definition.ts'
 import { extreme } from './math.ts'
 
@@ -25,41 +24,37 @@ function summing<State>(
   return { initial: () => zero, add: applying(plus), remove: applying(minus), merge: plus, result }
 }
 
-function sumOf(type: SqlType): Accumulator<SqlValue> {
-  const of = <T extends SqlValue>(zero: T, plus: (a: T, b: T) => T, minus: typeof plus): Accumulator<T> =>
-    summing(
-      zero,
-      [plus, minus],
-      (value: T) => value,
-      (sum) => sum,
-    )
-  if (type.kind === 'INTEGER')
-    return of<number>(
-      0,
-      (a, b) => (a + b) | 0,
-      (a, b) => (a - b) | 0,
-    )
-  if (type.kind === 'BIGINT')
-    return of<bigint>(
-      0n,
-      (a, b) => BigInt.asIntN(64, a + b),
-      (a, b) => BigInt.asIntN(64, a - b),
-    )
-  if (type.kind !== 'DECIMAL')
-    return of<number>(
-      0,
-      (a, b) => a + b,
-      (a, b) => a - b,
-    )
-  return {
-    ...of(new Decimal(0n, type.scale), addDecimals, subtractDecimals),
-    result: (sum: Decimal) => fitDecimal(sum, type),
-  }
+/** A sum of INTs is a number while that is exact, because numbers are stored faster. */
+type Whole = number | bigint
+
+function addWhole(a: Whole, b: Whole): Whole {
+  if (typeof a === 'number' && typeof b === 'number' && Number.isSafeInteger(a + b)) return a + b
+  return BigInt(a) + BigInt(b)
 }
 
-function sumOfLists(type: SqlType): Accumulator<SqlValue> {
+const addDoubles = (a: number, b: number): number => checkedDouble(a + b, a, b)
+
+function subtractDoubles(a: number, b: number): number {
+  if (!Number.isFinite(b)) throw new EvaluationError(`${b} cannot be taken out of a sum again`)
+  return checkedDouble(a - b, a, b)
+}
+
+/** The state of an exact type has no bound, so that a sum which comes back into range is right again. */
+function sumOf(type: SqlType): Accumulator<unknown> {
+  const itself = <T>(value: T): T => value
+  if (type.kind === 'DOUBLE') return summing(0, [addDoubles, subtractDoubles], itself, itself)
+  if (type.kind === 'DECIMAL')
+    return summing(new Decimal(0n, type.scale), [addDecimals, subtractDecimals], itself, (sum) =>
+      fitDecimal(sum, type),
+    )
+  const result = (sum: Whole): SqlValue =>
+    type.kind === 'INTEGER' ? checkedInteger(Number(sum)) : checkedBigint(BigInt(sum))
+  return summing<Whole>(0, [addWhole, (a, b) => addWhole(a, -b)], itself, result)
+}
+
+function sumOfLists(type: SqlType): Accumulator<unknown> {
   const sum = sumOf(type)
-  const folding = (step: 'add' | 'remove') => (state: SqlValue, items: SqlValue[] | null) =>
+  const folding = (step: 'add' | 'remove') => (state: unknown, items: SqlValue[] | null) =>
     (items ?? []).reduce((total, item) => sum[step]?.(total, item as never) ?? null, state)
   return { ...sum, add: folding('add'), remove: folding('remove') }
 }
@@ -69,9 +64,14 @@ function vectorSum(
   termOf: (...values: never[]) => number[] | null,
   result: (sums: number[]) => SqlValue,
 ): Accumulator<number[]> {
-  const combining = (sign: number) => (a: number[], b: number[]) =>
-    a.map((value, index) => value + sign * (b[index] as number))
-  return summing(Array<number>(size).fill(0), [combining(1), combining(-1)], termOf, result)
+  const combining = (combine: typeof addDoubles) => (a: number[], b: number[]) =>
+    a.map((value, index) => combine(value, b[index] as number))
+  return summing(
+    Array<number>(size).fill(0),
+    [combining(addDoubles), combining(subtractDoubles)],
+    termOf,
+    result,
+  )
 }
 
 /** The states that release 0.1.0 stored have no sum. */
@@ -87,15 +87,15 @@ function combineMoments(a: Moments, b: Moments): Moments {
   const sum = sumA + sumB
   const delta = sumB * count - sum * countB
   const added = countA * countB === 0 ? 0 : (delta * delta) / (count * countA * countB)
-  return [count, sum / count, squaresA + squaresB + added, sum]
+  return [count, sum / count, checkedDouble(squaresA + squaresB + added, sumA, sumB), sum]
 }
 
-function variance(finish: (variance: number) => number): Accumulator<Moments> {
+function standardDeviation(): Accumulator<Moments> {
   return summing<Moments>(
     [0, 0, 0],
     [combineMoments, (state, [, value]) => combineMoments(state, [-1, value, 0])],
     (value: number | null) => (value === null ? null : [1, value, 0]),
-    ([count, , squares]) => (count < 2 ? 0 : finish(Math.max(0, squares) / (count - 1))),
+    ([count, , squares]) => (count < 2 ? null : Math.sqrt(Math.max(0, squares) / (count - 1))),
   )
 }
 
@@ -110,46 +110,6 @@ function extremeOf(sign: 1 | -1): Accumulator<SqlValue> {
   return { initial: () => null, add: pick, merge: pick, result: (value) => value }
 }
 
-const HASHES_MAX = 2_048
-const HASH_BYTES = 6
-
-function insertHash(hashes: Buffer, hash: number): Buffer {
-  const count = hashes.length / HASH_BYTES
-  const hashAt = (index: number): number => hashes.readUIntBE(index * HASH_BYTES, HASH_BYTES)
-  const place = binarySearch(count, (index) => hashAt(index) >= hash)
-  if (place < count && hashAt(place) === hash) return hashes
-
-  const inserted = Buffer.allocUnsafe(HASH_BYTES)
-  inserted.writeUIntBE(hash, 0, HASH_BYTES)
-  return Buffer.concat([
-    hashes.subarray(0, place * HASH_BYTES),
-    inserted,
-    hashes.subarray(place * HASH_BYTES),
-  ]).subarray(0, HASHES_MAX * HASH_BYTES)
-}
-
-/** Keeps the smallest hashes, sorted. Once it is full, the largest of them shows how dense all hashes are. */
-const distinctCount: Accumulator<Buffer> = {
-  initial: () => Buffer.alloc(0),
-  add: (hashes, value: SqlValue) =>
-    value === null
-      ? hashes
-      : insertHash(hashes, createHash('sha1').update(identityOf(value)).digest().readUIntBE(0, HASH_BYTES)),
-  merge: (a, b) =>
-    Array.from({ length: b.length / HASH_BYTES }, (_, index) =>
-      b.readUIntBE(index * HASH_BYTES, HASH_BYTES),
-    ).reduce(insertHash, a),
-  result(hashes) {
-    const count = hashes.length / HASH_BYTES
-    if (count < HASHES_MAX) return BigInt(count)
-    return BigInt(
-      Math.round(
-        ((count - 1) * 2 ** (8 * HASH_BYTES)) / hashes.readUIntBE(hashes.length - HASH_BYTES, HASH_BYTES),
-      ),
-    )
-  },
-}
-
 export const NUMERIC_AGGREGATES: readonly AggregateFunction[] = [
   aggregate('AVG', 'The mean of the values that are not null.', {
     signature: '(x DOUBLE) DOUBLE',
@@ -157,7 +117,7 @@ export const NUMERIC_AGGREGATES: readonly AggregateFunction[] = [
       vectorSum(
         2,
         (x: number | null) => (x === null ? null : [1, x]),
-        ([count = 0, sum = 0]) => (count === 0 ? 0 : sum / count),
+        ([count = 0, sum = 0]) => (count === 0 ? null : sum / count),
       ),
   }),
   aggregate('CORRELATION', "Pearson's correlation of the pairs without a null.", {
@@ -180,27 +140,24 @@ export const NUMERIC_AGGREGATES: readonly AggregateFunction[] = [
         BigInt,
       ),
   }),
-  aggregate(
-    'COUNT_DISTINCT',
-    'The number of distinct values. Above 2,047 it is an estimate, with a standard error of 2.2 %.',
-    { signature: '(value T) BIGINT', create: () => distinctCount },
-  ),
   aggregate('MAX', 'The greatest value.', { signature: '(value C) C', create: () => extremeOf(1) }),
   aggregate('MIN', 'The least value.', { signature: '(value C) C', create: () => extremeOf(-1) }),
-  aggregate('STDDEV_SAMP', 'Despite its name the sample variance, as in ksqlDB. Use STDDEV_SAMPLE.', {
-    signature: '(x DOUBLE) DOUBLE',
-    create: () => variance((value) => value),
-  }),
-  aggregate('STDDEV_SAMPLE', 'The sample standard deviation.', {
-    signature: '(x DOUBLE) DOUBLE',
-    create: () => variance(Math.sqrt),
-  }),
-  aggregate('SUM', 'The sum, in the type of its argument.', {
-    signature: '(x N) N',
-    create: ({ result }) => sumOf(result),
-  }),
-  aggregate('SUM_LIST', 'The sum of the items of all arrays.', {
-    signature: '(items ARRAY<N>) N',
-    create: ({ result }) => sumOfLists(result),
-  }),
+  ...['STDDEV_SAMP', 'STDDEV_SAMPLE'].map((name) =>
+    aggregate(name, 'The sample standard deviation, or null for fewer than two values.', {
+      signature: '(x DOUBLE) DOUBLE',
+      create: standardDeviation,
+    }),
+  ),
+  aggregate(
+    'SUM',
+    'The sum, which is 0 without a value.',
+    { signature: '(x INT) BIGINT', create: ({ result }) => sumOf(result) },
+    { signature: '(x N) N', create: ({ result }) => sumOf(result) },
+  ),
+  aggregate(
+    'SUM_LIST',
+    'The sum of the items of all arrays.',
+    { signature: '(items ARRAY<INT>) BIGINT', create: ({ result }) => sumOfLists(result) },
+    { signature: '(items ARRAY<N>) N', create: ({ result }) => sumOfLists(result) },
+  ),
 ]

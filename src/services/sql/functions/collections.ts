@@ -2,14 +2,24 @@
 
 import { excerpt } from '../../../common/errors.ts'
 import { EvaluationError } from '../errors.ts'
+import { BudgetError } from '../expressions/budget.ts'
 import { GENERATED_LENGTH_MAX } from '../limits.ts'
-import { arrayType, type SqlMap, type SqlValue, STRING, structType, type TypeOf } from '../types/sql-types.ts'
+import {
+  arrayType,
+  type Row,
+  type SqlMap,
+  type SqlValue,
+  STRING,
+  structType,
+  type TypeOf,
+} from '../types/sql-types.ts'
 import { printValue } from '../types/text.ts'
 import { compareValues, distinct, equalValues, identityOf } from '../types/values.ts'
 import { overload, type ScalarFunction, scalar, simple, withNulls } from './definition.ts'
 import { extreme } from './math.ts'
 
 type List = SqlValue[]
+type Evaluator = (row: Row) => SqlValue
 type Lambda = (...values: List) => SqlValue
 
 /** It returns 2^n rows. */
@@ -223,29 +233,55 @@ const LAMBDA_FUNCTIONS: readonly ScalarFunction[] = [
   ),
 ]
 
-const firstPresent = (...values: List): SqlValue => values.find((value) => value !== null) ?? null
+const itself = (value: SqlValue): SqlValue => value
+
+/** A later argument is not evaluated, and so cannot fail, unless it is needed. */
+function firstPresent(operands: readonly Evaluator[], row: Row): SqlValue {
+  for (const evaluate of operands) {
+    const value = evaluate(row)
+    if (value !== null) return value
+  }
+  return null
+}
+
+function nullOnFailure([evaluate]: readonly [Evaluator], row: Row): SqlValue {
+  try {
+    return evaluate(row)
+  } catch (error) {
+    if (error instanceof BudgetError) throw error
+    return null
+  }
+}
 
 export const COLLECTION_FUNCTIONS: readonly ScalarFunction[] = [
   ...ARRAY_FUNCTIONS,
   ...MAP_FUNCTIONS,
   ...LAMBDA_FUNCTIONS,
-  simple('AS_VALUE', '(key T) T', 'Copies a key column into the value.', firstPresent),
+  simple('AS_VALUE', '(key T) T', 'Copies a key column into the value.', itself),
   scalar(
     'COALESCE',
     'The first value that is not null.',
-    withNulls('(first T, others T...) T', firstPresent),
+    overload('(first T, others T...) T', firstPresent, { isLazy: true }),
   ),
   scalar(
     'IFNULL',
     'The value, or the alternative if it is null.',
-    withNulls('(value T, alternative T) T', firstPresent),
+    overload('(value T, alternative T) T', firstPresent, { isLazy: true }),
   ),
+  {
+    ...scalar(
+      'TRY',
+      'The value, or null if its evaluation fails.',
+      overload('(value T) T', nullOnFailure, { isLazy: true }),
+    ),
+    catchesFailures: true,
+  },
   scalar(
     'NULLIF',
     'Null if both are equal, and otherwise a.',
     withNulls('(a T, b T) T', (a: SqlValue, b: SqlValue) => (equalValues(a, b) ? null : a)),
   ),
-  { ...simple('EXPLODE', '(items ARRAY<T>) T', 'One row per item.', firstPresent), kind: 'TABLE' },
+  { ...simple('EXPLODE', '(items ARRAY<T>) T', 'One row per item.', itself), kind: 'TABLE' },
   {
     ...simple(
       'CUBE_EXPLODE',

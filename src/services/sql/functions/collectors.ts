@@ -1,6 +1,6 @@
 /** The aggregates that keep values. */
 
-import { SqlError } from '../errors.ts'
+import { EvaluationError, SqlError } from '../errors.ts'
 import { COLLECTED_ITEMS_DEFAULT } from '../limits.ts'
 import { arrayType, type SqlType, type SqlValue, type Struct, structType } from '../types/sql-types.ts'
 import { compareValues, distinct, equalValues, identityOf } from '../types/values.ts'
@@ -22,9 +22,35 @@ function checkedSize(what: string, size: unknown): number {
   throw new SqlError(`${what} must be from 1 to ${COLLECTED_ITEMS_MAX}`)
 }
 
-function limitOf({ config }: AggregateSite, name: string): number {
+const ITEMS_MAX_PROPERTY = 'ksql.functions.max.items'
+
+/** Returns a function that fails for a count beyond the limit. */
+function countCheck({ config }: AggregateSite): (count: number) => void {
+  const limit = checkedSize(
+    ITEMS_MAX_PROPERTY,
+    Number(config.get(ITEMS_MAX_PROPERTY) ?? COLLECTED_ITEMS_DEFAULT),
+  )
+  return (count) => {
+    if (count > limit)
+      throw new EvaluationError(
+        `There are more than ${limit} items. To allow more, SET '${ITEMS_MAX_PROPERTY}', and repeat the statement with OR REPLACE.`,
+      )
+  }
+}
+
+/** With the function's own limit, the user has asked for the first items only, as in ksqlDB. */
+function limiting(site: AggregateSite, name: string): (items: List) => List {
   const key = `ksql.functions.${name}.limit`
-  return checkedSize(key, Number(config.get(key) ?? COLLECTED_ITEMS_DEFAULT))
+  if (site.config.has(key)) {
+    const limit = checkedSize(key, Number(site.config.get(key)))
+    return (items) => items.slice(0, limit)
+  }
+
+  const check = countCheck(site)
+  return (items) => {
+    check(items.length)
+    return items
+  }
 }
 
 /** For a state that is a list, which `normalize` orders and shortens. */
@@ -40,9 +66,9 @@ function listing(
   }
 }
 
-function collectList(limit: number): Accumulator<List> {
+function collectList(limited: (items: List) => List): Accumulator<List> {
   return {
-    ...listing((items) => items.slice(0, limit)),
+    ...listing(limited),
     remove(items, value: SqlValue) {
       const last = items.findLastIndex((item) => equalValues(item, value))
       return items.filter((_, index) => index !== last)
@@ -119,12 +145,16 @@ function offsetAggregate(end: 'earliest' | 'latest'): AggregateFunction {
 
 type Counts = Map<string, [value: SqlValue, count: number]>
 
-function counting(limit: number, result: (counts: [SqlValue, number][]) => SqlValue): Accumulator<Counts> {
+/** `admits` receives the number of values with a new one. */
+function counting(
+  admits: (count: number) => boolean,
+  result: (counts: [SqlValue, number][]) => SqlValue,
+): Accumulator<Counts> {
   const adjust = (counts: Counts, value: SqlValue, by: number): Counts => {
     const identity = identityOf(value)
     const count = (counts.get(identity)?.[1] ?? 0) + by
     if (count <= 0) counts.delete(identity)
-    else if (counts.has(identity) || counts.size < limit) counts.set(identity, [value, count])
+    else if (counts.has(identity) || admits(counts.size + 1)) counts.set(identity, [value, count])
     return counts
   }
   return {
@@ -136,32 +166,46 @@ function counting(limit: number, result: (counts: [SqlValue, number][]) => SqlVa
   }
 }
 
+/** A map's key cannot be null, so nulls count as that text. */
+function histogramOf(counts: [SqlValue, number][]): SqlValue {
+  const histogram = new Map<SqlValue, bigint>()
+  for (const [value, count] of counts)
+    histogram.set(value ?? 'null', (histogram.get(value ?? 'null') ?? 0n) + BigInt(count))
+  return histogram
+}
+
 export const COLLECTING_AGGREGATES: readonly AggregateFunction[] = [
   aggregate('ATTR', 'The value if all rows have the same one, and otherwise null.', {
     signature: '(value T) T',
     create: () =>
-      counting(COLLECTED_ITEMS_DEFAULT, (counts) => (counts.length === 1 ? (counts[0]?.[0] ?? null) : null)),
+      counting(
+        (count) => count <= COLLECTED_ITEMS_DEFAULT,
+        (counts) => (counts.length === 1 ? (counts[0]?.[0] ?? null) : null),
+      ),
   }),
-  aggregate('COLLECT_LIST', 'The first 1,000 values, or ksql.functions.collect_list.limit.', {
+  aggregate('COLLECT_LIST', 'The values. It fails above 1,000, or ksql.functions.max.items.', {
     signature: '(value T) ARRAY<T>',
-    create: (site) => collectList(limitOf(site, 'collect_list')),
+    create: (site) => collectList(limiting(site, 'collect_list')),
   }),
-  aggregate('COLLECT_SET', 'The first 1,000 distinct values, or ksql.functions.collect_set.limit.', {
+  aggregate('COLLECT_SET', 'The distinct values, with the same limit as COLLECT_LIST.', {
     signature: '(value T) ARRAY<T>',
     create(site) {
-      const limit = limitOf(site, 'collect_set')
-      return listing((items) => distinct(items).slice(0, limit))
+      const limited = limiting(site, 'collect_set')
+      return listing((items) => limited(distinct(items)))
     },
   }),
   offsetAggregate('earliest'),
   offsetAggregate('latest'),
-  aggregate('HISTOGRAM', 'How often each of the first 1,000 distinct values occurs.', {
+  aggregate('HISTOGRAM', 'How often each value occurs, with the same limit as COLLECT_SET.', {
     signature: '(value STRING) MAP<STRING, BIGINT>',
-    create: () =>
-      counting(
-        COLLECTED_ITEMS_DEFAULT,
-        (counts) => new Map(counts.map(([value, count]) => [value ?? 'null', BigInt(count)])),
-      ),
+    create(site) {
+      const check = countCheck(site)
+      const admits = (count: number): boolean => {
+        check(count)
+        return true
+      }
+      return counting(admits, histogramOf)
+    },
   }),
   aggregate(
     'TOPK',

@@ -23,12 +23,14 @@ export interface ScalarOverload {
   readonly resultOf?: (types: readonly SqlType[]) => SqlType
   /** Otherwise a null argument gives null, without a call. */
   readonly takesNulls?: boolean
+  /** It evaluates its arguments itself: the implementation receives their evaluators and the row. */
+  readonly isLazy?: boolean
   /** Throws for arguments with which every row would fail. It receives those that are constant and not null, by name. */
   readonly checkConstants?: ((constants: never) => void) | undefined
   create(site: CallSite): Implementation
 }
 
-/** The state is plain data, because it is stored. The functions may modify it, and return it. */
+/** The state is plain data, because it is stored. The functions may modify it, and return it. They throw if they cannot be exact. */
 export interface Accumulator<State = never> {
   initial(): State
   add(state: State, ...values: never[]): State
@@ -59,6 +61,8 @@ interface Described {
 export interface ScalarFunction extends Described {
   readonly kind: 'SCALAR' | 'TABLE'
   readonly overloads: readonly ScalarOverload[]
+  /** A failure in its arguments is thrown to it, and not reported. */
+  readonly catchesFailures?: boolean
 }
 
 export interface AggregateFunction extends Described {
@@ -71,7 +75,7 @@ export type SqlFunction = ScalarFunction | AggregateFunction
 export function overload(
   signature: string,
   run: Implementation,
-  options: Pick<ScalarOverload, 'resultOf' | 'takesNulls' | 'checkConstants'> = {},
+  options: Pick<ScalarOverload, 'resultOf' | 'takesNulls' | 'isLazy' | 'checkConstants'> = {},
 ): ScalarOverload {
   return { signature, create: () => run, ...options }
 }

@@ -7,6 +7,7 @@ import { NUMERIC_AGGREGATES } from './aggregates.ts'
 import { COLLECTION_FUNCTIONS } from './collections.ts'
 import { COLLECTING_AGGREGATES } from './collectors.ts'
 import type { FunctionWorld, SqlFunction } from './definition.ts'
+import { DISTINCT_COUNTS } from './distinct-counts.ts'
 import { JSON_FUNCTIONS } from './json.ts'
 import { MATH_FUNCTIONS } from './math.ts'
 import { PATTERN_FUNCTIONS } from './patterns.ts'
@@ -21,7 +22,7 @@ export const BUILT_IN_FUNCTIONS: Readonly<Record<string, readonly SqlFunction[]>
   JSON: JSON_FUNCTIONS,
   'Dates and times': TIME_FUNCTIONS,
   URLs: URL_FUNCTIONS,
-  Aggregates: [...NUMERIC_AGGREGATES, ...COLLECTING_AGGREGATES],
+  Aggregates: [...NUMERIC_AGGREGATES, ...DISTINCT_COUNTS, ...COLLECTING_AGGREGATES],
 }
 
 export class FunctionLibrary {

@@ -4,8 +4,8 @@ import { excerpt } from '../../../common/errors.ts'
 import { Decimal } from '../../../serde/values.ts'
 import { EvaluationError } from '../errors.ts'
 import { DECIMAL_PRECISION_MAX } from '../limits.ts'
-import { saturate } from '../types/casts.ts'
 import { fitDecimal, type Rounding, rescale } from '../types/decimals.ts'
+import { bigintOfDouble, checkedBigint, checkedInteger } from '../types/ranges.ts'
 import { type DecimalType, decimalType, type SqlType, type SqlValue } from '../types/sql-types.ts'
 import { compareValues } from '../types/values.ts'
 import {
@@ -77,7 +77,7 @@ function toWhole(
     name,
     description,
     overload('(x BIGINT) BIGINT', itself),
-    overload('(x DOUBLE) BIGINT', (x: number) => saturate(round(x), 64)),
+    overload('(x DOUBLE) BIGINT', (x: number) => bigintOfDouble(round(x))),
     overload('(x DECIMAL) DECIMAL', (x: Decimal) => rescale(x, 0, rounding), { resultOf }),
     overload('(x DOUBLE, places INT) DOUBLE', (x: number, places: number) =>
       roundDouble(x, places, rounding),
@@ -141,8 +141,8 @@ export const MATH_FUNCTIONS: readonly ScalarFunction[] = [
   scalar(
     'ABS',
     'The absolute value.',
-    overload('(x INT) INT', (x: number) => Math.abs(x) | 0),
-    overload('(x BIGINT) BIGINT', (x: bigint) => BigInt.asIntN(64, x < 0n ? -x : x)),
+    overload('(x INT) INT', (x: number) => checkedInteger(Math.abs(x))),
+    overload('(x BIGINT) BIGINT', (x: bigint) => checkedBigint(x < 0n ? -x : x)),
     overload('(x DOUBLE) DOUBLE', Math.abs),
     overload('(x DECIMAL) DECIMAL', (x: Decimal) =>
       x.unscaled < 0n ? new Decimal(-x.unscaled, x.scale) : x,

@@ -3,7 +3,10 @@ import type { DatePattern } from '../../common/java/date-pattern.ts'
 import { DAY_MS, floorModulo, instantOf, timeZone, UTC } from '../../common/java/time-zone.ts'
 import { javaZone } from '../../common/java/zone-names.ts'
 import { EvaluationError } from '../errors.ts'
+import { bigintOfDouble } from '../types/ranges.ts'
 import type { SqlValue } from '../types/sql-types.ts'
+import { checkedDate, checkedTimestamp, timestampOfCount } from '../types/temporal.ts'
+import { printTime, printTimestamp } from '../types/text.ts'
 import { type ScalarFunction, scalar, simple } from './definition.ts'
 import { COMPILING_COST, rememberLast } from './patterns.ts'
 import { checkTimePattern, parseDatePattern, parseTimePattern } from './time-patterns.ts'
@@ -56,12 +59,15 @@ function withPattern(name: string, signature: string, description: string, user:
 const FORMAT_DATE: PatternUse = {
   use: 'print',
   forbidden: 'hasTime',
-  run: (days: number, pattern) => pattern.print(days * DAY_MS),
+  run: (days: number, pattern) => pattern.print(checkedDate(days) * DAY_MS),
 }
 
 const formatTimestamp = (defaultZone: string): PatternUse => ({
   use: 'print',
-  run: (ms: number | bigint, pattern, zone = defaultZone) => pattern.print(Number(ms), timeZone(zone)),
+  run: (ms: number | bigint, pattern, zone = defaultZone) =>
+    Math.abs(Number(ms)) === Infinity
+      ? printTimestamp(Number(ms))
+      : pattern.print(checkedTimestamp(Number(ms)), timeZone(zone)),
 })
 
 const parseDate = (text: string, pattern: DatePattern, _zone: unknown, nowMs: number): number =>
@@ -88,9 +94,16 @@ function intervalFunctions(type: string, shift: (value: number, ms: number) => n
   ]
 }
 
+/** A TIME can also be a duration, which must not wrap around at midnight. */
+function timeOfDay(ms: number, endMs: number): number {
+  if (ms >= 0 && ms <= endMs) return ms
+  throw new EvaluationError(`${printTime(ms)} is not a time of day`)
+}
+
 function convertZone(localMs: number, from: string, to: string): number {
+  if (!Number.isFinite(localMs)) return localMs
   const epochMs = instantOf(localMs, timeZone(from))
-  return epochMs + timeZone(to).offsetMsAt(epochMs)
+  return checkedTimestamp(epochMs + timeZone(to).offsetMsAt(epochMs))
 }
 
 export const TIME_FUNCTIONS: readonly ScalarFunction[] = [
@@ -105,9 +118,9 @@ export const TIME_FUNCTIONS: readonly ScalarFunction[] = [
         return convertZone(localMs, from, to)
       },
   }),
-  ...intervalFunctions('DATE', (days, ms) => days + Math.floor(ms / DAY_MS)),
-  ...intervalFunctions('TIME', (time, ms) => floorModulo(time + ms, DAY_MS)),
-  ...intervalFunctions('TIMESTAMP', (timestamp, ms) => timestamp + ms),
+  ...intervalFunctions('DATE', (days, ms) => checkedDate(days + Math.floor(ms / DAY_MS))),
+  ...intervalFunctions('TIME', (time, ms) => floorModulo(timeOfDay(time, DAY_MS) + (ms % DAY_MS), DAY_MS)),
+  ...intervalFunctions('TIMESTAMP', (timestamp, ms) => checkedTimestamp(timestamp + ms)),
   withPattern(
     'FORMAT_DATE',
     '(value DATE, pattern STRING) STRING',
@@ -118,7 +131,11 @@ export const TIME_FUNCTIONS: readonly ScalarFunction[] = [
     'FORMAT_TIME',
     '(value TIME, pattern STRING) STRING',
     'The time in a pattern such as HH:mm:ss.',
-    { use: 'print', forbidden: 'hasDate', run: (ms: number, pattern) => pattern.print(ms) },
+    {
+      use: 'print',
+      forbidden: 'hasDate',
+      run: (ms: number, pattern) => pattern.print(timeOfDay(ms, DAY_MS - 1)),
+    },
   ),
   withPattern(
     'FORMAT_TIMESTAMP',
@@ -165,8 +182,13 @@ export const TIME_FUNCTIONS: readonly ScalarFunction[] = [
     'Like PARSE_TIMESTAMP, as milliseconds since 1970.',
     { use: 'parse', run: (text: string, pattern, zone) => BigInt(parseTimestamp(text, pattern, zone)) },
   ),
-  simple('FROM_DAYS', '(days INT) DATE', 'The date of the days since 1970.', (days: number) => days),
-  simple('FROM_UNIXTIME', '(ms BIGINT) TIMESTAMP', 'The timestamp of the milliseconds since 1970.', Number),
+  simple('FROM_DAYS', '(days INT) DATE', 'The date of the days since 1970.', checkedDate),
+  simple(
+    'FROM_UNIXTIME',
+    '(ms BIGINT) TIMESTAMP',
+    'The timestamp of the milliseconds since 1970.',
+    (ms: bigint) => timestampOfCount(ms),
+  ),
   scalar('UNIX_DATE', 'The days since 1970 of the date, or of today.', {
     signature: '(value DATE?) INT',
     create:
@@ -179,6 +201,6 @@ export const TIME_FUNCTIONS: readonly ScalarFunction[] = [
     create:
       ({ world }) =>
       (ms = world.clock.wallMs()) =>
-        BigInt(ms),
+        bigintOfDouble(ms),
   }),
 ]

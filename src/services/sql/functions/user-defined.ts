@@ -30,7 +30,8 @@ function isOfKind(value: unknown, { kind }: SqlType): boolean {
   if (kind === 'BYTES') return Buffer.isBuffer(value)
   return kind === 'STRING' || kind === 'BOOLEAN'
     ? typeof value === kind.toLowerCase()
-    : /^(DATE|TIME)/.test(kind) && Number.isSafeInteger(value)
+    : /^(DATE|TIME)/.test(kind) &&
+        (Number.isSafeInteger(value) || (kind === 'TIMESTAMP' && (value === Infinity || value === -Infinity)))
 }
 
 /** A value of another type would corrupt the output, or fail far from its cause. */

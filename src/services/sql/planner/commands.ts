@@ -13,6 +13,7 @@ import { derivedSource } from '../catalog/derived-source.ts'
 import { columnsOf, describeKind, type Source } from '../catalog/source.ts'
 import { SINK_PROPERTIES, SOURCE_PROPERTIES, WithClause } from '../catalog/with-clause.ts'
 import { SqlError } from '../errors.ts'
+import type { Skip } from '../execution/failures.ts'
 import type { SchemaStore } from '../formats/schema-store.ts'
 import type { FunctionLibrary } from '../functions/library.ts'
 import type { CreateAsSelect, CreateSource, Query, Statement, StatementOf } from '../syntax/ast.ts'
@@ -22,7 +23,7 @@ import { type Plan, stepsOf } from './plan.ts'
 import { namedSource, type PlannerInput, Planning, readSource } from './relation.ts'
 import { planSelect, type Selection, sourceNamesOf } from './select.ts'
 import { type NewTopic, planTopic, type TopicLookup } from './topics.ts'
-import { changedStep, checkUpgrade, replacementOf } from './upgrade.ts'
+import { changedStep, checkRestart, checkUpgrade, replacementOf } from './upgrade.ts'
 
 export interface CommandInput {
   readonly text: string
@@ -32,6 +33,8 @@ export interface CommandInput {
   readonly config: Config
   readonly topics: TopicLookup
   readonly schemas: SchemaStore
+  /** What SKIP can name for a query: the failures at which its tasks have halted. */
+  skipsOf?(queryId: string): readonly Skip[]
 }
 
 export interface PlannedCommand {
@@ -56,7 +59,11 @@ const COMMAND_KINDS = [
   'create-type',
   'drop-type',
   'control-query',
+  'skip',
 ] as const
+
+/** A task has long passed an earlier one. A stored row that fails again only halts its task again. */
+const SKIPS_KEPT = 1_000
 
 export type CommandStatement = StatementOf<(typeof COMMAND_KINDS)[number]>
 
@@ -91,7 +98,7 @@ function queryOf(
   writes: Source,
   { text, catalog, config }: CommandInput,
 ): PersistentQuery {
-  const epoch = catalog.queries.get(id)?.epoch ?? catalog.sequence
+  const { epoch = catalog.sequence, skipped } = catalog.queries.get(id) ?? {}
   return {
     id,
     epoch,
@@ -101,6 +108,7 @@ function queryOf(
     writes: writes.name,
     properties: Object.fromEntries(config),
     isPaused: false,
+    ...(skipped && { skipped }),
   }
 }
 
@@ -157,7 +165,7 @@ async function createSource(statement: CreateSource, input: CommandInput): Promi
   return { ...planned, query, changes: [putSource(source), putQuery(query)] }
 }
 
-/** A statement that an earlier release has run can be run again with OR REPLACE, and keeps its columns and its repartitioning. */
+/** A statement that an earlier release has run can be run again with OR REPLACE, and keeps its columns, their types and its repartitioning. */
 function planReplacing(
   query: Query,
   old: Source | undefined,
@@ -197,6 +205,7 @@ async function createAsSelect(statement: CreateAsSelect, input: CommandInput): P
 
   const sink = old === undefined ? derived : replacementOf(old, derived)
   if (replaced !== undefined) checkUpgrade(replaced.plan.root, selection.step)
+  else if (old?.isDerived) checkRestart(old, selection.step, config)
 
   const id = replaced?.id ?? queryId(sink.kind === 'TABLE' ? 'CTAS' : 'CSAS', sink.name, catalog)
   const query = queryOf(id, { root: selection.step, sink }, selection.sources, sink, input)
@@ -349,15 +358,45 @@ function changeType(
   throw new SqlError(message)
 }
 
+function requireQuery({ queries }: Catalog, id: string): PersistentQuery {
+  const query = queries.get(id)
+  if (query === undefined) throw new SqlError(`There is no query ${id}. SHOW QUERIES lists them.`)
+  return query
+}
+
+function skipFailure(
+  { id, failure }: StatementOf<'skip'>,
+  { catalog, skipsOf }: CommandInput,
+): PlannedCommand {
+  const query = requireQuery(catalog, id)
+  const { skipped = [] } = query
+  const named = (skipsOf?.(id) ?? []).filter(
+    (one) => one.id === (failure ?? one.id) && !skipped.includes(one.id),
+  )
+  const [skip] = named
+  if (skip === undefined)
+    throw new SqlError(
+      `Query ${id} has not halted at ${failure === null ? 'a failure that can be skipped' : 'this failure'}. EXPLAIN ${id} shows its problems.`,
+    )
+  if (named.some((other) => other.id !== skip.id))
+    throw new SqlError(
+      `Query ${id} has halted at ${named.length} failures. EXPLAIN ${id} shows the SKIP statement for each.`,
+    )
+
+  return {
+    id: `skip/${id}/execute`,
+    message: `Query ${id} goes on ${skip.of === 'record' ? 'without the record' : 'with null for'} ${skip.id}.`,
+    changes: [putQuery({ ...query, skipped: [...skipped, skip.id].slice(-SKIPS_KEPT) })],
+  }
+}
+
 function controlQuery(
   { action, id }: StatementOf<'control-query'>,
   { catalog }: CommandInput,
 ): PlannedCommand {
   const holdsSourceTable = ({ plan }: PersistentQuery): boolean =>
     action === 'TERMINATE' && plan.sink === null
-  const named = id === null ? undefined : catalog.queries.get(id)
-  if (id !== null && named === undefined)
-    throw new SqlError(`There is no query ${id}. SHOW QUERIES lists them.`)
+  const named = id === null ? undefined : requireQuery(catalog, id)
   if (named !== undefined && holdsSourceTable(named))
     throw new SqlError(`Query ${id} holds table ${named.writes}, and ends when that is dropped`)
 
@@ -388,6 +427,8 @@ export async function planCommand(statement: CommandStatement, input: CommandInp
       return dropSource(statement, input)
     case 'control-query':
       return controlQuery(statement, input)
+    case 'skip':
+      return skipFailure(statement, input)
     default:
       return changeType(statement, input)
   }

@@ -3,12 +3,14 @@
 import { defaultGraceMs } from '../../../streams/windows.ts'
 import { WINDOW_COLUMNS } from '../catalog/source.ts'
 import { SqlError } from '../errors.ts'
+import { asksForNulls } from '../execution/failures.ts'
 import { compileAggregate, compileCall } from '../expressions/calls.ts'
 import type { Column } from '../expressions/compiled.ts'
 import { compile } from '../expressions/compiler.ts'
 import type { AggregateFunction, ScalarFunction, SqlFunction } from '../functions/definition.ts'
 import type { Call, Expression, Query, WindowClause } from '../syntax/ast.ts'
 import { column, partsOf, printExpression, rewrite } from '../syntax/expressions.ts'
+import { INTEGER, type SqlType } from '../types/sql-types.ts'
 import type { Selected } from './analysis.ts'
 import { outputOf, type Step, type StepOf, stepsOf } from './plan.ts'
 import { filter, isKeyedBy, keyTypesOf, type Planning, type Relation } from './relation.ts'
@@ -103,6 +105,11 @@ function windowsOf(
   return { ...window, graceMs }
 }
 
+function isSumOfInts({ name }: Call, argument: SqlType | undefined): boolean {
+  const term = argument?.kind === 'ARRAY' ? argument.item : argument
+  return (name === 'SUM' || name === 'SUM_LIST') && term?.kind === 'INTEGER'
+}
+
 /**
  * Any later query may join the table, and then needs the row of each time. Records can only be out of that order if tasks have written
  * them. The functions that go by offset keep the order of the offsets.
@@ -131,8 +138,13 @@ export function planAggregate(
   if (window !== null && input.isTable) throw new SqlError('A table cannot be aggregated in windows')
 
   const keyTypes = keyTypesOf(groupBy, 'GROUP BY', input, planning)
+  const name = planning.stepName('aggregate')
+  // A query that is replaced keeps its types, and one that asks for ksqlDB's results gets ksqlDB's.
+  const replaced = planning.replacedStep('aggregate', name)
+  const widensSums = replaced === undefined ? !asksForNulls(config) : replaced.hasWideSums === true
+  let hasWideSums = false
   const results = calls.map((call) => {
-    const { type, accumulator } = compileAggregate(
+    const { type, inputs, accumulator } = compileAggregate(
       call,
       functions.require(call.name) as AggregateFunction,
       config,
@@ -141,10 +153,11 @@ export function planAggregate(
     )
     if (input.isTable && accumulator.remove === undefined)
       throw new SqlError(`${call.name} cannot aggregate a table, because it cannot take back an old value`)
-    return type
+    if (!isSumOfInts(call, inputs[0]?.type)) return type
+    hasWideSums = widensSums
+    return hasWideSums ? type : INTEGER
   })
 
-  const name = planning.stepName('aggregate')
   const computed = [...keyTypes, ...results].map((type, index) => ({
     source: null,
     name: `${name}-${index}`,
@@ -173,7 +186,6 @@ export function planAggregate(
     window: window && { kind: window.kind, sizeMs: window.kind === 'SESSION' ? null : window.sizeMs },
   }
 
-  const replaced = planning.replacedStep('aggregate', name)
   const inTimeOrder =
     replaced === undefined
       ? window === null && needsTimeOrder(input, calls, keepsKey, planning)
@@ -189,6 +201,7 @@ export function planAggregate(
       keepsKey,
       calls,
       emitsFinal,
+      ...(hasWideSums ? { hasWideSums } : {}),
       windows: window && windowsOf(window, emitsFinal, graceMs),
       ...(inTimeOrder && { inTimeOrder }),
     },

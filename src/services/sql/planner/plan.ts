@@ -56,6 +56,8 @@ export type Step =
       readonly calls: readonly Call[]
       readonly windows: (WindowClause & { readonly graceMs: number }) | null
       readonly emitsFinal: boolean
+      /** A sum of INTs is a BIGINT. Absent up to release 0.6.0. */
+      readonly hasWideSums?: true
       /** Each update has the value of its timestamp, as a join needs. Absent up to release 0.6.0. */
       readonly inTimeOrder?: boolean
     })
@@ -70,6 +72,11 @@ export interface Plan {
 
 export function outputOf({ columns, keyTypes, window, isTable }: Output): Output {
   return { columns, keyTypes, window, isTable }
+}
+
+/** A table is incomplete without its old records, so it starts at the earliest unless the user chose. */
+export function startOf({ isTable }: Step, config: ReadonlyMap<string, string>): 'earliest' | 'latest' {
+  return (config.get('auto.offset.reset') ?? (isTable ? 'earliest' : 'latest')) as 'earliest' | 'latest'
 }
 
 export function inputsOf(step: Step): Step[] {

@@ -4,6 +4,7 @@ import { checkKeyTypes } from '../catalog/checks.ts'
 import type { Config } from '../catalog/declared-source.ts'
 import { columnsOf, PSEUDO_COLUMNS, type Source, storedColumnsOf, WINDOW_COLUMNS } from '../catalog/source.ts'
 import { SqlError } from '../errors.ts'
+import { asksForNulls } from '../execution/failures.ts'
 import { RowBudget } from '../expressions/budget.ts'
 import type { Column, Scope } from '../expressions/compiled.ts'
 import { compile, compileCondition } from '../expressions/compiler.ts'
@@ -62,7 +63,7 @@ export class Planning {
 
   /** Whether the query has asked for ksqlDB's results, which do not wait for a late record before they count as final. */
   get mayOmitGrace(): boolean {
-    return this.input.config.get('ksql.fail.on.error') === 'false'
+    return asksForNulls(this.input.config)
   }
 
   replacedStep<Kind extends 'aggregate' | 'join'>(kind: Kind, name: string): StepOf<Kind> | undefined {

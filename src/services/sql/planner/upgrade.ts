@@ -1,4 +1,6 @@
 /** Checks that CREATE OR REPLACE keeps what exists readable: the records of a topic, and the state of a query. */
+
+import type { Config } from '../catalog/declared-source.ts'
 import {
   columnsOf,
   describeKind,
@@ -8,9 +10,10 @@ import {
 } from '../catalog/source.ts'
 import { SqlError } from '../errors.ts'
 import { matchesByName } from '../formats/format.ts'
+import type { Call } from '../syntax/ast.ts'
 import { printExpression } from '../syntax/expressions.ts'
 import { type Field, printField, printType, type SqlType, sameType } from '../types/sql-types.ts'
-import { type Step, stepsOf } from './plan.ts'
+import { type Step, startOf, stepsOf } from './plan.ts'
 
 /** Whether values of the old type are also values of the new one. A struct's fields are found by name, and a missing one is null. */
 function extendsType(next: SqlType, old: SqlType): boolean {
@@ -68,6 +71,11 @@ interface State {
   readonly mayGrow?: boolean
 }
 
+/** The two distinct counts read each other's state. */
+function withStateName(call: Call): Call {
+  return call.name === 'APPROX_COUNT_DISTINCT' ? { ...call, name: 'COUNT_DISTINCT' } : call
+}
+
 function stateOf(step: Step): State | null {
   const { columns, isTable } = step
   const define = (...parts: unknown[]): string => JSON.stringify([...parts, step.keyTypes.map(printType)])
@@ -79,7 +87,7 @@ function stateOf(step: Step): State | null {
     case 'repartition':
       return { definition: define(step.format), columns, mayGrow: isTable }
     case 'aggregate': {
-      const expressions = [...step.groupBy, ...step.calls].map(printExpression)
+      const expressions = [...step.groupBy, ...step.calls.map(withStateName)].map(printExpression)
       return { definition: define(step.windows, step.emitsFinal, step.keepsKey, expressions), columns }
     }
     case 'join':
@@ -109,6 +117,19 @@ export function changedStep(old: Step, next: Step): Step | undefined {
   const before = statefulSteps(old)
   const after = statefulSteps(next)
   return after.find((step, index) => !continuesFrom(step, before[index])) ?? before[after.length]
+}
+
+/** A terminated query has left its results, but no position and no state. Only a table that is computed from all input again is right. */
+export function checkRestart(old: Source, next: Step, config: Config): void {
+  const readsAll = stepsOf(next).every(
+    (step) => step.kind !== 'source' || startOf(step, config) === 'earliest',
+  )
+  if (old.kind === 'TABLE' && readsAll) return
+  const consequence =
+    old.kind === 'TABLE'
+      ? "its rows would start again from nothing. To compute them from all input, first SET 'auto.offset.reset'='earliest'."
+      : 'it would get rows twice, or miss some. Drop it with DELETE TOPIC and create it again, or add the rows of new records with INSERT INTO.'
+  throw new SqlError(`Cannot replace ${describeKind(old)}: its query was terminated, so ${consequence}`)
 }
 
 export function checkUpgrade(old: Step, next: Step): void {

@@ -17,22 +17,18 @@ import type { ServiceContext } from '../../common/service.ts'
 import type { ServiceWorld } from '../../common/world.ts'
 import { type Catalog, EMPTY_CATALOG, type PersistentQuery } from '../catalog/catalog.ts'
 import type { Config } from '../catalog/declared-source.ts'
-import {
-  buildTopology,
-  failurePolicy,
-  type RowStream,
-  type TopologyEnvironment,
-} from '../execution/topology.ts'
-import { type Plan, type Step, type StepOf, stepsOf } from '../planner/plan.ts'
+import { FAIL_ON_ERROR, failurePolicy, rejectionOf } from '../execution/failures.ts'
+import { buildTopology, type RowStream, type TopologyEnvironment } from '../execution/topology.ts'
+import { type Plan, type Step, type StepOf, startOf, stepsOf } from '../planner/plan.ts'
 import type { SqlConfig } from './config.ts'
 import type { Peers } from './peers.ts'
 
 /** Until then, another server may be starting the query. */
 const TRANSIENT_START_MS = 600_000
 
-/** A table is incomplete without its old records, so it starts at the earliest unless the user chose. */
-export function startOf({ isTable }: Step, config: Config): 'earliest' | 'latest' {
-  return (config.get('auto.offset.reset') ?? (isTable ? 'earliest' : 'latest')) as 'earliest' | 'latest'
+/** It is short, because pull queries see only committed state. */
+export function commitIntervalMsOf(config: Config): number {
+  return Number(config.get('commit.interval.ms')) || 100
 }
 
 export class Applications {
@@ -74,6 +70,12 @@ export class Applications {
         applicationId: this.idOf(query),
         name: `${query.isPaused ? 'the paused ' : ''}query ${query.id}`,
       }))
+  }
+
+  /** The server's choice about errors also applies to a query that was created without one, since not every query can be replaced. */
+  configOf({ properties }: PersistentQuery): Config {
+    const fallbacks = [...this.#config.defaults].filter(([name]) => name === FAIL_ON_ERROR)
+    return new Map([...fallbacks, ...Object.entries(properties)])
   }
 
   transientId(): string {
@@ -119,14 +121,14 @@ export class Applications {
       sessionTimeoutMs,
       client: this.cluster as Cluster,
       processingGuarantee: isExactlyOnce ? 'exactly-once' : 'at-least-once',
-      // Pull queries see only committed state.
-      commitIntervalMs: numberOf('commit.interval.ms') ?? 100,
+      commitIntervalMs: commitIntervalMsOf(environment.config),
       standbyReplicas: consume === undefined ? numberOf('num.standby.replicas') : 0,
       idleTimeoutMs: numberOf('ksql.idle.timeout.ms'),
       replicationFactor: Math.min(this.#config.replicationFactor, replicationFactorMax(brokers)),
       wantedReplicas: this.#config.replicationFactor,
       maxFutureMs: maxFutureMs === undefined ? undefined : Number(maxFutureMs),
       onError: failurePolicy(environment),
+      reject: rejectionOf(environment),
       onTaskError: 'halt',
       onEvent,
       onDrop: environment.onDrop,

@@ -67,6 +67,8 @@ export async function authorizePlanning(
   rights: Rights,
 ): Promise<void> {
   if ('query' in statement) await authorizeReading(statement.query, catalog, rights)
+  const halted = statement.kind === 'skip' ? catalog.queries.get(statement.id) : undefined
+  if (halted !== undefined) await authorizeRunning(halted, `change query ${halted.id}`, rights)
   const hasTarget = 'name' in statement && !statement.kind.endsWith('-type')
   const target = hasTarget ? catalog.sources.get(statement.name) : undefined
   if (target !== undefined) await authorizeSeeing(target, rights)

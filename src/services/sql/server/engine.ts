@@ -12,6 +12,7 @@ import { type Catalog, versionFor } from '../catalog/catalog.ts'
 import type { Config } from '../catalog/declared-source.ts'
 import { describeKind, layoutOf, type Source } from '../catalog/source.ts'
 import { SqlError } from '../errors.ts'
+import type { Skip } from '../execution/failures.ts'
 import { registerSchemas } from '../execution/schemas.ts'
 import { rowEncoder } from '../execution/topics.ts'
 import { envelopeSchemaOf } from '../formats/envelope.ts'
@@ -149,13 +150,23 @@ export class Engine implements EngineParts {
   ): Promise<PlannedCommand & { readonly sequence: number }> {
     const { functions } = this
     const { schemas, topics } = guarded(this, rights)
+    const skipsOf = (id: string): Skip[] =>
+      this.queries.runs.get(id)?.problems.flatMap(({ skip }) => skip ?? []) ?? []
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const catalog = await this.commands.catchUp()
       if (isOnce && this.commands.statements.has(text))
         return { id: '', message: 'Executed before', changes: [], sequence: -1 }
 
       await authorizePlanning(statement, catalog, rights)
-      const planned = await planCommand(statement, { text, catalog, functions, config, schemas, topics })
+      const planned = await planCommand(statement, {
+        text,
+        catalog,
+        functions,
+        config,
+        schemas,
+        topics,
+        skipsOf,
+      })
       const { id, changes, deleted } = planned
       if (changes.length === 0) return { ...planned, sequence: -1 }
       await authorizeCommand(planned, catalog, rights)

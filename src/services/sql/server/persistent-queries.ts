@@ -11,9 +11,10 @@ import type { Streams } from '../../../streams/streams.ts'
 import { type Drops, describeDrops } from '../../../streams/tasks/drops.ts'
 import { droppedTopicOf } from '../../../streams/topics/dropped-records.ts'
 import type { Catalog, PersistentQuery } from '../catalog/catalog.ts'
+import { skipFor } from '../execution/failures.ts'
 import type { TopologyEnvironment } from '../execution/topology.ts'
 import { isOrderedAggregate, stepsOf } from '../planner/plan.ts'
-import type { Applications } from './applications.ts'
+import { type Applications, commitIntervalMsOf } from './applications.ts'
 import { CatchUp } from './catch-up.ts'
 import { DropWatch } from './drop-watch.ts'
 import { ExpiryWatch } from './expiry-watch.ts'
@@ -94,6 +95,7 @@ export class QueryRun {
       clock,
       applicationId: applications.idOf(query),
       sourceTopics,
+      commitIntervalMs: commitIntervalMsOf(applications.configOf(query)),
       holdsInput: stepsOf(root).some(isOrderedAggregate),
       signal: this.#stop.signal,
     })
@@ -101,7 +103,8 @@ export class QueryRun {
     this.environment = {
       functions,
       schemas,
-      config: new Map(Object.entries(query.properties)),
+      config: applications.configOf(query),
+      skipped: new Set(query.skipped),
       report: (message, kind) => {
         this.processingLog.report(message)
         if (kind === 'budget') this.health.warn(OVER_BUDGET)
@@ -122,7 +125,10 @@ export class QueryRun {
 
   get localProblems(): QueryProblem[] {
     if (this.#problem !== null) return [this.#problem]
-    return this.streams?.metrics().problems.map(({ error: _, ...problem }) => problem) ?? []
+    return (this.streams?.metrics().problems ?? []).map(({ error, ...problem }) => {
+      const skip = skipFor(error, this.query.plan.root)
+      return skip === undefined ? problem : { ...problem, skip }
+    })
   }
 
   /** Those of another server have its URL. */

@@ -85,23 +85,29 @@ async function* keyPages(store: Store, plan: PullPlan, clock: Clock): AsyncItera
 }
 
 type StoredReader = (stored: StoredRow<Key, unknown>) => Row[]
+type ValueReader = (stored: StoredRow<Key, unknown>, onFailure: () => void) => Row[]
 
 /** Compiling the holder's steps for each pull query would cost more than its lookup. */
-const readers = new WeakMap<QueryRun, StoredReader>()
+const readers = new WeakMap<QueryRun, ValueReader>()
 
-/** The table's value columns, from what the store of its query holds. Its failures were logged when the row was written. */
-function valueReader({ query: { plan }, environment: own }: QueryRun): StoredReader {
-  const environment = { ...own, report: () => {} }
+/** The table's value columns, from what the store of its query holds. */
+function valueReader({ query: { plan }, environment: own }: QueryRun): ValueReader {
+  let onFailure = (): void => {}
+  const environment = { ...own, skipped: undefined, report: () => onFailure() }
   const base = baseOf(plan.root)
   const rowOf =
     base.kind === 'aggregate' ? aggregateFunctions(base, environment).rowOf : (row: unknown) => row as Row
   const resultsOf = rowsAfterBase(plan.root, environment)
-  return ({ key, value }) => resultsOf(rowOf(value as States, key))
+  return ({ key, value }, report) => {
+    onFailure = report
+    return resultsOf(rowOf(value as States, key))
+  }
 }
 
 async function* tableRows(
   plan: PullPlan,
   run: QueryRun,
+  { report }: TopologyEnvironment,
   clock: Clock,
   signal: AbortSignal,
 ): AsyncIterable<Row[]> {
@@ -116,7 +122,11 @@ async function* tableRows(
     )
 
   if (!readers.has(run)) readers.set(run, valueReader(run))
-  const valuesOf = readers.get(run) as StoredReader
+  // The reason is left to EXPLAIN, because it quotes the query's input.
+  const onFailure = (): void =>
+    report(`A value of table ${plan.source.name} is null. EXPLAIN ${query.id} says why.`)
+  const readValues = readers.get(run) as ValueReader
+  const valuesOf: StoredReader = (stored) => readValues(stored, onFailure)
   const read = rowReader(plan.source, baseOf(plan.step).columns)
   // The store of a CREATE SOURCE TABLE has whole rows already.
   const rowsOf: StoredReader =
@@ -183,7 +193,7 @@ export async function* pull(
   const pages = inSlices(
     run === null
       ? streamRows({ client, world }, plan, environment, signal)
-      : tableRows(plan, run, world.clock, signal),
+      : tableRows(plan, run, environment, world.clock, signal),
     rowsAfterBase(plan.step, environment),
     world.clock,
     signal,

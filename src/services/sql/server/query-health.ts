@@ -2,9 +2,10 @@
 import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
 import type { Problem, StreamsEvent, Warning, WarningKind } from '../../../streams/runtime/events.ts'
+import type { Skip } from '../execution/failures.ts'
 
 /** As JSON. */
-export type QueryProblem = Omit<Problem, 'error'>
+export type QueryProblem = Omit<Problem, 'error'> & { readonly skip?: Skip | undefined }
 
 type QueryWarningKind = WarningKind | 'output-expired' | 'row-budget' | 'misread'
 

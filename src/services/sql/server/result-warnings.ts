@@ -1,6 +1,6 @@
 /** Why the result of a push or pull query may lack rows or values. */
 import { DropLedger, describeDrops, type LossReason } from '../../../streams/tasks/drops.ts'
-import type { ReportKind } from '../execution/rows.ts'
+import type { ReportKind } from '../execution/failures.ts'
 
 export interface ResultWarning {
   /** A later warning replaces an earlier one of its kind. */

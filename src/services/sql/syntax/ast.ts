@@ -200,6 +200,8 @@ export type Statement =
       readonly action: 'TERMINATE' | 'PAUSE' | 'RESUME'
       readonly id: string | null
     }
+  /** A null failure means the only one at which the query has halted. */
+  | { readonly kind: 'skip'; readonly id: string; readonly failure: string | null }
   | { readonly kind: 'show'; readonly listing: Listing; readonly isExtended: boolean }
   | { readonly kind: 'describe-source'; readonly name: string; readonly isExtended: boolean }
   | { readonly kind: 'describe-sources'; readonly sourceKind: SourceKind; readonly isExtended: boolean }

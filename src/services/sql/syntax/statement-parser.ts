@@ -225,6 +225,11 @@ const PARSERS: Readonly<Record<string, (cursor: Cursor) => Statement>> = {
   TERMINATE: controlling('TERMINATE'),
   PAUSE: controlling('PAUSE'),
   RESUME: controlling('RESUME'),
+  SKIP: (cursor) => ({
+    kind: 'skip',
+    id: cursor.name().toUpperCase(),
+    failure: cursor.peek().kind === 'string' ? cursor.string() : null,
+  }),
   SET: (cursor) => ({ kind: 'set', scope: 'property', name: cursor.string(), value: assignedString(cursor) }),
   UNSET: (cursor) => ({ kind: 'set', scope: 'property', name: cursor.string(), value: null }),
   DEFINE: (cursor) => ({

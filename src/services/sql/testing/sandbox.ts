@@ -12,9 +12,10 @@ import {
 } from '../catalog/catalog.ts'
 import type { Config } from '../catalog/declared-source.ts'
 import { SqlError } from '../errors.ts'
+import { failurePolicy } from '../execution/failures.ts'
 import { registerSchemas } from '../execution/schemas.ts'
 import { rowEncoder } from '../execution/topics.ts'
-import { buildTopology, failurePolicy } from '../execution/topology.ts'
+import { buildTopology } from '../execution/topology.ts'
 import { MemorySchemas } from '../formats/schema-store.ts'
 import { FunctionLibrary } from '../functions/library.ts'
 import { type CommandStatement, isCommand, planCommand } from '../planner/commands.ts'
@@ -136,6 +137,7 @@ export class Sandbox {
       functions: this.functions,
       schemas: this.schemas,
       config: new Map(Object.entries(query.properties)),
+      skipped: new Set(query.skipped),
       report: (message: string) => void this.processingLog.push(message),
     }
     const topology = await buildTopology(query.plan, environment)

@@ -3,6 +3,7 @@
 import { Decimal } from '../../../serde/values.ts'
 import { DAY_MS, floorModulo } from '../../common/java/time-zone.ts'
 import { exactDecimal, fitDecimal, rescale } from './decimals.ts'
+import { bigintOfDouble, checkedBigint, checkedInteger, doubleOfText, overflow } from './ranges.ts'
 import {
   type DecimalType,
   isNumeric,
@@ -12,15 +13,16 @@ import {
   type Struct,
   sameType,
 } from './sql-types.ts'
+import { checkedDate } from './temporal.ts'
 import {
   parseBase64,
-  parseBoolean,
   parseDate,
   parseDouble,
   parseInteger,
   parseTime,
   parseTimestamp,
   printValue,
+  requireBoolean,
 } from './text.ts'
 
 export type Conversion = (value: SqlValue) => SqlValue
@@ -33,26 +35,23 @@ export function unlessNull(convert: Converter): Conversion {
   return (value) => (value === null ? null : convert(value as never))
 }
 
-/** A DOUBLE beyond the range becomes the nearest bound, and NaN becomes 0, as in Java. */
-export function saturate(value: number, bits: 32 | 64): bigint {
-  const bound = 1n << BigInt(bits - 1)
-  if (Number.isNaN(value)) return 0n
-  return value >= Number(bound) ? bound - 1n : value <= -Number(bound) ? -bound : BigInt(Math.trunc(value))
-}
-
 const wholePart = (value: Decimal): bigint => rescale(value, 0, 'down').unscaled
+
+function integerOfBigint(value: bigint): number {
+  return BigInt.asIntN(32, value) === value ? Number(value) : overflow(value, 'INTEGER')
+}
 
 const PRIMITIVE_CASTS: Readonly<Record<string, Converter>> = {
   'INTEGER BIGINT': (value: number) => BigInt(value),
   'INTEGER DOUBLE': (value: number) => value,
-  'BIGINT INTEGER': (value: bigint) => Number(BigInt.asIntN(32, value)),
+  'BIGINT INTEGER': integerOfBigint,
   'BIGINT DOUBLE': (value: bigint) => Number(value),
-  'DOUBLE INTEGER': (value: number) => Number(saturate(value, 32)),
-  'DOUBLE BIGINT': (value: number) => saturate(value, 64),
-  'DECIMAL INTEGER': (value: Decimal) => Number(BigInt.asIntN(32, wholePart(value))),
-  'DECIMAL BIGINT': (value: Decimal) => BigInt.asIntN(64, wholePart(value)),
-  'DECIMAL DOUBLE': (value: Decimal) => value.toNumber(),
-  'STRING BOOLEAN': (text: string) => parseBoolean(text) ?? false,
+  'DOUBLE INTEGER': (value: number) => checkedInteger(Math.trunc(value)),
+  'DOUBLE BIGINT': (value: number) => bigintOfDouble(Math.trunc(value)),
+  'DECIMAL INTEGER': (value: Decimal) => integerOfBigint(wholePart(value)),
+  'DECIMAL BIGINT': (value: Decimal) => checkedBigint(wholePart(value)),
+  'DECIMAL DOUBLE': (value: Decimal) => doubleOfText(`${value.unscaled}e${-value.scale}`),
+  'STRING BOOLEAN': requireBoolean,
   'STRING INTEGER': (text: string) => Number(parseInteger(text, 32)),
   'STRING BIGINT': (text: string) => parseInteger(text, 64),
   'STRING DOUBLE': parseDouble,
@@ -60,8 +59,8 @@ const PRIMITIVE_CASTS: Readonly<Record<string, Converter>> = {
   'STRING TIME': (text: string) => parseTime(text.trim()),
   'STRING TIMESTAMP': (text: string) => parseTimestamp(text.trim()),
   'DATE TIMESTAMP': (days: number) => days * DAY_MS,
-  'TIMESTAMP DATE': (ms: number) => Math.floor(ms / DAY_MS),
-  'TIMESTAMP TIME': (ms: number) => floorModulo(ms, DAY_MS),
+  'TIMESTAMP DATE': (ms: number) => checkedDate(Math.floor(ms / DAY_MS)),
+  'TIMESTAMP TIME': (ms: number) => (Number.isFinite(ms) ? floorModulo(ms, DAY_MS) : null),
 }
 
 /** Converts nested values part by part. A field that `from` lacks is null. Returns null if the types do not correspond. */

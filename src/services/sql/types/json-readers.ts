@@ -4,11 +4,12 @@ import { excerpt } from '../../../common/errors.ts'
 import { isJsonObject, type Json, JsonNumber, parseJson, printJson } from '../../../serde/json.ts'
 import { VALUE_DEPTH_MAX } from '../../../serde/limits.ts'
 import { Decimal } from '../../../serde/values.ts'
-import { DAY_MS } from '../../common/java/time-zone.ts'
-import { EvaluationError } from '../errors.ts'
+import { EvaluationError, inColumn } from '../errors.ts'
 import { assignmentOf } from './casts.ts'
 import { exactDecimal } from './decimals.ts'
+import { doubleOfText } from './ranges.ts'
 import { type Field, printType, type SqlType, type SqlValue, STRING, typesIn } from './sql-types.ts'
+import { TEMPORAL_READERS } from './temporal.ts'
 import { parseBase64, parseInteger } from './text.ts'
 
 export type JsonReader = (json: Json | undefined) => SqlValue
@@ -24,17 +25,17 @@ function mismatch(json: Json, type: SqlType): never {
 }
 
 function numberReader(type: SqlType): (text: string) => SqlValue {
-  if (type.kind === 'DOUBLE') return Number
+  if (type.kind === 'DOUBLE') return doubleOfText
   if (type.kind === 'DECIMAL') return (text) => exactDecimal(Decimal.from(text), type)
-  const whole = (text: string): string =>
-    /^-?\d+$/.test(text) ? text : String(Decimal.from(text)).replace(/\..*/, '')
-  if (type.kind === 'BIGINT') return (text) => parseInteger(whole(text), 64)
-  return (text) => {
-    const value = Number(parseInteger(whole(text), type.kind === 'TIMESTAMP' ? 64 : 32))
-    return type.kind === 'TIME' && (value < 0 || value >= DAY_MS)
-      ? mismatch(new JsonNumber(text), type)
-      : value
+  const whole = (text: string): string => {
+    if (/^-?\d+$/.test(text)) return text
+    const [digits = '', fraction = ''] = String(Decimal.from(text)).split('.')
+    return /[1-9]/.test(fraction) ? mismatch(new JsonNumber(text), type) : digits
   }
+  if (type.kind === 'BIGINT') return (text) => parseInteger(whole(text), 64)
+  const readCount = TEMPORAL_READERS[type.kind]
+  if (readCount !== undefined) return (text) => readCount(parseInteger(whole(text), 64))
+  return (text) => Number(parseInteger(whole(text), 32))
 }
 
 /** For the result of `readJson`. */
@@ -60,7 +61,10 @@ const parsedLeaf: LeafReader = (type) => {
   const exact = exactLeaf(type)
   return (json: unknown) => {
     if (typeof json === 'string' || typeof json === 'boolean') return exact(json)
-    if (typeof json === 'number' && (kind === 'DOUBLE' || (kind === 'INTEGER' && Object.is(json | 0, json))))
+    if (
+      typeof json === 'number' &&
+      ((kind === 'DOUBLE' && Number.isFinite(json)) || (kind === 'INTEGER' && Object.is(json | 0, json)))
+    )
       return json
     if (!Number.isSafeInteger(json) || kind === 'STRING') throw MAY_BE_ROUNDED
     return kind === 'BIGINT' ? BigInt(json as number) : exact(new JsonNumber(String(json)))
@@ -82,7 +86,7 @@ function objectReader(fields: readonly Field[], leaf: LeafReader): (json: Json) 
       try {
         values[index] = (readers[index] as JsonReader)(json[property])
       } catch (error) {
-        throw error instanceof EvaluationError ? new EvaluationError(`${name}: ${error.message}`) : error
+        throw inColumn(name, error)
       }
     }
     return values

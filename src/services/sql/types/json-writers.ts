@@ -1,6 +1,7 @@
 /** Writes values as JSON, with exact numbers. */
 import { javaDouble } from '../../../common/java-number.ts'
 import { type Field, isTemporal, type SqlMap, type SqlType, type SqlValue, type Struct } from './sql-types.ts'
+import { printCount } from './temporal.ts'
 import { printValue } from './text.ts'
 
 export type JsonWriter = (value: SqlValue) => string
@@ -51,6 +52,7 @@ function presentWriter(type: SqlType, times: 'numbers' | 'text', spell: Spelling
       return (struct: Struct) => write(type.fields.map(({ name }) => struct[name] ?? null))
     }
     default:
-      return isTemporal(type) && times === 'text' ? (value: number) => `"${printValue(value, type)}"` : String
+      if (!isTemporal(type)) return String
+      return times === 'text' ? (value: number) => `"${printValue(value, type)}"` : printCount
   }
 }

@@ -2,16 +2,19 @@
 import { Decimal } from '../../../serde/values.ts'
 import type { SqlMap, SqlValue, Struct } from './sql-types.ts'
 
-/** For values that are not null and not nested. */
+/** For values that are not null and not nested. As in PostgreSQL, NaN equals itself and is greater than any other number. */
 export function compareValues(a: SqlValue, b: SqlValue): number {
   if (a instanceof Decimal) return a.compare(b as Decimal)
   if (a instanceof Buffer) return a.compare(b as Buffer)
-  return (a as number) < (b as number) ? -1 : (a as number) > (b as number) ? 1 : 0
+  if ((a as number) < (b as number)) return -1
+  if ((a as number) > (b as number)) return 1
+  return Number(Number.isNaN(a)) - Number(Number.isNaN(b))
 }
 
 /** Nulls are equal to each other. */
 export function equalValues(a: SqlValue, b: SqlValue): boolean {
-  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return a === b
+  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null)
+    return a === b || Object.is(a, b)
   return identityOf(a) === identityOf(b)
 }
 

@@ -1,5 +1,5 @@
 /** The page of one persistent query. */
-import { Pause, Play, Trash } from 'lucide-react'
+import { Pause, Play, SkipForward, Trash } from 'lucide-react'
 import type { QueryView } from '../../../api/sql.ts'
 import { command, useApi } from '../../lib/api.ts'
 import { localTime, visible } from '../../lib/format.ts'
@@ -20,6 +20,23 @@ const STATE_CHANGES = {
   },
   resume: { label: 'Resume', done: 'Resumed', icon: Play, effect: 'It continues where it was paused.' },
 } as const
+
+const SKIPS = {
+  record: { label: 'Skip the record', effect: 'The query goes on, and its results lack this record.' },
+  value: { label: 'Skip the value', effect: 'The query goes on, and has null in place of this value.' },
+} as const
+
+function SkipAction({ id, skip }: { readonly id: string; readonly skip: QueryView['skips'][number] }) {
+  const { label, effect } = SKIPS[skip.of]
+  const submit = () => command('sql/query/skip', { id, failure: skip.id }).then(() => `Query ${id} goes on`)
+  const dialog = (
+    <FormDialog title={`${label} in query ${id}?`} submitLabel="Skip" onSubmit={submit}>
+      <p>{visible(skip.message)}</p>
+      <p>{effect}</p>
+    </FormDialog>
+  )
+  return <Action label={label} icon={SkipForward} needs="sql:run" dialog={dialog} />
+}
 
 function Actions({ id, query }: { readonly id: string; readonly query: QueryView }) {
   const action = query.state === 'PAUSED' ? 'resume' : 'pause'
@@ -84,11 +101,16 @@ export function QueryPage({ id }: { readonly id: string }) {
       actions={query.data && <Actions id={id} query={query.data} />}
     >
       <Loaded query={query}>
-        {({ state, problems, warnings, pastErrors, processingLog, withheld, sections }) => (
+        {({ state, problems, skips, warnings, pastErrors, processingLog, withheld, sections }) => (
           <>
             {[...new Set(problems)].map((message) => (
               <Notice key={message} tone={state === 'ERROR' ? 'bad' : 'warning'}>
-                {visible(message)}
+                {visible(message)}{' '}
+                {skips
+                  .filter((skip) => message.endsWith(skip.message))
+                  .map((skip) => (
+                    <SkipAction key={skip.id} id={id} skip={skip} />
+                  ))}
               </Notice>
             ))}
             {withheld !== null && <Notice tone="info">{withheld}</Notice>}

@@ -27,7 +27,7 @@ export function Workbench() {
       return Promise.resolve('Sent the statements')
     }
     openDialog(
-      <ConfirmDialog title="Drop or terminate?" submitLabel="Run anyway" onSubmit={onSubmit}>
+      <ConfirmDialog title="Drop, terminate or skip?" submitLabel="Run anyway" onSubmit={onSubmit}>
         This cannot be undone: <code>{visible(statements.join(' ').replace(/\s+/g, ' '))}</code>
       </ConfirmDialog>,
     )
