@@ -10,7 +10,13 @@ import { startCluster } from '../../src/embedded/testing.ts'
 import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import * as current from '../../src/streams/index.ts'
 import { sqlClient } from '../services/sql/api.ts'
-import { buildRelease, releasesSince, SECOND_RELEASE } from '../support/releases.ts'
+import {
+  buildRelease,
+  LAST_RELEASE,
+  releasesOfSuite,
+  releasesSince,
+  SECOND_RELEASE,
+} from '../support/releases.ts'
 import { spawnSluice } from '../support/sluice.ts'
 
 const RELEASES = releasesSince(SECOND_RELEASE)
@@ -258,3 +264,37 @@ it.each(RELEASES)('continues the SQL queries of %s', TEST, async (commit) => {
   await api.execute(tables.join('\n').replaceAll('CREATE TABLE', 'CREATE OR REPLACE TABLE'))
   await shop.closeWindow()
 })
+
+it.each(releasesOfSuite(LAST_RELEASE))(
+  'keeps the types and the state of the aggregates of %s',
+  TEST,
+  async (commit) => {
+    const { bootstrap } = await startShop()
+    const start = async (program?: string) => {
+      const stateDir = `ksql.streams.state.dir=${join(directory.path, 'aggregates')}`
+      const words = ['sql', 'start', '--bootstrap', [bootstrap].flat().join(), '--listen', '127.0.0.1:0']
+      const server = spawnSluice([...words, '--set', stateDir], {}, program)
+      onTestFinished(() => server[Symbol.asyncDispose]())
+      return { server, api: sqlClient(`http://${(await server.line(/^listening on (.+)/))[1]}`) }
+    }
+    const create = `CREATE OR REPLACE TABLE totals AS
+    SELECT k, SUM(n) AS total, SUM(CAST(n AS BIGINT)) AS wide, COUNT_DISTINCT(n) AS kinds, COLLECT_SET(n) AS seen FROM amounts GROUP BY k;`
+    const insert = (...values) => values.map((n) => `INSERT INTO amounts VALUES ('a', ${n});`).join('')
+    const untilRow = (api, ...row) =>
+      expect.poll(() => api.rows('SELECT * FROM totals;').catch(String), WAIT).toEqual([['a', ...row]])
+
+    const old = await start(join(directory.path, commit, 'bin/sluice.js'))
+    await old.api.execute(`CREATE STREAM amounts (k STRING KEY, n INT) WITH (KAFKA_TOPIC='amounts', PARTITIONS=1, VALUE_FORMAT='JSON');
+    ${create} ${insert(2e9, 1)}`)
+    await untilRow(old.api, 2e9 + 1, 2e9 + 1, 2, [2e9, 1])
+    old.server.child.kill('SIGTERM')
+    await old.server.exited
+
+    const { api } = await start()
+    await api.execute(create + insert(1, 2e9, 2))
+    const problem = async () => (await api.execute('SHOW QUERIES;'))[0].queries[0].problem
+    await expect.poll(problem, WAIT).toContain('4000000002 does not fit INTEGER')
+    await api.execute('SKIP CTAS_TOTALS_1;')
+    await untilRow(api, 2e9 + 4, 2e9 + 4, 3, [2e9, 1, 2])
+  },
+)

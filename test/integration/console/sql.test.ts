@@ -61,6 +61,23 @@ it('draws the graph, and describes a query', async () => {
   await visit.heading('Plan').waitFor()
 })
 
+it('shows the record at which a query has halted, and skips it', async () => {
+  await sql(`CREATE STREAM terms (n INT) WITH (KAFKA_TOPIC='terms', PARTITIONS=1, VALUE_FORMAT='JSON');
+    CREATE STREAM shares AS SELECT 6 / n AS share FROM terms; INSERT INTO terms VALUES (0); INSERT INTO terms VALUES (2);`)
+  await visit.click('SQL')
+  await visit.click('Queries')
+  await visit.page
+    .getByRole('link', { name: /^CSAS_SHARES/ })
+    .first()
+    .click()
+  await visit.page.getByRole('alert').getByText('for column SHARE: Division by zero').waitFor()
+  await visit.checkAccessibility()
+  await visit.click('Skip the record')
+  await visit.submit('Skip', 'goes on')
+  await eventually(() => sql('SELECT share FROM shares')).toMatch(/^ +3$/m)
+  await sql('DROP STREAM shares; DROP STREAM terms;')
+})
+
 it('completes names, stops a query, shows errors and asks before a DROP', async () => {
   await visit.click('SQL')
   await enter('SELECT * FROM ')

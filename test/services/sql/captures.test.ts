@@ -1,15 +1,11 @@
 /** What Connect's converters write, read by SQL, and what SQL writes for them. */
 import { describe, expect, it } from 'vitest'
-import { writeFrame } from '../../../src/serde/framing.ts'
 import { Decimal, Timestamp } from '../../../src/serde/values.ts'
-import { parseConfig, schemas } from '../../../src/services/connect/api/index.ts'
-import { jsonConverter } from '../../../src/services/connect/converters/json.ts'
-import { avroWriter } from '../../../src/services/connect/converters/registry/avro.ts'
-import { jsonSchemaWriter } from '../../../src/services/connect/converters/registry/json-schema.ts'
+import { schemas } from '../../../src/services/connect/api/index.ts'
 import { Sandbox } from '../../../src/services/sql/testing/sandbox.ts'
+import { converter, ENCODERS } from './converters.ts'
 import { on, rowsOf, run } from './sandbox.ts'
 
-const converter = jsonConverter.create(parseConfig(jsonConverter.config, {}), { isKey: false })
 const struct = (fields, options = {}) =>
   schemas.struct(
     Object.entries(fields).map(([name, schema]) => ({ name, schema })),
@@ -45,19 +41,7 @@ const VALUE = {
 }
 const COLUMNS =
   'at TIMESTAMP, zoned TIMESTAMP, day DATE, opens TIME, price DECIMAL(10, 2), weight DECIMAL(9, 3), prices ARRAY<DOUBLE>'
-const PRINTED = '2027-01-04T10:20:30.123 2027-01-04T11:00:00.654 2027-01-04 01:02:03 9.90 1.125 [-0.5]'
-
-const registered = (schemaType: string, writer) => async (sandbox, subject: string, schema, value) => {
-  const { text, toValue } = writer(schema)
-  const id = await sandbox.schemas.register(subject, schemaType, text)
-  const { parsed } = await sandbox.schemas.byId(id)
-  return writeFrame(id, parsed.codec().encode(toValue(value)))
-}
-const ENCODERS = {
-  JSON: (_sandbox, _subject, schema, value) => Buffer.from(converter.serialize('t', schema, value)),
-  AVRO: registered('AVRO', avroWriter),
-  JSON_SR: registered('JSON', jsonSchemaWriter),
-}
+const PRINTED = '2027-01-04T10:20:30.123 2027-01-04T11:00:00.654 2027-01-04 01:02:03.004 9.90 1.125 [-0.5]'
 
 /** Runs the statements over a captured row with the id 7. */
 async function captured(format: string, sql: string, schema = ROW, value = VALUE): Promise<Sandbox> {
