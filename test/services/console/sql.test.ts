@@ -41,8 +41,8 @@ it('runs statements only with ALTER on the cluster, and lists them with DESCRIBE
   const [ada, bob, eve] = await Promise.all(['ada', 'bob', 'eve'].map((user) => logIn(user)))
   const events =
     await ada.run(`CREATE STREAM s (n INT) WITH (KAFKA_TOPIC='s', PARTITIONS=1, VALUE_FORMAT='JSON');
-    CREATE STREAM c AS SELECT 1 / n AS n FROM s; INSERT INTO s VALUES (0)`)
-  expect(events.at(-1)).toEqual({ executed: 3 })
+    SET 'ksql.fail.on.error'='false'; CREATE STREAM c AS SELECT 1 / n AS n FROM s; INSERT INTO s VALUES (0)`)
+  expect(events.at(-1)).toEqual({ executed: 4 })
   const [{ id }] = (await bob.get('sql')).body.queries
   await expect
     .poll(async () => (await ada.get('sql/query', { id })).text, { timeout: 20_000 })

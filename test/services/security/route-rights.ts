@@ -204,7 +204,7 @@ const webConsole = [
 
   [/\/(connectors|plugins)$/, VIEWER],
   [/\/sql$/, [READ], { hasStream: true, lists: '$' }],
-  [/\/sql\/query(\/\w+)?$/, [], { input: { id: '$', action: 'pause' }, fails: 404 }],
+  [/\/sql\/query(\/\w+)?$/, [], { input: { id: '$', action: 'pause', failure: 'x' }, fails: 404 }],
   [/\/pipelines$/, [READ], { hasStream: true, lists: '$' }],
   [/\/plugin$/, VIEWER, { input: { name: 'FileStreamSink' } }],
   [/\/connector$/, VIEWER, { input: { name: '$' }, fails: 404 }],

@@ -52,9 +52,9 @@ describe('the responses', () => {
     [
       'CREATE TABLE r AS SELECT x, MAX(total) FROM (SELECT EXPLODE(ARRAY[n]) AS x, total FROM s LEFT JOIN t ON UCASE(s.k) = t.k WHERE n > 0) WINDOW SESSION (1 SECOND) GROUP BY x;',
       [
-        ' > [ PROJECT ] | `KSQL_COL_0` INTEGER',
+        ' > [ PROJECT ] | `KSQL_COL_0` BIGINT',
         '   > [ AGGREGATE ] | MAX(SUBQUERY.TOTAL) by SUBQUERY.X, SESSION 1000 ms with a grace of 86400000 ms',
-        '     > [ PROJECT ] | `X` INTEGER, `TOTAL` INTEGER',
+        '     > [ PROJECT ] | `X` INTEGER, `TOTAL` BIGINT',
         '       > [ FLATTEN ] | EXPLODE(ARRAY[S.N])',
         '         > [ FILTER ] | (S.N > 0)',
         '           > [ JOIN ] | LEFT, join-1',

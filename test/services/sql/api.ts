@@ -2,6 +2,8 @@
 import { httpClient } from '../support.ts'
 
 export const EARLIEST = { 'auto.offset.reset': 'earliest' }
+/** Asks for ksqlDB's skipping and nulls. */
+export const SKIPPING = { 'ksql.fail.on.error': 'false' }
 
 /** `call` is a function from `httpClient`. */
 export function statementsOver(call) {

@@ -1,6 +1,6 @@
 /** What a persistent query leaves out stays on record. */
 import { expect, it } from 'vitest'
-import { EARLIEST } from './api.ts'
+import { EARLIEST, SKIPPING } from './api.ts'
 import { startSqlCluster, stream } from './servers.ts'
 
 it('names the topic of dropped records, and has its warnings and its processing log after a restart', async () => {
@@ -8,7 +8,7 @@ it('names the topic of dropped records, and has its warnings and its processing 
   const first = await cluster.start()
   await first.execute(
     `${stream('e', 'shop STRING')} CREATE TABLE t AS SELECT shop, COUNT(*) AS n FROM e GROUP BY shop;`,
-    EARLIEST,
+    { ...EARLIEST, ...SKIPPING },
   )
   await cluster.send('e', [{ value: '{"shop":null}' }, { value: '{' }, { value: '{"shop":"a"}' }])
   const explain = async (server) => {

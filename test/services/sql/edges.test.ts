@@ -48,7 +48,9 @@ function check(table, functions = builtIn) {
 
 it('computes with each kind of number', () =>
   check(`
-ARRAY[7 - 2, 7 * 2, 7 / 2, 7 % 4, +7, -(7), -(-2147483648), 65536 * 65536] ==> [5,14,3,3,7,-7,-2147483648,0] :: ARRAY<INTEGER>
+ARRAY[7 - 2, 7 * 2, 7 / 2, 7 % 4, +7, -(7)] ==> [5,14,3,3,7,-7] :: ARRAY<INTEGER>
+-(-2147483648) ==> ! 2147483648 does not fit INTEGER
+2147483647 * 2147483647 ==> ! 4611686014132420609 does not fit INTEGER
 ARRAY[5000000000 - 2, 5000000000 * 2, 5000000001 / 2, 5000000001 % 4, -(5000000000)] ==> [4999999998,10000000000,2500000000,1,-5000000000]
 ARRAY[7e0 + 2, 7e0 - 2, 7e0 * 2, 7e0 / 2, 7e0 % 4, -(7e0), -(0e0)] ==> [9.0,5.0,14.0,3.5,3.0,-7.0,-0.0]
 ARRAY[CAST(NULL AS INT) + 1, 1 + CAST(NULL AS INT), -CAST(NULL AS INT)] ==> [null,null,null]
@@ -75,7 +77,7 @@ LEN(CAST(0.${'1'.repeat(398)} AS STRING)) ==> 400
 it('compares, and gives null only in logic and LIKE', () =>
   check(`
 ARRAY[1 < 1, 1 <= 1, 1 > 1, 1 >= 1, 1 <> 1, 1 != 2, 1 < 2, 2 <= 1, 2 > 1, 1 >= 2] ==> [false,true,false,true,false,true,true,false,true,false]
-ARRAY[0e0 / 0 <= 1, 0e0 / 0 >= 1, 1.10 = 1.1, 10.0 = 1.0, 1.5 < 1.51] ==> [false,false,true,false,true]
+ARRAY[CAST('NaN' AS DOUBLE) <= 1, CAST('NaN' AS DOUBLE) >= 1, 1.10 = 1.1, 10.0 = 1.0, 1.5 < 1.51] ==> [false,true,true,false,true]
 ARRAY[1 <> CAST(NULL AS INT), CAST(NULL AS INT) < 1, NULL IS DISTINCT FROM NULL, NULL IS NOT NULL, 1 IS NOT DISTINCT FROM 1] ==> [false,false,false,false,true]
 ARRAY[NOT NULL, NULL AND FALSE, NULL AND TRUE, NULL OR TRUE, TRUE AND TRUE, FALSE OR FALSE] ==> [null,false,null,true,true,false]
 ARRAY[TO_BYTES('01', 'hex') < TO_BYTES('02', 'hex'), TO_BYTES('01', 'hex') = TO_BYTES('01', 'hex'), TRUE = TRUE] ==> [true,true,true]
@@ -138,12 +140,21 @@ COALESCE(NULL, NULL) ==> ! Cast the NULL to a type`))
 
 it('casts', () =>
   check(`
-ARRAY[CAST(4294967297 AS INT), CAST(1e30 AS INT), CAST(-1e30 AS INT), CAST(2147483648e0 AS INT), CAST(0e0 / 0 AS INT), CAST(-2.9 AS INT), CAST(' -5 ' AS INT)] ==> [1,2147483647,-2147483648,2147483647,0,-2,-5]
-ARRAY[CAST(2.9 AS BIGINT), CAST(1e30 AS BIGINT), CAST('-9223372036854775808' AS BIGINT)] ==> [2,9223372036854775807,-9223372036854775808]
+ARRAY[CAST(2147483647.9e0 AS INT), CAST(-2.9 AS INT), CAST(' -5 ' AS INT)] ==> [2147483647,-2,-5]
+ARRAY[CAST(2.9 AS BIGINT), CAST('-9223372036854775808' AS BIGINT)] ==> [2,-9223372036854775808]
+CAST(4294967297 AS INT) ==> ! does not fit INTEGER
+CAST(-1e30 AS INT) ==> ! does not fit INTEGER
+CAST(2147483648e0 AS INT) ==> ! does not fit INTEGER
+CAST(CAST('NaN' AS DOUBLE) AS INT) ==> ! does not fit INTEGER
+CAST(1e30 AS BIGINT) ==> ! does not fit BIGINT
+CAST('1e999' AS DOUBLE) ==> ! does not fit DOUBLE
+CAST('-infinity' AS DOUBLE) ==> "-Infinity"
+CAST('' AS BOOLEAN) ==> ! is not a BOOLEAN
+CAST('truly' AS BOOLEAN) ==> ! is not a BOOLEAN
 ARRAY[CAST('.5e1' AS DOUBLE), CAST('NaN' AS DOUBLE), CAST(5000000000 AS DOUBLE), CAST(1.25 AS DOUBLE)] ==> [5.0,"NaN",5.0E9,1.25]
 ARRAY[CAST(-2.45 AS DECIMAL(2, 1)), CAST(2.44 AS DECIMAL(2, 1)), CAST(' 9.9 ' AS DECIMAL(2, 1)), CAST(1 AS DECIMAL(2, 1))] ==> [-2.5,2.4,9.9,1.0]
-ARRAY[CAST('T' AS BOOLEAN), CAST('ye' AS BOOLEAN), CAST('no' AS BOOLEAN), CAST('' AS BOOLEAN), CAST('truly' AS BOOLEAN)] ==> [true,true,false,false,false]
-ARRAY[CAST('23:59:59.9' AS TIME), CAST('07' AS TIME), CAST(CAST('1969-12-31T23:00' AS TIMESTAMP) AS TIME)] ==> ["23:59:59","07:00","23:00"]
+ARRAY[CAST('T' AS BOOLEAN), CAST('ye' AS BOOLEAN), CAST('no' AS BOOLEAN), CAST('0' AS BOOLEAN), CAST('1' AS BOOLEAN)] ==> [true,true,false,false,true]
+ARRAY[CAST('23:59:59.9' AS TIME), CAST('07' AS TIME), CAST(CAST('1969-12-31T23:00' AS TIMESTAMP) AS TIME)] ==> ["23:59:59.900","07:00","23:00"]
 CAST(CAST('1969-12-31T23:00' AS TIMESTAMP) AS DATE) ==> "1969-12-31"
 ARRAY[CAST('2026-01-01 24:00' AS TIMESTAMP), CAST('2026T' AS TIMESTAMP), CAST(CAST('2026' AS DATE) AS TIMESTAMP)] ==> ["2026-01-02T00:00:00.000","2026-01-01T00:00:00.000","2026-01-01T00:00:00.000"]
 CAST(STRUCT(a := ARRAY[1e0, NULL], b := CAST(NULL AS INT), c := MAP('k' := TRUE, 'l' := FALSE)) AS STRING) ==> "Struct{A=[1.0, null],C={k=true, l=false}}"
@@ -153,12 +164,13 @@ CAST(STRUCT() AS STRUCT<>) ==> {}
 CAST('2147483648' AS INT) ==> ! is not an INTEGER
 CAST('1.5' AS BIGINT) ==> ! is not a BIGINT
 CAST('0x1' AS DOUBLE) ==> ! is not a DOUBLE
-CAST('24:00' AS TIME) ==> ! is not a time
+CAST('24:00' AS TIME) ==> "24:00"
+CAST('24:01' AS TIME) ==> ! is not a time
 CAST('23:60' AS TIME) ==> ! is not a time
 CAST('23:59:60' AS TIME) ==> ! is not a time
 CAST('2026-01-01T25' AS TIMESTAMP) ==> ! is not a timestamp
 CAST(9.95 AS DECIMAL(2, 1)) ==> ! Numeric field overflow
-CAST(FROM_UNIXTIME(9000000000000000) AS STRING) ==> ! is out of range
+CAST(FROM_UNIXTIME(9000000000000000) AS STRING) ==> ! does not fit TIMESTAMP
 CAST(TO_BYTES('a', 'utf8') AS STRING) ==> ! Cannot cast BYTES to STRING
 CAST(TRUE AS DECIMAL(1, 0)) ==> ! Cannot cast
 CAST(ARRAY[TRUE] AS ARRAY<INT>) ==> ! Cannot cast
@@ -177,12 +189,16 @@ CAST(NULL AS money) ==> ! expected a type`))
 
 it('has functions on numbers', () =>
   check(`
-ARRAY[ABS(-2), ABS(-2147483648), CEIL(2), FLOOR(2), SIGN(0), SIGN(0e0 / 0)] ==> [2,-2147483648,2,2,0,0] :: ARRAY<INTEGER>
-ARRAY[ABS(-5000000000), ABS(5000000000), ROUND(2), ROUND(-2.5e0), ROUND(1e30), TRUNC(-2.9e0)] ==> [5000000000,5000000000,2,-2,9223372036854775807,-2]
+ABS(-2147483648) ==> ! does not fit INTEGER
+ROUND(1e30) ==> ! does not fit BIGINT
+LOG(0, 2) ==> ! is undefined
+LOG(1, 2) ==> ! is undefined
+ARRAY[ABS(-2), CEIL(2), FLOOR(2), SIGN(0), SIGN(CAST('NaN' AS DOUBLE))] ==> [2,2,2,0,0] :: ARRAY<INTEGER>
+ARRAY[ABS(-5000000000), ABS(5000000000), ROUND(2), ROUND(-2.5e0), TRUNC(-2.9e0)] ==> [5000000000,5000000000,2,-2,-2]
 ARRAY[ROUND(1.25, 1), ROUND(-1.25, 1), ROUND(-1.26, 1), ROUND(1.24, 1), ROUND(1.25, 5), TRUNC(1.29, 1), CEIL(1.01), FLOOR(1.99), CEIL(1.00), ABS(1.25)] ==> [1.30,-1.20,-1.30,1.20,1.25,1.20,2.00,1.00,1.00,1.25]
 ROUND(9.5) ==> 10 :: DECIMAL(2, 0)
 ROUND(CAST(9 AS DECIMAL(1, 0))) ==> 9 :: DECIMAL(1, 0)
-ARRAY[ROUND(1250e0, -2), TRUNC(1.29e0, 1), ROUND(1e0 / 0, 1), LOG(0, 2), LOG(1, 2), LOG(0.5, 2)] ==> [1300.0,1.2,"Infinity","NaN","NaN",-1.0]
+ARRAY[ROUND(1250e0, -2), TRUNC(1.29e0, 1), ROUND(CAST('Infinity' AS DOUBLE), 1), LOG(0.5, 2)] ==> [1300.0,1.2,"Infinity",-1.0]
 ARRAY[ROUND(GEO_DISTANCE(90, 180, -90, -180)), ROUND(GEO_DISTANCE(0, 0, 0, 1, 'miles')), ROUND(GEO_DISTANCE(0, 0, 0, 1, 'Kilometres'))] ==> [20015,69,111]
 GEO_DISTANCE(0, 0, 91, 0) ==> ! A latitude is from -90 to 90
 GEO_DISTANCE(0, -181, 0, 0) ==> ! A latitude is from -90 to 90

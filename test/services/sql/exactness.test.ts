@@ -6,7 +6,7 @@ import { Decimal } from '../../../src/serde/values.ts'
 import { compilePattern } from '../../../src/services/connect/config/patterns.ts'
 import { Sandbox } from '../../../src/services/sql/testing/sandbox.ts'
 import { printField } from '../../../src/services/sql/types/sql-types.ts'
-import { on, rowsOf, run } from './sandbox.ts'
+import { LENIENT, on, rowsOf, run } from './sandbox.ts'
 
 const SOURCE = `CREATE STREAM s (k INT KEY, n INT, t STRING) ${on('s')};`
 const containing = (text) => expect.stringContaining(text)
@@ -16,7 +16,9 @@ const columnsOf = (sandbox, name) =>
 /** The values for each row, and the processing log. */
 async function evaluate(expression: string, ...rows: string[]) {
   const inserts = rows.map((row) => `INSERT INTO s VALUES (1, ${row});`).join('')
-  const sandbox = await run(`${SOURCE} CREATE STREAM r AS SELECT k, ${expression} FROM s; ${inserts}`)
+  const sandbox = await run(
+    `${LENIENT} ${SOURCE} CREATE STREAM r AS SELECT k, ${expression} FROM s; ${inserts}`,
+  )
   return [(await rowsOf(sandbox, 'R')).map((row) => row.slice(3)), sandbox.processingLog]
 }
 
@@ -92,11 +94,11 @@ describe('a decimal', () => {
     '[(confluent.field_meta) = {params: [{key: "precision", value: "9"}, {key: "scale", value: "3"}]}]'
   const fee = (option) => `${IMPORT} message Fee { confluent.type.Decimal amount = 1 ${option}; }`
 
-  async function copy(schema: string, value, dependencies = []) {
+  async function copy(schema: string, value, dependencies = [], columns = '') {
     const sandbox = new Sandbox()
     const id = await sandbox.schemas.register('fees-value', 'PROTOBUF', schema, { dependencies })
     await run(
-      `CREATE STREAM fees ${on('fees', "VALUE_FORMAT='PROTOBUF'")}; CREATE STREAM r AS SELECT * FROM fees;`,
+      `${LENIENT} CREATE STREAM fees ${columns} ${on('fees', "VALUE_FORMAT='PROTOBUF'")}; CREATE STREAM r AS SELECT * FROM fees;`,
       sandbox,
     )
     const payload = (await sandbox.schemas.byId(id)).parsed.codec().encode(value)
@@ -118,6 +120,16 @@ describe('a decimal', () => {
     ])
   })
 
+  it('holds an unsigned integer beyond BIGINT, which does not wrap around', async () => {
+    const unsigned = ['syntax = "proto3"; message Fee { uint64 n = 1; }', { n: 2n ** 63n }, []]
+    expect(await copy(...unsigned)).toEqual(['N BIGINT', [], [containing('N: Overflow')]])
+    expect(await copy(...unsigned, '(n DECIMAL(20, 0))')).toEqual([
+      'N DECIMAL(20, 0)',
+      [`: ${2n ** 63n}`],
+      [],
+    ])
+  })
+
   it('is not rounded to an inferred column', async () => {
     expect(await copy(fee(''), { amount })).toEqual([
       'AMOUNT DECIMAL(64, 0)',
@@ -128,7 +140,7 @@ describe('a decimal', () => {
 
   it('is not rounded from the text of JSON, or inside an inserted value', async () => {
     const sandbox = await run(
-      `CREATE STREAM d (a ARRAY<DECIMAL(3, 1)>) ${on('d')}; CREATE STREAM r AS SELECT * FROM d;`,
+      `${LENIENT} CREATE STREAM d (a ARRAY<DECIMAL(3, 1)>) ${on('d')}; CREATE STREAM r AS SELECT * FROM d;`,
     )
     for (const text of ['{"a":["1.25"]}', '{"a":["1.20"]}'])
       await sandbox.produce('d', { key: null, value: Buffer.from(text), timestampMs: 0, headers: [] })
@@ -143,7 +155,7 @@ describe('a decimal', () => {
 it('converts values on their way into a column', async () => {
   const sandbox = await run(`${SOURCE}
     CREATE STREAM pets (p STRUCT<name STRING, age INT>, b BYTES) ${on('pets')};
-    INSERT INTO pets VALUES (STRUCT(name := 'Rex', colour := 'red'), 'aGk=');
+    INSERT INTO pets VALUES (STRUCT(name := 'Rex'), 'aGk=');
     CREATE STREAM totals (k INT KEY, n DECIMAL(4, 2)) ${on('totals')};
     INSERT INTO totals SELECT k, 7 AS n FROM s;
     INSERT INTO s VALUES (1, 1, 'a');`)
@@ -151,6 +163,9 @@ it('converts values on their way into a column', async () => {
     [': Struct{NAME=Rex} aGk='],
     ['1: 7.00'],
   ])
+  await expect(run("INSERT INTO pets (p) VALUES (STRUCT(nmae := 'Rex'));", sandbox)).rejects.toThrow(
+    'Column `P`',
+  )
   for (const literal of ['700', '0.125'])
     await expect(run(`INSERT INTO totals SELECT k, ${literal} AS n FROM s;`, sandbox)).rejects.toThrow(
       'The query returns',
@@ -225,7 +240,7 @@ describe("a row's budget", () => {
   })
 
   it('has the size that the query was created with', async () => {
-    const sandbox = await run(`${SOURCE} SET 'ksql.query.row.budget'='100';
+    const sandbox = await run(`${LENIENT} ${SOURCE} SET 'ksql.query.row.budget'='100';
       CREATE STREAM r AS SELECT k, LEN(${LONG}) FROM s; INSERT INTO s VALUES (1, 50, ''); INSERT INTO s VALUES (1, 200, '');`)
     expect(await rowsOf(sandbox, 'R')).toEqual(['1: 50', '1: null'])
   })

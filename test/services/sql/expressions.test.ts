@@ -26,15 +26,15 @@ const table = (text: string) =>
 
 const OPERATORS = table(`
 1 + 2 * 3 - -4 ==> 11
-2147483647 + 1 ==> -2147483648
-9223372036854775807 + 1 ==> -9223372036854775808
+TRY(2147483647 + 1) ==> null
+TRY(9223372036854775807 + 1) ==> null
 9007199254740992 + 1 ==> 9007199254740993
 -7 / 2 ==> -3
 -7 % 2 ==> -1
 0.1 + 0.2 ==> 0.3
 1.10 * 2 ==> 2.20
 2.0 / 3 ==> 0.666666666667
-1e0 / 0 ==> "Infinity"
+TRY(1e0 / 0) ==> null
 'a' + 'b' || 'c' ==> "abc"
 1.0 = 1 AND 2 > 1e0 AND 'a' < 'b' ==> true
 CAST(NULL AS INT) = 1 ==> false
@@ -91,7 +91,7 @@ MAP_KEYS(MAP('__proto__' := 1)) ==> ["__proto__"]
 MAP_VALUES(MAP_UNION(MAP('a' := 1), MAP('a' := 2))) ==> [2]
 FILTER(MAP('a' := 1, 'b' := 2), (k, v) => v > 1) ==> {"b":2}
 TRANSFORM(ARRAY[1, 2], x => REDUCE(ARRAY[10, 20], x, (s, y) => s + x * y)) ==> [31,62]
-ARRAY[AS_VALUE(1), COALESCE(NULL, 2), IFNULL(NULL, 3), NULLIF(4, 4)] ==> [1,2,3,null]
+ARRAY[AS_VALUE(1), COALESCE(NULL, 2), IFNULL(NULL, 3), NULLIF(4, 4), TRY(1 / 0)] ==> [1,2,3,null,null]
 CHR(128512) || CHR('\u004b') ==> "😀K"
 CONCAT('a', NULL) || CONCAT_WS('-', 'b', NULL, 'c') ==> "ab-c"
 ELT(FIELD('b', 'a', 'b'), 'x', 'y') ==> "y"

@@ -109,13 +109,25 @@ describe('formats', () => {
     '{"m": 1000}',
     '{"i": 2147483648}',
     '{"i": "x"}',
+    '{"i": 9.99}',
     '[]',
     `{"i": ${'['.repeat(500)}`,
-  ])('skips the JSON %s instead of changing it', async (json) => {
+  ])('halts at the JSON %s instead of changing it', async (json) => {
     const sandbox = await run(
       `CREATE STREAM s (i INT, m DECIMAL(4, 2)) ${on('t')}; CREATE STREAM copy AS SELECT * FROM s;`,
     )
-    await produce(sandbox, Buffer.from(json))
-    expect([await rowsOf(sandbox, 'COPY'), sandbox.processingLog.length]).toEqual([[], 1])
+    await expect(produce(sandbox, Buffer.from(json))).rejects.toThrow('Failed to decode the record')
   })
+
+  it.each(['KAFKA', 'DELIMITED', 'JSON'])(
+    'halts at %s that is not UTF-8, and reads the replacement character',
+    async (format) => {
+      const sandbox = await run(
+        `CREATE STREAM s (v STRING) ${on('t', `VALUE_FORMAT='${format}', WRAP_SINGLE_VALUE=FALSE`)}; CREATE STREAM copy AS SELECT * FROM s;`,
+      )
+      await produce(sandbox, Buffer.from('"\ufffd"'))
+      expect(await rowsOf(sandbox, 'COPY')).toEqual([expect.stringContaining('\ufffd')])
+      await expect(produce(sandbox, Buffer.from('"\xe9"', 'latin1'))).rejects.toThrow('not text in UTF-8')
+    },
+  )
 })

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { readRecords } from '../connect/virtual.ts'
+import { SKIPPING } from './api.ts'
 import { startSqlCluster, stream } from './servers.ts'
 
 describe('a persistent query', () => {
@@ -21,6 +22,7 @@ describe('a persistent query', () => {
     const id = await create(
       api,
       `${stream('e', 'k STRING KEY, n INT')} CREATE TABLE w AS SELECT k, COUNT(*) FROM e WINDOW TUMBLING (SIZE 1 SECOND, GRACE PERIOD 0 SECONDS) GROUP BY k;`,
+      SKIPPING,
     )
     await own.send('e', [
       ...[5_000, 0].map((timestampMs) => ({ key: 'k', value: '{}', timestampMs })),

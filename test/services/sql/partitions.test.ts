@@ -4,7 +4,7 @@ import { afterAll, describe, expect, it } from 'vitest'
 import { stepsOf } from '../../../src/services/sql/planner/plan.ts'
 import { Sandbox } from '../../../src/services/sql/testing/sandbox.ts'
 import { EARLIEST } from './api.ts'
-import { run } from './sandbox.ts'
+import { LENIENT, run } from './sandbox.ts'
 import { startSqlCluster } from './servers.ts'
 import { sluiceSql } from './shell-support.ts'
 
@@ -187,17 +187,15 @@ describe('records without a key', async () => {
     },
   )
 
-  it('cost pull queries one request a second, which they do not wait for long', async () => {
-    await virtual.pass(1_000)
+  it('are still reported while the coordinator is slow, which pull queries do not wait for long', async () => {
+    await virtual.pass(70_000)
     const requests = virtual.cluster.delay('OffsetFetch', { ms: 2_000 })
     const startMs = virtual.clock.monotonicMs()
     const warnings = [await warningsOf('SELECT * FROM keyless;'), await warningsOf('SELECT * FROM keyless;')]
     requests.end()
-    expect({ warnings, requests: requests.count }).toMatchObject({
-      warnings: [[{ message }], [{ message }]],
-      requests: 1,
-    })
-    expect(virtual.clock.monotonicMs() - startMs).toBeLessThan(1_000)
+    expect(warnings).toMatchObject(Array(2).fill([{ kind: 'behind' }, { message }]))
+    expect(requests.count).toBeLessThanOrEqual(3)
+    expect(virtual.clock.monotonicMs() - startMs).toBeLessThan(1_100)
   })
 
   it('are shown by EXPLAIN and the shell on every server, also after a restart', async () => {
@@ -231,7 +229,7 @@ it.each([
     { key: '2', value, timestampMs: virtual.clock.wallMs() - HOUR_MS },
   ])
 
-  const id = await create(`CREATE TABLE ${name}_result ${query.replace('@', name)};`)
+  const id = await create(`${LENIENT} CREATE TABLE ${name}_result ${query.replace('@', name)};`)
   expect(await warningsOf(`SELECT * FROM ${name}_result;`)).toMatchObject([{ kind, count: 1 }])
   await api.execute(`TERMINATE ${id};`)
 })

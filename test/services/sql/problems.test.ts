@@ -6,6 +6,7 @@ import { startRegistry } from '../../../src/services/registry/registry.ts'
 import { sectionsOf } from '../../../src/services/sql/client/sections.ts'
 import { OUTAGE, SETUP_FAULTS } from '../../serde/faulty-registry.ts'
 import { avro, record } from '../../serde/support.ts'
+import { SKIPPING } from './api.ts'
 import { startSqlCluster, stream } from './servers.ts'
 
 const COUNTS = 'CREATE TABLE c AS SELECT k, COUNT(*) AS n FROM e GROUP BY k;'
@@ -41,6 +42,7 @@ describe.each([...SETUP_FAULTS, ['is down', OUTAGE]])('a registry that %s', (_, 
       api,
       `CREATE STREAM e (k STRING KEY, n INT) WITH (KAFKA_TOPIC='e', PARTITIONS=1, VALUE_FORMAT='AVRO');
        CREATE TABLE s WITH (VALUE_FORMAT='JSON') AS SELECT k, SUM(n) AS n FROM e GROUP BY k;`,
+      SKIPPING,
     )
 
     proxy = fault
@@ -161,6 +163,7 @@ describe('a persistent query', () => {
       own,
       api,
       stream('e', 'k STRING KEY, n INT').replace('JSON', 'AVRO') + COUNTS,
+      SKIPPING,
     )
     await api.execute(`PAUSE ${query.id};`)
     const frames = [0, -1, 2 ** 31 - 1].map((id) => writeFrame(id, Buffer.of(0)))

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { printField } from '../../../src/services/sql/types/sql-types.ts'
-import { on, rowsOf, run } from './sandbox.ts'
+import { LENIENT, on, rowsOf, run } from './sandbox.ts'
 
 const SOURCES = `
   CREATE STREAM orders (id INT KEY, shop STRING, amount INT, tags ARRAY<STRING>) ${on('orders')};
@@ -28,9 +28,9 @@ describe('persistent queries', () => {
     ])
   })
 
-  it('gives null for an expression that fails, skips an unreadable record, and logs both', async () => {
+  it('gives null for an expression that fails, skips an unreadable record, and logs both, if asked to', async () => {
     const sandbox = await run(
-      `${SOURCES} CREATE STREAM result AS SELECT id, 6 / amount, shop FROM orders; ${order(1, 'a', 0)}`,
+      `${LENIENT} ${SOURCES} CREATE STREAM result AS SELECT id, 6 / amount, shop FROM orders; ${order(1, 'a', 0)}`,
     )
     await sandbox.produce('orders', { key: null, value: Buffer.from('{'), timestampMs: 0, headers: [] })
     await run(order(2, 'b', 3), sandbox)
@@ -76,7 +76,7 @@ describe('persistent queries', () => {
     ['HISTOGRAM(shop), ATTR(shop), ATTR(amount), SUM_LIST(ARRAY[amount, 1])', '{a=4} a null 11'],
     [
       'ROUND(STDDEV_SAMP(amount), 3), ROUND(STDDEV_SAMPLE(amount), 3), CORRELATION(amount, -amount), TOPK(amount, id, 1)[1]->`col0`',
-      '1.333 1.155 -1.0 0',
+      '1.155 1.155 -1.0 0',
     ],
   ])('aggregates %s', async (calls, last) => {
     const rows = await results(
@@ -189,7 +189,7 @@ describe('persistent queries', () => {
       sandbox,
     )
     expect(await rowsOf(sandbox, 'RESULT')).toEqual(['a: 1 null', 'a: 3 1'])
-    await expect(run(create('MAX(amount) s, LEN(shop)', 'GROUP BY shop'), sandbox)).rejects.toThrow(
+    await expect(run(create('COUNT(amount) s, LEN(shop)', 'GROUP BY shop'), sandbox)).rejects.toThrow(
       'another aggregate step',
     )
     await expect(run(create('SUM(amount) s', 'GROUP BY shop'), sandbox)).rejects.toThrow(

@@ -7,6 +7,9 @@ import { printValue } from '../../../src/services/sql/types/text.ts'
 
 export const on = (topic: string, more = "VALUE_FORMAT='JSON'") => `WITH (KAFKA_TOPIC='${topic}', ${more})`
 
+/** Asks for ksqlDB's skipping and nulls. */
+export const LENIENT = "SET 'ksql.fail.on.error' = 'false';"
+
 export async function run(sql: string, sandbox = new Sandbox()): Promise<Sandbox> {
   for (const { text } of splitStatements(sql)) await sandbox.execute(text)
   return sandbox

@@ -195,7 +195,7 @@ describe('Avro', () => {
     await run(`CREATE STREAM other (v ${read}) ${on('t', "VALUE_FORMAT='AVRO'")};`, sandbox)
     const outcome = await rowsOf(sandbox, 'OTHER').then(
       ([row]) => row.slice(2),
-      ({ message }) => message.slice(0, expected.length),
+      ({ message }) => message.slice('V: '.length, 'V: '.length + expected.length),
     )
     expect(outcome).toBe(expected)
   })
@@ -338,7 +338,9 @@ describe('JSON Schema', () => {
 })
 
 it.each([
-  ['INT', '1.9', '1'],
+  ['INT', '1.9', '! as INTEGER'],
+  ['INT', '1.0e2', '100'],
+  ['DOUBLE', '1e999', '! does not fit DOUBLE'],
   ['INT', '-0', '0'],
   ['INT', '"12"', '12'],
   ['INT', 'true', '! Cannot read "true" as INTEGER'],
@@ -356,9 +358,10 @@ it.each([
   ['DATE', '"2026-01-02"', '2026-01-02'],
   ['DATE', '"1"', '1970-01-02'],
   ['TIME', '0', '00:00'],
-  ['TIME', '86399999', '23:59:59'],
-  ['TIME', '86400000', '! as TIME'],
-  ['TIME', '-1', '! as TIME'],
+  ['TIME', '86399999', '23:59:59.999'],
+  ['TIME', '86400000', '24:00'],
+  ['TIME', '-1', '-00:00:00.001'],
+  ['TIME', '3020400000', '! does not fit TIME'],
   ['TIMESTAMP', '4294967296000', '2106-02-07T06:28:16.000'],
   ['ARRAY<INT>', '{}', '! as ARRAY<INTEGER>'],
   ['MAP<STRING, INT>', '[]', '! as MAP<STRING, INTEGER>'],

@@ -298,7 +298,7 @@ describe('a SQL server', () => {
       'source-2-changelog',
       'topology',
     ])
-    await send(topic, { key: 'next', value: '{"version": 3}' })
+    await send(topic, { key: 'next', value: '{"version": 4}' })
     await expect(virtual.run(api.failure)).rejects.toThrow('Upgrade it')
   })
 })

@@ -2,7 +2,8 @@
 import { readFileSync } from 'node:fs'
 import { afterAll, describe, expect, it } from 'vitest'
 import { writeFrame } from '../../../src/serde/framing.ts'
-import { EARLIEST } from './api.ts'
+import { EARLIEST, SKIPPING } from './api.ts'
+import { LENIENT } from './sandbox.ts'
 import { startSqlCluster, stream } from './servers.ts'
 import { sluiceSql } from './shell-support.ts'
 
@@ -75,7 +76,9 @@ describe('records that cannot be read', async () => {
   })
 
   it('are mentioned by a pull query on the table that lacks them', async () => {
-    const id = await create('CREATE TABLE by_url AS SELECT url, COUNT(*) FROM clicks GROUP BY url;')
+    const id = await create(
+      `${LENIENT} CREATE TABLE by_url AS SELECT url, COUNT(*) FROM clicks GROUP BY url;`,
+    )
     expect(await warningsOf('SELECT * FROM by_url;')).toEqual([
       { kind: 'incomplete', count: 4, message: containing(`EXPLAIN ${id} says why`) },
       { kind: 'null-key', count: 1, message: containing('at offset 5 of clicks-0') },
@@ -154,6 +157,7 @@ it('warns once of rows beyond their budget', async () => {
   const [{ commandStatus }] = await api.execute(
     "CREATE STREAM padded AS SELECT LPAD('', n, 'a') FROM sizes;",
     {
+      ...SKIPPING,
       'ksql.query.row.budget': 100,
     },
   )
@@ -220,7 +224,7 @@ it('runs the plans that release 0.1.0 stored for statements that are now refused
     topic,
     commands.map((value, index) => ({ key: String(index), value })),
   )
-  await using old = await own.start({ 'ksql.service.id': 'old' })
+  await using old = await own.start({ ...SKIPPING, 'ksql.service.id': 'old' })
   const describe = async (name) => {
     const [{ sourceDescription }] = await old.execute(`DESCRIBE ${name};`)
     return [sourceDescription.keyFormat, ...sourceDescription.fields.map((field) => field.name)].join(' ')

@@ -11,7 +11,8 @@ ASSERT VALUES hex (hex_key, v) VALUES ('3FF8000000000000', '00000000000000FF');
 ASSERT VALUES s VALUES (1.5, '1970-01-01T00:00:00.255');
 ASSERT VALUES s VALUES (NULL, NULL);
 
---@test: KAFKA skips a record of the wrong size
+--@test: KAFKA cannot read a record of the wrong size
+SET 'ksql.fail.on.error' = 'false';
 CREATE STREAM s (v INT) WITH (KAFKA_TOPIC='t', VALUE_FORMAT='KAFKA');
 CREATE STREAM copy AS SELECT * FROM s;
 INSERT INTO text (v) VALUES ('12345');
@@ -40,6 +41,7 @@ ASSERT VALUES copy VALUES ('a,b', '-x', '1970-01-03', TRUE);
 ASSERT VALUES copy VALUES ('-x', 'a;b', NULL, FALSE);
 
 --@test: DELIMITED needs every field, and a result inherits the delimiter
+SET 'ksql.fail.on.error' = 'false';
 CREATE STREAM s (a INT, b DECIMAL(3, 2), c BOOLEAN) WITH (KAFKA_TOPIC='t', VALUE_FORMAT='DELIMITED', VALUE_DELIMITER='SPACE');
 CREATE STREAM copy AS SELECT * FROM s;
 CREATE STREAM tabs WITH (VALUE_DELIMITER='TAB') AS SELECT a, c FROM s;
@@ -47,7 +49,9 @@ CREATE STREAM copy_text (v STRING) WITH (KAFKA_TOPIC='COPY', VALUE_FORMAT='KAFKA
 CREATE STREAM tabs_text (v STRING) WITH (KAFKA_TOPIC='TABS', VALUE_FORMAT='KAFKA');
 INSERT INTO text (v) VALUES ('1 2');
 INSERT INTO text (v) VALUES ('1 2.125 true');
-INSERT INTO text (v) VALUES ('3 2.5 maybe');
+INSERT INTO text (v) VALUES ('2 2.5 maybe');
+INSERT INTO text (v) VALUES ('2 2.5 no' || CHR(10) || '2 2.5 no');
+INSERT INTO text (v) VALUES ('3 2.5 no');
 ASSERT VALUES copy_text VALUES ('3 2.50 false');
 ASSERT VALUES tabs_text VALUES ('3' || CHR(9) || 'false');
 
@@ -58,7 +62,7 @@ ASSERT VALUES text VALUES ('k', '');
 
 --@test: JSON has times as numbers, bytes as base64, and a single key unwrapped
 CREATE STREAM s (k STRING KEY, d DATE, t TIME, b BYTES, x DOUBLE, `Mixed` MAP<STRING, STRUCT<f DECIMAL(3, 2)>>) WITH (KAFKA_TOPIC='t', FORMAT='JSON');
-INSERT INTO s VALUES ('k', '1970-01-02', '00:00:01', TO_BYTES('hi', 'utf8'), 1e0 / 0, MAP('a' := STRUCT(f := 1.1)));
+INSERT INTO s VALUES ('k', '1970-01-02', '00:00:01', TO_BYTES('hi', 'utf8'), CAST('Infinity' AS DOUBLE), MAP('a' := STRUCT(f := 1.1)));
 ASSERT VALUES text VALUES ('"k"', '{"D":1,"T":1000,"B":"aGk=","X":"Infinity","Mixed":{"a":{"F":1.10}}}');
 
 --@test: JSON unwraps a single value if asked to, and then null is a tombstone

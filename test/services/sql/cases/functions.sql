@@ -111,6 +111,7 @@ ASSERT VALUES r VALUES (ARRAY['2024-03-01T01:30', '2024-02-28T23:30', '2024-03-0
   19782, 1709249400000, ARRAY['1 Mar 05:00 +0530', 'Thursday', '11:30 PM', '60', '24']);
 
 --@test: parsing times: text that does not fit gives null
+SET 'ksql.fail.on.error' = 'false';
 CREATE STREAM r AS SELECT PARSE_DATE(t, 'yy MM'), PARSE_TIME(t, 'HH mm'), PARSE_TIMESTAMP(t, 'yy HH', '-02:00'), STRINGTODATE(t, 'dd MM'),
   STRINGTOTIMESTAMP(t, 'mm ss') FROM texts;
 INSERT INTO texts VALUES ('10 02');
@@ -119,16 +120,32 @@ ASSERT VALUES r VALUES ('2010-02-01', '10:02', '2010-01-01T04:00', 40, 602000);
 ASSERT VALUES r VALUES (NULL, NULL, NULL, NULL, NULL);
 
 --@test: aggregates of numbers, starting with a null
-CREATE TABLE r AS SELECT k, COUNT(*), COUNT(n), COUNT_DISTINCT(n), SUM(n), SUM_LIST(ARRAY[n, n]), AVG(n), MIN(n), MAX(n), STDDEV_SAMP(n),
+CREATE TABLE r AS SELECT k, COUNT(*), COUNT(n), COUNT_DISTINCT(n), SUM(n), SUM_LIST(ARRAY[n, n]), AVG(n), MIN(n), MAX(n), ROUND(STDDEV_SAMP(n), 2),
   ROUND(STDDEV_SAMPLE(n), 2), CAST(CORRELATION(n, LEN(t)) AS STRING) FROM groups GROUP BY k;
 INSERT INTO groups VALUES ('k', NULL, 'a');
 INSERT INTO groups VALUES ('k', 4, 'aaa');
 INSERT INTO groups VALUES ('k', 2, 'a');
 INSERT INTO groups VALUES ('k', 3, NULL);
-ASSERT VALUES r VALUES ('k', 1, 0, 0, 0, 0, 0, NULL, NULL, 0, 0, 'NaN');
-ASSERT VALUES r VALUES ('k', 2, 1, 1, 4, 8, 4, 4, 4, 0, 0, 'NaN');
-ASSERT VALUES r VALUES ('k', 3, 2, 2, 6, 12, 3, 2, 4, 2, 1.41, '1.0');
+ASSERT VALUES r VALUES ('k', 1, 0, 0, 0, 0, NULL, NULL, NULL, NULL, NULL, 'NaN');
+ASSERT VALUES r VALUES ('k', 2, 1, 1, 4, 8, 4, 4, 4, NULL, NULL, 'NaN');
+ASSERT VALUES r VALUES ('k', 3, 2, 2, 6, 12, 3, 2, 4, 1.41, 1.41, '1.0');
 ASSERT VALUES r VALUES ('k', 4, 3, 3, 9, 18, 3, 2, 4, 1, 1, '1.0');
+
+--@test: TRY gives null for what fails, and COALESCE evaluates no more than it needs
+CREATE STREAM r AS SELECT k, COALESCE(TRY(CAST(t AS INT)), TRY(6 / n), 0), IFNULL(n, 6 / n) FROM groups;
+INSERT INTO groups VALUES ('k', 0, '7');
+INSERT INTO groups VALUES ('k', 2, 'a');
+INSERT INTO groups VALUES ('k', 0, 'a');
+ASSERT VALUES r VALUES ('k', 7, 0);
+ASSERT VALUES r VALUES ('k', 3, 2);
+ASSERT VALUES r VALUES ('k', 0, 0);
+
+--@test: the estimate of distinct values is exact for a few
+CREATE TABLE r AS SELECT k, APPROX_COUNT_DISTINCT(n) FROM groups GROUP BY k HAVING COUNT(*) = 3;
+INSERT INTO groups VALUES ('k', 1, 'a');
+INSERT INTO groups VALUES ('k', 2, 'a');
+INSERT INTO groups VALUES ('k', 1, 'a');
+ASSERT VALUES r VALUES ('k', 2);
 
 --@test: aggregates that keep values, within their limits
 SET 'ksql.functions.collect_list.limit' = '2';
@@ -145,7 +162,7 @@ ASSERT VALUES r VALUES ('k', ARRAY[5, 5], ARRAY[5, 1], ARRAY[5, 5], ARRAY[5, 3],
 
 --@test: aggregates of a table take back the old row
 CREATE TABLE items (id INT PRIMARY KEY, g STRING, n INT) WITH (KAFKA_TOPIC='items', VALUE_FORMAT='JSON');
-CREATE TABLE r AS SELECT g, COUNT(n), SUM(n), SUM(CAST(n AS BIGINT)), SUM(n * 0.5), SUM(n * 1e0), SUM_LIST(ARRAY[n]), AVG(n), STDDEV_SAMP(n),
+CREATE TABLE r AS SELECT g, COUNT(n), SUM(n), SUM(CAST(n AS BIGINT)), SUM(n * 0.5), SUM(n * 1e0), SUM_LIST(ARRAY[n]), AVG(n), ROUND(STDDEV_SAMP(n), 2),
   COLLECT_LIST(n), HISTOGRAM(CAST(n AS STRING)), ATTR(n) FROM items GROUP BY g;
 INSERT INTO items VALUES (1, 'g', 2);
 INSERT INTO items VALUES (1, 'g', 4);
@@ -153,9 +170,9 @@ INSERT INTO items VALUES (2, 'g', 8);
 INSERT INTO items VALUES (3, 'g', 4);
 INSERT INTO items VALUES (3, NULL, 4);
 INSERT INTO items VALUES (2, NULL, 8);
-ASSERT VALUES r VALUES ('g', 1, 2, 2, 1, 2, 2, 2, 0, ARRAY[2], MAP('2' := 1), 2);
-ASSERT VALUES r VALUES ('g', 1, 4, 4, 2, 4, 4, 4, 0, ARRAY[4], MAP('4' := 1), 4);
-ASSERT VALUES r VALUES ('g', 2, 12, 12, 6, 12, 12, 6, 8, ARRAY[4, 8], MAP('4' := 1, '8' := 1), NULL);
+ASSERT VALUES r VALUES ('g', 1, 2, 2, 1, 2, 2, 2, NULL, ARRAY[2], MAP('2' := 1), 2);
+ASSERT VALUES r VALUES ('g', 1, 4, 4, 2, 4, 4, 4, NULL, ARRAY[4], MAP('4' := 1), 4);
+ASSERT VALUES r VALUES ('g', 2, 12, 12, 6, 12, 12, 6, 2.83, ARRAY[4, 8], MAP('4' := 1, '8' := 1), NULL);
 ASSERT VALUES r (KSQL_COL_8) VALUES (ARRAY[4, 8, 4]);
 ASSERT VALUES r (KSQL_COL_6, KSQL_COL_8, KSQL_COL_9) VALUES (6, ARRAY[4, 8], MAP('4' := 1, '8' := 1));
-ASSERT VALUES r (KSQL_COL_0, KSQL_COL_1, KSQL_COL_7, KSQL_COL_10) VALUES (1, 4, 0, 4);
+ASSERT VALUES r (KSQL_COL_0, KSQL_COL_1, KSQL_COL_7, KSQL_COL_10) VALUES (1, 4, NULL, 4);

@@ -78,7 +78,7 @@ ASSERT VALUES w (WINDOWSTART, WINDOWEND, total) VALUES (0, 20, 7);
 ASSERT VALUES w (WINDOWSTART, WINDOWEND, total) VALUES (31, 31, 8);
 
 --@test: SESSION, EMIT FINAL: every kind of aggregate merges, and keeps the order of arrival
-CREATE TABLE w AS SELECT k, COUNT(n) AS c, COUNT_DISTINCT(n) AS d, AVG(n) AS mean, STDDEV_SAMP(n) AS variance, MIN(n) AS low,
+CREATE TABLE w AS SELECT k, COUNT(n) AS c, COUNT_DISTINCT(n) AS d, AVG(n) AS mean, STDDEV_SAMP(n) AS deviation, MIN(n) AS low,
     COLLECT_SET(n) AS seen, TOPK(n, 2) AS top, HISTOGRAM(CAST(n AS STRING)) AS counts, EARLIEST_BY_OFFSET(n) AS first, LATEST_BY_OFFSET(n, 2) AS last
   FROM s WINDOW SESSION (10 MILLISECONDS, GRACE PERIOD 1 SECOND) GROUP BY k EMIT FINAL;
 INSERT INTO s (ROWTIME, k, n) VALUES (20, 'a', 5);
@@ -87,9 +87,10 @@ INSERT INTO s (ROWTIME, k, n) VALUES (0, 'a', 1);
 INSERT INTO s (ROWTIME, k, n) VALUES (0, 'a', 5);
 INSERT INTO s (ROWTIME, k, n) VALUES (10, 'a', 3);
 INSERT INTO s (ROWTIME, k, n) VALUES (5000, 'b', 0);
-ASSERT VALUES w VALUES ('a', 5, 3, 3, 4, 1, ARRAY[1, 5, 3], ARRAY[5, 5], MAP('1' := 2, '3' := 1, '5' := 2), 5, ARRAY[5, 3]);
+ASSERT VALUES w VALUES ('a', 5, 3, 3, 2, 1, ARRAY[1, 5, 3], ARRAY[5, 5], MAP('1' := 2, '3' := 1, '5' := 2), 5, ARRAY[5, 3]);
 
---@test: event time comes from a column, and a record without a valid one is skipped
+--@test: event time comes from a column, and a record without a valid one can be skipped
+SET 'ksql.fail.on.error' = 'false';
 CREATE STREAM timed (k STRING KEY, t STRING) WITH (KAFKA_TOPIC='timed', VALUE_FORMAT='JSON', TIMESTAMP='t', TIMESTAMP_FORMAT='yyyy-MM-dd HH:mm');
 CREATE TABLE w AS SELECT k, COUNT(*) AS c FROM timed WINDOW TUMBLING (SIZE 1 DAY) GROUP BY k;
 INSERT INTO timed VALUES ('a', 'yesterday');
@@ -100,16 +101,16 @@ INSERT INTO timed VALUES ('a', '1970-01-02 00:01');
 ASSERT VALUES w (ROWTIME, WINDOWSTART, c) VALUES (0, 0, 1);
 ASSERT VALUES w (ROWTIME, WINDOWSTART, c) VALUES (86460000, 86400000, 1);
 
---@test: a result takes its time from a column, and a row without a valid one is skipped
+--@test: a result takes its time from a column, and a row without a valid one can be skipped
+SET 'ksql.fail.on.error' = 'false';
 CREATE STREAM stamped WITH (TIMESTAMP='t') AS SELECT k, CAST(n AS BIGINT) AS t FROM s;
 ASSERT STREAM stamped WITH (TIMESTAMP='T');
 INSERT INTO s VALUES ('a', -1);
 INSERT INTO s VALUES ('a', 7);
 ASSERT VALUES stamped (ROWTIME, t) VALUES (7, 7);
 
---@test: an invalid time of a result stops the query if asked to
+--@test: an invalid time of a result stops the query
 --@expected.message: Column T is not a valid timestamp: it is -1
-SET 'ksql.timestamp.throw.on.invalid' = 'true';
 CREATE STREAM stamped WITH (TIMESTAMP='t') AS SELECT k, CAST(n AS BIGINT) AS t FROM s;
 INSERT INTO s VALUES ('a', -1);
 
