@@ -152,3 +152,32 @@ it('adds no store to an aggregate that no stream joins, or whose input is not re
   })
   expect([...graph.stores.keys()]).toEqual(['alone', 'in-place'])
 })
+
+it('releases a long backlog in steps, and decodes again what it has not kept in memory', async () => {
+  const { start, send, until, received } = await simulated(TOPICS)
+  const length = 12_000
+  // Partition 1 halts at its first record, so all of partition 0 is held.
+  let isBroken = true
+  await send(clicks, ...alternating(range(length)))
+  const topology = topologyOf((builder) =>
+    rekeyed(builder)
+      .peek((_key, n) => isBroken && n === 1 && JSON.parse('{'))
+      .groupByKey()
+      .aggregate(
+        () => 0,
+        (_key, n, last) => (n === last + 1 ? n : last),
+        { inTimeOrder: true },
+      )
+      .toStream()
+      .filter((_key, n) => n === length)
+      .to(out),
+  )
+  const first = start(topology, { onError: 'halt' })
+  await until(() => first.streams.metrics().processed >= length)
+  await first.close()
+
+  isBroken = false
+  start(topology)
+  await until(() => received.length > 0)
+  expect(received).toEqual([`all=${length}`])
+})

@@ -377,6 +377,7 @@ export class ActiveTask {
         this.#services.placement.check(input)
         if (queue.isLookup) this.watermark?.onLookup(input.record?.timestampMs ?? -1)
       }
+      processor.endTurn()
     } catch (error) {
       throw new TaskError(this, error, error instanceof RecordError ? error : input?.raw)
     }

@@ -20,7 +20,7 @@ import type { Input } from './input.ts'
 import type { InputTime } from './input-time.ts'
 import { Outbox, type OutboxOptions, type Output } from './outbox.ts'
 import { Punctuations } from './punctuations.ts'
-import { type DueInput, type OrderedSource, TimeOrder } from './time-order.ts'
+import { type OrderedSource, TimeOrder } from './time-order.ts'
 
 export interface RecordCounts {
   processed: number
@@ -172,8 +172,13 @@ export class TaskProcessor {
 
   /** For a task without a watermark. It may hold records from a run in which it had one. */
   releaseInput(): void {
-    const { due = [] } = this.#order?.nextStep(-1, Number.MAX_SAFE_INTEGER) ?? {}
-    for (const one of due) this.#runDue(one)
+    const step = this.#order?.nextStep(-1, Number.MAX_SAFE_INTEGER)
+    if (step) this.#order?.release(step, step.untilMs, this.#runDue)
+  }
+
+  /** Call it after the last `process` of a turn. */
+  endTurn(): void {
+    this.#order?.flush()
   }
 
   /** Forwards the results of asynchronous operators. Returns whether there were any. */
@@ -244,7 +249,7 @@ export class TaskProcessor {
     const watermarkMs = Math.min(untilMs, ...steps.filter((stepMs) => stepMs > this.#watermarkMs))
 
     // The held input goes before any window closes, and before a table forgets the rows of its time.
-    for (const due of inputStep?.due ?? []) if (due.entry.timeMs <= watermarkMs) this.#runDue(due)
+    if (inputStep) this.#order?.release(inputStep, watermarkMs, this.#runDue)
     if (this.hasAsyncWork) return
     const mayHoldInput = this.#order !== null && watermarkMs < this.#streamTimeMs
     const history = mayHoldInput ? Math.min(targets.history, watermarkMs) : targets.history
@@ -308,9 +313,7 @@ export class TaskProcessor {
     }
   }
 
-  #runDue(due: DueInput): void {
-    const { node, input } = due
-    this.#order?.remove(due)
+  readonly #runDue = (node: GraphNode, input: Input): void => {
     if (input.record === null) this.#fail('decode', input.raw, input.error)
     else this.#run(node, input.raw, input.record, false)
   }

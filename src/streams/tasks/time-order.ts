@@ -2,11 +2,10 @@
  * Gives a task its input in the order of event time. A repartition topic may have payments 1, 3 and 5 before 2 and 4. A count would then
  * never be 2 at the time of payment 2, and a join could not find that row. So each record waits in a store until the watermark has passed it.
  */
-import type { Bytes } from '../encoding/bytes.ts'
 import { TopologyError } from '../errors.ts'
 import type { StreamRecord } from '../record.ts'
 import type { Mark } from '../state/event-time.ts'
-import type { HeldEntry, HeldInput } from '../state/held-input.ts'
+import { contentOf, type HeldBatch, type HeldInput, type HeldRecord } from '../state/held-input.ts'
 import type { GraphNode, RecordSource, Source } from '../topology/graph.ts'
 import { rolesFedBy } from '../topology/ordered-input.ts'
 import { type Input, inputDecoder } from './input.ts'
@@ -29,10 +28,17 @@ interface Lane extends OrderedSource {
   readonly keepsKeyOrder: boolean
 }
 
-export interface DueInput {
-  readonly entry: HeldEntry
-  readonly node: GraphNode
+interface DueInput {
+  readonly held: HeldRecord
+  readonly lane: Lane
   readonly input: Input
+}
+
+interface InputStep {
+  /** The watermark that its records complete. */
+  readonly untilMs: number
+  readonly batches: readonly HeldBatch[]
+  readonly due: readonly DueInput[]
 }
 
 /** A watermark that has waited long releases this many records at a time, so that they fit into a transaction. */
@@ -44,10 +50,10 @@ export class TimeOrder {
   readonly #store: HeldInput
   readonly #lanes: ReadonlyMap<GraphNode, Lane>
   readonly #lanesByName: ReadonlyMap<string, Lane>
-  /** By the entry's id. Null while an asynchronous deserializer has it. */
-  readonly #decoded = new Map<Bytes, Input | null>()
+  /** By sequence number. Null while an asynchronous deserializer has it. */
+  readonly #decoded = new Map<number, Input | null>()
   /** The last result of `isHolding`, which a halt asks again and again. */
-  #found: { readonly position: RecordSource; readonly entry: HeldEntry } | null = null
+  #found: { readonly position: RecordSource; readonly batch: HeldBatch } | null = null
 
   constructor(store: HeldInput, sources: readonly OrderedSource[], streamTimeMs: number) {
     const lanes = sources.map((one): Lane => {
@@ -78,7 +84,7 @@ export class TimeOrder {
   ): boolean {
     const lane = this.#lanes.get(node)
     if (lane === undefined) return false
-    const { source, last, rank } = lane
+    const { source, last } = lane
     const ownMs = Math.min(source.orderOf?.(record) ?? record.timestampMs, streamTimeMs)
     const key = lane.keepsKeyOrder ? input.raw.key : null
     const timeMs = Math.max(
@@ -88,51 +94,72 @@ export class TimeOrder {
     )
     if (timeMs <= watermarkMs) return false
 
-    const id = this.#store.add(timeMs, rank, source.name, input.raw)
+    const sequence = this.#store.add(timeMs, source.name, input.raw)
     if (last !== null) last.value = timeMs
     if (key !== null) this.#store.setKeyTime(source.name, key, timeMs)
-    if (this.#decoded.size < DECODED_MAX) this.#decoded.set(id, input)
+    if (this.#decoded.size < DECODED_MAX) this.#decoded.set(sequence, input)
     return true
   }
 
-  /**
-   * The next records on the way from one watermark to another, and the watermark that they complete. Null while a deserializer is at work.
-   * The caller removes those that it processes.
-   */
-  nextStep(fromMs: number, toMs: number): { readonly due: DueInput[]; readonly untilMs: number } | null {
-    const due: DueInput[] = []
+  /** Call it after the last `hold` of a turn. */
+  flush(): void {
+    this.#store.flush()
+  }
+
+  /** The next records on the way from one watermark to another. Null while a deserializer is at work. */
+  nextStep(fromMs: number, toMs: number): InputStep | null {
+    const batches: HeldBatch[] = []
     let untilMs = toMs
     let count = 0
     if (this.#store.hasDue(toMs))
-      for (const entry of this.#store.due((timeMs) => timeMs <= untilMs)) {
-        if (++count >= STEP_LENGTH && entry.timeMs > fromMs) untilMs = entry.timeMs
-        const lane = this.#laneOf(entry)
-        const input = this.#inputOf(entry, lane)
-        if (input !== null) due.push({ entry, node: lane.source.node, input })
+      for (const batch of this.#store.due((timeMs) => timeMs <= untilMs)) {
+        batches.push(batch)
+        count += batch.records.length
+        if (count >= STEP_LENGTH && batch.timeMs > fromMs) untilMs = batch.timeMs
       }
-    return due.length < count ? null : { due, untilMs }
+
+    const due = batches
+      .flatMap(({ records }) => records.filter(({ timeMs }) => timeMs <= untilMs))
+      .map((held) => {
+        const lane = this.#laneOf(held)
+        return { held, lane, input: this.#inputOf(held, lane) }
+      })
+    if (!due.every((one): one is DueInput => one.input !== null)) return null
+    due.sort(
+      (a, b) =>
+        a.held.timeMs - b.held.timeMs || a.lane.rank - b.lane.rank || a.held.sequence - b.held.sequence,
+    )
+    return { untilMs, batches, due }
+  }
+
+  /** Passes the step's records up to `untilMs` to `process`, and removes them. If that throws, the task must start again from its commit. */
+  release(
+    { batches, due }: InputStep,
+    untilMs: number,
+    process: (source: GraphNode, input: Input) => void,
+  ): void {
+    for (const { held, lane, input } of due) {
+      if (held.timeMs > untilMs) break
+      process(lane.source.node, input)
+      this.#decoded.delete(held.sequence)
+      const key = lane.keepsKeyOrder ? input.raw.key : null
+      if (key !== null && this.#store.keyTimeOf(held.source, key) === held.timeMs)
+        this.#store.setKeyTime(held.source, key, null)
+    }
+    for (const batch of batches) this.#store.removeUpTo(batch, untilMs)
   }
 
   isHolding(position: RecordSource): boolean {
-    if (this.#found?.position === position && this.#store.has(this.#found.entry)) return true
-    for (const entry of this.#store.due(() => true)) {
-      if (
-        this.#lanesByName.get(entry.source)?.topic !== position.topic ||
-        entry.read().offset !== position.offset
-      )
-        continue
-      this.#found = { position, entry }
+    if (this.#found?.position === position && this.#store.has(this.#found.batch)) return true
+    const matches = (held: HeldRecord): boolean =>
+      this.#lanesByName.get(held.source)?.topic === position.topic &&
+      contentOf(held).offset === position.offset
+    for (const batch of this.#store.due(() => true)) {
+      if (!batch.records.some(matches)) continue
+      this.#found = { position, batch }
       return true
     }
     return false
-  }
-
-  remove({ entry, input }: DueInput): void {
-    const key = this.#laneOf(entry).keepsKeyOrder ? input.raw.key : null
-    if (key !== null && this.#store.keyTimeOf(entry.source, key) === entry.timeMs)
-      this.#store.setKeyTime(entry.source, key, null)
-    this.#store.remove(entry)
-    this.#decoded.delete(entry.id)
   }
 
   /** The task's time starts again, so the records that it holds would wait for a time that may be far away. */
@@ -142,7 +169,7 @@ export class TimeOrder {
     for (const { last } of this.#lanes.values()) if (last !== null) last.value = -1
   }
 
-  #laneOf({ source }: HeldEntry): Lane {
+  #laneOf({ source }: HeldRecord): Lane {
     const lane = this.#lanesByName.get(source)
     if (lane !== undefined) return lane
     throw new TopologyError(
@@ -150,13 +177,13 @@ export class TimeOrder {
     )
   }
 
-  #inputOf(entry: HeldEntry, { decode, topic, partition }: Lane): Input | null {
-    const known = this.#decoded.get(entry.id)
+  #inputOf(held: HeldRecord, { decode, topic, partition }: Lane): Input | null {
+    const known = this.#decoded.get(held.sequence)
     if (known !== undefined) return known
 
-    const input = decode({ topic, partition, ...entry.read() })
-    if (input instanceof Promise) void input.then((decoded) => this.#decoded.set(entry.id, decoded))
-    this.#decoded.set(entry.id, input instanceof Promise ? null : input)
+    const input = decode({ topic, partition, ...contentOf(held) })
+    if (input instanceof Promise) void input.then((decoded) => this.#decoded.set(held.sequence, decoded))
+    this.#decoded.set(held.sequence, input instanceof Promise ? null : input)
     return input instanceof Promise ? null : input
   }
 }
