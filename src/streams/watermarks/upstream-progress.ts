@@ -193,7 +193,8 @@ export class UpstreamProgress {
     const nowDueMs = Math.max(...inputs.map(({ partition }) => round.dueMsOf(stage, partition)))
     // Under a steady load, 10:00:01 is due by the time the task has committed 10:00:00. So the probe keeps the first time that was due.
     const dueMs = Math.min(nowDueMs, probe.dueMs.get(task) ?? nowDueMs)
-    probe.dueMs.set(task, dueMs)
+    // Until its writers have caught up, it has not seen all the records whose results the probe waits for.
+    if (inputs.every(({ input }) => !probe.links.get(input)?.passesLeft)) probe.dueMs.set(task, dueMs)
     return inputs.some(({ partition }) => round.commitOf(stage, partition).watermarkMs >= dueMs)
   }
 

@@ -139,8 +139,9 @@ function tableJoinInWindows(random) {
 }
 
 /** An order joins the totals of the payments up to its own time. */
-function aggregateJoin(random) {
-  const column = random.pick(['buyer', 'buyer', 'id'])
+function aggregateJoin(random, { isLiveInPlace }) {
+  // Two topics of one partition are joined in place, and a batch of orders may arrive before that of their payments.
+  const column = random.pick(['buyer', 'buyer', isLiveInPlace ? 'buyer' : 'id'])
   const [key, number] = column === 'id' ? ['k', 'k->id'] : [column, column]
   const kind = random.pick(['INNER', 'LEFT'])
   const totals = `SELECT ${key}, ${AGGREGATES} FROM payments WHERE ${number} < ${FAST_ID} GROUP BY ${key}`
@@ -171,7 +172,10 @@ function foreignKeyJoin(random) {
 }
 
 /** A join finds the row that its table has by then for a record that is out of order, and a late session may have lost its neighbour. */
-export function generateQueries(random, input: { readonly isOrdered: boolean; readonly hasLate: boolean }) {
+export function generateQueries(
+  random,
+  input: { readonly isOrdered: boolean; readonly hasLate: boolean; readonly isLiveInPlace: boolean },
+) {
   const windows = input.hasLate ? [tumbling, hopping] : [tumbling, hopping, session]
   const joins = [streamJoin, streamJoin, tableJoin, tableJoin, tableJoinInWindows]
   const others = [filter, aggregate, tablesJoin, foreignKeyJoin]

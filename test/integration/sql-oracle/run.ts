@@ -69,7 +69,8 @@ export async function runSeed(seed: number, oracle): Promise<string[]> {
   const hasLate = lagsMs.includes(LATE_MS)
   const hasFastClock = random.chance(0.5)
   const batches = generateInput(random, lagsMs, hasFastClock)
-  const singles = generateQueries(random, { isOrdered: lagsMs.length === 0, hasLate })
+  const isLiveInPlace = setUp.isLive && !setUp.isPartitioned
+  const singles = generateQueries(random, { isOrdered: lagsMs.length === 0, hasLate, isLiveInPlace })
   const queries = [...singles, ...singles]
   const [, ...results] = await oracle(duckDbTables(batches.flat()), ...queries.map(({ duckDb }) => duckDb))
   const expected = results.map(sorted)
@@ -131,7 +132,7 @@ export async function runSeed(seed: number, oracle): Promise<string[]> {
   for (const batch of batches) {
     if (setUp.isLive) await send(batch)
     // A join in place cannot know of a record that it has not fetched yet.
-    await virtual.pass(setUp.isLive && !setUp.isPartitioned ? 150 : random.pick([0, 30, 200]))
+    await virtual.pass(isLiveInPlace ? 150 : random.pick([0, 30, 200]))
     if (setUp.hasFaults && random.chance(0.25)) await injectFault()
   }
   if (isPaused) await togglePause()

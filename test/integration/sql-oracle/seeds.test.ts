@@ -5,7 +5,7 @@ import { runSeed, startOracle } from './run.ts'
 const oracle = startOracle()
 afterAll(oracle[Symbol.asyncDispose])
 
-// Between them, they have each pair of the choices of `setUpOf` on several partitions.
-it.each([1, 2, 7, 11, 13])('has the results of DuckDB with seed %i', async (seed) => {
+// Between them, they have each pair of the choices of `setUpOf` on several partitions. Seed 34 joins an aggregate at the end of a chain.
+it.each([1, 2, 7, 11, 13, 34])('has the results of DuckDB with seed %i', async (seed) => {
   expect(await runSeed(seed, oracle)).toEqual([])
 })
