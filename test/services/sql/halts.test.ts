@@ -137,6 +137,24 @@ it('goes on without a skip once OR REPLACE has fixed the query', async () => {
   await untilRows('SELECT ratio FROM ratios;', [[3], [null], [2]])
 })
 
+it('says that a table is behind while a query before it has halted', async () => {
+  await using first = await startQuery(
+    `${stream('parts', 'k STRING KEY, n INT')} CREATE STREAM sixths AS SELECT k, 6 / n AS n FROM parts;`,
+  )
+  await using _ = await startQuery(
+    'CREATE TABLE newest AS SELECT k, LATEST_BY_OFFSET(n) FROM sixths GROUP BY k;',
+  )
+  await send('parts', rowsWith([2, 0, 3]))
+  const { advice } = await first.halted()
+  expect(await warningsOf('SELECT * FROM newest;')).toMatchObject([
+    { kind: 'behind', message: containing('a query before') },
+  ])
+
+  await api.execute(advice[0])
+  await untilRows('SELECT * FROM newest;', [['a', 2]])
+  expect(await warningsOf('SELECT * FROM newest;')).toEqual([])
+})
+
 it('gives null and a warning in a push query whose aggregate fails', async () => {
   await api.execute(stream('large', 'k STRING KEY, n BIGINT'))
   await send('large', rowsWith([1, BIGINT_MAX, 1.5, -2]))

@@ -70,6 +70,7 @@ export class QueryRun {
   readonly #droppedTopic: string
   readonly #client: Client
   readonly #expiry: ExpiryWatch | null
+  readonly sourceTopics: readonly string[]
   /** The inputs that no query wrote when it started. */
   readonly unwrittenTopics: readonly string[]
 
@@ -79,6 +80,7 @@ export class QueryRun {
     const { root, sink } = query.plan
     const sourceTopics = stepsOf(root).flatMap((step) => (step.kind === 'source' ? step.source.topic : []))
     this.query = query
+    this.sourceTopics = sourceTopics
     this.unwrittenTopics = sourceTopics.filter((topic) => applications.writersOf(topic) === null)
     this.processingLog = new ProcessingLog(query.id, clock, log)
     this.health = new QueryHealth(query.id, clock, log)
@@ -144,10 +146,17 @@ export class QueryRun {
     return this.#problem === null ? (this.streams?.metrics().lag ?? 0) : this.#lagAtFailure
   }
 
+  /** Whether it has processed the input of a moment ago. It may wait a few seconds for that. */
+  async isCurrent(): Promise<boolean> {
+    return this.state !== 'ERROR' && (await this.#catchUp.wait())
+  }
+
   /** What a pull query should know of the table. The reasons are left to EXPLAIN, because they quote the query's input. */
-  async fetchTableWarnings(): Promise<ResultWarning[]> {
+  async fetchTableWarnings(upstream: readonly QueryRun[]): Promise<ResultWarning[]> {
     const { id } = this.query
     const warnings: ResultWarning[] = []
+    // These come first, because their output is its input. The caller may have no right to know their names.
+    const hasAllInput = !(await Promise.all(upstream.map((run) => run.isCurrent()))).includes(false)
     if (this.state !== 'RUNNING')
       warnings.push({
         kind: 'behind',
@@ -159,6 +168,12 @@ export class QueryRun {
         kind: 'behind',
         count: 1,
         message: `The rows may be incomplete: query ${id} has not caught up with its input yet.`,
+      })
+    else if (!hasAllInput)
+      warnings.push({
+        kind: 'behind',
+        count: 1,
+        message: `The rows may be out of date: a query before ${id} has halted, or has not caught up. SHOW QUERIES has their states.`,
       })
 
     const count = this.health.warningCounts.get('misplaced-key')
@@ -277,6 +292,15 @@ export class PersistentQueries {
       if (old?.query !== query || hasNewWriter)
         this.runs.set(id, new QueryRun(query, this.#services, old?.stop()))
     }
+  }
+
+  /** The queries whose results reach that of `run`. */
+  upstreamOf(run: QueryRun): QueryRun[] {
+    const reached = new Set([run])
+    for (const { sourceTopics } of reached)
+      for (const other of this.runs.values())
+        if (sourceTopics.includes(other.query.plan.sink?.topic ?? '')) reached.add(other)
+    return [...reached].slice(1)
   }
 
   /** For other servers, by query id. */

@@ -194,7 +194,8 @@ export class TransientQueries {
       if (run === undefined)
         throw new StoreUnavailableError(`The query that holds table ${plan.source.name} has not started`)
       await run?.created
-      for (const warning of (await run?.fetchTableWarnings()) ?? []) warnings.add(warning)
+      for (const warning of (await run?.fetchTableWarnings(queries.upstreamOf(run))) ?? [])
+        warnings.add(warning)
       // Most lookups have no warning, and are spared the requests.
       if (warnings.all.length > 0) await redactWarnings()
       const id = plan.keys === null ? register('QUERY') : this.#newId('QUERY')
