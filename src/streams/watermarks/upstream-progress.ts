@@ -183,18 +183,19 @@ export class UpstreamProgress {
       const link = probe.links.get(input)
       return link === undefined ? probe.ends : link.passesLeft > 0 ? round.ends : link.ends
     }
-    return hasRead(task, round, endsOf) && this.#hasReleased(task, probe, round)
+    // Until its writers have caught up, it has not seen all the records whose results the probe waits for.
+    const hasInput = task.inputs.every(({ input }) => !probe.links.get(input)?.passesLeft)
+    return hasRead(task, round, endsOf) && this.#hasReleased(task, probe, round, hasInput)
   }
 
   /** A task that has read its input may still emit results, when its own watermark rises. */
-  #hasReleased(task: UpstreamTask, probe: Probe, round: Round): boolean {
+  #hasReleased(task: UpstreamTask, probe: Probe, round: Round, hasInput = true): boolean {
     const { stage, inputs } = task
     if (!stage.holdsResults || this.#cycle.includes(stage)) return true
     const nowDueMs = Math.max(...inputs.map(({ partition }) => round.dueMsOf(stage, partition)))
     // Under a steady load, 10:00:01 is due by the time the task has committed 10:00:00. So the probe keeps the first time that was due.
     const dueMs = Math.min(nowDueMs, probe.dueMs.get(task) ?? nowDueMs)
-    // Until its writers have caught up, it has not seen all the records whose results the probe waits for.
-    if (inputs.every(({ input }) => !probe.links.get(input)?.passesLeft)) probe.dueMs.set(task, dueMs)
+    if (hasInput) probe.dueMs.set(task, dueMs)
     return inputs.some(({ partition }) => round.commitOf(stage, partition).watermarkMs >= dueMs)
   }
 
