@@ -1,8 +1,10 @@
 /** Internal topics, resets and queries, in virtual time. */
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { defaultKeyCodec } from '../../src/streams/encoding/codec.ts'
 import { StoreUnavailableError, Streams, stores, windows } from '../../src/streams/index.ts'
 import { startQueryServer } from '../../src/streams/node/query-server.ts'
 import { executeQuery } from '../../src/streams/queries/raw-query.ts'
+import { StoreQuery } from '../../src/streams/queries/store-query.ts'
 import { MemoryBackend } from '../../src/streams/state/backend.ts'
 import { planPartitions } from '../../src/streams/topics/partition-plan.ts'
 import { executeReset, planReset } from '../../src/streams/topics/reset.ts'
@@ -34,7 +36,13 @@ describe('internal topics', () => {
       await instance.close()
     }
     const created = await topics()
-    expect(created).toEqual(['app-counts-changelog', 'app-r-repartition', 'app-topology', 'created'])
+    expect(created).toEqual([
+      'app-counts-changelog',
+      'app-dropped-records',
+      'app-r-repartition',
+      'app-topology',
+      'created',
+    ])
     const layouts = []
     for (const name of created) {
       const [{ configs }] = await world.settled(client.admin.describeConfigs([{ type: 'topic', name }]))
@@ -48,6 +56,7 @@ describe('internal topics', () => {
     }
     expect(layouts).toEqual([
       [4, 'compact', false, true],
+      [1, 'delete', false, true],
       [4, 'delete', true, true],
       [1, 'compact', false, true],
       [1, 'delete', false, false],
@@ -81,7 +90,7 @@ describe('internal topics', () => {
     )
     expect(
       (await world.settled(client.admin.listTopics())).filter((name) => name.startsWith('app')).sort(),
-    ).toEqual(['app-counts-changelog', 'app-topology'])
+    ).toEqual(['app-counts-changelog', 'app-dropped-records', 'app-topology'])
     await send('app-topology', { key: 'manifest', value: '{"version":2}' })
     expect((await start(counting()).ended()).message).toBe(
       'The state of app has format version 2, and this release reads 1',
@@ -294,4 +303,19 @@ describe('a query', () => {
     owner.close()
     await expect(peer.send(owner.endpoint, { store: 's' })).rejects.toThrow(StoreUnavailableError)
   })
+})
+
+it('returns all rows of a query without a limit, or fails', async () => {
+  const rangeOver = (length: number) => {
+    const execute = async ({ limit }) =>
+      Array.from({ length: Math.min(length, limit) }, () => ({
+        key: defaultKeyCodec.encode('k'),
+        value: '1',
+        timestampMs: 0,
+      }))
+    const router = { clock: { monotonicMs: () => 0 }, layoutOf: () => ({ partitionCount: 1 }), execute }
+    return new StoreQuery(stores.keyValue('s'), router).range()
+  }
+  expect(await rangeOver(1_001)).toHaveLength(1_001)
+  await expect(rangeOver(100_001)).rejects.toThrow('Narrow the range, or set a limit')
 })

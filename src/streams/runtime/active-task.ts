@@ -13,7 +13,6 @@ import type {
   PositionReset,
   ProducerRecord,
   RecordMetadata,
-  TopicPartition,
 } from '../../client/index.ts'
 import type { ConsumerSpans } from '../../client/internal.ts'
 import { without } from '../../client/internal.ts'
@@ -29,6 +28,8 @@ import { type Advance, InputTime, latestOf, PartitionClock, timeOfStream } from 
 import type { Output } from '../tasks/outbox.ts'
 import { type RecordCounts, TaskProcessor, type Watermarks } from '../tasks/task-processor.ts'
 import type { TopicCatalog } from '../topics/catalog.ts'
+import { droppedTopicOf } from '../topics/dropped-records.ts'
+import type { PlacementGuard } from '../topics/placement.ts'
 import type { PlacementCheck } from '../topics/placement-check.ts'
 import type { TopicWatch } from '../topics/topic-watch.ts'
 import { type GraphNode, isInternal, type RecordSource, topicOf } from '../topology/graph.ts'
@@ -61,6 +62,9 @@ export interface TaskServices {
   readonly status: Status
   readonly spans: ConsumerSpans
   readonly placement: PlacementCheck
+  readonly guard: PlacementGuard
+  /** The guard has refused a record. */
+  onMisplaced(): void
   followingOf(subTopology: SubTopology): Following | null
   globalBytesOf(definition: StoreDefinition): BufferedStore
   onAsyncSettled(): void
@@ -111,7 +115,8 @@ export class ActiveTask {
   hasCommitted = false
   readonly #stop: Stop | null
   readonly #services: TaskServices
-  readonly #repartitionTopics: ReadonlySet<string>
+  /** The topics that it may write, and that no other application reads as its output. */
+  readonly #internalTopics: ReadonlySet<string>
   #hasOffsets = false
   #hasWarnedOfFuture = false
   #committedStreamTimeMs = -1
@@ -123,6 +128,7 @@ export class ActiveTask {
   #hasClockPassed = false
   /** The watermarks that the processor has reached. Null if its windows close by stream time. */
   #reached: Watermarks | null = null
+  #isStepping = false
   #drops = new DropLedger()
   #written: PartitionMask = 0n
   /** Since when no record has arrived, and the stream time then. */
@@ -158,7 +164,11 @@ export class ActiveTask {
     this.partition = partition
     this.#services = services
     const internal = [...services.topology.graph.sources.keys()].filter(isInternal)
-    this.#repartitionTopics = new Set(internal.map((name) => topicOf(services.config.applicationId, name)))
+    const { applicationId } = services.config
+    this.#internalTopics = new Set([
+      ...internal.map((name) => topicOf(applicationId, name)),
+      droppedTopicOf(applicationId),
+    ])
   }
 
   get bufferedBytes(): number {
@@ -172,6 +182,11 @@ export class ActiveTask {
 
   get canProcess(): boolean {
     return this.processor?.acceptsInput === true && this.#nextQueue() !== null
+  }
+
+  /** Its watermark has risen in a step, and has further to go. */
+  get isStepping(): boolean {
+    return this.#isStepping
   }
 
   get fetches(): boolean {
@@ -213,8 +228,11 @@ export class ActiveTask {
     return offsets.reduce<number>((sum, offset) => sum + (offset ?? 0), 0)
   }
 
-  committedOffsetOf({ topic }: TopicPartition): number | null {
-    return this.queues.find((queue) => queue.topic === topic)?.committedOffset ?? null
+  /** The task has not got past a record that it still holds. */
+  committedOffsetOf(position: RecordSource): number | null {
+    const offset = this.queues.find(({ topic }) => topic === position.topic)?.committedOffset ?? null
+    const isHeld = offset !== null && offset > position.offset && this.processor?.isHolding(position)
+    return isHeld ? position.offset : offset
   }
 
   /** Starts the restore. `committed` may include the offsets of other tasks. */
@@ -246,6 +264,7 @@ export class ActiveTask {
     const clocks = this.#streams.map((queue) => [queue.source.node, queue.clock] as const)
     this.#time = new InputTime(new Map(clocks), () => clock.wallMs())
     this.#drops = new DropLedger(drops)
+    this.#services.status.followDrops(this.id, this.#drops)
     for (const store of this.stores)
       this.#services.restorer.follow(store, changelogs[changelogKey(store.topicId)])
     this.#hasOffsets = true
@@ -273,9 +292,19 @@ export class ActiveTask {
     const aheadMs = Math.max(...this.queues.map((queue) => queue.clock.ahead?.[1][0] ?? -1)) - clock.wallMs()
     if (aheadMs > (config.maxFutureMs ?? FUTURE_WARNING_MS)) this.#onFuture(null)
 
+    const droppedTopic = droppedTopicOf(config.applicationId)
+    const following = this.#services.followingOf(this.subTopology)
     const host = {
+      ordered: this.#streams.map(({ source, topic, partition }) => ({
+        source,
+        topic,
+        partition,
+        isMixed: following?.covered.has(source.name) ?? false,
+      })),
+      droppedTopic: catalog.has(droppedTopic) ? droppedTopic : undefined,
       applicationId: config.applicationId,
       onError: config.onError,
+      reject: config.reject,
       maxFutureMs: config.maxFutureMs,
       onFuture: (raw: ConsumerRecord) => this.#onFuture(raw),
       checkWrite: (topic: string, record: ProducerRecord) => topics.limits.of(topic).check(record),
@@ -292,11 +321,10 @@ export class ActiveTask {
         const advancedBy = dropped.reason === 'late' ? this.#findAdvance(dropped.timestampMs) : undefined
         const drop = advancedBy === undefined ? dropped : { ...dropped, advancedBy }
         this.#drops.add(drop)
-        this.#services.status.onDrop(drop)
+        config.onDrop?.(drop)
       },
       onAsyncSettled,
     }
-    const following = this.#services.followingOf(this.subTopology)
     const committed = { watermarkMs: this.#committedWatermarkMs, advancedBy: this.#committedAdvance }
     if (following !== null)
       this.watermark = new TaskWatermark(this.queues, following.covered, this.#time, committed)
@@ -341,11 +369,16 @@ export class ActiveTask {
       ) {
         const queue = this.#nextQueue()
         if (queue === null) break
+        if (!this.#services.guard.admits(queue.head as Input)) {
+          this.#services.onMisplaced()
+          break
+        }
         input = queue.shift()
         processor.process(queue.source.node, input, queue.isLookup)
         this.#services.placement.check(input)
         if (queue.isLookup) this.watermark?.onLookup(input.record?.timestampMs ?? -1)
       }
+      processor.endTurn()
     } catch (error) {
       throw new TaskError(this, error, error instanceof RecordError ? error : input?.raw)
     }
@@ -366,19 +399,26 @@ export class ActiveTask {
     const { processor, watermark } = this
     if (processor === null || watermark === null) return
     watermark.updateJoinable()
+    this.#isStepping = false
     if (processor.hasAsyncWork || this.#stop !== null) return
     const targets = watermark.updateTargets(processor.streamTimeMs)
     if (targets === this.#reached) return
 
+    const fromMs = processor.watermarkMs
+    const placeholder = (this.queues[0] as InputQueue).placeholderAt(targets.windows)
     try {
       processor.advanceStreamTime(targets.windows)
       if (this.#reached === null) return
-      processor.advanceWatermarks(targets, (this.queues[0] as InputQueue).placeholderAt(targets.windows))
+      processor.advanceWatermarks(targets, placeholder)
     } catch (error) {
-      // No record follows that could end a halt.
-      throw new TaskError(this, error, null)
+      // Only a record that the task has held can end a halt.
+      const isOfRecord =
+        error instanceof RecordError &&
+        (error.topic !== placeholder.topic || error.offset !== placeholder.offset)
+      throw new TaskError(this, error, isOfRecord ? error : null)
     }
     if (processor.watermarkMs === targets.windows) this.#reached = targets
+    else this.#isStepping = processor.watermarkMs > fromMs
   }
 
   async takeOutputs(): Promise<Output[]> {
@@ -393,7 +433,7 @@ export class ActiveTask {
 
   /** Its time goes to the partitions that it has written to. That of a repartition topic goes to all. */
   onSent(topic: string, sent: readonly RecordMetadata[]): void {
-    if (this.#repartitionTopics.has(topic)) return
+    if (this.#internalTopics.has(topic)) return
     for (const partition of new Set(sent.map((one) => one.partition))) this.#written |= maskOf(partition)
   }
 
@@ -413,6 +453,7 @@ export class ActiveTask {
     const { processor } = this
     const { idleTimeoutMs } = this.#services.config
     if (processor === null || !this.hasPosition || this.#stop !== null) return
+    if (this.#reached === null) processor.releaseInput()
     processor.punctuateWallClock()
     this.#countPassedRecords(processor)
 

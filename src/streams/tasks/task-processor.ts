@@ -1,23 +1,26 @@
 /** Runs the nodes of one task. A record passes through all of them, depth first, before the next one starts. It does no I/O. */
 
-import type { ConsumerRecord } from '../../client/index.ts'
+import type { ConsumerRecord, ProducerRecord } from '../../client/index.ts'
 import { type ConsumerSpans, errorTypeOf } from '../../client/internal.ts'
 import { withBlame } from '../../common/failures.ts'
 import type { Span } from '../../runtime/tracing/tracer.ts'
 import { type FailedStage, RefusedWriteError } from '../errors.ts'
 import type { StreamRecord } from '../record.ts'
 import type { BufferedStore } from '../state/buffered-store.ts'
+import { heldInputAmong } from '../state/held-input.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
-import type { DropReason, GraphNode, NodeContext, Operator } from '../topology/graph.ts'
+import { copyOfDropped } from '../topics/dropped-records.ts'
+import type { DropReason, GraphNode, NodeContext, Operator, RecordSource } from '../topology/graph.ts'
 import { type TimePaths, timePathsOf } from '../topology/time-paths.ts'
 import { AsyncLane } from './async-lane.ts'
 import { type Drops, dropOf, type LossReason } from './drops.ts'
-import { type FailurePolicy, handleFailure } from './failures.ts'
+import { type FailureOptions, handleFailure } from './failures.ts'
 import { FutureGuard, type FutureOptions } from './future-guard.ts'
 import type { Input } from './input.ts'
 import type { InputTime } from './input-time.ts'
 import { Outbox, type OutboxOptions, type Output } from './outbox.ts'
 import { Punctuations } from './punctuations.ts'
+import { type OrderedSource, TimeOrder } from './time-order.ts'
 
 export interface RecordCounts {
   processed: number
@@ -31,13 +34,16 @@ export function emptyCounts(): RecordCounts {
   return { processed: 0, failed: 0, dropped: { late: 0, 'null-key': 0, 'null-value': 0, duplicate: 0 } }
 }
 
-export interface TaskHost extends OutboxOptions, FutureOptions {
+export interface TaskHost extends OutboxOptions, FutureOptions, FailureOptions {
   readonly partition: number
-  readonly onError?: FailurePolicy | undefined
   readonly counts: RecordCounts
   /** By source. */
   readonly time: InputTime<GraphNode>
   readonly spans?: ConsumerSpans
+  /** The sources whose records wait for their turn, if the task has a store for them. */
+  readonly ordered?: readonly OrderedSource[]
+  /** It gets a copy of each record that is dropped or skipped. */
+  readonly droppedTopic?: string | undefined
   bytesOf(definition: StoreDefinition): BufferedStore
   wallMs(): number
   /** Called once for a record, however many windows it has missed. */
@@ -78,6 +84,7 @@ export class TaskProcessor {
   readonly #lanes: AsyncLane<Origin>[] = []
   readonly #punctuations = { 'stream-time': new Punctuations(), 'wall-clock': new Punctuations() }
   readonly #future: FutureGuard
+  readonly #order: TimeOrder | null
   /** For each source that leads to held results, its path and the time that has gone along it. */
   readonly #paths = new Map<GraphNode, { readonly nodes: TimePaths['nodes']; passedMs: number }>()
   /** Without a watermark, what limits the stores' time while a record is ahead of the clock. */
@@ -104,6 +111,8 @@ export class TaskProcessor {
     this.#nodes = nodes
     this.#streamTimeMs = streamTimeMs
     this.#watermarkMs = watermarkMs
+    const held = heldInputAmong(nodes.flatMap(({ stores }) => stores))
+    this.#order = held && host.ordered ? new TimeOrder(this.store(held), host.ordered, streamTimeMs) : null
     const history = watermarkMs === Number.POSITIVE_INFINITY ? watermarkMs : -1
     for (const node of nodes) this.#setWatermarks(node, { windows: watermarkMs, history })
     this.#updateCeiling()
@@ -149,23 +158,26 @@ export class TaskProcessor {
       return
     }
 
-    this.#raw = raw
-    this.#timestampMs = record.timestampMs
     const hasCeilingRisen = !isLookup && this.#observe(source, record.timestampMs, raw.offset)
-    const span = this.#host.spans?.startProcess(raw) ?? null
-    this.#span = span
-    try {
-      const operator = this.#operators.get(source)
-      if (span === null) operator?.process(record)
-      else span.run(() => operator?.process(record))
-      if (this.#paths.size > 0) this.#releaseResults(hasCeilingRisen)
-    } catch (error) {
-      span?.fail(errorTypeOf(error))
-      this.#fail('process', raw, error)
-    } finally {
-      span?.end()
-    }
+    if (this.#order === null || !this.#hold(this.#order, source, input, record))
+      this.#run(source, raw, record, hasCeilingRisen)
     this.#punctuate('stream-time', this.#streamTimeMs)
+  }
+
+  /** Whether the record has been read, and waits for its turn. */
+  isHolding(position: RecordSource): boolean {
+    return this.#order?.isHolding(position) ?? false
+  }
+
+  /** For a task without a watermark. It may hold records from a run in which it had one. */
+  releaseInput(): void {
+    const step = this.#order?.nextStep(-1, Number.MAX_SAFE_INTEGER)
+    if (step) this.#order?.release(step, step.untilMs, this.#runDue)
+  }
+
+  /** Call it after the last `process` of a turn. */
+  endTurn(): void {
+    this.#order?.flush()
   }
 
   /** Forwards the results of asynchronous operators. Returns whether there were any. */
@@ -226,17 +238,27 @@ export class TaskProcessor {
    * children. `position` stands in for the record that has closed them, if a result fails.
    */
   advanceWatermarks(targets: Watermarks, position: ConsumerRecord): void {
+    const inputStep = this.#order?.nextStep(this.#watermarkMs, targets.windows)
+    if (inputStep === null) return
     const steps = [...this.#operators.values()].map(
       (operator) => operator.stepTowards?.(targets.windows) ?? -1,
     )
     // An operator whose own records end earlier releases nothing, and would repeat its step.
-    this.#watermarkMs = Math.min(targets.windows, ...steps.filter((stepMs) => stepMs > this.#watermarkMs))
+    const untilMs = inputStep?.untilMs ?? targets.windows
+    const watermarkMs = Math.min(untilMs, ...steps.filter((stepMs) => stepMs > this.#watermarkMs))
+
+    // The held input goes before any window closes, and before a table forgets the rows of its time.
+    if (inputStep) this.#order?.release(inputStep, watermarkMs, this.#runDue)
+    if (this.hasAsyncWork) return
+    const mayHoldInput = this.#order !== null && watermarkMs < this.#streamTimeMs
+    const history = mayHoldInput ? Math.min(targets.history, watermarkMs) : targets.history
+    this.#watermarkMs = watermarkMs
 
     this.#raw = position
     this.#timestampMs = Math.max(0, this.#watermarkMs)
     this.#span = null
     for (const node of this.#nodes) {
-      this.#setWatermarks(node, { ...targets, windows: this.#watermarkMs })
+      this.#setWatermarks(node, { history, windows: watermarkMs })
       for (let isDone = false; !isDone; )
         try {
           this.#operators.get(node)?.onWatermark?.()
@@ -260,6 +282,41 @@ export class TaskProcessor {
   close(): void {
     for (const lane of this.#lanes) lane.close()
     for (const node of this.#nodes) this.#operators.get(node)?.close?.()
+  }
+
+  #run(source: GraphNode, raw: ConsumerRecord, record: StreamRecord, hasCeilingRisen: boolean): void {
+    this.#raw = raw
+    this.#timestampMs = record.timestampMs
+    const span = this.#host.spans?.startProcess(raw) ?? null
+    this.#span = span
+    try {
+      const refusal = this.#host.reject?.(raw)
+      if (refusal) throw refusal
+      const operator = this.#operators.get(source)
+      if (span === null) operator?.process(record)
+      else span.run(() => operator?.process(record))
+      if (this.#paths.size > 0) this.#releaseResults(hasCeilingRisen)
+    } catch (error) {
+      span?.fail(errorTypeOf(error))
+      this.#fail('process', raw, error)
+    } finally {
+      span?.end()
+    }
+  }
+
+  /** Returns false if the record's turn has come. It fails if the store's changelog would refuse it. */
+  #hold(order: TimeOrder, source: GraphNode, input: Input, record: StreamRecord): boolean {
+    try {
+      return order.hold(source, input, record, this.#streamTimeMs, this.#watermarkMs)
+    } catch (error) {
+      this.#fail('process', input.raw, error)
+      return true
+    }
+  }
+
+  readonly #runDue = (node: GraphNode, input: Input): void => {
+    if (input.record === null) this.#fail('decode', input.raw, input.error)
+    else this.#run(node, input.raw, input.record, false)
   }
 
   /** Returns whether the ceiling has risen. */
@@ -286,6 +343,7 @@ export class TaskProcessor {
       this.store(store)
       this.#host.bytesOf(store).rewind()
     }
+    this.#order?.rewind()
     this.#host.onRewind?.()
   }
 
@@ -313,16 +371,27 @@ export class TaskProcessor {
       if (store.watermark !== null) this.#host.bytesOf(store).setWatermark(watermarks[store.watermark])
   }
 
-  #drop(reason: DropReason | 'unprocessable'): void {
+  #drop(reason: DropReason | 'unprocessable', cause: unknown): void {
     if (reason === 'unprocessable') this.#host.counts.failed++
     else this.#host.counts.dropped[reason]++
     if (reason === 'duplicate' || this.#raw === null || this.#raw === this.#lastDropped) return
     this.#lastDropped = this.#raw
-    this.#reportDrop(reason, this.#raw, this.#timestampMs)
+    const copy = this.#reportDrop(reason, this.#raw, this.#timestampMs, cause)
+    if (copy !== null) this.outbox.push(copy)
   }
 
-  #reportDrop(reason: LossReason, { topic, partition, offset }: ConsumerRecord, timestampMs: number): void {
-    this.#host.onDrop?.(dropOf(reason, { topic, partition, offset, timestampMs }, this.#host.wallMs()))
+  /** Returns the record's copy for the topic of dropped records. */
+  #reportDrop(reason: LossReason, raw: ConsumerRecord, timestampMs: number, cause: unknown): Output | null {
+    const host = this.#host
+    const drop = dropOf(reason, { ...raw, timestampMs }, host.wallMs())
+    host.onDrop?.(drop)
+
+    const { droppedTopic: topic, applicationId } = host
+    if (topic === undefined) return null
+    // What is dropped is then a result of earlier records, and not the record that has released it.
+    const source = this.#isForwardingHeld ? { ...raw, key: null, value: null, headers: [] } : raw
+    const check = (record: ProducerRecord): void => host.checkWrite?.(topic, record)
+    return { topic, record: copyOfDropped(applicationId, source, drop, cause, check) }
   }
 
   #punctuate(clock: 'stream-time' | 'wall-clock', timeMs: number): void {
@@ -342,8 +411,13 @@ export class TaskProcessor {
     if (raw === null) throw error
     const deadLetter = handleFailure(this.#host, stage, raw, error)
     this.#host.counts.failed++
-    this.#reportDrop(stage === 'decode' ? 'undecodable' : 'unprocessable', raw, raw.timestampMs)
-    return deadLetter
+    const copy = this.#reportDrop(
+      stage === 'decode' ? 'undecodable' : 'unprocessable',
+      raw,
+      raw.timestampMs,
+      error,
+    )
+    return deadLetter ?? copy
   }
 
   #forwarderOf({ children }: GraphNode): (record: StreamRecord) => void {
@@ -390,7 +464,8 @@ export class TaskProcessor {
       forwardHeld: (record) => this.#runHeld(() => forward(record)),
       store: (definition) => this.store(definition),
       eventTime: (definition, name) => host.bytesOf(definition).eventTime(name),
-      drop: (reason) => this.#drop(reason),
+      mark: (definition, name) => host.bytesOf(definition).mark(name),
+      drop: (reason, cause) => this.#drop(reason, cause),
       send: (sink, record) => this.outbox.add(sink, record, this.#span, onLateFailure),
       schedule: (intervalMs, clock, callback) =>
         this.#punctuations[clock].add(

@@ -2,7 +2,7 @@
 import type { Serializer, Topic } from '../../client/index.ts'
 import { TopologyError } from '../errors.ts'
 import type { StreamRecord } from '../record.ts'
-import type { EventTime } from '../state/event-time.ts'
+import type { EventTime, Mark } from '../state/event-time.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
 
 export type DropReason = 'late' | 'null-key' | 'null-value' | 'duplicate'
@@ -41,8 +41,9 @@ export interface NodeContext {
   forwardHeld(record: StreamRecord): void
   store<Store>(definition: StoreDefinition<Store>): Store
   eventTime(definition: StoreDefinition, name: string): EventTime
+  mark(definition: StoreDefinition, name: string): Mark
   /** `unprocessable` is for a failure that the operator has handled itself. */
-  drop(reason: DropReason | 'unprocessable'): void
+  drop(reason: DropReason | 'unprocessable', cause?: unknown): void
   send(sink: Sink, record: StreamRecord): void
   schedule(
     intervalMs: number,
@@ -52,6 +53,9 @@ export interface NodeContext {
   /** Each piece of work resolves to a continuation. The task runs those in the order of submission. */
   asyncWork(concurrency: number): AsyncWork
 }
+
+/** What a node's result depends on: a table on the order of offsets, an aggregate's history on that of time, and a lookup on the rows so far. */
+export type NodeRole = 'table' | 'aggregate' | 'lookup'
 
 export interface GraphNode {
   readonly name: string
@@ -66,6 +70,7 @@ export interface GraphNode {
   setsTime: boolean
   /** How far the results that it holds back may be behind the time of its input. */
   holdMs: number
+  role: NodeRole | null
   create(context: NodeContext): Operator
 }
 
@@ -97,6 +102,8 @@ export interface Source extends Topic<unknown, unknown>, SourceOptions {
   readonly node: GraphNode
   /** For an internal topic, the count that the user chose. */
   readonly partitionCount?: number | undefined
+  /** For a task that takes its input in the order of time, it replaces the record's timestamp. */
+  readonly orderOf?: ((record: StreamRecord) => number) | undefined
 }
 
 export interface GlobalSource extends Topic<unknown, unknown> {
@@ -129,6 +136,14 @@ export class Graph {
   readonly copartitioned: (readonly TopicName[])[] = []
   /** The topics of the tables that keep their history for a stream's join. Their records go first, and leave stream time alone. */
   readonly lookups = new Set<TopicName>()
+  /** The aggregates without windows, with the names of their stores. */
+  readonly aggregates: {
+    readonly node: GraphNode
+    readonly name: string
+    readonly inTimeOrder: boolean | undefined
+  }[] = []
+  /** The tables that a stream joins. */
+  readonly joinedTables = new Set<GraphNode>()
   /** Run once before the topology is built. A table's store is only added when something needs it. */
   readonly finishers: (() => void)[] = []
   readonly #nameCounts = new Map<string, number>()
@@ -161,6 +176,7 @@ export class Graph {
       usesNullKeys: false,
       setsTime: false,
       holdMs: 0,
+      role: null,
       create,
     }
     for (const parent of parents) parent.children.push(node)

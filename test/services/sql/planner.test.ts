@@ -141,6 +141,8 @@ SELECT k FROM s HAVING k > 1 EMIT CHANGES ==> ! HAVING needs a GROUP BY
 SELECT k FROM s WINDOW SESSION (1 SECOND) EMIT CHANGES ==> ! WINDOW needs a GROUP BY
 SELECT COUNT(*) FROM s GROUP BY k PARTITION BY k EMIT CHANGES ==> ! cannot also have PARTITION BY
 SELECT COUNT(*) FROM s GROUP BY k EMIT FINAL ==> ! EMIT FINAL applies only
+SELECT COUNT(*) FROM s WINDOW SESSION (1 HOUR) GROUP BY k EMIT FINAL ==> ! as in WINDOW SESSION (…, GRACE PERIOD 1 MINUTE)
+SELECT 1 FROM s LEFT JOIN s2 WITHIN 1 DAY ON s.k = s2.k EMIT CHANGES ==> ! as in WITHIN … GRACE PERIOD 1 MINUTE
 SELECT k FROM s GROUP BY k EMIT CHANGES ==> ! needs an aggregate function
 SELECT k FROM s GROUP BY k HAVING MAX(n) > 1 EMIT CHANGES ==> ok
 SELECT COUNT(*) FROM s GROUP BY k, k EMIT CHANGES ==> ! GROUP BY has S.K twice
@@ -216,10 +218,10 @@ ${joined('avro JOIN ta ON avro.k = ta.k')} ==> join(to default(avro), to default
 ${joined('t JOIN u ON ref = u.k')} ==> foreign-key-join(t, u)
 ${joined('t JOIN ta ON ref = ta.k')} ==> foreign-key-join(t, to default(ta))
 ${joined('s JOIN t ON s.k = t.k JOIN u ON t.k = u.k')} ==> join(join(s, t), u)
-${joined('s FULL JOIN s2 WITHIN 1 DAY ON s.k = s2.k JOIN u ON s.k = u.k')} ==> join(to KAFKA(rekey(join(s, s2))), u)
+${joined('s FULL JOIN s2 WITHIN 1 DAY GRACE PERIOD 1 DAY ON s.k = s2.k JOIN u ON s.k = u.k')} ==> join(to KAFKA(rekey(join(s, s2))), u)
 ${joined('timed JOIN hops WITHIN 1 DAY ON timed.k = hops.k')} ==> join(timed, hops)
 ${joined('s JOIN (SELECT k, MAX(w) FROM s2 GROUP BY k) g ON s.k = g.k')} ==> join(s, aggregate(s2))
-${joined('s JOIN (SELECT w, MAX(k) FROM s2 GROUP BY w) g ON v = w')} ==> join(to default(rekey(s)), regroup(s2))
+${joined('s JOIN (SELECT w, MAX(k) FROM s2 GROUP BY w) g ON v = w')} ==> join(to default(rekey(s)), to default(regroup(s2)))
 ${formatted('k INT KEY, w STRING', "FORMAT='DELIMITED', KEY_DELIMITER=';'")}; CREATE STREAM y (k INT KEY) ${on('y', "FORMAT='DELIMITED'")}; ${joined('x JOIN y WITHIN 1 DAY ON x.k = y.k')} ==> join(x, to DELIMITED(y))
 SELECT COUNT(*) FROM t GROUP BY k EMIT CHANGES ==> regroup(t)
 SELECT COUNT(*) FROM timed GROUP BY k EMIT CHANGES ==> regroup(timed)
@@ -355,7 +357,7 @@ CREATE STREAM r AS SELECT * FROM wide ==> R 3 2 delete
 CREATE STREAM r WITH (PARTITIONS=5, REPLICAS=1, RETENTION_MS=-1) AS SELECT * FROM wide ==> R 5 1 delete -1
 CREATE TABLE r AS SELECT k, COUNT(*) FROM wide GROUP BY k ==> R 3 2 compact
 CREATE TABLE r AS SELECT k, COUNT(*) FROM s WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY k ==> R 1 1 compact,delete 604800000
-CREATE TABLE r AS SELECT k, COUNT(*) FROM s WINDOW TUMBLING (SIZE 10 DAYS) GROUP BY k ==> R 1 1 compact,delete 864000000
+CREATE TABLE r AS SELECT k, COUNT(*) FROM s WINDOW TUMBLING (SIZE 10 DAYS) GROUP BY k ==> R 1 1 compact,delete 950400000
 CREATE TABLE r AS SELECT k, COUNT(*) FROM s WINDOW SESSION (1 HOUR, RETENTION 10 DAYS) GROUP BY k ==> R 1 1 compact,delete 864000000
 CREATE STREAM r (k INT KEY) ${on('r', `${windowed('TUMBLING')}, PARTITIONS=2`)} ==> r 2  delete`,
     ({ newTopic: { name, partitions, replicas, configs } }) =>

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { printField } from '../../../src/services/sql/types/sql-types.ts'
-import { on, rowsOf, run } from './sandbox.ts'
+import { LENIENT, on, rowsOf, run } from './sandbox.ts'
 
 const SOURCES = `
   CREATE STREAM orders (id INT KEY, shop STRING, amount INT, tags ARRAY<STRING>) ${on('orders')};
@@ -28,9 +28,9 @@ describe('persistent queries', () => {
     ])
   })
 
-  it('gives null for an expression that fails, skips an unreadable record, and logs both', async () => {
+  it('gives null for an expression that fails, skips an unreadable record, and logs both, if asked to', async () => {
     const sandbox = await run(
-      `${SOURCES} CREATE STREAM result AS SELECT id, 6 / amount, shop FROM orders; ${order(1, 'a', 0)}`,
+      `${LENIENT} ${SOURCES} CREATE STREAM result AS SELECT id, 6 / amount, shop FROM orders; ${order(1, 'a', 0)}`,
     )
     await sandbox.produce('orders', { key: null, value: Buffer.from('{'), timestampMs: 0, headers: [] })
     await run(order(2, 'b', 3), sandbox)
@@ -76,7 +76,7 @@ describe('persistent queries', () => {
     ['HISTOGRAM(shop), ATTR(shop), ATTR(amount), SUM_LIST(ARRAY[amount, 1])', '{a=4} a null 11'],
     [
       'ROUND(STDDEV_SAMP(amount), 3), ROUND(STDDEV_SAMPLE(amount), 3), CORRELATION(amount, -amount), TOPK(amount, id, 1)[1]->`col0`',
-      '1.333 1.155 -1.0 0',
+      '1.155 1.155 -1.0 0',
     ],
   ])('aggregates %s', async (calls, last) => {
     const rows = await results(
@@ -109,7 +109,7 @@ describe('persistent queries', () => {
       ['a@0-10: 2', 'a@10-20: 1'],
     ],
     [
-      'HOPPING (SIZE 20 MILLISECONDS, ADVANCE BY 10 MILLISECONDS) GROUP BY shop EMIT FINAL',
+      'HOPPING (SIZE 20 MILLISECONDS, ADVANCE BY 10 MILLISECONDS, GRACE PERIOD 0 SECONDS) GROUP BY shop EMIT FINAL',
       ['a@0-20: 3', 'a@10-30: 1'],
     ],
     [
@@ -127,13 +127,22 @@ describe('persistent queries', () => {
 
   it.each([
     ['JOIN payments p WITHIN 5 MILLISECONDS', ['1: 1 1']],
-    ['LEFT JOIN payments p WITHIN 5 MILLISECONDS', ['1: 1 null', '1: 1 1', '2: 2 null']],
     ['LEFT JOIN payments p WITHIN 5 MILLISECONDS GRACE PERIOD 0 SECONDS', ['1: 1 1', '2: 2 null']],
-    ['RIGHT JOIN payments p WITHIN (0 SECONDS, 5 MILLISECONDS)', ['1: 1 1', '3: null 3']],
+    [
+      'RIGHT JOIN payments p WITHIN (0 SECONDS, 5 MILLISECONDS) GRACE PERIOD 0 SECONDS',
+      ['1: 1 1', '3: null 3'],
+    ],
   ])('joins streams with %s', async (join, expected) => {
     const sql = `CREATE STREAM result AS SELECT id, AS_VALUE(id), order_id FROM orders o ${join} ON id = order_id;`
     expect(
-      await results(sql, order(1, 'a', 1, 0), payment(1, 5), order(2, 'a', 1, 6), payment(3, 50)),
+      await results(
+        sql,
+        order(1, 'a', 1, 0),
+        payment(1, 5),
+        order(2, 'a', 1, 6),
+        payment(3, 50),
+        order(4, 'a', 1, 99),
+      ),
     ).toEqual(expected)
   })
 
@@ -180,7 +189,7 @@ describe('persistent queries', () => {
       sandbox,
     )
     expect(await rowsOf(sandbox, 'RESULT')).toEqual(['a: 1 null', 'a: 3 1'])
-    await expect(run(create('MAX(amount) s, LEN(shop)', 'GROUP BY shop'), sandbox)).rejects.toThrow(
+    await expect(run(create('COUNT(amount) s, LEN(shop)', 'GROUP BY shop'), sandbox)).rejects.toThrow(
       'another aggregate step',
     )
     await expect(run(create('SUM(amount) s', 'GROUP BY shop'), sandbox)).rejects.toThrow(

@@ -293,11 +293,12 @@ describe('a SQL server', () => {
     expect((await internalTopics('stored--query.')).map((name) => name.split('.2-')[1]).sort()).toEqual([
       'aggregate-1-changelog',
       'aggregate-1-repartition',
+      'dropped-records',
       'repartition-1-repartition',
       'source-2-changelog',
       'topology',
     ])
-    await send(topic, { key: 'next', value: '{"version": 3}' })
+    await send(topic, { key: 'next', value: '{"version": 4}' })
     await expect(virtual.run(api.failure)).rejects.toThrow('Upgrade it')
   })
 })

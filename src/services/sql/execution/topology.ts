@@ -4,19 +4,17 @@ import type { Serializer, Topic } from '../../../client/index.ts'
 import { partitionOfKey } from '../../../client/internal.ts'
 import { StreamsBuilder } from '../../../streams/dsl/builder.ts'
 import type { KStream, KTable } from '../../../streams/dsl/fluent.ts'
-import { FutureTimestampError, type RecordError, RefusedWriteError } from '../../../streams/errors.ts'
 import type { Windowed } from '../../../streams/record.ts'
 import type { AsOf } from '../../../streams/state/history-store.ts'
 import type { Drops } from '../../../streams/tasks/drops.ts'
-import type { FailureAction } from '../../../streams/tasks/failures.ts'
 import type { Topology } from '../../../streams/topology/topology.ts'
-import { DAY_MS } from '../../common/java/time-zone.ts'
 import type { Source } from '../catalog/source.ts'
 import type { SchemaStore } from '../formats/schema-store.ts'
 import { openReader } from '../formats/serializers.ts'
-import type { Plan, Step, StepOf } from '../planner/plan.ts'
+import { isOrderedAggregate, type Plan, type Step, type StepOf, stepsOf } from '../planner/plan.ts'
 import type { Row, SqlValue } from '../types/sql-types.ts'
 import { aggregateStream, aggregateTable } from './aggregation.ts'
+import { TimestampError, throwsOnInvalidTimestamps } from './failures.ts'
 import { type Key, keyOfRow, keySerializer, rowOfKey } from './keys.ts'
 import {
   baseOf,
@@ -28,7 +26,6 @@ import {
   inputReader,
   rekeying,
   rowFunction,
-  TimestampError,
   timestampReader,
 } from './rows.ts'
 import { readableTopic, recordValue, writableTopic } from './topics.ts'
@@ -49,8 +46,11 @@ class Compiler {
   readonly #environment: TopologyEnvironment
   /** The step whose store serves pull queries. */
   readonly #queryable: Step | null
+  /** Whether a stream may join its tables, in this query or in another. */
+  readonly #mayBeJoined: boolean
 
-  constructor(environment: TopologyEnvironment, queryable: Step | null) {
+  constructor(environment: TopologyEnvironment, queryable: Step | null, mayBeJoined: boolean) {
+    this.#mayBeJoined = mayBeJoined
     this.#environment = environment
     this.#queryable = queryable
   }
@@ -104,10 +104,12 @@ class Compiler {
           ? input.filter((_key, row) => apply(row) !== null)
           : input.mapValues(apply)
       }
-      case 'aggregate':
+      case 'aggregate': {
+        const options = { asOf, inTimeOrder: this.#mayBeJoined && isOrderedAggregate(step) }
         return step.input.isTable
-          ? aggregateTable(step, this.table(step.input), environment, asOf)
-          : aggregateStream(step, this.stream(step.input), environment, asOf)
+          ? aggregateTable(step, this.table(step.input), environment, options)
+          : aggregateStream(step, this.stream(step.input), environment, options)
+      }
       default:
         return this.#joinTables(step as StepOf<'join' | 'foreign-key-join'>, asOf)
     }
@@ -162,12 +164,12 @@ class Compiler {
     }
 
     const { beforeMs, afterMs } = within
-    // Without GRACE PERIOD, ksqlDB keeps records for a day and emits an unmatched one at once.
+    // Without GRACE PERIOD, an outer join emits an unmatched record at once, as in ksqlDB.
     const options = {
       name,
       beforeMs,
       afterMs,
-      graceMs: within.graceMs ?? Math.max(0, DAY_MS - beforeMs - afterMs),
+      graceMs: within.graceMs ?? undefined,
       emitUnmatched: within.graceMs === null ? 'at-once' : 'on-close',
     } as const
 
@@ -219,10 +221,6 @@ function joinerOf(
   ]
 }
 
-function throwsOnInvalidTimestamps({ config }: Environment): boolean {
-  return config.get('ksql.timestamp.throw.on.invalid') === 'true'
-}
-
 async function writeTo(
   rows: RowStream,
   root: Step,
@@ -242,7 +240,7 @@ async function writeTo(
         } catch (error) {
           if (!(error instanceof TimestampError) || throwsOnInvalidTimestamps(environment)) throw error
           environment.report(error.message)
-          context.drop('unprocessable')
+          context.drop('unprocessable', error)
         }
       },
     }),
@@ -262,31 +260,16 @@ async function writeTo(
   stamped.to(topic, { partitioner })
 }
 
-function maySkip({ stage, cause }: RecordError, environment: Environment): boolean {
-  const { config } = environment
-  if (cause instanceof RefusedWriteError) return config.get('ksql.fail.on.production.error') === 'false'
-  if (stage !== 'decode') return false
-  if (cause instanceof TimestampError || cause instanceof FutureTimestampError)
-    return !throwsOnInvalidTimestamps(environment)
-  return config.get('ksql.fail.on.deserialization.error') !== 'true'
-}
-
-/** For a record that is at fault. By default, one that cannot be read is logged and skipped, as in ksqlDB. Any other halts its task. */
-export function failurePolicy(environment: Environment): (error: RecordError) => FailureAction {
-  return (error) => {
-    if (!maySkip(error, environment)) return 'halt'
-    environment.report(error.message, error.stage === 'decode' ? 'unreadable' : 'failed')
-    return 'skip'
-  }
-}
-
 /** `consume` receives the results of a push query. */
 export async function buildTopology(
   { root, sink }: Plan,
   environment: TopologyEnvironment,
   consume?: (rows: RowStream) => void,
 ): Promise<Topology> {
-  const compiler = new Compiler(environment, root.isTable && consume === undefined ? baseOf(root) : null)
+  const queryable = root.isTable && consume === undefined ? baseOf(root) : null
+  const mayBeJoined =
+    sink !== null || stepsOf(root).some((step) => step.kind === 'join' && step.asOf !== undefined)
+  const compiler = new Compiler(environment, queryable, mayBeJoined)
   const rows = compiler.stream(root)
   consume?.(rows)
   if (sink !== null) await writeTo(rows, root, sink, environment)

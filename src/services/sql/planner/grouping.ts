@@ -1,16 +1,18 @@
 /** Plans the steps that replace calls in SELECT by columns: aggregates, and table functions. */
 
-import { DAY_MS } from '../../common/java/time-zone.ts'
+import { defaultGraceMs } from '../../../streams/windows.ts'
 import { WINDOW_COLUMNS } from '../catalog/source.ts'
 import { SqlError } from '../errors.ts'
+import { asksForNulls } from '../execution/failures.ts'
 import { compileAggregate, compileCall } from '../expressions/calls.ts'
 import type { Column } from '../expressions/compiled.ts'
 import { compile } from '../expressions/compiler.ts'
 import type { AggregateFunction, ScalarFunction, SqlFunction } from '../functions/definition.ts'
 import type { Call, Expression, Query, WindowClause } from '../syntax/ast.ts'
 import { column, partsOf, printExpression, rewrite } from '../syntax/expressions.ts'
+import { INTEGER, type SqlType } from '../types/sql-types.ts'
 import type { Selected } from './analysis.ts'
-import { outputOf, type StepOf } from './plan.ts'
+import { outputOf, type Step, type StepOf, stepsOf } from './plan.ts'
 import { filter, isKeyedBy, keyTypesOf, type Planning, type Relation } from './relation.ts'
 
 export interface Rewritten {
@@ -81,11 +83,19 @@ export function planTableFunctions({ relation, selected }: Rewritten, planning: 
   }
 }
 
-/** Without GRACE PERIOD a window takes records for a day, as in ksqlDB. But then EMIT FINAL would wait as long. */
-function windowsOf(window: WindowClause, emitsFinal: boolean): StepOf<'aggregate'>['windows'] {
+/** The default grace period is too long to wait for a final result, and any shorter one would drop records that the user expects. */
+function windowsOf(
+  window: WindowClause,
+  emitsFinal: boolean,
+  inheritedGraceMs: number | undefined,
+): StepOf<'aggregate'>['windows'] {
   const { kind, sizeMs, advanceMs, retentionMs } = window
-  const graceMs =
-    window.graceMs ?? (emitsFinal ? 0 : Math.max(0, Math.min(DAY_MS, retentionMs ?? DAY_MS) - sizeMs))
+  const chosenMs = window.graceMs ?? inheritedGraceMs
+  if (emitsFinal && chosenMs === undefined)
+    throw new SqlError(
+      `EMIT FINAL needs a grace period, because a final result lacks the records that arrive after it. Add how long to wait for them, as in WINDOW ${kind} (…, GRACE PERIOD 1 MINUTE).`,
+    )
+  const graceMs = chosenMs ?? defaultGraceMs(sizeMs, retentionMs ?? undefined)
   if (sizeMs < 1 || advanceMs > sizeMs || advanceMs * OVERLAP_MAX < sizeMs)
     throw new SqlError(
       `A ${kind} window needs a positive size, and must advance by at most that and at least 1/${OVERLAP_MAX} of it`,
@@ -93,6 +103,22 @@ function windowsOf(window: WindowClause, emitsFinal: boolean): StepOf<'aggregate
   if (retentionMs !== null && retentionMs < sizeMs + graceMs)
     throw new SqlError("RETENTION must be at least the window's size plus its GRACE PERIOD")
   return { ...window, graceMs }
+}
+
+function isSumOfInts({ name }: Call, argument: SqlType | undefined): boolean {
+  const term = argument?.kind === 'ARRAY' ? argument.item : argument
+  return (name === 'SUM' || name === 'SUM_LIST') && term?.kind === 'INTEGER'
+}
+
+/**
+ * Any later query may join the table, and then needs the row of each time. Records can only be out of that order if tasks have written
+ * them. The functions that go by offset keep the order of the offsets.
+ */
+function needsTimeOrder(input: Step, calls: readonly Call[], keepsKey: boolean, planning: Planning): boolean {
+  const mixes = (step: Step): boolean =>
+    step.kind === 'repartition' ||
+    (step.kind === 'source' && planning.input.catalog.written.has(step.source.topic))
+  return (!keepsKey || stepsOf(input).some(mixes)) && !calls.some(({ name }) => name.endsWith('_BY_OFFSET'))
 }
 
 export function planAggregate(
@@ -112,8 +138,13 @@ export function planAggregate(
   if (window !== null && input.isTable) throw new SqlError('A table cannot be aggregated in windows')
 
   const keyTypes = keyTypesOf(groupBy, 'GROUP BY', input, planning)
+  const name = planning.stepName('aggregate')
+  // A query that is replaced keeps its types, and one that asks for ksqlDB's results gets ksqlDB's.
+  const replaced = planning.replacedStep('aggregate', name)
+  const widensSums = replaced === undefined ? !asksForNulls(config) : replaced.hasWideSums === true
+  let hasWideSums = false
   const results = calls.map((call) => {
-    const { type, accumulator } = compileAggregate(
+    const { type, inputs, accumulator } = compileAggregate(
       call,
       functions.require(call.name) as AggregateFunction,
       config,
@@ -122,10 +153,11 @@ export function planAggregate(
     )
     if (input.isTable && accumulator.remove === undefined)
       throw new SqlError(`${call.name} cannot aggregate a table, because it cannot take back an old value`)
-    return type
+    if (!isSumOfInts(call, inputs[0]?.type)) return type
+    hasWideSums = widensSums
+    return hasWideSums ? type : INTEGER
   })
 
-  const name = planning.stepName('aggregate')
   const computed = [...keyTypes, ...results].map((type, index) => ({
     source: null,
     name: `${name}-${index}`,
@@ -154,6 +186,11 @@ export function planAggregate(
     window: window && { kind: window.kind, sizeMs: window.kind === 'SESSION' ? null : window.sizeMs },
   }
 
+  const inTimeOrder =
+    replaced === undefined
+      ? window === null && needsTimeOrder(input, calls, keepsKey, planning)
+      : replaced.inTimeOrder
+  const graceMs = replaced?.windows?.graceMs ?? (emitsFinal && planning.mayOmitGrace ? 0 : undefined)
   const aggregated: Relation = {
     step: {
       ...output,
@@ -164,7 +201,9 @@ export function planAggregate(
       keepsKey,
       calls,
       emitsFinal,
-      windows: window && windowsOf(window, emitsFinal),
+      ...(hasWideSums ? { hasWideSums } : {}),
+      windows: window && windowsOf(window, emitsFinal, graceMs),
+      ...(inTimeOrder && { inTimeOrder }),
     },
     keys: groupBy.map((key) => [grouped(key)]),
     partitioning: keepsKey ? relation.partitioning : { format: null, partitions: Number.NaN },

@@ -7,7 +7,7 @@ import type { Expression, Join } from '../syntax/ast.ts'
 import { column, columnsIn, printExpression } from '../syntax/expressions.ts'
 import { printType, sameType } from '../types/sql-types.ts'
 import type { Names } from './analysis.ts'
-import { outputOf, type Step, stepsOf } from './plan.ts'
+import { isOrderedAggregate, outputOf, type Step, type StepOf, stepsOf } from './plan.ts'
 import { isKeyedBy, type Planning, type Relation, rekey } from './relation.ts'
 
 type Sides<T> = readonly [left: T, right: T]
@@ -52,6 +52,14 @@ function checkSides([left, right]: Sides<Relation>, keys: Sides<Expression>, { k
     throw new SqlError('A source with session windows can only join another one')
   if (leftWindow !== undefined && !(isKeyedBy(left, [keys[0]]) && isKeyedBy(right, [keys[1]])))
     throw new SqlError('Windowed sources are joined on their keys')
+}
+
+/** Without a grace period, the join would emit a row with nulls at once, also for a record whose match is about to arrive. */
+function checkGrace({ kind, within }: Join, replaced: StepOf<'join'> | undefined): void {
+  if (kind === 'INNER' || within?.graceMs !== null || replaced !== undefined) return
+  throw new SqlError(
+    'An outer join of two streams needs a grace period, because it reports a row as unmatched once that has ended. Add how long to wait for a late match, as in WITHIN … GRACE PERIOD 1 MINUTE.',
+  )
 }
 
 /** Whether the other side can be sent to where these keys are. A key's bytes may include a schema or its id, which may differ. */
@@ -113,19 +121,21 @@ function copartition(sides: Sides<Relation>, planning: Planning): Sides<Relation
 /**
  * A stream that gets a new key is often a history, beside a later snapshot of the table. Its records join their row's first version if they
  * are older than that. The same applies to an indirect table, which may skip the early versions of a backlog. Both hold whichever query
- * has taken that step.
+ * has taken that step. A running total is no snapshot: its first version would be a value of the record's future.
  */
 function asOfFor([left, right]: Sides<Relation>, key: Expression, { input }: Planning): { asOf?: AsOf } {
   if (left.step.isTable || !right.step.isTable || input.keepsOldJoins) return {}
   const { written } = input.catalog
   const keepsKey = isKeyedBy(left, [key]) && !lineageOf(left.step, written).hasNewKey
-  return { asOf: keepsKey && !lineageOf(right.step, written).isIndirect ? 'exact' : 'or-first' }
+  const { isRunning, isIndirect } = lineageOf(right.step, written)
+  return { asOf: isRunning || (keepsKey && !isIndirect) ? 'exact' : 'or-first' }
 }
 
-/** A stream can only wait for rows that its task reads from a topic, so an indirect table is repartitioned like a foreign one. */
+/** A stream can only wait for rows that its task reads from a topic, so an indirect table is repartitioned like a foreign one. So is an aggregate that holds its input. */
 function asLookup(table: Relation): Relation {
   const { partitioning } = table
-  return partitioning && stepsOf(table.step).some(isIndirectJoin)
+  const waits = (step: Step): boolean => isIndirectJoin(step) || isOrderedAggregate(step)
+  return partitioning && stepsOf(table.step).some(waits)
     ? { ...table, partitioning: { ...partitioning, isForeign: true } }
     : table
 }
@@ -144,6 +154,7 @@ export function planJoin(sides: Sides<Relation>, join: Join, names: Names, plann
     type: join.kind,
     columns: sides.flatMap(({ step }) => step.columns),
   }
+  if (!planning.mayOmitGrace) checkGrace(join, planning.replacedStep('join', common.name))
   if (sides[0].step.isTable && !isKeyedBy(sides[0], [keys[0]])) {
     if (join.kind !== 'INNER' && join.kind !== 'LEFT')
       throw new SqlError('A join on a foreign key is a JOIN or a LEFT JOIN')

@@ -56,6 +56,10 @@ export type Step =
       readonly calls: readonly Call[]
       readonly windows: (WindowClause & { readonly graceMs: number }) | null
       readonly emitsFinal: boolean
+      /** A sum of INTs is a BIGINT. Absent up to release 0.6.0. */
+      readonly hasWideSums?: true
+      /** Each update has the value of its timestamp, as a join needs. Absent up to release 0.6.0. */
+      readonly inTimeOrder?: boolean
     })
 
 export type StepOf<Kind extends Step['kind']> = Extract<Step, { kind: Kind }>
@@ -70,6 +74,11 @@ export function outputOf({ columns, keyTypes, window, isTable }: Output): Output
   return { columns, keyTypes, window, isTable }
 }
 
+/** A table is incomplete without its old records, so it starts at the earliest unless the user chose. */
+export function startOf({ isTable }: Step, config: ReadonlyMap<string, string>): 'earliest' | 'latest' {
+  return (config.get('auto.offset.reset') ?? (isTable ? 'earliest' : 'latest')) as 'earliest' | 'latest'
+}
+
 export function inputsOf(step: Step): Step[] {
   return 'input' in step ? [step.input] : 'left' in step ? [step.left, step.right] : []
 }
@@ -77,4 +86,8 @@ export function inputsOf(step: Step): Step[] {
 /** Each step follows its inputs. */
 export function stepsOf(step: Step): Step[] {
   return [...inputsOf(step).flatMap(stepsOf), step]
+}
+
+export function isOrderedAggregate(step: Step): boolean {
+  return step.kind === 'aggregate' && step.inTimeOrder === true
 }

@@ -4,6 +4,7 @@ import { checkKeyTypes } from '../catalog/checks.ts'
 import type { Config } from '../catalog/declared-source.ts'
 import { columnsOf, PSEUDO_COLUMNS, type Source, storedColumnsOf, WINDOW_COLUMNS } from '../catalog/source.ts'
 import { SqlError } from '../errors.ts'
+import { asksForNulls } from '../execution/failures.ts'
 import { RowBudget } from '../expressions/budget.ts'
 import type { Column, Scope } from '../expressions/compiled.ts'
 import { compile, compileCondition } from '../expressions/compiler.ts'
@@ -38,6 +39,8 @@ export interface PlannerInput {
   readonly keepsOldColumns?: boolean
   /** Joins as releases up to 0.4.0 did, which assume that all clients partition alike, to replace a query that one has created. */
   readonly keepsOldJoins?: boolean
+  /** The steps of the query that OR REPLACE continues. What the statement leaves to a default stays as it is there. */
+  readonly replaced?: readonly Step[] | undefined
 }
 
 export class Planning {
@@ -56,6 +59,17 @@ export class Planning {
     const count = (this.#counts.get(kind) ?? 0) + 1
     this.#counts.set(kind, count)
     return `${kind}-${count}`
+  }
+
+  /** Whether the query has asked for ksqlDB's results, which do not wait for a late record before they count as final. */
+  get mayOmitGrace(): boolean {
+    return asksForNulls(this.input.config)
+  }
+
+  replacedStep<Kind extends 'aggregate' | 'join'>(kind: Kind, name: string): StepOf<Kind> | undefined {
+    return this.input.replaced?.find(
+      (step): step is StepOf<Kind> => step.kind === kind && 'name' in step && step.name === name,
+    )
   }
 
   scopeOf({ columns }: Step): Scope {

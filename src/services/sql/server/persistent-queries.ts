@@ -9,10 +9,12 @@ import { pause } from '../../../runtime/scheduling/waiting.ts'
 import type { StreamsEvent } from '../../../streams/runtime/events.ts'
 import type { Streams } from '../../../streams/streams.ts'
 import { type Drops, describeDrops } from '../../../streams/tasks/drops.ts'
+import { droppedTopicOf } from '../../../streams/topics/dropped-records.ts'
 import type { Catalog, PersistentQuery } from '../catalog/catalog.ts'
+import { skipFor } from '../execution/failures.ts'
 import type { TopologyEnvironment } from '../execution/topology.ts'
-import { stepsOf } from '../planner/plan.ts'
-import type { Applications } from './applications.ts'
+import { isOrderedAggregate, stepsOf } from '../planner/plan.ts'
+import { type Applications, commitIntervalMsOf } from './applications.ts'
 import { CatchUp } from './catch-up.ts'
 import { DropWatch } from './drop-watch.ts'
 import { ExpiryWatch } from './expiry-watch.ts'
@@ -65,7 +67,10 @@ export class QueryRun {
   readonly #done: Promise<void>
   readonly #catchUp: CatchUp
   readonly #drops: DropWatch
+  readonly #droppedTopic: string
+  readonly #client: Client
   readonly #expiry: ExpiryWatch | null
+  readonly sourceTopics: readonly string[]
   /** The inputs that no query wrote when it started. */
   readonly unwrittenTopics: readonly string[]
 
@@ -75,6 +80,7 @@ export class QueryRun {
     const { root, sink } = query.plan
     const sourceTopics = stepsOf(root).flatMap((step) => (step.kind === 'source' ? step.source.topic : []))
     this.query = query
+    this.sourceTopics = sourceTopics
     this.unwrittenTopics = sourceTopics.filter((topic) => applications.writersOf(topic) === null)
     this.processingLog = new ProcessingLog(query.id, clock, log)
     this.health = new QueryHealth(query.id, clock, log)
@@ -84,18 +90,23 @@ export class QueryRun {
         this.health.warn({ kind: 'output-expired', message }),
       )
     this.#drops = new DropWatch(client, clock, applications.idOf(query))
+    this.#droppedTopic = droppedTopicOf(applications.idOf(query))
+    this.#client = client
     this.#catchUp = new CatchUp({
       client,
       clock,
       applicationId: applications.idOf(query),
       sourceTopics,
+      commitIntervalMs: commitIntervalMsOf(applications.configOf(query)),
+      holdsInput: stepsOf(root).some(isOrderedAggregate),
       signal: this.#stop.signal,
     })
 
     this.environment = {
       functions,
       schemas,
-      config: new Map(Object.entries(query.properties)),
+      config: applications.configOf(query),
+      skipped: new Set(query.skipped),
       report: (message, kind) => {
         this.processingLog.report(message)
         if (kind === 'budget') this.health.warn(OVER_BUDGET)
@@ -116,7 +127,10 @@ export class QueryRun {
 
   get localProblems(): QueryProblem[] {
     if (this.#problem !== null) return [this.#problem]
-    return this.streams?.metrics().problems.map(({ error: _, ...problem }) => problem) ?? []
+    return (this.streams?.metrics().problems ?? []).map(({ error, ...problem }) => {
+      const skip = skipFor(error, this.query.plan.root)
+      return skip === undefined ? problem : { ...problem, skip }
+    })
   }
 
   /** Those of another server have its URL. */
@@ -132,10 +146,17 @@ export class QueryRun {
     return this.#problem === null ? (this.streams?.metrics().lag ?? 0) : this.#lagAtFailure
   }
 
+  /** Whether it has processed the input of a moment ago. It may wait a few seconds for that. */
+  async isCurrent(): Promise<boolean> {
+    return this.state !== 'ERROR' && (await this.#catchUp.wait())
+  }
+
   /** What a pull query should know of the table. The reasons are left to EXPLAIN, because they quote the query's input. */
-  async fetchTableWarnings(): Promise<ResultWarning[]> {
+  async fetchTableWarnings(upstream: readonly QueryRun[]): Promise<ResultWarning[]> {
     const { id } = this.query
     const warnings: ResultWarning[] = []
+    // These come first, because their output is its input. The caller may have no right to know their names.
+    const hasAllInput = !(await Promise.all(upstream.map((run) => run.isCurrent()))).includes(false)
     if (this.state !== 'RUNNING')
       warnings.push({
         kind: 'behind',
@@ -147,6 +168,12 @@ export class QueryRun {
         kind: 'behind',
         count: 1,
         message: `The rows may be incomplete: query ${id} has not caught up with its input yet.`,
+      })
+    else if (!hasAllInput)
+      warnings.push({
+        kind: 'behind',
+        count: 1,
+        message: `The rows may be out of date: a query before ${id} has halted, or has not caught up. SHOW QUERIES has their states.`,
       })
 
     const count = this.health.warningCounts.get('misplaced-key')
@@ -161,10 +188,13 @@ export class QueryRun {
 
   /** For EXPLAIN: this server's warnings, and what all servers have dropped. */
   async fetchWarnings(): Promise<QueryHealth['warnings']> {
-    const dropped = (await this.#drops.fetch()).map((drops) => ({
+    const all = await this.#drops.fetch()
+    if (all.some(({ reason }) => reason === 'undecodable' || reason === 'unprocessable'))
+      await this.processingLog.restore(this.#client, this.#droppedTopic)
+    const dropped = all.map((drops) => ({
       timestamp: drops.wallMs,
       kind: 'records-dropped' as const,
-      message: describeDrops(drops),
+      message: `${describeDrops(drops)}. See topic ${this.#droppedTopic}.`,
     }))
     return [...this.health.warnings, ...dropped]
   }
@@ -262,6 +292,15 @@ export class PersistentQueries {
       if (old?.query !== query || hasNewWriter)
         this.runs.set(id, new QueryRun(query, this.#services, old?.stop()))
     }
+  }
+
+  /** The queries whose results reach that of `run`. */
+  upstreamOf(run: QueryRun): QueryRun[] {
+    const reached = new Set([run])
+    for (const { sourceTopics } of reached)
+      for (const other of this.runs.values())
+        if (sourceTopics.includes(other.query.plan.sink?.topic ?? '')) reached.add(other)
+    return [...reached].slice(1)
   }
 
   /** For other servers, by query id. */

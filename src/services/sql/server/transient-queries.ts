@@ -16,11 +16,11 @@ import { SqlError } from '../errors.ts'
 import { baseOf } from '../execution/rows.ts'
 import type { TopologyEnvironment } from '../execution/topology.ts'
 import { plannerInput } from '../planner/commands.ts'
+import { startOf } from '../planner/plan.ts'
 import { planPull } from '../planner/pull.ts'
 import { planSelect, sourceNamesOf } from '../planner/select.ts'
 import type { Query, StatementOf } from '../syntax/ast.ts'
 import { STRING } from '../types/sql-types.ts'
-import { startOf } from './applications.ts'
 import { authorizeReading, redactorOf } from './authorization.ts'
 import type { Engine } from './engine.ts'
 import { print } from './print.ts'
@@ -194,7 +194,8 @@ export class TransientQueries {
       if (run === undefined)
         throw new StoreUnavailableError(`The query that holds table ${plan.source.name} has not started`)
       await run?.created
-      for (const warning of (await run?.fetchTableWarnings()) ?? []) warnings.add(warning)
+      for (const warning of (await run?.fetchTableWarnings(queries.upstreamOf(run))) ?? [])
+        warnings.add(warning)
       // Most lookups have no warning, and are spared the requests.
       if (warnings.all.length > 0) await redactWarnings()
       const id = plan.keys === null ? register('QUERY') : this.#newId('QUERY')
