@@ -1,52 +1,80 @@
 /**
- * Refuses a forwarded request of a transaction that may be a late copy. Such a request does not name its transaction:
+ * Refuses a forwarded request of a transaction if its producer may have gone on without it. Such a request does not name its transaction:
  *
- * 1. Node 1 forwards an EndTxn into a cut link, and is killed.
+ * 1. Node 1 forwards an EndTxn, and is cut off.
  * 2. The producer ends that transaction through node 3, and begins the next.
- * 3. The link heals, and node 1's kernel delivers the EndTxn. It would end the next transaction.
+ * 3. The cut heals. Node 1's kernel delivers the EndTxn, or node 1 repeats it. It would end the next transaction.
  *
- * So the coordinator accepts a forwarded request only on the connection that holds the claim on its transactional id. A request on
- * another connection is refused, and takes the claim. Its sender repeats it only if it is alive and its client still waits.
+ * So a request is refused if the coordinator has served another of its producer since it arrived at its sender. The sender reports that
+ * age, but cannot know how long the request then takes. A request therefore also needs the claim on its producer, which belongs
+ * to one connection and ends when a request comes another way. A request without the claim is refused and takes it, and is repeated.
  */
-import type { ClientConnection } from '../network/client-connection.ts'
+import type { Clock } from '../../runtime/clock.ts'
 
-interface Claim {
-  readonly connection: ClientConnection
-  /** The producer may have gone on at another coordinator, before this node became the coordinator again. */
-  readonly coordinatorEpoch: number
+/** Longer than a sender repeats a request. An older one is refused, so a producer can be forgotten after this time. */
+export const LATE_COPY_MS = 60_000
+/** Bounds the memory. A period ends early when its producers' names have this many characters. */
+const NAMES_LENGTH_MAX = 4_000_000
+
+/** `unclaimed` is worth a repeat, and `late` is not. */
+export type Verdict = 'admitted' | 'unclaimed' | 'late'
+
+export interface Copy {
+  /** The same for all copies of a request. */
+  readonly requestId: string
+  /** From its arrival at its sender until this copy was sent. */
+  readonly waitedMs: number
+  /** Names the connection, and the coordinator's epoch: the producer may have gone on at another coordinator in between. */
+  readonly claim: string
 }
 
+interface Producer {
+  /** When a request was last served, and which. The id is null unless it was forwarded. */
+  readonly servedMs: number
+  readonly requestId: string | null
+  readonly claim: string | null
+}
+
+const UNKNOWN: Producer = { servedMs: Number.NEGATIVE_INFINITY, requestId: null, claim: null }
+
 export class LateCopies {
-  /** By the coordinators' topic and the transactional id. */
-  readonly #claims = new Map<string, Claim>()
-  /** A connection forwards for one client, and holds at most one claim for each topic. */
-  readonly #claimed = new WeakMap<ClientConnection, Map<string, string>>()
+  readonly #clock: Pick<Clock, 'monotonicMs'>
+  /** By name. A producer stays for one to two periods of `LATE_COPY_MS` after its last request. */
+  #current = new Map<string, Producer>()
+  #previous = new Map<string, Producer>()
+  #periodEndMs = 0
+  #namesLength = 0
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>) {
+    this.#clock = clock
+  }
 
   /** Call with each request of a transaction that another node has forwarded. */
-  admits(topic: string, transactionalId: string, claim: Claim): boolean {
-    const key = `${topic} ${transactionalId}`
-    const held = this.#claims.get(key)
-    if (held?.connection === claim.connection && held.coordinatorEpoch === claim.coordinatorEpoch) return true
+  judge(producerName: string, { requestId, waitedMs, claim }: Copy): Verdict {
+    const nowMs = this.#clock.monotonicMs()
+    const known = this.#current.get(producerName) ?? this.#previous.get(producerName) ?? UNKNOWN
+    const isOvertaken = known.servedMs > nowMs - waitedMs && known.requestId !== requestId
+    if (isOvertaken || waitedMs >= LATE_COPY_MS) return 'late'
 
-    const { connection } = claim
-    const known = this.#claimed.get(connection)
-    const keys = known ?? new Map<string, string>()
-    this.#release(keys.get(topic), connection)
-    this.#claimed.set(connection, keys.set(topic, key))
-    this.#claims.set(key, claim)
-    if (known === undefined)
-      connection.onClosed(() => {
-        for (const claimed of keys.values()) this.#release(claimed, connection)
-      })
-    return false
+    const hasClaim = known.claim === claim
+    this.#note(producerName, hasClaim ? { servedMs: nowMs, requestId, claim } : { ...known, claim }, nowMs)
+    return hasClaim ? 'admitted' : 'unclaimed'
   }
 
   /** Call with each request of a transaction that comes from the client itself. */
-  onClientRequest(topic: string, transactionalId: string): void {
-    if (this.#claims.size > 0) this.#claims.delete(`${topic} ${transactionalId}`)
+  onClientRequest(producerName: string): void {
+    const nowMs = this.#clock.monotonicMs()
+    this.#note(producerName, { servedMs: nowMs, requestId: null, claim: null }, nowMs)
   }
 
-  #release(key: string | undefined, connection: ClientConnection): void {
-    if (key !== undefined && this.#claims.get(key)?.connection === connection) this.#claims.delete(key)
+  #note(name: string, producer: Producer, nowMs: number): void {
+    if (nowMs >= this.#periodEndMs || this.#namesLength >= NAMES_LENGTH_MAX) {
+      this.#previous = this.#current
+      this.#current = new Map()
+      this.#periodEndMs = nowMs + LATE_COPY_MS
+      this.#namesLength = 0
+    }
+    if (!this.#current.has(name)) this.#namesLength += name.length
+    this.#current.set(name, producer)
   }
 }

@@ -10,6 +10,7 @@ import { clientOf } from '../requests/call.ts'
 import { needsGroup } from './common/access.ts'
 import { type AccessTo, serve } from './common/handler.ts'
 import { isKafkajsRequest } from './kafkajs/consumer-requests.ts'
+import { onJoined } from './kafkajs/withheld-heartbeat-errors.ts'
 
 /** Formats a version 4 UUID, the suffix of a member id (KIP-394). */
 function dashedUuid(bytes: Buffer): string {
@@ -25,6 +26,7 @@ const access: AccessTo<typeof joinGroup> = needsGroup('READ', (_request, code, _
 
 export const joinGroupHandler = serve(joinGroup, access, (request, call) => {
   const { broker, apiVersion } = call
+  const mayBeKafkajs = isKafkajsRequest('JoinGroup', call)
   broker.groups.request(
     request.groupId,
     (token) => ({
@@ -35,8 +37,12 @@ export const joinGroupHandler = serve(joinGroup, access, (request, call) => {
       clientId: call.clientId ?? '',
       clientHost: `/${clientOf(call).address}`,
       newMemberUuid: dashedUuid(broker.world.random.bytes(16)),
-      mayBeKafkajs: isKafkajsRequest('JoinGroup', call),
+      mayBeKafkajs,
     }),
-    (reply) => call.reply(replyBody(reply, 'join-group')),
+    (reply) => {
+      const body = replyBody(reply, 'join-group')
+      if (mayBeKafkajs && body.errorCode === 0) onJoined(call.connection)
+      call.reply(body)
+    },
   )
 })

@@ -58,7 +58,7 @@ function missingTopics(request: MetadataRequest, call: Call<MetadataResponseInpu
  * From version 2.10, librdkafka discards its brokers when all are down, and a transaction that commits offsets then hangs. With one
  * broker, any lost connection does that. An alias to which it has never connected does not count as down.
  *
- * Only producers and consumers get aliases, because they name their topics. An admin client would list each group once per broker.
+ * Only a request that names topics gets aliases, as those of producers and consumers do. A list of groups would have each once per broker.
  */
 function aliasCountFor({ topics }: MetadataRequest, { connection }: Call<never>): number {
   if (!topics?.length || !isLibrdkafka(connection)) return 0

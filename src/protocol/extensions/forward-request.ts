@@ -1,17 +1,20 @@
-/** ForwardRequest (1021): a broker passes on a request that a client has sent to a shared address, for another node to serve. */
-import { array, bytes, int16, int32, int64, string, type Value } from '../schema/field.ts'
+/** ForwardRequest (1021): a broker passes on a request that a client has sent to a gateway or a shared address, for another node to serve. */
+import { array, bytes, float64, int16, int32, int64, string, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const forwardRequest = api({
   key: 1_021,
   name: 'ForwardRequest',
-  versions: [0, 0],
+  versions: [0, 1],
   flexibleSince: 0,
   listeners: ['broker'],
   request: {
     // The sender.
     brokerId: int32({ default: -1 }),
     brokerEpoch: int64({ default: -1n }),
+    // The sender's monotonic time when the client's request arrived, and how long it has waited since.
+    arrivedMs: float64({ since: 1, ignorable: true }),
+    waitedMs: float64({ since: 1, ignorable: true }),
     principal: string(),
     address: string(),
     softwareName: string(),
@@ -29,4 +32,5 @@ export const forwardRequest = api({
   },
 })
 
+export type ForwardEnvelope = Value<typeof forwardRequest.request>
 export type ForwardedResponse = Value<typeof forwardRequest.response>

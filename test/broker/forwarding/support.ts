@@ -54,7 +54,14 @@ export async function forwardingCluster({
   const { world } = simulation.client('app')
 
   function connect(node: number, clientId = defaultClientId) {
-    const connection = new KafkajsConnection(world, clientId, { host: `node-${node}`, port: 9092 })
+    let socket = null
+    const network = { connect: async (...args) => (socket = await world.network.connect(...args)) }
+    const connection = new KafkajsConnection({ ...world, network }, clientId, {
+      host: `node-${node}`,
+      port: 9092,
+    })
+    /** Unlike `disconnect`, it does not wait for the requests in flight. */
+    const drop = () => socket.end()
     /** Resolves with the base offset, or the name of the error. A value may also be a whole record. */
     async function send(
       values,
@@ -110,7 +117,7 @@ export async function forwardingCluster({
           ]),
       )
     }
-    return Object.assign(connection, { send, leaders, poll })
+    return Object.assign(connection, { send, leaders, poll, drop })
   }
 
   async function readCommitted(partition: number) {

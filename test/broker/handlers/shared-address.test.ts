@@ -241,7 +241,7 @@ it('delivers a LeaveGroup whose client disconnects at once', async () => {
   await run(leaving.request(apiVersions, 2, {}))
   void outcomeOf(leaving.request(leaveGroup, 1, { groupId, memberId }))
   await simulation.pass(0.01)
-  leaving.disconnect()
+  leaving.drop()
   await simulation.pass(500)
   expect((await run(tunnel().request(describeGroups, 2, { groups: ['a'] }))).groups[0].members).toEqual([])
 })

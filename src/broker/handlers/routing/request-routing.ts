@@ -8,7 +8,7 @@ import { type ErrorFinder, errorFinder } from '../../requests/response-errors.ts
 import { anyErrorResponse } from '../any-error-response.ts'
 import { type Call, continueAfter, type Handler } from '../common/handler.ts'
 import { serveAtLogDirs } from './log-dirs.ts'
-import { type Body, coordinatingPartition, requestNode } from './node-requests.ts'
+import { type Body, coordinatingPartition, producerNameOf, requestNode } from './node-requests.ts'
 import { type CoordinatorRoute, destinationOf, isForwardable, type ListRoute, ROUTES } from './routes.ts'
 
 /** The coordinator is moving, or is completing the producer's previous transaction. kafkajs would fail the transaction. */
@@ -39,8 +39,8 @@ export function routed(handler: Handler): Handler {
       : null
   }
   const handle: Handler['handle'] = (request, call) => {
-    if (route.at === 'coordinator' && route.transactionalId !== undefined && call.forwardedFor === undefined)
-      call.broker.lateCopies.onClientRequest(route.topic, (request as Body)[route.transactionalId] as string)
+    const producerName = call.forwardedFor ? null : producerNameOf(handler.api.name, request as Body, call)
+    if (producerName !== null) call.broker.lateCopies.onClientRequest(producerName)
 
     const pending = forward(request as Body, call)
     if (pending === null) handler.handle(request, call)
@@ -122,14 +122,18 @@ class CoordinatorRequest {
     request: Body,
     id: string | null,
   ): Promise<Body> {
-    const { quorum, config, router } = this.#call.broker
+    const { quorum, config, router, world } = this.#call.broker
+    const arrivedMs = world.clock.monotonicMs()
+    const onLate = (): void => {
+      this.#hasGivenUp = true
+    }
     return this.#repeat(request, isLongPoll, (count) => {
       const locate = (): number => {
         const partition = id === null ? undefined : coordinatingPartition(quorum.image, topic, id)
         return partition === undefined ? config.nodeId : router.locate(partition, count)
       }
       const nodeId = locate()
-      const options = { isLongPoll, outlivesClient, isCurrent: () => locate() === nodeId }
+      const options = { isLongPoll, outlivesClient, arrivedMs, onLate, isCurrent: () => locate() === nodeId }
       return requestNode(this.#handler, request, this.#call, nodeId, options)
     })
   }

@@ -23,8 +23,8 @@ export interface CoordinatorRoute {
   readonly isLongPoll?: boolean
   /** A client may send the request and disconnect at once. */
   readonly outlivesClient?: boolean
-  /** For a request within a transaction: its field with the transactional id. A late copy of it is refused. */
-  readonly transactionalId?: string
+  /** For a request within a transaction: the fields that name its producer. A late copy of it is refused. */
+  readonly producer?: { readonly idKey: string; readonly epochKey: string }
 }
 
 export interface LeadersRoute {
@@ -66,7 +66,7 @@ const transaction: CoordinatorRoute = { at: 'coordinator', topic: TRANSACTIONS_T
 const leaders: LeadersRoute = { at: 'leaders', topicKey: 'name', indexKey: 'partitionIndex' }
 /** kafkajs does not retry these requests, so a gateway hides a move of their coordinator. */
 const inTransaction = {
-  transactionalId: 'transactionalId',
+  producer: { idKey: 'transactionalId', epochKey: 'producerEpoch' },
   maxVersion: 3,
   maxGatewayVersion: LAST_LEGACY_TRANSACTION_VERSION,
 } as const
@@ -110,7 +110,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
     ...transaction,
     ...inTransaction,
     key: 'v3AndBelowTransactionalId',
-    transactionalId: 'v3AndBelowTransactionalId',
+    producer: { idKey: 'v3AndBelowTransactionalId', epochKey: 'v3AndBelowProducerEpoch' },
   },
   AddOffsetsToTxn: { ...transaction, ...inTransaction },
   EndTxn: { ...transaction, ...inTransaction },

@@ -211,7 +211,7 @@ function createForwarding(
 ): Pick<BrokerServices, 'router' | 'lateCopies' | 'gateway' | 'legacyProducers'> {
   return {
     router: new Router(services),
-    lateCopies: new LateCopies(),
+    lateCopies: new LateCopies(world.clock),
     gateway: new Gateway(services),
     legacyProducers: new LegacyProducers(services, world, metrics),
   }

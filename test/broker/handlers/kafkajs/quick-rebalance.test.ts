@@ -61,15 +61,20 @@ async function withMember({ clientId = 'app', node = 1, settings = {}, ...option
       )
     const beat = async () =>
       errorName((await run(connection.request(heartbeat, 3, { groupId, memberId, generationId }))).errorCode)
-    return { commit, beat }
+    return { commit, beat, join }
   }
 
-  const { commit, beat } = await addMember('g', [0, 1])
+  const { commit, beat, join } = await addMember('g', [0, 1])
   const send = (value: string) => run(connect(node).send(`<${value}>`))
   await send('a')
   await commit(1n)
   const newcomer = await requestJoin('g', 'newcomer')
   const rebalance = () => void newcomer.join().catch(({ kind }) => kind)
+  /** A member that has its id, and for whose JoinGroup the rebalance waits. */
+  const addLaggard = async () => {
+    const { join } = await requestJoin('g', 'laggard')
+    return () => void join().catch(({ kind }) => kind)
+  }
   const fetcher = connect(node, clientId)
   const poll = (offsets = { 0: 1, 1: 0 }, connection = fetcher) =>
     connection.poll(offsets, { maxWaitMs: WAIT_MS })
@@ -83,7 +88,7 @@ async function withMember({ clientId = 'app', node = 1, settings = {}, ...option
       return ms > WAIT_MS / 2 ? 'waited' : `returned early: ${JSON.stringify(result)}`
     return ms < 20 ? 'redirected' : `redirected after ${ms} ms`
   }
-  return { ...cluster, addMember, commit, beat, send, rebalance, poll, outcomeOf }
+  return { ...cluster, addMember, addLaggard, commit, beat, join, send, rebalance, poll, outcomeOf }
 }
 
 it.each([
@@ -134,6 +139,19 @@ it.each([
   expect(await beat()).toBe(first)
   await simulation.pass(100)
   expect(await beat()).toBe('REBALANCE_IN_PROGRESS')
+})
+
+it("accepts a sleeping fetcher's heartbeat that has waited behind the member's JoinGroup, and no later one of that generation", async () => {
+  const { rebalance, beat, join, simulation, run, addLaggard } = await withMember()
+  const laggard = await addLaggard()
+  rebalance()
+  await simulation.pass(10)
+  const joining = join()
+  await simulation.pass(10)
+  simulation.client('timer').world.clock.schedule(1_000, laggard)
+  expect(await beat()).toBe('NONE')
+  expect(await run(joining)).toMatchObject({ errorCode: 0, generationId: 2 })
+  expect(await beat()).toBe('ILLEGAL_GENERATION')
 })
 
 describe('leaves a fetch waiting', () => {
