@@ -257,6 +257,7 @@ it.each([
   ['UTF-16LE', {}, (text) => utf16(`\uFEFF${text}`)],
   ['UTF-16BE', {}, (text) => utf16(`\uFEFF${text}`).swap16()],
   ['UTF-16 that is named', { 'file.encoding': 'utf-16le' }, utf16],
+  ["Java's UTF-16", { 'file.encoding': 'UTF-16' }, (text) => utf16(`\uFEFF${text}`).swap16()],
 ])('reads %s with each line end, byte by byte and across restarts', async (_, configs, encode) => {
   const { file, offsets, start } = setUp(null)
   for (const lineEnd of ['\n', '\r\n', '\r']) {
@@ -278,6 +279,11 @@ it('goes on when a file that began with CR gets other line ends', async () => {
   expect(await take(source, 2)).toEqual(['a', 'b'])
   appendFileSync(file, '\nc\nd\r\ne\r')
   expect(await take(source, 3)).toEqual(['c', 'd', 'e'])
+})
+
+it('reads the characters that Windows-1252 adds to Latin-1', async () => {
+  await using source = await setUp(Buffer.of(0x80, 0x93, 0x0a)).start({ 'file.encoding': 'windows-1252' })
+  expect(await take(source, 1)).toEqual(['€“'])
 })
 
 it('does not guess UTF-16 without a mark', async () => {

@@ -17,21 +17,29 @@ export interface LineBounds {
 const adviceFor = (encoding: string | null): string =>
   encoding === null ? 'save it as UTF-8' : `set file.encoding=${encoding}`
 
+const strictDecoder = (name: string) => new TextDecoder(name, { fatal: true, ignoreBOM: true })
+
+function encodingOf(sample: Buffer, configured: string): string {
+  if (configured === 'auto') return detectEncoding(sample, true, adviceFor) ?? 'utf-8'
+  // TextDecoder takes this name for little-endian, but Java writes big-endian under it.
+  return /^utf-16$/i.test(configured) && bomLength(sample, 'utf-16be') > 0 ? 'utf-16be' : configured
+}
+
 export class LineSyntax {
   readonly encoding: string
   readonly bomLength: number
   /** False if the file is too short to show its line ends. */
   readonly isCertain: boolean
   /** Null for Latin-1. */
-  readonly #decoder: InstanceType<typeof TextDecoder> | null
+  #decoder: InstanceType<typeof TextDecoder> | null
   readonly #lineFeed: Buffer
   readonly #return: Buffer
   readonly #endsAtReturn: boolean
 
   /** `configured` is the value of `file.encoding`. Throws if the encoding would be a guess. */
   constructor(sample: Buffer, configured: string) {
-    const name = configured === 'auto' ? (detectEncoding(sample, true, adviceFor) ?? 'utf-8') : configured
-    this.#decoder = LATIN1.test(name) ? null : new TextDecoder(name, { fatal: true, ignoreBOM: true })
+    const name = encodingOf(sample, configured)
+    this.#decoder = LATIN1.test(name) ? null : strictDecoder(name)
     this.encoding = this.#decoder?.encoding ?? name
     this.bomLength = bomLength(sample, this.encoding)
     this.#lineFeed = this.#encode(0x0a)
@@ -75,8 +83,11 @@ export class LineSyntax {
       return text.includes('\uFFFD') && !isUtf8(bytes.subarray(start, end)) ? null : text
     }
     try {
-      return this.#decoder.decode(bytes.subarray(start, end))
+      // Without `stream`, Node 20 decodes Windows-1252 as Latin-1, and so loses the euro sign.
+      return this.#decoder.decode(bytes.subarray(start, end), { stream: true }) + this.#decoder.decode()
     } catch {
+      // A decoder that fails within a stream keeps its state.
+      this.#decoder = strictDecoder(this.encoding)
       return null
     }
   }
