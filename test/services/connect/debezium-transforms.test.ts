@@ -39,6 +39,11 @@ it('drops a truncate if the config says so', async () => {
   expect(unwrap(event('t'))).toBeNull()
 })
 
+it('halts at a truncate if it drops deletes, but passes their tombstones', async () => {
+  const unwrap = await create('ExtractNewRecordState', { 'drop.tombstones': 'false' })
+  expect(() => unwrap(event('t'))).toThrow('The event is a truncate')
+})
+
 it("takes an outbox's timestamp from a column with a zone", async () => {
   const route = await create('EventRouter', { 'table.field.event.timestamp': 'at' })
   expect(route(event('c')).timestampMs).toBe(1500)

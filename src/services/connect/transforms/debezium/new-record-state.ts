@@ -61,7 +61,7 @@ const stateConfig = defineConfig(
     }),
     'drop.tombstones': key.boolean({ doc: 'The older config for tombstones.', default: null }),
     'truncate.handling.mode': key.choice(['fail', 'drop'], {
-      doc: 'What becomes of a truncate, which has no row. It is always dropped if deletes are.',
+      doc: 'What becomes of a truncate, which has no row. It is always dropped if deletes and tombstones are.',
       default: 'fail',
     }),
     'add.fields': metadataKey('Fields of the envelope to add to the row, such as op or source.ts_ms.'),
@@ -151,9 +151,12 @@ class RowExtractor {
     if (!isEnvelope(envelope) || !isStruct(event)) return record
 
     const isDelete = event.op === 'd'
-    if ((isDelete || event.op === 't') && this.#handling.deletes === 'drop') return null
+    const { deletes, keepsTombstones } = this.#handling
+    if (isDelete && deletes === 'drop') return null
     if (event.op === 't') {
-      if (this.#config['truncate.handling.mode'] === 'drop') return null
+      // The tombstone of a dropped delete still removes the row from a copy.
+      const keepsDeletedRows = deletes === 'drop' && !keepsTombstones
+      if (keepsDeletedRows || this.#config['truncate.handling.mode'] === 'drop') return null
       throw new TruncateError(
         'has no row to extract',
         "Set the capture's skipped.operations=t, or in a sink this transform's truncate.handling.mode=drop",
@@ -173,7 +176,6 @@ class RowExtractor {
       topic: this.#topicOf(record, row),
       headers: [...(record.headers ?? []), ...headers],
     }
-    const { deletes } = this.#handling
     const valueSchema = fieldSchema(envelope, 'after')
     if (isDelete && deletes === 'tombstone') return { ...routed, value: null, valueSchema: null }
     if (row === null || (isDelete && deletes === 'null')) return { ...routed, value: null, valueSchema }
