@@ -232,6 +232,45 @@ export function mysqlCases(server, authority: string) {
     expect(outcomes(await explicit.poll())).toEqual([1])
   })
 
+  it('copies a row whose statement waited for a table lock, and which commits after a later one', async () => {
+    await sql(`CREATE TABLE locked (id INT PRIMARY KEY, at TIMESTAMP(6) NOT NULL DEFAULT CURRENT_TIMESTAMP(6));
+      INSERT INTO locked (id) VALUES (1)`)
+    const [backup, slow, quick] = await Promise.all([1, 2, 3].map(() => server().connect()))
+    onTestFinished(() => Promise.all([backup.end(), slow.end(), quick.end()]))
+    const configs = {
+      'timestamp.column.name': 'at',
+      'timestamp.delay.interval.ms': '0',
+      'poll.interval.ms': '200',
+    }
+    await using reader = await source('locked', { mode: 'timestamp', ...configs })
+    await reader.take(1)
+
+    await backup.sql('LOCK TABLES locked READ')
+    const first = slow.sql('BEGIN; INSERT INTO locked (id) VALUES (2)')
+    await reader.poll()
+    const second = quick.sql('INSERT INTO locked (id) VALUES (3)')
+    await reader.poll()
+    await reader.poll()
+    await backup.sql('UNLOCK TABLES')
+    await Promise.all([first, second])
+    expect(await reader.poll()).toEqual([])
+    await slow.sql('COMMIT')
+    expect(outcomes(await reader.take(2))).toEqual([2, 3])
+  })
+
+  it('goes on after another client has run a statement with an emoji', async () => {
+    await sql('CREATE TABLE smiling (id INT PRIMARY KEY); INSERT INTO smiling VALUES (1), (3)')
+    const other = await server().connect()
+    onTestFinished(() => other.end())
+    await other.sql('BEGIN; SELECT * FROM smiling')
+    const running = other.sql("SELECT '😀', SLEEP(2)")
+    await using reader = await source('smiling', { mode: 'incrementing', 'incrementing.gap.timeout.ms': '0' })
+    const early = await reader.poll()
+    await running
+    expect(reader.halts).toEqual([])
+    expect(outcomes([...early, ...(await reader.take(2 - early.length))])).toEqual([1, 3])
+  })
+
   it('passes ids above 2^63 once', async () => {
     await sql(
       `CREATE TABLE huge (id BIGINT UNSIGNED PRIMARY KEY); INSERT INTO huge VALUES (1), (${2n ** 64n - 1n})`,

@@ -168,11 +168,12 @@ export function translateError(error: Error, dialect: Dialect, label: string, pa
   const failure = dialect.classify(error)
   const reason = failure?.message ?? (error.message || String((error as NodeJS.ErrnoException).code))
   const message = `${label}: ${password ? reason.replaceAll(password, '[hidden]') : reason}`
-  if (failure?.blame === 'record') return new RefusedRowError(message, failure.nullColumn)
+  const { errno } = error as { errno?: number }
+  if (failure?.blame === 'record')
+    return Object.assign(new RefusedRowError(message, failure.nullColumn), { errno })
   const isTransient = failure
     ? failure.blame === 'transient'
     : isRetriable(error) || CONNECTION_LOST.test(reason)
-  const { errno } = error as { errno?: number }
   return Object.assign(isTransient ? new RetriableError(message) : new Error(message), { errno })
 }
 

@@ -16,7 +16,7 @@ const WARNING_AFTER_MS = 30_000
 const UNLISTED: OpenTransaction = {
   id: '',
   label:
-    'a current list of transactions, which InnoDB withholds while clients read INNODB_TRX ten times a second',
+    'a current list of transactions, which InnoDB withholds while clients read INNODB_TRX ten times a second, or a statement with an emoji or binary data runs',
   start: null,
   isPrepared: true,
   isWriter: true,
@@ -54,13 +54,20 @@ export class CommitHorizon {
     floorOf: (transaction: OpenTransaction) => bigint | null = () => null,
   ): bigint | null {
     const holders = new Map(open === null ? this.#holders : [])
+    let nextMark: bigint | null = mark
     for (const transaction of open ?? [UNLISTED]) {
-      const { id, label, isPrepared } = transaction
+      const { id, label, isPrepared, statementAgeMs } = transaction
+      if (statementAgeMs !== undefined) {
+        // The next survey may show its transaction as a new one, which gets this mark as its floor.
+        nextMark = lower(nextMark, floorOf(transaction))
+        holders.set(id, { label, floor: floorOf(transaction), sinceMs: atMs - statementAgeMs })
+        continue
+      }
       const floor = isPrepared ? this.#horizon : higher(this.#lastMark, floorOf(transaction))
       holders.set(id, this.#holders.get(id) ?? { label, floor, sinceMs: atMs })
     }
     this.#holders = holders
-    if (open !== null) this.#lastMark = mark
+    if (open !== null) this.#lastMark = nextMark
     this.#horizon = [...holders.values()].map(({ floor }) => floor).reduce(lower, mark)
 
     const [oldest] = [...holders.values()].sort((a, b) => a.sinceMs - b.sinceMs)
