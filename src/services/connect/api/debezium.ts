@@ -40,7 +40,7 @@ export function isTruncate({ value }: Pick<ConnectRecord, 'value'>): boolean {
 
 /**
  * Stops at a truncate, whatever `errors.tolerance` says: skipping it would keep every old row. Partitions have no common order, so
- * emptying the copy could remove rows that were inserted later. A repair deletes exactly the old ones.
+ * emptying the copy could remove rows that were inserted later. A repair deletes the old ones that the topic still has.
  */
 export class TruncateError extends Error {
   readonly blame: Blame = 'setup'

@@ -33,6 +33,17 @@ describe('a truncate', () => {
     expect(events.slice(4).sort()).toEqual(['c1', 'd2', 'd3', 'd4', 't'])
   })
 
+  it('leaves a repair unproven if the records of old rows have expired', async () => {
+    await using capture = await startCapture()
+    await truncate(capture)
+    await capture.virtual.run(() =>
+      capture.client.admin.deleteRecords([{ topic: 'p.db.t', partition: 0, offset: 2 }]),
+    )
+    const { totals, notes } = await capture.verify({ repair: true })
+    expect(totals.unproven).toBe(1)
+    expect(notes[0]).toContain('cannot delete the oldest rows')
+  })
+
   const COMPACTED = Object.fromEntries(
     Object.entries({ 'cleanup.policy': 'compact', partitions: 1, 'replication.factor': 1 }).map(
       ([name, value]) => [`topic.creation.default.${name}`, value],

@@ -92,6 +92,8 @@ export interface ComparisonListener {
 export class Comparison {
   /** After `run`, it has the records that the comparison has not seen. */
   readonly tail: TopicTail
+  /** Set by `run` if the topic has the event of a truncate. */
+  hasTruncate = false
   readonly #verify: VerifyContext
   readonly #topic: string
   readonly #profiles: readonly TableProfile[]
@@ -187,7 +189,10 @@ export class Comparison {
     const entries: Entry[] = []
     for (const { topic, partition, offset, timestampMs, key, value } of records) {
       // A truncation has no key.
-      if (key === null) continue
+      if (key === null) {
+        this.hasTruncate = true
+        continue
+      }
       try {
         const isChanging = offset >= (ends.get(partition) ?? 0)
         const decoded = decodeImage(this.#verify.codec, topic, key, value)

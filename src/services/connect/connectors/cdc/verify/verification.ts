@@ -90,6 +90,16 @@ async function closeGaps(
   }
 }
 
+/** A consumer that has passed a truncate relies on the repair, which deletes only the keys that are still in the topic. */
+async function reportUndeletedRows(verify: VerifyContext, topic: string): Promise<void> {
+  if (!(await new TopicTail(verify.context.client, topic, verify.signal).hasLostBeginning())) return
+  if (!verify.request.accept) verify.result.totals.unproven++
+  addNote(
+    verify,
+    `${topic} has a truncate, and has lost its beginning, so the repair cannot delete the oldest rows. Empty each copy that has passed the truncate without applying it, and load it again`,
+  )
+}
+
 /** A repair counts only once a further comparison has confirmed it, because the error policy may skip its events. */
 async function verifyTopic(
   verify: VerifyContext,
@@ -119,6 +129,7 @@ async function verifyTopic(
     await verify.gate.hold(verify.signal)
     const knownGapIds = names.map((name) => ledger.gapIdOf(name))
     await comparison.run()
+    if (isFirst && request.repair && comparison.hasTruncate) await reportUndeletedRows(verify, topic)
 
     const repaired = Math.max(0, unrepairedCount(tally.own) - remaining)
     tally.count('repaired', repaired)
