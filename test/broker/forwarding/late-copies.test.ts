@@ -92,7 +92,7 @@ describe.each([
       const { connect, run, timed, simulation, read, batch, begin, end, first } = await inTransaction()
       // The balancer's reset is lost too, so node 4 takes its client for connected.
       delayEndTxn(simulation, ['node-1', 'node-2', 'node-3'])
-      void end(true, first).catch(({ kind }) => kind)
+      const late = end(true, first).catch(({ kind }) => kind)
       await simulation.pass(cutMs)
 
       const second = connect(2)
@@ -100,7 +100,11 @@ describe.each([
       expect(await run(begin(second))).toBe('NONE')
       await run(second.send('aborted', { ...batch, baseSequence: 0 }))
       simulation.links.heal()
-      await simulation.pass(3_000)
+      const { result, ms } = await timed(late)
+      expect({ result, isPrompt: ms < 3_000 }).toEqual({
+        result: 'COORDINATOR_NOT_AVAILABLE',
+        isPrompt: true,
+      })
       expect(await run(end(false, second))).toBe('NONE')
       expect(await read()).toEqual([])
     },
