@@ -48,8 +48,8 @@ export const forwardingMutations = [
   {
     name: 'a member that has lost its coordinator is not redirected',
     file: 'src/broker/handlers/kafkajs/member-redirect.ts',
-    from: '.filter((member) => readsOnlyPartitionsOf(member, request))',
-    to: '.filter((member) => !readsOnlyPartitionsOf(member, request))',
+    from: 'mayBeLost && readsOnlyPartitionsOf(member, request)',
+    to: 'mayBeLost && !readsOnlyPartitionsOf(member, request)',
     invariant: 'kafkajs consumers keep running',
     faults: [],
   },
@@ -72,8 +72,8 @@ export const forwardingMutations = [
   {
     name: 'an abort of kafkajs commits',
     file: 'src/broker/handlers/end-txn.ts',
-    from: '      ...request,\n',
-    to: '      ...request,\n      committed: request.committed || apiVersion === 1,\n',
+    from: '...request,',
+    to: '...request, committed: request.committed || apiVersion === 1,',
     invariant: 'kafkajs transactions are whole',
   },
 ]
