@@ -83,15 +83,15 @@ export const bugs = [
   {
     name: 'the rows of a table function each get a whole budget',
     file: `${SOURCE}/execution/rows.ts`,
-    from: 'budget: shared ?? own, startRow }',
-    to: 'budget: own, startRow: () => own.refill() }',
+    from: 'startRow: shared === null ? () => own.refill() : () => {},',
+    to: 'startRow: () => (shared ?? own).refill(),',
     tests: [`${TESTS}/exactness.test.ts`],
   },
   {
     name: 'a pull query does not wait for records that are being repartitioned',
     file: `${SOURCE}/server/catch-up.ts`,
-    from: 'await this.#awaitEnds(internal)',
-    to: '',
+    from: 'await this.#awaitEnds(this.#internalTopics, deadlineMs)',
+    to: '{}',
     tests: [`${TESTS}/warnings.test.ts`],
   },
   {
