@@ -97,6 +97,8 @@ export class TaskError extends Error {
 /** Each advance of an idle task's time costs a commit. */
 const IDLE_STEP_MS_MAX = 1_000
 const CLOCK_INTERVAL = 8
+/** A held record that is ahead of the clock waits for it at most this long. */
+const HOLD_AHEAD_MS_MAX = 2_000
 
 export class ActiveTask {
   readonly id: string
@@ -453,7 +455,7 @@ export class ActiveTask {
     const { processor } = this
     const { idleTimeoutMs } = this.#services.config
     if (processor === null || !this.hasPosition || this.#stop !== null) return
-    if (this.#reached === null) processor.releaseInput()
+    if (this.#reached === null || this.#holdsOnlyFuture(processor)) processor.releaseInput()
     processor.punctuateWallClock()
     this.#countPassedRecords(processor)
 
@@ -467,6 +469,12 @@ export class ActiveTask {
     if (nowMs < this.#idle.nextStepMs) return
     this.#idle.nextStepMs = nowMs + Math.min(idleTimeoutMs, IDLE_STEP_MS_MAX)
     processor.advanceStreamTime(this.#idle.streamTimeMs + Math.floor(nowMs - this.#idle.sinceMs))
+  }
+
+  /** The first record of a task is an hour ahead, and sets its stream time. The watermark of the other tasks would take that hour to pass it. */
+  #holdsOnlyFuture({ streamTimeMs }: TaskProcessor): boolean {
+    if (this.#time.hasPresent || !this.watermark?.isOfPresent) return false
+    return this.#isFuture(streamTimeMs - HOLD_AHEAD_MS_MAX)
   }
 
   /** Unread records may be earlier than one that was ahead of the clock, and that the clock has passed since. */

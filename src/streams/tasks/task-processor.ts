@@ -169,7 +169,7 @@ export class TaskProcessor {
     return this.#order?.isHolding(position) ?? false
   }
 
-  /** For a task without a watermark. It may hold records from a run in which it had one. */
+  /** For records that no watermark will pass in time, such as those from a run in which the task still had one. */
   releaseInput(): void {
     const step = this.#order?.nextStep(-1, Number.MAX_SAFE_INTEGER)
     if (step) this.#order?.release(step, step.untilMs, this.#runDue)

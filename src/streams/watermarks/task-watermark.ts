@@ -57,6 +57,8 @@ export class TaskWatermark {
   latestLookupMs = -1
   /** The record that has raised the target. */
   advancedBy: Advance | undefined
+  /** Other tasks have records of the present, so the watermark does not pass the clock. */
+  isOfPresent = false
   readonly #time: Pick<InputTime<unknown>, 'hasPresent' | 'isFuture'>
   readonly #isFuture: IsFuture
   /** The streams without writers. */
@@ -141,6 +143,7 @@ export class TaskWatermark {
     const latestMs = Math.max(streamTimeMs, this.#sharedMs)
     for (const { watermarks, isAhead, cause } of this.#watermarks.takePassed()) {
       if (this.#isTakenBack(isAhead)) continue
+      this.isOfPresent ||= !isAhead && watermarks.windows >= 0
       // Beyond stream time, it would let the next records close windows before a round has checked them.
       const windows = Math.min(watermarks.windows, latestMs)
       if (windows > this.targets.windows) this.advancedBy = cause ?? undefined
