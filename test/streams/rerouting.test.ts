@@ -85,3 +85,30 @@ it('reads in place until a key is misplaced, and then goes on with its state on 
   expect(received.sort()).toEqual(results('1:name', '2:name', '3:name'))
   expect(await world.settled(streams.query('names').get('k1'))).toBe('name')
 })
+
+it('goes on with the records that wait for their turn when a key is misplaced', async () => {
+  const { start, send, until, received } = await simulated(TOPICS, CONFIGS)
+  let isBroken = true
+  const topology = topologyOf((builder) => {
+    const counts = builder
+      .stream(names)
+      .peek((_key, name) => isBroken && name === 'late' && JSON.parse('{'))
+      .selectKey(String)
+      .groupByKey()
+      .count()
+    builder
+      .stream(clicks, { timestamp: ({ value }) => 1_000 * value })
+      .leftJoin(counts, both)
+      .to(out)
+  })
+  await send(names, ...records('early', 1_000), ...records('late', 1_500))
+  await send(clicks, ...records(2, 0))
+  const { streams, warnings } = start(topology, { onError: 'halt' })
+  await until(() => streams.metrics().processed >= 3 * KEYS.length)
+  await send(clicks, ...records(3, 0, away))
+  await until(() => warnings().length > 0)
+
+  isBroken = false
+  await until(() => received.length === 2 * KEYS.length)
+  expect(received.sort()).toEqual(results('2:2', '3:2'))
+})

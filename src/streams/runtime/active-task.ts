@@ -232,7 +232,9 @@ export class ActiveTask {
 
   /** The task has not got past a record that it still holds. */
   committedOffsetOf(position: RecordSource): number | null {
-    const offset = this.queues.find(({ topic }) => topic === position.topic)?.committedOffset ?? null
+    const queue = this.queues.find(({ topic }) => topic === position.topic)
+    // Without a queue, the task read the record before its topic was rerouted.
+    const offset = queue === undefined ? position.offset + 1 : queue.committedOffset
     const isHeld = offset !== null && offset > position.offset && this.processor?.isHolding(position)
     return isHeld ? position.offset : offset
   }

@@ -26,6 +26,8 @@ interface Lane extends OrderedSource {
   readonly last: Mark | null
   /** They may, except for those of one key, which are the updates of a row. */
   readonly keepsKeyOrder: boolean
+  /** For the records that the task read before their topic was rerouted. They go first. */
+  readonly former: Lane | null
 }
 
 interface DueInput {
@@ -56,8 +58,9 @@ export class TimeOrder {
   #found: { readonly position: RecordSource; readonly batch: HeldBatch } | null = null
 
   constructor(store: HeldInput, sources: readonly OrderedSource[], streamTimeMs: number) {
-    const lanes = sources.map((one): Lane => {
-      const { source, topic, isMixed } = one
+    const laneOf = (one: OrderedSource): Lane => {
+      const { source, topic, partition, isMixed } = one
+      const { replaces } = source
       const roles = rolesFedBy(source.node)
       return {
         ...one,
@@ -65,11 +68,16 @@ export class TimeOrder {
         rank: roles.has('lookup') ? 1 : 0,
         last: isMixed ? null : store.lastTimeOf(source.name),
         keepsKeyOrder: isMixed && roles.has('table'),
+        former: replaces
+          ? laneOf({ source: replaces, topic: replaces.name, partition, isMixed: false })
+          : null,
       }
-    })
+    }
+    const lanes = sources.map(laneOf)
+    const formerLanes = lanes.flatMap(({ former }) => former ?? [])
     this.#store = store
     this.#lanes = new Map(lanes.map((lane) => [lane.source.node, lane]))
-    this.#lanesByName = new Map(lanes.map((lane) => [lane.source.name, lane]))
+    this.#lanesByName = new Map([...lanes, ...formerLanes].map((lane) => [lane.source.name, lane]))
     // A tool that resets offsets also clears the task's time.
     if (store.latestMs > streamTimeMs) this.rewind()
   }
@@ -90,6 +98,7 @@ export class TimeOrder {
     const timeMs = Math.max(
       0,
       ownMs,
+      lane.former?.last?.value ?? 0,
       last?.value ?? (key === null ? 0 : this.#store.keyTimeOf(source.name, key)),
     )
     if (timeMs <= watermarkMs) return false
@@ -166,7 +175,7 @@ export class TimeOrder {
   rewind(): void {
     this.#store.expedite()
     this.#decoded.clear()
-    for (const { last } of this.#lanes.values()) if (last !== null) last.value = -1
+    for (const { last } of this.#lanesByName.values()) if (last !== null) last.value = -1
   }
 
   #laneOf({ source }: HeldRecord): Lane {

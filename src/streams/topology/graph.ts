@@ -104,6 +104,8 @@ export interface Source extends Topic<unknown, unknown>, SourceOptions {
   readonly partitionCount?: number | undefined
   /** For a task that takes its input in the order of time, it replaces the record's timestamp. */
   readonly orderOf?: ((record: StreamRecord) => number) | undefined
+  /** The input that the task read in place, until that was rerouted through this topic. */
+  readonly replaces?: Source | undefined
 }
 
 export interface GlobalSource extends Topic<unknown, unknown> {

@@ -134,7 +134,7 @@ export function rerouted(topology: Topology, groups: readonly KeyedGroup[]): Top
       )
       node.children.push(source.node)
       const formats = { key: readingAs(name, source.key), value: readingAs(name, source.value) }
-      graph.sources.set(renamed(name), { name: renamed(name), ...formats, node })
+      graph.sources.set(renamed(name), { name: renamed(name), ...formats, node, replaces: source })
     }
   }
 
