@@ -1,4 +1,5 @@
 /** A persistent query emits no wrong value: it halts, says why, and goes on after SKIP. In virtual time. */
+import { randomBytes } from 'node:crypto'
 import { afterAll, describe, expect, it } from 'vitest'
 import { sectionsOf } from '../../../src/services/sql/client/sections.ts'
 import { readRecords } from '../connect/virtual.ts'
@@ -74,6 +75,31 @@ it('skips a record that has been repartitioned, and has waited for its turn in e
   await untilRows('SELECT * FROM moved_sum;', [['A', 3, 2]])
 })
 
+it('skips each of several held records once, also if the server restarts in between', async () => {
+  const config = { 'ksql.service.id': 'restarted' }
+  let server = await own.start(config)
+  const created = await server.execute(
+    `${stream('held', 'k STRING KEY, n BIGINT').replace('=1', '=2')}
+    CREATE TABLE held_sum AS SELECT UCASE(k), SUM(n), COUNT(*) FROM held GROUP BY UCASE(k);`,
+    EARLIEST,
+  )
+  const id = created.at(-1).commandStatus.queryId
+  await send('held', rowsWith([1, BIGINT_MAX, 2, BIGINT_MAX, 4]))
+  for (let skips = 0; skips < 2; skips++) {
+    await virtual.until(() => server.execute(`SKIP ${id};`))
+    await server.close()
+    server = await own.start(config)
+  }
+  await virtual.until(async () => expect(await server.rows('SELECT * FROM held_sum;')).toEqual([['A', 7, 3]]))
+  const [{ queryDescription }] = await server.execute(`EXPLAIN ${id};`)
+  const topic = `${queryDescription.consumerGroupId}-dropped-records`
+  expect(await readRecords(virtual, own.client, topic)).toHaveLength(2)
+
+  await server.execute(`TERMINATE ${id};`)
+  await virtual.until(async () => expect(await own.topicsWith(topic)).toEqual([]))
+  await server.close()
+})
+
 it('names the column, halts only the partition, and skips one record at a time', async () => {
   await using query = await startQuery(`${stream('pairs', 'k STRING KEY, n INT').replace('=1', '=3')}
     CREATE STREAM doubled AS SELECT k, 2 * n AS twice FROM pairs;`)
@@ -114,6 +140,17 @@ describe('a value that no single record is to blame for becomes null after SKIP'
     expect(await api.rows('SELECT share FROM shares EMIT CHANGES LIMIT 2;')).toEqual([[null], [3]])
   })
 
+  it('in a pair of a join, whose later record still finds its other matches', async () => {
+    await using query =
+      await startQuery(`${stream('bids', 'k STRING KEY, n INT')} ${stream('asks', 'k STRING KEY, n INT')}
+      CREATE STREAM quotes AS SELECT a.k, a.n / b.n AS ratio FROM asks a JOIN bids b WITHIN 1 HOUR ON a.k = b.k;`)
+    await send('bids', rowsWith([2, 0, 3]))
+    await virtual.pass(3_000)
+    await send('asks', rowsWith([6]))
+    await api.execute((await query.halted()).advice[0])
+    await untilRows('SELECT ratio FROM quotes;', [[3], [null], [2]])
+  })
+
   it("in the sum of a table, which is right again after the row's next change", async () => {
     await using query =
       await startQuery(`${stream('stock', 'k STRING PRIMARY KEY, n BIGINT').replace('STREAM', 'TABLE')}
@@ -126,6 +163,38 @@ describe('a value that no single record is to blame for becomes null after SKIP'
     await send('stock', rowsWith([5]))
     await untilRows('SELECT total FROM stock_sum;', [[6]])
   })
+})
+
+it('leaves out a final result without an event time, and not the records that close its window', async () => {
+  await using query = await startQuery(`${stream('visits', 'k STRING KEY, n BIGINT')}
+    CREATE TABLE last_visits WITH (TIMESTAMP='t') AS SELECT k, MAX(n) AS t FROM visits
+    WINDOW TUMBLING (SIZE 1 SECOND, GRACE PERIOD 0 SECONDS) GROUP BY k EMIT FINAL;`)
+  const startMs = virtual.clock.wallMs() - 60_000
+  await send(
+    'visits',
+    rowsWith([null, startMs, startMs + 1]).map((row, index) => ({
+      ...row,
+      timestampMs: startMs + 2_000 * index,
+    })),
+  )
+  await api.execute((await query.halted()).advice[0])
+  await virtual.pass(5_000)
+  const results = await readRecords(virtual, own.client, 'LAST_VISITS')
+  expect(results.map(({ value }) => String(value))).toEqual([`{"T":${startMs}}`])
+})
+
+it("keeps a table's change in its aggregate when SKIP leaves out the result that a topic has refused", async () => {
+  await virtual.run(
+    own.client.admin.createTopics([{ name: 'small', partitions: 1, configs: { 'max.message.bytes': 500 } }]),
+  )
+  await using query =
+    await startQuery(`${stream('notes', 'k STRING PRIMARY KEY, n INT, s STRING').replace('STREAM', 'TABLE')}
+    CREATE TABLE note_sum WITH (KAFKA_TOPIC='small') AS SELECT 1 AS one, SUM(n) AS total, COLLECT_LIST(s) FROM notes GROUP BY 1;`)
+  await send('notes', rowsWith([1], 'b'))
+  await send('notes', [{ key: 'a', value: JSON.stringify({ n: 5, s: randomBytes(1_000).toString('hex') }) }])
+  await api.execute((await query.halted()).advice[0])
+  await send('notes', rowsWith([7]))
+  await untilRows('SELECT total FROM note_sum;', [[8]])
 })
 
 it('goes on without a skip once OR REPLACE has fixed the query', async () => {

@@ -61,8 +61,18 @@ function isOn(property: string, environment: FailureEnvironment): boolean {
 /** Whether a step's rows may have been stored or held back, and so are evaluated again, or later than their records. */
 export function hasStoredRows(step: Step): boolean {
   if (step.isTable) return true
-  if (step.kind === 'join') return (step.within !== null && step.type !== 'INNER') || hasStoredRows(step.left)
+  if (step.kind === 'join') return step.within !== null || hasStoredRows(step.left)
   return 'input' in step && step.kind !== 'repartition' && hasStoredRows(step.input)
+}
+
+/** For a failure that `storedRow` is to blame for, and not the current record. */
+export function haltUnlessSkipped(
+  { skipped }: FailureEnvironment,
+  message: string,
+  storedRow: SqlValue,
+): void {
+  const id = `value-${hash('sha1', message + identityOf(storedRow)).slice(0, 12)}`
+  if (!skipped?.has(id)) throw new ValueError(message, id)
 }
 
 /**
@@ -78,8 +88,7 @@ export function failValue(
   // As in ksqlDB, an aggregate halts even a query that has asked for nulls. Its group would otherwise be null for ever.
   if (kind === 'aggregate' ? environment.skipped !== undefined : haltsOnError(environment)) {
     if (storedRow === undefined) throw new EvaluationError(message)
-    const id = `value-${hash('sha1', message + identityOf(storedRow)).slice(0, 12)}`
-    if (!environment.skipped?.has(id)) throw new ValueError(message, id)
+    haltUnlessSkipped(environment, message, storedRow)
   }
   environment.report(message, kind === 'budget' ? kind : 'failed')
   return null
@@ -111,14 +120,23 @@ export function skipFor(error: unknown, root: Step): Skip | undefined {
   return holdsResults && !isAttributed ? undefined : { id: idOfRecord(error), of: 'record' }
 }
 
-/** Fails a record that SKIP has named before any step sees it, so that it leaves nothing in the state. */
-export function rejectionOf({
-  skipped,
-}: FailureEnvironment): ((record: Stamped) => Error | null) | undefined {
+/**
+ * Fails a record that SKIP has named before any step sees it, so that it leaves nothing in the state. A table's change still reaches its
+ * aggregate, because the row's next change takes its value back. Only its result is left out.
+ */
+export function rejectionOf(
+  { skipped }: FailureEnvironment,
+  root: Step,
+): ((record: Stamped) => Error | null) | undefined {
   if (!skipped?.size) return undefined
   const offsets = new Set([...skipped].map((id) => Number(/@(\d+)\//.exec(id)?.[1])))
+  const isChange = ({ topic }: Stamped): boolean =>
+    stepsOf(root).some(
+      (step) =>
+        step.kind === 'aggregate' && step.input.isTable && topic.endsWith(`-${step.name}-repartition`),
+    )
   return (record) =>
-    offsets.has(record.offset) && skipped.has(idOfRecord(record))
+    offsets.has(record.offset) && skipped.has(idOfRecord(record)) && !isChange(record)
       ? new SkippedError('SKIP has left it out')
       : null
 }

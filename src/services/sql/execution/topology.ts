@@ -14,7 +14,7 @@ import { openReader } from '../formats/serializers.ts'
 import { isOrderedAggregate, type Plan, type Step, type StepOf, stepsOf } from '../planner/plan.ts'
 import type { Row, SqlValue } from '../types/sql-types.ts'
 import { aggregateStream, aggregateTable } from './aggregation.ts'
-import { TimestampError, throwsOnInvalidTimestamps } from './failures.ts'
+import { haltUnlessSkipped, hasStoredRows, TimestampError, throwsOnInvalidTimestamps } from './failures.ts'
 import { type Key, keyOfRow, keySerializer, rowOfKey } from './keys.ts'
 import {
   baseOf,
@@ -238,7 +238,11 @@ async function writeTo(
           environment.onWrite?.(timestampMs)
           context.forward({ key: record.key, value: recordValue(sink, record.value), timestampMs })
         } catch (error) {
-          if (!(error instanceof TimestampError) || throwsOnInvalidTimestamps(environment)) throw error
+          if (!(error instanceof TimestampError)) throw error
+          if (throwsOnInvalidTimestamps(environment)) {
+            if (!hasStoredRows(root)) throw error
+            haltUnlessSkipped(environment, error.message, [...rowOfKey(record.key, root), record.value])
+          }
           environment.report(error.message)
           context.drop('unprocessable', error)
         }

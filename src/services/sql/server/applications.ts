@@ -128,7 +128,7 @@ export class Applications {
       wantedReplicas: this.#config.replicationFactor,
       maxFutureMs: maxFutureMs === undefined ? undefined : Number(maxFutureMs),
       onError: failurePolicy(environment),
-      reject: rejectionOf(environment),
+      reject: rejectionOf(environment, plan.root),
       onTaskError: 'halt',
       onEvent,
       onDrop: environment.onDrop,
