@@ -110,11 +110,15 @@ describe('formats', () => {
     '{"i": 2147483648}',
     '{"i": "x"}',
     '{"i": 9.99}',
+    '{"i": 9.99999999999999999999}',
+    '{"l": 4503599627370497.5}',
     '[]',
     `{"i": ${'['.repeat(500)}`,
   ])('halts at the JSON %s instead of changing it', async (json) => {
+    // A decimal column would send every record to the exact parser.
+    const columns = json.includes('"m"') ? 'm DECIMAL(4, 2)' : 'i INT, l BIGINT'
     const sandbox = await run(
-      `CREATE STREAM s (i INT, m DECIMAL(4, 2)) ${on('t')}; CREATE STREAM copy AS SELECT * FROM s;`,
+      `CREATE STREAM s (${columns}) ${on('t')}; CREATE STREAM copy AS SELECT * FROM s;`,
     )
     await expect(produce(sandbox, Buffer.from(json))).rejects.toThrow('Failed to decode the record')
   })

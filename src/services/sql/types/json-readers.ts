@@ -132,6 +132,9 @@ export function rowJsonReader(
   return (json) => (json === null ? null : read(json))
 }
 
+/** Matches a fraction that a double may round away: one very near to an integer, or after ten digits. */
+const FINE_FRACTION = /\.(?:0{7}|9{7}|(?<=\d{10}\.))/
+
 /** `rowJsonReader` for text. `JSON.parse` is several times faster, so it is tried first. */
 export function rowParser(
   fields: readonly Field[],
@@ -139,9 +142,11 @@ export function rowParser(
 ): (text: string) => SqlValue[] | null {
   const exact = rowJsonReader(fields, isUnwrapped)
   const parsed = rowJsonReader(fields, isUnwrapped, parsedLeaf)
-  if (fields.some(({ type }) => [...typesIn(type)].some(({ kind }) => kind === 'DECIMAL')))
-    return (text) => exact(readJson(text))
+  const kinds = new Set(fields.flatMap(({ type }) => [...typesIn(type)].map(({ kind }) => kind)))
+  if (kinds.has('DECIMAL')) return (text) => exact(readJson(text))
+  const hasIntegers = kinds.has('INTEGER') || kinds.has('BIGINT')
   return (text) => {
+    if (hasIntegers && text.includes('.') && FINE_FRACTION.test(text)) return exact(readJson(text))
     try {
       return parsed(JSON.parse(text))
     } catch {
