@@ -38,3 +38,16 @@ it("accepts a record in a stream with a connector's keys, where it replaces none
   await insert('events')
   expect(await countOf('events')).toBe(2)
 })
+
+it.each([
+  ['{"a": [{"m": {"x": {"n": 1}}}]}', 'ok'],
+  ['{"a": [{"m": {"x": {"nn": 1}}}]}', 'error'],
+  ['{"a": [{"mm": null}]}', 'error'],
+])('answers the streamed row %s with %s, because a struct must have each field', async (row, status) => {
+  await api.execute(`CREATE STREAM IF NOT EXISTS nested (a ARRAY<STRUCT<m MAP<STRING, STRUCT<n INT>>>>)
+    WITH (KAFKA_TOPIC='nested', PARTITIONS=1, VALUE_FORMAT='JSON');`)
+  const { body } = await api.call('POST /inserts-stream', `{"target":"nested"}\n${row}`, {
+    accept: 'application/json',
+  })
+  expect(body).toMatchObject([{ status }])
+})

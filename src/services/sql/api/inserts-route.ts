@@ -2,6 +2,7 @@
 
 import type { Readable } from 'node:stream'
 import type { FastifyInstance } from 'fastify'
+import { excerpt } from '../../../common/errors.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { isJsonObject, type Json } from '../../../serde/json.ts'
 import { type Exchange, RESPONDED } from '../../common/http/api/routes.ts'
@@ -18,6 +19,7 @@ import { type InsertedRow, insertableColumn, insertedRow } from '../planner/inse
 import { authorizeInserting } from '../server/authorization.ts'
 import { Cursor } from '../syntax/cursor.ts'
 import { jsonReader, readJson } from '../types/json-readers.ts'
+import type { Field, SqlType } from '../types/sql-types.ts'
 import type { Services } from './context.ts'
 import { createRoutes, errorBody } from './errors.ts'
 import { DELIMITED } from './query-routes.ts'
@@ -53,6 +55,22 @@ async function* linesOf(body: Readable): AsyncGenerator<Buffer[]> {
   yield [rest]
 }
 
+/** A topic's records may have more fields than a struct. An inserted row would lose them. */
+function checkFields(json: Json | undefined, type: SqlType, column: string): void {
+  if (type.kind === 'ARRAY' && Array.isArray(json))
+    for (const item of json) checkFields(item, type.item, column)
+  if (json === undefined || !isJsonObject(json)) return
+  if (type.kind === 'MAP') for (const item of Object.values(json)) checkFields(item, type.value, column)
+  if (type.kind !== 'STRUCT') return
+
+  const named = (wanted: string): Field | undefined => type.fields.find(({ name }) => name === wanted)
+  for (const [property, item] of Object.entries(json)) {
+    const field = named(property) ?? named(property.toUpperCase())
+    if (field === undefined) throw new SqlError(`Column ${column} has no field ${excerpt(property)}`)
+    checkFields(item, field.type, column)
+  }
+}
+
 /** A name is in upper case unless it has quotes, or a column has exactly that name. */
 function rowOf(json: Json, source: Source): InsertedRow {
   if (!isJsonObject(json)) throw new SqlError('A row must be a JSON object')
@@ -62,6 +80,7 @@ function rowOf(json: Json, source: Source): InsertedRow {
       source,
       isExact ? written : (/^([`"])(.*)\1$/.exec(written)?.[2] ?? written.toUpperCase()),
     )
+    checkFields(value, type, name)
     return [name, jsonReader(type)(value)] as const
   })
   return insertedRow(source, new Map(values))
