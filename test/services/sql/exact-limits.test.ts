@@ -1,5 +1,6 @@
 /** Aggregates are exact up to their limit, and halt beyond it. */
 import { describe, expect, it } from 'vitest'
+import { COLLECTING_AGGREGATES } from '../../../src/services/sql/functions/collectors.ts'
 import { DISTINCT_COUNTS } from '../../../src/services/sql/functions/distinct-counts.ts'
 import { on, rowsOf, run } from './sandbox.ts'
 
@@ -24,6 +25,17 @@ it('halts at 1,001 items by default', async () => {
   const sandbox = await run(SOURCE + table('ARRAY_LENGTH(COLLECT_LIST(n))', 1_000) + insert(1, 1_000))
   expect(await rowsOf(sandbox, 'R')).toEqual(['k: 1000'])
   await expect(run(insert(0, 0), sandbox)).rejects.toThrow('more than 1000 items')
+})
+
+it('halts ATTR when a row leaves a group whose values it has not all kept', () => {
+  const attr = COLLECTING_AGGREGATES.find(({ name }) => name === 'ATTR').overloads[0].create({})
+  const filled = (length: number) =>
+    Array.from({ length }, (_, index) => index).reduce(
+      (state, value) => attr.add(state, value),
+      attr.initial(),
+    )
+  expect(attr.result(attr.remove(filled(999), 0))).toBeNull()
+  expect(() => attr.remove(filled(1_001), 0)).toThrow('1000 distinct values')
 })
 
 it('counts nulls and the text null under the one key that a histogram has for both', async () => {

@@ -166,6 +166,23 @@ function counting(
   }
 }
 
+/** The values beyond the limit do not matter while none is taken back, because two already make the result null. */
+function soleValue(): Accumulator<Counts> {
+  const counter = counting(
+    (count) => count <= COLLECTED_ITEMS_DEFAULT,
+    (counts) => (counts.length === 1 ? (counts[0]?.[0] ?? null) : null),
+  )
+  return {
+    ...counter,
+    remove(counts, ...values) {
+      if (counts.size < COLLECTED_ITEMS_DEFAULT) return counter.remove?.(counts, ...values) ?? counts
+      throw new EvaluationError(
+        `A row cannot leave a group of ${COLLECTED_ITEMS_DEFAULT} distinct values or more.`,
+      )
+    },
+  }
+}
+
 /** A map's key cannot be null, so nulls count as that text. */
 function histogramOf(counts: [SqlValue, number][]): SqlValue {
   const histogram = new Map<SqlValue, bigint>()
@@ -177,11 +194,7 @@ function histogramOf(counts: [SqlValue, number][]): SqlValue {
 export const COLLECTING_AGGREGATES: readonly AggregateFunction[] = [
   aggregate('ATTR', 'The value if all rows have the same one, and otherwise null.', {
     signature: '(value T) T',
-    create: () =>
-      counting(
-        (count) => count <= COLLECTED_ITEMS_DEFAULT,
-        (counts) => (counts.length === 1 ? (counts[0]?.[0] ?? null) : null),
-      ),
+    create: soleValue,
   }),
   aggregate('COLLECT_LIST', 'The values. It fails above 1,000, or ksql.functions.max.items.', {
     signature: '(value T) ARRAY<T>',
