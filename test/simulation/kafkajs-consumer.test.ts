@@ -272,11 +272,14 @@ async function growWhileCutOff({ admin, simulation, run, deliver }, waitMs: numb
 }
 
 it.fails('the library reads a partition within 30 s that was added while a node was cut off', async () => {
-  const { events } = await play('library', { script: (scene) => growWhileCutOff(scene, 30_000) })
+  // A redirected member refreshes its metadata once more, which can reach another node.
+  const settings = { 'group.member.redirect.enable': 'false' }
+  const { events } = await play('library', { settings, script: (scene) => growWhileCutOff(scene, 30_000) })
   expect(events).toContain('b')
 })
 
 it('the library reads that partition from its beginning once its metadata has expired', async () => {
-  const { events } = await play('library', { script: (scene) => growWhileCutOff(scene, 300_000) })
+  const settings = { 'group.member.redirect.enable': 'false' }
+  const { events } = await play('library', { settings, script: (scene) => growWhileCutOff(scene, 300_000) })
   expect(events).toContain('b')
 })

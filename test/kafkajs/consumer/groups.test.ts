@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import {
   append,
   committed,
+  HEARTBEAT_REBALANCES,
   memberOf,
   once,
   retryOf,
@@ -129,7 +130,7 @@ describe.concurrent('in a group, a consumer', () => {
       await leader.run()
       await follower.awaitEvent('GROUP_JOIN', 3)
       return [leader.events(), follower.events()]
-    }, {}),
+    }, HEARTBEAT_REBALANCES),
   )
 
   it('reports the foreign topics that a kafkajs leader assigns', () =>

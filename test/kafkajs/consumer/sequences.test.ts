@@ -2,7 +2,14 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { IS_FULL } from '../../support/counts.ts'
-import { append, committed, memberOf, retryOf, topicWith } from '../support/consumers.ts'
+import {
+  append,
+  committed,
+  HEARTBEAT_REBALANCES,
+  memberOf,
+  retryOf,
+  topicWith,
+} from '../support/consumers.ts'
 import { compare, until } from '../support/differential.ts'
 
 const PARTITIONS = [0, 1, 2]
@@ -152,6 +159,7 @@ class Sequence {
 
 it.concurrent.for(Array.from({ length: COUNT }, (_, seed) => seed))('agrees in sequence %i', async (seed) => {
   const [plan] = fc.sample(plans, { seed, numRuns: 1, unbiased: true })
-  const { deliveries } = await compare((stage) => new Sequence(stage, plan).execute())
+  const cluster = process.env.KAFKA_BOOTSTRAP ? undefined : HEARTBEAT_REBALANCES
+  const { deliveries } = await compare((stage) => new Sequence(stage, plan).execute(), cluster)
   expect(deliveries.flat().filter(({ isInOrder }) => !isInOrder)).toEqual([])
 })
