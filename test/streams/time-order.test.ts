@@ -59,8 +59,8 @@ it('keeps a table in step with the stream that waits for an aggregate', async ()
   expect(received).toEqual(expected(COUNT))
 })
 
-it('holds records across a restart, while a task upstream is behind', async () => {
-  const { start, send, until, received } = await simulated(TOPICS)
+it('holds records and their headers across a restart, while a task upstream is behind', async () => {
+  const { start, send, until, received, read } = await simulated(TOPICS)
   let isBroken = true
   const topology = () =>
     topologyOf((builder) => {
@@ -71,7 +71,8 @@ it('holds records across a restart, while a task upstream is behind', async () =
         .repartition({ value: slowJson })
       all.join(all.groupByKey().count(), both).to(out)
     })
-  await send(clicks, ...alternating(range(COUNT)))
+  const records = alternating(range(COUNT)).map((one) => ({ ...one, headers: { id: one.key } }))
+  await send(clicks, ...records)
   const first = start(topology(), { onError: 'halt' })
   await until(() => received.length === 9)
   await first.close()
@@ -81,6 +82,8 @@ it('holds records across a restart, while a task upstream is behind', async () =
   start(topology())
   await until(() => received.length === COUNT)
   expect(received).toEqual(expected(COUNT))
+  const ids = (await read('out')).map(({ headers }) => String(headers.find(({ key }) => key === 'id')?.value))
+  expect(ids).toEqual(records.map(({ key }) => key))
 })
 
 it('names the record that fails when its turn comes, and keeps its bytes', async () => {
