@@ -50,9 +50,10 @@ export const clusterRows: readonly Row[] = [
   row(describeLogDirs, {
     request: () => ({ topics: null }),
     judges: () => null,
-    shows: ({ results }) => results.length,
-    needs: [onCluster('DESCRIBE', 'allowed 0')],
-    allowed: 'allowed 1',
+    // A shared address lists the directories of all nodes.
+    shows: ({ results }) => (results.length > 0 ? 'directories' : 'nothing'),
+    needs: [onCluster('DESCRIBE', 'allowed nothing')],
+    allowed: 'allowed directories',
   }),
   row(describeLogDirs, {
     title: 'with an error code',

@@ -23,6 +23,13 @@ export interface ServeOptions<Request = never, Response = unknown> {
   readonly advertised?: VersionRange
 }
 
+export function permissionsOf<Response>(call: Call<Response>, apiName: string): Permissions {
+  const { authorizer } = call.broker
+  if (!authorizer.isEnabled) return unrestricted
+  const { principal, address } = clientOf(call)
+  return authorizer.permissionsOf(principal, address, apiName)
+}
+
 /** Serves every released version of the API unless `options` narrows the range. `access.ts` has the declarations. */
 export function serve<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
@@ -42,13 +49,8 @@ export function serve<Q extends Fields, R extends Fields>(
   const { forwardingDenial } = options
   const proceed =
     forwardingDenial === undefined ? authorize : asForwardedClient(api.name, forwardingDenial, authorize)
-  const authorizeAndHandle = (request: StructValue<Q>, call: Call<StructInput<R>>): void => {
-    const { authorizer } = call.broker
-    const client = authorizer.isEnabled ? clientOf(call) : null
-    const permissions =
-      client === null ? unrestricted : authorizer.permissionsOf(client.principal, client.address, api.name)
-    proceed(request, call, permissions)
-  }
+  const authorizeAndHandle = (request: StructValue<Q>, call: Call<StructInput<R>>): void =>
+    proceed(request, call, permissionsOf(call, api.name))
   return {
     api: api as unknown as Api,
     versions,

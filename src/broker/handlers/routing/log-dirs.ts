@@ -1,16 +1,19 @@
 /** The one broker of a shared address has the log directories of all nodes. `2:/data` is the directory `/data` of node 2. */
+import { CLUSTER_NAME } from '../../../coordination/acls/acl.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { describeLogDirs } from '../../../protocol/messages/describe-log-dirs.ts'
 import { anyErrorResponse } from '../any-error-response.ts'
-import type { Call, Handler } from '../common/handler.ts'
+import { type Call, type Handler, permissionsOf } from '../common/handler.ts'
 import { type Body, requestNode } from './node-requests.ts'
 
 const NODE_PREFIX = /^(\d+):/
 
-export function serveAtLogDirs(handler: Handler, request: Body, call: Call<unknown>): Promise<Body> {
-  return handler.api.key === describeLogDirs.key
-    ? describe(handler, request, call)
-    : alter(handler, request, call)
+/** Returns null for a client without the right. This node then denies it, so that it learns nothing about the others. */
+export function serveAtLogDirs(handler: Handler, request: Body, call: Call<unknown>): Promise<Body> | null {
+  const isDescribe = handler.api.key === describeLogDirs.key
+  const permissions = permissionsOf(call, handler.api.name)
+  if (!permissions.allows(isDescribe ? 'DESCRIBE' : 'ALTER', 'Cluster', CLUSTER_NAME)) return null
+  return isDescribe ? describe(handler, request, call) : alter(handler, request, call)
 }
 
 function requestRunningNode(
