@@ -113,9 +113,14 @@ export async function simulated(topics = TOPICS, configs = {}, nodes = 1) {
     /** The committed records of a topic with one partition. */
     async read(name: string) {
       const consumer = client.consumer({ topics: [name] })
-      const batches = await world.settled(consumer.poll({ timeoutMs: 1_000 }))
+      const all = []
+      for (;;) {
+        const batches = await world.settled(consumer.poll({ timeoutMs: 1_000 }))
+        if (batches.length === 0) break
+        all.push(...batches.flatMap(({ records }) => records))
+      }
       await world.settled(consumer.close())
-      return batches.flatMap(({ records }) => records)
+      return all
     },
     click: () => send(clicks, ...KEYS.map((key) => ({ key, value: 1 }))),
     /** The application's committed offset in the first partition. */
