@@ -73,6 +73,9 @@ const BESIDE_KAFKA: Columns = {
   'Sluice ÷ floor': (find) => quotient(find('Sluice'), find(FLOOR)),
 }
 
+/** For figures so far apart that their ratio would print as 0.00. */
+const WITHOUT_RATIO: Columns = { ...UNIT, Sluice: BESIDE_KAFKA.Sluice, Kafka: BESIDE_KAFKA.Kafka }
+
 const PATHS: Columns = {
   ...UNIT,
   Direct: (find) => figure(find('Sluice', 'direct')),
@@ -156,7 +159,7 @@ export const SECTIONS: Readonly<Record<string, Readonly<Record<string, (run: Run
         ]),
       }),
     rebalance: (run) =>
-      table(run, BESIDE_KAFKA, labelsOf(REBALANCE, 'Rebalance', ['a member joins', 'a member leaves'])),
+      table(run, WITHOUT_RATIO, labelsOf(REBALANCE, 'Rebalance', ['a member joins', 'a member leaves'])),
     capacity: (run) =>
       table(run, BESIDE_KAFKA, {
         ...labelsOf(CAPACITY, 'Single sends', CLOSED_LOOP),
