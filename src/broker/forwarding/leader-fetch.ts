@@ -158,10 +158,10 @@ export class LeaderFetch {
     const body = { ...bounds, topics, _unknownTaggedFields: tags }
     const exchange = (peer: BrokerConnection): Promise<void> =>
       peer.request(forwardedFetch, body, (response) => this.#apply(request, response), bounds.maxWaitMs)
-    if (
-      (await this.#services.router.send(this.#client, this.#leaderId, exchange, { isLongPoll: true })) ===
-      null
-    )
+    const outcome = await this.#services.router.send(this.#client, this.#leaderId, exchange, {
+      isLongPoll: true,
+    })
+    if (outcome === null)
       for (const partition of positions.keys()) this.#fail(partition, errorCode.NETWORK_EXCEPTION)
     this.#inFlight.splice(this.#inFlight.indexOf(request), 1)
     this.#client.releaseMemory(ownBytes)

@@ -1,5 +1,4 @@
 /** What backups and tiered storage use of the broker. */
-import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { World } from '../../runtime/world.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Settings } from '../config/settings.ts'
@@ -27,8 +26,4 @@ export function readyLeader({ partitions }: StoreServices, topicId: string, inde
   const partition = partitions.byTopicId(topicId, index)
   if (typeof partition === 'number' || partition.leaderError(-1) !== 0) return null
   return partition.isHighWatermarkBehind ? null : partition
-}
-
-export function unfencedBrokerIds({ brokers }: MetadataImage): number[] {
-  return [...brokers.values()].filter(({ fenced }) => !fenced).map(({ id }) => id)
 }

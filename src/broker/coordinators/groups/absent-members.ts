@@ -14,7 +14,11 @@ import {
   rebalancingMembers,
   withoutLookalikes,
 } from '../../../coordination/groups/kafkajs/absent-members.ts'
-import { type PartitionImage, topicByName } from '../../../coordination/metadata/image/image.ts'
+import {
+  type PartitionImage,
+  topicByName,
+  unfencedBrokerIds,
+} from '../../../coordination/metadata/image/image.ts'
 import { OFFSETS_TOPIC } from '../../../coordination/metadata/topic-name.ts'
 import {
   type AbsentMember,
@@ -156,8 +160,8 @@ export class AbsentMembers {
   /** Repeats until no member is absent and every coordinator has loaded its groups. */
   #announce(): void {
     if (this.#isClosed) return
-    const { world, config } = this.#services()
-    const running = this.#runningIds
+    const { world, config, quorum } = this.#services()
+    const running = unfencedBrokerIds(quorum.image)
     const listed = <Member extends Parameters<typeof absenceOf>[0]>(members: readonly Member[]) =>
       members.slice(0, limits.absentMembersListedMax).map((member) => ({
         ...member,
@@ -184,17 +188,12 @@ export class AbsentMembers {
 
   /** The coordinators that the metadata assigns to this broker. Null for one that is not serving yet. */
   #coordinators(isWanted: (partition: PartitionImage) => boolean): (GroupCoordinator | null)[] {
+    if (!this.#isEnabled) return []
     const { config, quorum, groups } = this.#services()
     return [...(topicByName(quorum.image, OFFSETS_TOPIC)?.partitions ?? [])]
-      .filter(([, partition]) => this.#isEnabled && partition.leader === config.nodeId && isWanted(partition))
+      .filter(([, partition]) => partition.leader === config.nodeId && isWanted(partition))
       .map(([index]) => groups.at(index))
       .map((one) => (typeof one !== 'number' && one.phase === 'serving' ? one : null))
-  }
-
-  get #runningIds(): number[] {
-    return [...this.#services().quorum.image.brokers.values()]
-      .filter(({ fenced }) => !fenced)
-      .map(({ id }) => id)
   }
 
   #isUnique(absence: string, runningIds: readonly number[]): boolean {
@@ -249,7 +248,7 @@ export class AbsentMembers {
     )
     const known = this.#unique.get(brokerId)
     this.#unique.set(brokerId, new Set(absences))
-    const running = this.#runningIds
+    const running = unfencedBrokerIds(this.#services().quorum.image)
     if (absences.some((absence) => !known?.has(absence) && this.#isUnique(absence, running)))
       this.#announceSoon()
   }

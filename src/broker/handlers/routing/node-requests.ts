@@ -22,7 +22,7 @@ import { clientOf } from '../../requests/call.ts'
 import { requestBudget } from '../../requests/request-budgets.ts'
 import { needsCluster } from '../common/access.ts'
 import { withOverrides } from '../common/call-overrides.ts'
-import { type Call, type Handler, replyAsync, serve } from '../common/handler.ts'
+import { type Call, type Handler, permissionsOf, replyAsync, serve } from '../common/handler.ts'
 import { type CoordinatorRoute, isForwardable, maxSharedVersion, ROUTES } from './routes.ts'
 
 /** How long a node may take to serve a request. */
@@ -133,11 +133,7 @@ export function producerNameOf(apiName: string, request: Body, call: Call<never>
   const route = ROUTES[apiName]
   if (route?.at !== 'coordinator' || route.producer === undefined) return null
   const id = request[route.producer.idKey] as string
-  const { authorizer } = call.broker
-  const { principal, address } = clientOf(call)
-  const isAllowed =
-    !authorizer.isEnabled ||
-    authorizer.permissionsOf(principal, address, apiName).allows('WRITE', 'TransactionalId', id)
+  const isAllowed = permissionsOf(call, apiName).allows('WRITE', 'TransactionalId', id)
   return isAllowed ? `${route.topic} ${request[route.producer.epochKey]} ${id}` : null
 }
 

@@ -136,6 +136,10 @@ export function configsOf(image: MetadataImage, resource: ConfigResource): Order
   return image.configs.get(configResourceKey(resource))?.values ?? OrderedMap.empty()
 }
 
+export function unfencedBrokerIds({ brokers }: MetadataImage): number[] {
+  return [...brokers.values()].filter(({ fenced }) => !fenced).map(({ id }) => id)
+}
+
 export function topicByName(image: MetadataImage, name: string): TopicImage | undefined {
   const id = image.topicIds.get(name)
   return id === undefined ? undefined : image.topics.get(id)

@@ -4,7 +4,7 @@
  */
 import type { SourceOffset } from '../../../api/index.ts'
 import type { IdCounter, Session, TableId } from '../database/dialect.ts'
-import { idOf, idPlaceholder, type ScanTarget } from './scan.ts'
+import { fetchHighestId, idPlaceholder, type ScanTarget } from './scan.ts'
 
 type Files = NonNullable<IdCounter['files']>
 
@@ -74,13 +74,8 @@ export class IdRestartCheck {
     return null
   }
 
-  async #fetchHighest(session: Session, lastId: bigint): Promise<bigint | null> {
-    const id = this.#target.database.dialect.quote(this.#column)
-    const { rows } = await session.query(
-      `SELECT MAX(${id}) FROM ${this.#target.from} WHERE ${id} <= ${idPlaceholder(this.#target, 1, lastId)}`,
-      [String(lastId)],
-    )
-    const highest = rows[0]?.[0] ?? null
-    return highest === null ? null : idOf(this.#target, highest)
+  #fetchHighest(session: Session, lastId: bigint): Promise<bigint | null> {
+    const condition = `<= ${idPlaceholder(this.#target, 1, lastId)}`
+    return fetchHighestId(this.#target, session, this.#column, { condition, values: [String(lastId)] })
   }
 }

@@ -3,7 +3,15 @@ import type { SourceOffset } from '../../../api/index.ts'
 import type { Result, Session } from '../database/dialect.ts'
 import { IdHorizon } from './id-horizon.ts'
 import { IdRestartCheck } from './id-restart.ts'
-import { type Batch, columnIndex, idOf, idPlaceholder, type Scan, type ScanTarget } from './scan.ts'
+import {
+  type Batch,
+  columnIndex,
+  fetchHighestId,
+  idOf,
+  idPlaceholder,
+  type Scan,
+  type ScanTarget,
+} from './scan.ts'
 
 const ROWS_PER_ID_MAX = 100_000
 
@@ -26,7 +34,8 @@ export class IncrementingScan implements Scan {
   async next(session: Session, isFirst: boolean): Promise<Batch> {
     if (isFirst) {
       await this.#restartCheck?.run(session, this.#lastId)
-      await this.#observeHighestId(session)
+      const highest = await fetchHighestId(this.#target, session, this.#column, this.#unread())
+      if (highest !== null) this.#horizon.observe(highest)
       await this.#horizon.advance(session, this.#lastId)
     }
     const { columns, rows, ids, hasMore } = await this.#readPage(session)
@@ -40,17 +49,6 @@ export class IncrementingScan implements Scan {
       id === taken[index + 1] ? undefined : { incrementing: id, ...files },
     )
     return { columns, rows: rows.slice(0, taken.length), offsets, isLast: gap >= 0 || !hasMore }
-  }
-
-  async #observeHighestId(session: Session): Promise<void> {
-    const { condition, values } = this.#unread()
-    const id = this.#target.database.dialect.quote(this.#column)
-    const { rows } = await session.query(
-      `SELECT MAX(${id}) FROM ${this.#target.from} WHERE ${id} ${condition}`,
-      values,
-    )
-    const highest = rows[0]?.[0] ?? null
-    if (highest !== null) this.#horizon.observe(idOf(this.#target, highest))
   }
 
   /** The condition follows the id's column. */

@@ -55,6 +55,22 @@ export function idPlaceholder({ database }: ScanTarget, position: number, id: bi
   )
 }
 
+/** `condition` follows the id's column. Null if no row meets it. */
+export async function fetchHighestId(
+  target: ScanTarget,
+  session: Session,
+  column: string,
+  { condition, values }: { readonly condition: string; readonly values: string[] },
+): Promise<bigint | null> {
+  const id = target.database.dialect.quote(column)
+  const { rows } = await session.query(
+    `SELECT MAX(${id}) FROM ${target.from} WHERE ${id} ${condition}`,
+    values,
+  )
+  const highest = rows[0]?.[0] ?? null
+  return highest === null ? null : idOf(target, highest)
+}
+
 export function bulkScan(sql: string, batchRows: number): Scan {
   return {
     async next(session, isFirst) {
