@@ -1,0 +1,26 @@
+/** Names a group's dead letter topic. The broker and the tools must agree on it, and existing topics depend on it. */
+
+const PREFIX = 'dlq.'
+const TOPIC_NAME_LENGTH_MAX = 249
+const HASH_DIGITS = 16
+const HASH_SUFFIX = new RegExp(`--[0-9a-f]{${HASH_DIGITS}}$`)
+
+/** FNV-1a with 64 bits, over UTF-8. */
+function hashOf(text: string): string {
+  let hash = 0xcbf29ce484222325n
+  for (const byte of Buffer.from(text)) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n)
+  return hash.toString(16).padStart(HASH_DIGITS, '0')
+}
+
+/**
+ * Returns `dlq.GROUP`. If that is not a valid topic name, it is shortened, `-` replaces each illegal character, and a hash of
+ * the id keeps it apart from other groups' topics. An id that already ends like such a name gets a hash too.
+ */
+export function deadLetterTopicOf(groupId: string): string {
+  const name = PREFIX + groupId
+  const legal = name.replace(/[^\w.-]/gu, '-')
+  if (legal === name && name.length <= TOPIC_NAME_LENGTH_MAX && !HASH_SUFFIX.test(name)) return name
+
+  const suffix = `--${hashOf(groupId)}`
+  return legal.slice(0, TOPIC_NAME_LENGTH_MAX - suffix.length) + suffix
+}
