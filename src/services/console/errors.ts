@@ -6,6 +6,7 @@ import { InvalidSchemaError, SerdeError } from '../../serde/schema.ts'
 import { HttpError } from '../common/http/errors.ts'
 import { FORBIDDEN } from '../common/security/rights.ts'
 import { UnreachableServerError } from '../sql/console-entry.ts'
+import type { Reading } from './api/readings.ts'
 
 const STATUSES: readonly (readonly [RegExp, number])[] = [
   [/^SASL_AUTHENTICATION_FAILED$/, 401],
@@ -45,6 +46,18 @@ export function mapConsoleError(error: unknown): HttpError | null {
 export function withHint(error: HttpError | null, hint: string | undefined): HttpError | null {
   if (!hint || !(error instanceof UnreachableServiceError)) return error
   return new HttpError(error.errorCode, `${error.message.replace(/\.$/, '')}. ${hint}`)
+}
+
+/** Reads a part of a page, whose failure must neither fail the page nor pass for a value. */
+export async function attempt<Value>(read: Promise<Value>): Promise<Reading<Value>> {
+  try {
+    return { status: 'current', value: await read }
+  } catch (error) {
+    const failure = mapConsoleError(error)
+    // A refused login ends the session.
+    if (failure === null || failure.status === 401) throw error
+    return { status: failure.status === 403 ? 'denied' : 'failed', reason: failure.message }
+  }
 }
 
 /** For a `catch`: a part of a page that the user may not see, or that is unavailable, is left out. */

@@ -1,6 +1,8 @@
 /** The values of the console's API that the browser needs. From the other files here it imports only types. */
 
 export const CSRF_HEADER = 'x-csrf-token'
+/** Identifies one submission of a form. The console executes it once, however often it arrives. */
+export const SUBMISSION_HEADER = 'x-submission-id'
 /** The `error_code` after which the browser fetches its session again, because the console may have restarted. */
 export const STALE_CSRF_TOKEN = 40_310
 /** The `error_code` of an import that was refused before any of its lines was sent. */
@@ -40,4 +42,11 @@ export type Ability =
 /** The topic of a sink from which a record is tried. Empty if the config lists none. */
 export function firstTopicOf(config: Readonly<Record<string, string>>): string {
   return config.topics?.split(',')[0]?.trim() ?? ''
+}
+
+/** The `seen` of an edit: the state that its form started from, as text that does not depend on the order of keys. */
+export function versionOf(state: unknown): string {
+  return JSON.stringify(state, (_key, value) =>
+    value?.constructor === Object ? Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)) : value,
+  )
 }

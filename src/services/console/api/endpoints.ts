@@ -7,6 +7,7 @@ import * as connect from './connect.ts'
 import { ABILITY_SCOPES, COMPATIBILITY_LEVELS } from './constants.ts'
 import { at, connectorName, name, partition, strings, subject, text } from './fields.ts'
 import { pipelinesView } from './pipelines.ts'
+import { reading } from './readings.ts'
 import * as records from './records.ts'
 import * as sql from './sql.ts'
 import * as views from './views.ts'
@@ -49,6 +50,13 @@ const named = { name: connectorName }
 const connectorInput = { ...named, config: connect.connectorConfig }
 const configOwner = { type: s.choice(['topic', 'broker']), name }
 const credential = { user: name, mechanism: s.choice<string>(['scram-sha-256', 'scram-sha-512']) }
+/** For `editIfUnchanged`. A page must pass it, and another caller may omit it. */
+const edit = {
+  seen: s.described(
+    'The state that the edit replaces. If the object has another, the response is 409.',
+    s.withDefault<string | null>(s.nullable(s.string), null),
+  ),
+}
 const count = s.object({ count: s.integer })
 
 const resetInput = {
@@ -128,6 +136,7 @@ export const ENDPOINTS = {
     ...configOwner,
     config: name,
     value: s.nullable(text),
+    ...edit,
   }),
 
   topics: query('List the topics', {}, s.array(views.listedTopic)),
@@ -138,11 +147,7 @@ export const ENDPOINTS = {
   ),
   topic: query('Describe a topic', topic, views.topicDetails),
   'topic/warnings': query("List the warnings about a topic's replication", topic, strings),
-  'topic/retention': query(
-    "Get a topic's retention, or null without the right",
-    topic,
-    s.nullable(views.retentionView),
-  ),
+  'topic/retention': query("Get a topic's retention", topic, reading(views.retentionView)),
   'topic/schemas': query(
     "Get the latest schemas of a topic's keys and values",
     topic,
@@ -225,12 +230,13 @@ export const ENDPOINTS = {
   ),
   'subject/register': command(
     'Register a schema',
-    { subject, ...views.schemaText },
-    s.object({ id: s.integer }),
+    { subject, ...views.schemaText, ...edit },
+    s.object({ id: s.integer, version: s.integer, isNew: s.boolean }),
   ),
   'subject/set-compatibility': command("Set a subject's compatibility level", {
     subject,
     compatibility: s.choice<string>(COMPATIBILITY_LEVELS),
+    ...edit,
   }),
   'subject/delete': command('Soft-delete a subject', { subject }),
 
@@ -253,7 +259,7 @@ export const ENDPOINTS = {
     connect.connectorConfig,
   ),
   'connector/create': command('Create a connector', connectorInput),
-  'connector/update': command("Replace a connector's config", connectorInput),
+  'connector/update': command("Replace a connector's config", { ...connectorInput, ...edit }),
   'connector/pause': command('Pause a connector', named),
   'connector/resume': command('Resume a connector', named),
   'connector/stop': command('Stop a connector', named),
@@ -276,7 +282,7 @@ export const ENDPOINTS = {
   'acls/create': command('Create ACLs', { acls: s.array(views.acl, ACLS_MAX) }),
   'acl/delete': command('Delete an ACL', views.acl.fields),
   quotas: query('List the client quotas', {}, s.array(views.quota)),
-  'quota/alter': command('Set or remove quotas', views.quota.fields),
+  'quota/alter': command('Set or remove quotas', { ...views.quota.fields, ...edit }),
   transactions: query('List the open transactions', {}, s.array(views.transactionView)),
   'transaction/abort': command('Abort a transaction and fence its producer', { transactionalId: name }),
   backup: query('Show whether backups keep up', {}, views.backupView),

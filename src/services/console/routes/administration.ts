@@ -4,8 +4,10 @@ import { succeeded } from '../../../admin-tools/partial-results.ts'
 import type { QuotaAlteration } from '../../../client/index.ts'
 import { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from '../../../client/internal.ts'
 import * as s from '../../common/http/api/schema.ts'
+import { versionOf } from '../api/constants.ts'
 import { acl, type Quota } from '../api/views.ts'
 import type { AddEndpoint } from './router.ts'
+import { editIfUnchanged } from './submissions.ts'
 
 const OPEN_STATES = ['Ongoing', 'PrepareCommit', 'PrepareAbort', 'PrepareEpochFence']
 
@@ -38,7 +40,18 @@ export function addAdministrationRoutes(add: AddEndpoint): void {
 
   add('quotas', async ({ admin }) => (await admin.describeQuotas()) as Quota[])
   // The admin client validates the names.
-  add('quota/alter', ({ admin, input }) => admin.alterQuotas([input as QuotaAlteration]))
+  add('quota/alter', ({ admin, input: { entity, values, seen } }) =>
+    editIfUnchanged({
+      object: `The quota of ${Object.entries(entity)
+        .map(([part, name]) => `${part} ${name ?? '(default)'}`)
+        .join(', ')}`,
+      seen,
+      read: async () =>
+        (await admin.describeQuotas()).find((one) => versionOf(one.entity) === versionOf(entity))?.values ??
+        {},
+      write: () => admin.alterQuotas([{ entity, values } as QuotaAlteration]),
+    }),
+  )
 
   add('transactions', async ({ admin }) => {
     const listed = await admin.listTransactions({ states: OPEN_STATES })

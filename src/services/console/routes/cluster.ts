@@ -31,6 +31,7 @@ import { orNull } from '../errors.ts'
 import { consoleLimits } from '../limits.ts'
 import { isUserTopic, type TopicsSnapshot } from '../monitoring/topics.ts'
 import type { AddEndpoint, Call } from './router.ts'
+import { editIfUnchanged } from './submissions.ts'
 
 const EXTENSIONS = { health: describeHealth, balancer: balance, explain, usage, backup } as const
 const QUORUM_TIMEOUT_MS = 5_000
@@ -203,8 +204,13 @@ export function addClusterRoutes(add: AddEndpoint, services: readonly Feature[])
       ]),
     ),
   )
-  add('configs/alter', ({ admin, input: { type, name, config, value } }) => {
+  add('configs/alter', ({ admin, input: { type, name, config, value, seen } }) => {
     const change = value === null ? { delete: [config] } : { set: { [config]: value } }
-    return admin.alterConfigs([{ type, name, ...change }])
+    return editIfUnchanged({
+      object: `The config ${config} of ${type} ${name}`,
+      seen,
+      read: async () => (await admin.describeConfigs([{ type, name }]))[0]?.configs[config]?.value ?? null,
+      write: () => admin.alterConfigs([{ type, name, ...change }]),
+    })
   })
 }

@@ -10,6 +10,7 @@ import { type Connectors, untried } from '../connect/connectors.ts'
 import { suggestConverters } from '../connect/converter-suggestions.ts'
 import { readSample } from '../connect/sample-record.ts'
 import type { Router } from './router.ts'
+import { editIfUnchanged } from './submissions.ts'
 
 /** A report quotes keys, so it needs the right to read the connector's topics. */
 function addVerificationRoutes(router: Router, call: CallConnect): void {
@@ -94,7 +95,12 @@ export function addConnectRoutes(router: Router, call: CallConnect, connectors: 
   })
   manage('connector/update', ({ input }) => {
     router.refuseIfMasked('A changed connector')
-    return connectors.update(input.name, input.config)
+    return editIfUnchanged({
+      object: `Connector ${input.name}`,
+      seen: input.seen,
+      read: async () => (await connectors.describe(input.name, false)).config,
+      write: () => connectors.update(input.name, input.config),
+    })
   })
   manage('connector/pause', ({ input }) => send('PUT', input.name, '/pause'))
   manage('connector/resume', ({ input }) => send('PUT', input.name, '/resume'))

@@ -16,12 +16,13 @@ import {
 import * as s from '../../common/http/api/schema.ts'
 import { callerOf, setCaller } from '../../common/http/caller.ts'
 import { HttpError } from '../../common/http/errors.ts'
-import { CSRF_HEADER, STALE_CSRF_TOKEN } from '../api/constants.ts'
+import { CSRF_HEADER, STALE_CSRF_TOKEN, SUBMISSION_HEADER } from '../api/constants.ts'
 import { ENDPOINTS, type Endpoint, type InputOf, type OutputOf } from '../api/endpoints.ts'
 import type { ServedCluster } from '../clusters.ts'
 import { SessionCookie } from '../sessions/cookie.ts'
 import type { Session } from '../sessions/session.ts'
 import type { SessionStore } from '../sessions/session-store.ts'
+import { Submissions } from './submissions.ts'
 
 export interface Call<Input = unknown> extends Exchange {
   readonly input: Input
@@ -87,6 +88,7 @@ export class Router {
   readonly #loggedIn: UndeclaredRoutes<Context>
   readonly #sessions: SessionStore
   readonly #log: Log
+  readonly #submissions = new WeakMap<Session, Submissions>()
 
   constructor(app: FastifyInstance, sessions: SessionStore, log: Log, cluster: ServedCluster) {
     this.#sessions = sessions
@@ -145,15 +147,20 @@ export class Router {
       if (isChange && this.cluster.isReadOnly) throw new HttpError(403, 'The console is in read-only mode.')
       if (!isChange) return await next({})
 
-      const result = await next({}).finally(() => session.monitor.invalidate())
-      const named = Object.entries(request.body ?? {}).filter(
-        ([field, value]) => OBJECT_FIELDS.includes(field) && typeof value === 'string',
-      )
-      this.#log.info(`Executed ${name}`, {
-        user: session.user,
-        object: JSON.stringify(Object.fromEntries(named)),
+      const submissions = this.#submissions.get(session) ?? new Submissions()
+      this.#submissions.set(session, submissions)
+      const id = request.headers[SUBMISSION_HEADER]
+      return await submissions.execute(id && `${name} ${id}`, async () => {
+        const result = await next({}).finally(() => session.monitor.invalidate())
+        const named = Object.entries(request.body ?? {}).filter(
+          ([field, value]) => OBJECT_FIELDS.includes(field) && typeof value === 'string',
+        )
+        this.#log.info(`Executed ${name}`, {
+          user: session.user,
+          object: JSON.stringify(Object.fromEntries(named)),
+        })
+        return result
       })
-      return result
     })
   }
 

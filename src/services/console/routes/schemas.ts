@@ -1,10 +1,12 @@
 /** Subjects and their schemas. The registry sees only the console, so the user's rights in Kafka are checked here. */
 
 import type { RegistryClient } from '../../../serde/registry/client.ts'
+import { RegistryError } from '../../../serde/registry/errors.ts'
 import type { SubjectAccess } from '../../common/security/rights.ts'
 import type { SubjectGuard } from '../../common/security/subject-guard.ts'
 import type { COMPATIBILITY_LEVELS } from '../api/constants.ts'
 import type { Call, Router } from './router.ts'
+import { editIfUnchanged } from './submissions.ts'
 
 interface SubjectInput {
   readonly subject: string
@@ -24,6 +26,14 @@ export function addSchemaRoutes(router: Router, registry: RegistryClient, guard:
     return input.subject
   }
 
+  const fetchCompatibility = async (subject: string): Promise<string> =>
+    (await registry.getConfig(subject, { defaultToGlobal: true }))?.compatibilityLevel ?? 'BACKWARD'
+  const fetchVersions = (subject: string): Promise<number[]> =>
+    registry.listVersions(subject).catch((error: unknown) => {
+      if (error instanceof RegistryError && error.status === 404) return []
+      throw error
+    })
+
   add('subjects', async ({ session }) => {
     const subjects = await registry.listSubjects()
     const readable = await session.rights.subjectsWith('read', subjects)
@@ -31,11 +41,11 @@ export function addSchemaRoutes(router: Router, registry: RegistryClient, guard:
   })
   add('subject', async (call) => {
     const subject = await authorize('read', call)
-    const [versions, config] = await Promise.all([
+    const [versions, compatibility] = await Promise.all([
       registry.listVersions(subject),
-      registry.getConfig(subject, { defaultToGlobal: true }),
+      fetchCompatibility(subject),
     ])
-    return { versions, compatibility: config?.compatibilityLevel ?? 'BACKWARD' }
+    return { versions, compatibility }
   })
   add('subject/version', async (call) =>
     registry.getVersion(await authorize('read', call), call.input.version),
@@ -46,13 +56,30 @@ export function addSchemaRoutes(router: Router, registry: RegistryClient, guard:
   })
 
   add('subject/register', async (call) => {
-    const { subject: _, ...schema } = call.input
-    const { id } = await registry.register(await authorize('write', call), schema)
-    return { id }
+    const { subject: _, seen, ...schema } = call.input
+    const subject = await authorize('write', call)
+    return await editIfUnchanged({
+      object: `Subject ${subject}`,
+      seen,
+      read: async () => (await fetchVersions(subject)).at(-1) ?? null,
+      async write() {
+        // The registry responds in the same way if the subject already has the schema.
+        const before = await fetchVersions(subject)
+        const { id } = await registry.register(subject, schema)
+        const { version } = await registry.lookUp(subject, schema)
+        return { id, version, isNew: !before.includes(version) }
+      },
+    })
   })
   add('subject/set-compatibility', async (call) => {
     const compatibilityLevel = call.input.compatibility as (typeof COMPATIBILITY_LEVELS)[number]
-    await registry.setConfig({ compatibilityLevel }, await authorize('write', call))
+    const subject = await authorize('write', call)
+    await editIfUnchanged({
+      object: `The compatibility of ${subject}`,
+      seen: call.input.seen,
+      read: () => fetchCompatibility(subject),
+      write: () => registry.setConfig({ compatibilityLevel }, subject),
+    })
   })
   add('subject/delete', async (call) => {
     await registry.deleteSubject(await authorize('write', call))

@@ -7,7 +7,7 @@ import { type Admin, ClientError, type ResourceConfigs } from '../../../client/i
 import { explainTopic, fetchRestartWarnings, ONCE } from '../../../client/internal.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { RetentionView } from '../api/views.ts'
-import { orNull } from '../errors.ts'
+import { attempt } from '../errors.ts'
 import { loadTopics } from '../monitoring/topics.ts'
 import type { MaskRule } from '../records/masks.ts'
 import type { AddEndpoint } from './router.ts'
@@ -63,7 +63,7 @@ export function addTopicRoutes(add: AddEndpoint, masks: readonly MaskRule[]): vo
     return { ...topic, isMasked: masks.some(({ covers }) => covers(topic.name)) }
   })
   add('topic/retention', ({ admin, input }) =>
-    admin.describeConfigs([{ type: 'topic', name: input.topic }]).then(([one]) => retentionOf(one), orNull),
+    attempt(admin.describeConfigs([{ type: 'topic', name: input.topic }]).then(([one]) => retentionOf(one))),
   )
   add('topic/warnings', ({ session, input }) =>
     fetchRestartWarnings(session.cluster, [{ name: input.topic }]),

@@ -1,11 +1,18 @@
 /** Calls the console's API, and keeps the session. */
 
 import { keepPreviousData, QueryClient, type UseQueryResult, useQuery } from '@tanstack/react-query'
-import { type Ability, type AbilityScope, CSRF_HEADER, STALE_CSRF_TOKEN } from '../../api/constants.ts'
+import {
+  type Ability,
+  type AbilityScope,
+  CSRF_HEADER,
+  STALE_CSRF_TOKEN,
+  SUBMISSION_HEADER,
+} from '../../api/constants.ts'
 import type { Commands, LoginInput, Queries } from '../../api/endpoints.ts'
+import type { Reading } from '../../api/readings.ts'
 import type { Feature, SessionView } from '../../api/views.ts'
 import { CLUSTER_PATH } from './location.ts'
-import { createStore } from './store.ts'
+import { createList, createStore } from './store.ts'
 
 export class ApiError extends Error {
   /** 0 if the console did not respond. */
@@ -46,9 +53,16 @@ export async function send(
   url: string,
   body?: object,
   signal?: AbortSignal,
-  mayRetry = true,
+  {
+    mayRetry = true,
+    submissionId,
+  }: { readonly mayRetry?: boolean; readonly submissionId?: string | undefined } = {},
 ): Promise<Response> {
-  const headers = { 'content-type': 'application/json', [CSRF_HEADER]: sessionStore.get()?.csrfToken ?? '' }
+  const headers = {
+    'content-type': 'application/json',
+    [CSRF_HEADER]: sessionStore.get()?.csrfToken ?? '',
+    ...(submissionId && { [SUBMISSION_HEADER]: submissionId }),
+  }
   const post = body && { method: 'POST', headers, body: JSON.stringify(body) }
   const response = await fetch(url, { ...post, signal: signal ?? null }).catch(() => {
     throw signal?.reason ?? new ApiError(0, 'The console does not respond. Check that it is running.')
@@ -58,7 +72,7 @@ export async function send(
   const isStale = failure.error_code === STALE_CSRF_TOKEN
   if (mayRetry && (isStale || response.status === 401)) {
     await loadSession()
-    if (isStale) return send(url, body, signal, false)
+    if (isStale) return send(url, body, signal, { mayRetry: false, submissionId })
   }
   throw new ApiError(
     response.status,
@@ -68,7 +82,7 @@ export async function send(
 }
 
 export async function loadSession(): Promise<void> {
-  setSession(await (await send(urlOf('session'), undefined, undefined, false)).json())
+  setSession(await (await send(urlOf('session'), undefined, undefined, { mayRetry: false })).json())
 }
 
 export async function logIn(input: LoginInput): Promise<void> {
@@ -80,11 +94,32 @@ export async function logOut(): Promise<void> {
   setSession(await (await send(urlOf('logout'), {})).json())
 }
 
+/** The ids of the requests that have had no response, by their content. */
+const unconfirmed = new Map<string, string>()
+
+/** Call when a form closes. The same content in the next form is a new change. */
+export const forgetSubmissions = (): void => unconfirmed.clear()
+
+/** If the response is lost, sending the same again executes nothing more. */
 export async function command<Name extends keyof Commands>(
   name: Name,
   input: Commands[Name][0],
 ): Promise<Commands[Name][1]> {
-  return (await send(urlOf(name), input)).json()
+  const content = JSON.stringify([name, input])
+  // `randomUUID` needs HTTPS.
+  const submissionId = unconfirmed.get(content) ?? crypto.getRandomValues(new Uint32Array(4)).join('-')
+  unconfirmed.set(content, submissionId)
+  try {
+    const result = await (await send(urlOf(name), input, undefined, { submissionId })).json()
+    unconfirmed.delete(content)
+    return result
+  } catch (error) {
+    if (error instanceof ApiError && error.status !== 0) throw error
+    throw new ApiError(
+      0,
+      'The console did not respond, so it is not known whether this was executed. Submit it again to find out.',
+    )
+  }
 }
 
 /** Reads once, without the cache. */
@@ -104,16 +139,52 @@ interface ReadOptions {
 }
 
 /** Only an outage goes away by itself. */
-export function isTransient(error: Error): boolean {
+function isTransient(error: Error): boolean {
   return !(error instanceof ApiError) || [0, 500, 502, 503, 504].includes(error.status)
+}
+
+/** A whole response as a reading. */
+export type Query<Data> = (Reading<Data> | { readonly status: 'loading' }) &
+  Pick<UseQueryResult<Data>, 'error' | 'isFetching' | 'isFetchedAfterMount' | 'refetch'> & {
+    /** Only while it is current, so that no badge or button outlives its object. */
+    readonly data: Data | undefined
+  }
+
+/** The failures of the reads on the screen, and those among them that `Loaded` shows. The shell shows the rest. */
+export const failures = createList<Error>()
+export const shownFailures = createList<Error>()
+
+function readingOf<Data>({
+  data,
+  error,
+  dataUpdatedAt,
+}: UseQueryResult<Data>): Reading<Data> | { status: 'loading' } {
+  if (error === null) return data === undefined ? { status: 'loading' } : { status: 'current', value: data }
+  const reason = error.message
+  if (data !== undefined && isTransient(error))
+    return { status: 'stale', value: data, ageMs: Date.now() - dataUpdatedAt, reason }
+  return { status: error instanceof ApiError && error.status === 403 ? 'denied' : 'failed', reason }
+}
+
+export function useReading<Data>(result: UseQueryResult<Data>): Query<Data> {
+  const { data, error, isFetching, isFetchedAfterMount, refetch } = result
+  failures.useItem(error)
+  return {
+    ...readingOf(result),
+    data: error === null ? data : undefined,
+    error,
+    isFetching,
+    isFetchedAfterMount,
+    refetch,
+  }
 }
 
 export function useApi<Name extends keyof Queries>(
   name: Name,
   input: Queries[Name][0],
   { refreshMs = REFRESH_MS, enabled = true, keepPrevious = false }: ReadOptions = {},
-): UseQueryResult<Queries[Name][1]> {
-  return useQuery({
+): Query<Queries[Name][1]> {
+  const result = useQuery<Queries[Name][1]>({
     queryKey: [name, input],
     queryFn: async ({ signal }) => (await send(urlOf(name, input), undefined, signal)).json(),
     refetchInterval: ({ state: { error } }) =>
@@ -122,14 +193,20 @@ export function useApi<Name extends keyof Queries>(
     enabled,
     ...(keepPrevious && { placeholderData: keepPreviousData }),
   })
+  return useReading(result)
 }
 
-export function useFeatures(): UseQueryResult<readonly Feature[]> {
+export function useFeatures(): Query<readonly Feature[]> {
   return useApi('features', {}, { refreshMs: false })
 }
 
+/** For the choices of a form and the rows inside `Loaded`, which remain useful during an outage. */
+export function lastKnown<Data>(query: Query<Data>): Data | undefined {
+  return 'value' in query ? query.value : undefined
+}
+
 export function useFeature(feature: Feature): boolean {
-  return useFeatures().data?.includes(feature) ?? false
+  return lastKnown(useFeatures())?.includes(feature) ?? false
 }
 
 /** Why the user may not do it. Undefined while that is unknown, since the server refuses it anyway. */

@@ -1,7 +1,7 @@
 /** The configs of a topic or a broker. */
 
 import { Pencil, Undo2 } from 'lucide-react'
-import type { Ability } from '../../api/constants.ts'
+import { type Ability, versionOf } from '../../api/constants.ts'
 import type { ConfigView } from '../../api/views.ts'
 import { command, read, useApi } from '../lib/api.ts'
 import { bytes, duration, UNKNOWN, visible } from '../lib/format.ts'
@@ -39,7 +39,7 @@ function EditConfig({
   const submit = async (values: FormValues): Promise<string | null> => {
     const change = { ...owner, config: name, value: values('value') }
     const save = async (): Promise<string> => {
-      await command('configs/alter', change)
+      await command('configs/alter', { ...change, seen: versionOf(value) })
       return `Changed ${name}`
     }
     // A secret must not appear in a URL.
@@ -72,7 +72,13 @@ function EditConfig({
   )
 }
 
-function ResetConfig({ owner, name }: { readonly owner: Owner; readonly name: string }) {
+function ResetConfig({
+  owner,
+  config: { name, value },
+}: {
+  readonly owner: Owner
+  readonly config: ConfigView
+}) {
   const losses = useApi('configs/losses', { ...owner, config: name }, { refreshMs: false })
   return (
     <ConfirmDialog
@@ -80,7 +86,7 @@ function ResetConfig({ owner, name }: { readonly owner: Owner; readonly name: st
       submitLabel="Reset"
       losses={losses}
       onSubmit={async () => {
-        await command('configs/alter', { ...owner, config: name, value: null })
+        await command('configs/alter', { ...owner, config: name, value: null, seen: versionOf(value) })
         return `Reset ${name}`
       }}
     >
@@ -128,7 +134,7 @@ function columnsOf(owner: Owner): Column<ConfigView>[] {
               icon={Undo2}
               iconOnly
               {...rightOf(owner)}
-              dialog={<ResetConfig owner={owner} name={config.name} />}
+              dialog={<ResetConfig owner={owner} config={config} />}
             />
           )}
           {!config.readOnly && (

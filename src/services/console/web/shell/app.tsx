@@ -8,7 +8,7 @@ import { loadSession, sessionStore, useFeatures } from '../lib/api.ts'
 import { useSegments } from '../lib/location.ts'
 import { closeDialog, DialogHost } from '../ui/dialogs.tsx'
 import { Page } from '../ui/layout.tsx'
-import { Empty, Failure, Loaded, Loading } from '../ui/states.tsx'
+import { Empty, Failure, Loaded, Loading, UnshownFailures } from '../ui/states.tsx'
 import { Toasts } from '../ui/toasts.tsx'
 import { LoginPage } from './login.tsx'
 import { OutageBanner } from './outage.tsx'
@@ -78,6 +78,7 @@ function Shell({ session }: { readonly session: SessionView }) {
       <Sidebar session={session} pageId={id} />
       <main id="main" ref={main} tabIndex={-1}>
         <OutageBanner />
+        <UnshownFailures />
         <ErrorBoundary key={place}>
           <Content />
           <DialogHost />

@@ -1,11 +1,11 @@
 /** The login with the user's own Kafka credentials. */
 
-import { useMutation } from '@tanstack/react-query'
 import { useState } from 'react'
 import type { Mechanism, SessionView } from '../../api/views.ts'
 import { logIn } from '../lib/api.ts'
 import { Button, SelectField, TextField } from '../ui/controls.tsx'
 import { Notice } from '../ui/states.tsx'
+import { useSubmission } from '../ui/submission.ts'
 import { ClusterField } from './clusters.tsx'
 import { Brand } from './sidebar.tsx'
 
@@ -15,22 +15,15 @@ const MECHANISMS = ['scram-sha-512', 'scram-sha-256', 'plain', 'oauthbearer'].ma
 
 export function LoginPage({ session }: { readonly session: SessionView }) {
   const [mechanism, setMechanism] = useState(session.defaultMechanism)
-  const login = useMutation({
-    mutationFn: (form: FormData) =>
-      logIn({ mechanism, username: String(form.get('username')), password: String(form.get('password')) }),
-    gcTime: 0,
+  const login = useSubmission(async (form) => {
+    await logIn({ mechanism, username: String(form.get('username')), password: String(form.get('password')) })
+    return null
   })
   const isToken = mechanism === 'oauthbearer'
   return (
     <main className="login">
       <Brand />
-      <form
-        className="card"
-        onSubmit={(event) => {
-          event.preventDefault()
-          login.mutate(new FormData(event.currentTarget))
-        }}
-      >
+      <form className="card" onSubmit={login.onSubmit}>
         <div>
           <h1>Log in</h1>
           <p className="muted">

@@ -4,7 +4,7 @@ import { LogOut, Menu } from 'lucide-react'
 import { useState } from 'react'
 import { Link } from 'wouter'
 import type { SessionView } from '../../api/views.ts'
-import { loadSession, logOut, useFeatures } from '../lib/api.ts'
+import { lastKnown, loadSession, logOut, useFeatures } from '../lib/api.ts'
 import { visible } from '../lib/format.ts'
 import logo from '../logo.svg'
 import { Button } from '../ui/controls.tsx'
@@ -24,7 +24,7 @@ export function Brand() {
 
 export function Sidebar({ session, pageId }: { readonly session: SessionView; readonly pageId: string }) {
   const [isOpen, setOpen] = useState(false)
-  const features = useFeatures().data ?? []
+  const features = lastKnown(useFeatures()) ?? []
   const sections = Object.entries(PAGES)
     .map(([section, pages]) => ({
       section,

@@ -11,7 +11,9 @@ export interface ButtonProps extends Omit<ComponentProps<'button'>, 'children'> 
   readonly iconOnly?: boolean
 }
 
-export function Button({ label, icon: Icon, variant, iconOnly, ...props }: ButtonProps) {
+export function Button({ label, icon: Icon, variant, iconOnly, onClick, ...props }: ButtonProps) {
+  // The second click of a double click would repeat the action, or confirm the dialog that the first has opened.
+  const actsOnce = variant === 'primary' || variant === 'danger'
   const naming = iconOnly && { 'aria-label': label, title: label }
   return (
     <button
@@ -19,6 +21,7 @@ export function Button({ label, icon: Icon, variant, iconOnly, ...props }: Butto
       className="button"
       data-variant={variant ?? (iconOnly ? 'quiet' : undefined)}
       data-icon-only={iconOnly}
+      onClick={(event) => (actsOnce && event.detail > 1 ? event.preventDefault() : onClick?.(event))}
       {...naming}
       {...props}
     >

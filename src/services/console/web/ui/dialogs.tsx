@@ -1,15 +1,14 @@
 /** Modal dialogs. They live above the page, so that a refresh of the row that opened one does not close it. */
 
-import { focusManager, type UseQueryResult, useMutation } from '@tanstack/react-query'
 import { X } from 'lucide-react'
 import { type ReactNode, useId, useLayoutEffect, useRef, useState } from 'react'
 import type { Ability } from '../../api/constants.ts'
-import { queryClient, sessionStore, useDenial } from '../lib/api.ts'
+import { type Query, sessionStore, shownFailures, useDenial } from '../lib/api.ts'
 import { visible } from '../lib/format.ts'
 import { createStore } from '../lib/store.ts'
 import { Button, type ButtonProps, TextField } from './controls.tsx'
 import { Notice } from './states.tsx'
-import { showToast } from './toasts.tsx'
+import { useSubmission } from './submission.ts'
 
 const current = createStore<ReactNode>(null)
 
@@ -101,34 +100,13 @@ export function FormDialog({
   children,
   ...props
 }: FormDialogProps) {
-  const submission = useMutation({
-    async mutationFn(form: FormData) {
-      // This pauses polling, which could ask for an object that is just being deleted.
-      focusManager.setFocused(false)
-      try {
-        const message = await onSubmit((name) => String(form.get(name) ?? ''), form)
-        if (message !== null) showToast(message)
-        return message
-      } finally {
-        // After the render that removes the page of a deleted object.
-        setTimeout(() => {
-          focusManager.setFocused(undefined)
-          void queryClient.invalidateQueries()
-        })
-      }
-    },
-  })
+  const submission = useSubmission(
+    (form) => onSubmit((name) => String(form.get(name) ?? ''), form),
+    closeDialog,
+  )
   return (
     <Dialog {...props}>
-      <form
-        onSubmit={(event) => {
-          event.preventDefault()
-          if (!submission.isPending)
-            submission.mutate(new FormData(event.currentTarget), {
-              onSuccess: (message) => message !== null && closeDialog(),
-            })
-        }}
-      >
+      <form onSubmit={submission.onSubmit}>
         <div className="dialog-body">{children}</div>
         {notice}
         {submission.error && <Notice tone="bad">{submission.error.message}</Notice>}
@@ -153,10 +131,11 @@ interface ConfirmProps extends Pick<FormDialogProps, 'title' | 'submitLabel' | '
   readonly typedName?: string | undefined
   readonly warning?: ReactNode
   /** What the action destroys. It cannot be confirmed until that is counted, or the count has failed. */
-  readonly losses?: Pick<UseQueryResult<readonly string[]>, 'data' | 'error' | 'isFetching'>
+  readonly losses?: Pick<Query<readonly string[]>, 'data' | 'error' | 'isFetching'>
 }
 
 function Losses({ data = [], error, isFetching }: NonNullable<ConfirmProps['losses']>) {
+  shownFailures.useItem(error)
   if (isFetching) return <Notice tone="info">Counting what this destroys…</Notice>
   if (error) return <Notice tone="warning">What this destroys could not be counted: {error.message}</Notice>
   return data.map((loss) => (

@@ -4,7 +4,7 @@ import { Plus, Trash } from 'lucide-react'
 import { useState } from 'react'
 import { GRANTED_BY_ROLE } from '../../../../../admin-tools/acl-roles.ts'
 import type { Acl } from '../../../api/views.ts'
-import { command, useApi } from '../../lib/api.ts'
+import { command, lastKnown, useApi } from '../../lib/api.ts'
 import { countOf, visible } from '../../lib/format.ts'
 import {
   Checkbox,
@@ -208,7 +208,7 @@ const COLUMNS: readonly Column<Acl>[] = [
 export function AclsPage() {
   const query = useApi('acls', {})
   const matches = useSearchFilter()
-  const rows = query.data?.filter(({ principal, resourceName }) => matches(principal, resourceName))
+  const rows = lastKnown(query)?.filter(({ principal, resourceName }) => matches(principal, resourceName))
   rows?.sort((a, b) => a.principal.localeCompare(b.principal) || a.resourceName.localeCompare(b.resourceName))
   return (
     <Page

@@ -1,6 +1,8 @@
 /** The client quotas. */
+
 import { Pencil, Plus, Trash } from 'lucide-react'
 import { useState } from 'react'
+import { versionOf } from '../../../api/constants.ts'
 import type { Quota } from '../../../api/views.ts'
 import { command, useApi } from '../../lib/api.ts'
 import { bytes, count, UNKNOWN } from '../../lib/format.ts'
@@ -44,7 +46,7 @@ function SetQuota({ quota }: { readonly quota?: Quota }) {
     const values = Object.fromEntries(
       changed.map(({ key }) => [key, text(key) === '' ? null : Number(text(key))]),
     )
-    await command('quota/alter', { entity, values })
+    await command('quota/alter', { entity, values, seen: versionOf(quota?.values ?? {}) })
     return `Set the quotas of ${nameOf({ entity })}`
   }
   return (
@@ -85,7 +87,7 @@ function SetQuota({ quota }: { readonly quota?: Quota }) {
 function DeleteQuota({ quota }: { readonly quota: Quota }) {
   const remove = async (): Promise<string> => {
     const values = Object.fromEntries(Object.keys(quota.values).map((key) => [key, null]))
-    await command('quota/alter', { entity: quota.entity, values })
+    await command('quota/alter', { entity: quota.entity, values, seen: versionOf(quota.values) })
     return `Removed the quotas of ${nameOf(quota)}`
   }
   return (

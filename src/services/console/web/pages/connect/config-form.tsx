@@ -4,7 +4,7 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query'
 import { type ChangeEvent, type ComponentProps, useState } from 'react'
 import type { ConfigProblem, ConnectorConfig, PluginKey } from '../../../api/connect.ts'
 import { SELECTS_PLUGIN } from '../../../api/constants.ts'
-import { command, useApi } from '../../lib/api.ts'
+import { command, useApi, useReading } from '../../lib/api.ts'
 import { visible } from '../../lib/format.ts'
 import { type Option, SelectField, TextArea, TextField } from '../../ui/controls.tsx'
 import { Loaded } from '../../ui/states.tsx'
@@ -133,5 +133,5 @@ export function ConfigForm(props: FormProps) {
     placeholderData: keepPreviousData,
     refetchOnWindowFocus: false,
   })
-  return <Loaded query={query}>{(keys) => <Fields keys={keys} {...props} />}</Loaded>
+  return <Loaded query={useReading(query)}>{(keys) => <Fields keys={keys} {...props} />}</Loaded>
 }

@@ -2,7 +2,7 @@
 import { Cable, Plus } from 'lucide-react'
 import type { ConnectorSummary } from '../../../api/connect.ts'
 import type { PipelineStep } from '../../../api/pipelines.ts'
-import { useApi } from '../../lib/api.ts'
+import { lastKnown, useApi } from '../../lib/api.ts'
 import { countOf } from '../../lib/format.ts'
 import { SearchBox, useSearchFilter } from '../../ui/controls.tsx'
 import { Action } from '../../ui/dialogs.tsx'
@@ -38,7 +38,7 @@ export function ConnectorsPage() {
   const query = useApi('connectors', {})
   const steps = useSteps()
   const matches = useSearchFilter()
-  const rows = query.data
+  const rows = lastKnown(query)
     ?.filter(({ name, plugin }) => matches(name, plugin))
     .sort((a, b) => a.name.localeCompare(b.name))
     .map((connector) => ({ ...connector, step: steps.get(`connector ${connector.name}`) }))

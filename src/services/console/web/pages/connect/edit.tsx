@@ -3,6 +3,7 @@
 import { useMutation } from '@tanstack/react-query'
 import { useState } from 'react'
 import type { ConfigProblem, ConnectorConfig, ConnectorView } from '../../../api/connect.ts'
+import { versionOf } from '../../../api/constants.ts'
 import type { InputOf } from '../../../api/endpoints.ts'
 import { command, useApi } from '../../lib/api.ts'
 import { countOf, visible } from '../../lib/format.ts'
@@ -150,9 +151,13 @@ export function EditConnector({ connector }: { readonly connector?: ConnectorVie
     const own = input()
     const result = isOverriding ? { problems: [] } : await check.mutateAsync().catch(() => null)
     if (result?.problems.length !== 0) throw new Error('Nothing was stored.')
-    await command(connector ? 'connector/update' : 'connector/create', own)
-    if (!connector) navigate(pathOf('connectors', own.name))
-    return `${connector ? 'Updated' : 'Created'} connector ${own.name}`
+    if (connector) {
+      await command('connector/update', { ...own, seen: versionOf(connector.config) })
+      return `Updated connector ${own.name}`
+    }
+    await command('connector/create', own)
+    navigate(pathOf('connectors', own.name))
+    return `Created connector ${own.name}`
   }
   const isFilled = draft.text.trim() !== ''
   return (

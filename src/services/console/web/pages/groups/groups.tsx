@@ -2,7 +2,7 @@
 
 import type { ReactNode } from 'react'
 import type { GroupSummary } from '../../../api/views.ts'
-import { useApi } from '../../lib/api.ts'
+import { lastKnown, useApi } from '../../lib/api.ts'
 import { countOf } from '../../lib/format.ts'
 import { SearchBox, useSearchFilter } from '../../ui/controls.tsx'
 import { Badge, Card, Page } from '../../ui/layout.tsx'
@@ -60,7 +60,7 @@ export function GroupsPage() {
   const query = useApi('groups', {})
   const matches = useSearchFilter()
   const showsInternal = useShowsInternal()
-  const rows = query.data?.filter(
+  const rows = lastKnown(query)?.filter(
     ({ groupId, topics, service }) => (showsInternal || service === null) && matches(groupId, ...topics),
   )
   const tools = (

@@ -77,7 +77,7 @@ export function ResetOffsets({ groupId }: { readonly groupId: string }) {
     at,
   }
   const plan = useApi('group/reset-plan', input, { refreshMs: false, enabled: isComplete })
-  const planned = isComplete && !plan.isFetching && !plan.isError ? (plan.data ?? []) : []
+  const planned = isComplete && !plan.isFetching ? (plan.data ?? []) : []
   const reset = async (): Promise<string> => {
     await command('group/reset', { group: groupId, offsets: planned })
     return `Reset ${countOf(planned.length, 'offset')} of ${groupId}`

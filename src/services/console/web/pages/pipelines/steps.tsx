@@ -1,7 +1,7 @@
 /** The figures, state and link of a pipeline's step, which the graph, the lists and the pages share. */
 import { Link } from 'wouter'
 import type { PipelineStep } from '../../../api/pipelines.ts'
-import { useApi, useFeatures } from '../../lib/api.ts'
+import { lastKnown, useApi, useFeatures } from '../../lib/api.ts'
 import { count, duration, perSecond, visible } from '../../lib/format.ts'
 import { pathOf } from '../../lib/location.ts'
 import { Badge } from '../../ui/layout.tsx'
@@ -20,7 +20,8 @@ export function StepLink({ step }: { readonly step: PipelineStep }) {
 
 /** By id. Empty until they have loaded, so that a page does not wait for another service. */
 export function useSteps(): ReadonlyMap<string, PipelineStep> {
-  const enabled = useFeatures().data?.some((feature) => feature === 'sql' || feature === 'connect') ?? false
+  const enabled =
+    lastKnown(useFeatures())?.some((feature) => feature === 'sql' || feature === 'connect') ?? false
   return new Map(useApi('pipelines', {}, { enabled }).data?.steps.map((step) => [step.id, step]))
 }
 

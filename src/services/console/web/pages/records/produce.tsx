@@ -4,7 +4,7 @@ import { Plus, X } from 'lucide-react'
 import { useState } from 'react'
 import type { Payload, PayloadInput, RecordPosition, RecordView } from '../../../api/records.ts'
 import type { TopicSchema, TopicView } from '../../../api/views.ts'
-import { command, useApi, useFeature, useFeatures } from '../../lib/api.ts'
+import { command, lastKnown, useApi, useFeature, useFeatures } from '../../lib/api.ts'
 import { indentJson } from '../../lib/format.ts'
 import { navigate, urlWith } from '../../lib/location.ts'
 import { Button, type Option, SelectField, TextField } from '../../ui/controls.tsx'
@@ -193,13 +193,13 @@ function ProduceForm({ topic, start }: { readonly topic: TopicView; readonly sta
 /** It starts from a sample of the topic's schemas. */
 export function ProduceDialog({ topic }: { readonly topic: TopicView }) {
   const features = useFeatures()
-  const hasRegistry = features.data?.includes('registry') ?? false
+  const hasRegistry = lastKnown(features)?.includes('registry') ?? false
   const { data, error, isFetchedAfterMount } = useApi(
     'topic/schemas',
     { topic: topic.name },
     { refreshMs: false, enabled: hasRegistry },
   )
-  if (features.isPending || (hasRegistry && !isFetchedAfterMount))
+  if (features.status === 'loading' || (hasRegistry && !isFetchedAfterMount))
     return (
       <Dialog title={`Produce to ${topic.name}`}>
         <Loading />
@@ -227,14 +227,15 @@ export function ResendDialog({
     { topic: topic.name, partition, offset, readable: true },
     { refreshMs: false },
   )
-  if (query.data === undefined)
+  const record = lastKnown(query)
+  if (record === undefined)
     return (
       <Dialog title={`Produce to ${topic.name}`}>
         <Loaded query={query}>{() => null}</Loaded>
       </Dialog>
     )
 
-  const { key, value, headers } = query.data
+  const { key, value, headers } = record
   return (
     <ProduceForm topic={topic} start={{ key: inputOf(key), value: inputOf(value), headers, partition }} />
   )

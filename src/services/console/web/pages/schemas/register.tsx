@@ -1,7 +1,9 @@
 /** Checks and registers a schema, for a new subject or as the next version of one. */
+
 import { useMutation } from '@tanstack/react-query'
 import { useState } from 'react'
-import type { SchemaText, SchemaType } from '../../../api/views.ts'
+import { versionOf } from '../../../api/constants.ts'
+import type { SchemaText, SchemaType, SchemaVersion } from '../../../api/views.ts'
 import { command } from '../../lib/api.ts'
 import { navigate, pathOf } from '../../lib/location.ts'
 import { Button, SelectField, TextArea, TextField } from '../../ui/controls.tsx'
@@ -43,7 +45,7 @@ export function RegisterSchema({
   latest,
 }: {
   readonly subject?: string
-  readonly latest?: SchemaText
+  readonly latest?: SchemaVersion
 }) {
   const [draft, setDraft] = useState({
     subject: subject ?? '',
@@ -51,18 +53,28 @@ export function RegisterSchema({
     schema: latest ? readable(latest) : '',
     references: latest?.references.map((one) => `${one.name}=${one.subject}:${one.version}`).join('\n') ?? '',
   })
-  const input = () => ({ ...draft, references: parseReferences(draft.references) })
+  const input = () => ({
+    ...draft,
+    subject: subject ?? draft.subject.trim(),
+    references: parseReferences(draft.references),
+  })
   const check = useMutation({ mutationFn: async () => command('subject/check', input()) })
   const change = (changes: Partial<typeof draft>): void => {
     check.reset()
     setDraft({ ...draft, ...changes })
   }
   const register = async (): Promise<string> => {
-    const { id } = await command('subject/register', input())
-    navigate(pathOf('schemas', draft.subject))
-    return `Registered schema ${id} under ${draft.subject}`
+    const own = input()
+    const { id, version, isNew } = await command('subject/register', {
+      ...own,
+      seen: latest ? versionOf(latest.version) : null,
+    })
+    navigate(pathOf('schemas', own.subject))
+    return isNew
+      ? `Registered schema ${id} under ${own.subject}`
+      : `Nothing was registered: version ${version} of ${own.subject} already has this schema`
   }
-  const isFilled = draft.subject !== '' && draft.schema.trim() !== ''
+  const isFilled = draft.subject.trim() !== '' && draft.schema.trim() !== ''
   return (
     <FormDialog
       title={subject === undefined ? 'Register a schema' : `New version of ${subject}`}

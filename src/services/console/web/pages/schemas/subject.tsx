@@ -1,6 +1,6 @@
 /** The page of one subject: its versions, and the differences between two. */
 import { Plus, Settings2, Trash } from 'lucide-react'
-import { COMPATIBILITY_LEVELS } from '../../../api/constants.ts'
+import { COMPATIBILITY_LEVELS, versionOf } from '../../../api/constants.ts'
 import type { SchemaVersion } from '../../../api/views.ts'
 import { command, useApi } from '../../lib/api.ts'
 import { count, UNKNOWN } from '../../lib/format.ts'
@@ -90,7 +90,11 @@ function Versions({ subject, versions }: { readonly subject: string; readonly ve
 
 function SetCompatibility({ subject, current }: { readonly subject: string; readonly current: string }) {
   const save = async (values: FormValues): Promise<string> => {
-    await command('subject/set-compatibility', { subject, compatibility: values('level') })
+    await command('subject/set-compatibility', {
+      subject,
+      compatibility: values('level'),
+      seen: versionOf(current),
+    })
     return `${subject} now requires ${values('level')}`
   }
   return (

@@ -2,7 +2,7 @@
 import { Plus } from 'lucide-react'
 import type { ReactNode } from 'react'
 import type { SchemaVersion, SubjectView } from '../../../api/views.ts'
-import { useApi } from '../../lib/api.ts'
+import { lastKnown, useApi } from '../../lib/api.ts'
 import { countOf, UNKNOWN } from '../../lib/format.ts'
 import { SearchBox, useSearchFilter } from '../../ui/controls.tsx'
 import { Action } from '../../ui/dialogs.tsx'
@@ -58,7 +58,7 @@ const COLUMNS: readonly Column<string>[] = [
 export function SubjectsPage() {
   const query = useApi('subjects', {}, { refreshMs: 10_000 })
   const matches = useSearchFilter()
-  const rows = query.data?.filter((name) => matches(name))
+  const rows = lastKnown(query)?.filter((name) => matches(name))
   const tools = (
     <>
       <SearchBox label="Search subjects" />

@@ -43,8 +43,14 @@ function apply(run: Run, event: Exclude<SqlRunEvent, { confirm: unknown }>): voi
 export function useRun(onConfirm: (statements: readonly string[], input: SqlRunInput) => void) {
   const [shown, setShown] = useState<Run | null>(null)
   const current = useRef<AbortController>(null)
+  const pending = useRef<string>(null)
   useEffect(() => () => current.current?.abort(), [])
   async function start(input: SqlRunInput): Promise<void> {
+    // Aborting the request would not undo an INSERT.
+    const content = JSON.stringify(input)
+    if (pending.current === content) return
+    pending.current = content
+
     current.current?.abort()
     const stop = new AbortController()
     current.current = stop
@@ -71,6 +77,7 @@ export function useRun(onConfirm: (statements: readonly string[], input: SqlRunI
       run.outcome = stop.signal.aborted ? 'Stopped' : 'Failed'
       if (!stop.signal.aborted) run.error = (error as Error).message
     }
+    if (current.current === stop) pending.current = null
     draw()
     void queryClient.invalidateQueries({ queryKey: ['sql'] })
   }

@@ -3,7 +3,7 @@
 import { Eraser, Plus, Send, Trash } from 'lucide-react'
 import type { PartitionView, TopicDetails, TopicView } from '../../../api/views.ts'
 import { useApi, useFeature } from '../../lib/api.ts'
-import { bytes, count, retentionText } from '../../lib/format.ts'
+import { bytes, count, retentionText, UNKNOWN } from '../../lib/format.ts'
 import { pathOf } from '../../lib/location.ts'
 import { ChartCard } from '../../ui/chart.tsx'
 import { Action } from '../../ui/dialogs.tsx'
@@ -170,7 +170,13 @@ export function TopicPage({ name, tab }: { readonly name: string; readonly tab: 
                   : { Local: bytes(topic.sizeBytes), Tiered: bytes(topic.remoteBytes) }),
                 Partitions: count(topic.partitionCount),
                 'Replication factor': count(topic.replicationFactor),
-                Retention: retentionText(retention),
+                Retention: retention ? (
+                  <Loaded query={retention} isInline>
+                    {retentionText}
+                  </Loaded>
+                ) : (
+                  UNKNOWN
+                ),
               }}
             />
             <Tabs path={pathOf('topics', name)} current={tab} tabs={tabsOf(topic, hasRegistry, canExplain)} />

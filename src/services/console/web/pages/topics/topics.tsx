@@ -2,7 +2,7 @@
 
 import { Plus } from 'lucide-react'
 import type { ListedTopic, RetentionView, TopicSummary } from '../../../api/views.ts'
-import { useApi } from '../../lib/api.ts'
+import { lastKnown, useApi } from '../../lib/api.ts'
 import { bytes, count, countOf, perSecond, retentionText } from '../../lib/format.ts'
 import { SearchBox, useSearchFilter } from '../../ui/controls.tsx'
 import { Action } from '../../ui/dialogs.tsx'
@@ -95,10 +95,10 @@ export function TopicsPage() {
   const matches = useSearchFilter()
   const retentions = useApi('topics/retention', {}, { refreshMs: 30_000 }).data
   const retentionsByName = new Map(retentions?.map((retention) => [retention.name, retention]))
-  const rows = query.data
+  const rows = lastKnown(query)
     ?.filter(({ name, isInternal, service }) => (showsInternal || !(isInternal || service)) && matches(name))
     .map((topic) => ({ ...topic, retention: retentionsByName.get(topic.name) }))
-  const hasTiered = query.data?.some(({ remoteBytes }) => remoteBytes !== null)
+  const hasTiered = rows?.some(({ remoteBytes }) => remoteBytes !== null)
   const tools = (
     <>
       <SearchBox label="Search topics" />

@@ -1,0 +1,174 @@
+/** Double clicks, lost responses, stale forms and removed objects, in Chromium. The tests share a node and its services. */
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { consoleClient } from '../../services/console/support.ts'
+import { launchBrowser, Visit } from './browser.ts'
+import { startServices } from './services.ts'
+
+const record = (...names: string[]) =>
+  JSON.stringify({
+    type: 'record',
+    name: 'R',
+    fields: names.map((name) => ({ name, type: 'int', default: 0 })),
+  })
+
+let [browser, services, otherTab] = [null, null, null]
+let visit: Visit = null
+
+const button = (name: string) => visit.page.getByRole('button', { name, exact: true }).last()
+const recordCount = async (topic: string) => (await otherTab.get('topic', { topic })).body.recordCount
+const sink = (name: string, topics = 'lines') => ({
+  name,
+  config: { 'connector.class': 'FileStreamSink', topics, file: `${services.directory}/${name}` },
+})
+
+beforeAll(async () => {
+  const launching = launchBrowser()
+  services = await startServices({ topics: ['clicks', 'lost', 'lines', 'edited'] })
+  otherTab = await consoleClient(services.url)
+  browser = await launching
+  visit = await Visit.open(browser, services.url)
+  await visit.page.setViewportSize({ width: 1280, height: 800 })
+}, 120_000)
+
+afterAll(async () => {
+  await browser?.close()
+  await services?.close()
+})
+
+describe('a form is executed once', { timeout: 60_000 }, () => {
+  it('after a double click, and after two submissions in one turn', async () => {
+    await visit.goTo('/topics/clicks')
+    await visit.click('Produce')
+    await visit.dialog.getByRole('button', { name: 'Produce' }).dblclick()
+    await visit.see('Produced offset 0')
+
+    await visit.click('Produce')
+    await visit.dialog.locator('form').evaluate((form) => [form.requestSubmit(), form.requestSubmit()])
+    await visit.see('Produced offset 1')
+    expect(await recordCount('clicks')).toBe(2)
+  })
+
+  it('if its response is lost and it is submitted again', async () => {
+    await visit.goTo('/topics/lost')
+    await visit.page.route('**/records/produce', (route) => route.fetch().then(() => route.abort()), {
+      times: 1,
+    })
+    await visit.click('Produce')
+    await visit.dialog.getByRole('button', { name: 'Produce' }).click()
+    await visit.see('it is not known whether this was executed')
+    await visit.submit('Produce', 'Produced offset 0')
+    expect(await recordCount('lost')).toBe(1)
+  })
+
+  it('after a double click on Run, however slow', async () => {
+    await services.sql("CREATE STREAM s (n INT) WITH (KAFKA_TOPIC='s', PARTITIONS=1, VALUE_FORMAT='JSON');")
+    await visit.goTo('/sql')
+    await visit.page.getByRole('textbox', { name: 'Statements' }).fill('INSERT INTO s (n) VALUES (1);')
+    await button('Run').hover()
+    for (const clickCount of [1, 2]) {
+      await visit.page.mouse.down({ clickCount })
+      await visit.page.mouse.up({ clickCount })
+      await visit.see('Executed 1 statement')
+    }
+    expect(await recordCount('s')).toBe(1)
+  })
+})
+
+describe('a stale form is refused', { timeout: 60_000 }, () => {
+  async function expectRefusal(submit: string): Promise<void> {
+    await visit.dialog.getByRole('button', { name: submit, exact: true }).click()
+    await visit.dialog.getByText('has changed since this form was opened').waitFor()
+  }
+
+  it('for a config', async () => {
+    const config = { type: 'topic', name: 'edited', config: 'segment.ms' }
+    await visit.goTo('/topics/edited/configs?search=segment.ms')
+    await visit.click('Change segment.ms')
+    await visit.fill({ Value: '7200000' })
+    await otherTab.post('configs/alter', { ...config, value: '3600000' })
+    await expectRefusal('Save')
+    expect((await otherTab.get('configs', config)).body).toContainEqual(
+      expect.objectContaining({ name: 'segment.ms', value: '3600000' }),
+    )
+  })
+
+  it('for a connector', async () => {
+    await otherTab.post('connector/create', sink('edited'))
+    await visit.goTo('/connectors/edited')
+    await visit.click('Edit config')
+    await otherTab.post('connector/update', sink('edited', 'lines,edited'))
+    await expectRefusal('Save')
+    expect((await otherTab.get('connector', { name: 'edited' })).body.config.topics).toBe('lines,edited')
+  })
+
+  it("for a subject's next version and its compatibility", async () => {
+    const register = (schema) =>
+      otherTab.post('subject/register', { subject: 'edited', schemaType: 'AVRO', schema, references: [] })
+    await register(record('a'))
+    await visit.goTo('/schemas/edited')
+    await visit.click('New version')
+    await register(record('a', 'b'))
+    await expectRefusal('Register')
+
+    await visit.click('Cancel')
+    await visit.click('Set compatibility')
+    await otherTab.post('subject/set-compatibility', { subject: 'edited', compatibility: 'FULL' })
+    await expectRefusal('Save')
+  })
+
+  it('for all but one of several edits that arrive together', async () => {
+    const edit = (rate: number) =>
+      otherTab.post('quota/alter', {
+        entity: { user: 'a' },
+        values: { producer_byte_rate: rate },
+        seen: '[]',
+      })
+    const responses = await Promise.all([1_000, 2_000, 3_000].map(edit))
+    expect(responses.map(({ status }) => status).sort()).toEqual([200, 409, 409])
+  })
+})
+
+describe('a page reports what happened', { timeout: 60_000 }, () => {
+  it("to a schema that is unchanged, and trims the subject's name", async () => {
+    for (const outcome of [
+      /^Registered schema \d+ under spaced$/,
+      'version 1 of spaced already has this schema',
+    ]) {
+      await visit.goTo('/schemas')
+      await visit.click('Register a schema')
+      await visit.fill({ Subject: 'spaced ', Schema: record('a') })
+      await visit.submit('Register', outcome)
+    }
+    expect((await otherTab.get('subjects')).body).toContain('spaced')
+  })
+
+  it('to a connector and a query that were removed', async () => {
+    const header = visit.page.locator('.page-header')
+    async function expectRemoval(path: string, remove: () => Promise<unknown>): Promise<void> {
+      await visit.goTo(path)
+      await header.getByText('Running').waitFor()
+      await remove()
+      await visit.see('Not found')
+      expect(await header.locator('.badge, button').count()).toBe(0)
+    }
+
+    await otherTab.post('connector/create', sink('removed'))
+    await expectRemoval('/connectors/removed', () => otherTab.post('connector/delete', { name: 'removed' }))
+    await services.sql('CREATE STREAM copy AS SELECT * FROM s;')
+    const [{ id }] = (await otherTab.get('sql')).body.queries
+    await expectRemoval(`/sql/queries/${id}`, () => services.sql(`TERMINATE ${id};`))
+  })
+
+  it('to a read that fails: the age of what it shows, and the reason for a part that is missing', async () => {
+    const fail = (route) =>
+      route.fulfill({ status: 503, json: { message: `No ${route.request().url().split('/').at(-1)}.` } })
+    await visit.page.route('**/api/topics/retention', fail)
+    await visit.goTo('/topics')
+    await visit.see('Parts of this page could not be readNo retention.')
+
+    await visit.page.route('**/api/topics', fail)
+    await visit.see(/^Shown as of [\d.]+ m?s agoNo topics\.$/)
+    expect(await visit.rows('Topics').count()).toBeGreaterThan(3)
+    await visit.page.unrouteAll()
+  })
+})
