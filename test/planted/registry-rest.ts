@@ -62,7 +62,7 @@ export const bugs = [
   {
     name: 'a changed password keeps working at the proxy',
     file: `${SOURCE}/common/security/logins.ts`,
-    from: ' || startMs - entry.check.startMs > loginLimits.recheckMs',
+    from: ' && clock.monotonicMs() - startMs <= loginLimits.recheckMs',
     to: '',
     tests: [`${TESTS}/rest/callers.test.ts`],
   },

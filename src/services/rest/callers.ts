@@ -44,7 +44,7 @@ export function openCallers(
     return { acquire: async () => ({ login, release() {} }), close: () => login.close() }
   }
 
-  const logins = new KafkaLogins(world, { connection, mechanism: callerMechanism, clientId: CLIENT_ID, open })
+  const logins = new KafkaLogins(world, { connection, mechanism: callerMechanism, open })
   return {
     acquire: (authorization) => logins.acquire(credentialsOf(authorization)),
     close: () => logins.close(),

@@ -83,6 +83,17 @@ describe("a caller's connection", () => {
     expect(await statusOf(basic('ada', 'old'))).toBe(401)
   })
 
+  it('is checked at each request once its token has expired', async () => {
+    const { statusOf, refused } = await startProxy()
+    const token = bearer({ sub: 'ada', exp: t.virtual.clock.wallMs() / 1_000 + 10 })
+    expect(await statusOf(token)).toBe(200)
+    refused.add(undefined)
+    await t.virtual.pass(9_000)
+    expect(await statusOf(token)).toBe(200)
+    await t.virtual.pass(1_000)
+    expect(await statusOf(token)).toBe(401)
+  })
+
   it('is closed when it has been idle, but not while a request uses it, and when the proxy stops', async () => {
     lowerLimits(loginLimits, { connectionIdleMs: 10_000 })
     const proxy = await startProxy()

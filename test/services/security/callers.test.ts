@@ -132,24 +132,30 @@ describe('logins', () => {
     expect([status, headers.get('www-authenticate')]).toEqual([401, 'Basic realm="sluice"'])
   })
 
-  it('ends the access of a deleted user', async () => {
-    lowerLimits(loginLimits, { recheckMs: 50 })
-    await using service = await startConsole(serviceContext(platform.cluster))
-    const user = await platform.user()
-    const api = await consoleClient(service.url)
+  it('ends the access of a deleted user at every service, long before the periodic check', async () => {
+    lowerLimits(loginLimits, { recheckMs: Number.POSITIVE_INFINITY })
+    const user = await platform.user('ALTER cluster')
+    const api = await consoleClient(platform.urls.console)
     await api.logIn(user.name, user.name)
-    const statuses = async () => [(await api.get('topics')).status, (await user.call.sql('GET /info')).status]
-    expect(await statuses()).toEqual([200, 200])
+    const calls = { registry: 'GET /subjects', rest: 'GET /', connect: 'GET /connectors', sql: 'GET /info' }
+    const statuses = () =>
+      Promise.all(Object.entries(calls).map(async ([name, call]) => (await user.call[name](call)).status))
+    expect(await statuses()).toEqual([200, 200, 200, 200])
+    expect((await api.get('session')).body.state).toBe('logged-in')
 
     await user.delete()
-    await expect.poll(statuses).toEqual([401, 401])
+    await expect.poll(statuses).toEqual([401, 401, 401, 401])
+    // This endpoint does not use the cluster.
+    await expect
+      .poll(async () => (await api.get('session')).body.state, { timeout: 10_000 })
+      .toBe('logged-out')
   })
 
   it.each([
     [startRestProxy, 'GET', '/topics/tailed/events', undefined],
     [sqlService.start, 'POST', '/query', JSON.stringify({ ksql: "PRINT 'tailed';" })],
   ])('ends a stream of a deleted user', async (start, method, path, body) => {
-    lowerLimits(loginLimits, { recheckMs: 200 })
+    lowerLimits(loginLimits, { recheckMs: Number.POSITIVE_INFINITY })
     await platform.client.admin.createTopics([{ name: 'tailed', partitions: 1 }], { ifNotExists: true })
     await using service = await start({ ...serviceContext(platform.cluster), usesKafkaLogins: true })
     const user = await platform.user('READ topic tailed')
@@ -157,20 +163,20 @@ describe('logins', () => {
     const response = await fetch(service.url + path, { method, headers, body })
     expect(response.status).toBe(200)
 
-    // A stream that still has to open a connection is refused there, and ends with an error event instead.
     const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
     let text = ''
     const readToEnd = async () => {
       for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) text += chunk.value
     }
-    const ended = expect(readToEnd()).rejects.toThrow('terminated')
+    // The service cuts the response off, unless the stream has first lost its connection to the broker and reported that.
+    const ended = readToEnd().then(() => text, String)
     await until('the stream has a record', 20_000, async () => {
       await platform.producer.send('tailed', { value: 'tailed record' })
       return /tailed record|dGFpbGVkIHJlY29yZA/.test(text)
     })
 
     await user.delete()
-    await ended
+    expect(await ended).toMatch(/terminated|event: error\n.*40101/)
   })
 
   it.each([

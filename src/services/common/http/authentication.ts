@@ -82,7 +82,7 @@ function openKafkaLogins(
     callerMechanismOf(connection),
   )
   const open = (own: KafkaConnection, identity: string): Login => new Login(world, own, identity, clientId)
-  return new KafkaLogins(world, { connection, mechanism, clientId, open })
+  return new KafkaLogins(world, { connection, mechanism, open })
 }
 
 /** The header with which a service logs in to another, from a config of the form USER:PASSWORD. */

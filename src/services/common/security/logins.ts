@@ -1,7 +1,7 @@
 /** Logs callers in to Kafka with their Basic or bearer credentials, and keeps one connection for each set of credentials. */
 import { hash } from 'node:crypto'
 import { Client, ClientError } from '../../../client/index.ts'
-import type { Cluster } from '../../../client/internal.ts'
+import { type Cluster, isLoginRefused } from '../../../client/internal.ts'
 import { closeQuietly } from '../../../common/resources.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import { repeat, timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
@@ -23,25 +23,68 @@ export const loginLimits = {
   /** Callers with different credentials, each with its own connections. */
   connectionsMax: 500,
   connectionIdleMs: 300_000,
-  /** A password that was changed or a token that has expired works for at most this long. */
+  /** A password that was changed works for at most this long. So does a user that Apache Kafka has deleted. */
   recheckMs: 60_000,
+  /** How often the logins of open requests and sessions are checked. Most checks send nothing. */
+  watchIntervalMs: 500,
 } as const
 
 const CLOSE_TIMEOUT_MS = 1_000
+const CHECK_CLIENT_ID = 'sluice-login-check'
 
 /** The service's own mechanism is the one that the cluster is known to offer. */
 export function callerMechanismOf({ sasl }: KafkaConnection): PasswordMechanism {
   return PASSWORD_MECHANISMS.find((mechanism) => mechanism === sasl?.mechanism) ?? PASSWORD_MECHANISMS[0]
 }
 
-/** Rejects if the cluster refuses the login. It opens a new connection, because an open one would not notice a changed password. */
-export async function verifyLogin(
-  world: ServiceWorld,
-  connection: KafkaConnection,
-  clientId: string,
-): Promise<void> {
-  const cluster = world.connect({ ...connection, clientId })
-  await cluster.refresh([]).finally(() => cluster.close())
+/**
+ * Finds out whether the cluster still accepts a login. A broker closes the connections of a deleted user, so the last
+ * result holds while a connection of the login stays open, until its token expires, and for at most `recheckMs`.
+ */
+export class LoginCheck {
+  readonly #world: ServiceWorld
+  readonly #login: Pick<Login, 'cluster' | 'connection'>
+  #pending: Promise<void> | null = null
+  #holds: () => boolean = () => false
+
+  constructor(world: ServiceWorld, login: Pick<Login, 'cluster' | 'connection'>) {
+    this.#world = world
+    this.#login = login
+  }
+
+  /** Rejects if the cluster refuses the login, or cannot be reached. */
+  async verify(): Promise<void> {
+    if (this.#holds()) return
+    this.#pending ??= this.#login.cluster
+      .retrying(() => this.#logIn())
+      .finally(() => {
+        this.#pending = null
+      })
+    await this.#pending
+  }
+
+  /** False if the cluster cannot say. The login cannot use it then, either. */
+  isRevoked(): Promise<boolean> {
+    return this.verify().then(() => false, isLoginRefused)
+  }
+
+  async #logIn(): Promise<void> {
+    const { clock } = this.#world
+    const { cluster, connection } = this.#login
+    const startMs = clock.monotonicMs()
+    // It opens first, so that it is closed by any deletion that the login below has missed.
+    const witness = await cluster.connection(null)
+    // An open connection would not notice a changed password.
+    const fresh = this.#world.connect({ ...connection, clientId: CHECK_CLIENT_ID })
+    await fresh.refresh([]).finally(() => fresh.close())
+
+    const { sasl } = connection
+    const token = sasl?.mechanism === 'oauthbearer' ? await sasl.oauthBearerProvider() : null
+    const { exp } = unverifiedClaimsOf(token?.value ?? '')
+    const expiresMs = typeof exp === 'number' ? exp * 1_000 : Number.POSITIVE_INFINITY
+    this.#holds = () =>
+      witness.isOpen && clock.wallMs() < expiresMs && clock.monotonicMs() - startMs <= loginLimits.recheckMs
+  }
 }
 
 export class Login {
@@ -73,7 +116,6 @@ export interface LoginsOptions<Own extends Login> {
   /** Its own `sasl` is never used. */
   readonly connection: KafkaConnection
   readonly mechanism: PasswordMechanism
-  readonly clientId: string
   open(connection: KafkaConnection, identity: string): Own
 }
 
@@ -91,7 +133,7 @@ interface Entry<Own> {
   readonly leases: Set<Lease<Own>>
   /** When the last request ended. */
   usedMs: number
-  check: { readonly startMs: number; readonly verified: Promise<void> } | null
+  readonly check: LoginCheck
 }
 
 function saslOf(credentials: Credentials, mechanism: PasswordMechanism): SaslOptions {
@@ -101,7 +143,7 @@ function saslOf(credentials: Credentials, mechanism: PasswordMechanism): SaslOpt
 }
 
 /** Empty if the token is no JWT. It does not use jose, because Jest could then not load the services of `sluice/testing`. */
-export function unverifiedClaimsOf(token: string): { readonly iss?: unknown; readonly sub?: unknown } {
+export function unverifiedClaimsOf(token: string): Readonly<Record<string, unknown>> {
   try {
     return JSON.parse(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString()) ?? {}
   } catch {
@@ -131,10 +173,10 @@ export class KafkaLogins<Own extends Login = Login> {
   readonly #timer: Timer
 
   constructor(world: ServiceWorld, options: LoginsOptions<Own>) {
-    const { connectionIdleMs, recheckMs } = loginLimits
+    const { connectionIdleMs, watchIntervalMs } = loginLimits
     this.#world = world
     this.#options = options
-    this.#timer = repeat(world.clock, Math.min(connectionIdleMs, recheckMs) / 10, () => {
+    this.#timer = repeat(world.clock, watchIntervalMs, () => {
       this.#closeIdle(connectionIdleMs)
       for (const entry of this.#entries.values()) if (entry.leases.size > 0) void this.#revokeIfRefused(entry)
     })
@@ -160,10 +202,9 @@ export class KafkaLogins<Own extends Login = Login> {
     entry.leases.add(lease)
 
     try {
-      await this.#verify(entry)
+      await entry.check.verify()
       return lease
     } catch (error) {
-      entry.check = null
       lease.release()
       // Wrong passwords must not fill the pool.
       if (entry.leases.size === 0) this.#close(digest)
@@ -176,25 +217,9 @@ export class KafkaLogins<Own extends Login = Login> {
     await Promise.all([...this.#entries.values()].map(({ login }) => login.close()))
   }
 
-  #verify(entry: Entry<Own>): Promise<void> {
-    const startMs = this.#world.clock.monotonicMs()
-    if (entry.check === null || startMs - entry.check.startMs > loginLimits.recheckMs)
-      entry.check = {
-        startMs,
-        verified: verifyLogin(this.#world, entry.login.connection, this.#options.clientId),
-      }
-    return entry.check.verified
-  }
-
-  /** A tail or a push query may last for days, and the broker never ends the connection of a deleted user. */
-  async #revokeIfRefused(entry: Entry<Own>): Promise<void> {
-    try {
-      await this.#verify(entry)
-    } catch (error) {
-      entry.check = null
-      // If the cluster cannot say, the requests cannot use it either.
-      if (isRefusal(error)) for (const lease of entry.leases) lease.onRevoked?.()
-    }
+  /** A tail or a push query may last for days, and a push query reads with the service's own login. */
+  async #revokeIfRefused({ check, leases }: Entry<Own>): Promise<void> {
+    if (await check.isRevoked()) for (const lease of leases) lease.onRevoked?.()
   }
 
   #add(digest: string, credentials: Credentials): Entry<Own> {
@@ -208,7 +233,8 @@ export class KafkaLogins<Own extends Login = Login> {
       { ...connection, sasl: saslOf(credentials, mechanism) },
       identityOf(credentials, digest),
     )
-    const entry = { login, leases: new Set<Lease<Own>>(), usedMs: 0, check: null }
+    const check = new LoginCheck(this.#world, login)
+    const entry = { login, leases: new Set<Lease<Own>>(), usedMs: 0, check }
     this.#entries.set(digest, entry)
     return entry
   }

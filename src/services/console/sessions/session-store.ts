@@ -1,19 +1,18 @@
 /** The sessions of the logged-in users, or the one session that all visitors share if the cluster needs no login. */
 
 import { isLoginRefused } from '../../../client/internal.ts'
-import { messageOf } from '../../../common/errors.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { repeat } from '../../../runtime/scheduling/waiting.ts'
 import type { SaslOptions } from '../../../security/sasl/sasl-options.ts'
 import { HttpError } from '../../common/http/errors.ts'
-import { loginLimits, unverifiedClaimsOf, verifyLogin } from '../../common/security/logins.ts'
+import { LoginCheck, loginLimits, unverifiedClaimsOf } from '../../common/security/logins.ts'
 import type { ServiceWorld } from '../../common/world.ts'
 import type { LoginInput } from '../api/endpoints.ts'
 import { consoleLimits } from '../limits.ts'
 import type { KafkaAccess } from './kafka-access.ts'
 import { LoginLimiter } from './login-limiter.ts'
-import { CLIENT_ID, Session } from './session.ts'
+import { Session } from './session.ts'
 
 export interface Visitor {
   /** Null until the visitor has logged in. */
@@ -23,6 +22,7 @@ export interface Visitor {
 
 interface Login extends Visitor {
   readonly session: Session
+  readonly check: LoginCheck
   readonly startMs: number
   usedMs: number
 }
@@ -55,7 +55,7 @@ export class SessionStore {
     this.#world = world
     this.#timers = [
       repeat(world.clock, SWEEP_INTERVAL_MS, () => this.#endExpired()),
-      repeat(world.clock, loginLimits.recheckMs, () => this.#endRefused()),
+      repeat(world.clock, loginLimits.watchIntervalMs, () => this.#endRefused()),
     ]
     this.#access = access
     this.#log = log
@@ -89,8 +89,9 @@ export class SessionStore {
       user,
       this.#log,
     )
+    const check = new LoginCheck(this.#world, session)
     try {
-      await session.cluster.refresh([])
+      await check.verify()
       forgive()
       this.#makeRoomFor(user)
     } catch (error) {
@@ -102,7 +103,7 @@ export class SessionStore {
 
     const id = this.#newSecret()
     const startMs = this.#world.clock.wallMs()
-    this.#logins.set(id, { session, csrfToken: this.#newSecret(), startMs, usedMs: startMs })
+    this.#logins.set(id, { session, check, csrfToken: this.#newSecret(), startMs, usedMs: startMs })
     session.monitor.start()
     this.#log.info('A user logged in', { user, address })
     return id
@@ -137,14 +138,9 @@ export class SessionStore {
       )
   }
 
-  /** A session's open connections would outlast a changed password or a deleted user. */
   #endRefused(): void {
-    for (const [id, { session }] of this.#logins)
-      void verifyLogin(this.#world, session.connection, CLIENT_ID).catch((error: unknown) =>
-        isLoginRefused(error)
-          ? this.logOut(id)
-          : this.#log.debug(`Cannot check a login: ${messageOf(error)}`),
-      )
+    for (const [id, { check }] of this.#logins)
+      void check.isRevoked().then((isRevoked) => (isRevoked ? this.logOut(id) : undefined))
   }
 
   #endExpired(): void {

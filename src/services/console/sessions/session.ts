@@ -11,7 +11,7 @@ import type { KafkaConnection } from '../../common/service.ts'
 import type { ServiceWorld } from '../../common/world.ts'
 import { Monitor } from '../monitoring/monitor.ts'
 
-export const CLIENT_ID = 'sluice-console'
+const CLIENT_ID = 'sluice-console'
 /** A page waits for these, so they are shorter than the client's defaults. */
 const TIMING = { connectTimeoutMs: 3_000, requestTimeoutMs: 15_000, retryMs: 5_000 }
 const REMEDIES: Remedies = {
