@@ -3,6 +3,7 @@
  *
  * A socket counts towards the limits from the moment that it is accepted.
  */
+
 import { messageOf } from '../../common/errors.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
@@ -13,6 +14,7 @@ import { ANONYMOUS, type SecurityProtocol, usesSasl, usesTls } from '../../secur
 import type { ConnectionRateQuotas } from '../quotas/connection-rate-quotas.ts'
 import type { AuditLog } from '../security/audit-log.ts'
 import type { ListenerTls, TlsSession } from '../security/listener-security.ts'
+import type { OpenLogins } from '../security/open-logins.ts'
 import { type SaslEnvironment, SaslSession } from '../security/sasl-session.ts'
 import type { ClientConnection, ClientIdentity } from './client-connection.ts'
 import { UnauthenticatedConnections } from './unauthenticated-connections.ts'
@@ -30,6 +32,7 @@ export interface ListenerSecurity {
   readonly audit: Pick<AuditLog, 'loginFailed'>
   readonly tls: ListenerTls
   readonly sasl: SaslEnvironment
+  readonly logins: Pick<OpenLogins, 'onLogin'>
 }
 
 export interface AcceptorHost {
@@ -128,10 +131,12 @@ export class Acceptor {
     }
     accepted.endAuthentication = endAuthentication
 
+    const onLogin = (): void => {
+      endAuthentication()
+      if (accepted.connection !== null) security.logins.onLogin(accepted.connection)
+    }
     const start = ({ connection, principal }: TlsSession): void => {
-      const sasl = usesSasl(protocol)
-        ? new SaslSession(security.sasl, listenerName, address, endAuthentication)
-        : null
+      const sasl = usesSasl(protocol) ? new SaslSession(security.sasl, listenerName, address, onLogin) : null
       if (sasl === null) endAuthentication()
       this.#start(accepted, connection, { principal, sasl })
     }

@@ -1,4 +1,5 @@
 /** What the network layer needs from TLS and SASL. */
+import type { ScramMechanism } from '../../protocol/scram-mechanisms.ts'
 import type { Connection } from '../../runtime/network.ts'
 
 export interface TlsSession {
@@ -16,6 +17,11 @@ export interface ListenerTls {
   accept(listenerName: string, socket: Connection, timeoutMs: number): Promise<TlsSession>
 }
 
+/** The entry of the cluster's metadata that a client has logged in with. */
+export type StoredCredential =
+  | { readonly kind: 'password'; readonly user: string; readonly mechanism: ScramMechanism }
+  | { readonly kind: 'token'; readonly tokenId: string }
+
 export type SaslStep =
   /** `refusal` is the reason if the challenge reports an error. Some clients never acknowledge such a challenge. */
   | { readonly kind: 'challenge'; readonly token: Buffer; readonly refusal?: string }
@@ -25,7 +31,8 @@ export type SaslStep =
       readonly principal: string
       /** Milliseconds until the credential expires, or null if it does not. */
       readonly lifetimeMs: number | null
-      readonly usesDelegationToken?: boolean
+      /** Absent for the users of a JAAS module or an identity provider. */
+      readonly credential?: StoredCredential
     }
   | {
       readonly kind: 'failure'

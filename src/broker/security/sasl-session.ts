@@ -15,7 +15,7 @@ import {
 import { type SaslHandshakeResponseInput, saslHandshake } from '../../protocol/messages/sasl-handshake.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { AuditLog } from './audit-log.ts'
-import type { ListenerSasl, SaslServer, SaslStep } from './listener-security.ts'
+import type { ListenerSasl, SaslServer, SaslStep, StoredCredential } from './listener-security.ts'
 
 /** Shortest time between two re-authentications of a connection, as in Kafka. */
 const REAUTHENTICATION_INTERVAL_MS_MIN = 1_000
@@ -37,7 +37,7 @@ interface Login {
   readonly mechanism: string
   /** Infinite if the session does not expire. */
   readonly expiresMs: number
-  readonly usesDelegationToken: boolean
+  readonly credential: StoredCredential | null
 }
 
 /** An exchange of tokens that a handshake has started. */
@@ -90,8 +90,8 @@ export class SaslSession {
     return this.#login?.principal ?? null
   }
 
-  get usesDelegationToken(): boolean {
-    return this.#login?.usesDelegationToken === true
+  get credential(): StoredCredential | null {
+    return this.#login?.credential ?? null
   }
 
   /** The connection must close after the response that reports the failure. */
@@ -181,12 +181,7 @@ export class SaslSession {
       this.#environment.lifetimeMsMax(this.#listenerName, mechanism) || Number.POSITIVE_INFINITY,
     )
     const expiresMs = this.#environment.clock.monotonicMs() + lifetimeMs
-    this.#login = {
-      principal: step.principal,
-      mechanism,
-      expiresMs,
-      usesDelegationToken: step.usesDelegationToken === true,
-    }
+    this.#login = { principal: step.principal, mechanism, expiresMs, credential: step.credential ?? null }
     this.#attempt = null
     this.#onAuthenticated()
     return { ...response, sessionLifetimeMs: lifetimeMs <= Number.MAX_SAFE_INTEGER ? BigInt(lifetimeMs) : 0n }

@@ -9,11 +9,13 @@ import {
   SCRAM_ITERATIONS_MIN,
   type ScramMechanism,
   scramMechanismById,
+  scramMechanisms,
 } from '../../protocol/scram-mechanisms.ts'
 import type { MetadataDecision } from '../metadata/decision.ts'
 import type { MetadataImage } from '../metadata/image/image.ts'
 import type { MetadataRecord } from '../metadata/record.ts'
 import { invalidRequest, isProblem, type Problem } from '../problem.ts'
+import { revokeTokensOf } from '../tokens/tokens.ts'
 import { credentialOf, DECOY_SECRET_BYTES, decoySecretOf, decoySecretRecord } from './credentials.ts'
 
 type Deletion = AlterUserScramCredentialsRequest['deletions'][number]
@@ -70,7 +72,21 @@ export function decideAlterScramCredentials(
   const results = [...outcomes].map(([user, outcome]) =>
     isProblem(outcome) ? { user, ...outcome } : { user, errorCode: errorCode.NONE, errorMessage: null },
   )
-  return { records, reply: { throttleTimeMs: 0, results } }
+  const revocations = revokeTokensOf(image, deletedPrincipals(image, records))
+  return { records: [...records, ...revocations], reply: { throttleTimeMs: 0, results } }
+}
+
+/** The users that lose their last credential. Unlike in Kafka they lose their tokens too, with which they could go on. */
+function deletedPrincipals(image: MetadataImage, records: readonly MetadataRecord[]): Set<string> {
+  const removals = records.flatMap((record) =>
+    record.type === 'RemoveUserScramCredentialRecord' ? [record.value] : [],
+  )
+  const last = removals.filter(({ name, mechanism }) =>
+    scramMechanisms.every(
+      (other) => other.id === mechanism || credentialOf(image, name, other) === undefined,
+    ),
+  )
+  return new Set(last.map(({ name }) => `User:${name}`))
 }
 
 /** The response has no error of its own, so every user gets it. */

@@ -1,5 +1,5 @@
 /** Looks up SCRAM credentials in the metadata image. */
-import { type ScramMechanism, scramSha512 } from '../../protocol/scram-mechanisms.ts'
+import { type ScramMechanism, scramMechanisms, scramSha512 } from '../../protocol/scram-mechanisms.ts'
 import type { UserScramCredentialRecord } from '../../protocol/stored/metadata/config-records.ts'
 import { scramUserKey } from '../metadata/image/apply-configs.ts'
 import type { MetadataImage } from '../metadata/image/image.ts'
@@ -21,6 +21,10 @@ export function credentialOf(
 ): UserScramCredentialRecord | undefined {
   if (name === DECOY_USER.name) return undefined
   return image.scramUsers.get(scramUserKey({ name, mechanism: mechanism.id }))
+}
+
+export function hasUser(image: MetadataImage, name: string): boolean {
+  return scramMechanisms.some((mechanism) => credentialOf(image, name, mechanism) !== undefined)
 }
 
 export function allCredentials(image: MetadataImage): UserScramCredentialRecord[] {

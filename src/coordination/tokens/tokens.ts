@@ -66,8 +66,17 @@ export function supportsTokens(image: MetadataImage): boolean {
   return (image.features.get('metadata.version') ?? 0) >= TOKENS_LEVEL
 }
 
+export function expiryOf(token: Token): bigint {
+  return min(token.expirationTimestamp, token.maxTimestamp)
+}
+
 export function isExpired(token: Token, nowMs: bigint): boolean {
-  return min(token.expirationTimestamp, token.maxTimestamp) < nowMs
+  return expiryOf(token) < nowMs
+}
+
+/** The records that remove the tokens of these principals. */
+export function revokeTokensOf(image: MetadataImage, owners: ReadonlySet<string>): MetadataRecord[] {
+  return [...image.delegationTokens.values()].filter(({ owner }) => owners.has(owner)).map(removal)
 }
 
 /** Whether the principal is the token's owner, its requester or one of its renewers. */

@@ -20,6 +20,7 @@ import { balance } from '../../protocol/extensions/balance.ts'
 import { manageBucket } from '../../protocol/extensions/bucket.ts'
 import { checkNode } from '../../protocol/extensions/check-node.ts'
 import { describeHealth } from '../../protocol/extensions/describe-health.ts'
+import { describeLogins } from '../../protocol/extensions/describe-logins.ts'
 import { drainProducers } from '../../protocol/extensions/drain-producers.ts'
 import { explain } from '../../protocol/extensions/explain.ts'
 import { forwardRequest } from '../../protocol/extensions/forward-request.ts'
@@ -162,6 +163,7 @@ export const errorResponders = {
   DescribeAcls: responder(describeAcls, describeAclsError),
   Balance: commandResponder(balance),
   ReserveRestart: commandResponder(reserveRestart),
+  DescribeLogins: responder(describeLogins, describeHealthError),
   CheckNode: responder(checkNode, describeHealthError),
   DescribeHealth: responder(describeHealth, describeHealthError),
   Usage: responder(usage, usageError),

@@ -12,6 +12,7 @@ import { manageBucket, updateBucket } from './bucket.ts'
 import { checkNode } from './check-node.ts'
 import { completeReassignment } from './complete-reassignment.ts'
 import { describeHealth } from './describe-health.ts'
+import { describeLogins } from './describe-logins.ts'
 import { drainProducers } from './drain-producers.ts'
 import { explain } from './explain.ts'
 import { forwardRequest } from './forward-request.ts'
@@ -48,6 +49,7 @@ export const extensionApis = [
   reserveRestart,
   forwardRequest,
   startTicket,
+  describeLogins,
 ] as unknown as readonly Api[]
 
 export const SLUICE_SOFTWARE_NAME = 'sluice'

@@ -12,6 +12,7 @@ import { balance, balanceAction } from '../../../src/protocol/extensions/balance
 import { bucketAction, manageBucket } from '../../../src/protocol/extensions/bucket.ts'
 import { checkNode } from '../../../src/protocol/extensions/check-node.ts'
 import { describeHealth } from '../../../src/protocol/extensions/describe-health.ts'
+import { describeLogins } from '../../../src/protocol/extensions/describe-logins.ts'
 import { drainProducers } from '../../../src/protocol/extensions/drain-producers.ts'
 import { explain } from '../../../src/protocol/extensions/explain.ts'
 import { forwardRequest } from '../../../src/protocol/extensions/forward-request.ts'
@@ -233,6 +234,7 @@ const groupRequests: readonly TypicalRequest[] = [
 ]
 
 const adminRequests: readonly TypicalRequest[] = [
+  typical(describeLogins, () => ({})),
   typical(checkNode, () => ({})),
   typical(describeHealth, () => ({})),
   typical(usage, () => ({ action: usageAction.describe, toMs: 1 })),

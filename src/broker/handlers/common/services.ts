@@ -38,6 +38,7 @@ import type { SchemaValidation } from '../../schemas/schema-validation.ts'
 import type { LeaderComparison } from '../../scrub/leader-comparison.ts'
 import type { AuditLog } from '../../security/audit-log.ts'
 import type { Authorizer } from '../../security/authorizer.ts'
+import type { OpenLogins } from '../../security/open-logins.ts'
 import type { BrokerTls } from '../../security/tls/broker-tls.ts'
 import type { ShareLeaders } from '../../share/share-leaders.ts'
 import type { ShareSessions } from '../../share/share-sessions.ts'
@@ -52,6 +53,7 @@ export interface BrokerServices {
   readonly metrics: MetricsRegistry
   readonly audit: AuditLog
   readonly authorizer: Authorizer
+  readonly logins: Pick<OpenLogins, 'describe' | 'recordedMs' | 'brokerUser'>
   readonly tls: Pick<BrokerTls, 'validate' | 'expiringCertificates' | 'refusals'>
   readonly settings: Settings
   readonly handlers: readonly SupportedApi[]

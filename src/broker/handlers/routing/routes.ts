@@ -167,6 +167,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   DescribeProducers: onlyPerNode,
   WriteTxnMarkers: onlyPerNode,
   CheckNode: onlyPerNode,
+  DescribeLogins: onlyPerNode,
   Explain: onlyPerNode,
   Usage: onlyPerNode,
   Backup: onlyPerNode,

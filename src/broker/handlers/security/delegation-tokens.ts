@@ -37,7 +37,7 @@ const REQUESTER_VERSION = 3
 
 /** A client needs an identity of its own. Otherwise a token could extend itself, or create its successor. */
 function mayUseTokenApis({ connection: { sasl, principal } }: Pick<Call<never>, 'connection'>): boolean {
-  return sasl === null ? principal !== ANONYMOUS : !sasl.usesDelegationToken
+  return sasl === null ? principal !== ANONYMOUS : sasl.credential?.kind !== 'token'
 }
 
 function principalOf({ requester }: ControllerContext): string {

@@ -1,4 +1,5 @@
-/** AlterUserScramCredentials (51) and DescribeUserScramCredentials (50), version 0 (KIP-554). */
+/** AlterUserScramCredentials (51) and DescribeUserScramCredentials (50), version 0 (KIP-554), and Sluice's DescribeLogins (1023). */
+
 import {
   alterScramError,
   decideAlterScramCredentials,
@@ -7,12 +8,15 @@ import {
   describeScramCredentials,
   describeScramError,
 } from '../../../coordination/scram/describe-credentials.ts'
+import { errorCode } from '../../../protocol/errors.ts'
+import { describeLogins } from '../../../protocol/extensions/describe-logins.ts'
 import { alterUserScramCredentials } from '../../../protocol/messages/alter-user-scram-credentials.ts'
 import { describeUserScramCredentials } from '../../../protocol/messages/describe-user-scram-credentials.ts'
 import { deriveKeys } from '../../../security/sasl/scram-keys.ts'
 import { type ControllerCommand, decisionCommand, untyped } from '../../controller/commands/command.ts'
-import { needsCluster } from '../common/access.ts'
+import { needsCluster, needsNamedRight } from '../common/access.ts'
 import { type Handler, serve, serveByController } from '../common/handler.ts'
+import { describeHealthError } from '../describe-health.ts'
 
 const alterCommand = decisionCommand(alterUserScramCredentials, {
   decide: (image, request, { random }) =>
@@ -29,8 +33,23 @@ const describeHandler = serve(
   (request, call) => call.reply(describeScramCredentials(call.broker.quorum.image, request)),
 )
 
+const loginsHandler = serve(
+  describeLogins,
+  needsNamedRight('DESCRIBE', describeHealthError),
+  (_request, call) => {
+    const { logins } = call.broker
+    call.reply({
+      ...describeHealthError(null, errorCode.NONE, null),
+      recordedMs: logins.recordedMs,
+      brokerUser: logins.brokerUser,
+      logins: logins.describe(),
+    })
+  },
+)
+
 export const scramCommands: readonly ControllerCommand[] = [untyped(alterCommand)]
 export const scramHandlers: readonly Handler[] = [
   serveByController(alterCommand, needsCluster('ALTER', alterCommand.errorResponse)),
   describeHandler,
+  loginsHandler,
 ]

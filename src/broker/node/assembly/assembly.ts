@@ -71,8 +71,7 @@ export interface BrokerParts {
 export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): BrokerParts {
   const { config, world, metrics, settings, storage, quorum } = context
   const controller = createController(context, () => health)
-  // The broker's registration is a change too, so the ACLs are indexed before the first client is admitted.
-  quorum.listen(async () => context.authorizer.refresh())
+  const access = followAccessChanges(context)
   logConfigWarnings(quorum, config, brokerEpoch, world.log)
 
   const isrChanges = createIsrChangeLog(context)
@@ -93,9 +92,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     world,
     config,
     metrics,
-    audit: context.audit,
-    tls: context.security.tls,
-    authorizer: context.authorizer,
+    ...access,
     settings,
     handlers,
     quorum,
@@ -141,6 +138,20 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
       partitions.stop()
     },
   }
+}
+
+function followAccessChanges({
+  quorum,
+  audit,
+  authorizer,
+  security: { tls, logins },
+}: NodeContext): Pick<BrokerServices, 'audit' | 'authorizer' | 'tls' | 'logins'> {
+  // The broker's registration is a change too, so the ACLs are indexed before the first client is admitted.
+  quorum.listen(async () => {
+    authorizer.refresh()
+    logins.onMetadataChanged()
+  })
+  return { audit, authorizer, tls, logins }
 }
 
 function suspectLostPeers({ world, quorum }: NodeContext): SuspectedLeaders {

@@ -1,4 +1,5 @@
 /** Opens a node's TLS and SASL, and presents them to its listeners and to its connections to other brokers. */
+
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import type { MetricsRegistry } from '../../../runtime/metrics/metrics.ts'
 import type { World } from '../../../runtime/world.ts'
@@ -9,12 +10,14 @@ import type { Settings } from '../../config/settings.ts'
 import type { ListenerSecurity } from '../../network/acceptor.ts'
 import type { AuditLog } from '../../security/audit-log.ts'
 import type { InterBrokerSecurity } from '../../security/inter-broker-security.ts'
+import { OpenLogins } from '../../security/open-logins.ts'
 import { type BrokerSasl, openBrokerSasl } from '../../security/sasl/broker-sasl.ts'
 import type { SaslEnvironment } from '../../security/sasl-session.ts'
 import { type BrokerTls, openBrokerTls } from '../../security/tls/broker-tls.ts'
 
 export interface NodeSecurity {
   readonly tls: BrokerTls
+  readonly logins: OpenLogins
   readonly listeners: ListenerSecurity
   readonly interBroker: InterBrokerSecurity
   readonly initialUsers: BrokerSasl['initialUsers']
@@ -62,10 +65,13 @@ export async function openSecurity(context: SecurityContext): Promise<NodeSecuri
   const toBrokers =
     config.listeners.find(({ name }) => name === config.interBrokerListener) ?? config.listeners[0]
   const login = sasl.interBroker
+  const logins = new OpenLogins(world.clock, image, login && 'username' in login ? login.username : null)
 
   return {
     tls,
+    logins,
     listeners: {
+      logins,
       protocolOf,
       audit,
       tls,
@@ -87,6 +93,7 @@ export async function openSecurity(context: SecurityContext): Promise<NodeSecuri
     },
     initialUsers: sasl.initialUsers,
     close() {
+      logins.close()
       sasl.close()
       tls.close()
     },

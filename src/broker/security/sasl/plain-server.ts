@@ -34,21 +34,22 @@ export class PlainServer implements SaslServer {
     if (!user) return failure('Authentication failed: username not specified', 'no user name', null)
     if (!password) return failure('Authentication failed: password not specified', 'no password', user)
 
-    const refusal = await this.#checkPassword(user, password, token.length)
-    if (refusal !== null) return refusal
-    return authorizationId && authorizationId !== user ? foreignAuthorizationId(user) : success(user)
+    const step = await this.#checkPassword(user, password, token.length)
+    const isForeign = step.kind === 'success' && authorizationId && authorizationId !== user
+    return isForeign ? foreignAuthorizationId(user) : step
   }
 
-  /** Returns null if the password is valid. Every other takes the same path, whether or not the user exists. */
-  async #checkPassword(user: string, password: string, messageBytes: number): Promise<SaslStep | null> {
+  /** Every wrong password takes the same path, whether or not the user exists. */
+  async #checkPassword(user: string, password: string, messageBytes: number): Promise<SaslStep> {
     const expected = this.#passwords.get(user)
-    if (secretsEqual(password, expected ?? '')) return null
+    if (secretsEqual(password, expected ?? '')) return success(user)
     if (this.#scramUsers !== null && messageBytes > limits.passwordCheckBytesMax)
       return failure(INVALID, `the PLAIN message exceeds ${limits.passwordCheckBytesMax} bytes`, user)
 
     try {
       const verdict = (await this.#scramUsers?.verify(user, password, this.#address)) ?? 'unknown user'
-      if (verdict === 'valid') return null
+      if (typeof verdict !== 'string')
+        return { ...success(user), credential: { kind: 'password', user, mechanism: verdict } }
       if (verdict === 'overloaded')
         return retriableFailure('too many passwords are waiting for a check', user)
       return failure(INVALID, expected === undefined ? verdict : 'wrong password', user)

@@ -6,7 +6,8 @@ import { deriveKeys, hmac, saltPassword, secretsEqual } from '../../../security/
 import type { PasswordCheckQueue } from './password-check-queue.ts'
 import { ScramCredentialStore } from './scram-credential-store.ts'
 
-export type PasswordVerdict = 'valid' | 'wrong password' | 'unknown user' | 'overloaded'
+/** The mechanism whose credential has the password, or why there is none. */
+export type PasswordVerdict = ScramMechanism | 'wrong password' | 'unknown user' | 'overloaded'
 
 export class ScramPasswordVerifier {
   readonly #stores: readonly ScramCredentialStore[]
@@ -31,19 +32,20 @@ export class ScramPasswordVerifier {
 
   async verify(user: string, password: string, address: string): Promise<PasswordVerdict> {
     const fingerprint = hmac(scramSha256, this.#fingerprintKey, `${user}\0${password}`)
-    if (this.#isVerified(user, fingerprint)) return 'valid'
-    return (await this.#queue.run(address, () => this.#check(user, password, fingerprint))) ?? 'overloaded'
+    const check = (): Promise<PasswordVerdict> => this.#check(user, password, fingerprint)
+    return this.#findVerified(user, fingerprint) ?? (await this.#queue.run(address, check)) ?? 'overloaded'
   }
 
-  #isVerified(user: string, fingerprint: Buffer): boolean {
-    return this.#stores.some((store) =>
+  #findVerified(user: string, fingerprint: Buffer): ScramMechanism | undefined {
+    return this.#stores.find((store) =>
       secretsEqual(fingerprint, this.#verified.get(store.get(user).storedKey) ?? ''),
-    )
+    )?.mechanism
   }
 
   async #check(user: string, password: string, fingerprint: Buffer): Promise<PasswordVerdict> {
     // After a restart, all connections of an application queue up with the same password.
-    if (this.#isVerified(user, fingerprint)) return 'valid'
+    const verified = this.#findVerified(user, fingerprint)
+    if (verified !== undefined) return verified
 
     let isKnown = false
     for (const store of this.#stores) {
@@ -55,7 +57,7 @@ export class ScramPasswordVerifier {
       const { storedKey, isDecoy } = store.get(user)
       if (secretsEqual(derived.storedKey, storedKey) && !isDecoy) {
         this.#verified.set(storedKey, fingerprint)
-        return 'valid'
+        return mechanism
       }
       isKnown ||= !isDecoy
 

@@ -90,7 +90,10 @@ export class ScramServer implements SaslServer {
         isDecoy ? `unknown user, or no ${this.#mechanism.name} credential` : 'wrong password',
         username,
       )
-    return success(username, this.#serverFinal(serverKey, authMessage))
+    return {
+      ...success(username, this.#serverFinal(serverKey, authMessage)),
+      credential: { kind: 'password', user: username, mechanism: this.#mechanism },
+    }
   }
 
   async #verifyToken(tokenId: string, authMessage: string, proof: Buffer): Promise<SaslStep> {
@@ -103,7 +106,7 @@ export class ScramServer implements SaslServer {
       return this.#fail('wrong HMAC of the delegation token', user)
     return {
       ...success(owner, this.#serverFinal(serverKey, authMessage), lifetimeMs),
-      usesDelegationToken: true,
+      credential: { kind: 'token', tokenId },
     }
   }
 
