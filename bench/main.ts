@@ -48,6 +48,11 @@ export const bench: Suite = {
       needs: 'Linux, Chromium',
       duration: MINUTES,
     },
+    delay: {
+      summary: 'How late a delayed record arrives, and the memory of a million that wait',
+      needs: 'Linux',
+      duration: UNDER_A_MINUTE,
+    },
     embedded: { summary: 'The start time and memory of startCluster', duration: MINUTES },
     'gateway-reads': {
       summary:

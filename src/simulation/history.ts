@@ -461,6 +461,8 @@ export interface TopicRules {
   readonly hasShortRetention: boolean
   /** Set for a short retention. */
   readonly retentionMs?: number
+  /** Set for a delayed topic. */
+  readonly delayMs?: number
   readonly isTiered?: boolean
 }
 

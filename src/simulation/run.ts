@@ -219,12 +219,17 @@ class SeedRun {
 
   #observedPartitions(): (final.TopicPartition & { readonly isCompacted: boolean })[] {
     return [
-      ...this.#partitions('plain', 'reassigned', 'short-retention', 'transactional', 'internal').map(
-        (place) => ({
-          ...place,
-          isCompacted: false,
-        }),
-      ),
+      ...this.#partitions(
+        'plain',
+        'reassigned',
+        'delayed',
+        'short-retention',
+        'transactional',
+        'internal',
+      ).map((place) => ({
+        ...place,
+        isCompacted: false,
+      })),
       ...this.#partitions('compacted', 'transactional-compacted').map((place) => ({
         ...place,
         isCompacted: true,
@@ -315,7 +320,7 @@ class SeedRun {
     const read = final.awaitConsumers(
       admin,
       this.#history,
-      this.#partitions('plain', 'reassigned', 'short-retention'),
+      this.#partitions('plain', 'reassigned', 'delayed', 'short-retention'),
     )
     if (!(await this.#awaitMilestone('consumers have caught up', read, READ_MS_MAX))) return false
     const { expectedRecords } = withoutForeignBatches(this.#history)
@@ -409,6 +414,7 @@ class SeedRun {
       disksMin: policy === 'plain' ? insyncMin : 0,
       hasShortRetention: policy === 'short-retention',
       ...('retention.ms' in configs && { retentionMs: Number(configs['retention.ms']) }),
+      ...(policy === 'delayed' && { delayMs: Number(configs['delivery.delay.ms']) }),
       isTiered,
     })
     const selected = { ...configs, 'min.insync.replicas': String(insyncMin) }
@@ -457,7 +463,7 @@ class SeedRun {
     const admin = this.#admin
     const history = this.#history
     const plain = this.#partitions('plain')
-    const logs = this.#partitions('plain', 'reassigned', 'short-retention')
+    const logs = this.#partitions('plain', 'reassigned', 'delayed', 'short-retention')
     const group = new CommittingGroup(admin, history, simulation.random.stream('look'), GROUP, TOPIC)
 
     const stopped = final.stopBalancer(admin)

@@ -33,6 +33,13 @@ export const mutations: readonly Mutation[] = [
     faults: ['absent node'],
   },
   {
+    name: 'a delayed record is due after half of its delay',
+    file: 'src/storage/log/log-state.ts',
+    from: 'endOffsetAt(nowMs - deliveryDelayMs)',
+    to: 'endOffsetAt(nowMs - deliveryDelayMs / 2)',
+    invariant: 'no delayed record is read early',
+  },
+  {
     name: 'acks=all does not wait for replication',
     file: 'src/broker/partitions/partition.ts',
     from: '    else if (this.#log.highWatermark >= ack.endOffset) ack.settle(0)',

@@ -174,7 +174,10 @@ class RecordCounter {
 
   async #fetchOffsets(partitions: readonly TopicPartition[], at: OffsetSpec): Promise<Map<string, number>> {
     return (
-      (await orUnknown(this.cluster, availableOffsets(this.#admin, partitions, at, BRIEFLY))) ?? new Map()
+      (await orUnknown(
+        this.cluster,
+        availableOffsets(this.#admin, partitions, at, { ...BRIEFLY, includeDelayed: true }),
+      )) ?? new Map()
     )
   }
 

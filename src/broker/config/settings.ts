@@ -167,6 +167,7 @@ export class Settings {
     const flushPolicy = configuredFlushPolicy(own, this.#layers)
     const policies = listValue(of('cleanup.policy'))
     const compression = textValue(of('compression.type')) ?? 'producer'
+    const deliveryDelayMs = numberValue(of('delivery.delay.ms'))
     return {
       segmentBytes: numberValue(of('segment.bytes')),
       segmentMs: numberValue(of('segment.ms')),
@@ -175,9 +176,10 @@ export class Settings {
       indexIntervalBytes: numberValue(of('index.interval.bytes')),
       deletes: policies.includes('delete'),
       compacts: policies.includes('compact'),
-      retentionMs: numberValue(of('retention.ms')),
+      retentionMs: retentionBeyond(deliveryDelayMs, numberValue(of('retention.ms'))),
       retentionBasis: textValue(of('retention.basis')) === 'timestamp' ? 'timestamp' : 'arrival',
       retentionBytes: numberValue(of('retention.bytes')),
+      deliveryDelayMs,
       deleteRetentionMs: numberValue(of('delete.retention.ms')),
       minCompactionLagMs: numberValue(of('min.compaction.lag.ms')),
       maxCompactionLagMs: numberValue(of('max.compaction.lag.ms')),
@@ -197,6 +199,11 @@ export class Settings {
       tiering: this.boolean('remote.log.storage.system.enable') ? tieringOf(of) : null,
     }
   }
+}
+
+/** The controller refuses a retention within the delay, but a node's config file can still set one. It then counts from the due time. */
+function retentionBeyond(delayMs: number, retentionMs: number): number {
+  return retentionMs >= 0 && retentionMs <= delayMs ? delayMs + retentionMs : retentionMs
 }
 
 function tieringOf(of: (name: string) => ResolvedConfig): TieringConfig | null {

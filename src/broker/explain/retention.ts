@@ -28,6 +28,8 @@ function explainPlan(
   if (isDue({})) return ['retention-due', `is due, and retention runs every ${durationText(checkIntervalMs)}`]
   if (isDue({ highWatermark }))
     return ['retention-uncommitted', `is due, but reaches past the high watermark ${input.highWatermark}`]
+  if (isDue({ dueOffset: Number.POSITIVE_INFINITY }))
+    return ['retention-delayed', 'stays, because delivery.delay.ms still holds back records']
   if (isDue({ highWatermark, isCorrupt: false }))
     return ['retention-corrupt', 'is due, but the log is corrupt']
   return null

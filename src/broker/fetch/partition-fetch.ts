@@ -1,7 +1,7 @@
 /**
  * Reads the partitions of one fetch in request order until the response is full.
  *
- * Consumers read up to the high watermark or the last stable offset, and followers up to the written offset. The first
+ * Consumers read up to the partition's readable offset, and followers up to the written offset. The first
  * batch is returned whole even if it exceeds the size limits (KIP-74). The callback runs synchronously if no read had
  * to wait. The result holds pooled buffers until `release`.
  */
@@ -62,6 +62,8 @@ export interface FetchParams {
   /** The size limit of the response, lowered to the memory available when the read begins. */
   maxBytes: number
   readonly readCommitted: boolean
+  /** A consumer also reads the records that are not due. */
+  readonly includesDelayed?: boolean
   readonly byTopicId: boolean
   readonly reader: FetchReader
   /** The connection can send records from their file. */
@@ -329,9 +331,16 @@ class FetchRead {
     return this.#params.reader.kind === 'replica' ? partition.log : partition.records
   }
 
-  #upperBoundOf({ log }: Partition): number {
-    if (this.#params.reader.kind === 'replica') return log.writtenOffset
-    return this.#params.readCommitted ? log.lastStableOffset : log.highWatermark
+  #upperBoundOf(partition: Partition): number {
+    const { reader, readCommitted, includesDelayed } = this.#params
+    if (reader.kind === 'replica') return partition.log.writtenOffset
+    return partition.readableOffset(readCommitted, includesDelayed)
+  }
+
+  /** For a consumer, a delayed partition ends at the due offset. So its lag leaves out the records that it cannot read yet. */
+  #highWatermark(partition: Partition): number {
+    const { reader, includesDelayed } = this.#params
+    return partition.readableOffset(false, reader.kind === 'replica' || includesDelayed)
   }
 
   /** Redirects a consumer to a closer replica, if there is one. */
@@ -348,8 +357,9 @@ class FetchRead {
    * A new leader sends its followers -1 until its high watermark covers what earlier leaders committed. Sluice's
    * followers derive `isHighWatermarkCurrent` from that, and Kafka's ignore the field.
    */
-  #lastStableOffset({ log, isHighWatermarkBehind }: Partition): number {
-    return this.#params.reader.kind === 'replica' && isHighWatermarkBehind ? -1 : log.lastStableOffset
+  #lastStableOffset({ log, isHighWatermarkBehind }: Partition, highWatermark: number): number {
+    if (this.#params.reader.kind === 'replica' && isHighWatermarkBehind) return -1
+    return Math.min(log.lastStableOffset, highWatermark)
   }
 
   #read(target: FetchTarget, partition: Partition, next: () => void): void {
@@ -460,7 +470,7 @@ class FetchRead {
       readonly isWithheld?: boolean
     },
   ): FetchedPartition {
-    const { log } = partition
+    const highWatermark = this.#highWatermark(partition)
     const { slice } = found
     if (slice !== undefined) this.#releases.push(() => slice.release())
     let aborted: readonly AbortedTransaction[] = []
@@ -473,8 +483,8 @@ class FetchRead {
       target,
       partition,
       errorCode: 0,
-      highWatermark: log.highWatermark,
-      lastStableOffset: this.#lastStableOffset(partition),
+      highWatermark,
+      lastStableOffset: this.#lastStableOffset(partition, highWatermark),
       logStartOffset: this.#sourceOf(partition).logStartOffset,
       abortedTransactions: this.#params.readCommitted ? aborted : null,
       records: slice?.region === undefined ? (slice?.buffers ?? []) : [slice.region],

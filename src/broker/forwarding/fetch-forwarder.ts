@@ -42,7 +42,7 @@ export const FORWARDED_FETCH_HOLD_MS = 1_000
 
 /** The consumer's fetch that is in flight. */
 export interface WaitingFetch {
-  readonly request: Pick<FetchRequest, 'minBytes' | 'maxWaitMs' | 'isolationLevel' | 'rackId'>
+  readonly request: Pick<FetchRequest, 'minBytes' | 'maxWaitMs' | 'isolationLevel' | 'rackId' | 'replicaId'>
   readonly startMs: number
   wake(): void
 }
@@ -299,7 +299,7 @@ export class FetchForwarder {
    * of about 0.8 MB, the next gets a limit of 0.2 MB. Without that estimate each leader would send 1 MB, and most would be dropped.
    */
   #sendReads(
-    { request: { isolationLevel, rackId } }: WaitingFetch,
+    { request: { isolationLevel, rackId, replicaId } }: WaitingFetch,
     targets: readonly FetchTarget[],
     space: ReadLimit,
     bytesPerOffset: number,
@@ -321,6 +321,7 @@ export class FetchForwarder {
     }
 
     const bounds = {
+      replicaId,
       isolationLevel,
       rackId,
       minBytes: 0,
@@ -344,7 +345,9 @@ export class FetchForwarder {
 
   #localLagOf({ topic, index, fetchOffset }: FetchTarget): number {
     const partition = this.#services.partitions.byName(topic, index)
-    return typeof partition === 'number' ? 0 : Math.max(0, partition.log.highWatermark - Number(fetchOffset))
+    return typeof partition === 'number'
+      ? 0
+      : Math.max(0, partition.readableOffset(false) - Number(fetchOffset))
   }
 
   /** `missingBytes` is 0 or less if the fetch has enough, and the polls are for the next one. */
@@ -354,6 +357,7 @@ export class FetchForwarder {
     const minBytes = Math.max(1, this.shareOf(missingBytes))
     const maxWaitMs = Math.max(request.maxWaitMs, POLL_WAIT_MS_MIN)
     const bounds = {
+      replicaId: request.replicaId,
       isolationLevel: request.isolationLevel,
       rackId: request.rackId,
       minBytes,

@@ -54,7 +54,10 @@ export interface LeaderFetchServices extends ChannelServices {
 
 /** A `minBytes` of 0 makes the request a read. */
 interface Bounds
-  extends Pick<FetchRequest, 'minBytes' | 'maxBytes' | 'maxWaitMs' | 'isolationLevel' | 'rackId'> {
+  extends Pick<
+    FetchRequest,
+    'minBytes' | 'maxBytes' | 'maxWaitMs' | 'isolationLevel' | 'rackId' | 'replicaId'
+  > {
   readonly atLeastOneBatch: boolean
   /** The memory that the consumer's fetch has reserved for the response. Without it, a read reserves its own. */
   readonly reservedBytes?: number | undefined

@@ -114,8 +114,8 @@ export class LocalBacklog {
     lateReadCounts.set(partitions, (lateReadCounts.get(partitions) ?? 0) + change)
   }
 
-  #endOffsetOf({ log }: Partition): number {
-    return this.#params.readCommitted ? log.lastStableOffset : log.highWatermark
+  #endOffsetOf(replica: Partition): number {
+    return replica.readableOffset(this.#params.readCommitted, this.#params.includesDelayed)
   }
 
   #respondsLikeLeader({ assigned, log }: Partition): boolean {

@@ -2,7 +2,7 @@
  * Fetch (1), versions 4–18, with sessions (KIP-227). Topics are named by id from version 13 (KIP-516).
  *
  * `FollowerFetch` serves followers. A consumer's fetch completes immediately if it has `min_bytes`, an error,
- * or no time to wait. Otherwise it is parked until a high watermark advances. Only bytes that the consumer
+ * or no time to wait. Otherwise it is parked until a high watermark advances or a delayed record is due. Only bytes that the consumer
  * may read count towards `min_bytes`. A response holds whole batches, and includes the first one whatever its
  * size (KIP-74). If there is no memory for that batch, the fetch waits for it as it would for records.
  *
@@ -13,6 +13,7 @@
 import { assert } from '../../common/assert.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import { INCLUDES_DELAYED } from '../../protocol/extensions/delayed-records.ts'
 import {
   allowedBytesTag,
   type ForwardedRead,
@@ -186,6 +187,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     this.#bounds = {
       maxBytes: this.#maxBytes,
       readCommitted: request.isolationLevel === READ_COMMITTED,
+      includesDelayed: request.replicaId === INCLUDES_DELAYED,
       byTopicId: call.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS,
       acceptsRegions:
         call.connection.sendsRegions &&
@@ -286,7 +288,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     const sizeBytesNow = partition.log.sizeBytes
     // With the usual `min_bytes`, any batch is enough, so compare high watermarks. The log size can hide a new batch if
     // retention or compaction removed as many bytes.
-    const isEnough = this.#minBytes <= BATCH_HEADER_BYTES && partition.log.highWatermark > highWatermark
+    const isEnough = this.#minBytes <= BATCH_HEADER_BYTES && this.#highWatermarkOf(partition) > highWatermark
     if (isEnough || sizeBytesNow < sizeBytes || leaderEpoch !== partition.leaderEpoch) {
       this.wake()
       return
@@ -296,6 +298,11 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     watched.sizeBytes = sizeBytesNow
     if (this.#missingBytes <= 0 || partition.replicaError(-1) !== 0) this.wake()
     else if (hadUnreadable) this.#scheduleRecheck()
+  }
+
+  /** As the response reports it. */
+  #highWatermarkOf(partition: Partition): number {
+    return partition.readableOffset(false, this.#bounds.includesDelayed)
   }
 
   /**
@@ -324,16 +331,17 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
       if (part.partition === null) continue
       if (typeof part.remote === 'object') void part.remote.retry?.then(() => this.wake())
       const { log } = part.partition
+      const { readCommitted, includesDelayed } = this.#bounds
+      const highWatermark = this.#highWatermarkOf(part.partition)
       this.#watched.set(part.partition, {
         sizeBytes: log.sizeBytes,
-        hadUnreadable:
-          (this.#bounds.readCommitted ? log.lastStableOffset : log.highWatermark) !== log.logEndOffset,
-        highWatermark: log.highWatermark,
+        hadUnreadable: part.partition.readableOffset(readCommitted, includesDelayed) !== log.logEndOffset,
+        highWatermark,
         leaderEpoch: part.partition.leaderEpoch,
         slot: part.partition.watchers.add(this),
       })
       // The high watermark may have advanced while another partition was being read from disk.
-      hasAdvanced ||= log.highWatermark !== part.highWatermark
+      hasAdvanced ||= highWatermark !== part.highWatermark
     }
 
     // Wake only after the loop: waking removes the watchers, and any added afterwards would leak.

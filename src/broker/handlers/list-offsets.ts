@@ -3,7 +3,7 @@
  * (-4), latest tiered (-5), earliest pending upload (-6), or the first record at or after a timestamp.
  *
  * Latest is the high watermark, the last stable offset for read_committed, and the log end offset for
- * replicas. A new leader whose high watermark may lag the previous leader's returns OFFSET_NOT_AVAILABLE. A
+ * replicas. For a consumer, a delayed partition ends before the records that are not due. A new leader whose high watermark may lag the previous leader's returns OFFSET_NOT_AVAILABLE. A
  * special timestamp that the request version lacks gets UNSUPPORTED_VERSION for its partition. A timestamp
  * later than every record returns offset -1.
  */
@@ -11,6 +11,7 @@
 import { CLUSTER_NAME } from '../../coordination/acls/acl.ts'
 import { repeatedPartitions } from '../../coordination/repeated-partitions.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import { dueOnlyTag, INCLUDES_DELAYED } from '../../protocol/extensions/delayed-records.ts'
 import {
   type ListOffsetsRequest,
   type ListOffsetsResponseInput,
@@ -42,6 +43,7 @@ const FIRST_VERSION_WITH_EPOCH = 4
 interface LookupOptions {
   readonly readCommitted: boolean
   readonly isReplica: boolean
+  readonly includesDelayed: boolean
 }
 
 /** First version that supports each special timestamp. */
@@ -133,17 +135,21 @@ function atUploadedEnd(requested: PartitionRequest, partition: Partition): Parti
   return { ...atOffset(requested, partition, state.endOffset - 1), leaderEpoch: state.leaderEpoch }
 }
 
-function upperOffsetFor({ log }: Partition, { isReplica, readCommitted }: LookupOptions): number {
-  if (isReplica) return log.logEndOffset
-  return readCommitted ? log.lastStableOffset : log.highWatermark
+function upperOffsetFor(
+  partition: Partition,
+  { isReplica, readCommitted, includesDelayed }: LookupOptions,
+): number {
+  if (!isReplica) return partition.readableOffset(readCommitted, includesDelayed)
+  const { logEndOffset } = partition.log
+  return includesDelayed ? logEndOffset : Math.min(logEndOffset, partition.dueOffset)
 }
 
 function respond(request: ListOffsetsRequest, call: Call<ListOffsetsResponseInput>): void {
-  const options: LookupOptions = {
-    readCommitted: request.isolationLevel === READ_COMMITTED,
-    // A group coordinator sends its id too, but needs the last stable offset.
-    isReplica: request.replicaId >= 0 && request.isolationLevel !== READ_COMMITTED,
-  }
+  const readCommitted = request.isolationLevel === READ_COMMITTED
+  // A group coordinator sends its id too, but needs the end that a consumer sees.
+  const isReplica = request.replicaId >= 0 && !readCommitted
+  const includesDelayed = isReplica ? dueOnlyTag.read(request) === 0 : request.replicaId === INCLUDES_DELAYED
+  const options: LookupOptions = { readCommitted, isReplica, includesDelayed }
   let pending = 1
   const topics = request.topics.map((topic) => ({
     name: topic.name,

@@ -4,8 +4,10 @@
  * The lag is the distance to the end of the leader's log, which is requested for each scrape. If the leader does not
  * respond, the lag is omitted: a stale end offset would hide a backlog.
  */
+
 import { type GroupsState, isOfDeletedTopic } from '../../coordination/groups/state.ts'
 import { type MetadataImage, topicByName } from '../../coordination/metadata/image/image.ts'
+import { dueOnlyTag } from '../../protocol/extensions/delayed-records.ts'
 import { listOffsets } from '../../protocol/messages/list-offsets.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
@@ -75,7 +77,7 @@ function* readLocalEnds(
     for (const index of indexes.keys()) {
       const partition = partitions.byName(topic, index)
       if (typeof partition !== 'number' && partition.isLeader)
-        put(ends, topic, index, partition.log.logEndOffset)
+        put(ends, topic, index, Math.min(partition.log.logEndOffset, partition.dueOffset))
     }
     yield
   }
@@ -95,7 +97,7 @@ async function requestEnds(
     })),
   }))
   // As a replica, the broker needs only the CLUSTER_ACTION that it has anyway.
-  const request = { replicaId: nodeId, topics }
+  const request = { replicaId: nodeId, topics, ...dueOnlyTag.write(1) }
   const response = await requestToBroker(leader, listOffsets, request, limits.lagRequestTimeoutMs).catch(
     () => null,
   )

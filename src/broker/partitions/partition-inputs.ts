@@ -1,4 +1,5 @@
 /** What a partition receives from the registry that creates it and from its followers, and what it shows to its own parts. */
+
 import type { Hosts } from '../../common/hosts.ts'
 import type { Impairments } from '../../coordination/health/impairments.ts'
 import type { LeaderPartition, LeaderSettings } from '../../coordination/replication/partition-leader.ts'
@@ -7,6 +8,7 @@ import type { Clock } from '../../runtime/clock.ts'
 import type { Log } from '../../runtime/log.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type { Candidacy } from './candidacy.ts'
+import type { DueClock } from './due-timer.ts'
 import type { SyncedEpochStore } from './epoch-sync.ts'
 import type { PartitionController } from './partition-controller.ts'
 import type { RemoteRecords, TieredLog } from './tiered-log.ts'
@@ -20,6 +22,7 @@ export interface PartitionOptions<Self> {
   readonly brokerEpochs: ReadonlyMap<number, bigint>
   readonly controller: PartitionController
   readonly nowMs: number
+  readonly dueClock: DueClock
   /** Set for a log that existed before this process. */
   readonly candidacy?: Candidacy | null
   readonly syncedEpochs?: SyncedEpochStore

@@ -32,6 +32,7 @@ import type { LogConfig } from '../../storage/log/log-config.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import { AppendOrder } from './append-order.ts'
 import { Candidacy, type LogLoss } from './candidacy.ts'
+import type { DueClock } from './due-timer.ts'
 import type { SyncedEpochStore } from './epoch-sync.ts'
 import { LeaderReplication } from './leader-replication.ts'
 import { readLogSummary } from './legacy-log-summary.ts'
@@ -105,6 +106,7 @@ export class PartitionRegistry {
   readonly #store: LogStore
   readonly #settings: PartitionSettings
   readonly #clock: Clock
+  readonly #dueClock: DueClock
   readonly #events: Log
   readonly replication: LeaderReplication
   readonly #nodeId: number
@@ -136,7 +138,9 @@ export class PartitionRegistry {
     metrics: MetricsRegistry,
     replication: PartitionReplication = { controller: noController, following: noFollowing },
     events: Log = silentLog,
+    dueClock: DueClock = clock,
   ) {
+    this.#dueClock = dueClock
     this.#events = events
     this.#cluster = replication
     this.replication = new LeaderReplication(nodeId, clock, metrics)
@@ -420,6 +424,7 @@ export class PartitionRegistry {
       brokerEpochs: this.#brokerEpochs,
       controller: this.#cluster.controller,
       nowMs: this.#clock.monotonicMs(),
+      dueClock: this.#dueClock,
       candidacy: existed
         ? new Candidacy(this.#nodeId, this.#store.lossOf(log), this.#events, forgetLoss)
         : null,

@@ -4,10 +4,11 @@
  * The partition notifies them synchronously, and they must not throw. `P` is the partition's type.
  */
 import { SlotSet } from '../../common/collections/slot-set.ts'
+import type { DueTimer } from './due-timer.ts'
 
 /** A delayed consumer fetch. */
 export interface PartitionWatcher<P> {
-  /** The high watermark, the log start offset or the leader changed. */
+  /** The high watermark, the log start offset or the leader changed, or records may have become due. */
   onAdvanced(partition: P): void
 }
 
@@ -36,6 +37,8 @@ export class PartitionWatchers<P> {
   readonly #partition: P
   readonly #consumers = new SlotSet<PartitionWatcher<P>>()
   readonly #replicas = new Set<ReplicaWatcher<P>>()
+  /** Null unless the topic is delayed. It is scheduled only while consumers wait. */
+  #dueTimer: DueTimer | null = null
 
   constructor(partition: P) {
     this.#partition = partition
@@ -43,7 +46,16 @@ export class PartitionWatchers<P> {
 
   /** Returns the slot to pass to `remove`. */
   add(watcher: PartitionWatcher<P>): number {
+    this.#dueTimer?.schedule()
     return this.#consumers.add(watcher)
+  }
+
+  /** Call when the delay may have changed, with null if there is none. */
+  setDueTimer(timer: DueTimer | null): void {
+    if (timer === null && this.#dueTimer === null) return
+    this.#dueTimer?.cancel()
+    this.#dueTimer = timer
+    this.notifyConsumers()
   }
 
   remove(slot: number): void {
@@ -64,7 +76,13 @@ export class PartitionWatchers<P> {
 
   notifyAdvanced(): void {
     if (this.#replicas.size > 0) for (const watcher of this.#replicas) watcher.onOffsetsMoved(this.#partition)
-    if (this.#consumers.count > 0) for (const watcher of this.#consumers) watcher.onAdvanced(this.#partition)
+    this.notifyConsumers()
+  }
+
+  notifyConsumers(): void {
+    if (this.#consumers.count === 0) return
+    this.#dueTimer?.schedule()
+    for (const watcher of this.#consumers) watcher.onAdvanced(this.#partition)
   }
 
   /** Iterates over a copy, because a watcher may remove and add itself. */

@@ -36,6 +36,7 @@ import {
 import type { LogListener } from '../../storage/log/log-listener.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import { ControllerRequests } from './controller-requests.ts'
+import { type DueClock, DueTimer } from './due-timer.ts'
 import { EpochSync, noSyncedEpochs } from './epoch-sync.ts'
 import { FollowerLog } from './follower-log.ts'
 import { LeaderReadiness } from './leader-readiness.ts'
@@ -87,6 +88,7 @@ export class Partition implements LogListener {
   readonly #hosts: PartitionOptions<Partition>['hosts']
   #isRemoved = false
   readonly #nodeId: number
+  readonly #dueClock: DueClock
   readonly #requests: ControllerRequests
   #leader: PartitionLeader | null = null
   #isTruncating = false
@@ -104,6 +106,7 @@ export class Partition implements LogListener {
     this.index = log.partition
     this.#log = log
     this.#nodeId = options.nodeId
+    this.#dueClock = options.dueClock
     const id = { topic: this.topic, topicId: this.topicId, partition: this.index }
     this.#requests = new ControllerRequests(options.controller, id, () =>
       this.#receive({ type: 'isr-rejected' }),
@@ -126,6 +129,7 @@ export class Partition implements LogListener {
     this.records = new TieredLog(this, () => options.tier?.remote() ?? null)
     this.records.follow(options.tier?.state ?? null)
     log.setListener(this)
+    this.#followDelay()
     this.#maybeBecomeLeader(options.nowMs)
     if (this.#leader === null) this.#persistAll()
   }
@@ -196,6 +200,21 @@ export class Partition implements LogListener {
    */
   get isHighWatermarkBehind(): boolean {
     return this.#leader !== null && this.#leader.epochStartOffset > this.#log.highWatermark
+  }
+
+  /** The first offset that `delivery.delay.ms` still holds back, or infinity without a delay. */
+  get dueOffset(): number {
+    const log = this.#log
+    if (log.config.deliveryDelayMs === 0) return Number.POSITIVE_INFINITY
+    return Math.max(this.records.logStartOffset, log.dueOffset(this.#dueClock.wallMs()))
+  }
+
+  /** Where the partition ends for a consumer: at the high watermark or the last stable offset, and before what is not due. */
+  readableOffset(readCommitted: boolean, includesDelayed = false): number {
+    const offset = readCommitted ? this.#log.lastStableOffset : this.#log.highWatermark
+    return includesDelayed || this.#log.config.deliveryDelayMs === 0
+      ? offset
+      : Math.min(offset, this.dueOffset)
   }
 
   /** The error for a request that only the leader may serve, or 0. */
@@ -293,6 +312,15 @@ export class Partition implements LogListener {
     this.#receive({ type: 'settings-changed', settings })
     // Records written under relaxed flushing counted as persisted without a sync.
     this.#persistAll()
+    this.#followDelay()
+  }
+
+  #followDelay(): void {
+    const { watchers } = this
+    const isDelayed = this.#log.config.deliveryDelayMs > 0
+    watchers.setDueTimer(
+      isDelayed ? new DueTimer(this, this.#dueClock, () => watchers.notifyConsumers()) : null,
+    )
   }
 
   /** Only active brokers may join the ISR. */
@@ -417,6 +445,7 @@ export class Partition implements LogListener {
     this.#leader = null
     this.#follower = null
     this.#failAll(code)
+    this.watchers.setDueTimer(null)
     this.watchers.notifyChanged()
   }
 

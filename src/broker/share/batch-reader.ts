@@ -3,7 +3,6 @@ import { shareLimits } from '../../coordination/share/limits.ts'
 import type { Acquisition } from '../../coordination/share/partition/acquisition.ts'
 import type { AcquiredRange } from '../../coordination/share/partition/share-partition.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type {
   OversizedBatchGate,
   PendingRead,
@@ -15,7 +14,7 @@ import type { Partition } from '../partitions/partition.ts'
 import type { TieredLog } from '../partitions/tiered-log.ts'
 import { Chunk, type ChunkBatch, type ReadAheadCache } from './read-ahead.ts'
 
-type ReadPartition = Pick<Partition, 'log' | 'records'>
+type ReadPartition = Pick<Partition, 'records' | 'readableOffset'>
 
 /** Records that are acquired but not yet sent, and the batches that contain them. */
 export class Reservation {
@@ -69,10 +68,6 @@ export function readLog(
   )
 }
 
-export function readableEndOffset(log: PartitionLog, readsCommitted: boolean): number {
-  return readsCommitted ? log.lastStableOffset : log.highWatermark
-}
-
 /** Returns false if the response has no room for the next batch. */
 function offerBatches(chunk: Chunk, offset: number, bounds: ReadBounds, into: Reservation): boolean {
   const { acquisition, buffers } = into
@@ -114,7 +109,7 @@ export class BatchReader {
     const { acquisition } = into
     for (let reads = 0; reads < shareLimits.readsPerAttemptMax && !this.#isClosed; reads++) {
       const next = acquisition.nextRead()
-      if (next === null || next.offset >= readableEndOffset(partition.log, readsCommitted)) return
+      if (next === null || next.offset >= partition.readableOffset(readsCommitted)) return
       const spaceBytes = bounds.sizeBytesMax - into.sizeBytes
       const wantedBytes = Math.min(spaceBytes, next.count * this.#bytesPerOffset)
       const gate = bounds.isFirst && into.sizeBytes === 0 ? bounds.gate : gateOfSpace(spaceBytes)
@@ -155,7 +150,7 @@ export class BatchReader {
 
   /** Returns an error code, or 0 if there is nothing to read. */
   async #readChunk(
-    { log, records }: ReadPartition,
+    partition: ReadPartition,
     offset: number,
     wantedBytes: number,
     readsCommitted: boolean,
@@ -166,9 +161,10 @@ export class BatchReader {
     const isBehind = kept?.readsCommitted === readsCommitted && offset < kept.fromOffset
     if (!isBehind) this.#cache.delete(this)
     const readsAhead = !isBehind && this.#cache.makeRoom()
+    const { records } = partition
     const slice = await readLog(records, offset, {
       sizeBytesMax: Math.max(Math.ceil(wantedBytes), readsAhead ? shareLimits.readAheadBytes : 0),
-      upperBoundOffset: readableEndOffset(log, readsCommitted),
+      upperBoundOffset: partition.readableOffset(readsCommitted),
       gate,
     })
     if (!slice.ok) return slice.errorCode

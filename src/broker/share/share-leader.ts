@@ -22,7 +22,7 @@ import type { World } from '../../runtime/world.ts'
 import type { SharePersister } from '../coordinators/share/persister.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionWatcher } from '../partitions/partition-watchers.ts'
-import { BatchReader, type ReadBounds, Reservation, readableEndOffset } from './batch-reader.ts'
+import { BatchReader, type ReadBounds, Reservation } from './batch-reader.ts'
 import type { DeadLetterWriter } from './dead-letter-writer.ts'
 import type { ReadAheadCache } from './read-ahead.ts'
 import type { ShareMetrics } from './share-metrics.ts'
@@ -101,7 +101,7 @@ export class ShareLeader implements PartitionWatcher<Partition> {
     const configs = this.#configs
     const offset = state.nextAvailableOffset()
     if (offset >= state.endOffset && state.freeLocks(configs) <= 0) return 0
-    return Math.max(0, readableEndOffset(this.partition.log, configs.readsCommitted) - offset)
+    return Math.max(0, this.partition.readableOffset(configs.readsCommitted) - offset)
   }
 
   /** A session begins to use this leader. */
@@ -303,14 +303,14 @@ async function initialStartOffset(
   reset: ShareOffsetReset,
   nowMs: number,
 ): Promise<number | null> {
-  const { log, records } = partition
+  const { records } = partition
   if (reset.kind === 'earliest') return records.logStartOffset
   if (partition.isHighWatermarkBehind) return null
-  const { highWatermark } = log
-  if (reset.kind !== 'by-duration') return highWatermark
+  const endOffset = partition.readableOffset(false)
+  if (reset.kind !== 'by-duration') return endOffset
   return new Promise((resolve) =>
     records.offsetForTimestamp(Math.max(0, nowMs - reset.durationMs), (found, error) =>
-      resolve(error === null ? Math.min(found?.offset ?? highWatermark, highWatermark) : null),
+      resolve(error === null ? Math.min(found?.offset ?? endOffset, endOffset) : null),
     ),
   )
 }

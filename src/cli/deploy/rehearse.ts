@@ -70,7 +70,9 @@ async function fetchSource(cluster: Cluster): Promise<Source> {
     partitions.map(({ partitionIndex }) => ({ topic: name ?? '', partition: partitionIndex })),
   )
   const ends = new Map<string, number[]>()
-  for (const { topic, partition, offset } of await listOffsets(cluster, partitions, 'latest')) {
+  for (const { topic, partition, offset } of await listOffsets(cluster, partitions, 'latest', {
+    includeDelayed: true,
+  })) {
     const own = ends.get(topic) ?? []
     own[partition] = offset
     ends.set(topic, own)

@@ -41,7 +41,7 @@ interface Outcome {
 async function fetchPassedEnds(cluster: Cluster, group: Group): Promise<PartitionOffset[]> {
   const positions = await listPositions(cluster, group)
   const committed = new Map(positions.map((one) => [partitionName(one), one.offset ?? 0]))
-  const ends = await listOffsets(cluster, positions, 'latest')
+  const ends = await listOffsets(cluster, positions, 'latest', { includeDelayed: true })
   return ends.filter((end) => (committed.get(partitionName(end)) ?? 0) > end.offset)
 }
 

@@ -63,7 +63,8 @@ async function fetchOffsets(
   if (leaderId < 0) return NO_OFFSETS
   try {
     const startOffset = await lookUpOffset(cluster, topic, partitionIndex, EARLIEST)
-    return { startOffset, endOffset: await lookUpOffset(cluster, topic, partitionIndex, LATEST) }
+    const endOffset = await lookUpOffset(cluster, topic, partitionIndex, LATEST, false, true)
+    return { startOffset, endOffset }
   } catch (error) {
     if (error instanceof ClientError && error.retriable) return null
     throw error

@@ -138,7 +138,11 @@ export class Admin extends GroupAdmin {
     at: offsets.OffsetSpec,
     options: offsets.ListOffsetsOptions = {},
   ): Promise<offsets.ListedOffset[]> {
-    const rules = { ...BATCH, isolation: rule.oneOf('read_committed', 'read_uncommitted') }
+    const rules = {
+      ...BATCH,
+      isolation: rule.oneOf('read_committed', 'read_uncommitted'),
+      includeDelayed: rule.boolean,
+    }
     return this.#runner.call('listOffsets', options, rules, async (cluster, options) => {
       checkValue(
         'the position',

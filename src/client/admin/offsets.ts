@@ -1,7 +1,9 @@
 /** Admin operations on the offsets of partitions: look them up, and delete the records before them. */
+
 import { deleteRecords as deleteRecordsApi } from '../../protocol/messages/delete-records.ts'
 import { listOffsets as listOffsetsApi } from '../../protocol/messages/list-offsets.ts'
 import type { Cluster } from '../cluster.ts'
+import { replicaIdFor } from '../delayed-records.ts'
 import type { PartitionOffset, TopicPartition } from '../types.ts'
 import {
   type BatchOptions,
@@ -24,6 +26,8 @@ export type OffsetSpec = keyof typeof SPECIAL_TIMESTAMPS | number
 export interface ListOffsetsOptions extends BatchOptions {
   /** With `read_committed`, `latest` is the last stable offset. Default: `read_uncommitted`, the high watermark. */
   readonly isolation?: 'read_committed' | 'read_uncommitted' | undefined
+  /** Also counts the records that `delivery.delay.ms` still holds back. Default: false, as a consumer sees the topic. */
+  readonly includeDelayed?: boolean | undefined
 }
 
 export interface ListedOffset extends TopicPartition {
@@ -40,7 +44,7 @@ export function listOffsets(
 ): Promise<ListedOffset[]> {
   const lookUp = async (leader: number | null, items: readonly TopicPartition[], timestamp: bigint) => {
     const { topics } = await cluster.request(leader, listOffsetsApi, {
-      replicaId: -1,
+      replicaId: options.includeDelayed ? replicaIdFor(await cluster.connection(leader), true) : -1,
       isolationLevel: options.isolation === 'read_committed' ? 1 : 0,
       topics: nestByTopic(items, ({ partition }) => ({ partitionIndex: partition, timestamp })),
       timeoutMs: TIMEOUT_MS,

@@ -1,10 +1,12 @@
 /** The fetch loop for one broker, with one request in flight on its own connection. It also looks up start offsets. */
+
 import { bestEffort } from '../../common/errors.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type FetchRequestInput, fetch } from '../../protocol/messages/fetch.ts'
 import { listOffsets } from '../../protocol/messages/list-offsets.ts'
 import { brokerError, ClientError } from '../client-error.ts'
 import type { Lane } from '../cluster.ts'
+import { replicaIdFor } from '../delayed-records.ts'
 import { Condition } from '../group/condition.ts'
 import { byTopic } from '../group/partitions.ts'
 import type { ConsumerContext } from './consumer-context.ts'
@@ -15,6 +17,8 @@ import type { PartitionUpdates } from './partition-updates.ts'
 
 /** The last version that names topics, for brokers whose metadata has no topic ids. */
 const VERSION_BY_NAME = 12
+/** The last version with a top-level replica id. */
+const VERSION_WITH_REPLICA_ID = 14
 /** The first version with the epoch of the last fetched record. A shared address offers only earlier ones. */
 const FETCHED_EPOCH_VERSION = 12
 const RESPONSE_MARGIN_MS = 10_000
@@ -140,13 +144,14 @@ export class BrokerFetcher {
         timestamp: timestampOf(state),
       })),
     }))
+    const connection = await this.#lane.connection(this.#nodeId)
     const body = {
-      replicaId: -1,
+      replicaId: replicaIdFor(connection, this.#context.config.includeDelayed),
       isolationLevel: this.#isolationLevel,
       topics,
       timeoutMs: RESPONSE_MARGIN_MS,
     }
-    const response = await (await this.#lane.connection(this.#nodeId)).request(listOffsets, body)
+    const response = await connection.request(listOffsets, body)
     for (const { name, partitions } of response.topics)
       for (const part of partitions) {
         const key = `${name}-${part.partitionIndex}`
@@ -188,8 +193,10 @@ export class BrokerFetcher {
     publish?.('consumer:fetch-start', () => ({ nodeId }))
     const connection = await this.#lane.connection(nodeId)
     const hasEpochs = connection.versionOf(fetch, FETCHED_EPOCH_VERSION) === FETCHED_EPOCH_VERSION
-    const request = connection.request(fetch, hasEpochs ? body : withoutFetchedEpochs(body), {
-      versionMax,
+    const replicaId = replicaIdFor(connection, this.#context.config.includeDelayed)
+    const sent = { ...(hasEpochs ? body : withoutFetchedEpochs(body)), replicaId }
+    const request = connection.request(fetch, sent, {
+      versionMax: replicaId === -1 ? versionMax : Math.min(versionMax, VERSION_WITH_REPLICA_ID),
       timeoutMs: waitMs + RESPONSE_MARGIN_MS,
     })
     const response = await (versions === null ? request : this.#unlessOutdated(request, versions))

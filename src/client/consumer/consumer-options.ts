@@ -30,6 +30,8 @@ export interface ConsumerOptions<Key = Buffer, Value = Buffer> {
   readonly serverAssignor?: string | undefined
   /** Makes the member static: it keeps its partitions over a restart within the session timeout. */
   readonly instanceId?: string | undefined
+  /** Does not wait for a topic's `delivery.delay.ms`, as for copying it. Default: false. */
+  readonly includeDelayed?: boolean | undefined
   /** Fetches from a replica in this rack, if the broker has a `replica.selector.class`. */
   readonly rack?: string | undefined
   /** Commits finished records on a timer, before a revocation and on `close`. Default: true in a group. */
@@ -121,6 +123,7 @@ export const CONSUMER_RULES: OptionRules<ConsumerOptions<unknown, unknown>> = {
   ),
   serverAssignor: rule.text,
   instanceId: rule.text,
+  includeDelayed: rule.boolean,
   rack: rule.text,
   autoCommit: rule.boolean,
   autoCommitIntervalMs: rule.integer(1),

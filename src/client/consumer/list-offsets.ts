@@ -1,7 +1,9 @@
 /** Looks up a single offset. */
+
 import { listOffsets } from '../../protocol/messages/list-offsets.ts'
 import { brokerError, ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
+import { replicaIdFor } from '../delayed-records.ts'
 
 /** Special timestamps of ListOffsets. */
 export const LATEST = -1n
@@ -17,11 +19,12 @@ export async function lookUpOffset(
   partition: number,
   timestamp: bigint,
   readCommitted = false,
+  includeDelayed = false,
 ): Promise<number> {
   return cluster.retrying(() =>
     cluster.atLeader(topic, partition, async (leader) => {
       const response = await cluster.request(leader, listOffsets, {
-        replicaId: -1,
+        replicaId: includeDelayed ? replicaIdFor(await cluster.connection(leader), true) : -1,
         isolationLevel: readCommitted ? 1 : 0,
         topics: [{ name: topic, partitions: [{ partitionIndex: partition, timestamp }] }],
       })

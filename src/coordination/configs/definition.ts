@@ -161,12 +161,15 @@ const schemaConfigs = {
   'confluent.value.subject.name.strategy': subjectNameStrategy,
 }
 
-/** Kafka does not have it, so it is hidden unless set. */
-const retentionBasis = { type: 'STRING', default: 'arrival', valid: '[arrival, timestamp]', internal: true }
+/** Kafka does not have them, so they are hidden unless set. */
+const ownTopicConfigs = {
+  'delivery.delay.ms': { type: 'LONG', default: '0', valid: '[0,...,31536000000]', internal: true },
+  'retention.basis': { type: 'STRING', default: 'arrival', valid: '[arrival, timestamp]', internal: true },
+}
 
 /** Kafka 4.3's are in alphabetical order. */
 export const topicDefinitions = definitionsOf(
-  { ...topicJson.configs, ...deadLetterConfigs.topic, ...schemaConfigs, 'retention.basis': retentionBasis },
+  { ...topicJson.configs, ...deadLetterConfigs.topic, ...schemaConfigs, ...ownTopicConfigs },
   false,
 )
 

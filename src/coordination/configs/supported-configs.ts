@@ -218,6 +218,7 @@ export const supportedTopicConfigs: Readonly<Record<string, string>> = {
   'confluent.value.subject.name.strategy': 'How the subject of a value is named.',
   'delete.retention.ms': 'Time that compaction keeps tombstones.',
   'errors.deadletterqueue.group.enable': 'Lets share groups use this topic for dead letters.',
+  'delivery.delay.ms': 'How long after its arrival consumers get a record.',
   'file.delete.delay.ms': 'Delay before the files of a deleted segment are removed.',
   'flush.messages':
     'Records between syncs; setting it above 1 gives up the sync before each acknowledgement.',

@@ -17,6 +17,8 @@ export const REASSIGNMENT_SCRUB_LEVEL = 4
 export const REASSIGNMENT_THROTTLE_LEVEL = 5
 /** The level from which a broker redeems the start tickets of kafkajs consumers. */
 export const START_TICKETS_LEVEL = 6
+/** The level from which a broker obeys `delivery.delay.ms`. */
+export const DELIVERY_DELAY_LEVEL = 6
 
 /**
  * Brokers after Sluice 0.1.0 add this range to their registration. It is never finalized. Kafka and Sluice

@@ -153,6 +153,7 @@ export type RetentionCause =
   | 'retention-due'
   | 'retention-uncommitted'
   | 'retention-corrupt'
+  | 'retention-delayed'
   | 'retention-future-timestamp'
   | 'retention-active-segment'
   | 'retention-not-expired'

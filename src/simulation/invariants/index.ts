@@ -3,6 +3,7 @@
 import { delayedCommitsOnlyRepeat } from '../delayed-commits.ts'
 import type { History } from '../history.ts'
 import { corruptionInvariants } from './corruption.ts'
+import { noEarlyDelivery } from './delayed-delivery.ts'
 import {
   atLeastOnceDelivery,
   committedOffsetsDurable,
@@ -91,6 +92,7 @@ export const invariants: Invariants = {
   'acks to kafkajs are true': legacyAcksAreTrue,
   'kafkajs producers survive faults': legacyProducersSurvive,
   'reads are monotonic and skip nothing': monotonicReads,
+  'no delayed record is read early': noEarlyDelivery,
   'no dirty reads': noDirtyReads,
   'high watermarks are monotonic': monotonicHighWatermark,
   'timestamp lookups match the log': timestampLookupsMatch,

@@ -2,12 +2,13 @@
 import type { SeededRandom } from '../../runtime/seeded-random.ts'
 
 /**
- * A `plain` topic keeps every record. A `reassigned` one does too, while its replicas move between nodes. The
- * brokers create the `internal` ones.
+ * A `plain` topic keeps every record. A `reassigned` one does too, while its replicas move between nodes, and so does a
+ * `delayed` one. The brokers create the `internal` ones.
  */
 export type TopicPolicy =
   | 'plain'
   | 'reassigned'
+  | 'delayed'
   | 'short-retention'
   | 'compacted'
   | 'transactional'
@@ -52,6 +53,16 @@ const OTHERS: readonly SimulatedTopic[] = [
   },
   { name: 'latest', policy: 'compacted', partitions: 1, configs: COMPACTION },
 ]
+
+const DELAYED_SHARE = 0.2
+/** Records wait through a leader change, or through a restart of their node. */
+const DELAY_MS = ['700', '4000'] as const
+const DELAYED: SimulatedTopic = { name: 'later', policy: 'delayed', partitions: 1, configs: {} }
+
+function delayedTopicsOf(random: SeededRandom): SimulatedTopic[] {
+  if (!random.chance(DELAYED_SHARE)) return []
+  return [{ ...DELAYED, configs: { 'segment.ms': '1500', 'delivery.delay.ms': random.pick(DELAY_MS) } }]
+}
 
 /** Transactions write to the ledger and the balances. The pipeline copies the ledger to the outputs. */
 export const LEDGER = 'ledger'
@@ -102,14 +113,15 @@ export function topicsOf(random: SeededRandom): readonly SimulatedTopic[] {
   const transactional = random.stream('transactions').chance(TRANSACTIONS_SHARE) ? TRANSACTIONAL_TOPICS : []
   const kafkajs = random.stream('kafkajs').chance(ON_SHARE) ? [KAFKAJS, KAFKAJS_LEDGER] : []
   const internal = transactional.length + kafkajs.length > 0 ? [TRANSACTION_STATE] : []
-  return [PLAIN, ...others, ...transactional, ...kafkajs, ...internal].map((topic) =>
+  const delayed = delayedTopicsOf(random.stream('delayed'))
+  return [PLAIN, ...others, ...delayed, ...transactional, ...kafkajs, ...internal].map((topic) =>
     topic.policy === 'short-retention' ? { ...topic, configs: { ...topic.configs, ...retention } } : topic,
   )
 }
 
 /** Undefined for the topics that workloads and brokers create. */
 export function policyOf(topic: string): TopicPolicy | undefined {
-  return [PLAIN, ...OTHERS, ...TRANSACTIONAL_TOPICS, KAFKAJS, KAFKAJS_LEDGER].find(
+  return [PLAIN, ...OTHERS, DELAYED, ...TRANSACTIONAL_TOPICS, KAFKAJS, KAFKAJS_LEDGER].find(
     ({ name }) => name === topic,
   )?.policy
 }

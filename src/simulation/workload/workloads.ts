@@ -118,8 +118,7 @@ class WorkloadFactory {
     )
   }
 
-  /** A consumer and a ListOffsets poller. */
-  readers({ name, partitions, policy }: SimulatedTopic): readonly Workload[] {
+  reader({ name, partitions, policy }: SimulatedTopic): Workload {
     const offsetReset = policy === 'short-retention' ? 'earliest' : 'none'
     const reader = new TailConsumer(this.#client(`reader of ${name}`, 'enough'), this.#history, {
       name: `reader of ${name}`,
@@ -127,6 +126,13 @@ class WorkloadFactory {
       partitions,
       offsetReset,
     })
+    return named('consumer', reader)
+  }
+
+  /** A consumer and a ListOffsets poller. */
+  readers(topic: SimulatedTopic): readonly Workload[] {
+    const { name, partitions } = topic
+    const reader = this.reader(topic)
     const ends = `ends of ${name}`
     const poller = new OffsetPoller(
       this.#client(ends, 'none'),
@@ -135,7 +141,7 @@ class WorkloadFactory {
       name,
       partitions,
     )
-    return [named('consumer', reader), named('ListOffsets poller', poller)]
+    return [reader, named('ListOffsets poller', poller)]
   }
 
   /** One consumer after another reads the topic from its start for a while. */
@@ -314,6 +320,9 @@ function workloadsOn(topic: SimulatedTopic, loads: WorkloadFactory): readonly Wo
         ...loads.readers(topic),
         loads.reassigner(name),
       ]
+    case 'delayed':
+      // The end that ListOffsets reports can fall after a leader change, so no poller checks it.
+      return [loads.writer('wd', { topic: name, partition: 0, ...RETRYING }), loads.reader(topic)]
     case 'short-retention':
       return [
         loads.writer('wn', { topic: name, partition: 0, ...RETRYING }),

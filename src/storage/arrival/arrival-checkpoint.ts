@@ -20,6 +20,8 @@ export const ARRIVAL_FILE = 'arrival-time-checkpoint'
 
 /** Marks are saved when they are this old. That is at once for those that a new replica inherits. */
 const UNSAVED_MS_MAX = 300_000
+/** A delayed record whose mark is lost waits for its whole delay again. */
+const DELAYED_UNSAVED_MS_MAX = 1_000
 
 const TRAILER: Trailer = { before: 'crc32c ', after: '\n' }
 /** The format version, a line with the end offset, time and leader epoch of each mark, and the checksum. */
@@ -77,8 +79,11 @@ function dateByFiles({ arrivals, segments, logEndOffset }: LogState, wasClean: b
 }
 
 /** Dates the records without a known arrival. Loading does not, because the node's clock is not yet judged then. */
-export function dateUnknownArrivals({ arrivals, segments, logEndOffset, environment }: LogState): void {
-  if (arrivals.endOffset < logEndOffset && segments.first.baseOffset < logEndOffset)
+export function dateUnknownArrivals(state: LogState): void {
+  const { arrivals, segments, logEndOffset, environment, config } = state
+  // The delayed records of an empty log may be in tiered storage, and are never due without a mark.
+  const hasRecords = segments.first.baseOffset < logEndOffset || config.deliveryDelayMs > 0
+  if (arrivals.endOffset < logEndOffset && hasRecords)
     arrivals.add(logEndOffset, environment.clock.wallMs(), true)
 }
 
@@ -89,10 +94,9 @@ export function hasUnsavedArrivals({ arrivals }: LogState): boolean {
 /** A log without the file gets it at once, so that a crash does not leave it to the times of its segment files. */
 export function areArrivalsDue(state: LogState): boolean {
   if (!hasUnsavedArrivals(state)) return false
-  return (
-    !state.hasArrivalFile ||
-    state.environment.clock.wallMs() - state.arrivals.unsavedSinceMs >= UNSAVED_MS_MAX
-  )
+  const unsavedMs = state.environment.clock.wallMs() - state.arrivals.unsavedSinceMs
+  const unsavedMsMax = state.config.deliveryDelayMs > 0 ? DELAYED_UNSAVED_MS_MAX : UNSAVED_MS_MAX
+  return !state.hasArrivalFile || unsavedMs >= unsavedMsMax
 }
 
 export function saveArrivals(state: LogState, done: (error: DiskError | null) => void): void {
@@ -104,7 +108,7 @@ export function saveArrivals(state: LogState, done: (error: DiskError | null) =>
     arrivals.thin(
       logStartOffset,
       segments.all.map(({ baseOffset }) => baseOffset),
-      nowMs,
+      nowMs - state.config.deliveryDelayMs,
     )
     savedSinceMs = arrivals.unsavedSinceMs
     arrivals.unsavedSinceMs = writtenOffset < logEndOffset ? nowMs : Number.POSITIVE_INFINITY

@@ -16,13 +16,17 @@ export interface ArrivalMark {
 const MARK_SPAN_MS = 10_000
 /** Older marks are merged, up to this share of their age. A week of steady writes then leaves about 200. */
 const AGE_SHARE = 1 / 16
+/** A delayed record is due when its mark is, so a shared mark makes it up to this much late. */
+const DELAYED_SPAN_MS = 10
+/** With this many marks pending, each further one spans this share of the delay. That bounds their number to twice as many. */
+const PRECISE_MARKS_MAX = 4_096
 
 export class ArrivalTimes {
   /** Both ascend. */
   #endOffsets: number[] = []
   #timesMs: number[] = []
-  /** Appends before this time extend the last mark. */
-  #openUntilMs = Number.NEGATIVE_INFINITY
+  /** When the last mark was added, if later appends may extend it. */
+  #openedMs = Number.NEGATIVE_INFINITY
   /** The earliest time of the marks that have changed since they were saved, or infinity. */
   unsavedSinceMs = Number.POSITIVE_INFINITY
 
@@ -34,6 +38,11 @@ export class ArrivalTimes {
   /** Returns null if the arrival is unknown. The record must then count as new. */
   timeOf(offset: number): number | null {
     return this.#timesMs[this.#indexOf(offset)] ?? null
+  }
+
+  /** Every record below the returned offset had arrived by `timeMs`. */
+  endOffsetAt(timeMs: number): number {
+    return this.#endOffsets[this.#countUntil(timeMs) - 1] ?? 0
   }
 
   /** The marks for the offsets [fromOffset, toOffset). Those within `spanMs` of each other are merged. */
@@ -55,13 +64,21 @@ export class ArrivalTimes {
    * Records that the offsets up to `endOffset` arrive now. A segment's first append has a mark of its own, so that the end of
    * the previous segment and the start of this one keep their exact times.
    */
-  add(endOffset: number, nowMs: number, startsSegment: boolean): void {
+  add(endOffset: number, nowMs: number, startsSegment: boolean, delayMs = 0): void {
     // A clock that was set back must not make earlier records older.
     const timeMs = Math.max(nowMs, this.#timesMs.at(-1) ?? nowMs)
-    if (startsSegment) this.#openUntilMs = Number.NEGATIVE_INFINITY
-    else if (timeMs < this.#openUntilMs) this.#pop()
-    else this.#openUntilMs = timeMs + MARK_SPAN_MS
+    if (startsSegment) this.#openedMs = Number.NEGATIVE_INFINITY
+    else if (timeMs < this.#openedMs + this.#spanMs(timeMs, delayMs)) this.#pop()
+    else this.#openedMs = timeMs
     this.#push(endOffset, timeMs)
+  }
+
+  /** The span never exceeds the delay. Otherwise an append could extend a mark that is due, and hide its records again. */
+  #spanMs(nowMs: number, delayMs: number): number {
+    if (delayMs === 0) return MARK_SPAN_MS
+    const preciseMs = Math.min(DELAYED_SPAN_MS, delayMs)
+    const pendingCount = this.#timesMs.length - this.#countUntil(nowMs - delayMs)
+    return pendingCount < PRECISE_MARKS_MAX ? preciseMs : Math.max(preciseMs, delayMs / PRECISE_MARKS_MAX)
   }
 
   /** Takes the marks of another copy of the log, up to `endOffset`. They replace later times of the offsets below them. */
@@ -71,7 +88,7 @@ export class ArrivalTimes {
       if (offset <= this.endOffset) continue
       while ((this.#timesMs.at(-1) ?? Number.NEGATIVE_INFINITY) >= mark.timeMs) this.#pop()
       this.#push(offset, mark.timeMs)
-      this.#openUntilMs = Number.NEGATIVE_INFINITY
+      this.#openedMs = Number.NEGATIVE_INFINITY
     }
   }
 
@@ -81,7 +98,7 @@ export class ArrivalTimes {
     const index = this.#indexOf(endOffset - 1)
     this.#endOffsets[index] = endOffset
     this.#endOffsets.length = this.#timesMs.length = endOffset === 0 ? 0 : index + 1
-    this.#openUntilMs = Number.NEGATIVE_INFINITY
+    this.#openedMs = Number.NEGATIVE_INFINITY
   }
 
   /** No record arrived in the future. Such a time is from a clock that has been corrected, and would suspend retention. */
@@ -92,8 +109,11 @@ export class ArrivalTimes {
     this.inherit([{ endOffset, timeMs: nowMs }], endOffset)
   }
 
-  /** Drops the marks of deleted records, and merges old marks within a segment. `baseOffsets` are those of the segments. */
-  thin(logStartOffset: number, baseOffsets: readonly number[], nowMs: number): void {
+  /**
+   * Drops the marks of deleted records, and merges old marks within a segment. `baseOffsets` are those of the segments. The age
+   * of a mark counts up to `untilMs`, and later marks are not merged.
+   */
+  thin(logStartOffset: number, baseOffsets: readonly number[], untilMs: number): void {
     const endOffsets: number[] = []
     const timesMs: number[] = []
     for (const [index, endOffset] of this.#endOffsets.entries()) {
@@ -105,13 +125,18 @@ export class ArrivalTimes {
       const isRedundant =
         nextMs !== undefined &&
         (endOffset <= logStartOffset ||
-          (!isAtBoundary && nextMs - (timesMs.at(-1) ?? 0) <= AGE_SHARE * (nowMs - nextMs)))
+          (!isAtBoundary && nextMs - (timesMs.at(-1) ?? 0) <= AGE_SHARE * (untilMs - nextMs)))
       if (isRedundant) continue
       endOffsets.push(endOffset)
       timesMs.push(this.#timesMs[index] as number)
     }
     this.#endOffsets = endOffsets
     this.#timesMs = timesMs
+  }
+
+  #countUntil(timeMs: number): number {
+    const timesMs = this.#timesMs
+    return binarySearch(timesMs.length, (index) => (timesMs[index] as number) > timeMs)
   }
 
   #indexOf(offset: number): number {

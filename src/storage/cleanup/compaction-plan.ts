@@ -23,7 +23,7 @@ export interface CleanableSegment {
 export interface CleaningInput {
   readonly nowMs: number
   readonly logStartOffset: number
-  /** All records below this offset are decided, replicated and durable. */
+  /** All records below this offset are decided, replicated, durable and due. */
   readonly stableOffset: number
   /** Where the last compaction stopped, or null if the log was never compacted. */
   readonly cleanedOffset: number | null

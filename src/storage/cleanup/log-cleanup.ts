@@ -5,7 +5,7 @@ import type { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { isTransient, toDiskError } from '../disk-errors.ts'
 import type { LogSyncer } from '../log/append/log-syncer.ts'
-import type { LogState } from '../log/log-state.ts'
+import { dueOffsetOf, type LogState } from '../log/log-state.ts'
 import { syncEpochs } from '../log/metadata-files.ts'
 import type { LogIntegrity } from '../scrub/log-integrity.ts'
 import { CorruptBatchError } from '../segment/segment-scan-async.ts'
@@ -127,7 +127,7 @@ export class LogCleanup {
       planCleaning({
         nowMs,
         logStartOffset: state.logStartOffset,
-        stableOffset: Math.min(lastStableOffset, durableOffset),
+        stableOffset: Math.min(lastStableOffset, durableOffset, dueOffsetOf(state, nowMs)),
         cleanedOffset,
         sealed: cleanableSegments(state),
         activeBaseOffset: state.segments.active.baseOffset,

@@ -2,7 +2,7 @@
  * Decides which of a log's oldest segments to delete, by age, size or log start offset. Does no I/O.
  *
  * Only segments below the high watermark are deleted. The log rolls before it loses its last segment, so
- * offsets are never reused.
+ * offsets are never reused. A segment with delayed records that are not due stays, and does not count towards `retention.bytes`.
  *
  * Only the leader applies the retention configs. A follower deletes what lies below the log start offset that it received from
  * the leader. Otherwise the follower could become leader without records that the other replicas serve, and those replicas would
@@ -34,6 +34,8 @@ export interface RetentionInput {
   readonly nowMs: number
   readonly logStartOffset: number
   readonly highWatermark: number
+  /** The first offset that `delivery.delay.ms` still holds back. */
+  readonly dueOffset?: number
   /** Oldest first; the last one is active. */
   readonly segments: readonly RetainedSegment[]
   /** The log end offset is uncertain. */
@@ -67,6 +69,10 @@ export function ageStartMs(
 
 type SegmentPredicate = (segment: RetainedSegment, index: number) => boolean
 
+function hasPendingRecords({ nextOffset }: RetainedSegment, input: RetentionInput): boolean {
+  return nextOffset > Math.max(input.dueOffset ?? nextOffset, input.logStartOffset)
+}
+
 /**
  * Extends the count from `start` over the segments that satisfy `isDeletable` and lie below the high
  * watermark.
@@ -76,7 +82,8 @@ function countFrom(input: RetentionInput, start: number, isDeletable: SegmentPre
   let count = start
   for (let index = start; index < segments.length; index++) {
     const segment = segments[index]
-    if (segment === undefined || segment.nextOffset > highWatermark) break
+    if (segment === undefined || segment.nextOffset > highWatermark || hasPendingRecords(segment, input))
+      break
     // Keep an empty active segment. Also keep the active segment of a corrupt log: it may hold offsets that a new segment would
     // reuse.
     if (index === segments.length - 1 && (segment.sizeBytes === 0 || isCorrupt)) break
@@ -102,7 +109,7 @@ export function planRetention(input: RetentionInput): RetentionPlan {
 
   if (appliesConfigs && config.retentionBytes >= 0) {
     let excess = -config.retentionBytes
-    for (const segment of segments) excess += segment.sizeBytes
+    for (const segment of segments) if (!hasPendingRecords(segment, input)) excess += segment.sizeBytes
     for (let index = 0; index < count; index++) excess -= segments[index]?.sizeBytes ?? 0
     count = countFrom(input, count, (segment) => {
       if (excess < segment.sizeBytes) return false

@@ -2,7 +2,7 @@
 
 import type { LogSyncer } from '../log/append/log-syncer.ts'
 import type { LogState } from '../log/log-state.ts'
-import { advanceLogStart } from '../log/log-state.ts'
+import { advanceLogStart, dueOffsetOf } from '../log/log-state.ts'
 import { syncOrDropEpochs } from '../log/metadata-files.ts'
 import { syncLogStartSnapshot } from '../producers/log-start-snapshot.ts'
 import { pruneSnapshots } from '../producers/producer-replay.ts'
@@ -40,6 +40,7 @@ export function retentionInputOf(
     nowMs,
     logStartOffset,
     highWatermark,
+    dueOffset: dueOffsetOf(state, nowMs),
     segments: retainedSegments(state, nowMs, verifies),
     isCorrupt,
     isDiskFull,

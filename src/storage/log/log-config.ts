@@ -44,6 +44,8 @@ export interface LogConfig {
   readonly retentionBasis: 'arrival' | 'timestamp'
   /** `retention.bytes`; -1 is unlimited. */
   readonly retentionBytes: number
+  /** `delivery.delay.ms`: how long after its arrival a record is due. */
+  readonly deliveryDelayMs: number
   /** `delete.retention.ms`: how long a tombstone is retained after its first compaction. */
   readonly deleteRetentionMs: number
   /** `min.compaction.lag.ms` */
@@ -90,6 +92,7 @@ export const defaultLogConfig: LogConfig = {
   retentionMs: 7 * DAY_MS,
   retentionBasis: 'arrival',
   retentionBytes: -1,
+  deliveryDelayMs: 0,
   deleteRetentionMs: DAY_MS,
   minCompactionLagMs: 0,
   maxCompactionLagMs: Number.POSITIVE_INFINITY,

@@ -89,6 +89,12 @@ export function advanceLogStart(state: LogState, offset: number): boolean {
   return true
 }
 
+/** The first offset that `delivery.delay.ms` still holds back, or infinity without a delay. A record of unknown arrival is not due. */
+export function dueOffsetOf({ config, arrivals }: LogState, nowMs: number): number {
+  const { deliveryDelayMs } = config
+  return deliveryDelayMs === 0 ? Number.POSITIVE_INFINITY : arrivals.endOffsetAt(nowMs - deliveryDelayMs)
+}
+
 /** Clamps `offset` to the log start and end offsets. */
 export function setHighWatermark(state: LogState, offset: number): void {
   const clamped = Math.min(Math.max(offset, state.logStartOffset), state.logEndOffset)

@@ -37,6 +37,7 @@ import { type LogListener, noopListener } from './log-listener.ts'
 import { LogStartSaver } from './log-start-saver.ts'
 import {
   advanceLogStart,
+  dueOffsetOf,
   type LogState,
   onDirRenamed,
   type PurgeMark,
@@ -399,6 +400,10 @@ export class Log implements PartitionLog {
     const nowMs = this.state.environment.clock.wallMs()
     // With the epoch bump, every transaction starts at sequence 0.
     return this.#verifications.begin(producerId, producerEpoch, supportsEpochBump ? 0 : baseSequence, nowMs)
+  }
+
+  dueOffset(nowMs: number): number {
+    return dueOffsetOf(this.state, nowMs)
   }
 
   pastArrivals(fromOffset: number, toOffset: number): ArrivalMark[] | null {

@@ -149,6 +149,8 @@ export interface PartitionLog {
   openTransactions(): ProducerDescription[]
   hasOpenTransaction(producerId: bigint, producerEpoch: number): boolean
 
+  /** The first offset that `delivery.delay.ms` still holds back, or infinity without a delay. */
+  dueOffset(nowMs: number): number
   /** The marks that a follower needs with the offsets [fromOffset, toOffset). Null if they are so new that its own clock will do. */
   pastArrivals(fromOffset: number, toOffset: number): ArrivalMark[] | null
   /** The current input for planning retention. With `verifies`, reading a segment's timestamp checks it against its batch. */

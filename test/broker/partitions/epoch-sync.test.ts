@@ -45,6 +45,7 @@ function partitionOf(storage: ManagedWorld, assigned) {
     brokerEpochs: new Map([[2, 2n]]),
     controller: { proposeIsr() {}, resign() {} },
     nowMs: 0,
+    dueClock: storage.clock,
     syncedEpochs: storeOf(storage),
   })
 }

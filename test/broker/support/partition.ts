@@ -28,5 +28,6 @@ export function partitionOn(
     brokerEpochs: new Map([[2, 2n]]),
     controller,
     nowMs: storage.clock.nowMs,
+    dueClock: storage.clock,
   })
 }

@@ -81,6 +81,10 @@ export const breaks: readonly (readonly [string, (history: History) => void])[] 
   ['no duplicates', (history) => history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1', 'w:2', 'w:2']))],
   ['reads are monotonic and skip nothing', (history) => history.reads.push(read(1, 'w:1'))],
   [
+    'no delayed record is read early',
+    (history) => history.topics.set('t', { ...history.topics.get('t'), delayMs: 1_000 }),
+  ],
+  [
     'no dirty reads',
     (history) => {
       history.sends.push(sent(['w:3'], { outcome: 'unknown', baseOffset: -1 }))

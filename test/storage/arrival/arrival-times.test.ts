@@ -108,3 +108,22 @@ it.each([1, 2, 3])(
     }
   },
 )
+
+it.each([3_000, 3_600_000])(
+  'keeps a bounded number of marks, and none early, with a delay of %i ms',
+  (delayMs) => {
+    const times = new ArrivalTimes()
+    const stepMs = delayMs / 100_000
+    for (let offset = 0; offset < 200_000; offset++) {
+      const nowMs = offset * stepMs
+      times.add(offset + 1, nowMs, false, delayMs)
+      if (offset % 1_000 !== 0) continue
+      times.thin(0, [0], nowMs - delayMs)
+      const dueCount = Math.max(0, offset + 1 - 100_000)
+      const lateMs = (dueCount - times.endOffsetAt(nowMs - delayMs)) * stepMs
+      expect(lateMs).toBeGreaterThanOrEqual(0)
+      expect(lateMs).toBeLessThanOrEqual(Math.max(10, delayMs / 4_096) + 2 * stepMs)
+    }
+    expect(times.between(0, 200_000).length).toBeLessThan(8_500)
+  },
+)

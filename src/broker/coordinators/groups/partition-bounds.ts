@@ -1,4 +1,4 @@
-/** Requests the beginning and the end of partitions from their leaders. The end is the last stable offset. */
+/** Requests the beginning and the end of partitions from their leaders. The end is that of a read_committed consumer. */
 import type { PartitionBounds } from '../../../coordination/groups/decision.ts'
 import type { TopicPartition } from '../../../coordination/groups/start-offsets.ts'
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
@@ -74,7 +74,7 @@ function readLocally({ partitions }: Services, led: readonly TopicPartition[]): 
     )
       continue
     starts.set(id, BigInt(partition.records.logStartOffset))
-    ends.set(id, BigInt(partition.log.lastStableOffset))
+    ends.set(id, BigInt(partition.readableOffset(true)))
   }
   return [starts, ends]
 }

@@ -14,6 +14,7 @@ import {
 } from '../../../coordination/groups/consumer/partitions.ts'
 import { errorMessage } from '../../../protocol/error-messages.ts'
 import { errorCode } from '../../../protocol/errors.ts'
+import { dueOnlyTag } from '../../../protocol/extensions/delayed-records.ts'
 import {
   type DescribeShareGroupOffsetsRequest,
   type DescribeShareGroupOffsetsResponseInput,
@@ -57,7 +58,7 @@ async function endOffsets(
   for (const id of byLeader.get(broker.config.nodeId) ?? []) {
     const partition = broker.partitions.byName(topics.get(id.topicId)?.name ?? '', id.partition)
     if (typeof partition !== 'number' && partition.isLeader)
-      ends.set(partitionKey(id), BigInt(partition.log.logEndOffset))
+      ends.set(partitionKey(id), BigInt(Math.min(partition.log.logEndOffset, partition.dueOffset)))
   }
   byLeader.delete(broker.config.nodeId)
 
@@ -70,7 +71,7 @@ async function endOffsets(
       }),
     )
     // As a replica, the broker needs only the CLUSTER_ACTION that it has anyway.
-    const request = { replicaId: broker.config.nodeId, topics: requested }
+    const request = { replicaId: broker.config.nodeId, topics: requested, ...dueOnlyTag.write(1) }
     // Without a response, the lag is reported as unknown.
     const response = await send(leader, listOffsets, request, limits.lagRequestTimeoutMs).catch(() => null)
     for (const { name, partitions } of response?.topics ?? [])

@@ -36,6 +36,7 @@ import type { NodeHealth } from '../../health/node-health.ts'
 import { burstLimitedLog } from '../../monitoring/burst-limited-log.ts'
 import { TopicTraffic } from '../../monitoring/topic-traffic.ts'
 import { SlabPool } from '../../network/slab-pool.ts'
+import { dueClockOf } from '../../partitions/due-timer.ts'
 import { LogDirectoryMoves } from '../../partitions/log-directory-moves.ts'
 import { PartitionRegistry, type PartitionReplication } from '../../partitions/partition-registry.ts'
 import { ProducerAdmission } from '../../partitions/producer-admission.ts'
@@ -184,6 +185,7 @@ function createPartitions(
     metrics,
     replication,
     world.log,
+    dueClockOf(world),
   )
   partitions.awaitsVoters = () => quorum.awaitsVoters
   return partitions

@@ -114,6 +114,8 @@ export const REMEDIES: Readonly<Record<Cause, string | null>> = {
   'retention-unlimited': 'Set retention.ms or retention.bytes on the topic.',
   'retention-due': 'Wait for the next run, or lower log.retention.check.interval.ms.',
   'retention-uncommitted': 'Bring the missing replicas back, so that the high watermark advances.',
+  'retention-delayed':
+    'Retention continues when they are due. Lower delivery.delay.ms to deliver them sooner.',
   'retention-corrupt': 'Retention continues once the corrupt range is repaired or discarded.',
   'retention-future-timestamp':
     "Fix the producer's clock, or set message.timestamp.type=LogAppendTime. `sluice topic delete-records` deletes the records now.",

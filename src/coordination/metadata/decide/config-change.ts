@@ -1,4 +1,5 @@
 /** Validates a change to a resource's configs and returns its records. Shared by AlterConfigs and IncrementalAlterConfigs. */
+
 import { errorCode } from '../../../protocol/errors.ts'
 import { brokerConfigProblem } from '../../configs/broker-rules.ts'
 import { clientMetricsConfigProblem } from '../../configs/client-metrics-rules.ts'
@@ -14,6 +15,7 @@ import { keepsEligibleLeaders } from '../partitions/eligible-leaders.ts'
 import type { MetadataRecord } from '../record.ts'
 import { CLUSTER_MIN_ISR, unmarkDefault } from '../replication-defaults.ts'
 import { topicNameProblem } from '../topic-name.ts'
+import { inheritedDelayProblem, topicDelayProblem } from './topic-delay.ts'
 import { topicTieringProblem } from './topic-tiering.ts'
 
 /** The new value of each config. Null deletes the config. */
@@ -93,18 +95,27 @@ function resultingConfigsProblem(
     if (value === null) after.delete(name)
     else after.set(name, value)
   }
+  const layers = brokerLayers(image, context)
   switch (resource.type) {
     case configResourceType.topic:
-      return topicConfigProblem(after) ?? topicTieringProblem(image, context, resource.name, after)
+      return (
+        topicConfigProblem(after) ??
+        topicTieringProblem(image, context, resource.name, after) ??
+        topicDelayProblem(image, layers, resource.name, after)
+      )
     case configResourceType.group:
-      return groupConfigProblem(after, brokerLayers(image, context))
+      return groupConfigProblem(after, layers)
     case configResourceType.clientMetrics:
       return clientMetricsConfigProblem(after)
     default:
       return (
         brokerConfigProblem(changes, resource.name === '') ??
         unsupportedDynamicProblem(changes) ??
-        minInsyncProblem(image, resource, changes)
+        minInsyncProblem(image, resource, changes) ??
+        inheritedDelayProblem(image, layers, {
+          ...layers,
+          [resource.name === '' ? 'dynamicDefault' : 'dynamic']: after,
+        })
       )
   }
 }

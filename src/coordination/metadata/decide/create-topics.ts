@@ -36,6 +36,7 @@ import { type PlacementBroker, placementBrokers, placePartitions } from '../part
 import type { MetadataRecord } from '../record.ts'
 import { defaultMark, defaultMinIsrRecords } from '../replication-defaults.ts'
 import { hasCollisionChars, metadataTopic, normalizeTopicName, topicNameProblem } from '../topic-name.ts'
+import { topicDelayProblem } from './topic-delay.ts'
 import { topicTieringProblem } from './topic-tiering.ts'
 
 export interface CreateTopicsContext extends NodeFacts {
@@ -138,7 +139,8 @@ function plannedPartitions(
   const badConfig =
     valueSizeProblem(topic.configs.map(({ value }) => value)) ??
     topicConfigProblem(topic.configs.map(({ name, value }) => [name, value] as const)) ??
-    topicTieringProblem(image, context, topic.name, own)
+    topicTieringProblem(image, context, topic.name, own) ??
+    topicDelayProblem(image, brokerLayers(image, context), topic.name, own)
   if (badConfig !== undefined) return badConfig
   const replicas =
     topic.assignments.length > 0

@@ -29,7 +29,10 @@ async function lookUpEnds(
   const sources = partitions.map(({ source }) => source)
   while (!signal.aborted)
     try {
-      const ends = await admin.listOffsets(sources, 'latest', { isolation: 'read_committed' })
+      const ends = await admin.listOffsets(sources, 'latest', {
+        isolation: 'read_committed',
+        includeDelayed: true,
+      })
       for (const [index, partition] of partitions.entries()) partition.sourceEnd = ends[index]?.offset ?? 0
       return context.setWarning('lag', null)
     } catch (error) {

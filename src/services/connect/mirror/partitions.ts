@@ -60,10 +60,10 @@ export async function inspectPartitions(
   const [sourceStarts, targetStarts, targetEnds] = await Promise.all([
     source.admin.listOffsets(sources, 'earliest'),
     target.admin.listOffsets(targets, 'earliest'),
-    target.admin.listOffsets(targets, 'latest'),
+    target.admin.listOffsets(targets, 'latest', { includeDelayed: true }),
   ])
   const stored = await readOffsets(sources)
-  const sourceEnds = await source.admin.listOffsets(sources, 'latest')
+  const sourceEnds = await source.admin.listOffsets(sources, 'latest', { includeDelayed: true })
 
   return partitions.map((partition, index) => {
     const sourceStart = sourceStarts[index]?.offset ?? 0

@@ -80,6 +80,7 @@ async function recordBlockers(
   const ends = await source.admin.listOffsets(
     facts.map((one) => one.source),
     'latest',
+    { includeDelayed: true },
   )
   return topicsOf(facts.filter(({ sourceEnd }, index) => ends[index]?.offset !== sourceEnd)).map(
     (name) => `Topic ${name} is still being written in the source`,

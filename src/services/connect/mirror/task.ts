@@ -119,6 +119,8 @@ export class MirrorTask implements SourceTask {
       ...consumerOptions(config),
       offsetReset: 'none',
       isolation: 'read_committed',
+      // The copy has the delay too, and a disaster must not take the records that are still waiting.
+      includeDelayed: true,
       // A deleted topic leaves the flow with the next refresh.
       waitForTopics: true,
     })

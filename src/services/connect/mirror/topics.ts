@@ -102,7 +102,7 @@ async function readOrigins(
 }
 
 async function hasRecords({ admin }: Client, topic: string): Promise<boolean> {
-  const ends = await admin.listOffsets([topic], 'latest')
+  const ends = await admin.listOffsets([topic], 'latest', { includeDelayed: true })
   const starts = await admin.listOffsets([topic], 'earliest')
   return ends.some(({ offset }, index) => offset > (starts[index]?.offset ?? 0))
 }

@@ -24,7 +24,7 @@ function retentionOf(described: ResourceConfigs | undefined): RetentionView {
 }
 
 async function emptyTopic(admin: Admin, topic: string): Promise<void> {
-  const ends = await admin.listOffsets([topic], 'latest')
+  const ends = await admin.listOffsets([topic], 'latest', { includeDelayed: true })
   await admin
     .deleteRecords(ends.map(({ partition, offset }) => ({ topic, partition, offset })))
     .catch((error: unknown) => {

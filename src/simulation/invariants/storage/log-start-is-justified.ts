@@ -5,9 +5,10 @@
  *
  * Each log start offset is judged when it is first seen, because a short retention has expired everything by the end.
  */
-import { binarySearch } from '../../../common/collections/binary-search.ts'
+
 import type { FinalLog, History } from '../../history.ts'
 import { EPOCH_MS } from '../../virtual-clock.ts'
+import { clockErrorsBy } from '../clock-errors.ts'
 
 interface LogStart {
   readonly startOffset: number
@@ -65,14 +66,4 @@ function logStartsOf({ startReads, observations, topics }: History, log: FinalLo
       highest = Math.max(highest, startOffset)
       return isNew
     })
-}
-
-/** No node's wall clock has been further off by `atMs`. */
-function clockErrorsBy({ observations }: History, atMs: number): { aheadMs: number; behindMs: number } {
-  const next = binarySearch(observations.length, (index) => (observations[index]?.atMs ?? 0) >= atMs)
-  const seen = observations.slice(0, next + 1)
-  return {
-    aheadMs: seen.reduce((most, one) => Math.max(most, one.clockAheadMs ?? 0), 0),
-    behindMs: seen.reduce((most, one) => Math.max(most, one.clockBehindMs ?? 0), 0),
-  }
 }

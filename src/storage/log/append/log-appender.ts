@@ -267,7 +267,8 @@ export class LogAppender {
     state.logEndOffset = endOffset
     state.arrivals.truncateTo(endOffsetBefore)
     if (options.arrivals !== undefined) state.arrivals.inherit(options.arrivals, endOffset)
-    if (state.arrivals.endOffset < endOffset) state.arrivals.add(endOffset, options.nowMs, position === 0)
+    if (state.arrivals.endOffset < endOffset)
+      state.arrivals.add(endOffset, options.nowMs, position === 0, state.config.deliveryDelayMs)
     this.#writer.enqueue({
       segment,
       position,

@@ -122,6 +122,19 @@ it('copies records, configs and read ACLs under a prefix, and follows changes', 
   expect((await status).blockers).toEqual(['Topic orders2 is still being written in the source'])
 })
 
+it('copies the records of a delayed topic before they are due, and the delay with them', async () => {
+  const configs = { 'delivery.delay.ms': 3_600_000 }
+  await using clusters = await startClusters({ topics: [{ name: 'retry', partitions: 1, configs }] })
+  const { a, b } = clusters
+  await a.send('retry', { value: 'waiting' })
+
+  const running = await clusters.mirror()
+  await running.until({ safe: true })
+  const endOf = async (options) => (await b.admin.listOffsets(['retry'], 'latest', options))[0].offset
+  // The record and its transaction marker.
+  expect({ due: await endOf({}), all: await endOf({ includeDelayed: true }) }).toEqual({ due: 0, all: 2 })
+})
+
 it('follows a reset in the source, and leaves a group alone that has moved', async () => {
   await using clusters = await startClusters(
     { records: { moves: Array(10).fill('x') } },
