@@ -66,8 +66,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'consumers read to the log end',
     file: 'src/broker/fetch/partition-fetch.ts',
-    from: '? log.lastStableOffset : log.highWatermark',
-    to: '? log.lastStableOffset : log.writtenOffset',
+    from: "if (reader.kind === 'replica') return partition.log.writtenOffset",
+    to: "if (reader.kind === 'replica' || !readCommitted) return partition.log.writtenOffset",
   },
   {
     name: 'a follower continues a log that missed a purge',
@@ -306,8 +306,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'retention deletes above the high watermark',
     file: 'src/storage/cleanup/retention-plan.ts',
-    from: '    if (segment === undefined || segment.nextOffset > highWatermark) break\n',
-    to: '    if (segment === undefined || segment.nextOffset < highWatermark - 1e15) break\n',
+    from: 'segment.nextOffset > highWatermark ||',
+    to: 'segment.nextOffset < highWatermark - 1e15 ||',
   },
   {
     name: 'compaction passes the last stable offset',
@@ -361,8 +361,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'read_committed reads up to the high watermark',
     file: 'src/broker/fetch/partition-fetch.ts',
-    from: '? log.lastStableOffset : log.highWatermark',
-    to: '? log.highWatermark : log.highWatermark',
+    from: 'return partition.readableOffset(readCommitted, includesDelayed)',
+    to: 'return partition.readableOffset(readCommitted && false, includesDelayed)',
     invariant: 'no precommitted reads',
   },
   {

@@ -96,9 +96,12 @@ it('delivers no deleted record, although its replica may have it', async () => {
 it('uses only a replica that is in the ISR, holds the lease and has the offset in its local log', () => {
   const target = { topic: TOPIC, index: 0, fetchOffset: 0n }
   function mayFill({ isr = [2, 1], holdsLease = true, logStartOffset = 0 }) {
-    const log = { highWatermark: 9, logStartOffset, logEndOffset: 9, sizeBytes: 900, config: {} }
+    const log = { logStartOffset, logEndOffset: 9, sizeBytes: 900, config: {} }
     return new LocalBacklog(
-      { config: { nodeId: 1 }, partitions: { byName: () => ({ log, assigned: { isr } }) } },
+      {
+        config: { nodeId: 1 },
+        partitions: { byName: () => ({ log, assigned: { isr }, readableOffset: () => 9 }) },
+      },
       { reader: { kind: 'consumer', holdsLease: () => holdsLease } },
       '',
     ).mayFill(target, new RemotePartition('id', target, false), { sizeBytesMax: 200 })
