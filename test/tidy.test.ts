@@ -39,7 +39,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   serde: ['runtime'],
   streams: ['serde', 'client', 'protocol', 'runtime'],
   formats: ['client'],
-  'admin-tools': ['formats', 'client', 'protocol', 'runtime'],
+  'admin-tools': ['formats', 'client', 'coordination', 'protocol', 'runtime'],
   services: ['admin-tools', 'formats', 'streams', 'serde', 'client', 'security', 'protocol', 'runtime'],
   cli: [
     'admin-tools',

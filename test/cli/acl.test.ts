@@ -56,10 +56,10 @@ it('says what is wrong with a command', async () => {
   await using world = await startSimulation({ configs })
   for (const [words, message] of [
     ['add alice --producer', 'name a resource'],
-    ['add alice --group g --producer', '--group needs one of: --operation, --consumer'],
-    ['add alice --group g --operation write', 'write does not apply to --group'],
-    ['add alice --topic * --prefix --producer', 'omit --prefix'],
-    ['add alice --topic a --producer --deny', '--deny needs --operation'],
+    ['add alice --group g --producer', 'a group needs an operation, or the role consumer'],
+    ['add alice --group g --operation write', 'write does not apply to a group'],
+    ['add alice --topic * --prefix --producer', 'is no prefix'],
+    ['add alice --topic a --producer --deny', 'a deny needs operations'],
     ['remove alice --all', 'no ACL matches'],
   ] as const)
     expect(await sluiceIn(world, `acl ${words}`)).toMatchObject({

@@ -126,7 +126,7 @@ test('creates, changes and deletes a user', async () => {
     'SCRAM-SHA-256 credential',
   )
   const listed: { user: string }[] = JSON.parse((await sluice('user list -o json')).output)
-  expect(listed.filter(({ user }) => user === 'carol')).toEqual([
+  expect(listed.filter(({ user }) => user === 'carol')).toMatchObject([
     { user: 'carol', mechanism: 'SCRAM-SHA-512', iterations: 5000 },
   ])
   expect((await sluice('user delete carol')).output).toBe('Deleted user carol\n')

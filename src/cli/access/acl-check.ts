@@ -1,5 +1,13 @@
 /** `sluice acl check`: runs the broker's authorizer on the cluster's ACLs, and explains each decision. */
 
+import {
+  aclsOf,
+  checkHost,
+  checkOperation,
+  principalOf,
+  type Resource,
+  rightsOf,
+} from '../../admin-tools/access/acls.ts'
 import { ClientError } from '../../client/index.ts'
 import { type Cluster, listAcls, readAuthorizerConfigs } from '../../client/internal.ts'
 import {
@@ -27,15 +35,7 @@ import {
 import type { Terminal } from '../../runtime/terminal.ts'
 import { commandLine } from '../command-line.ts'
 import { escapeControls, printRows } from '../output.ts'
-import {
-  type AclFlags,
-  aclCommands,
-  aclOf,
-  neededByRole,
-  principalOf,
-  type Resource,
-  rightsOf,
-} from './acl-selection.ts'
+import { type AclFlags, aclCommands, neededByRole, ruleOf } from './acl-selection.ts'
 
 interface Attempt extends Resource {
   readonly operation: Operation
@@ -97,7 +97,7 @@ function fixFor(principal: string, attempt: Attempt, decision: Decision): string
   const commands =
     decision.rule === 'acl'
       ? aclCommands('remove', [decision.acl])
-      : aclCommands('add', [aclOf(principal, attempt, {})])
+      : aclCommands('add', aclsOf(principal, { resources: [attempt], operations: [attempt.operation] }))
   return commands.map((words) => commandLine(words)).join()
 }
 
@@ -106,17 +106,21 @@ export async function checkAccess(
   terminal: Terminal,
   cluster: Cluster,
   user: string,
-  flags: AclFlags,
+  flags: AclFlags & { readonly host?: string },
 ): Promise<void> {
   const principal = principalOf(user)
-  const attempts = rightsOf(flags, neededByRole).flatMap(({ operation, ...resource }): Attempt[] =>
+  const host = canonicalHost(flags.host ?? WILDCARD)
+  const rights = rightsOf(ruleOf(flags), neededByRole)
+  checkHost(host)
+  for (const right of rights) checkOperation(right)
+  const attempts = rights.flatMap(({ operation, ...resource }): Attempt[] =>
     (operation === 'ALL' ? supportedOperations[resource.resourceType] : [operation]).map((one) => ({
       ...resource,
       operation: one,
     })),
   )
 
-  const decide = await decider(terminal, cluster, { principal, host: canonicalHost(flags.host ?? WILDCARD) })
+  const decide = await decider(terminal, cluster, { principal, host })
   const rows = attempts.map((attempt) => {
     const decision = decide(attempt)
     // The missing ACL for READ or WRITE would also allow DESCRIBE.

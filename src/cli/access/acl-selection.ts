@@ -1,8 +1,16 @@
 /** The options that name resources and operations, which all `sluice acl` commands share. */
 
 import { type Command, InvalidArgumentError } from 'commander'
+import {
+  type AclRule,
+  type Grants,
+  operationWord,
+  principalOf,
+  type Resource,
+} from '../../admin-tools/access/acls.ts'
+import { OPERATION_NAMES, type OperationName, ROLES } from '../../admin-tools/access/tables.ts'
 import { type Acl, CLUSTER_NAME, WILDCARD } from '../../coordination/acls/acl.ts'
-import { type ServedResourceType, supportedOperations } from '../../coordination/authorized-operations.ts'
+import type { ServedResourceType } from '../../coordination/authorized-operations.ts'
 import {
   aclOperation,
   aclPatternType,
@@ -13,9 +21,6 @@ import {
 import { type CommandWords, commandWords } from '../command-line.ts'
 import type { ClusterFlags } from '../context.ts'
 import { collectList, collectText } from '../grammar/repetition.ts'
-import { countOf } from '../output.ts'
-
-export type OperationName = keyof typeof aclOperation
 
 export interface AclFlags extends ClusterFlags {
   readonly topic?: readonly string[]
@@ -29,24 +34,10 @@ export interface AclFlags extends ClusterFlags {
   readonly consumer?: boolean
   readonly prefix?: boolean
   readonly deny?: boolean
-  readonly host?: string
 }
-
-export interface Resource {
-  readonly resourceType: ServedResourceType
-  readonly name: string
-}
-
-export interface Right extends Resource {
-  readonly operation: OperationName
-}
-
-type Roles = Readonly<
-  Record<'producer' | 'consumer', Partial<Record<ServedResourceType, readonly OperationName[]>>>
->
 
 /** What a client needs to work with existing topics. */
-export const neededByRole: Roles = {
+export const neededByRole: Grants = {
   producer: { Topic: ['WRITE', 'DESCRIBE'], TransactionalId: ['WRITE', 'DESCRIBE'] },
   consumer: { Topic: ['READ', 'DESCRIBE'], Group: ['READ', 'DESCRIBE'] },
 }
@@ -60,24 +51,13 @@ const resourceOptions: Readonly<Record<string, string>> = {
   Cluster: '--cluster',
 }
 
-export function optionValueOf(operation: string): string {
-  return operation.toLowerCase().replaceAll('_', '-')
-}
-
 /** Accepts `describe-configs`, `DESCRIBE_CONFIGS` and `DescribeConfigs`. */
 export function parseOperation(word: string): OperationName {
-  const names = Object.keys(aclOperation) as OperationName[]
   const letters = (name: string): string => name.toLowerCase().replace(/[-_\s]/g, '')
-  const operation = names.find((name) => letters(name) === letters(word))
+  const operation = OPERATION_NAMES.find((name) => letters(name) === letters(word))
   if (operation === undefined)
-    throw new InvalidArgumentError(`expected ${names.map(optionValueOf).join(', ')}.`)
+    throw new InvalidArgumentError(`expected ${OPERATION_NAMES.map(operationWord).join(', ')}.`)
   return operation
-}
-
-/** `host` is in the form of `canonicalHost`. */
-export function isIpAddress(host: string): boolean {
-  const isIpv4 = /^((25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)(\.(?!$)|$)){4}$/.test(host)
-  return isIpv4 || /^([\da-f]{1,4}:){7}[\da-f]{1,4}$/.test(host)
 }
 
 export function withResourceFlags(command: Command): Command {
@@ -95,11 +75,6 @@ export function withRightFlags(command: Command): Command {
     .option('--operation <names>', 'for example read,write; repeatable', collectList(parseOperation))
     .option('--producer', 'write to the topics, also with the transactional ids')
     .option('--consumer', 'read the topics, also as a member of the groups')
-}
-
-export function principalOf(user: string): string {
-  if (user === '') throw new Error('the user name is empty')
-  return /^(User|Group):/.test(user) ? user : `User:${user}`
 }
 
 export function resourcesOf(flags: AclFlags): Resource[] {
@@ -121,59 +96,14 @@ export function resourcesOf(flags: AclFlags): Resource[] {
   return resources
 }
 
-export function isSupported({ resourceType, operation }: Right): boolean {
-  // DELETE on the cluster allows deleting any topic, although Kafka does not report it as an authorized operation.
-  if (operation === 'ALL' || (operation === 'DELETE' && resourceType === 'Cluster')) return true
-  return supportedOperations[resourceType].some((supported) => supported === operation)
-}
-
-export function rightsOf(flags: AclFlags, roles: Roles): Right[] {
-  const resources = resourcesOf(flags)
-  if (resources.length === 0)
-    throw new Error('name a resource with --topic, --group, --transactional-id or --cluster')
-  return resources.flatMap((resource) => {
-    const { resourceType } = resource
-    const option = resourceOptions[resourceType]
-    const operations = new Set([
-      ...(flags.operation ?? []),
-      ...((flags.producer && roles.producer[resourceType]) || []),
-      ...((flags.consumer && roles.consumer[resourceType]) || []),
-    ])
-    if (operations.size === 0) {
-      const fitting = (['producer', 'consumer'] as const).filter((role) => resourceType in roles[role])
-      throw new Error(
-        `${option} needs one of: ${['--operation', ...fitting.map((role) => `--${role}`)].join(', ')}`,
-      )
-    }
-    const rights = [...operations].map((operation) => ({ ...resource, operation }))
-    const unsupported = rights.find((right) => !isSupported(right))
-    if (unsupported === undefined) return rights
-    const supported = supportedOperations[resourceType].map(optionValueOf).join(', ')
-    throw new Error(
-      `${optionValueOf(unsupported.operation)} does not apply to ${option}, which supports ${supported}`,
-    )
-  })
-}
-
-export function patternTypeOf({ resourceType, name }: Resource, flags: Pick<AclFlags, 'prefix'>): number {
-  if (!flags.prefix || resourceType === 'Cluster') return aclPatternType.LITERAL
-  if (name === WILDCARD) throw new Error('"*" already matches every name; omit --prefix')
-  return aclPatternType.PREFIXED
-}
-
-export function aclOf(
-  principal: string,
-  right: Right,
-  flags: Pick<AclFlags, 'prefix' | 'deny' | 'host'>,
-): Acl {
+export function ruleOf(flags: AclFlags, hosts?: readonly string[]): AclRule {
   return {
-    resourceType: aclResourceType[right.resourceType],
-    resourceName: right.name,
-    patternType: patternTypeOf(right, flags),
-    principal,
-    host: flags.host ?? WILDCARD,
-    operation: aclOperation[right.operation],
-    permissionType: flags.deny ? aclPermission.DENY : aclPermission.ALLOW,
+    resources: resourcesOf(flags),
+    operations: flags.operation ?? [],
+    roles: ROLES.filter((role) => flags[role]),
+    isPrefix: flags.prefix,
+    isDeny: flags.deny,
+    hosts,
   }
 }
 
@@ -200,18 +130,10 @@ export function aclCommands(verb: 'add' | 'remove', acls: readonly Acl[]): Comma
         ...(resourceType === 'Cluster' ? [] : [acl.resourceName]),
         ...(acl.patternType === aclPatternType.PREFIXED ? ['--prefix'] : []),
         '--operation',
-        same.map(({ operation }) => optionValueOf(nameOfCode(aclOperation, operation))).join(),
+        same.map(({ operation }) => operationWord(nameOfCode(aclOperation, operation))).join(),
         ...(acl.permissionType === aclPermission.DENY ? ['--deny'] : []),
         ...(acl.host === WILDCARD ? [] : ['--host', acl.host]),
       ],
     )
-  })
-}
-
-export function describeAclRemoval(acls: readonly Acl[]): string[] {
-  return [...Map.groupBy(acls, ({ principal }) => principal)].map(([principal, own]) => {
-    const denials = own.filter(({ permissionType }) => permissionType === aclPermission.DENY).length
-    const widening = denials > 0 ? `, with ${denials} that deny access` : ''
-    return `${principal} loses ${countOf(own.length, 'ACL')}${widening}`
   })
 }

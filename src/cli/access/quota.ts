@@ -1,15 +1,22 @@
 /** `sluice quota …`: lists, sets and removes the quotas of users, client ids and addresses. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { orUnknown } from '../../admin-tools/impact/record-counter.ts'
+import {
+  parseQuota,
+  planQuotaRemoval,
+  type QuotaValues,
+  setQuotas,
+  withPlainUser,
+} from '../../admin-tools/access/quotas.ts'
+import { entityText, QUOTAS, type QuotaKind } from '../../admin-tools/access/tables.ts'
 import type { QuotaEntity } from '../../client/index.ts'
 import { Admin, type Cluster, ONCE } from '../../client/internal.ts'
+import { messageOf } from '../../common/errors.ts'
 import type { CommandWords } from '../command-line.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { collectText } from '../grammar/repetition.ts'
-import { parseSize } from '../grammar/values.ts'
-import { escapeControls, printOneOrEach, printRows } from '../output.ts'
+import { printOneOrEach, printRows } from '../output.ts'
 import { printUndo } from '../safeguards.ts'
 
 interface EntityFlags extends ClusterFlags {
@@ -21,50 +28,14 @@ interface EntityFlags extends ClusterFlags {
   readonly defaultIp?: true
 }
 
-export const QUOTAS = [
-  {
-    flag: 'produce',
-    key: 'producer_byte_rate',
-    unit: 'bytes',
-    meaning: 'produced bytes per second and broker, such as 10MB',
-  },
-  {
-    flag: 'consume',
-    key: 'consumer_byte_rate',
-    unit: 'bytes',
-    meaning: 'fetched bytes per second and broker',
-  },
-  {
-    flag: 'request',
-    key: 'request_percentage',
-    unit: 'percent',
-    meaning: "share of a broker's request handling time",
-  },
-  {
-    flag: 'mutations',
-    key: 'controller_mutation_rate',
-    unit: 'count',
-    meaning: 'partitions created or deleted per second',
-  },
-  {
-    flag: 'connections',
-    key: 'connection_creation_rate',
-    unit: 'count',
-    meaning: 'new connections per second and broker, for an address',
-  },
-] as const
+type QuotaFlags<Value> = EntityFlags & { readonly [Flag in QuotaKind['flag']]?: Value }
 
-type QuotaFlags<Value> = EntityFlags & { readonly [Flag in (typeof QUOTAS)[number]['flag']]?: Value }
-
-const DEFAULT_ENTITY = '<default>'
-
-function parseRate(text: string): number {
-  if (!/^\d+(\.\d+)?(e[+-]\d+)?$/.test(text)) throw new InvalidArgumentError('expected a positive number.')
-  return Number(text)
-}
-
-export function parserOf(unit: (typeof QUOTAS)[number]['unit']): (text: string) => number {
-  return unit === 'bytes' ? parseSize : parseRate
+function parseFlag(kind: QuotaKind, text: string): number {
+  try {
+    return parseQuota(kind, text)
+  } catch (error) {
+    throw new InvalidArgumentError(`${messageOf(error)}.`)
+  }
 }
 
 function withEntityFlags(command: Command, context: CliContext): Command {
@@ -82,8 +53,7 @@ function withEntityFlags(command: Command, context: CliContext): Command {
 /** Every combination of the named users, client ids and addresses. Without any, the entity that matches all. */
 function selectEntities({ user, clientId, ip, ...flags }: EntityFlags): QuotaEntity[] {
   const parts: Record<string, readonly (string | null)[] | undefined> = {
-    // Kafka would store the prefix, and the quota would silently match nobody.
-    user: flags.defaultUser ? [null] : user?.map((name) => name.replace(/^User:/, '')),
+    user: flags.defaultUser ? [null] : user,
     clientId: flags.defaultClientId ? [null] : clientId,
     ip: flags.defaultIp ? [null] : ip,
   }
@@ -93,7 +63,7 @@ function selectEntities({ user, clientId, ip, ...flags }: EntityFlags): QuotaEnt
       entities = entities.flatMap((entity) =>
         [...new Set(names)].map((name) => ({ ...entity, [type]: name })),
       )
-  return entities
+  return entities.map(withPlainUser)
 }
 
 function requireEntities(flags: EntityFlags): QuotaEntity[] {
@@ -104,14 +74,7 @@ function requireEntities(flags: EntityFlags): QuotaEntity[] {
 }
 
 function nameText(name: string | null | undefined): string | null {
-  return name === undefined ? null : (name ?? DEFAULT_ENTITY)
-}
-
-export function entityText(entity: QuotaEntity): string {
-  const parts = Object.entries(entity).map(
-    ([type, name]) => `${type.replace('clientId', 'client id')} ${nameText(name)}`,
-  )
-  return escapeControls(parts.join(', '))
+  return name === undefined ? null : (name ?? '<default>')
 }
 
 async function list({ terminal }: CliContext, cluster: Cluster, flags: EntityFlags): Promise<void> {
@@ -130,18 +93,8 @@ async function list({ terminal }: CliContext, cluster: Cluster, flags: EntityFla
   await printRows(terminal, flags.output, rows, ['user', 'clientId', 'ip', 'quota', 'value'])
 }
 
-/** The values of exactly this entity, without those of the more specific ones. */
-async function fetchValues(cluster: Cluster, entity: QuotaEntity): Promise<Readonly<Record<string, number>>> {
-  const found = await new Admin(cluster).describeQuotas(entity, ONCE)
-  return found.find((one) => Object.keys(one.entity).length === Object.keys(entity).length)?.values ?? {}
-}
-
 /** Gives the quotas `keys` the values that they had before. */
-export function quotaUndo(
-  entity: QuotaEntity,
-  keys: readonly string[],
-  before: Readonly<Record<string, number>>,
-): CommandWords[] {
+export function quotaUndo(entity: QuotaEntity, keys: readonly string[], before: QuotaValues): CommandWords[] {
   const clients = Object.entries(entity).flatMap(([type, name]) => {
     const flag = type.replace('clientId', 'client-id')
     return name === null ? [`--default-${flag}`] : [`--${flag}`, name]
@@ -156,26 +109,17 @@ export function quotaUndo(
   )
 }
 
-async function setQuotas(
-  { terminal }: CliContext,
-  cluster: Cluster,
-  flags: QuotaFlags<number>,
-): Promise<void> {
-  const entities = requireEntities(flags)
+async function set({ terminal }: CliContext, cluster: Cluster, flags: QuotaFlags<number>): Promise<void> {
   const pairs = QUOTAS.flatMap(({ flag, key }) =>
     flags[flag] === undefined ? [] : [[key, flags[flag]] as const],
   )
-  if (pairs.length === 0)
-    throw new Error(`nothing to set; use ${QUOTAS.map(({ flag }) => `--${flag}`).join(', ')}`)
-
   const values = Object.fromEntries(pairs)
   await printOneOrEach(
     terminal,
     flags.output,
-    entities,
+    requireEntities(flags),
     async (entity) => {
-      const before = await orUnknown(cluster, fetchValues(cluster, entity))
-      await new Admin(cluster).alterQuotas([{ entity, values }], ONCE)
+      const before = await setQuotas(cluster, entity, values)
       if (before !== null) printUndo(terminal, flags, quotaUndo(entity, Object.keys(values), before))
       const text = `Set ${pairs.map((pair) => pair.join('=')).join(', ')} for ${entityText(entity)}`
       return { text, fields: { entity, set: values } }
@@ -184,28 +128,14 @@ async function setQuotas(
   )
 }
 
-async function removeQuotas(
-  { terminal }: CliContext,
-  cluster: Cluster,
-  flags: QuotaFlags<true>,
-): Promise<void> {
-  const named = QUOTAS.filter(({ flag }) => flags[flag]).map(({ key }): string => key)
-  const removals = await Promise.all(
-    requireEntities(flags).map(async (entity) => {
-      const before = await fetchValues(cluster, entity)
-      const keys = Object.keys(before).filter((key) => named.length === 0 || named.includes(key))
-      if (keys.length === 0) throw new Error(`${entityText(entity)} has no such quota`)
-      return { entity, keys, before }
-    }),
-  )
-
+async function remove({ terminal }: CliContext, cluster: Cluster, flags: QuotaFlags<true>): Promise<void> {
+  const named = QUOTAS.filter(({ flag }) => flags[flag]).map(({ key }) => key)
   await printOneOrEach(
     terminal,
     flags.output,
-    removals,
-    async ({ entity, keys, before }) => {
-      const values = Object.fromEntries(keys.map((key) => [key, null]))
-      await new Admin(cluster).alterQuotas([{ entity, values }], ONCE)
+    await Promise.all(requireEntities(flags).map((entity) => planQuotaRemoval(cluster, entity, named))),
+    async ({ entity, keys, before, execute }) => {
+      await execute()
       printUndo(terminal, flags, quotaUndo(entity, keys, before))
       return {
         text: `Removed ${keys.join(', ')} from ${entityText(entity)}`,
@@ -228,8 +158,10 @@ export function addQuotaCommands(program: Command, context: CliContext): void {
     )
 
   define('list', 'show quotas', list)
-  const set = define('set', 'set quotas', setQuotas)
-  for (const { flag, unit, meaning } of QUOTAS) set.option(`--${flag} <${unit}>`, meaning, parserOf(unit))
-  const remove = define('remove', 'remove the named quotas, or all', removeQuotas)
-  for (const { flag, key } of QUOTAS) remove.option(`--${flag}`, `remove ${key}`)
+  const setting = define('set', 'set quotas', set)
+  const removal = define('remove', 'remove the named quotas, or all', remove)
+  for (const kind of QUOTAS) {
+    setting.option(`--${kind.flag} <${kind.unit}>`, kind.meaning, (text) => parseFlag(kind, text))
+    removal.option(`--${kind.flag}`, `remove ${kind.key}`)
+  }
 }

@@ -1,6 +1,7 @@
 /** `sluice token …`: manages delegation tokens. Commands name a token by its id, so no HMAC shows in a process list. */
 
 import type { Command } from 'commander'
+import { principalOf } from '../../admin-tools/access/acls.ts'
 import type { DelegationToken } from '../../client/index.ts'
 import { Admin, type Cluster, ONCE } from '../../client/internal.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
@@ -10,7 +11,6 @@ import { collectText } from '../grammar/repetition.ts'
 import { parsePositiveDuration } from '../grammar/values.ts'
 import { printResult, printRows } from '../output.ts'
 import { confirmLosses, type PlanFlags, withLossFlags } from '../safeguards.ts'
-import { principalOf } from './acl-selection.ts'
 
 interface TokenFlags extends ClusterFlags, PlanFlags {
   readonly owner?: string

@@ -2,20 +2,20 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import {
-  Admin,
-  type Cluster,
-  describeUsers,
-  nameOfMechanism,
-  setCredentials,
-  type UserCredential,
-} from '../../client/internal.ts'
+  listUsers,
+  type PasswordPlan,
+  planNewUser,
+  planPasswordChange,
+  planUserDeletion,
+} from '../../admin-tools/access/users.ts'
+import type { Cluster } from '../../client/internal.ts'
 import { decodeProperties } from '../../common/config/properties.ts'
+import { listFirst } from '../../common/list-first.ts'
 import {
   SCRAM_ITERATIONS_MAX,
   SCRAM_ITERATIONS_MIN,
   type ScramMechanism,
   scramMechanismByName,
-  scramMechanisms,
 } from '../../protocol/scram-mechanisms.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
@@ -33,6 +33,7 @@ interface UserFlags extends ClusterFlags, PlanFlags {
 
 const GENERATED_PASSWORD_BYTES = 18
 const PASSWORD_BYTES_MAX = 4_096
+const ADDRESSES_SHOWN_MAX = 3
 
 export function addUserCommands(program: Command, context: CliContext): void {
   const user = program.command('user').description('manage SCRAM users')
@@ -40,26 +41,18 @@ export function addUserCommands(program: Command, context: CliContext): void {
     withClusterFlags(user.command(usage).description(description), context)
   const running = (work: typeof create) => (name: string, flags: UserFlags) =>
     withCluster(context, flags, (cluster) => work(context, cluster, name, flags))
-  command('list', 'list the users and their mechanisms').action((flags: ClusterFlags) =>
-    withCluster(context, flags, async (cluster) => {
-      const rows = (await describeUsers(cluster)).map((credential) => ({
-        ...credential,
-        mechanism: credential.mechanism.name,
-      }))
-      await printRows(context.terminal, flags.output, rows, ['user', 'mechanism', 'iterations'])
-    }),
+  command('list', 'list the users, with their open connections and last use').action((flags: ClusterFlags) =>
+    withCluster(context, flags, (cluster) => list(context, cluster, flags)),
   )
   withPasswordFlags(
     command('create <name>', 'create a user; the password comes from a prompt or standard input'),
   )
     .addOption(mechanismOption('default: both'))
     .action(running(create))
-  withLossFlags(withPasswordFlags(command('alter <name>', "change a user's password, or add a mechanism")))
-    .addOption(mechanismOption('default: those that the user has'))
+  withLossFlags(withPasswordFlags(command('alter <name>', "change a user's password for all its mechanisms")))
+    .addOption(mechanismOption('beside those that the user has'))
     .action(running(alter))
-  withLossFlags(
-    command('delete <name>', 'delete a user; its open connections last until they re-authenticate'),
-  )
+  withLossFlags(command('delete <name>', 'delete a user, close its connections and revoke its tokens'))
     .addOption(mechanismOption('default: all'))
     .action(running(remove))
 }
@@ -94,42 +87,33 @@ function withPasswordFlags(command: Command): Command {
     })
 }
 
+async function list({ terminal }: CliContext, cluster: Cluster, { output }: ClusterFlags): Promise<void> {
+  const { users, notes } = await listUsers(cluster)
+  // JSON has a row for each credential.
+  const rows =
+    output === 'table'
+      ? users.map(({ user, credentials, connections, addresses, lastUseMs }) => ({
+          user,
+          mechanisms: credentials.map(({ mechanism }) => mechanism).join(),
+          connections,
+          lastUse: lastUseMs === null ? null : new Date(lastUseMs).toISOString(),
+          from: listFirst(addresses, ADDRESSES_SHOWN_MAX) || null,
+        }))
+      : users.flatMap(({ user, credentials, ...use }) => credentials.map((one) => ({ user, ...one, ...use })))
+  await printRows(terminal, output, rows, ['user', 'mechanisms', 'connections', 'lastUse', 'from'])
+  for (const note of notes) terminal.writeError(`${note}\n`)
+}
+
 async function create(context: CliContext, cluster: Cluster, user: string, flags: UserFlags): Promise<void> {
-  if ((await describeUsers(cluster, user)).length > 0)
-    throw new Error(
-      `user ${escapeControls(user)} already exists; use sluice user alter to change its password`,
-    )
-  const mechanisms = flags.mechanism ?? scramMechanisms
-  const credentials = mechanisms.map((mechanism) => ({ user, mechanism, iterations: SCRAM_ITERATIONS_MIN }))
-  await store(context, cluster, user, credentials, flags, 'Created')
+  const plan = await planNewUser(cluster, user, { ...flags, mechanisms: flags.mechanism })
+  await store(context, user, plan, flags, 'Created')
 }
 
 async function alter(context: CliContext, cluster: Cluster, user: string, flags: UserFlags): Promise<void> {
-  const existing = await existingCredentials(cluster, user)
-  const named = flags.mechanism?.map(
-    (mechanism) =>
-      existing.find((credential) => credential.mechanism === mechanism) ?? {
-        user,
-        mechanism,
-        iterations: SCRAM_ITERATIONS_MIN,
-      },
-  )
-  const replaced = (named ?? existing).filter((credential) => existing.includes(credential))
-  const losses = describeLoginLoss(
-    user,
-    replaced.map(({ mechanism }) => mechanism),
-  )
-  if (await confirmLosses(context.terminal, flags, losses))
-    return store(context, cluster, user, named ?? existing, flags, 'Updated')
+  const plan = await planPasswordChange(cluster, user, { ...flags, mechanisms: flags.mechanism })
+  if (await confirmLosses(context.terminal, flags, plan.losses))
+    return store(context, user, plan, flags, 'Updated')
   await printResult(context.terminal, flags.output, `Would update user ${user}`, { user, dryRun: true })
-}
-
-export function describeLoginLoss(user: string, mechanisms: readonly ScramMechanism[]): string[] {
-  if (mechanisms.length === 0) return []
-  const names = mechanisms.map(({ name }) => name).join(' and ')
-  return [
-    `user ${user} can no longer log in with its password for ${names}, and the cluster cannot restore it`,
-  ]
 }
 
 async function remove(
@@ -138,12 +122,10 @@ async function remove(
   user: string,
   flags: UserFlags,
 ): Promise<void> {
-  const existing = await existingCredentials(cluster, user)
-  const mechanisms = flags.mechanism ?? existing.map(({ mechanism }) => mechanism)
-  const deletes = await confirmLosses(terminal, flags, describeLoginLoss(user, mechanisms))
-  for (const mechanism of deletes ? mechanisms : [])
-    await new Admin(cluster).deleteCredentials([{ user, mechanism: nameOfMechanism(mechanism) }])
-  const part = mechanisms.length < existing.length ? `the ${mechanisms[0]?.name} credential of ` : ''
+  const { mechanisms, isPartial, losses, execute } = await planUserDeletion(cluster, user, flags.mechanism)
+  const deletes = await confirmLosses(terminal, flags, losses)
+  if (deletes) await execute()
+  const part = isPartial ? `the ${mechanisms[0]?.name} credential of ` : ''
   await printResult(terminal, flags.output, `${deletes ? 'Deleted' : 'Would delete'} ${part}user ${user}`, {
     user,
     dryRun: flags.dryRun,
@@ -151,17 +133,10 @@ async function remove(
   })
 }
 
-async function existingCredentials(cluster: Cluster, user: string): Promise<UserCredential[]> {
-  const credentials = await describeUsers(cluster, user)
-  if (credentials.length === 0) throw new Error(`user ${escapeControls(user)} does not exist`)
-  return credentials
-}
-
 async function store(
   context: CliContext,
-  cluster: Cluster,
   user: string,
-  credentials: readonly UserCredential[],
+  plan: PasswordPlan,
   flags: UserFlags,
   verb: string,
 ): Promise<void> {
@@ -169,18 +144,9 @@ async function store(
   const generated = flags.generatePassword
     ? world.random.bytes(GENERATED_PASSWORD_BYTES).toString('hex')
     : undefined
-  const password = generated ?? (await readPassword(context, flags.passwordFile))
-  // A request may name a user only once.
-  for (const credential of credentials)
-    await setCredentials(cluster, [
-      {
-        ...credential,
-        mechanism: nameOfMechanism(credential.mechanism),
-        password,
-        iterations: flags.iterations ?? credential.iterations,
-      },
-    ])
-  const mechanisms = credentials.map(({ mechanism }) => mechanism.name)
+  await plan.execute(generated ?? (await readPassword(context, flags.passwordFile)))
+
+  const mechanisms = plan.mechanisms.map(({ name }) => name)
   const summary = `${verb} user ${escapeControls(user)} (${mechanisms.join(', ')})\n`
   if (flags.output !== 'table')
     await terminal.write(`${jsonText({ user, mechanisms, password: generated })}\n`)

@@ -1,4 +1,5 @@
 /** A value of a cluster file that knows its place, so that a mistake is reported with its line. */
+import { checkTypography } from '../../admin-tools/refusal.ts'
 import { messageOf } from '../../common/errors.ts'
 import { closestName } from '../../common/options.ts'
 
@@ -13,7 +14,6 @@ export interface Origin {
 }
 
 /** Word processors and web pages put these into copied text. In a name they would match no client, without an error. */
-const TYPOGRAPHY = /^[\p{Pi}\p{Pf}\p{Zs}„]|[\p{Pi}\p{Pf}\p{Zs}]$|\p{Cf}/u
 
 class Mistake extends Error {
   readonly value: FileValue
@@ -216,12 +216,7 @@ export class FileValue {
 /** For the names of new objects only: an export must be able to list whatever exists. */
 export function checkNewName(name: string): void {
   if (name.includes('${')) throw new Error(`${name} is a placeholder, which only a password may be`)
-  if (name !== name.normalize())
-    throw new Error(`${name} has an accent as a character of its own, unlike a typed name; type it again`)
-  if (TYPOGRAPHY.test(name))
-    throw new Error(
-      `${JSON.stringify(name)} has a typographic quote, an invisible character or a space at its end; type it again`,
-    )
+  checkTypography(name)
 }
 
 /** Returns a function that fails, and names both places, when it receives a key for the second time. */

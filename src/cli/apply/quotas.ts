@@ -1,16 +1,17 @@
 /** The `quotas` of a cluster file. An entry has the flags of `sluice quota set` as its keys. */
+
+import { parseQuota, type QuotaValues } from '../../admin-tools/access/quotas.ts'
+import { entityText, QUOTAS } from '../../admin-tools/access/tables.ts'
 import type { QuotaEntity } from '../../client/index.ts'
 import { Admin, type Cluster } from '../../client/internal.ts'
-import { entityText, parserOf, QUOTAS, quotaUndo } from '../access/quota.ts'
+import { quotaUndo } from '../access/quota.ts'
 import { checkNewName, duplicateGuard, type FileValue } from './file-value.ts'
 import { type Change, type Planning, type Section, type Step, validated } from './section.ts'
-
-type Values = Readonly<Record<string, number>>
 
 interface WantedQuotas {
   readonly source: FileValue
   readonly entity: QuotaEntity
-  readonly values: Values
+  readonly values: QuotaValues
 }
 
 const ENTITY_KEYS = [
@@ -42,9 +43,9 @@ function readQuotas(entries: FileValue): WantedQuotas[] {
     const entity: QuotaEntity = Object.fromEntries(parts)
     checkUnique(keyOf(entity), source, `the quotas of ${entityText(entity)} are listed twice`)
 
-    const values = QUOTAS.flatMap(({ flag, key, unit }) => {
-      const value = fields[flag]?.parsed(parserOf(unit))
-      return value === undefined ? [] : [[key, value]]
+    const values = QUOTAS.flatMap((kind) => {
+      const value = fields[kind.flag]?.parsed((text) => parseQuota(kind, text))
+      return value === undefined ? [] : [[kind.key, value]]
     })
     if (values.length === 0) source.fail(`a quota needs one of ${flags.join(', ')}`)
     return { source, entity, values: Object.fromEntries(values) }
@@ -57,7 +58,11 @@ function checkNewEntity({ user, clientId }: QuotaEntity): void {
   for (const name of [user, clientId]) checkNewName(name ?? '')
 }
 
-function planValues(cluster: Cluster, { source, entity, values }: WantedQuotas, existing: Values): Step[] {
+function planValues(
+  cluster: Cluster,
+  { source, entity, values }: WantedQuotas,
+  existing: QuotaValues,
+): Step[] {
   const changed = Object.entries(values).filter(([key, value]) => existing[key] !== value)
   if (changed.length === 0) return []
 
@@ -76,7 +81,12 @@ function planValues(cluster: Cluster, { source, entity, values }: WantedQuotas, 
   ]
 }
 
-function planRemoval(cluster: Cluster, entity: QuotaEntity, existing: Values, wanted: Values): Step[] {
+function planRemoval(
+  cluster: Cluster,
+  entity: QuotaEntity,
+  existing: QuotaValues,
+  wanted: QuotaValues,
+): Step[] {
   const keys = Object.keys(existing).filter((key) => wanted[key] === undefined)
   if (keys.length === 0) return []
 
@@ -96,7 +106,7 @@ function planRemoval(cluster: Cluster, entity: QuotaEntity, existing: Values, wa
   ]
 }
 
-async function fetchQuotas(cluster: Cluster): Promise<{ entity: QuotaEntity; values: Values }[]> {
+async function fetchQuotas(cluster: Cluster): Promise<{ entity: QuotaEntity; values: QuotaValues }[]> {
   const quotas = await new Admin(cluster).describeQuotas()
   return quotas.sort((a, b) => (keyOf(a.entity) < keyOf(b.entity) ? -1 : 1))
 }

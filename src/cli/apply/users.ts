@@ -1,18 +1,19 @@
 /** The `users` of a cluster file. A broker never reveals a password, so the plan cannot show that one differs. */
 import {
+  checkNewUser,
+  describeLoginLoss,
+  planCredentials,
+  withOwnMechanisms,
+} from '../../admin-tools/access/users.ts'
+import {
   Admin,
   type Cluster,
   describeUsers,
   nameOfMechanism,
-  setCredentials,
   type UserCredential,
 } from '../../client/internal.ts'
-import {
-  SCRAM_ITERATIONS_MIN,
-  type ScramMechanism,
-  scramMechanisms,
-} from '../../protocol/scram-mechanisms.ts'
-import { describeLoginLoss, parseMechanism } from '../access/user.ts'
+import { type ScramMechanism, scramMechanisms } from '../../protocol/scram-mechanisms.ts'
+import { parseMechanism } from '../access/user.ts'
 import { warn } from '../output.ts'
 import { checkNewName, duplicateGuard, type FileValue } from './file-value.ts'
 import { readPassword } from './passwords.ts'
@@ -39,7 +40,7 @@ function readUsers(entries: FileValue, existing: ExistingUsers, planning: Planni
     checkUnique(name, source, `user ${name} is listed twice`)
     planning.scope.check(source, name)
     if (!existing.has(name)) checkNewName(name)
-    if (!existing.has(name) && name.startsWith('User:')) source.fail('write a user\'s name without "User:"')
+    if (!existing.has(name)) checkNewUser(name)
 
     const password = fields.password && readPassword(fields.password, planning)
     const named = fields.mechanisms?.list().map((mechanism) => mechanism.parsed(parseMechanism))
@@ -60,32 +61,18 @@ function planPassword(
   existing: readonly UserCredential[],
   isReset: boolean,
 ): Step[] {
-  const credentialOf = (wanted: ScramMechanism) => existing.find(({ mechanism }) => mechanism === wanted)
-  // A mechanism that a reset left out would still accept the old password.
   const toSet = isReset
-    ? [...new Set([...mechanisms, ...existing.map(({ mechanism }) => mechanism)])]
-    : mechanisms.filter((mechanism) => credentialOf(mechanism) === undefined)
+    ? withOwnMechanisms(existing, mechanisms)
+    : mechanisms.filter((wanted) => !existing.some(({ mechanism }) => mechanism === wanted))
   if (toSet.length === 0) return []
 
   const secret =
     password?.() ??
     source.fail(`user ${name} needs a password for ${namesOf(toSet)}; add "password: \${env:VARIABLE}"`)
-  const credentials = toSet.map((mechanism) => ({
-    user: name,
-    mechanism: nameOfMechanism(mechanism),
-    password: secret,
-    iterations: credentialOf(mechanism)?.iterations ?? SCRAM_ITERATIONS_MIN,
-  }))
+  const { losses, execute } = planCredentials(cluster, name, existing, toSet)
   const action = existing.length === 0 ? 'create' : 'update'
   const change: Change = { action, kind: 'user', name, detail: `password for ${namesOf(toSet)}` }
-  const replaced = toSet.filter((mechanism) => credentialOf(mechanism) !== undefined)
-  return [
-    {
-      changes: [change],
-      describeLosses: () => describeLoginLoss(name, replaced),
-      run: () => setCredentials(cluster, credentials),
-    },
-  ]
+  return [{ changes: [change], describeLosses: () => losses, run: () => execute(secret) }]
 }
 
 function planDeletion(cluster: Cluster, name: string, mechanisms: readonly ScramMechanism[]): Step {

@@ -1,5 +1,5 @@
 /** Gives an application a user, its ACLs, and a directory with what its client needs. The password is never printed. */
-import { GRANTED_BY_ROLE } from '../../admin-tools/acl-roles.ts'
+import { aclsOf, checkNewAcl, principalOf } from '../../admin-tools/access/acls.ts'
 import {
   type Cluster,
   createBindings,
@@ -10,10 +10,9 @@ import {
   ONCE,
   setCredentials,
 } from '../../client/internal.ts'
-import { WILDCARD } from '../../coordination/acls/acl.ts'
 import { everyAcl } from '../../coordination/acls/acl-filter.ts'
 import { scramMechanisms } from '../../protocol/scram-mechanisms.ts'
-import { type AclFlags, aclOf, principalOf, resourcesOf, rightsOf } from '../access/acl-selection.ts'
+import { type AclFlags, resourcesOf, ruleOf } from '../access/acl-selection.ts'
 import { countOf, printResult } from '../output.ts'
 import { generatePassword, MOUNTED, OWNER_ONLY } from '../security/security-directory.ts'
 import { scramLogin, section } from '../security/templates.ts'
@@ -48,9 +47,9 @@ async function fetchWantedAcls(
     throw new Error(
       'say what the application does, as in: --producer --consumer --topic orders --group billing',
     )
-  return rightsOf(flags, GRANTED_BY_ROLE).map((right) =>
-    aclOf(principal, right, { ...flags, host: WILDCARD }),
-  )
+  const acls = aclsOf(principal, ruleOf(flags))
+  for (const acl of acls) checkNewAcl(acl)
+  return acls
 }
 
 /** The password is written last, and marks the directory as complete. */

@@ -17,6 +17,8 @@ export const describeLogins = api({
     recordedMs: float64({ default: 0 }),
     /** The user with which this broker logs in to the others. */
     brokerUser: string({ nullable: true, default: null }),
+    /** The principal that sent this request. */
+    caller: string({ default: '' }),
     logins: array(
       struct({
         user: string(),

@@ -1,5 +1,6 @@
 /** Translates the errors of Kafka, the registry and the schema formats to HTTP. */
 
+import { Refusal } from '../../admin-tools/refusal.ts'
 import { ClientError } from '../../client/index.ts'
 import { RegistryError } from '../../serde/registry/errors.ts'
 import { InvalidSchemaError, SerdeError } from '../../serde/schema.ts'
@@ -17,6 +18,8 @@ const STATUSES: readonly (readonly [RegExp, number])[] = [
   [/^(TLS_FAILED|CLOSED|BAD_ANSWER)$/, 503],
 ]
 
+const REFUSAL_STATUSES = { invalid: 400, missing: 404, conflict: 409 } as const
+
 /** The registry, Connect or the SQL server did not respond. */
 export class UnreachableServiceError extends HttpError {
   constructor(message: string) {
@@ -29,6 +32,7 @@ export function mapConsoleError(error: unknown): HttpError | null {
     return new UnreachableServiceError(error.message)
   if (error instanceof HttpError)
     return error.errorCode === FORBIDDEN ? new HttpError(403, error.message) : error
+  if (error instanceof Refusal) return new HttpError(REFUSAL_STATUSES[error.kind], error.message)
   if (error instanceof SerdeError || error instanceof InvalidSchemaError)
     return new HttpError(400, error.message)
   // The registry's 401 concerns the console's credentials, not the user's session.

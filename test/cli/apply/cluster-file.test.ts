@@ -101,8 +101,8 @@ it.each([
   ['acls:\n  - { principal: a, topic: shop.*, operations: read, deny: true }', '2: shop.* is no pattern'],
   ['acls:\n  - principal: a\n    topic: *\n    roles: consumer', '3: write "*" in quotes'],
   ['acls:\n  - { principal: a, group: g, operations: write }', '2: write does not apply to a group'],
-  ['acls:\n  - { principal: a, group: g, roles: producer }', '2: an ACL for a group needs operations'],
-  ['acls:\n  - { principal: a, topic: a, roles: producer, deny: true }', '2: deny needs operations'],
+  ['acls:\n  - { principal: a, group: g, roles: producer }', '2: a group needs an operation'],
+  ['acls:\n  - { principal: a, topic: a, roles: producer, deny: true }', '2: a deny needs operations'],
   ['acls:\n  - { principal: a, topic: a, operations: read, deny: yes }', '2: deny must be true or false'],
   [
     'acls:\n  - { principal: a, topic: a, operations: read, host: 10.0.0.0/8 }',

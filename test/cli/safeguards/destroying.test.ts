@@ -132,14 +132,13 @@ it('does not ask about a change that the cluster refuses', async () => {
   }
 })
 
-it('keeps the old password of a user in a dry run, and asks only before it replaces one', async () => {
+it('keeps the old password of a user in a dry run, and asks before it replaces one', async () => {
   const { sluice, must } = await startShop()
   await must('user create ada --mechanism SCRAM-SHA-256', 'secret')
-  const terminal = person()
-  expect(
-    (await sluice('user alter ada --mechanism SCRAM-SHA-512 --generate-password', terminal)).exitCode,
-  ).toBe(0)
-  expect(terminal.questions).toEqual([])
+  const terminal = person('n')
+  // The new password would replace that of the other mechanism too.
+  const { exitCode } = await sluice('user alter ada --mechanism SCRAM-SHA-512 --generate-password', terminal)
+  expect([exitCode, terminal.questions.length]).toEqual([1, 1])
   expect(await sluice('user alter ada --generate-password --dry-run')).toMatchObject({
     output: 'Would update user ada\n',
     errors: expect.stringContaining('user ada can no longer log in'),

@@ -345,10 +345,10 @@ describe('administration', () => {
   it('sets and removes quotas', async () => {
     await visit.click('Quotas')
     await visit.click('Set a quota')
-    await visit.fill({ User: 'analyst', 'Fetch, bytes per second': '5242880' })
-    await visit.submit('Save', 'Set the quotas of User analyst')
+    await visit.fill({ User: 'analyst', Fetch: '5MiB' })
+    await visit.submit('Save', 'Set the quotas of user analyst')
     await eventually(() => column('Quotas', 2)).toEqual(['5 MiB/s'])
-    await visit.click('Remove the quotas of User analyst')
+    await visit.click('Remove the quotas of user analyst')
     await visit.submit('Remove', 'Removed the quotas')
     await visit.see('No quotas')
   })

@@ -129,19 +129,19 @@ describe('the OpenAPI document', () => {
   it("matches the responses of all the console's queries", async () => {
     const call = conforming(services.console.call)
     const headers = { 'x-csrf-token': (await call('GET /api/session')).body.csrfToken }
-    const acl = {
-      principal: 'User:a',
-      permission: 'allow',
-      operation: 'READ',
-      resourceType: 'topic',
-      patternType: 'literal',
-      resourceName: 'a',
+    const rule = {
+      principal: 'a',
+      operations: ['READ'],
+      roles: [],
+      isPrefix: false,
+      isDeny: false,
       host: '*',
     }
     for (const [name, input] of Object.entries({
       'subject/register': { subject: 's', schemaType: 'AVRO', schema: '"int"', references: [] },
       'subject/check': { subject: 's', schemaType: 'AVRO', schema: '"long"', references: [] },
-      'acls/create': { acls: [acl] },
+      'acls/create': { ...rule, resources: [{ resourceType: 'Topic', name: 'a' }] },
+      'user/create': { user: 'a', password: 'a' },
       'quota/alter': { entity: { user: null }, values: { producer_byte_rate: 1_000_000_000 } },
       'topic/create': { topic: 'new', configs: {} },
       'records/produce': {
@@ -166,6 +166,7 @@ describe('the OpenAPI document', () => {
     const given = {
       topic: 'new',
       scope: 'topic',
+      user: 'a',
       group: 'g',
       subject: 's',
       version: 1,

@@ -148,8 +148,8 @@ describe('a session', () => {
 
   it('logs who changed what, and no password', async () => {
     const api = await loggedIn('ada')
-    await api.post('user/set', { user: 'eve', mechanism: 'scram-sha-256', password: 'eve-secret' })
-    expect(logged).toContainEqual(['Executed user/set', { user: 'ada', object: '{"user":"eve"}' }])
+    await api.post('user/create', { user: 'eve', password: 'eve-secret' })
+    expect(logged).toContainEqual(['Executed user/create', { user: 'ada', object: '{"user":"eve"}' }])
     expect(JSON.stringify(logged)).not.toContain('-secret')
   })
 })

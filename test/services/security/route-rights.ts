@@ -28,17 +28,25 @@ const ACL = {
   permission: 'ALLOW',
 }
 const CONSOLE_ACL = {
-  resourceType: 'topic',
-  resourceName: '$',
-  patternType: 'literal',
+  resourceType: 'Topic',
+  name: '$',
+  patternType: 'LITERAL',
   principal: 'User:x',
   host: '*',
   operation: 'READ',
-  permission: 'allow',
+  permission: 'ALLOW',
+}
+const ACL_RULE = {
+  ...CONSOLE_ACL,
+  resources: [CONSOLE_ACL],
+  operations: ['READ'],
+  roles: [],
+  isPrefix: false,
+  isDeny: false,
 }
 const BROKER_CONFIG = { name: 'log.cleaner.backoff.ms', value: '15000' }
 const TOPIC_CONFIG = { name: 'retention.ms', value: '86400000' }
-const CREDENTIAL = { user: '$', mechanism: 'scram-sha-256', password: 'secret' }
+const CREDENTIAL = { user: '$', password: 'secret' }
 const DAYS = { from: '2026-01-01', to: '2026-01-02', by: 'topic' }
 const SELECT = { ksql: 'SELECT * FROM `$` LIMIT 1;' }
 
@@ -181,9 +189,13 @@ const webConsole = [
   [/\/group\/losses$/, [GROUP], { input: group }],
   [/\/group\/delete$/, ['DELETE group $'], { input: group }],
 
-  [/\/user\/set$/, ALTER, { input: CREDENTIAL }],
-  [/\/user\/delete$/, ALTER, { input: CREDENTIAL, fails: 404 }],
-  [/\/acls?\//, ALTER, { input: { ...CONSOLE_ACL, acls: [CONSOLE_ACL] } }],
+  [/\/user\/create$/, ALTER, { input: CREDENTIAL }],
+  [/\/user\/losses$/, INSPECT, { input: CREDENTIAL, fails: 404 }],
+  [/\/user\/(set|delete)$/, ALTER, { input: CREDENTIAL, fails: 404 }],
+  [/\/acls\/operations$/, []],
+  [/\/acls\/create$/, ALTER, { input: ACL_RULE }],
+  [/\/acl\/delete$/, ALTER, { input: CONSOLE_ACL, fails: 404 }],
+  [/\/quota\/remove$/, ['ALTER_CONFIGS cluster'], { input: { entity: { user: '$' } }, fails: 404 }],
   [/\/quotas$/, ['DESCRIBE_CONFIGS cluster']],
   [
     /\/quota\/alter$/,

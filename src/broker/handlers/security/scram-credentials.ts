@@ -15,7 +15,7 @@ import { describeUserScramCredentials } from '../../../protocol/messages/describ
 import { deriveKeys } from '../../../security/sasl/scram-keys.ts'
 import { type ControllerCommand, decisionCommand, untyped } from '../../controller/commands/command.ts'
 import { needsCluster, needsNamedRight } from '../common/access.ts'
-import { type Handler, serve, serveByController } from '../common/handler.ts'
+import { type Handler, requesterOf, serve, serveByController } from '../common/handler.ts'
 import { describeHealthError } from '../describe-health.ts'
 
 const alterCommand = decisionCommand(alterUserScramCredentials, {
@@ -42,6 +42,7 @@ const loginsHandler = serve(
       ...describeHealthError(null, errorCode.NONE, null),
       recordedMs: logins.recordedMs,
       brokerUser: logins.brokerUser,
+      caller: requesterOf(call).principal,
       logins: logins.describe(),
     })
   },

@@ -1,5 +1,6 @@
 /** The console's API: the input and the output of each endpoint under `/api`. Names are parameters, never part of a path. */
 
+import { OPERATION_NAMES, RESOURCE_TYPE_NAMES, ROLES } from '../../../admin-tools/access/tables.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { verificationReport } from '../../common/http/api/verification.ts'
 import { consoleLimits } from '../limits.ts'
@@ -49,7 +50,7 @@ const group = { group: name }
 const named = { name: connectorName }
 const connectorInput = { ...named, config: connect.connectorConfig }
 const configOwner = { type: s.choice(['topic', 'broker']), name }
-const credential = { user: name, mechanism: s.choice<string>(['scram-sha-256', 'scram-sha-512']) }
+const login = { user: name, password: name }
 /** For `editIfUnchanged`. A page must pass it, and another caller may omit it. */
 const edit = {
   seen: s.described(
@@ -275,14 +276,34 @@ export const ENDPOINTS = {
   'connector/cancel-verification': command('Cancel that', named),
   'connector/delete': command('Delete a connector', named),
 
-  users: query('List the SCRAM credentials', {}, s.array(s.object({ ...credential, iterations: s.integer }))),
-  'user/set': command('Create a user or change a password', { ...credential, password: name }),
-  'user/delete': command('Delete a credential', credential),
-  acls: query('List the ACLs', {}, s.array(views.acl)),
-  'acls/create': command('Create ACLs', { acls: s.array(views.acl, ACLS_MAX) }),
+  users: query('List the SCRAM users, with their use', {}, views.userList),
+  'user/create': command('Create a user', login),
+  'user/set': command("Change a user's password", login),
+  'user/losses': query('Say what the deletion of a user destroys', { user: name }, strings),
+  'user/delete': command('Delete a user', { user: name }),
+  acls: query('List all ACLs, or those that apply to a user', { user: s.optional(name) }, s.array(views.acl)),
+  'acls/operations': query('List the operations of each type of resource', {}, s.record(strings)),
+  'acls/create': command(
+    'Create the ACLs of a rule, and count the new ones',
+    {
+      principal: name,
+      resources: s.array(s.object({ resourceType: s.choice<string>(RESOURCE_TYPE_NAMES), name }), ACLS_MAX),
+      operations: s.array(s.choice<string>(OPERATION_NAMES), ACLS_MAX),
+      roles: s.array(s.choice(ROLES), ROLES.length),
+      isPrefix: s.boolean,
+      isDeny: s.boolean,
+      host: name,
+    },
+    count,
+  ),
   'acl/delete': command('Delete an ACL', views.acl.fields),
   quotas: query('List the client quotas', {}, s.array(views.quota)),
-  'quota/alter': command('Set or remove quotas', { ...views.quota.fields, ...edit }),
+  'quota/alter': command('Set quotas, such as 10MB. Null removes one.', {
+    entity: views.quota.fields.entity,
+    values: s.record(s.nullable(s.scalar)),
+    ...edit,
+  }),
+  'quota/remove': command('Remove all quotas of an entity', { entity: views.quota.fields.entity, ...edit }),
   transactions: query('List the open transactions', {}, s.array(views.transactionView)),
   'transaction/abort': command('Abort a transaction and fence its producer', { transactionalId: name }),
   backup: query('Show whether backups keep up', {}, views.backupView),

@@ -331,6 +331,19 @@ export const subjectView = s.object({ versions: integers, compatibility: s.strin
 export type SubjectView = s.Infer<typeof subjectView>
 
 /** Every field is required, so that a deletion matches one ACL. */
+export const userList = s.object({
+  users: s.array(
+    s.object({
+      user: s.string,
+      credentials: s.array(s.object({ mechanism: s.string, iterations: s.integer })),
+      connections: integerOrNull,
+      addresses: strings,
+      lastUseMs: integerOrNull,
+    }),
+  ),
+  notes: strings,
+})
+
 export const acl = s.named(
   'Acl',
   s.object({
@@ -339,14 +352,14 @@ export const acl = s.named(
     operation: name,
     resourceType: name,
     patternType: name,
-    resourceName: name,
+    name,
     host: name,
   }),
 )
 export type Acl = s.Infer<typeof acl>
 
 /** Null is the default entity of its type, and removes a quota among the values. */
-export const quota = s.object({ entity: s.record(stringOrNull), values: s.record(s.nullable(s.number)) })
+export const quota = s.object({ entity: s.record(stringOrNull), values: s.record(s.number) })
 export type Quota = s.Infer<typeof quota>
 
 export const transactionView = s.object({

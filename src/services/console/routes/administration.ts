@@ -1,56 +1,96 @@
 /** Users, ACLs, quotas and transactions. */
 
+import {
+  type AclRule,
+  aclRows,
+  addAcls,
+  fetchAcls,
+  operationsOf,
+  planAclRemoval,
+  rowFilter,
+} from '../../../admin-tools/access/acls.ts'
+import {
+  fetchQuotaValues,
+  parseQuota,
+  planQuotaRemoval,
+  setQuotas,
+  withPlainUser,
+} from '../../../admin-tools/access/quotas.ts'
+import { entityText, QUOTAS, RESOURCE_TYPE_NAMES } from '../../../admin-tools/access/tables.ts'
+import {
+  listUsers,
+  planNewUser,
+  planPasswordChange,
+  planUserDeletion,
+} from '../../../admin-tools/access/users.ts'
 import { succeeded } from '../../../admin-tools/partial-results.ts'
-import type { QuotaAlteration } from '../../../client/index.ts'
-import { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from '../../../client/internal.ts'
-import * as s from '../../common/http/api/schema.ts'
-import { versionOf } from '../api/constants.ts'
-import { acl, type Quota } from '../api/views.ts'
+import type { QuotaEntity } from '../../../client/index.ts'
+import { HttpError } from '../../common/http/errors.ts'
+import type { Quota } from '../api/views.ts'
+import type { Session } from '../sessions/session.ts'
 import type { AddEndpoint } from './router.ts'
 import { editIfUnchanged } from './submissions.ts'
 
 const OPEN_STATES = ['Ongoing', 'PrepareCommit', 'PrepareAbort', 'PrepareEpochFence']
 
-const keyOf = <Key extends string>(table: Readonly<Record<Key, unknown>>): s.Schema<Key> =>
-  s.choice(Object.keys(table) as Key[])
+function editQuotas<Result>(
+  { cluster }: Session,
+  entity: QuotaEntity,
+  seen: string | null,
+  write: () => Promise<Result>,
+): Promise<Result> {
+  const read = () => fetchQuotaValues(cluster, entity)
+  return editIfUnchanged({ object: `The quota of ${entityText(entity)}`, seen, read, write })
+}
 
-const knownAcl = s.object({
-  ...acl.fields,
-  permission: keyOf(PERMISSIONS),
-  operation: keyOf(OPERATIONS),
-  resourceType: keyOf(RESOURCE_TYPES),
-  patternType: keyOf(PATTERN_TYPES),
-})
-
-/** The pages hold it as a string, and the endpoint's schema checks it. */
-type Scram = 'scram-sha-256' | 'scram-sha-512'
+function quotaValueOf(key: string, text: string | null): number | null {
+  const kind = QUOTAS.find((one) => one.key === key)
+  if (kind === undefined) throw new HttpError(400, `${key} is no quota.`)
+  return text === null ? null : parseQuota(kind, text)
+}
 
 export function addAdministrationRoutes(add: AddEndpoint): void {
-  add('users', ({ admin }) => admin.describeCredentials())
-  add('user/set', ({ admin, input }) =>
-    admin.setCredentials([{ ...input, mechanism: input.mechanism as Scram }]),
+  add('users', ({ session }) => listUsers(session.cluster))
+  add('user/create', async ({ session, input }) =>
+    (await planNewUser(session.cluster, input.user)).execute(input.password),
   )
-  add('user/delete', ({ admin, input }) =>
-    admin.deleteCredentials([{ ...input, mechanism: input.mechanism as Scram }]),
+  add('user/set', async ({ session, input }) =>
+    (await planPasswordChange(session.cluster, input.user)).execute(input.password),
+  )
+  add(
+    'user/losses',
+    async ({ session, input }) => (await planUserDeletion(session.cluster, input.user)).losses,
+  )
+  add('user/delete', async ({ session, input }) =>
+    (await planUserDeletion(session.cluster, input.user)).execute(),
   )
 
-  add('acls', ({ admin }) => admin.describeAcls())
-  add('acls/create', ({ admin, input }) => admin.createAcls(s.array(knownAcl).read(input.acls, 'acls')))
-  add('acl/delete', async ({ admin, input }) => void (await admin.deleteAcls([knownAcl.read(input, '')])))
+  add('acls', async ({ session, input }) => aclRows(await fetchAcls(session.cluster, input.user)))
+  add('acls/operations', async () =>
+    Object.fromEntries(RESOURCE_TYPE_NAMES.map((type) => [type, operationsOf(type)])),
+  )
+  add('acls/create', async ({ session, input: { principal, host, ...rule } }) => {
+    // The endpoint's schema has checked the names.
+    const { acls, added } = await addAcls(session.cluster, principal, { ...rule, hosts: [host] } as AclRule)
+    return { count: (added ?? acls).length }
+  })
+  add('acl/delete', async ({ session, input }) => {
+    await (await planAclRemoval(session.cluster, [rowFilter(input)])).execute()
+  })
 
   add('quotas', async ({ admin }) => (await admin.describeQuotas()) as Quota[])
-  // The admin client validates the names.
-  add('quota/alter', ({ admin, input: { entity, values, seen } }) =>
-    editIfUnchanged({
-      object: `The quota of ${Object.entries(entity)
-        .map(([part, name]) => `${part} ${name ?? '(default)'}`)
-        .join(', ')}`,
-      seen,
-      read: async () =>
-        (await admin.describeQuotas()).find((one) => versionOf(one.entity) === versionOf(entity))?.values ??
-        {},
-      write: () => admin.alterQuotas([{ entity, values } as QuotaAlteration]),
-    }),
+  // The admin client validates the parts of an entity.
+  add('quota/alter', async ({ session, input }) => {
+    const entity = withPlainUser(input.entity)
+    const values = Object.fromEntries(
+      Object.entries(input.values).map(([key, text]) => [key, quotaValueOf(key, text)]),
+    )
+    await editQuotas(session, entity, input.seen, () => setQuotas(session.cluster, entity, values))
+  })
+  add('quota/remove', ({ session, input: { entity, seen } }) =>
+    editQuotas(session, entity, seen, async () =>
+      (await planQuotaRemoval(session.cluster, entity)).execute(),
+    ),
   )
 
   add('transactions', async ({ admin }) => {

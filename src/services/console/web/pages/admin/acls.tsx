@@ -2,10 +2,12 @@
 
 import { Plus, Trash } from 'lucide-react'
 import { useState } from 'react'
-import { GRANTED_BY_ROLE } from '../../../../../admin-tools/acl-roles.ts'
+import { Link } from 'wouter'
+import { GRANTED_BY_ROLE, type Role } from '../../../../../admin-tools/access/tables.ts'
 import type { Acl } from '../../../api/views.ts'
 import { command, lastKnown, useApi } from '../../lib/api.ts'
 import { countOf, visible } from '../../lib/format.ts'
+import { useParameter } from '../../lib/location.ts'
 import {
   Checkbox,
   type Option,
@@ -16,20 +18,8 @@ import {
 } from '../../ui/controls.tsx'
 import { Action, ConfirmDialog, FormDialog, type FormValues } from '../../ui/dialogs.tsx'
 import { Badge, Card, Page } from '../../ui/layout.tsx'
-import { Empty, Loaded } from '../../ui/states.tsx'
+import { Empty, Loaded, Notice } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
-
-const CONFIGS = ['DESCRIBE_CONFIGS', 'ALTER_CONFIGS']
-/** The operations that apply to each type of resource. */
-const OPERATIONS: Readonly<Record<string, readonly string[]>> = {
-  topic: ['READ', 'WRITE', 'DESCRIBE', 'CREATE', 'DELETE', 'ALTER', ...CONFIGS, 'ALL'],
-  group: ['READ', 'DESCRIBE', 'DELETE', ...CONFIGS, 'ALL'],
-  transactionalId: ['WRITE', 'DESCRIBE', 'ALL'],
-  cluster: ['DESCRIBE', 'CREATE', 'ALTER', 'CLUSTER_ACTION', 'IDEMPOTENT_WRITE', ...CONFIGS, 'ALL'],
-}
-
-type Role = keyof typeof GRANTED_BY_ROLE
-type Right = Pick<Acl, 'resourceType' | 'resourceName' | 'operation'>
 
 const PRESETS: readonly Option[] = [
   ['', 'None: choose the operations'],
@@ -42,20 +32,13 @@ const RESOURCE_LABELS: Readonly<Record<string, string>> = {
   TransactionalId: 'Transactional id (optional)',
 }
 
-function rightsOf(role: Role | '', values: FormValues, form: FormData): Right[] {
-  if (role === '') {
-    const resourceType = values('resourceType')
-    const resourceName = resourceType === 'cluster' ? 'kafka-cluster' : values('resourceName')
-    return form
-      .getAll('operation')
-      .map((operation) => ({ resourceType, resourceName, operation: String(operation) }))
-  }
-  return Object.entries<readonly string[]>(GRANTED_BY_ROLE[role])
-    .filter(([type]) => values(type) !== '')
-    .flatMap(([type, operations]) => {
-      const resourceType = type.charAt(0).toLowerCase() + type.slice(1)
-      return operations.map((operation) => ({ resourceType, resourceName: values(type), operation }))
-    })
+function resourcesOf(role: Role | '', values: FormValues): { resourceType: string; name: string }[] {
+  if (role !== '')
+    return Object.keys(GRANTED_BY_ROLE[role]).flatMap((type) =>
+      values(type) ? { resourceType: type, name: values(type) } : [],
+    )
+  const resourceType = values('resourceType')
+  return [{ resourceType, name: resourceType === 'Cluster' ? 'kafka-cluster' : values('resourceName') }]
 }
 
 function PatternField({ disabled = false }: { readonly disabled?: boolean }) {
@@ -82,29 +65,30 @@ function RoleFields({ preset }: { readonly preset: Role }) {
 }
 
 function OperationFields() {
-  const [resourceType, setResourceType] = useState('topic')
+  const [resourceType, setResourceType] = useState('Topic')
+  const operations = lastKnown(useApi('acls/operations', {}, { refreshMs: false })) ?? {}
   return (
     <>
       <div className="row">
         <SelectField
           label="Resource type"
           name="resourceType"
-          options={Object.keys(OPERATIONS)}
+          options={Object.keys(operations)}
           value={resourceType}
           onChange={({ target }) => setResourceType(target.value)}
         />
-        <PatternField disabled={resourceType === 'cluster'} />
+        <PatternField disabled={resourceType === 'Cluster'} />
         <TextField
           label="Resource name"
           name="resourceName"
           required
           placeholder="* for all"
-          disabled={resourceType === 'cluster'}
+          disabled={resourceType === 'Cluster'}
         />
       </div>
       <fieldset className="choices" key={resourceType}>
         <legend>Operations</legend>
-        {OPERATIONS[resourceType]?.map((operation) => (
+        {operations[resourceType]?.map((operation) => (
           <Checkbox key={operation} label={operation} name="operation" value={operation} />
         ))}
       </fieldset>
@@ -115,28 +99,21 @@ function OperationFields() {
 function CreateAcls() {
   const [role, setRole] = useState<Role | ''>('')
   const create = async (values: FormValues, form: FormData): Promise<string> => {
-    const acls = rightsOf(role, values, form).map((right) => ({
-      ...right,
+    const { count } = await command('acls/create', {
       principal: values('principal'),
-      permission: values('permission'),
-      patternType: values('patternType') || 'literal',
+      resources: resourcesOf(role, values),
+      operations: form.getAll('operation').map(String),
+      roles: role === '' ? [] : [role],
+      isPrefix: values('patternType') === 'prefixed',
+      isDeny: values('permission') === 'deny',
       host: values('host'),
-    }))
-    if (acls.length === 0) throw new Error('Choose at least one operation.')
-    await command('acls/create', { acls })
-    return `Created ${countOf(acls.length, 'ACL')}`
+    })
+    return count === 0 ? 'These ACLs exist already' : `Created ${countOf(count, 'ACL')}`
   }
   return (
     <FormDialog title="Create ACLs" shape="wide" submitLabel="Create" onSubmit={create}>
       <div className="row">
-        <TextField
-          label="Principal"
-          name="principal"
-          required
-          pattern=".+:.+"
-          title="Such as User:alice"
-          placeholder="User:alice"
-        />
+        <TextField label="Principal" name="principal" required placeholder="User:alice" />
         <SelectField label="Permission" name="permission" options={['allow', 'deny']} />
         <TextField label="Host" name="host" required defaultValue="*" />
       </div>
@@ -151,15 +128,9 @@ function CreateAcls() {
   )
 }
 
-function sentenceOf({
-  permission,
-  principal,
-  operation,
-  resourceType,
-  patternType,
-  resourceName,
-}: Acl): string {
-  return visible(`${permission} ${principal} ${operation} on ${patternType} ${resourceType} ${resourceName}`)
+function sentenceOf({ permission, principal, operation, resourceType, patternType, name }: Acl): string {
+  const pattern = `${patternType} ${resourceType}`.toLowerCase()
+  return visible(`${permission.toLowerCase()} ${principal} ${operation} on ${pattern} ${name}`)
 }
 
 function DeleteAcl({ acl }: { readonly acl: Acl }) {
@@ -181,12 +152,12 @@ const COLUMNS: readonly Column<Acl>[] = [
     value: ({ permission, operation }) => `${permission} ${operation}`,
     cell: ({ permission, operation }) => (
       <>
-        <Badge tone={permission === 'allow' ? 'good' : 'bad'}>{permission}</Badge> {operation}
+        <Badge tone={permission === 'ALLOW' ? 'good' : 'bad'}>{permission}</Badge> {operation}
       </>
     ),
   },
   { title: 'Resource type', width: 150, isOptional: true, value: ({ resourceType }) => resourceType },
-  { title: 'Resource', kind: 'code', value: ({ resourceName }) => resourceName },
+  { title: 'Resource', kind: 'code', value: ({ name }) => name },
   { title: 'Pattern', width: 100, isOptional: true, value: ({ patternType }) => patternType },
   { title: 'Host', kind: 'code', width: 130, isOptional: true, value: ({ host }) => host },
   {
@@ -206,10 +177,9 @@ const COLUMNS: readonly Column<Acl>[] = [
 ]
 
 export function AclsPage() {
-  const query = useApi('acls', {})
+  const [user] = useParameter('user')
+  const query = useApi('acls', user ? { user } : {})
   const matches = useSearchFilter()
-  const rows = lastKnown(query)?.filter(({ principal, resourceName }) => matches(principal, resourceName))
-  rows?.sort((a, b) => a.principal.localeCompare(b.principal) || a.resourceName.localeCompare(b.resourceName))
   return (
     <Page
       title="ACLs"
@@ -225,12 +195,17 @@ export function AclsPage() {
         )
       }
     >
+      {user && (
+        <Notice tone="info">
+          These ACLs apply to {visible(user)}. <Link href="/acls">Show all</Link>
+        </Notice>
+      )}
       <Card tools={<SearchBox label="Search principals and resources" />}>
         <Loaded query={query}>
-          {() => (
+          {(acls) => (
             <Table
               label="ACLs"
-              rows={rows ?? []}
+              rows={acls.filter(({ principal, name }) => matches(principal, name))}
               columns={COLUMNS}
               keyOf={(acl) => JSON.stringify(acl)}
               empty={<Empty title="No ACLs" />}

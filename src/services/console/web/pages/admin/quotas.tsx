@@ -2,6 +2,7 @@
 
 import { Pencil, Plus, Trash } from 'lucide-react'
 import { useState } from 'react'
+import { entityText, QUOTAS } from '../../../../../admin-tools/access/tables.ts'
 import { versionOf } from '../../../api/constants.ts'
 import type { Quota } from '../../../api/views.ts'
 import { command, useApi } from '../../lib/api.ts'
@@ -14,26 +15,20 @@ import { type Column, Table } from '../../ui/table.tsx'
 
 const PARTS: Readonly<Record<string, string>> = { user: 'User', clientId: 'Client id', ip: 'IP address' }
 const ENTITY_TYPES: readonly Option[] = [...Object.entries(PARTS), ['user clientId', 'User and client id']]
-const perSecond = (value: number): string => `${count(value)}/s`
-const byteRate = (value: number): string => `${bytes(value)}/s`
-const QUOTAS = [
-  { key: 'producer_byte_rate', title: 'Produce', unit: 'bytes per second', format: byteRate },
-  { key: 'consumer_byte_rate', title: 'Fetch', unit: 'bytes per second', format: byteRate },
-  {
-    key: 'request_percentage',
-    title: 'Request time',
-    unit: 'percent of a thread',
-    format: (value: number) => `${value}%`,
-  },
-  { key: 'controller_mutation_rate', title: 'Mutations', unit: 'partitions per second', format: perSecond },
-  { key: 'connection_creation_rate', title: 'Connections', unit: 'per second', format: perSecond },
-]
-
-function nameOf({ entity }: Pick<Quota, 'entity'>): string {
-  return Object.entries(entity)
-    .map(([part, name]) => `${PARTS[part]} ${name ?? '(default)'}`)
-    .join(', ')
+const TITLES = {
+  produce: 'Produce',
+  consume: 'Fetch',
+  request: 'Request time',
+  mutations: 'Mutations',
+  connections: 'Connections',
 }
+const FORMATS = {
+  bytes: (value: number) => `${bytes(value)}/s`,
+  percent: (value: number) => `${value}%`,
+  count: (value: number) => `${count(value)}/s`,
+}
+
+const nameOf = ({ entity }: Pick<Quota, 'entity'>): string => entityText(entity)
 
 function SetQuota({ quota }: { readonly quota?: Quota }) {
   const [type, setType] = useState(Object.keys(quota?.entity ?? { user: null }).join(' '))
@@ -42,10 +37,7 @@ function SetQuota({ quota }: { readonly quota?: Quota }) {
   const save = async (text: FormValues): Promise<string> => {
     const entity = quota?.entity ?? Object.fromEntries(parts.map((part) => [part, text(part) || null]))
     const changed = quotas.filter(({ key }) => text(key) !== '' || quota?.values[key] !== undefined)
-    if (changed.length === 0) throw new Error('Enter at least one limit.')
-    const values = Object.fromEntries(
-      changed.map(({ key }) => [key, text(key) === '' ? null : Number(text(key))]),
-    )
+    const values = Object.fromEntries(changed.map(({ key }) => [key, text(key).trim() || null]))
     await command('quota/alter', { entity, values, seen: versionOf(quota?.values ?? {}) })
     return `Set the quotas of ${nameOf({ entity })}`
   }
@@ -68,14 +60,12 @@ function SetQuota({ quota }: { readonly quota?: Quota }) {
           ))}
         </div>
       )}
-      {quotas.map(({ key, title, unit }) => (
+      {quotas.map(({ key, flag, meaning }) => (
         <TextField
           key={key}
-          label={`${title}, ${unit}`}
+          label={TITLES[flag]}
+          hint={meaning}
           name={key}
-          type="number"
-          min={0}
-          step="any"
           placeholder="No limit"
           defaultValue={quota?.values[key] ?? ''}
         />
@@ -86,8 +76,7 @@ function SetQuota({ quota }: { readonly quota?: Quota }) {
 
 function DeleteQuota({ quota }: { readonly quota: Quota }) {
   const remove = async (): Promise<string> => {
-    const values = Object.fromEntries(Object.keys(quota.values).map((key) => [key, null]))
-    await command('quota/alter', { entity: quota.entity, values, seen: versionOf(quota.values) })
+    await command('quota/remove', { entity: quota.entity, seen: versionOf(quota.values) })
     return `Removed the quotas of ${nameOf(quota)}`
   }
   return (
@@ -100,13 +89,13 @@ function DeleteQuota({ quota }: { readonly quota: Quota }) {
 const COLUMNS: readonly Column<Quota>[] = [
   { title: 'Applies to', value: nameOf },
   ...QUOTAS.map(
-    ({ key, title, format }, index): Column<Quota> => ({
-      title,
+    ({ key, flag, unit }, index): Column<Quota> => ({
+      title: TITLES[flag],
       kind: 'number',
       width: 120,
       isOptional: index > 0,
       value: ({ values }) => values[key] ?? null,
-      cell: ({ values }) => (typeof values[key] === 'number' ? format(values[key]) : UNKNOWN),
+      cell: ({ values }) => (typeof values[key] === 'number' ? FORMATS[unit](values[key]) : UNKNOWN),
     }),
   ),
   {

@@ -1,89 +1,95 @@
 /** The users that have SCRAM credentials. */
+
 import { KeyRound, Plus, Trash } from 'lucide-react'
 import { Link } from 'wouter'
 import type { Queries } from '../../../api/endpoints.ts'
 import { command, useApi } from '../../lib/api.ts'
-import { SearchBox, SelectField, TextField, useSearchFilter } from '../../ui/controls.tsx'
+import { localTime, UNKNOWN } from '../../lib/format.ts'
+import { SearchBox, TextField, useSearchFilter } from '../../ui/controls.tsx'
 import { Action, ConfirmDialog, FormDialog, type FormValues } from '../../ui/dialogs.tsx'
 import { Card, Page } from '../../ui/layout.tsx'
-import { Empty, Loaded } from '../../ui/states.tsx'
+import { Empty, Loaded, Notice } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
 
-type Credential = Queries['users'][1][number]
+type User = Queries['users'][1]['users'][number]
 
-const MECHANISMS = ['scram-sha-512', 'scram-sha-256'].map((name) => [name, name.toUpperCase()] as const)
-
-function SetPassword({ credential }: { readonly credential?: Credential }) {
-  const existing = useApi('users', {}).data ?? []
+function SetPassword({ user }: { readonly user?: string }) {
   const save = async (values: FormValues): Promise<string> => {
-    const { user, mechanism } = credential ?? { user: values('user'), mechanism: values('mechanism') }
-    // Kafka would silently replace the password.
-    if (!credential && existing.some((one) => one.user === user && one.mechanism === mechanism))
-      throw new Error(`The user ${user} exists. Change its password instead.`)
-    await command('user/set', { user, mechanism, password: values('password') })
-    return credential ? `Changed the password of ${user}` : `Created user ${user}`
+    const input = { user: user ?? values('user'), password: values('password') }
+    await command(user ? 'user/set' : 'user/create', input)
+    return user ? `Changed the password of ${user}` : `Created user ${input.user}`
   }
   return (
     <FormDialog
-      title={credential ? `Change the password of ${credential.user}` : 'Create a user'}
-      submitLabel={credential ? 'Save' : 'Create'}
+      title={user ? `Change the password of ${user}` : 'Create a user'}
+      submitLabel={user ? 'Save' : 'Create'}
       onSubmit={save}
     >
-      {!credential && <TextField label="Name" name="user" required />}
+      {!user && <TextField label="Name" name="user" required />}
       <TextField label="Password" name="password" type="password" autoComplete="new-password" required />
-      {!credential && <SelectField label="Mechanism" name="mechanism" options={MECHANISMS} />}
+      {user && <p>The old password stops working for every mechanism. Open connections stay.</p>}
     </FormDialog>
   )
 }
 
-function DeleteUser({ credential: { user, mechanism } }: { readonly credential: Credential }) {
+function DeleteUser({ user }: { readonly user: string }) {
+  const losses = useApi('user/losses', { user }, { refreshMs: false })
   const remove = async (): Promise<string> => {
-    await command('user/delete', { user, mechanism })
+    await command('user/delete', { user })
     return `Deleted user ${user}`
   }
   return (
-    <ConfirmDialog title={`Delete user ${user}?`} submitLabel="Delete" onSubmit={remove}>
-      It can no longer log in with {mechanism.toUpperCase()}. Its ACLs and its open connections stay.
+    <ConfirmDialog title={`Delete user ${user}?`} submitLabel="Delete" losses={losses} onSubmit={remove}>
+      Its connections, its logins to the services and its delegation tokens end. Its ACLs stay.
     </ConfirmDialog>
   )
 }
 
-const COLUMNS: readonly Column<Credential>[] = [
+const COLUMNS: readonly Column<User>[] = [
   { title: 'Name', value: ({ user }) => user },
-  { title: 'Mechanism', isOptional: true, value: ({ mechanism }) => mechanism.toUpperCase() },
   {
-    title: 'Iterations',
-    kind: 'number',
-    width: 110,
+    title: 'Mechanisms',
     isOptional: true,
-    value: ({ iterations }) => iterations,
+    value: ({ credentials }) => credentials.map(({ mechanism }) => mechanism).join(', '),
+  },
+  {
+    title: 'Connections',
+    kind: 'number',
+    width: 120,
+    isOptional: true,
+    value: ({ connections }) => connections,
+  },
+  { title: 'From', kind: 'code', isOptional: true, value: ({ addresses }) => addresses.join(', ') },
+  {
+    title: 'Last use',
+    isOptional: true,
+    value: ({ lastUseMs }) => lastUseMs,
+    cell: ({ lastUseMs }) => (lastUseMs === null ? UNKNOWN : localTime(lastUseMs)),
   },
   {
     title: 'Rights',
     width: 120,
-    cell: ({ user }) => (
-      <Link href={`/acls?${new URLSearchParams({ search: `User:${user}` })}`}>Show ACLs</Link>
-    ),
+    cell: ({ user }) => <Link href={`/acls?${new URLSearchParams({ user })}`}>Show ACLs</Link>,
   },
   {
     title: 'Actions',
     kind: 'actions',
     width: 88,
-    cell: (credential) => (
+    cell: ({ user }) => (
       <>
         <Action
-          label={`Change the password of ${credential.user}`}
+          label={`Change the password of ${user}`}
           icon={KeyRound}
           iconOnly
           needs="cluster:alter"
-          dialog={<SetPassword credential={credential} />}
+          dialog={<SetPassword user={user} />}
         />
         <Action
-          label={`Delete ${credential.user}`}
+          label={`Delete ${user}`}
           icon={Trash}
           iconOnly
           needs="cluster:alter"
-          dialog={<DeleteUser credential={credential} />}
+          dialog={<DeleteUser user={user} />}
         />
       </>
     ),
@@ -113,17 +119,22 @@ export function UsersPage() {
     >
       <Card tools={<SearchBox label="Search users" />}>
         <Loaded query={query}>
-          {(users) => (
+          {({ users }) => (
             <Table
               label="Users"
               rows={users.filter(({ user }) => matches(user))}
               columns={COLUMNS}
-              keyOf={({ user, mechanism }) => mechanism + user}
+              keyOf={({ user }) => user}
               empty={empty}
             />
           )}
         </Loaded>
       </Card>
+      {query.data?.notes.map((note) => (
+        <Notice key={note} tone="info">
+          {note}
+        </Notice>
+      ))}
     </Page>
   )
 }
