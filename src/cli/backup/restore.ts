@@ -1,8 +1,8 @@
 /** `sluice restore`: writes a restore point to an empty data directory. It needs only the bucket. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { withoutUnits } from '../../common/config/units.ts'
 import { lossesByPartition } from '../../common/reports/restore-losses.ts'
-import { withoutUnits } from '../cluster/config-changes.ts'
 import type { CliContext } from '../context.ts'
 import { outputOption, withPlanFlags } from '../grammar/flags.ts'
 import { collectEach, collectText } from '../grammar/repetition.ts'

@@ -12,8 +12,8 @@ import {
   type RestorePointListing,
   verifyRestorePoint,
 } from '../../client/internal.ts'
+import { withoutUnits } from '../../common/config/units.ts'
 import { type Loss, lossesByPartition } from '../../common/reports/restore-losses.ts'
-import { withoutUnits } from '../cluster/config-changes.ts'
 import { type CommandWords, commandList, commandWords } from '../command-line.ts'
 import { type CliContext, type ClusterFlags, describeError, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'

@@ -14,7 +14,7 @@ import {
   type PlannedReplication,
   type ResourceKind,
 } from '../../client/internal.ts'
-import { resolveUnit, unitProblem } from '../../common/config/units.ts'
+import { withoutUnits } from '../../common/config/units.ts'
 import { MIN_ISR_CONFIG } from '../../common/reports/restart-impact.ts'
 import { durationText } from '../../protocol/durations.ts'
 import { describeHealth } from '../../protocol/extensions/describe-health.ts'
@@ -29,17 +29,6 @@ export interface ChangeFlags extends ClusterFlags, PlanFlags {
   readonly append?: Record<string, string>
   readonly subtract?: Record<string, string>
   readonly unset?: string[]
-}
-
-/** Resolves units such as `retention.ms=7d` and `segment.bytes=1GiB`, because brokers accept only numbers. */
-export function withoutUnits(configs: Readonly<Record<string, string>> = {}): Record<string, string> {
-  return Object.fromEntries(
-    Object.entries(configs).map(([name, value]) => {
-      const problem = unitProblem(name, value)
-      if (problem !== null) throw new Error(problem)
-      return [name, resolveUnit(name, value)]
-    }),
-  )
 }
 
 export function changesOf({ set, append = {}, subtract = {}, unset = [] }: ChangeFlags): ConfigChange[] {

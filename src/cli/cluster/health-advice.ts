@@ -1,11 +1,9 @@
 /** The next step after the problems of `cluster health` that no waiting ends. */
 
+import type { HealthReport as Health } from '../../admin-tools/health.ts'
 import { ClientError } from '../../client/index.ts'
-import type { clusterHealth } from '../../client/internal.ts'
 import { shellWord } from '../command-line.ts'
 import { type CliContext, describeError } from '../context.ts'
-
-type Health = Awaited<ReturnType<typeof clusterHealth>>
 
 /** A voter with a new disk can join only through a quorum of the others. */
 export function lacksVoters({ quorumProblem, nodes }: Health): boolean {

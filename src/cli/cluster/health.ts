@@ -1,15 +1,15 @@
 /** `sluice cluster health`: a verdict, the affected nodes and partitions, and exit code 1 unless all is well. */
 import type { Command } from 'commander'
-import { clusterHealth, healthProblems, numberOrNull, restartVerdict } from '../../client/internal.ts'
+import {
+  fetchHealthVerdict,
+  type HealthReport as Health,
+  type HealthVerdict,
+} from '../../admin-tools/health.ts'
+import { numberOrNull } from '../../client/internal.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { countOf, escapeControls, jsonText, table } from '../output.ts'
 import { healthAdvice, withAdvice } from './health-advice.ts'
-
-type Health = Awaited<ReturnType<typeof clusterHealth>>
-
-/** With the start of the process, the verdict comes within 5 s. */
-const TIMEOUT_MS = 4_000
 
 /** More would scroll the verdict away. JSON has all that the controller reports. */
 const PARTITIONS_LISTED_MAX = 10
@@ -26,23 +26,18 @@ function sortedPartitions({ partitions }: Health): Health['partitions'] {
   )
 }
 
-function healthText(health: Health, problems: readonly string[], advice: readonly string[]): string {
-  const byHost = Map.groupBy(health.nodes, ({ nodeId, hostId }) => hostId ?? nodeId)
-  const hasHosts = health.nodes.some(({ hostId }) => hostId !== null)
-  const nodes = [...byHost.values()].flat().map((node) => ({
-    host: node.hostId,
-    node: node.nodeId,
-    roles: [node.isBroker && 'broker', node.isVoter && 'voter'].filter(Boolean).join(),
-    state: [
-      node.isUp ? 'up' : 'down',
-      ...(!node.isUp && node.isReachable === true ? ['responding'] : []),
-      ...(node.isUp && node.isReachable === false ? ['unreachable'] : []),
-      ...(node.isRejoining ? ['rejoining'] : []),
-      ...(node.isCordoned ? ['cordoned'] : []),
-      ...node.impairments.map(({ cause }) => cause),
-    ].join(', '),
-    outOfSync: node.outOfSyncCount,
-    safeToRestart: restartVerdict(node),
+function healthText(
+  { problems, warnings, nodes, report: health }: HealthVerdict,
+  advice: readonly string[],
+): string {
+  const hasHosts = nodes.some(({ hostId }) => hostId !== null)
+  const rows = nodes.map(({ hostId, id, roles, state, outOfSyncCount, restart }) => ({
+    host: hostId,
+    node: id,
+    roles,
+    state,
+    outOfSync: outOfSyncCount,
+    safeToRestart: restart.verdict,
   }))
   const listed = sortedPartitions(health).slice(0, PARTITIONS_LISTED_MAX)
   const partitions = listed.map(({ topic, partition, state, replicas, isr }) => ({
@@ -57,7 +52,7 @@ function healthText(health: Health, problems: readonly string[], advice: readonl
   const verdict = [
     problems.length === 0 ? 'Healthy' : 'Unhealthy',
     ...problems.map((problem) => `- ${escapeControls(problem)}`),
-    ...health.warnings.map((warning) => `Warning: ${escapeControls(warning)}`),
+    ...warnings.map((warning) => `Warning: ${escapeControls(warning)}`),
     ...(health.newestRestorePointAgeMs < 0
       ? []
       : [`Newest restore point: ${Math.round(health.newestRestorePointAgeMs / 1_000)} s ago`]),
@@ -68,7 +63,7 @@ function healthText(health: Health, problems: readonly string[], advice: readonl
   ]
   return [
     `${verdict.join('\n')}\n`,
-    table(nodes, [...(hasHosts ? ['host'] : []), 'node', 'roles', 'state', 'outOfSync', 'safeToRestart']),
+    table(rows, [...(hasHosts ? ['host'] : []), 'node', 'roles', 'state', 'outOfSync', 'safeToRestart']),
     ...(partitions.length > 0 ? [table(partitions, ['topic', 'partition', 'state', 'replicas', 'isr'])] : []),
     ...(omitted > 0 ? [`${countOf(omitted, 'partition')} not listed; -o json has more\n`] : []),
   ].join('\n')
@@ -81,16 +76,17 @@ export function addHealthCommand(parent: Command, context: CliContext, name = 'h
     context,
   ).action((flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
-      const health = await clusterHealth(cluster, TIMEOUT_MS, 'always').catch((error: unknown) => {
+      const verdict = await fetchHealthVerdict(cluster).catch((error: unknown) => {
         throw withAdvice(context, error)
       })
-      const problems = healthProblems(health)
+      const { problems, warnings, report: health } = verdict
       const { throttleTimeMs: _, errorCode: __, errorMessage: ___, ...fields } = health
       const ageMs = health.newestRestorePointAgeMs
       const json = {
         isHealthy: problems.length === 0,
         problems,
         ...fields,
+        warnings,
         nodes: health.nodes.map((node) => ({
           ...node,
           interruptedTopicCount: numberOrNull(node.interruptedTopicCount),
@@ -99,7 +95,7 @@ export function addHealthCommand(parent: Command, context: CliContext, name = 'h
       }
       await terminal.write(
         flags.output === 'table'
-          ? healthText(health, problems, healthAdvice(context, health))
+          ? healthText(verdict, healthAdvice(context, health))
           : `${jsonText(json, flags.output)}\n`,
       )
       if (problems.length > 0) terminal.setExitCode(1)

@@ -2,12 +2,12 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { formatAddress } from '../../common/address.ts'
+import { withoutUnits } from '../../common/config/units.ts'
 import { messageOf } from '../../common/errors.ts'
 import { SOFTWARE_VERSION } from '../../protocol/software-version.ts'
 import { limits } from '../../runtime/limits.ts'
 import { parseStoreUrl } from '../../runtime/objects/object-store.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
-import { withoutUnits } from '../cluster/config-changes.ts'
 import type { CliContext } from '../context.ts'
 import { outputOption } from '../grammar/flags.ts'
 import { type OutputFormat, printResult } from '../output.ts'

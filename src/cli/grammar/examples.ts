@@ -65,7 +65,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'transaction describe': ['billing-1'],
   'transaction describe-producers': ['-t orders -p 0'],
   'transaction find-hanging': ['-t orders'],
-  'transaction abort': ['-t orders -p 0 --start-offset 550'],
+  'transaction abort': ['bookkeeper', '-t orders -p 0 --start-offset 550'],
   'config describe': ['1 -t broker --all'],
   'config alter': ["'' -t broker --set log.retention.ms=3d"],
   'user list': [''],

@@ -3,6 +3,7 @@
 import type { Command } from 'commander'
 import { describeAmount } from '../../admin-tools/impact/losses.ts'
 import { withCounter } from '../../admin-tools/impact/record-counter.ts'
+import { abortOngoing, fetchOngoing, OPEN_STATES } from '../../admin-tools/transactions.ts'
 import type { ActiveProducer, TopicPartition, TransactionDescription } from '../../client/index.ts'
 import {
   Admin,
@@ -15,7 +16,7 @@ import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { collectNumbers, collectText } from '../grammar/repetition.ts'
 import { durationIn, parseWholeNumber } from '../grammar/values.ts'
-import { type Cell, printRows, type Row } from '../output.ts'
+import { type Cell, countOf, printResult, printRows, type Row } from '../output.ts'
 import { confirmLosses, type PlanFlags, withLossFlags } from '../safeguards.ts'
 
 interface ListFlags extends ClusterFlags {
@@ -37,14 +38,13 @@ interface FindFlags extends ClusterFlags {
   readonly maxTransactionTimeout: number
 }
 
-interface AbortFlags extends ClusterFlags, PlanFlags, TopicPartition {
-  readonly startOffset: number
+interface AbortFlags extends ClusterFlags, PlanFlags, Partial<TopicPartition> {
+  readonly startOffset?: number
 }
 
 const MINUTE_MS = 60_000
 /** The default of `transaction.max.timeout.ms`. */
 const TIMEOUT_MINUTES_MAX = 15
-const RUNNING_STATES = ['Ongoing', 'PrepareCommit', 'PrepareAbort', 'PrepareEpochFence']
 
 /** A client can choose any int64 as its producer id, and a JSON number would round a large one. */
 function idCell(producerId: bigint): Cell {
@@ -75,7 +75,7 @@ async function describe(
     transactionalId,
   ])) as [TransactionDescription]
   // The coordinator keeps the start time after the transaction has completed.
-  const runningSinceMs = RUNNING_STATES.includes(described.state) ? described.startTimeMs : null
+  const runningSinceMs = OPEN_STATES.includes(described.state) ? described.startTimeMs : null
   const row = {
     ...described,
     producerId: idCell(described.producerId),
@@ -157,14 +157,38 @@ async function findHanging(
   ])
 }
 
-async function abort({ terminal }: CliContext, cluster: Cluster, flags: AbortFlags): Promise<void> {
-  const where = `offset ${flags.startOffset} of ${flags.topic}-${flags.partition}`
-  const producer = (await new Admin(cluster).describeProducers([flags])).find(
-    ({ startOffset }) => startOffset === flags.startOffset,
+async function abortById(
+  { terminal }: CliContext,
+  cluster: Cluster,
+  id: string,
+  flags: AbortFlags,
+): Promise<void> {
+  if ((flags.topic ?? flags.partition ?? flags.startOffset) !== undefined)
+    throw new Error('name either a transactional id, or a partition and --start-offset')
+  const admin = new Admin(cluster)
+  const seen = await fetchOngoing(admin, id)
+
+  const loss = `this discards what the transaction wrote to ${countOf(seen.partitions.length, 'partition')}, and fences its producer`
+  const aborts = await confirmLosses(terminal, flags, [loss])
+  if (aborts) await abortOngoing(admin, seen)
+  await printResult(
+    terminal,
+    flags.output,
+    [`${aborts ? 'Aborted' : 'Would abort'} the transaction of ${id}`],
+    { transactionalId: id, dryRun: flags.dryRun },
+  )
+}
+
+async function abortHanging({ terminal }: CliContext, cluster: Cluster, flags: AbortFlags): Promise<void> {
+  const { topic, partition, startOffset: from } = flags
+  if (topic === undefined || partition === undefined || from === undefined)
+    throw new Error('name a transactional id, or give --topic, --partition and --start-offset')
+  const where = `offset ${from} of ${topic}-${partition}`
+  const producer = (await new Admin(cluster).describeProducers([{ topic, partition }])).find(
+    ({ startOffset }) => startOffset === from,
   )
   if (producer === undefined) throw new Error(`no open transaction starts at ${where}`)
 
-  const { topic, partition, startOffset: from } = flags
   const amount = await withCounter(cluster, (counter) =>
     describeAmount(counter, [{ topic, partition, from }]),
   )
@@ -220,13 +244,19 @@ export function addTransactionCommands(program: Command, context: CliContext): v
     )
     .action(action(findHanging))
 
-  withLossFlags(command('abort', 'abort a hanging transaction in one partition'))
-    .requiredOption('-t, --topic <name>', 'topic of the partition')
-    .requiredOption('-p, --partition <n>', 'partition number', parseWholeNumber)
-    .requiredOption(
+  withLossFlags(
+    command('abort [transactional-id]', "abort an id's open transaction, or a hanging one in a partition"),
+  )
+    .option('-t, --topic <name>', 'topic of the partition')
+    .option('-p, --partition <n>', 'partition number', parseWholeNumber)
+    .option(
       '--start-offset <n>',
       'first offset of the transaction, as shown by find-hanging',
       parseWholeNumber,
     )
-    .action(action(abort))
+    .action((id: string | undefined, flags: AbortFlags) =>
+      withCluster(context, flags, (cluster) =>
+        id === undefined ? abortHanging(context, cluster, flags) : abortById(context, cluster, id, flags),
+      ),
+    )
 }

@@ -12,6 +12,7 @@ import {
   type TopicLayout,
 } from '../../client/internal.ts'
 import { nameMatcher } from '../../common/config/name-patterns.ts'
+import { withoutUnits } from '../../common/config/units.ts'
 import { addTopicRestoreCommand } from '../backup/topic-restore.ts'
 import {
   alterConfigs,
@@ -20,7 +21,6 @@ import {
   warnOfIneffective,
   warnOfMissingUnits,
   warnOfRestarts,
-  withoutUnits,
 } from '../cluster/config-changes.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withAliases, withClusterFlags } from '../grammar/flags.ts'

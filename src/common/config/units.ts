@@ -67,3 +67,16 @@ export function unitProblem(name: string, value: string): string | null {
     return `${name}: "${value}" is not a whole number of ${lastWord(name)}; write a number, or ${DURATION_HELP}`
   return SIZE_CONFIG.test(name) ? `${name}: "${value}" is neither a number of bytes nor ${SIZE_HELP}` : null
 }
+
+export class UnitError extends Error {}
+
+/** Resolves units such as `retention.ms=7d` and `segment.bytes=1GiB`, because brokers accept only numbers. */
+export function withoutUnits(configs: Readonly<Record<string, string>> = {}): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(configs).map(([name, value]) => {
+      const problem = unitProblem(name, value)
+      if (problem !== null) throw new UnitError(problem)
+      return [name, resolveUnit(name, value)]
+    }),
+  )
+}

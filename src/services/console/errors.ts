@@ -2,6 +2,7 @@
 
 import { Refusal } from '../../admin-tools/refusal.ts'
 import { ClientError } from '../../client/index.ts'
+import { UnitError } from '../../common/config/units.ts'
 import { RegistryError } from '../../serde/registry/errors.ts'
 import { InvalidSchemaError, SerdeError } from '../../serde/schema.ts'
 import { HttpError } from '../common/http/errors.ts'
@@ -13,7 +14,7 @@ const STATUSES: readonly (readonly [RegExp, number])[] = [
   [/^SASL_AUTHENTICATION_FAILED$/, 401],
   [/AUTHORIZATION_FAILED$/, 403],
   [/^UNKNOWN_TOPIC|NOT_FOUND$/, 404],
-  [/ALREADY_EXISTS$|^NON_EMPTY_GROUP$|^UNKNOWN_MEMBER_ID$/, 409],
+  [/ALREADY_EXISTS$|^NON_EMPTY_GROUP$|^UNKNOWN_MEMBER_ID$|^INVALID_TXN_STATE$/, 409],
   [/^(UNSUPPORTED|UNSUPPORTED_VERSION|SECURITY_DISABLED)$/, 501],
   [/^(TLS_FAILED|CLOSED|BAD_ANSWER)$/, 503],
 ]
@@ -33,7 +34,7 @@ export function mapConsoleError(error: unknown): HttpError | null {
   if (error instanceof HttpError)
     return error.errorCode === FORBIDDEN ? new HttpError(403, error.message) : error
   if (error instanceof Refusal) return new HttpError(REFUSAL_STATUSES[error.kind], error.message)
-  if (error instanceof SerdeError || error instanceof InvalidSchemaError)
+  if (error instanceof SerdeError || error instanceof InvalidSchemaError || error instanceof UnitError)
     return new HttpError(400, error.message)
   // The registry's 401 concerns the console's credentials, not the user's session.
   if (error instanceof RegistryError)

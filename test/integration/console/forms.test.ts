@@ -1,9 +1,14 @@
 /** Double clicks, lost responses, stale forms and removed objects, in Chromium. The tests share a node and its services. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { Client } from '../../../src/client/index.ts'
+import { nodeServiceWorld } from '../../../src/services/common/world.ts'
 import { consoleClient } from '../../services/console/support.ts'
+import { serviceContext } from '../../services/support.ts'
 import { launchBrowser, Visit } from './browser.ts'
 import { startServices } from './services.ts'
 
+/** An Avro schema. */
 const record = (...names: string[]) =>
   JSON.stringify({
     type: 'record',
@@ -23,7 +28,7 @@ const sink = (name: string, topics = 'lines') => ({
 
 beforeAll(async () => {
   const launching = launchBrowser()
-  services = await startServices({ topics: ['clicks', 'lost', 'lines', 'edited'] })
+  services = await startServices({ topics: ['clicks', 'lost', 'lines', 'edited', 'ledger'] })
   otherTab = await consoleClient(services.url)
   browser = await launching
   visit = await Visit.open(browser, services.url)
@@ -128,6 +133,35 @@ describe('a stale form is refused', { timeout: 60_000 }, () => {
   })
 })
 
+describe('topics', { timeout: 60_000 }, () => {
+  it('take units, and offer Empty only if it can work', async () => {
+    await visit.goTo('/topics')
+    await visit.click('Create topic')
+    await visit.fill({ Name: 'units', Configs: 'retention.ms=7d' })
+    await visit.submit('Create', 'Created topic units')
+    await button('Empty topic').waitFor()
+
+    await visit.click('Configs')
+    await visit.click('Change retention.ms')
+    await visit.fill({ Value: '2w' })
+    await visit.submit('Save', 'Changed retention.ms')
+    await visit.see('1209600000 (14 d)')
+
+    await otherTab.post('topic/create', { topic: 'table', configs: { 'cleanup.policy': 'compact' } })
+    await visit.goTo('/topics/table')
+    await visit.see('Compacted')
+    expect(await button('Empty topic').count()).toBe(0)
+  })
+
+  it("show a record's time at 1,280 pixels, beside a long key", async () => {
+    const key = { encoding: 'text', text: 'k'.repeat(40) }
+    await otherTab.post('records/produce', { topic: 'edited', key, value: key, headers: [] })
+    await visit.goTo('/topics/edited')
+    await visit.see(key.text)
+    await visit.page.getByRole('columnheader', { name: 'Time' }).waitFor()
+  })
+})
+
 describe('a page reports what happened', { timeout: 60_000 }, () => {
   it("to a schema that is unchanged, and trims the subject's name", async () => {
     for (const outcome of [
@@ -140,6 +174,26 @@ describe('a page reports what happened', { timeout: 60_000 }, () => {
       await visit.submit('Register', outcome)
     }
     expect((await otherTab.get('subjects')).body).toContain('spaced')
+  })
+
+  it('to the abort of a transaction that has just committed, whose records it links to', async () => {
+    const connection = nodeServiceWorld.connect(serviceContext(services.cluster).connection)
+    onTestFinished(() => connection.close())
+    await using producer = new Client(connection).producer({ transactionalId: 'teller' })
+    const seen = await producer.beginTransaction()
+    await seen.send('ledger', { value: 'undecided' })
+    await visit.goTo('/transactions')
+    await visit.click('ledger-0')
+    await visit.see('undecided')
+
+    await visit.goTo('/transactions')
+    await visit.click('Abort teller')
+    await seen.commit()
+    await visit.click('Abort')
+    await visit.see('has committed. Nothing was aborted')
+    const next = await producer.beginTransaction()
+    await next.send('ledger', { value: 'next' })
+    await next.commit()
   })
 
   it('to a connector and a query that were removed', async () => {

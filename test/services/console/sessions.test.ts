@@ -169,7 +169,11 @@ describe("a user's ACLs", () => {
       { name: 'listed', sizeBytes: null },
       { name: 'public' },
     ])
-    expect((await bob.get('cluster')).body).toMatchObject({ problems: [], isPartial: true, topicCount: 2 })
+    expect((await bob.get('cluster')).body).toMatchObject({ topicCount: 2 })
+    expect((await bob.get('cluster/health')).body.value).toMatchObject({
+      problems: [],
+      basis: 'visible topics',
+    })
     expect((await bob.get('groups')).body).toEqual([])
     expect((await bob.scan({ topic: 'public' })).records).toHaveLength(1)
     for (const topic of ['listed', 'secret']) expect((await bob.scan({ topic })).error_code).toBe(403)

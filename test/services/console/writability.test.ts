@@ -40,7 +40,7 @@ it('warns before a restart, and shows what is not writable during it', { timeout
     expect.stringContaining('to strict stop whenever a replica restarts'),
   ])
   expect((await bob.get('topic/warnings', { topic: 'three' })).body).toEqual([])
-  expect((await ada.get('cluster')).body.brokers[0].restart).toEqual({
+  expect((await ada.get('cluster/health')).body.value.brokers[0].restart).toEqual({
     isSafe: true,
     interruptsWrites: true,
     verdict: 'yes, but writes to strict stop',
@@ -60,7 +60,7 @@ it('warns before a restart, and shows what is not writable during it', { timeout
     expect((await api.get('cluster/trouble')).body.filter(({ kind }) => kind === 'topic')).toMatchObject([
       { name: 'strict', severity: 'bad' },
     ])
-    expect((await api.get('cluster')).body.problems).toContain(
+    expect((await api.get('cluster/health')).body.value.problems).toContain(
       '110 partitions are below min ISR, so writes with acks=all fail.',
     )
   }

@@ -32,6 +32,9 @@ type Outcome = Report | string
 /** A frozen broker uses up all of it. */
 const SURVEY_MS_MAX = 2_000
 
+/** The lane of a survey to which all brokers responded. The console surveys every few seconds, and would log in as often. */
+const idleLanes = new WeakMap<Cluster, Lane>()
+
 /** Unlike a quorum that commits nothing, this may be true of the reporting node alone. */
 const lacksController = ({ quorumProblem }: Report): boolean =>
   quorumProblem?.startsWith('No controller quorum') === true
@@ -67,13 +70,16 @@ async function askBrokers(cluster: Cluster, timeoutMs: number): Promise<Map<Brok
   // The refresh supplies the cluster's id, and the list includes fenced brokers.
   const listing = cluster.retrying(() => cluster.refresh([]), timeoutMs).then(() => describeBrokers(cluster))
   const brokers = await inTime(listing).catch(() => [])
-  const lane = cluster.lane()
+  const lane = idleLanes.get(cluster) ?? cluster.lane()
+  idleLanes.delete(cluster)
   const outcomes = await Promise.all(
     brokers.map(
       async (broker) => [broker, await inTime(askBroker(cluster, lane, broker)).catch(messageOf)] as const,
     ),
   )
-  await lane.close()
+  if (idleLanes.has(cluster) || outcomes.some(([, outcome]) => typeof outcome === 'string'))
+    await lane.close()
+  else idleLanes.set(cluster, lane)
   return new Map(outcomes)
 }
 

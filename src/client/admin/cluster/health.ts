@@ -11,6 +11,21 @@ import { type Survey, type SurveyedHealth, surveyHealth } from './health-survey.
 /** Each broker's impairment has the full count. */
 const LISTED_MAX = 10
 
+const FIRST_BROKER_WAIT_MS = 1_000
+
+/** The broker that this client has been using may be frozen or gone, which says nothing of the others. */
+async function requestFromAnyBroker(cluster: Cluster): Promise<DescribeHealthResponse> {
+  const first = cluster.request(null, describeHealth, {})
+  try {
+    const late = () => new ClientError('REQUEST_TIMED_OUT', 'the first broker is late', true)
+    return await withTimeout(cluster.world.clock, FIRST_BROKER_WAIT_MS, first, late)
+  } catch (error) {
+    if (!(error instanceof ClientError && error.retriable)) throw error
+    const others = cluster.nodes.map(({ nodeId }) => cluster.request(nodeId, describeHealth, {}))
+    return await Promise.any([first, ...others]).catch(() => first)
+  }
+}
+
 /** Asks the first broker that responds, and the others as `survey` says. Rejects if none responds within `timeoutMs`. */
 export async function clusterHealth(
   cluster: Cluster,
@@ -22,7 +37,7 @@ export async function clusterHealth(
   const response = await withTimeout(
     clock,
     timeoutMs,
-    cluster.request(null, describeHealth, {}),
+    requestFromAnyBroker(cluster),
     () => new ClientError('REQUEST_TIMED_OUT', `no broker answered within ${timeoutMs} ms`, true),
   )
   if (response.errorCode !== 0) throw brokerError(response.errorCode, 'the cluster', response.errorMessage)

@@ -94,8 +94,8 @@ export const ENDPOINTS = {
     { scope: s.choice(ABILITY_SCOPES), name: s.optional(name) },
     s.record(s.string),
   ),
-  cluster: query('Describe the health and the brokers', {}, views.clusterView),
-  'cluster/outage': query('Check that the cluster has a quorum', {}, views.outageView),
+  cluster: query('Describe the brokers', {}, views.clusterView),
+  'cluster/health': query('Get the verdict of `sluice status`', {}, reading(views.healthView)),
   'cluster/trouble': query(
     'List the disks, connectors, queries and services that need attention',
     {},
@@ -305,7 +305,10 @@ export const ENDPOINTS = {
   }),
   'quota/remove': command('Remove all quotas of an entity', { entity: views.quota.fields.entity, ...edit }),
   transactions: query('List the open transactions', {}, s.array(views.transactionView)),
-  'transaction/abort': command('Abort a transaction and fence its producer', { transactionalId: name }),
+  'transaction/abort': command('Abort a transaction and fence its producer, unless it has ended', {
+    transactionalId: name,
+    startTimeMs: s.nullable(s.integer),
+  }),
   backup: query('Show whether backups keep up', {}, views.backupView),
   'backup/points': query('List the restore points, newest first', {}, views.restorePointsView),
   'backup/create': command('Create a restore point', {}, s.object({ id: s.string })),

@@ -48,8 +48,6 @@ const brokerView = s.named(
     /** Only if the broker declares its host, and the user may describe the cluster. */
     hostId: s.optional(s.string),
     isUp: s.boolean,
-    /** Only on Sluice, and if the user may describe the cluster. `verdict` is that of `sluice cluster health`. */
-    restart: s.optional(s.object({ isSafe: s.boolean, interruptsWrites: s.boolean, verdict: s.string })),
     replicaCount: s.integer,
     leaderCount: s.integer,
     /** Null, like the volume's sizes, if the broker is down or the user may not describe the cluster. */
@@ -76,27 +74,33 @@ export type QuorumView = s.Infer<typeof quorumView>
 
 export const clusterView = s.object({
   clusterId: stringOrNull,
-  /** Empty if the cluster is healthy. */
-  problems: strings,
-  /** The verdict covers only the topics that the user may describe. */
-  isPartial: s.boolean,
   brokers: s.array(brokerView),
   topicCount: s.integer,
   partitionCount: s.integer,
   /** Those among `topicCount` that belong to a service. */
   serviceTopicCount: s.integer,
-  /** With the internal topics, as `problems` counts them. */
+  /** With the internal topics, as the health verdict counts them. */
   totalPartitionCount: s.integer,
 })
 export type ClusterView = s.Infer<typeof clusterView>
 
-export const outageView = s.object({
-  /** False on Apache Kafka, and for a user who may not describe the cluster. */
-  isKnown: s.boolean,
-  /** Why the cluster as a whole does not work: it has no quorum, or no broker responds. */
-  problem: stringOrNull,
+export const healthView = s.object({
+  /** Empty if the cluster is healthy. */
+  problems: strings,
+  /** It is among the problems. */
+  quorumProblem: stringOrNull,
+  /** `metadata` on Apache Kafka, and `visible topics` for a user who may not describe the cluster. */
+  basis: s.choice(['report', 'metadata', 'visible topics']),
+  brokers: s.array(
+    s.object({
+      id: s.integer,
+      isUp: s.boolean,
+      /** Only from a report. */
+      restart: s.optional(s.object({ isSafe: s.boolean, interruptsWrites: s.boolean, verdict: s.string })),
+    }),
+  ),
 })
-export type OutageView = s.Infer<typeof outageView>
+export type HealthView = s.Infer<typeof healthView>
 
 export const trouble = s.object({
   kind: s.choice(['cluster', 'broker', 'service', 'connector', 'query', 'topic']),

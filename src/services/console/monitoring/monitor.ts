@@ -1,12 +1,14 @@
 /** Samples the cluster through one session's connection, so that the charts show only what that user's ACLs allow. */
 
+import { fetchHealthVerdict, type HealthVerdict } from '../../../admin-tools/health.ts'
 import { ClientError } from '../../../client/index.ts'
 import type { Cluster } from '../../../client/internal.ts'
 import { toError } from '../../../common/errors.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { pause } from '../../../runtime/scheduling/waiting.ts'
-import { orNull } from '../errors.ts'
+import type { Reading } from '../api/readings.ts'
+import { attempt, orNull } from '../errors.ts'
 import { consoleLimits } from '../limits.ts'
 import { Cached } from './cached.ts'
 import { type GroupSnapshot, loadGroups } from './groups.ts'
@@ -19,7 +21,14 @@ const FIRST_INTERVALS_MS = [1_500, 1_500, 2_000]
 const INTERVAL_PER_LOAD_TIME = 9
 const INTERVAL_MS_MAX = 60_000
 
+function nullIfUnsupported(error: unknown): null {
+  if (error instanceof ClientError && error.code === 'UNSUPPORTED') return null
+  throw error
+}
+
 export class Monitor {
+  /** Null on Apache Kafka. */
+  readonly health: Cached<Reading<HealthVerdict | null>>
   readonly topics: Cached<TopicsSnapshot>
   readonly groups: Cached<GroupSnapshot[]>
   readonly history = new History()
@@ -28,6 +37,7 @@ export class Monitor {
   readonly #stop = new AbortController()
 
   constructor(cluster: Cluster, clock: Clock, log: Log) {
+    this.health = new Cached(clock, () => attempt(fetchHealthVerdict(cluster).catch(nullIfUnsupported)))
     this.topics = new Cached(clock, () => loadTopics(cluster, null))
     this.groups = new Cached(clock, () => loadGroups(cluster))
     this.#clock = clock
@@ -40,6 +50,7 @@ export class Monitor {
 
   /** Call after a change, so that the next page shows it. */
   invalidate(): void {
+    this.health.invalidate()
     this.topics.invalidate()
     this.groups.invalidate()
   }

@@ -24,14 +24,13 @@ import {
   planUserDeletion,
 } from '../../../admin-tools/access/users.ts'
 import { succeeded } from '../../../admin-tools/partial-results.ts'
+import { abortOngoing, OPEN_STATES } from '../../../admin-tools/transactions.ts'
 import type { QuotaEntity } from '../../../client/index.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { Quota } from '../api/views.ts'
 import type { Session } from '../sessions/session.ts'
 import type { AddEndpoint } from './router.ts'
 import { editIfUnchanged } from './submissions.ts'
-
-const OPEN_STATES = ['Ongoing', 'PrepareCommit', 'PrepareAbort', 'PrepareEpochFence']
 
 function editQuotas<Result>(
   { cluster }: Session,
@@ -102,5 +101,5 @@ export function addAdministrationRoutes(add: AddEndpoint): void {
       .filter(({ state }) => OPEN_STATES.includes(state))
       .map((transaction) => ({ ...transaction, producerId: String(transaction.producerId) }))
   })
-  add('transaction/abort', ({ admin, input }) => admin.fenceProducers([input.transactionalId]))
+  add('transaction/abort', ({ admin, input }) => abortOngoing(admin, input))
 }

@@ -3,32 +3,27 @@
 import { describeConfigLosses } from '../../../admin-tools/impact/config-losses.ts'
 import { withCounter } from '../../../admin-tools/impact/record-counter.ts'
 import { sum } from '../../../admin-tools/partial-results.ts'
-import { ClientError, type QuorumReplica } from '../../../client/index.ts'
-import {
-  type Cluster,
-  callBalancer,
-  clusterHealth,
-  healthProblems,
-  restartVerdict,
-} from '../../../client/internal.ts'
-import { type BrokenLinkReport, brokenLinkText } from '../../../common/reports/broken-link.ts'
+import type { QuorumReplica } from '../../../client/index.ts'
+import { type Cluster, callBalancer, healthProblems } from '../../../client/internal.ts'
+import { resolveUnit, withoutUnits } from '../../../common/config/units.ts'
 import { backup } from '../../../protocol/extensions/backup.ts'
 import { type BalanceResponse, balance } from '../../../protocol/extensions/balance.ts'
 import { describeHealth } from '../../../protocol/extensions/describe-health.ts'
 import { explain } from '../../../protocol/extensions/explain.ts'
 import { usage } from '../../../protocol/extensions/usage.ts'
 import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
+import { HttpError } from '../../common/http/errors.ts'
 import type { InputOf } from '../api/endpoints.ts'
+import type { Reading } from '../api/readings.ts'
 import type {
   BalancerView,
   ClusterView,
   Feature,
-  OutageView,
+  HealthView,
   PlacementView,
   TopicView,
 } from '../api/views.ts'
-import { orNull } from '../errors.ts'
-import { consoleLimits } from '../limits.ts'
+import { attempt } from '../errors.ts'
 import { isUserTopic, type TopicsSnapshot } from '../monitoring/topics.ts'
 import type { AddEndpoint, Call } from './router.ts'
 import { editIfUnchanged } from './submissions.ts'
@@ -46,8 +41,8 @@ async function fetchExtensions(cluster: Cluster): Promise<Feature[]> {
 }
 
 /** What Metadata shows, for Apache Kafka and for a user who may not describe the cluster. */
-function visibleProblems({ brokers, topics }: TopicsSnapshot): string[] {
-  return healthProblems({
+function metadataHealth({ brokers, topics }: TopicsSnapshot, basis: HealthView['basis']): HealthView {
+  const problems = healthProblems({
     quorumProblem: null,
     nodes: brokers.map(({ id, isUp }) => ({ nodeId: id, isUp })),
     offlineCount: sum(topics.map(({ offlineCount }) => offlineCount)),
@@ -56,56 +51,50 @@ function visibleProblems({ brokers, topics }: TopicsSnapshot): string[] {
       topics.map((topic) => Math.max(0, topic.underReplicatedCount - topic.notWritableCount)),
     ),
   })
+  // Without a quorum, the metadata still names dead leaders.
+  const silentCount = sum(topics.map(({ unavailableCount }) => unavailableCount))
+  if (silentCount > 0)
+    problems.push(`The leaders of ${silentCount} partition${silentCount === 1 ? '' : 's'} do not respond.`)
+  return { problems, quorumProblem: null, basis, brokers: brokers.map(({ id, isUp }) => ({ id, isUp })) }
 }
 
-/** As in `cluster health`, a broken link alone is no problem. It explains the others. */
-function withBrokenLinks(problems: string[], links: readonly BrokenLinkReport[]): string[] {
-  return problems.length === 0 ? problems : [...problems, ...links.map((link) => `${brokenLinkText(link)}.`)]
-}
-
-async function clusterView({ session }: Call): Promise<ClusterView> {
-  const [snapshot, health] = await Promise.all([
-    session.monitor.topics.get(),
-    clusterHealth(session.cluster, consoleLimits.healthTimeoutMs, 'on-trouble').catch(orNull),
-  ])
-  const brokers = snapshot.brokers.map((broker) => {
-    const node = health?.nodes.find(({ nodeId }) => nodeId === broker.id)
-    if (node === undefined) return broker
-    const restart = {
-      isSafe: node.restartObstacle === null,
-      interruptsWrites: node.interruptedTopicCount > 0,
-      verdict: restartVerdict(node),
+/** It waits for no topics while there is a report, or none can be had, because those take long when brokers are down. */
+async function healthView({ session: { monitor } }: Call): Promise<Reading<HealthView>> {
+  const health = await monitor.health.get()
+  if (health.status === 'failed') return health
+  if ('value' in health && health.value !== null) {
+    const { problems, nodes, report } = health.value
+    const brokers = nodes
+      .filter(({ isBroker }) => isBroker)
+      .map(({ id, isUp, restart }) => ({ id, isUp, restart }))
+    return {
+      status: 'current',
+      value: { problems, quorumProblem: report.quorumProblem, basis: 'report', brokers },
     }
-    return { ...broker, ...(node.hostId && { hostId: node.hostId }), isUp: broker.isUp && node.isUp, restart }
+  }
+
+  const basis = health.status === 'denied' ? 'visible topics' : 'metadata'
+  return await attempt(monitor.topics.get().then((snapshot) => metadataHealth(snapshot, basis)))
+}
+
+async function clusterView({ session: { monitor } }: Call): Promise<ClusterView> {
+  const [snapshot, health] = await Promise.all([monitor.topics.get(), monitor.health.get()])
+  // The metadata of a broker without a quorum lists dead brokers as live ones.
+  if (health.status === 'failed') throw new HttpError(503, health.reason)
+  const nodes = ('value' in health && health.value?.nodes) || []
+  const brokers = snapshot.brokers.map((broker) => {
+    const node = nodes.find(({ id }) => id === broker.id)
+    return node ? { ...broker, ...(node.hostId && { hostId: node.hostId }), isUp: node.isUp } : broker
   })
+
   const topics = snapshot.topics.filter(({ isInternal }) => !isInternal)
   return {
     clusterId: snapshot.clusterId,
-    problems:
-      health === null
-        ? visibleProblems(snapshot)
-        : withBrokenLinks(healthProblems(health), health.brokenLinks),
-    isPartial: health === null && session.user !== null,
     brokers: [...Map.groupBy(brokers, ({ id, hostId }) => hostId ?? id).values()].flat(),
     topicCount: topics.length,
     partitionCount: sum(topics.map(({ partitionCount }) => partitionCount)),
     serviceTopicCount: topics.filter(({ service }) => service !== null).length,
     totalPartitionCount: sum(snapshot.topics.map(({ partitionCount }) => partitionCount)),
-  }
-}
-
-async function outageView({ session }: Call): Promise<OutageView> {
-  try {
-    const { quorumProblem } = await clusterHealth(
-      session.cluster,
-      consoleLimits.healthTimeoutMs,
-      'on-trouble',
-    )
-    return { isKnown: true, problem: quorumProblem }
-  } catch (error) {
-    if (error instanceof ClientError && error.retriable)
-      return { isKnown: true, problem: `No broker responds: ${error.message.replace(/\.$/, '')}.` }
-    return { isKnown: false, problem: orNull(error) }
   }
 }
 
@@ -163,7 +152,7 @@ function balancerView(response: BalanceResponse): BalancerView {
 export function addClusterRoutes(add: AddEndpoint, services: readonly Feature[]): void {
   add('features', async ({ session }) => [...(await fetchExtensions(session.cluster)), ...services])
   add('cluster', clusterView)
-  add('cluster/outage', outageView)
+  add('cluster/health', healthView)
   add('cluster/quorum', async ({ admin, session }) => {
     const quorum = await admin.describeQuorum({ signal: timeoutSignal(session.clock, QUORUM_TIMEOUT_MS) })
     const roleOf = (replica: QuorumReplica) =>
@@ -200,12 +189,14 @@ export function addClusterRoutes(add: AddEndpoint, services: readonly Feature[])
   add('configs/losses', ({ session, input: { type, name, config, value } }) =>
     withCounter(session.cluster, (counter) =>
       describeConfigLosses(counter, { type, name }, [
-        value === undefined ? { kind: 'delete', name: config } : { kind: 'set', name: config, value },
+        value === undefined
+          ? { kind: 'delete', name: config }
+          : { kind: 'set', name: config, value: resolveUnit(config, value) },
       ]),
     ),
   )
   add('configs/alter', ({ admin, input: { type, name, config, value, seen } }) => {
-    const change = value === null ? { delete: [config] } : { set: { [config]: value } }
+    const change = value === null ? { delete: [config] } : { set: withoutUnits({ [config]: value }) }
     return editIfUnchanged({
       object: `The config ${config} of ${type} ${name}`,
       seen,

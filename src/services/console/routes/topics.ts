@@ -5,6 +5,7 @@ import { withCounter } from '../../../admin-tools/impact/record-counter.ts'
 import { succeeded } from '../../../admin-tools/partial-results.ts'
 import { type Admin, ClientError, type ResourceConfigs } from '../../../client/index.ts'
 import { explainTopic, fetchRestartWarnings, ONCE } from '../../../client/internal.ts'
+import { withoutUnits } from '../../../common/config/units.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { RetentionView } from '../api/views.ts'
 import { attempt } from '../errors.ts'
@@ -77,7 +78,7 @@ export function addTopicRoutes(add: AddEndpoint, masks: readonly MaskRule[]): vo
         name: topic,
         ...(partitions && { partitions }),
         ...(replicationFactor && { replicationFactor }),
-        configs,
+        configs: withoutUnits(configs),
       },
     ])
   })

@@ -1,6 +1,5 @@
 /** What needs attention beside the health of the brokers: topics, disks, connectors, queries, and services that do not respond. */
 
-import { clusterHealth } from '../../../client/internal.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { corruptionRemedy, corruptionText } from '../../../common/reports/corruption.ts'
 import type { DescribeHealthResponse } from '../../../protocol/extensions/describe-health.ts'
@@ -9,8 +8,7 @@ import type { SqlClient } from '../../sql/console-entry.ts'
 import { VOLUME_WARNING_SHARE } from '../api/constants.ts'
 import type { TopicView, Trouble } from '../api/views.ts'
 import type { Connectors } from '../connect/connectors.ts'
-import { mapConsoleError, orNull, UnreachableServiceError } from '../errors.ts'
-import { consoleLimits } from '../limits.ts'
+import { mapConsoleError, UnreachableServiceError } from '../errors.ts'
 import { connectorAttention, queryAttention } from '../monitoring/attention.ts'
 import type { Session } from '../sessions/session.ts'
 import { fetchOverview } from './query-problems.ts'
@@ -52,19 +50,19 @@ function impairedTopics(health: DescribeHealthResponse | null): Trouble[] {
   )
 }
 
-async function brokerTrouble({ cluster, monitor }: Session): Promise<Trouble[]> {
-  const [snapshot, health] = await Promise.all([
-    monitor.topics.get().catch(orNull),
-    clusterHealth(cluster, consoleLimits.healthTimeoutMs).catch(orNull),
-  ])
-  const disks = (snapshot?.brokers ?? []).flatMap(({ id, totalBytes, usableBytes }): Trouble[] => {
+async function brokerTrouble({ monitor }: Session): Promise<Trouble[]> {
+  const [snapshot, reading] = await Promise.all([monitor.topics.get(), monitor.health.get()])
+  // The verdict says why there is none.
+  const verdict = 'value' in reading ? reading.value : null
+  const health = verdict?.report ?? null
+  const disks = snapshot.brokers.flatMap(({ id, totalBytes, usableBytes }): Trouble[] => {
     const share = totalBytes === null || usableBytes === null ? 0 : 1 - usableBytes / totalBytes
     const message = `Its disks are ${Math.floor(share * 100)} % full.`
     return share > VOLUME_WARNING_SHARE
       ? [{ kind: 'broker', name: String(id), severity: 'warning', message }]
       : []
   })
-  const warnings = (health?.warnings ?? []).map(
+  const warnings = (verdict?.warnings ?? []).map(
     (message): Trouble => ({ kind: 'cluster', name: '', severity: 'warning', message }),
   )
   const corrupt = (health?.corruptions ?? []).map(
@@ -76,7 +74,7 @@ async function brokerTrouble({ cluster, monitor }: Session): Promise<Trouble[]> 
     }),
   )
   return [
-    ...(snapshot?.topics ?? []).flatMap(topicTrouble),
+    ...snapshot.topics.flatMap(topicTrouble),
     ...impairedTopics(health),
     ...corrupt,
     ...disks,
@@ -121,8 +119,7 @@ export function addTroubleRoute(router: Router, { registry, connectors, sql, hin
 
   router.requiring('request')('cluster/trouble', async ({ session }) => {
     const maySeeServices =
-      (connectors !== null || sql !== null) &&
-      (await session.rights.hasOnCluster('DESCRIBE_CONFIGS').catch(orNull)) === true
+      (connectors !== null || sql !== null) && (await session.rights.hasOnCluster('DESCRIBE_CONFIGS'))
     const nowMs = session.clock.wallMs()
     const found = await Promise.all([
       ask(
@@ -133,6 +130,19 @@ export function addTroubleRoute(router: Router, { registry, connectors, sql, hin
       ask('Schema Registry', registry?.listSchemaTypes().then(() => []) ?? null),
       brokerTrouble(session),
     ])
-    return found.flat()
+    const unchecked = Object.entries({ Connect: connectors, SQL: sql }).flatMap(
+      ([name, service]): Trouble[] =>
+        service && !maySeeServices
+          ? [
+              {
+                kind: 'service',
+                name,
+                severity: 'info',
+                message: 'You need DESCRIBE_CONFIGS on the cluster to see its problems.',
+              },
+            ]
+          : [],
+    )
+    return [...found.flat(), ...unchecked]
   })
 }

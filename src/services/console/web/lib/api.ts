@@ -1,6 +1,7 @@
 /** Calls the console's API, and keeps the session. */
 
 import { keepPreviousData, QueryClient, type UseQueryResult, useQuery } from '@tanstack/react-query'
+import { useEffect, useState } from 'react'
 import {
   type Ability,
   type AbilityScope,
@@ -10,7 +11,7 @@ import {
 } from '../../api/constants.ts'
 import type { Commands, LoginInput, Queries } from '../../api/endpoints.ts'
 import type { Reading } from '../../api/readings.ts'
-import type { Feature, SessionView } from '../../api/views.ts'
+import type { Feature, HealthView, SessionView } from '../../api/views.ts'
 import { CLUSTER_PATH } from './location.ts'
 import { createList, createStore } from './store.ts'
 
@@ -27,6 +28,8 @@ export class ApiError extends Error {
 }
 
 const REFRESH_MS = 3_000
+/** A read that takes longer makes the previous value stale. */
+const LATE_MS = 10_000
 const RIGHTS_REFRESH_MS = 15_000
 
 export const queryClient = new QueryClient({
@@ -145,8 +148,9 @@ function isTransient(error: Error): boolean {
 
 /** A whole response as a reading. */
 export type Query<Data> = (Reading<Data> | { readonly status: 'loading' }) &
-  Pick<UseQueryResult<Data>, 'error' | 'isFetching' | 'isFetchedAfterMount' | 'refetch'> & {
-    /** Only while it is current, so that no badge or button outlives its object. */
+  Pick<UseQueryResult<Data>, 'error' | 'isFetching' | 'isFetchedAfterMount'> & {
+    readonly refetch: () => unknown
+    /** Undefined once a read has failed, so that no badge or button outlives its object. */
     readonly data: Data | undefined
   }
 
@@ -154,23 +158,30 @@ export type Query<Data> = (Reading<Data> | { readonly status: 'loading' }) &
 export const failures = createList<Error>()
 export const shownFailures = createList<Error>()
 
-function readingOf<Data>({
-  data,
-  error,
-  dataUpdatedAt,
-}: UseQueryResult<Data>): Reading<Data> | { status: 'loading' } {
-  if (error === null) return data === undefined ? { status: 'loading' } : { status: 'current', value: data }
-  const reason = error.message
-  if (data !== undefined && isTransient(error))
+function readingOf<Data>(
+  { data, error, dataUpdatedAt }: UseQueryResult<Data>,
+  isLate: boolean,
+): Reading<Data> | { status: 'loading' } {
+  const reason = error?.message ?? 'No newer response has arrived.'
+  if (data !== undefined && (error === null ? isLate : isTransient(error)))
     return { status: 'stale', value: data, ageMs: Date.now() - dataUpdatedAt, reason }
+  if (error === null) return data === undefined ? { status: 'loading' } : { status: 'current', value: data }
   return { status: error instanceof ApiError && error.status === 403 ? 'denied' : 'failed', reason }
 }
 
 export function useReading<Data>(result: UseQueryResult<Data>): Query<Data> {
   const { data, error, isFetching, isFetchedAfterMount, refetch } = result
   failures.useItem(error)
+
+  // Each tick also updates the age that is shown.
+  const [lateTicks, setLateTicks] = useState(0)
+  useEffect(() => {
+    setLateTicks(0)
+    const timer = isFetching ? setInterval(() => setLateTicks((ticks) => ticks + 1), LATE_MS) : undefined
+    return () => clearInterval(timer)
+  }, [isFetching])
   return {
-    ...readingOf(result),
+    ...readingOf(result, isFetching && lateTicks > 0 && !result.isPlaceholderData),
     data: error === null ? data : undefined,
     error,
     isFetching,
@@ -219,3 +230,16 @@ export function useDenial(ability: Ability | undefined, name?: string): string |
   )
   return ability && data?.[ability]
 }
+
+/** A response that is itself a reading, as one query. */
+export function flatten<Data>(query: Query<Reading<Data>>): Query<Data> {
+  if (!('value' in query)) return { ...query, data: undefined }
+  const inner = query.value
+  const data = inner.status === 'current' && query.status === 'current' ? inner.value : undefined
+  const { error, isFetching, isFetchedAfterMount, refetch } = query
+  const outer = query.status === 'stale' && 'value' in inner ? { ...query, value: inner.value } : inner
+  return { ...outer, data, error, isFetching, isFetchedAfterMount, refetch }
+}
+
+export const useHealth = (options?: ReadOptions): Query<HealthView> =>
+  flatten(useApi('cluster/health', {}, options))

@@ -66,6 +66,11 @@ function EditConfig({
         type={sensitive ? 'password' : 'text'}
         required={sensitive}
         isCode
+        hint={
+          /\.ms$/.test(name)
+            ? 'Milliseconds, or with a unit, as in 7d.'
+            : /\.bytes$/.test(name) && 'Bytes, or with a unit, as in 1GiB.'
+        }
         defaultValue={value ?? ''}
       />
     </FormDialog>

@@ -1,16 +1,19 @@
 /** The open transactions. */
+
 import { Ban } from 'lucide-react'
+import { Link } from 'wouter'
 import type { TransactionView } from '../../../api/views.ts'
 import { command, useApi } from '../../lib/api.ts'
 import { duration, partitionName, UNKNOWN } from '../../lib/format.ts'
+import { pathOf } from '../../lib/location.ts'
 import { Action, ConfirmDialog } from '../../ui/dialogs.tsx'
 import { Badge, Card, Page } from '../../ui/layout.tsx'
 import { Empty, Loaded } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
 
-function Abort({ transactionalId }: { readonly transactionalId: string }) {
+function Abort({ transactionalId, startTimeMs }: TransactionView) {
   const abort = async (): Promise<string> => {
-    await command('transaction/abort', { transactionalId })
+    await command('transaction/abort', { transactionalId, startTimeMs })
     return `Aborted the transaction of ${transactionalId}`
   }
   return (
@@ -19,7 +22,8 @@ function Abort({ transactionalId }: { readonly transactionalId: string }) {
       submitLabel="Abort"
       onSubmit={abort}
     >
-      The records of the transaction that is open now are discarded. Its producer is fenced, and must restart.
+      Its records are discarded. Its producer is fenced, and must restart. Nothing happens if it has ended by
+      now.
     </ConfirmDialog>
   )
 }
@@ -40,6 +44,15 @@ const COLUMNS: readonly Column<TransactionView>[] = [
     title: 'Partitions',
     isOptional: true,
     value: ({ partitions }) => partitions.map(partitionName).join(', '),
+    cell: ({ partitions }) =>
+      partitions.map((one, index) => (
+        <span key={partitionName(one)}>
+          {index > 0 && ', '}
+          <Link href={`${pathOf('topics', one.topic)}?partition=${one.partition}&uncommitted=true`}>
+            {partitionName(one)}
+          </Link>
+        </span>
+      )),
   },
   {
     title: 'Producer id',
@@ -66,12 +79,12 @@ const COLUMNS: readonly Column<TransactionView>[] = [
     title: 'Actions',
     kind: 'actions',
     width: 56,
-    cell: ({ transactionalId }) => (
+    cell: (transaction) => (
       <Action
-        label={`Abort ${transactionalId}`}
+        label={`Abort ${transaction.transactionalId}`}
         icon={Ban}
         iconOnly
-        dialog={<Abort transactionalId={transactionalId} />}
+        dialog={<Abort {...transaction} />}
       />
     ),
   },

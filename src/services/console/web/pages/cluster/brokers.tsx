@@ -3,7 +3,7 @@
 import { Link } from 'wouter'
 import { VOLUME_WARNING_SHARE } from '../../../api/constants.ts'
 import type { BrokerView, QuorumView } from '../../../api/views.ts'
-import { useApi } from '../../lib/api.ts'
+import { useApi, useHealth } from '../../lib/api.ts'
 import { bytes, count, duration, UNKNOWN } from '../../lib/format.ts'
 import { pathOf } from '../../lib/location.ts'
 import { Badge, Card, Figures, Meter, Page } from '../../ui/layout.tsx'
@@ -129,7 +129,9 @@ export function QuorumCard() {
   )
 }
 
-function RestartCard({ brokers }: { readonly brokers: readonly BrokerView[] }) {
+/** An old verdict is not shown, because a restart that was safe a minute ago may now stop the cluster. */
+export function RestartCard({ only }: { readonly only?: number }) {
+  const brokers = useHealth().data?.brokers.filter(({ id }) => id === (only ?? id)) ?? []
   const rows = brokers.flatMap(({ id, isUp, restart }) => (isUp && restart ? [{ id, ...restart }] : []))
   if (rows.length === 0) return null
   return (
@@ -155,7 +157,7 @@ export function BrokersPage() {
       <Card>
         <Loaded query={query}>{({ brokers }) => <BrokerTable brokers={brokers} />}</Loaded>
       </Card>
-      <RestartCard brokers={query.data?.brokers ?? []} />
+      <RestartCard />
       <QuorumCard />
     </Page>
   )
@@ -178,7 +180,7 @@ export function BrokerPage({ name }: { readonly name: string }) {
           'Free space': bytes(broker?.usableBytes ?? null),
         }}
       />
-      {broker && <RestartCard brokers={[broker]} />}
+      {broker && <RestartCard only={broker.id} />}
       <Configs type="broker" name={name} />
     </Page>
   )

@@ -44,7 +44,7 @@ export function TroubleCard({ trouble }: { readonly trouble: readonly Trouble[] 
   if (trouble.length === 0) return null
   const ordered = trouble.toSorted((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity))
   return (
-    <Card title={ordered[0]?.severity === 'info' ? 'Services that are not running' : 'Problems'}>
+    <Card title={ordered[0]?.severity === 'info' ? 'Services that are not checked' : 'Problems'}>
       <ul className="events">
         {ordered.slice(0, TROUBLE_MAX).map((one) => (
           <Item key={JSON.stringify(one)} {...one} />

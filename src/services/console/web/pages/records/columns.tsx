@@ -13,7 +13,7 @@ import { FORMAT_NAMES } from './record-contents.tsx'
 const FIELDS_AT_FIRST = 4
 const FIELDS_OFFERED_MAX = 100
 /** In pixels. A character is one of the table's code font. */
-const WIDTHS = { character: 7.6, keyPadding: 44, badge: 70, keyMax: 185, valueMin: 440 }
+const WIDTHS = { character: 7.6, keyPadding: 44, badge: 70, keyMax: 185, valueMin: 360 }
 
 export const idOf = ({ partition, offset }: RecordPreview): string => `${partition}-${offset}`
 

@@ -58,7 +58,7 @@ export function CreateTopic() {
       <TextArea
         label="Configs"
         name="configs"
-        placeholder={'cleanup.policy=compact\nretention.ms=86400000'}
+        placeholder={'cleanup.policy=compact\nretention.ms=7d'}
         hint="One name=value per line."
       />
     </FormDialog>

@@ -2,8 +2,8 @@
 
 import { Eraser, Plus, Send, Trash } from 'lucide-react'
 import type { PartitionView, TopicDetails, TopicView } from '../../../api/views.ts'
-import { useApi, useFeature } from '../../lib/api.ts'
-import { bytes, count, retentionText, UNKNOWN } from '../../lib/format.ts'
+import { flatten, useApi, useFeature } from '../../lib/api.ts'
+import { bytes, count, retentionText } from '../../lib/format.ts'
 import { pathOf } from '../../lib/location.ts'
 import { ChartCard } from '../../ui/chart.tsx'
 import { Action } from '../../ui/dialogs.tsx'
@@ -117,10 +117,12 @@ function tabsOf(topic: TopicDetails, hasRegistry: boolean, canExplain: boolean):
 
 export function TopicPage({ name, tab }: { readonly name: string; readonly tab: string }) {
   const query = useApi('topic', { topic: name })
-  const retention = useApi('topic/retention', { topic: name }, { refreshMs: false }).data
+  const retention = flatten(useApi('topic/retention', { topic: name }, { refreshMs: false }))
   const warnings = useApi('topic/warnings', { topic: name }, { refreshMs: false }).data
   const hasRegistry = useFeature('registry')
   const canExplain = useFeature('explain')
+  // A broker deletes no records of a topic that is only compacted.
+  const mayEmpty = retention.data?.cleanupPolicy.includes('delete') ?? retention.status !== 'loading'
   const actions = query.data && (
     <>
       <Action
@@ -131,13 +133,15 @@ export function TopicPage({ name, tab }: { readonly name: string; readonly tab: 
         on={name}
         dialog={<ProduceDialog topic={query.data} />}
       />
-      <Action
-        label="Empty topic"
-        icon={Eraser}
-        needs="topic:empty"
-        on={name}
-        dialog={<EmptyTopic topic={query.data} />}
-      />
+      {mayEmpty && (
+        <Action
+          label="Empty topic"
+          icon={Eraser}
+          needs="topic:empty"
+          on={name}
+          dialog={<EmptyTopic topic={query.data} />}
+        />
+      )}
       <Action
         label="Delete topic"
         icon={Trash}
@@ -170,12 +174,10 @@ export function TopicPage({ name, tab }: { readonly name: string; readonly tab: 
                   : { Local: bytes(topic.sizeBytes), Tiered: bytes(topic.remoteBytes) }),
                 Partitions: count(topic.partitionCount),
                 'Replication factor': count(topic.replicationFactor),
-                Retention: retention ? (
+                Retention: (
                   <Loaded query={retention} isInline>
                     {retentionText}
                   </Loaded>
-                ) : (
-                  UNKNOWN
                 ),
               }}
             />
