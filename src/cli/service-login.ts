@@ -20,7 +20,8 @@ export interface ServiceLogin {
 }
 
 /**
- * Which services may request the profile's password, besides those on this machine. The profile's own list narrows that.
+ * Which services may request the profile's password, besides those on this machine. Their host must also be in the
+ * profile's own list or, without one, be that of a broker or of a URL in the profile.
  *
  * `local`: none. The profile is there for the brokers, and a URL elsewhere may belong to somebody else's service.
  * `named`: one with an https URL, if the profile is named by a flag of the same command.
@@ -84,20 +85,11 @@ function listsHost(entries: readonly string[], url: URL): boolean {
   return names.some((name) => entries.includes(name) || entries.includes(`${name}:${port}`))
 }
 
-/** Warns unless the profile lists the service. Released profiles have no list, and still log in. */
-function maySendPassword(
-  terminal: Terminal,
-  serviceHosts: readonly string[] | undefined,
-  username: string,
-  url: URL,
-): boolean {
-  if (serviceHosts === undefined) {
-    warn(
-      terminal,
-      `sending the password of ${username} to ${url.host}, which the profile does not name; add ${SERVICE_HOSTS_KEY}=${url.hostname} to it, and no other service gets the password`,
-    )
-    return true
-  }
+function hostOf(address: string): string {
+  return address.replace(/^\w+:\/\/|(:\d+)?(\/[^/].*|\/)?$/g, '').toLowerCase()
+}
+
+function maySendPassword(terminal: Terminal, serviceHosts: readonly string[], url: URL): boolean {
   if (listsHost(serviceHosts, url)) return true
   warn(
     terminal,
@@ -118,17 +110,19 @@ export async function serviceLogin(
     Object.values(profileUrls(context, flags)).includes(url)
   if (!isLocalAddress(url) && !(HTTPS_URL_WITHOUT_LOGIN.test(url) && isNamed())) return {}
 
-  const { sasl, ssl } = await readConnection(context, flags)
+  const { sasl, ssl, bootstrap } = await readConnection(context, flags)
   const ca = url.startsWith('https:') && typeof ssl === 'object' ? ssl.ca : undefined
   const trust = ca === undefined ? {} : { ca }
   if (sasl === undefined || !('password' in sasl)) return trust
 
   const { terminal, world } = context
-  const serviceHosts = await readServiceHosts(flags, terminal.environment, { readFile: () => null, ...world })
+  const ownUrls = Object.values(profileUrls(context, flags)).flatMap((own) => own ?? [])
+  const listed = await readServiceHosts(flags, terminal.environment, { readFile: () => null, ...world })
+  const serviceHosts = listed ?? ['localhost', ...[...bootstrap, ...ownUrls].map(hostOf)]
   const { username, password } = sasl
   const authorization = `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`
   const login = new ChallengeLogin((challenger) =>
-    maySendPassword(terminal, serviceHosts, username, challenger) ? authorization : null,
+    maySendPassword(terminal, serviceHosts, challenger) ? authorization : null,
   )
   return { ...trust, login }
 }

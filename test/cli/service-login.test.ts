@@ -57,18 +57,19 @@ it.each(COMMANDS)(
       return { logins: requests.map(({ authorization }) => authorization), errors, exitCode }
     }
     expect(await outcome('https://far:1', {})).toEqual({ logins: [undefined], errors: '', exitCode: 0 })
-    expect(await outcome('https://far:1', { asks: true })).toEqual({
-      logins: [undefined, BASIC],
-      errors: expect.stringMatching(
-        /^Warning: sending the password of a to far:1.*sluice.service.hosts=far.*\n$/,
-      ),
-      exitCode: 0,
-    })
+    const unlisted = {
+      asks: true,
+      profile: 'bootstrap.servers=SSL://One:9092,[fd00::2]:9092\nsluice.sql.url=https://own:1/',
+    }
+    for (const url of ['https://one:1', 'https://[fd00::2]:1', 'https://own:2', 'http://localhost:1'])
+      expect(await outcome(url, unlisted)).toEqual({ logins: [undefined, BASIC], errors: '', exitCode: 0 })
 
     const named = { asks: true, profile: 'sluice.service.hosts=Far, near:443, localhost' }
     for (const url of ['https://far:1', 'https://near', 'http://127.0.0.1:8081', 'http://[::1]:8081'])
       expect(await outcome(url, named)).toEqual({ logins: [undefined, BASIC], errors: '', exitCode: 0 })
     for (const [url, options] of [
+      ['https://far:1', unlisted],
+      ['https://one.example', unlisted],
       ['https://near:2', named],
       ['https://far.example', named],
       ['http://localhost:1', { asks: true, profile: 'sluice.service.hosts=' }],
@@ -100,7 +101,13 @@ it('lets a new profile send its password only to the hosts of its cluster', asyn
 
 it.each(COMMANDS)('lets %s log in on this machine or over https', async (command, flag) => {
   const loginOf = async (flags, environment) =>
-    (await run(`${command} ${flags}`, { environment, asks: true })).requests.at(-1).authorization
+    (
+      await run(`${command} ${flags}`, {
+        environment,
+        asks: true,
+        profile: 'sluice.service.hosts=far,localhost',
+      })
+    ).requests.at(-1).authorization
   expect(await loginOf('--profile p')).toBe(BASIC)
   expect(await loginOf(`--command-config p ${flag} https://far:1`)).toBe(BASIC)
   expect(await loginOf(`--profile p ${flag} http://far:1`)).toBeUndefined()
