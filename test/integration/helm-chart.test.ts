@@ -23,6 +23,8 @@ const OWN = {
   affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: 'own' }] } },
 }
 
+const UNSECURED = { security: { exposeUnsecured: true } }
+
 const COMBINATIONS = {
   defaults: {},
   single: { replicas: 1, voters: 1, services: { console: { enabled: false } } },
@@ -30,6 +32,7 @@ const COMBINATIONS = {
     services,
     replicas: 5,
     config: { 'log.segment.bytes': 100_000_000, 'auto.create.topics.enable': false },
+    ...UNSECURED,
     external: ON,
     shared: { ...ON, type: 'NodePort', host: '10.0.0.1', port: 30_090 },
     monitoring: { podMonitors: true, alerts: true, dashboard: true, labels: { release: 'prometheus' } },
@@ -171,9 +174,11 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
       parseAllDocuments(await helm(['template', '--show-only', 'templates/brokers.yaml'], values))
         .map((document) => document.toJS())
         .find(({ kind }) => kind === 'StatefulSet').spec.template
-    const pod = await podOf({ external: ON })
-    expect(await podOf({ external: ON, replicas: 4, rollout: { policy: 'manual' } })).toEqual(pod)
-    expect(await podOf({ external: ON, config: { 'num.partitions': 3 } })).not.toEqual(pod)
+    const pod = await podOf({ ...UNSECURED, external: ON })
+    expect(await podOf({ ...UNSECURED, external: ON, replicas: 4, rollout: { policy: 'manual' } })).toEqual(
+      pod,
+    )
+    expect(await podOf({ ...UNSECURED, external: ON, config: { 'num.partitions': 3 } })).not.toEqual(pod)
   })
 
   it.each([
@@ -358,9 +363,11 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
     [{ logins: { admin: [] }, security: ON }, 'is a super user'],
     [{ backup: ON }, 'need objectStore.url'],
     [{ external: { ...ON, type: 'LoadBalancer' } }, 'external.host must contain {id}'],
-    [{ shared: { ...ON, type: 'LoadBalancer', host: 'kafka' } }, 'a load balancer needs security'],
+    [{ shared: { ...ON, type: 'LoadBalancer', host: 'kafka' } }, 'shared.type=LoadBalancer needs security'],
+    [{ shared: { ...ON, type: 'NodePort', port: 30_090 } }, 'shared.type=NodePort needs security'],
+    [{ external: ON }, 'external.type=NodePort needs security'],
     [{ shared: { ...ON, type: 'LoadBalancer' }, security: ON }, 'shared.host must be the name'],
-    [{ shared: { ...ON, type: 'NodePort' } }, 'set shared.port to a node port'],
+    [{ ...UNSECURED, shared: { ...ON, type: 'NodePort' } }, 'set shared.port to a node port'],
     [{ shared: { ...ON, host: '$(id)' } }, '/shared/host'],
     [{ external: ON, security: ON }, 'external.host is required'],
     [{ security: { nodeCertificateSecret: 'a' } }, 'set both'],
@@ -368,7 +375,17 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
     [{ security: { ...ON, nodeSubject: 'CN=other' } }, 'needs security.nodeCertificateSecret'],
     [{ security: ON, config: { 'authorizer.class.name': '' } }, 'remove authorizer.class.name'],
     [{ external: { ...ON, loadBalancerSourceRanges: ['10.0.0.0/8'] } }, 'does not restrict a NodePort'],
-    [{ external: { ...ON, type: 'LoadBalancer', host: 'kafka-{id}' } }, 'a load balancer needs security'],
+    [
+      {
+        external: {
+          ...ON,
+          type: 'LoadBalancer',
+          host: 'kafka-{id}',
+          loadBalancerSourceRanges: ['0.0.0.0/0'],
+        },
+      },
+      'set security.exposeUnsecured=true',
+    ],
   ])('refuses %j', async (values, message) => {
     await expect(helm(['template'], values)).rejects.toThrow(message)
   })

@@ -9,6 +9,7 @@ const release = await Release.create('rollout')
 
 /** Each number of hours is another pod template. */
 const valuesWith = (hours: number | string, rollout = {}) => ({
+  security: { exposeUnsecured: true },
   external: { enabled: true, host: HOST },
   resources: SMALL,
   services: { console: { enabled: false } },

@@ -90,6 +90,8 @@ serviceDefaults:
 # TLS, SCRAM logins and ACLs. `enabled` cannot change after the installation.
 security:
   enabled: false
+  # Without security, this allows a NodePort or a LoadBalancer. Anyone who reaches it can read and delete every topic.
+  exposeUnsecured: false
   # The chart generates each Secret that is not named here. This one has the keys `admin` and `services`.
   passwordSecret: ""
   # These have the keys `tls-combined.pem` and `ca.crt`, as cert-manager writes them.

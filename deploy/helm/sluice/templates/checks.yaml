@@ -62,8 +62,8 @@
   {{- if and .enabled (ne .type "LoadBalancer") .loadBalancerSourceRanges }}
     {{- fail (printf "%s.loadBalancerSourceRanges needs %s.type=LoadBalancer: it does not restrict a %s" $key $key .type) }}
   {{- end }}
-  {{- if and .enabled (eq .type "LoadBalancer") (not $values.security.enabled) (not .loadBalancerSourceRanges) }}
-    {{- fail (printf "a load balancer needs security.enabled or %s.loadBalancerSourceRanges: anyone who reaches it could read and delete every topic" $key) }}
+  {{- if and .enabled (ne .type "ClusterIP") (not $values.security.enabled) (not $values.security.exposeUnsecured) }}
+    {{- fail (printf "%s.type=%s needs security.enabled=true: anyone who reaches it could read and delete every topic. If your network prevents that, set security.exposeUnsecured=true" $key .type) }}
   {{- end }}
 {{- end }}
 
