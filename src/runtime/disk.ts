@@ -120,6 +120,8 @@ export interface Disk {
   status(path: string): FileStatus | null
   /** Creates the directory and its missing parents. */
   makeDirectory(path: string): void
+  /** Closes the directory to other users. It never throws, and is absent where there are no users. */
+  restrictAccess?(path: string): void
   rename(from: string, to: string): void
   /** A missing file is not an error. */
   remove(path: string): void

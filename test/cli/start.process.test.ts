@@ -1,5 +1,5 @@
 /** `sluice start` as a process: its output, config validation and the `--nodes` supervisor. */
-import { readdirSync, writeFileSync } from 'node:fs'
+import { chmodSync, readdirSync, statSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { beforeEach, expect, it, onTestFinished } from 'vitest'
@@ -42,6 +42,19 @@ it('starts from a UTF-16 file and greets with the advertised address', async () 
   await node.prints('Listener OUT://127.0.0.1:0 uses PLAINTEXT')
   await node.prints('does not have: num.io.threads')
   expect(readdirSync(directory).sort()).toEqual(['a.properties', 'mine'])
+})
+
+it('keeps other users out of a new data directory, and out of one that an earlier release left open', async () => {
+  const data = join(directory, 'data')
+  for (const _ of ['new', 'existing']) {
+    const node = sluice('start --listen 127.0.0.1:0 --data-dir data')
+    await node.prints('listening on')
+    expect(statSync(data).mode & 0o077).toBe(0)
+    expect(readdirSync(data).filter((name) => statSync(join(data, name)).mode & 0o007)).toEqual([])
+    node.child.kill('SIGTERM')
+    await node.result
+    chmodSync(data, 0o755)
+  }
 })
 
 it('refuses a config before it touches the disk', async () => {

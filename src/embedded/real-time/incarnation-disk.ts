@@ -149,6 +149,10 @@ export class IncarnationDisk implements Disk {
     this.#use(path).makeDirectory(path)
   }
 
+  restrictAccess(path: string): void {
+    this.#use(path).restrictAccess?.(path)
+  }
+
   rename(from: string, to: string): void {
     this.#use(from).rename(from, to)
   }

@@ -180,6 +180,8 @@ export class LogDirectory {
     this.#lock = disk.lock(this.path)
     if (this.#lock === null) return false
     const content = readSmallFile(disk, joinPath(this.path, META_PROPERTIES_FILE))
+    // Without that file, the path may be a mistake, such as a home directory.
+    if (content !== null) disk.restrictAccess?.(this.path)
     this.#storedProperties = content
     this.#properties = content === null ? null : decodeMetaProperties(content)
     return true
@@ -205,6 +207,7 @@ export class LogDirectory {
 
   /** Throws `DiskError`. */
   format(properties: MetaProperties): void {
+    this.#world.disk.restrictAccess?.(this.path)
     this.#syncPath()
     // From now on a missing recovery point file counts as lost, and does not excuse a torn log.
     this.#checkpoints.createEmpty('recoveryPoint')

@@ -123,6 +123,7 @@ export function monitoredDisk(disk: Disk, volumeOf: (path: string) => Volume | u
     makeDirectory: (path) => withSpace(volumeOf(path), path, () => disk.makeDirectory(path)),
     rename: (from, to) => withSpace(volumeOf(to), to, () => disk.rename(from, to)),
     lock: (path) => withSpace(volumeOf(path), path, () => disk.lock(path)),
+    restrictAccess: (path) => disk.restrictAccess?.(path),
     list: (path) => disk.list(path),
     status: (path) => disk.status(path),
     remove: (path) => disk.remove(path),

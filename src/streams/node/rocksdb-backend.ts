@@ -114,7 +114,7 @@ function destroyIfFailed(path: string): void {
   const database = failedDatabases.get(path)
   if (database === undefined) return
   // Destroying fails if the directory was deleted.
-  mkdirSync(path, { recursive: true })
+  mkdirSync(path, { recursive: true, mode: 0o770 })
   database.destroy()
   failedDatabases.delete(path)
 }
@@ -208,7 +208,7 @@ export class RocksBackend implements Backend {
 
   #open(): void {
     destroyIfFailed(this.#path)
-    mkdirSync(this.#path, { recursive: true })
+    mkdirSync(this.#path, { recursive: true, mode: 0o770 })
     this.#database = this.#binding.open(this.#path, {
       ...ENCODERS,
       disableWAL: true,

@@ -1,14 +1,17 @@
 /** An instance's state on disk: `STATE_DIR/APPLICATION/SLOT/STORE/PARTITION`. Each instance on a machine locks the first free slot. */
+
 import { createHash, randomUUID } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { basename, dirname, join, resolve } from 'node:path'
 import { lockByKernel } from '../../runtime/node/files/kernel-lock.ts'
+import { restrictAccess } from '../../runtime/node/files/restrict-access.ts'
 import { StateError, TopologyError } from '../errors.ts'
 import type { StateDirectory, StorePartitionId } from '../state/state-directory.ts'
 import { loadRocksDb, RocksBackend } from './rocksdb-backend.ts'
 
 const SLOTS_MAX = 256
+const PRIVATE = 0o770
 
 /** On a file system that ignores case, as on macOS, the stores `Counts` and `counts` would share their files. */
 function requireOwnDirectory(path: string): string {
@@ -19,9 +22,17 @@ function requireOwnDirectory(path: string): string {
 }
 
 function lockSlot(root: string): { readonly path: string; release(): void } {
+  mkdirSync(root, { recursive: true, mode: PRIVATE })
+  try {
+    restrictAccess(root)
+  } catch (error) {
+    // A mount without modes is as private as its operator has made it.
+    if (!['EPERM', 'ENOTSUP'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
+  }
+
   for (let slot = 0; slot < SLOTS_MAX; slot++) {
     const path = join(root, String(slot))
-    mkdirSync(path, { recursive: true })
+    mkdirSync(path, { recursive: true, mode: PRIVATE })
     const lock = lockByKernel(path)
     if (lock.status === 'locked') return { path, release: lock.release }
     if (lock.status === 'unavailable') throw new StateError(`Cannot lock ${path}: ${lock.reason}`)
@@ -58,7 +69,7 @@ export async function openStateDirectory(
     instanceId: instanceIdOf(path),
     list() {
       // The directory may have been deleted to force a restore.
-      mkdirSync(path, { recursive: true })
+      mkdirSync(path, { recursive: true, mode: PRIVATE })
       return directoriesIn(path).flatMap((store) =>
         directoriesIn(join(path, store))
           .filter((name) => /^\d+$/.test(name))

@@ -101,6 +101,7 @@ function prepareTarget(disk: Disk, { directory, isResumed, progress }: RestoreJo
 
   try {
     const found = checkTarget(disk, directory)
+    disk.restrictAccess?.(directory)
     if (isResumed && JSON.stringify(found) !== JSON.stringify(progress))
       throw new Error(`Another restore has written to ${directory} meanwhile`)
     // An empty marker claims no progress, so a crash cannot leave the logs of one point under the name of another.

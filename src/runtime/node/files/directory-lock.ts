@@ -112,7 +112,7 @@ function isHeld(lockPath: string, text: string, hasLocks: boolean): boolean {
 /** Atomically creates the lock file with its content. Returns false if it exists. */
 function claim(lockPath: string, content: string, token: string): boolean {
   const temporaryPath = `${lockPath}.${token}`
-  fs.writeFileSync(temporaryPath, content, { flag: 'wx' })
+  fs.writeFileSync(temporaryPath, content, { flag: 'wx', mode: 0o640 })
   try {
     fs.linkSync(temporaryPath, lockPath)
     return true

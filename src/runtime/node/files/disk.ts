@@ -25,6 +25,7 @@ import { systemCalls } from '../sendfile/system-calls.ts'
 import { readDirect } from './direct-read.ts'
 import { lockDirectory } from './directory-lock.ts'
 import { FileRemoval } from './file-removal.ts'
+import { restrictAccess } from './restrict-access.ts'
 
 /** IOV_MAX on Linux. */
 const BUFFERS_PER_CALL_MAX = 1024
@@ -266,7 +267,7 @@ class DirectDiskFile extends NodeDiskFile {
 }
 
 function openFile(path: string, mode: OpenMode): DiskFile {
-  const descriptor = fs.openSync(path, OPEN_FLAGS[mode], 0o644)
+  const descriptor = fs.openSync(path, OPEN_FLAGS[mode], 0o640)
   return mode === 'read-direct' ? new DirectDiskFile(path, descriptor) : new NodeDiskFile(path, descriptor)
 }
 
@@ -325,7 +326,7 @@ function makeDirectory(path: string): void {
   const parent = dirname(path)
   if (parent !== path && !fs.existsSync(parent)) makeDirectory(parent)
   try {
-    fs.mkdirSync(path)
+    fs.mkdirSync(path, 0o770)
   } catch (error) {
     if (statusOf(path)?.kind !== 'directory') throw error
   }
@@ -341,6 +342,16 @@ export function createNodeDisk(log: Log = silentLog): Disk {
     list: (path) => attempt(path, () => listDirectory(path)),
     status: (path) => attempt(path, () => statusOf(path)),
     makeDirectory: (path) => attempt(path, () => makeDirectory(path)),
+    restrictAccess(path) {
+      try {
+        restrictAccess(path)
+      } catch (error) {
+        // Some mounts have no modes, and the operator may protect them in another way.
+        log.warn(
+          `Cannot make ${path} private, so other users of this machine may read it: ${messageOf(error)}`,
+        )
+      }
+    },
     rename: (from, to) => attempt(from, () => removal.rename(from, to)),
     remove: (path) => attempt(path, () => removal.remove(path, { recursive: false })),
     removeDirectory: (path) => attempt(path, () => removal.remove(path, { recursive: true })),

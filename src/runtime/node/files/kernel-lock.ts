@@ -56,7 +56,7 @@ export function lockFile(path: string, flags: 'a' | 'r+' = 'a'): KernelLock {
     const addon: { tryLock(descriptor: number): boolean } = createRequire(import.meta.url)(
       'fs-native-extensions',
     )
-    const descriptor = fs.openSync(path, flags)
+    const descriptor = fs.openSync(path, flags, 0o640)
     let isLocked = false
     try {
       isLocked = addon.tryLock(descriptor)

@@ -10,6 +10,7 @@ import { dirname, join, relative } from 'node:path'
 import { withBlame } from '../../../common/failures.ts'
 import type { Clock } from '../../clock.ts'
 import type { ByteRange, ObjectStore } from '../../objects/object-store.ts'
+import { isSharedWithGroup } from '../files/restrict-access.ts'
 
 const TIMEOUT_MS = 60_000
 /** Calls that may hang in the thread pool at once. The logs need its other threads. */
@@ -37,16 +38,20 @@ async function inheritGroupAccess(outermost: string, innermost: string): Promise
     await chmod(path, GROUP_SHARED_MODE)
 }
 
+/** The objects are for their owner, and for the group if `root` is shared with it. */
 async function writeDurably(
-  path: string,
+  root: string,
+  key: string,
   suffix: string,
   chunks: readonly Uint8Array[],
   publish: typeof rename,
 ): Promise<void> {
-  const created = await mkdir(dirname(path), { recursive: true })
+  const path = join(root, key)
+  const isShared = isSharedWithGroup((await stat(root)).mode)
+  const created = await mkdir(dirname(path), { recursive: true, mode: isShared ? 0o777 : 0o700 })
   // Some file systems have no modes, and the object matters more.
   if (created !== undefined) await inheritGroupAccess(created, dirname(path)).catch(() => {})
-  const file = await open(path + suffix, 'w', 0o640)
+  const file = await open(path + suffix, 'w', isShared ? 0o640 : 0o600)
   try {
     for (const chunk of chunks) await file.writeFile(chunk)
     await file.datasync()
@@ -79,14 +84,14 @@ export class DirectoryStore implements ObjectStore {
   }
 
   put(key: string, body: Buffer): Promise<void> {
-    return this.#call(() => writeDurably(join(this.#root, key), PARTIAL_SUFFIX, [body], rename))
+    return this.#call(() => writeDurably(this.#root, key, PARTIAL_SUFFIX, [body], rename))
   }
 
   /** Like `put`, for a key that several writers may use at once. With `ifAbsent`, only the first succeeds, and the others get false. */
   putShared(key: string, chunks: readonly Uint8Array[], ifAbsent: boolean): Promise<boolean> {
     const suffix = `.${randomUUID()}${PARTIAL_SUFFIX}`
     return this.#call(() =>
-      writeDurably(join(this.#root, key), suffix, chunks, ifAbsent ? renameIfAbsent : rename),
+      writeDurably(this.#root, key, suffix, chunks, ifAbsent ? renameIfAbsent : rename),
     ).then(
       () => true,
       (error: NodeJS.ErrnoException) =>

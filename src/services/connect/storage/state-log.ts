@@ -74,7 +74,7 @@ export async function fileLog(path: string, apply: Apply): Promise<StateLog> {
 
   const write = async (records: readonly StateRecord[]): Promise<void> => {
     for (const { key, value } of records) value === null ? entries.delete(key) : entries.set(key, value)
-    const file = await open(`${path}.tmp`, 'w')
+    const file = await open(`${path}.tmp`, 'w', 0o600)
     try {
       await file.writeFile(JSON.stringify([...entries]))
       await file.sync()
