@@ -1,4 +1,4 @@
-// A job queue: two workers share one partition. A job that fails is retried, and an invalid one is rejected.
+// A job queue: two workers share one partition. A job that fails is retried, and an invalid one goes to dlq.thumbnailers.
 //
 //   node examples/client/job-queue.js [HOST:PORT,...]
 //
@@ -25,9 +25,7 @@ function work(name) {
   const options = {
     groupId: 'thumbnailers',
     topics: [thumbnails],
-    offsetReset: 'earliest',
     concurrency: 2,
-    retryDelayMs: (deliveryCount) => 100 * 2 ** deliveryCount,
     onError: (error, { deliveryCount }) => console.log(`${error.message} in delivery ${deliveryCount}`),
     signal: stop.signal,
   }

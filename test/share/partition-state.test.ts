@@ -29,7 +29,7 @@ async function deleteState({ cluster, settled }, stateEpoch: number): Promise<nu
 it('delivers the first records of added partitions, although the group starts at the latest offset', async () => {
   const queue = await startQueue({ records: 3, partitions: 2 })
   const { cluster, client, producer, settled } = queue
-  const consumer = client.shareConsumer({ groupId: 'g', topics: [input] })
+  const consumer = client.shareConsumer({ groupId: 'g', topics: [input], offsetReset: 'latest' })
   expect(await drain(queue, consumer, 10_000)).toEqual([])
 
   await settled(addPartitions(cluster.client(), 'input', 4))

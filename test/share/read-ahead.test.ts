@@ -15,7 +15,6 @@ function queueOn(cache: ReadAheadCache, counts: { reads: number; borrowed: numbe
   const state = new SharePartition(0, [])
   const reader = new BatchReader(cache)
   const log = {
-    highWatermark: 3,
     read(_offset, _options, done) {
       counts.reads++
       counts.borrowed++
@@ -26,7 +25,12 @@ function queueOn(cache: ReadAheadCache, counts: { reads: number; borrowed: numbe
   async function fetchOne(): Promise<Reservation> {
     const request = { memberId: 'a', maxRecords: 1, batchSize: 1, isRecordLimit: true }
     const reservation = new Reservation(new Acquisition(state, request, RULES))
-    await reader.read({ log, records: log }, false, { sizeBytesMax: 1_000, isFirst: true }, reservation)
+    await reader.read(
+      { records: log, readableOffset: () => 3 },
+      false,
+      { sizeBytesMax: 1_000, isFirst: true },
+      reservation,
+    )
     return reservation
   }
   return { reader, fetchOne }

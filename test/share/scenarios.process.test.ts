@@ -20,12 +20,14 @@ const DIFFERENCES: Record<string, Record<string, string>> = {
 let broker: BrokerProcess
 
 beforeAll(async () => {
-  broker = await startBroker({ settings: BROKER_CONFIGS })
+  broker = await startBroker({ settings: { ...BROKER_CONFIGS, 'group.share.delivery.backoff.ms': '0' } })
 })
 
 afterAll(() => broker.close())
 
 test.concurrent.each(Object.keys(scenarios))('%s', async (name) => {
   const expected = kafka[name].map((line) => DIFFERENCES[name]?.[line] ?? line)
-  expect(await transcriptOf(scenarios[name], broker.port)).toEqual(expected)
+  // Kafka 4.3 has no dead letters.
+  const group = { 'errors.deadletterqueue.topic.name': '', ...scenarios[name].group }
+  expect(await transcriptOf({ ...scenarios[name], group }, broker.port)).toEqual(expected)
 })

@@ -33,7 +33,7 @@ beforeAll(async () => {
     settings: {
       'share.coordinator.state.topic.num.partitions': '1',
       'transaction.state.log.num.partitions': '1',
-      'errors.deadletterqueue.auto.create.topics.enable': 'true',
+      'group.share.delivery.backoff.ms': '0',
       'observability.listener': `127.0.0.1:${metricsPort}`,
     },
   })
@@ -63,7 +63,11 @@ describe('dead letters', () => {
   }
 
   test('describe rejected and exhausted records, in a topic that is created on first use', async () => {
-    const group = { 'errors.deadletterqueue.topic.name': 'dlq.new', 'share.delivery.count.limit': '2' }
+    const group = {
+      'errors.deadletterqueue.topic.name': 'dlq.new',
+      'errors.deadletterqueue.copy.record.enable': 'false',
+      'share.delivery.count.limit': '2',
+    }
     const queue = await createQueue({ group })
     await queue.produce([3])
     const member = await queue.member()
@@ -87,7 +91,7 @@ describe('dead letters', () => {
     ])
   })
 
-  test('copy the values that fit into their topic', async () => {
+  test('wait in their queue from the first that does not fit into their topic', async () => {
     const group = {
       'errors.deadletterqueue.topic.name': 'dlq.small',
       'errors.deadletterqueue.copy.record.enable': 'true',
@@ -102,8 +106,11 @@ describe('dead letters', () => {
     const member = await queue.member()
     await member.fetch()
     await member.ack([[0, 3, REJECT, REJECT, ACCEPT, REJECT]], { shareSessionEpoch: -1 })
+    await expect.poll(broker.errors, SOON).toContain('offset 1 exceeds its max.message.bytes')
+    expect((await deadLetters(queue, 'dlq.small')).map(({ value }) => value)).toEqual(['a'])
+
+    await queue.configure({ 'errors.deadletterqueue.topic.name': '' })
     await expect.poll(() => queue.summary(), SOON).toBe('4 complete')
-    expect((await deadLetters(queue, 'dlq.small')).map(({ value }) => value)).toEqual(['a', null, 'c'])
   })
 
   test.each([
@@ -116,9 +123,12 @@ describe('dead letters', () => {
     const member = await queue.member()
     await member.fetch()
     await member.ack([[0, 0, REJECT]])
-    await expect.poll(() => queue.summary(), SOON).toBe('1 complete')
-    expect(await deadLetters(queue, topic)).toEqual([])
     await expect.poll(broker.errors, SOON).toContain(reason)
+    expect(await deadLetters(queue, topic)).toEqual([])
+    expect(await queue.summary()).not.toBe('1 complete')
+
+    await queue.configure({ 'errors.deadletterqueue.topic.name': '' })
+    await expect.poll(() => queue.summary(), SOON).toBe('1 complete')
   })
 })
 

@@ -417,8 +417,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'share: an acquired record stays available',
     file: 'src/coordination/share/partition/share-partition.ts',
-    from: '(one) => one.deliveryState === available)',
-    to: '(one) => one.deliveryState <= acquired)',
+    from: '.filter(isAcquirable)',
+    to: '.filter((one) => one.deliveryState <= acquired)',
     invariant: 'a record has one holder at a time',
   },
   {
@@ -459,8 +459,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'share: an expired lock archives its records',
     file: 'src/coordination/share/partition/share-partition.ts',
-    from: 'of expired) this.#release(range, rules)',
-    to: 'of expired) this.#moveTo(archived, range)',
+    from: 'this.#release(range, rules, nowMs)\n      expiredCount',
+    to: 'this.#moveTo(archived, range)\n      expiredCount',
     invariant: 'every record ends accepted or archived',
   },
   {

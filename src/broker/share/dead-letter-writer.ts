@@ -1,8 +1,8 @@
 /**
  * Writes dead letters (KIP-1191), at least once. A source partition's go to one partition of the dead letter topic.
  *
- * An outage of that partition is retried, and holds the share partition's start offset back. A topic that can never take
- * the letters does not: as in Kafka, the records are archived without them.
+ * A record stays archiving until its letter is written, whatever is wrong with that topic. Kafka drops it if the topic is
+ * missing or misconfigured.
  */
 import type { ShareConfigs } from '../../coordination/groups/share/share-configs.ts'
 import { type MetadataImage, topicByName } from '../../coordination/metadata/image/image.ts'
@@ -13,7 +13,7 @@ import {
   deadLetterTopicProblem,
 } from '../../coordination/share/partition/dead-letter.ts'
 import type { AcquiredRange } from '../../coordination/share/partition/share-partition.ts'
-import { errorCode, errorName, isRetriable } from '../../protocol/errors.ts'
+import { errorCode, errorName } from '../../protocol/errors.ts'
 import { produce } from '../../protocol/messages/produce.ts'
 import { BATCH_HEADER_BYTES, baseOffset, batchSizeBytes, lastOffset } from '../../protocol/records/batch.ts'
 import { buildBatch, type NewRecord } from '../../protocol/records/builder.ts'
@@ -72,7 +72,7 @@ function lettersOf(ranges: readonly AcquiredRange[]): DeadLetter[] {
 }
 
 /**
- * Adds keys and values to the letters that one read covers, and returns only those. A record that is deleted or cannot
+ * Adds keys, values and headers to the letters that one read covers, and returns only those. A record that is deleted or cannot
  * be decoded gets none. Returns nothing if the log is unreadable, or the records are not loaded yet.
  */
 async function withContents(
@@ -97,23 +97,23 @@ async function withContents(
     if (decodedBytes > shareLimits.deadLetterReadBytes) endOffset = Math.min(endOffset, first)
     if (first >= endOffset || !letters.some(({ offset }) => offset >= first && offset <= last)) continue
     const records = readBatchRecords(batches, at, limits.bufferedPayloadBytesMax)
-    for (const { offset, key, value } of records.ok ? records.value : []) {
+    for (const { offset, key, value, headers } of records.ok ? records.value : []) {
       const letter = byOffset.get(Number(offset))
-      if (letter !== undefined) byOffset.set(letter.offset, { ...letter, key, value })
+      if (letter !== undefined) byOffset.set(letter.offset, { ...letter, key, value, headers })
       decodedBytes += (key?.length ?? 0) + (value?.length ?? 0)
+      for (const header of headers) decodedBytes += header.value?.length ?? 0
     }
   }
   return [...byOffset.values()].filter(({ offset }) => offset < endOffset)
 }
 
-/** Takes records while they fit into one batch. A first record that is too large loses its key and value. */
+/** Takes records while they fit into one batch. Returns none if the first is too large. */
 function firstBatchOf(records: readonly NewRecord[], batchBytesMax: number): NewRecord[] {
   let sizeBytes = BATCH_HEADER_BYTES
   const end = records.findIndex(({ key, value, headers = [] }, offsetDelta) => {
     sizeBytes += recordSizeBytes({ offsetDelta, timestampDelta: 0n, key, value, headers })
     return sizeBytes > batchBytesMax
   })
-  if (end === 0) return [{ ...(records[0] as NewRecord), key: null, value: null }]
   return records.slice(0, end < 0 ? records.length : end)
 }
 
@@ -146,14 +146,14 @@ export class DeadLetterWriter {
     const { quorum, settings, world } = this.#services()
     const { partition } = source
     const all = lettersOf(ranges)
-    const problem = deadLetterTopicProblem(quorum.image, name, {
+    const problem = deadLetterTopicProblem(quorum.image, source.id.groupId, name, {
       prefix: settings.text('errors.deadletterqueue.topic.name.prefix') ?? '',
       createsTopics: settings.boolean('errors.deadletterqueue.auto.create.topics.enable'),
     })
-    if (problem !== null) return this.#drop(source, name, all, problem)
+    if (problem !== null) return this.#onFailed(source, name, problem)
     if (!quorum.image.topicIds.has(name)) {
       const code = await this.#createTopic(name)
-      if (code !== 0) return this.#onFailed(source, name, all, code)
+      if (code !== 0) return this.#onFailed(source, name, `it cannot be created: ${errorName(code)}`)
     }
     const letters = copiesDeadLetters ? await withContents(partition, all) : all
     if (letters.length === 0) return []
@@ -163,9 +163,11 @@ export class DeadLetterWriter {
       letters.map((letter) => deadLetterRecord(origin, letter, nowMs)),
       settings.logConfig(name).maxMessageBytes,
     )
+    if (records.length === 0)
+      return this.#onFailed(source, name, `offset ${letters[0]?.offset} exceeds its max.message.bytes`)
     const written = letters.slice(0, records.length)
     const code = await this.#append(name, partition.index, buildBatch(records))
-    if (code !== 0) return this.#onFailed(source, name, written, code)
+    if (code !== 0) return this.#onFailed(source, name, errorName(code))
     this.#metrics.deadLetters.add(written.length)
     return rangesOf(written)
   }
@@ -197,25 +199,16 @@ export class DeadLetterWriter {
     return new Promise((settle) => partition.whenCommitted({ endOffset: outcome.lastOffset + 1, settle }))
   }
 
-  #onFailed(source: Source, name: string, letters: readonly DeadLetter[], code: number): AcquiredRange[] {
-    // Whether the ACL is needed depends on where the leader is, so a missing one must not lose letters now and then.
-    if (!isRetriable(code) && code !== errorCode.TOPIC_AUTHORIZATION_FAILED)
-      return this.#drop(source, name, letters, errorName(code))
-    this.#warn(source, name, errorName(code), 'retrying')
-    return []
-  }
-
-  #drop(source: Source, name: string, letters: readonly DeadLetter[], reason: string): AcquiredRange[] {
-    this.#metrics.droppedDeadLetters.add(letters.length)
-    this.#warn(source, name, reason, `archiving ${letters.length} records without dead letters`)
-    return rangesOf(letters)
-  }
-
-  #warn({ id, partition }: Source, topic: string, reason: string, action: string): void {
+  #onFailed({ id, partition }: Source, topic: string, reason: string): AcquiredRange[] {
     const { clock, log } = this.#services().world
-    this.#warning ??= new RateLimitedWarning(clock, log, 'Failed to write to a dead letter topic')
-    const source = `${partition.topic}-${partition.index}`
-    this.#warning.warn({ topic, group: id.groupId, source, reason, action })
+    this.#metrics.deadLetterFailures.add(1)
+    this.#warning ??= new RateLimitedWarning(
+      clock,
+      log,
+      'Failed to write to a dead letter topic; the records stay in their queue',
+    )
+    this.#warning.warn({ topic, group: id.groupId, source: `${partition.topic}-${partition.index}`, reason })
+    return []
   }
 }
 

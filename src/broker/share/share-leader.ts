@@ -1,8 +1,8 @@
 /**
  * Hosts one share partition for one leader epoch: loads and stores its state, reads the log, and times its locks.
  *
- * It closes when the epoch ends, when the share coordinator fences it, and when no session uses it any more. The next
- * fetch then loads the state again.
+ * It closes when the epoch ends, when the share coordinator fences it, and when it has no session and no work left. The next
+ * fetch then loads the state again. Back-offs count as work: a worker that keeps crashing would otherwise end them with its session.
  */
 
 import type { ShareConfigs, ShareOffsetReset } from '../../coordination/groups/share/share-configs.ts'
@@ -68,6 +68,8 @@ export class ShareLeader implements PartitionWatcher<Partition> {
   #sessionCount = 0
   #isReading = false
   #isArchiving = false
+  /** The checks in flight of whether the group's offsets were reset. Until they return, the state may be that of a deleted group. */
+  #resetCheckCount = 0
   #lockTimer: { readonly timer: Timer; readonly deadlineMs: number } | null = null
 
   constructor(id: SharePartitionId, partition: Partition, services: ShareLeaderServices) {
@@ -97,6 +99,7 @@ export class ShareLeader implements PartitionWatcher<Partition> {
   /** The number of offsets from the next one that a fetch could acquire now to the readable end of the log. */
   get backlog(): number {
     if (this.#loaded === null || this.#isReading || this.#loaded.writer.isStalled) return 0
+    if (this.#resetCheckCount > 0) return 0
     const { state } = this.#loaded
     const configs = this.#configs
     const offset = state.nextAvailableOffset()
@@ -106,14 +109,21 @@ export class ShareLeader implements PartitionWatcher<Partition> {
 
   /** A session begins to use this leader. */
   retain(): void {
-    this.#sessionCount++
-    if (this.#loaded !== null) void this.#closeIfReset(this.#loaded)
+    const wasUnused = this.#sessionCount++ === 0
+    if (this.#loaded === null) return
+    if (wasUnused) this.#resetCheckCount++
+    void this.#closeIfReset(this.#loaded).then(() => {
+      if (!wasUnused) return
+      this.#resetCheckCount--
+      this.#onChanged()
+    })
   }
 
   /** A session ends its use, which releases the records of its member. */
   release(memberId: string): void {
     this.#sessionCount--
-    this.state?.releaseAll(memberId, this.#configs)
+    this.state?.releaseAll(memberId, this.#configs, this.#services.world.calendar.monotonicMs())
+    this.#expireLocksAt(this.state?.nextDeadlineMs ?? NO_DEADLINE)
     this.#onChanged()
   }
 
@@ -157,8 +167,8 @@ export class ShareLeader implements PartitionWatcher<Partition> {
     const error = this.state.acknowledge(memberId, acknowledgements, configs, nowMs)
     if (error !== null) return error
     metrics.onAcknowledged(acknowledgements)
-    // A renewal shortens a lock if the lock duration has been lowered.
-    this.#expireLocksAt(nowMs + configs.lockDurationMs)
+    // A release starts a back-off, and a renewal shortens a lock if the lock duration has been lowered.
+    this.#expireLocksAt(this.state.nextDeadlineMs)
     this.#onChanged()
     return this.whenDurable()
   }
@@ -190,7 +200,8 @@ export class ShareLeader implements PartitionWatcher<Partition> {
     if (loaded === null) return
     if (loaded.state.hasUpdate) loaded.writer.schedule()
     if (this.waiters.size > 0 && this.backlog > 0) for (const wake of this.waiters) wake()
-    if (this.#sessionCount === 0 && loaded.writer.isIdle && !this.#isArchiving) this.close(NOT_LEADER)
+    const isUnused = this.#sessionCount === 0 && loaded.writer.isIdle && !this.#isArchiving
+    if (isUnused && !loaded.state.hasBackoffs) this.close(NOT_LEADER)
   }
 
   /** The read stores this leader epoch, which fences the writes of earlier leaders. */
@@ -250,7 +261,7 @@ export class ShareLeader implements PartitionWatcher<Partition> {
     return result
   }
 
-  /** An expelled member's session can keep this leader open while the group's offsets are altered or deleted. */
+  /** An expelled member's session, a back-off or a dead letter can keep this leader open while the group's offsets are altered or deleted. */
   async #closeIfReset({ stateEpoch, storedStartOffset }: Loaded): Promise<void> {
     const stored = await this.#services.persister.execute({ type: 'read-summary', id: this.id })
     if (
@@ -284,7 +295,10 @@ export class ShareLeader implements PartitionWatcher<Partition> {
       const done = isDurable ? await this.#services.deadLetters.write(this, ranges, this.#configs) : []
       state.archive(done)
       this.#onChanged()
-      if (done.length === 0) await this.#pause()
+      if (done.length > 0) continue
+
+      await this.#pause()
+      if (this.#sessionCount === 0 && this.#loaded !== null) await this.#closeIfReset(this.#loaded)
     }
     this.#isArchiving = false
   }

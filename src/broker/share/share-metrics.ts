@@ -7,7 +7,7 @@ export class ShareMetrics {
   readonly acquired: Counter
   readonly expiredLocks: Counter
   readonly deadLetters: Counter
-  readonly droppedDeadLetters: Counter
+  readonly deadLetterFailures: Counter
   readonly loadTime: Histogram
   readonly writeTime: Histogram
   readonly #acknowledged: ReadonlyMap<number, Counter>
@@ -19,9 +19,9 @@ export class ShareMetrics {
       'Records whose acquisition lock expired.',
     )
     this.deadLetters = metrics.counter('sluice_share_dead_letters_total', 'Dead letters written.')
-    this.droppedDeadLetters = metrics.counter(
-      'sluice_share_dropped_dead_letters_total',
-      'Records archived without a dead letter, because the dead letter topic cannot take them.',
+    this.deadLetterFailures = metrics.counter(
+      'sluice_share_dead_letter_failures_total',
+      'Failed attempts to write dead letters. Their records stay in the queue.',
     )
     this.loadTime = metrics.histogram(
       'sluice_share_partition_load_seconds',

@@ -16,7 +16,7 @@ export interface ShareOptions<Key = Buffer, Value = Buffer>
   readonly topics: readonly (string | Topic<Key, Value>)[]
   /**
    * Sets the group's `share.auto.offset.reset` before joining, which needs AlterConfigs on the group. Without it, a
-   * new group starts at the end of each partition.
+   * new group starts at the earliest record on Sluice, and at the end on Kafka.
    */
   readonly offsetReset?: 'earliest' | 'latest' | undefined
   /** A record that is not acknowledged this long after its delivery is released. Default: 900,000. */
@@ -39,7 +39,7 @@ export interface WorkOptions<Key = Buffer, Value = Buffer> extends ShareOptions<
   readonly concurrency?: number | undefined
   /** How many records to acquire ahead of a free handler. Other workers cannot take them. Default: 0. */
   readonly prefetch?: number | undefined
-  /** How long a failed record stays locked before it is released, without occupying a handler. Default: 1,000. */
+  /** How long a failed record stays locked before it is released, without occupying a handler. Sluice's back-off follows. Default: 1,000. */
   readonly retryDelayMs?: number | ((deliveryCount: number) => number) | undefined
   /** Receives what a handler or a serializer threw, and the undecoded record. Throwing stops the worker. */
   readonly onError?: ((error: unknown, job: ShareRecord) => unknown) | undefined

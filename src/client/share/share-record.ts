@@ -16,7 +16,7 @@ export class ShareRecord<Key = Buffer, Value = Buffer> implements ConsumerRecord
   readonly key: Key | null
   readonly value: Value | null
   readonly headers: RecordHeaders
-  /** 1 for the first delivery. The broker archives the record after `share.delivery.count.limit` deliveries. */
+  /** 1 for the first delivery. The broker gives the record up after `share.delivery.count.limit` deliveries. */
   readonly deliveryCount: number
   readonly #lock: RecordLock
 

@@ -133,12 +133,12 @@ function withOwnDefaults(
 /** Dead letter topics (KIP-1191) are newer than Kafka 4.3, so their configs are hidden unless set. */
 const deadLetterConfigs = {
   broker: {
-    'errors.deadletterqueue.auto.create.topics.enable': { type: 'BOOLEAN', default: 'false', internal: true },
+    'errors.deadletterqueue.auto.create.topics.enable': { type: 'BOOLEAN', default: 'true', internal: true },
     'errors.deadletterqueue.topic.name.prefix': { type: 'STRING', default: 'dlq.', internal: true },
   },
   group: {
-    'errors.deadletterqueue.copy.record.enable': { type: 'BOOLEAN', default: 'false', internal: true },
-    'errors.deadletterqueue.topic.name': { type: 'STRING', default: '', internal: true },
+    'errors.deadletterqueue.copy.record.enable': { type: 'BOOLEAN', default: 'true', internal: true },
+    'errors.deadletterqueue.topic.name': { type: 'STRING', default: null, internal: true },
   },
   topic: {
     'errors.deadletterqueue.group.enable': { type: 'BOOLEAN', default: 'false', internal: true },
@@ -175,14 +175,17 @@ export const topicDefinitions = definitionsOf(
 
 /**
  * Defaults that deliberately differ from Kafka's: a silent broker is fenced after 2.5 s instead of 9 s, and leaders return
- * to it within 10 s instead of 5 minutes.
+ * to it within 10 s instead of 5 minutes. A share group skips no queued record, and gets none that was aborted.
  */
 const ownDefaults: Readonly<Record<string, string>> = {
   'broker.heartbeat.interval.ms': '500',
   'broker.session.timeout.ms': '2500',
   'leader.imbalance.check.interval.seconds': '10',
+  'share.auto.offset.reset': 'earliest',
+  'share.isolation.level': 'read_committed',
 }
 
+const shareBackoff = { type: 'INT', default: '3000', valid: '[0,...,900000]' }
 const commitDelay = { type: 'INT', default: '0', valid: '[0,...,60000]' }
 
 /** Broker configs that Kafka does not have. `brokerLayers` supplies other defaults for the balancer and metering. */
@@ -223,6 +226,7 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'observability.names.enable': { type: 'BOOLEAN', default: 'true' },
   'observability.series.max': { type: 'INT', default: '10000', valid: '[1,...,100000]' },
   'group.member.redirect.enable': { type: 'BOOLEAN', default: 'true' },
+  'group.share.delivery.backoff.ms': shareBackoff,
   'log.read.verify.enable': { type: 'BOOLEAN', default: 'true' },
   'offsets.commit.delay.ms': commitDelay,
   'offsets.retention.groups.max': { type: 'INT', default: '100000', valid: '[0,...]' },
@@ -251,14 +255,21 @@ export const brokerDefinitions = withOwnDefaults(
 export const clusterSetOnly: ReadonlySet<string> = new Set(Object.keys(brokerJson.dynamicOnly))
 
 /** Only the commit delay applies to a classic group. Kafka does not have it, so it is hidden unless set. */
-export const groupDefinitions = definitionsOf(
-  {
-    ...groupJson.configs,
-    ...deadLetterConfigs.group,
-    'offsets.commit.delay.ms': { ...commitDelay, brokerConfig: 'offsets.commit.delay.ms', internal: true },
-    'start.offsets.enable': { type: 'BOOLEAN', default: 'true', internal: true },
-  },
-  false,
+export const groupDefinitions = withOwnDefaults(
+  definitionsOf(
+    {
+      ...groupJson.configs,
+      ...deadLetterConfigs.group,
+      'offsets.commit.delay.ms': { ...commitDelay, brokerConfig: 'offsets.commit.delay.ms', internal: true },
+      'share.delivery.backoff.ms': {
+        ...shareBackoff,
+        brokerConfig: 'group.share.delivery.backoff.ms',
+        internal: true,
+      },
+      'start.offsets.enable': { type: 'BOOLEAN', default: 'true', internal: true },
+    },
+    false,
+  ),
 )
 
 export const clientMetricsDefinitions = definitionsOf(clientMetricsJson.configs, false)

@@ -9,6 +9,8 @@ export interface GroupConfigReader {
   number(name: string): number
   boolean(name: string): boolean
   text(name: string): string
+  /** Whether the group has a value of its own. */
+  has(name: string): boolean
 }
 
 /** The group need not exist. Reading a config that Kafka does not define throws. */
@@ -30,5 +32,6 @@ export function groupConfigReader(
     },
     boolean: (name) => booleanValue(resolve(name)),
     text: (name) => textValue(resolve(name)) ?? '',
+    has: (name) => own.get(name) !== undefined,
   }
 }

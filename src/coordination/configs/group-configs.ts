@@ -4,13 +4,16 @@
 export const supportedGroupConfigs: Readonly<Record<string, string>> = {
   'consumer.heartbeat.interval.ms': 'Time between the heartbeats of the members of this group.',
   'consumer.session.timeout.ms': 'Time without a heartbeat after which a member of this group is removed.',
-  'errors.deadletterqueue.copy.record.enable': "Copies a record's key and value into its dead letter.",
+  'errors.deadletterqueue.copy.record.enable':
+    "Copies a record's key, value and headers into its dead letter.",
   'errors.deadletterqueue.topic.name':
-    'Topic for the records that a share group rejects or fails to process. Empty means none.',
+    'Topic for the records that a share group rejects or fails to process. Without it, that is `dlq.GROUP`. Empty means that they are dropped.',
   'offsets.commit.delay.ms': 'Overrides the broker config for this group, which may also be a classic group.',
   'share.auto.offset.reset':
     'Where a share group starts in a partition: `latest`, `earliest` or `by_duration:PnDTnHnMnS`.',
-  'share.delivery.count.limit': 'Deliveries after which a record is archived.',
+  'share.delivery.backoff.ms':
+    'Time before the second delivery of a record. Each later wait is four times as long, up to 15 minutes.',
+  'share.delivery.count.limit': 'Deliveries after which a record goes to the dead letter topic.',
   'share.heartbeat.interval.ms': 'Time between the heartbeats of the members of a share group.',
   'share.isolation.level': '`read_committed` delivers only the records of committed transactions.',
   'share.partition.max.record.locks': 'Most in-flight records of a share group in one partition.',
@@ -39,7 +42,9 @@ function defaultAndBounds(name: string): Record<string, string> {
 export const shareConfigs: Readonly<Record<string, string>> = {
   'errors.deadletterqueue.auto.create.topics.enable':
     "Creates a share group's dead letter topic on first use.",
-  'errors.deadletterqueue.topic.name.prefix': 'Prefix that the name of a dead letter topic must have.',
+  'errors.deadletterqueue.topic.name.prefix':
+    'Prefix that the `errors.deadletterqueue.topic.name` of a group must have.',
+  'group.share.delivery.backoff.ms': 'Default of the group config `share.delivery.backoff.ms`.',
   ...defaultAndBounds('share.delivery.count.limit'),
   ...defaultAndBounds('share.heartbeat.interval.ms'),
   ...defaultAndBounds('share.partition.max.record.locks'),

@@ -3,7 +3,14 @@ import { input, startWith } from '../processing/support.ts'
 
 export const QUEUE = { groupId: 'g', topics: [input], offsetReset: 'earliest' }
 
+/** Without the broker's back-off, so that a test sees what the client does. */
 export async function startQueue(options: Parameters<typeof startWith>[0]) {
+  const queue = await startDefaultQueue(options)
+  await queue.configure({ 'share.delivery.backoff.ms': 0 })
+  return queue
+}
+
+export async function startDefaultQueue(options: Parameters<typeof startWith>[0]) {
   const test = await startWith(options)
   const { cluster, client } = test
   return {

@@ -126,7 +126,7 @@ describe('resolveGroupConfig', () => {
     const set = resolveGroupConfig(session, new Map([['consumer.session.timeout.ms', '50000']]), layers({}))
     expect(places(set)).toBe('consumer.session.timeout.ms/50000/8 group.consumer.session.timeout.ms/45000/5')
     expect(places(resolveGroupConfig(isolation, new Map(), layers({})))).toBe(
-      'share.isolation.level/read_uncommitted/5',
+      'share.isolation.level/read_committed/5',
     )
   })
 })

@@ -11,6 +11,7 @@ import { SeededRandom } from '../../../src/runtime/seeded-random.ts'
 const { accept, release, reject, renew } = acknowledgeType
 const RULES = {
   deliveryCountLimit: 2,
+  backoffMs: 0,
   recordLocksMax: 100,
   lockDurationMs: 1_000,
   allowsRenewal: true,
@@ -99,7 +100,7 @@ describe('a share partition', () => {
     const partition = new SharePartition(0, [])
     const reserved = reserve(partition, 'a', [[0, 2]])
     expect(partition.expireLocks(1e12, RULES)).toBe(0)
-    partition.releaseAll('a', RULES)
+    partition.releaseAll('a', RULES, 0)
     expect(acknowledge(partition, 'a', 0, 0, accept)).toBe(errorCode.INVALID_RECORD_STATE)
     expect(deliver(partition, 'b', [[0, 2]])).toBe('')
     partition.cancel(reserved)

@@ -71,7 +71,7 @@ function judge(ledger: string, jobs: number, report: (line: string) => void): st
 }
 
 async function enqueue(client: Client, jobs: number): Promise<void> {
-  const set = { 'share.auto.offset.reset': 'earliest', 'share.delivery.count.limit': 10 }
+  const set = { 'share.delivery.count.limit': 10, 'share.delivery.backoff.ms': 20 }
   await client.admin.createTopics([{ name: NAME, partitions: 1, replicationFactor: NODES }])
   await client.admin.alterConfigs([{ type: 'group', name: NAME, set }])
   await using producer = client.producer()

@@ -104,7 +104,15 @@ async function runAll(bootstrap: string, all: Record<string, Program>): Promise<
     for (const [name, { configs, produces, run }] of Object.entries(all)) {
       await createTopic(cluster, { name, partitions: 1, replicationFactor: 1, configs: {} })
       await alterConfigs(cluster, [
-        { type: 'group', name, set: { 'share.auto.offset.reset': 'earliest', ...configs } },
+        {
+          type: 'group',
+          name,
+          set: {
+            'share.auto.offset.reset': 'earliest',
+            'share.isolation.level': 'read_uncommitted',
+            ...configs,
+          },
+        },
       ])
       const records = Array.from({ length: RECORD_COUNT }, (_, index) => ({ value: `job-${index}` }))
       if (!produces) await producer.send(name, records)
@@ -119,7 +127,9 @@ async function runAll(bootstrap: string, all: Record<string, Program>): Promise<
 /** Returns the differences. */
 export async function runShareConsumers(): Promise<string[]> {
   const all = programs()
-  const sluice = await startBroker({ settings: BROKER_CONFIGS })
+  const sluice = await startBroker({
+    settings: { ...BROKER_CONFIGS, 'group.share.delivery.backoff.ms': '0' },
+  })
   const actual = await runAll(sluice.bootstrap, all).finally(() => sluice.close())
   const kafka = await startKafka(BROKER_CONFIGS)
   const expected = await runAll(kafka.bootstrap[0], all).finally(() => kafka.close())

@@ -1,7 +1,10 @@
 /** The effective configs with which the partition leaders serve a share group. */
+import { deadLetterTopicOf } from '../../../common/dead-letter-topic.ts'
 import { groupConfigReader } from '../../configs/group-config-reader.ts'
 import type { BrokerConfigLayers } from '../../configs/resolve.ts'
 import type { MetadataImage } from '../../metadata/image/image.ts'
+
+const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
 
 export type ShareOffsetReset =
   | { readonly kind: 'latest' | 'earliest' }
@@ -10,11 +13,13 @@ export type ShareOffsetReset =
 export interface ShareConfigs {
   readonly offsetReset: ShareOffsetReset
   readonly deliveryCountLimit: number
+  /** The wait before a record's second delivery. */
+  readonly backoffMs: number
   readonly readsCommitted: boolean
   readonly recordLocksMax: number
   readonly lockDurationMs: number
   readonly allowsRenewal: boolean
-  /** Null if the group has none (KIP-1191). */
+  /** Null if the group has turned dead letters off (KIP-1191). */
   readonly deadLetterTopic: string | null
   readonly copiesDeadLetters: boolean
 }
@@ -29,11 +34,14 @@ export function shareConfigs(
   return {
     offsetReset: offsetResetOf(configs.text('share.auto.offset.reset')),
     deliveryCountLimit: configs.number('share.delivery.count.limit'),
+    backoffMs: configs.number('share.delivery.backoff.ms'),
     readsCommitted: configs.text('share.isolation.level') === 'read_committed',
     recordLocksMax: configs.number('share.partition.max.record.locks'),
     lockDurationMs: configs.number('share.record.lock.duration.ms'),
     allowsRenewal: configs.boolean('share.renew.acknowledge.enable'),
-    deadLetterTopic: configs.text('errors.deadletterqueue.topic.name') || null,
+    deadLetterTopic: configs.has(DEAD_LETTER_TOPIC)
+      ? configs.text(DEAD_LETTER_TOPIC) || null
+      : deadLetterTopicOf(groupId),
     copiesDeadLetters: configs.boolean('errors.deadletterqueue.copy.record.enable'),
   }
 }

@@ -1,4 +1,5 @@
 /** The records of a dead letter topic, and the rules for using one (KIP-1191). */
+import { deadLetterTopicOf } from '../../../common/dead-letter-topic.ts'
 import type { NewRecord } from '../../../protocol/records/builder.ts'
 import { configResourceType } from '../../configs/definition.ts'
 import { configsOf, type MetadataImage } from '../../metadata/image/image.ts'
@@ -17,6 +18,7 @@ export interface DeadLetter {
   readonly deliveryCount: number
   readonly key: Buffer | null
   readonly value: Buffer | null
+  readonly headers?: NewRecord['headers']
 }
 
 /** The stored state does not say why a record is archiving, so a rejection on the last delivery counts as exhaustion. */
@@ -33,7 +35,9 @@ export function deadLetterRecord(source: DeadLetterSource, letter: DeadLetter, n
         ? 'Offset delivery count exceeded the threshold.'
         : 'Offset rejected by client.',
   }).map(([name, text]) => ({ key: `__dlq.errors.${name}`, value: Buffer.from(String(text)) }))
-  return { key, value, headers, timestampMs: nowMs }
+  // A record that was sent again may still have the headers of its earlier dead letter.
+  const own = (letter.headers ?? []).filter((header) => !headers.some(({ key: name }) => name === header.key))
+  return { key, value, headers: [...own, ...headers], timestampMs: nowMs }
 }
 
 /**
@@ -42,10 +46,11 @@ export function deadLetterRecord(source: DeadLetterSource, letter: DeadLetter, n
  */
 export function deadLetterTopicProblem(
   image: MetadataImage,
+  groupId: string,
   name: string,
   broker: { readonly prefix: string; readonly createsTopics: boolean },
 ): string | null {
-  if (!name.startsWith(broker.prefix))
+  if (name !== deadLetterTopicOf(groupId) && !name.startsWith(broker.prefix))
     return `its name does not start with errors.deadletterqueue.topic.name.prefix, "${broker.prefix}"`
   if (!image.topicIds.has(name)) return broker.createsTopics ? null : 'it does not exist'
   const optIn = configsOf(image, { type: configResourceType.topic, name }).get(DEAD_LETTER_OPT_IN)

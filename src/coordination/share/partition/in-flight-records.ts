@@ -9,7 +9,7 @@ export interface Delivery {
   readonly deliveryCount: number
   /** The member that has acquired the records, or null. */
   readonly holder: string | null
-  /** When the acquisition lock expires. Infinite unless a lock is running. */
+  /** When the lock of an acquired record expires, or the back-off of an available one ends. Otherwise infinite. */
   readonly deadlineMs: number
 }
 

@@ -5,12 +5,16 @@
  *         ▲            ├───────────────────────► archived
  *         └────────────┴───────► archiving ─────────┘
  *
+ * A released record is available, but cannot be acquired until its back-off ends. Like a lock, that is not stored.
+ *
  * Changes apply at once and collect in an update. The caller stores that update before it reveals a change to a
  * client. Unlike in Kafka this includes acquisitions, so a deposed leader cannot deliver what its successor has
  * completed, and no two deliveries of a record have the same delivery count.
  */
+
 import { assert } from '../../../common/assert.ts'
 import type { ShareConfigs } from '../../groups/share/share-configs.ts'
+import { shareLimits } from '../limits.ts'
 import { appendBatch, deliveryState, mergeBatches, type StateBatch } from '../state-batches.ts'
 import {
   type Acknowledgement,
@@ -31,7 +35,12 @@ import {
 
 export type DeliveryRules = Pick<
   ShareConfigs,
-  'deliveryCountLimit' | 'recordLocksMax' | 'lockDurationMs' | 'allowsRenewal' | 'deadLetterTopic'
+  | 'deliveryCountLimit'
+  | 'backoffMs'
+  | 'recordLocksMax'
+  | 'lockDurationMs'
+  | 'allowsRenewal'
+  | 'deadLetterTopic'
 >
 
 export interface AcquiredRange {
@@ -58,6 +67,14 @@ const VALID_NEXT: Readonly<Record<number, readonly number[]>> = {
 /** Reserved records are acquired too, but their member has not received them yet. */
 function isLockedBy(range: InFlightRange, memberId: string): boolean {
   return range.holder === memberId && range.deadlineMs !== NO_DEADLINE
+}
+
+function isAcquirable({ deliveryState: state, deadlineMs }: Delivery): boolean {
+  return state === available && deadlineMs === NO_DEADLINE
+}
+
+function isBackingOff({ deliveryState: state, deadlineMs }: Delivery): boolean {
+  return state === available && deadlineMs !== NO_DEADLINE
 }
 
 export class SharePartition {
@@ -92,19 +109,30 @@ export class SharePartition {
     return this.ranges.reduce((earliest, { deadlineMs }) => Math.min(earliest, deadlineMs), NO_DEADLINE)
   }
 
-  /** How many offsets beyond the end offset may be acquired. */
-  freeLocks({ recordLocksMax }: DeliveryRules): number {
-    return recordLocksMax - (this.endOffset - this.startOffset)
+  get hasBackoffs(): boolean {
+    return this.ranges.some(isBackingOff)
   }
 
-  /** The first available offset at or after `fromOffset`. It may be beyond the end of the log. */
+  /**
+   * How many offsets beyond the end offset may be acquired.
+   *
+   * Kafka counts every offset from the start offset on. One record that backs off for minutes would then stop its partition.
+   * So with a back-off only the incomplete records count, or the ranges if there are more, which bounds the stored state.
+   */
+  freeLocks({ recordLocksMax, backoffMs }: DeliveryRules): number {
+    const inFlightCount = this.endOffset - this.startOffset
+    if (backoffMs === 0) return recordLocksMax - inFlightCount
+    return recordLocksMax - Math.max(inFlightCount - this.#completeCount, this.ranges.length)
+  }
+
+  /** The first offset at or after `fromOffset` that can be acquired now. It may be beyond the end of the log. */
   nextAvailableOffset(fromOffset = 0): number {
-    const range = this.ranges.find((one) => one.deliveryState === available && one.lastOffset >= fromOffset)
+    const range = this.ranges.find((one) => isAcquirable(one) && one.lastOffset >= fromOffset)
     return Math.max(fromOffset, range?.firstOffset ?? this.endOffset)
   }
 
   availableBetween(firstOffset: number, lastOffset: number): InFlightRange[] {
-    return this.#records.between(firstOffset, lastOffset).filter((one) => one.deliveryState === available)
+    return this.#records.between(firstOffset, lastOffset).filter(isAcquirable)
   }
 
   isHeldBy(memberId: string): boolean {
@@ -154,7 +182,7 @@ export class SharePartition {
     for (const { firstOffset, lastOffset, type } of acknowledgements)
       for (const range of this.#records.between(firstOffset, lastOffset)) {
         if (type === acknowledgeType.accept) this.#moveTo(acknowledged, range)
-        else if (type === acknowledgeType.release) this.#release(range, rules)
+        else if (type === acknowledgeType.release) this.#release(range, rules, nowMs)
         else if (type === acknowledgeType.reject) this.#giveUp(range, rules)
         else if (type === acknowledgeType.gap) this.#moveTo(archived, range)
         else {
@@ -165,15 +193,23 @@ export class SharePartition {
     return null
   }
 
-  releaseAll(memberId: string, rules: DeliveryRules): void {
-    for (const range of this.ranges.filter((one) => isLockedBy(one, memberId))) this.#release(range, rules)
+  releaseAll(memberId: string, rules: DeliveryRules, nowMs: number): void {
+    for (const range of this.ranges.filter((one) => isLockedBy(one, memberId)))
+      this.#release(range, rules, nowMs)
   }
 
-  /** Returns the number of records whose lock has expired. */
+  /** Also ends the back-offs that are over. Returns the number of records whose lock has expired. */
   expireLocks(nowMs: number, rules: DeliveryRules): number {
-    const expired = this.ranges.filter(({ deadlineMs }) => deadlineMs <= nowMs)
-    for (const range of expired) this.#release(range, rules)
-    return expired.reduce((count, range) => count + sizeOf(range), 0)
+    let expiredCount = 0
+    for (const range of this.ranges.filter(({ deadlineMs }) => deadlineMs <= nowMs)) {
+      if (isBackingOff(range)) {
+        this.#records.set(range.firstOffset, range.lastOffset, unlocked(available, range.deliveryCount))
+        continue
+      }
+      this.#release(range, rules, nowMs)
+      expiredCount += sizeOf(range)
+    }
+    return expiredCount
   }
 
   /** The first `countMax` records that wait for their dead letter. */
@@ -207,16 +243,16 @@ export class SharePartition {
     const { startOffset } = this
     const stateBatches = mergeBatches([], this.#changes, startOffset)
     this.#changes = []
-    const deliveryCompleteCount = this.ranges.reduce(
-      (sum, one) => sum + (isComplete(one) ? sizeOf(one) : 0),
-      0,
-    )
-    return { startOffset, deliveryCompleteCount, stateBatches }
+    return { startOffset, deliveryCompleteCount: this.#completeCount, stateBatches }
   }
 
   /** Makes the next update include one that could not be stored. */
   restoreUpdate({ stateBatches }: SharePartitionUpdate): void {
     this.#changes = mergeBatches(stateBatches, this.#changes, this.startOffset)
+  }
+
+  get #completeCount(): number {
+    return this.ranges.reduce((sum, one) => sum + (isComplete(one) ? sizeOf(one) : 0), 0)
   }
 
   #validate(
@@ -245,9 +281,17 @@ export class SharePartition {
       .filter((range) => range.deliveryState === acquired)
   }
 
-  #release(range: InFlightRange, rules: DeliveryRules): void {
-    if (range.deliveryCount >= rules.deliveryCountLimit) this.#giveUp(range, rules)
-    else this.#moveTo(available, range)
+  #release(range: InFlightRange, rules: DeliveryRules, nowMs: number): void {
+    const { firstOffset, lastOffset, deliveryCount } = range
+    if (deliveryCount >= rules.deliveryCountLimit) {
+      this.#giveUp(range, rules)
+      return
+    }
+
+    const { backoffFactor, backoffMsMax } = shareLimits
+    const waitMs = Math.min(rules.backoffMs * backoffFactor ** (deliveryCount - 1), backoffMsMax)
+    const deadlineMs = waitMs > 0 ? nowMs + waitMs : NO_DEADLINE
+    this.#change(firstOffset, lastOffset, { ...unlocked(available, deliveryCount), deadlineMs })
   }
 
   #giveUp(range: InFlightRange, rules: DeliveryRules): void {

@@ -32,6 +32,7 @@ import type { Simulation } from '../../simulation.ts'
 import type { Workload } from '../workload.ts'
 import { ErraticWorker } from './erratic-worker.ts'
 
+const BACKOFF_MS = 20
 const WORKERS = ['worker0', 'worker1', 'worker2', 'worker3']
 const CLIENT = { retryMs: 60_000, requestTimeoutMs: 2_000, connectTimeoutMs: 1_000 }
 const WRITE_PAUSE_MS_MAX = 400
@@ -87,6 +88,7 @@ class JobQueue {
       'share.auto.offset.reset': 'earliest',
       'share.record.lock.duration.ms': LOCK_MS,
       'share.delivery.count.limit': DELIVERY_LIMIT,
+      'share.delivery.backoff.ms': BACKOFF_MS,
       'errors.deadletterqueue.topic.name': DEAD_JOBS,
       'errors.deadletterqueue.copy.record.enable': true,
     }
