@@ -121,7 +121,10 @@ export const scanInput = {
   ...selectionInput,
   withFields: s.optional(s.flag),
   limit: s.optional(s.between(1, consoleLimits.pageRecordsMax)),
-  cursor: s.described('That of the previous page.', s.optional(s.array(recordPosition, PARTITIONS_MAX))),
+  cursor: s.described(
+    'That of the previous page, or of a live tail that has stopped.',
+    s.optional(s.array(recordPosition, PARTITIONS_MAX)),
+  ),
 }
 export type ScanInput = s.InferFields<typeof scanInput>
 
@@ -141,7 +144,12 @@ export type ScanProgress = s.Infer<typeof scanProgress>
 
 /** One line of a scan's response. `page` replaces the earlier records of this scan, and `live` adds newer ones. */
 export const scanEvent = s.union(
-  s.object({ type: s.choice(['page', 'live']), records: s.array(recordPreview), progress: scanProgress }),
+  s.object({
+    type: s.choice(['page', 'live']),
+    records: s.array(recordPreview),
+    progress: scanProgress,
+    cursor: s.described('Where a live tail resumes.', s.optional(s.array(recordPosition))),
+  }),
   s.object({ type: s.choice(['end']), cursor: s.nullable(s.array(recordPosition)) }),
   s.object({ type: s.choice(['error']), message: s.string }),
 )

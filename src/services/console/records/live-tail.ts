@@ -3,7 +3,7 @@
 import type { Consumer } from '../../../client/index.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { pause } from '../../../runtime/scheduling/waiting.ts'
-import type { RecordPreview } from '../api/records.ts'
+import type { RecordPosition, RecordPreview } from '../api/records.ts'
 import type { Payloads } from './payloads.ts'
 import type { Selection } from './selection.ts'
 
@@ -16,8 +16,8 @@ export interface LiveTailOptions {
   readonly mayJump: boolean
   readonly limit: number
   readonly signal: AbortSignal
-  /** Receives the new records, newest first. */
-  readonly report: (records: readonly RecordPreview[]) => Promise<void>
+  /** Receives the new records, newest first, and the offsets that follow them. */
+  readonly report: (records: readonly RecordPreview[], cursor: readonly RecordPosition[]) => Promise<void>
 }
 
 const INTERVAL_MS = 250
@@ -31,6 +31,25 @@ function jumpAhead(consumer: Consumer, limit: number): number {
     skippedCount += lag - limit
   }
   return skippedCount
+}
+
+/** Where each partition's tail starts: at the cursor, or else at its end. Records that were deleted since count as skipped. */
+export function resumePositions(
+  ranges: readonly { readonly partition: number; readonly start: number; readonly end: number }[],
+  cursor: readonly RecordPosition[],
+  { counts, progress }: Selection,
+): { partition: number; offset: number | 'latest' }[] {
+  const offsets = new Map(cursor.map(({ partition, offset }) => [partition, offset]))
+  const online = ranges.map(({ partition, start, end }) => {
+    const offset = Math.min(end, offsets.get(partition) ?? end)
+    counts.skippedCount += Math.max(0, start - offset)
+    return { partition, offset: Math.max(start, offset) }
+  })
+  const offline = progress.offlinePartitions.map((partition) => ({
+    partition,
+    offset: offsets.get(partition) ?? ('latest' as const),
+  }))
+  return [...online, ...offline]
 }
 
 /** Runs until `signal` aborts. */
@@ -60,7 +79,13 @@ export async function tail({
       }
 
     counts.skippedCount += matchCount - newest.length
-    await report(newest.reverse().sort((a, b) => b.timestampMs - a.timestampMs))
+    const cursor = consumer
+      .progress()
+      .flatMap(({ partition, position }) => (position === null ? [] : { partition, offset: position }))
+    await report(
+      newest.reverse().sort((a, b) => b.timestampMs - a.timestampMs),
+      cursor,
+    )
     await pause(clock, dueMs - clock.monotonicMs(), signal)
     signal.throwIfAborted()
     if (mayJump && matchCount >= limit) counts.skippedCount += jumpAhead(consumer, limit)

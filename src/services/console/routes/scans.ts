@@ -13,7 +13,7 @@ import { mapConsoleError } from '../errors.ts'
 import { consoleLimits } from '../limits.ts'
 import { EXPORT_FORMATS } from '../records/export-formats.ts'
 import { Filter } from '../records/filter.ts'
-import { tail } from '../records/live-tail.ts'
+import { resumePositions, tail } from '../records/live-tail.ts'
 import { PageScan } from '../records/page-scan.ts'
 import { type PayloadSources, Payloads } from '../records/payloads.ts'
 import { type OffsetRange, RangeReader, rangesOf, readerOptions } from '../records/range-reader.ts'
@@ -111,21 +111,15 @@ function sendLive(scan: Scan): Promise<never> {
   const { input, selection, response, ranges } = scan
   const { topic } = input
   const consumer = scan.resources.add(scan.session.client.consumer(readerOptions(input.uncommitted)))
-  consumer.assign([
-    ...ranges.map(({ partition, end }) => ({ topic, partition, offset: end })),
-    ...selection.progress.offlinePartitions.map((partition) => ({
-      topic,
-      partition,
-      offset: 'latest' as const,
-    })),
-  ])
+  consumer.assign(resumePositions(ranges, input.cursor ?? [], selection).map((one) => ({ topic, ...one })))
   return tail({
     ...scan,
     consumer,
     mayJump: input.filter === undefined && input.search === undefined,
     limit: input.limit ?? consoleLimits.pageRecordsMax,
     signal: response.signal,
-    report: (records) => response.write(lineOf({ type: 'live', records, progress: selection.progress })),
+    report: (records, cursor) =>
+      response.write(lineOf({ type: 'live', records, cursor, progress: selection.progress })),
   })
 }
 

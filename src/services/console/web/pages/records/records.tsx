@@ -16,12 +16,17 @@ import { ScanForm, useScanInput } from './scan-form.tsx'
 import { ExportDialog, ImportDialog, SendBackDialog } from './transfer.tsx'
 import { type Scan, useScan } from './use-scan.ts'
 
-function statusText({ records, progress, status }: Scan, { search, filter }: ScanInput): string {
+function statusText(
+  { records, progress, status, olderCount, earlierSkippedCount }: Scan,
+  { search, filter }: ScanInput,
+): string {
+  const skippedCount = earlierSkippedCount + (progress?.skippedCount ?? 0)
   const parts = [
     status === 'stopped' && 'Stopped',
     countOf(records.length, 'record'),
     (search || filter) && progress && `${count(progress.scannedCount)} scanned`,
-    progress?.skippedCount && `${count(progress.skippedCount)} skipped to keep up`,
+    olderCount && `${count(olderCount)} older no longer shown`,
+    skippedCount && `${count(skippedCount)} skipped to keep up`,
   ]
   return parts.filter(Boolean).join(' · ')
 }
@@ -51,7 +56,12 @@ function StatusBar({
       </span>
       {status === 'running' && <Button label="Stop" icon={Square} variant="quiet" onClick={scan.stop} />}
       {status === 'stopped' && (
-        <Button label="Start again" icon={Play} variant="quiet" onClick={scan.restart} />
+        <Button
+          label={isLive ? 'Resume' : 'Start again'}
+          icon={Play}
+          variant="quiet"
+          onClick={isLive ? scan.loadMore : scan.restart}
+        />
       )}
       {isMasked && <Badge tone="info">Masked</Badge>}
       <span className="end" />
@@ -106,7 +116,8 @@ function Warnings({ scan: { progress, error, records } }: { readonly scan: Scan 
 }
 
 function NoRecords({ scan, input }: { readonly scan: Scan; readonly input: ScanInput }) {
-  if (scan.error !== null) return <Failure error={scan.error} onRetry={scan.restart} />
+  if (scan.error !== null)
+    return <Failure error={scan.error} onRetry={input.from === 'live' ? scan.loadMore : scan.restart} />
   const title = input.filter
     ? 'No record matches the filter'
     : input.search
@@ -143,7 +154,7 @@ export function Records({ topic }: { readonly topic: TopicDetails }) {
         keyOf={idOf}
         empty={<NoRecords scan={scan} input={input} />}
       />
-      {scan.cursor !== null && (
+      {scan.status === 'done' && scan.cursor !== null && (
         <footer>
           <Button
             label={input.from === 'newest' ? 'Load older records' : 'Load newer records'}

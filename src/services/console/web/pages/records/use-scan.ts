@@ -16,19 +16,30 @@ interface ScanState {
   readonly records: readonly RecordPreview[]
   readonly progress: ScanProgress | null
   readonly cursor: readonly RecordPosition[] | null
+  /** What a live view leaves out: the records that newer ones have pushed out, and those skipped before it last resumed. */
+  readonly olderCount: number
+  readonly earlierSkippedCount: number
   readonly error: Error | null
 }
 
 export interface Scan extends ScanState {
   restart(): void
   stop(): void
-  /** Appends the next page. */
+  /** Appends the next page, or resumes a live view. */
   loadMore(): void
 }
 
 const LIVE_RECORDS_MAX = 500
 const RECORDS_MAX = 10_000
-const STARTED: ScanState = { status: 'running', records: [], progress: null, cursor: null, error: null }
+const STARTED: ScanState = {
+  status: 'running',
+  records: [],
+  progress: null,
+  cursor: null,
+  olderCount: 0,
+  earlierSkippedCount: 0,
+  error: null,
+}
 
 /** Counts the writes from this browser, after which a page of records is out of date. */
 const writeCount = createStore(0)
@@ -51,11 +62,20 @@ async function* eventsOf(input: ScanInput, signal: AbortSignal): AsyncGenerator<
 function apply(state: ScanState, event: ScanEvent, earlier: readonly RecordPreview[]): ScanState {
   if (event.type === 'error') return { ...state, status: 'stopped', error: new Error(event.message) }
   if (event.type === 'end') return { ...state, status: 'done', cursor: event.cursor }
-  const records =
-    event.type === 'page'
-      ? [...earlier, ...event.records].slice(-RECORDS_MAX)
-      : [...event.records, ...state.records].slice(0, LIVE_RECORDS_MAX)
-  return { ...state, records, progress: event.progress }
+  const { progress, cursor = null } = event
+  if (event.type === 'page')
+    return { ...state, records: [...earlier, ...event.records].slice(-RECORDS_MAX), progress }
+
+  const all = [...event.records, ...state.records]
+  const olderCount = state.olderCount + Math.max(0, all.length - LIVE_RECORDS_MAX)
+  return { ...state, records: all.slice(0, LIVE_RECORDS_MAX), progress, cursor, olderCount }
+}
+
+/** A live view keeps its cursor, in case it fails before its first event. */
+function continuationOf(state: ScanState, isLive: boolean): ScanState {
+  const { records, cursor, olderCount, progress } = state
+  const earlierSkippedCount = state.earlierSkippedCount + (progress?.skippedCount ?? 0)
+  return { ...STARTED, records, ...(isLive && { cursor, olderCount, earlierSkippedCount }) }
 }
 
 export function useScan(input: ScanInput): Scan {
@@ -66,14 +86,14 @@ export function useScan(input: ScanInput): Scan {
   const key = JSON.stringify([input, input.from === 'live' ? 0 : writes])
 
   const run = useCallback(
-    async (earlier: readonly RecordPreview[] = [], cursor?: readonly RecordPosition[]) => {
+    async (first = STARTED, cursor?: readonly RecordPosition[]) => {
       running.current?.abort()
       const { signal } = (running.current = new AbortController())
-      setState({ ...STARTED, records: earlier })
+      setState(first)
       try {
         for await (const event of eventsOf({ ...JSON.parse(key)[0], cursor }, signal)) {
           if (signal.aborted) return
-          setState((current) => apply(current, event, earlier))
+          setState((current) => apply(current, event, first.records))
           if (event.type === 'error') return
         }
       } catch (error) {
@@ -91,7 +111,7 @@ export function useScan(input: ScanInput): Scan {
   return {
     ...state,
     restart: () => void run(),
-    loadMore: () => void run(state.records, state.cursor ?? undefined),
+    loadMore: () => void run(continuationOf(state, input.from === 'live'), state.cursor ?? undefined),
     stop() {
       running.current?.abort()
       setState((current) => ({ ...current, status: 'stopped' }))
