@@ -121,6 +121,14 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
     return this.#context.cluster.world.clock.monotonicMs() < endMs
   }
 
+  /** @internal The subscribed topics that do not exist. A pattern that matches none stands for itself. */
+  get missingTopics(): string[] {
+    const { hasLoaded, names, pattern } = this.#topics
+    if (!hasLoaded) return []
+    if (pattern !== null) return names.length === 0 ? [pattern.source] : []
+    return names.filter((name) => this.#topics.get(name) === undefined)
+  }
+
   /** @internal The assignment is changing, or waits for the records in hand to do so. */
   get isRebalancing(): boolean {
     return this.#delivery.hasPendingTask

@@ -2,4 +2,4 @@
 export { defineConfig, key } from './api/config.ts'
 export { HIDDEN, type RestoreScope, Secrets, scrub } from './config/secrets.ts'
 export { parseExactJson, printExactJson } from './converters/exact-json.ts'
-export type { Figures } from './storage/status-state.ts'
+export type { ReportedFigures } from './storage/status-state.ts'

@@ -1,5 +1,6 @@
 /** The operations on connectors behind the REST API. Those that take a `term` run on the leader. */
 
+import { sum } from '../../../admin-tools/partial-results.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { Properties } from '../api/index.ts'
 import { inspectConnector } from '../config/connector-config.ts'
@@ -13,8 +14,19 @@ import {
   type StoredConnector,
   type TargetState,
 } from '../storage/config-state.ts'
-import { commitAgeMs, statusKeys } from '../storage/status-state.ts'
+import { commitAgeMs, type ReportedFigures, type Skips, statusKeys } from '../storage/status-state.ts'
 import { requireNoProblems, validateConnector } from './validation.ts'
+
+function skipFigures(skips: readonly Skips[], showsErrors: boolean): ReportedFigures | undefined {
+  const [newest] = skips.toSorted((a, b) => b.last_ms - a.last_ms)
+  return (
+    newest && {
+      skipped_records: sum(skips.map(({ count }) => count)),
+      last_skipped_ms: newest.last_ms,
+      last_skipped: showsErrors ? newest.last : HIDDEN,
+    }
+  )
+}
 
 export class Connectors {
   readonly #worker: WorkerContext
@@ -75,8 +87,20 @@ export class Connectors {
         version,
       }
     }
-    const tasks = stored.tasks.map((_, id) => ({ id, figures: {}, ...statusOf(statusKeys.task(name, id)) }))
-    return { name, connector: statusOf(statusKeys.connector(name)), tasks, type: this.typeOf(stored) }
+    const skips = [...this.#worker.statuses.skipsOf(name)]
+    const skipsOf = (includes: (task: number) => boolean): ReportedFigures | undefined =>
+      skipFigures(
+        skips.flatMap(([task, one]) => (includes(task) ? one : [])),
+        showsErrors,
+      )
+    const tasks = stored.tasks.map((_, id) => {
+      const status = statusOf(statusKeys.task(name, id))
+      return { id, ...status, figures: { ...status.figures, ...skipsOf((task) => task === id) } }
+    })
+    // A stopped connector has no tasks.
+    const figures = skipsOf((task) => task >= tasks.length)
+    const connector = { ...statusOf(statusKeys.connector(name)), ...(figures && { figures }) }
+    return { name, connector, tasks, type: this.typeOf(stored) }
   }
 
   /** Puts back the stored passwords where `submitted` has them hidden. */
@@ -122,6 +146,7 @@ export class Connectors {
       keys = [
         statusKeys.connector(name),
         ...this.get(name).tasks.map((_, task) => statusKeys.task(name, task)),
+        ...[...this.#worker.statuses.skipsOf(name).keys()].map((task) => statusKeys.skips(name, task)),
         ...(this.#worker.statuses.verificationOf(name) ? [statusKeys.verification(name)] : []),
       ]
       return configs.deletionOf(name)

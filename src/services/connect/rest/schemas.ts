@@ -102,7 +102,9 @@ const figures = s.named(
   s.object({
     skipped_records: s.optional(s.natural),
     last_skipped_ms: s.optional(s.natural),
+    last_skipped: s.optional(s.string),
     delay_ms: s.optional(s.natural),
+    last_change_ms: s.optional(s.natural),
     retained_wal_bytes: s.optional(s.integer),
     snapshot: s.optional(
       s.object({ rows: s.natural, tables: s.natural, topic: s.string, complete: s.boolean }),

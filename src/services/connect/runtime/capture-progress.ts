@@ -11,8 +11,10 @@ export function trackCapture(figures: Figures, records: readonly ConnectRecord[]
     const { op, source, ts_ms: readMs } = (value ?? {}) as Struct
     if (typeof op !== 'string' || !isEnvelope(valueSchema)) continue
     const { snapshot: marker, ts_ms: changedMs } = (source ?? {}) as Struct
-    if (op !== 'r' && typeof readMs === 'bigint' && typeof changedMs === 'bigint')
+    if (op !== 'r' && typeof readMs === 'bigint' && typeof changedMs === 'bigint') {
       figures.delay_ms = Math.max(0, Number(readMs - changedMs))
+      figures.last_change_ms = Number(readMs)
+    }
     if (op !== 'r' || UNTRACKED_MARKERS.includes(marker)) continue
 
     if (figures.snapshot?.complete !== false)

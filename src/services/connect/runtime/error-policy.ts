@@ -11,29 +11,34 @@ import type { CommonConfig } from '../config/common-configs.ts'
 import type { ConnectorConfig } from '../config/connector-config.ts'
 import type { TaskMetrics } from './metrics.ts'
 import type { Step } from './pipeline.ts'
+import type { SkippedRecords } from './skipped-records.ts'
 import type { Run } from './supervisor.ts'
 
 const FIRST_RETRY_MS = 300
 const LOG_INTERVAL_MS = 10_000
-/** Each change of the status is a record in the status topic. */
-const STATUS_INTERVAL_MS = 10_000
 
 export class ErrorPolicy {
   readonly #config: CommonConfig
   readonly #hasDeadLetters: boolean
   readonly #run: Run
   readonly #metrics: TaskMetrics
+  readonly #skipped: SkippedRecords
   readonly #clock: Clock
   #nextLogMs = 0
   #skippedCount = 0
-  /** The skipped records that have no dead letter, and the last of them. */
-  readonly #lost = { count: 0, last: '', shownCount: 0, isShowing: false }
 
-  constructor(config: ConnectorConfig, run: Run, metrics: TaskMetrics, clock: Clock) {
+  constructor(
+    config: ConnectorConfig,
+    run: Run,
+    metrics: TaskMetrics,
+    skipped: SkippedRecords,
+    clock: Clock,
+  ) {
     this.#config = config.common
     this.#hasDeadLetters = config.sink['errors.deadletterqueue.topic.name'] !== ''
     this.#run = run
     this.#metrics = metrics
+    this.#skipped = skipped
     this.#clock = clock
   }
 
@@ -110,32 +115,11 @@ export class ErrorPolicy {
   /** `message` says which record, and why. */
   onSkipped(message: string, hasDeadLetter: boolean): void {
     this.#metrics.count('records_skipped_total')
-    this.#metrics.figures.last_skipped_ms = Math.floor(this.#clock.wallMs())
+    this.#skipped.add(message, hasDeadLetter)
     this.#skippedCount++
     if (this.#config['errors.log.enable'] || this.#clock.monotonicMs() >= this.#nextLogMs) {
       this.#nextLogMs = this.#clock.monotonicMs() + LOG_INTERVAL_MS
       this.#run.log.warn(`${message}. Skipped so far: ${this.#skippedCount}`)
     }
-
-    // The same cause may well fail every record, and without dead letters nothing else would show the loss.
-    if (hasDeadLetter) return
-    this.#lost.count++
-    this.#lost.last = message
-    if (!this.#lost.isShowing) void this.#showLost()
-  }
-
-  async #showLost(): Promise<void> {
-    const lost = this.#lost
-    const { health, signal } = this.#run
-    lost.isShowing = true
-    while (lost.shownCount < lost.count && !signal.aborted) {
-      lost.shownCount = lost.count
-      health.show(
-        'skipped records',
-        `Records skipped without a dead letter: ${lost.count}. The last: ${lost.last}`,
-      )
-      await pause(this.#clock, STATUS_INTERVAL_MS, signal)
-    }
-    lost.isShowing = false
   }
 }

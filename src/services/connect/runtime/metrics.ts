@@ -65,11 +65,7 @@ export class ConnectMetrics {
     const figures: Figures = {}
     return {
       figures,
-      count: (name, amount = 1) => {
-        this.#counters.get(name)?.inc(own, amount)
-        if (name === 'records_skipped_total')
-          figures.skipped_records = (figures.skipped_records ?? 0) + amount
-      },
+      count: (name, amount = 1) => this.#counters.get(name)?.inc(own, amount),
       setGauge: (name, help, value, extra = {}) => {
         if (name === 'cdc_retained_wal_bytes') figures.retained_wal_bytes = value
         const labels = { ...extra, ...own }

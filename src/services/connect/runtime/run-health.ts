@@ -33,6 +33,10 @@ export function publicTrace(text: string, secrets: readonly string[]): string {
   return scrub(text, secrets).slice(0, TRACE_LENGTH_MAX)
 }
 
+export function publicMessage(text: string, secrets: readonly string[]): string {
+  return scrub(text, secrets).slice(0, MESSAGE_LENGTH_MAX)
+}
+
 interface Entry {
   readonly problem: Problem
   readonly trace: string
@@ -104,7 +108,7 @@ export class RunHealth {
   /** Returns whether anything has changed. */
   #set(kind: ProblemKind, subject: string, message: string | null, trace = message): boolean {
     const key = `${kind} ${subject}`
-    const clean = (text: string): string => scrub(text, this.#secrets).slice(0, MESSAGE_LENGTH_MAX)
+    const clean = (text: string): string => publicMessage(text, this.#secrets)
     const problem = message === null ? null : { kind, subject: clean(subject), message: clean(message) }
     if (problem?.message === this.#entries.get(key)?.problem.message) return false
 

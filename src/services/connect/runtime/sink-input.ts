@@ -1,4 +1,4 @@
-/** Polls a sink's consumer, and reports what keeps records from arriving: an outage, or their deletion. */
+/** Polls a sink's consumer, and reports what keeps records from arriving: an outage, a missing topic, or their deletion. */
 
 import {
   type Consumer,
@@ -15,6 +15,8 @@ import type { TaskEnvironment } from './task-environment.ts'
 /** The consumer throws a lasting retriable error this often, and goes on retrying. */
 export const RETRY_REPORT_MS = 15_000
 const IDLE_POLL_MS = 500
+/** A sink often starts just before the source that creates its topic. */
+const MISSING_TOPIC_MS = 10_000
 
 export class SinkInput {
   readonly #env: TaskEnvironment
@@ -23,6 +25,7 @@ export class SinkInput {
   /** By name. They outlive an assignment, because the group takes a deleted topic away before it assigns its successor. */
   readonly #lastBatches = new Map<string, Pick<ConsumerBatch, 'topicId' | 'nextOffset'>>()
   #sessionLiveMs: number
+  #topicsFoundMs: number
   #failedMs = Number.NEGATIVE_INFINITY
 
   constructor(env: TaskEnvironment, consumer: Consumer, onBrokenPartition: (error: PartitionError) => void) {
@@ -30,6 +33,7 @@ export class SinkInput {
     this.#consumer = consumer
     this.#onBrokenPartition = onBrokenPartition
     this.#sessionLiveMs = env.context.clock.monotonicMs()
+    this.#topicsFoundMs = this.#sessionLiveMs
   }
 
   async poll(): Promise<ConsumerBatch[]> {
@@ -49,6 +53,7 @@ export class SinkInput {
       isCutOff ? 'Stalled: waiting for the coordinator of its group' : null,
     )
     if (nowMs - this.#failedMs > STALL_MS) run.health.note('retrying', 'Kafka', null)
+    this.#checkTopics(nowMs)
 
     for (const batch of batches) this.#checkIdentity(batch)
     return batches
@@ -60,6 +65,18 @@ export class SinkInput {
     this.#lastBatches.delete(name)
     this.#env.metrics.count('input_resets_total')
     this.#env.run.health.note('warning', name, describeReset(reset))
+  }
+
+  #checkTopics(nowMs: number): void {
+    const { config, run } = this.#env
+    const missing = this.#consumer.missingTopics
+    if (missing.length === 0) this.#topicsFoundMs = nowMs
+    const pattern = config.sink['topics.regex']
+    const problem =
+      pattern === ''
+        ? `Waiting for topics that do not exist: ${missing.join(', ')}`
+        : `No topic matches ${pattern}`
+    run.health.note('warning', 'its topics', nowMs - this.#topicsFoundMs > MISSING_TOPIC_MS ? problem : null)
   }
 
   #checkIdentity({ topic, partition, topicId, nextOffset, records }: ConsumerBatch): void {

@@ -1,4 +1,5 @@
 /** Sets a task up, and runs it as a source or a sink. */
+
 import type { Properties } from '../api/index.ts'
 import { statusKeys } from '../storage/status-state.ts'
 import { ErrorPolicy } from './error-policy.ts'
@@ -6,6 +7,7 @@ import type { TaskMetrics } from './metrics.ts'
 import { Pipeline } from './pipeline.ts'
 import { loadConfig, withPluginContext } from './plugin-context.ts'
 import { SinkRunner } from './sink-runner.ts'
+import { SkippedRecords } from './skipped-records.ts'
 import { runSource } from './source-runner.ts'
 import type { Run } from './supervisor.ts'
 import type { TaskEnvironment } from './task-environment.ts'
@@ -50,6 +52,7 @@ export async function runTask(
   const setWarning = (subject: string, message: string | null): void =>
     run.health.note('warning', subject, message)
   const pipeline = await Pipeline.open(config, worker.world, run.log)
+  const skipped = new SkippedRecords(worker, connector, task, run)
   await withPluginContext(worker, config, run, connection, (context) => {
     const environment: TaskEnvironment = {
       worker,
@@ -63,11 +66,11 @@ export async function runTask(
       },
       run,
       pipeline,
-      errors: new ErrorPolicy(config, run, metrics, worker.world.clock),
+      errors: new ErrorPolicy(config, run, metrics, skipped, worker.world.clock),
       metrics,
       trackTopic: topicTracker(worker, spec),
       isCurrent: () => worker.configs.connectors.get(connector)?.tasks === configs,
     }
     return plugin.type === 'source' ? runSource(plugin, environment) : new SinkRunner(environment).run(plugin)
-  }).finally(() => pipeline.close())
+  }).finally(() => Promise.all([skipped.close(), pipeline.close()]))
 }

@@ -18,13 +18,33 @@ export interface Problem {
 
 /** What a task has done since it started. */
 export interface Figures {
-  skipped_records?: number
-  last_skipped_ms?: number
   /** Between the commit of a capture's last change and its reading. */
   delay_ms?: number
+  /** When that change was read. */
+  last_change_ms?: number
   retained_wal_bytes?: number
   /** `tables` includes the one that is being read, whose topic is `topic`. */
   snapshot?: { rows: number; tables: number; topic: string; complete: boolean }
+}
+
+export interface SkipCount {
+  readonly count: number
+  readonly last_ms: number
+  /** Which record was the last, and why it was skipped. */
+  readonly last: string
+}
+
+/** What a task has skipped since its connector was created. */
+export interface Skips extends SkipCount {
+  /** Those without a dead letter. */
+  readonly lost?: SkipCount | undefined
+}
+
+/** The `figures` of the REST API. */
+export interface ReportedFigures extends Figures {
+  readonly skipped_records?: number
+  readonly last_skipped_ms?: number
+  readonly last_skipped?: string
 }
 
 export interface Status {
@@ -52,10 +72,12 @@ export const statusKeys = {
   verification: (name: string): string => VERIFICATION_PREFIX + name,
   connector: (name: string): string => `status-connector-${name}`,
   task: (name: string, task: number): string => `status-task-${taskKey(name, task)}`,
+  skips: (name: string, task: number): string => `status-skips-${task}:connector-${name}`,
   topic: (name: string, topic: string): string => `status-topic-${topic}:connector-${name}`,
 }
 
 const TOPIC_KEY = /^status-topic-([^:]*):connector-(.*)$/s
+const SKIPS_KEY = /^status-skips-(\d+):connector-(.*)$/s
 
 export class StatusState {
   readonly statuses = new Map<string, Status>()
@@ -63,6 +85,7 @@ export class StatusState {
   readonly own = new Map<string, Status>()
   readonly #verifications = new Map<string, VerificationReport>()
   readonly #topics = new Map<string, Set<string>>()
+  readonly #skips = new Map<string, Map<number, Skips>>()
 
   get(key: string): Status | undefined {
     return this.own.get(key) ?? this.statuses.get(key)
@@ -76,7 +99,22 @@ export class StatusState {
     return this.#topics.get(connector) ?? new Set()
   }
 
+  /** By task, also of the tasks that it no longer has. */
+  skipsOf(connector: string): ReadonlyMap<number, Skips> {
+    return this.#skips.get(connector) ?? new Map()
+  }
+
   readonly apply = ({ key, value }: StateRecord): void => {
+    const [, task, skipper] = SKIPS_KEY.exec(key) ?? []
+    if (skipper !== undefined) {
+      const skips = new Map(this.#skips.get(skipper))
+      if (value === null) skips.delete(Number(task))
+      else skips.set(Number(task), JSON.parse(value))
+      if (skips.size === 0) this.#skips.delete(skipper)
+      else this.#skips.set(skipper, skips)
+      return
+    }
+
     const [, topic, connector] = TOPIC_KEY.exec(key) ?? []
     if (topic !== undefined && connector !== undefined) {
       const topics = this.#topics.get(connector) ?? new Set()

@@ -119,7 +119,7 @@ export class TaskBench {
         context: { connectorName: 'c', taskId: 3, client, clock, signal: attempt.signal },
         run: attempt,
         pipeline: await Pipeline.open(config, worker.world, run.log),
-        errors: new ErrorPolicy(config, attempt, metrics, clock),
+        errors: new ErrorPolicy(config, attempt, metrics, { add() {} }, clock),
         metrics,
         trackTopic() {},
         isCurrent: () => this.isCurrent,
