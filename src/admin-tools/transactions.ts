@@ -1,5 +1,6 @@
 /** Aborts the transaction that an operator has seen, and never its producer's next one. */
-import { type Admin, ClientError, type TransactionDescription } from '../client/index.ts'
+import type { Admin, TransactionDescription } from '../client/index.ts'
+import { Refusal } from './refusal.ts'
 
 export const OPEN_STATES = ['Ongoing', 'PrepareCommit', 'PrepareAbort', 'PrepareEpochFence']
 
@@ -14,9 +15,9 @@ const ENDINGS: Readonly<Record<string, string>> = {
   CompleteAbort: 'has already been aborted',
 }
 
-function notOpen(transactionalId: string, ending: string): ClientError {
+function notOpen(transactionalId: string, ending: string): Refusal {
   const message = `The transaction of ${transactionalId} ${ending}. Nothing was aborted, and its producer was not fenced`
-  return new ClientError('INVALID_TXN_STATE', message, false)
+  return new Refusal(message, 'conflict')
 }
 
 /** Rejects unless the id has a transaction that can still be aborted. */

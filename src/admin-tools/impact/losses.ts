@@ -141,3 +141,13 @@ export async function describeOffsetDeletion(
     `group ${groupId} loses its position in ${topics}; depending on auto.offset.reset, its consumers then skip ${unread} or repeat ${read}`,
   ]
 }
+
+export function describeConnectorDeletion(name: string, config: Readonly<Record<string, string>>): string[] {
+  const loss = `connector ${name} stops and loses its config, with the secrets in it`
+  if (!/(^|\.)Postgres(Connector)?$/.test(config['connector.class']?.trim() ?? '')) return [loss]
+  const slot = config['slot.name']?.trim() || 'debezium'
+  return [
+    loss,
+    `its replication slot ${slot} stays, and retains WAL until the database's disk is full. Unless another connector continues from it, run SELECT pg_drop_replication_slot('${slot}')`,
+  ]
+}

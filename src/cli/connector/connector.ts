@@ -2,6 +2,7 @@
 
 import type { Command } from 'commander'
 import { overallState } from '../../admin-tools/connector-state.ts'
+import { describeConnectorDeletion } from '../../admin-tools/impact/losses.ts'
 import { parseProperties } from '../../common/config/properties.ts'
 import { messageOf } from '../../common/errors.ts'
 import { commandLine, commandWords, shellWord } from '../command-line.ts'
@@ -34,6 +35,7 @@ interface State {
   readonly worker_id: string
   readonly trace?: string
   readonly last_commit_age_ms?: number
+  readonly figures?: { readonly skipped_records?: number; readonly last_skipped?: string }
   readonly problems?: readonly { readonly kind: string; readonly subject: string; readonly message: string }[]
 }
 
@@ -129,19 +131,25 @@ async function list({ terminal, connect, flags }: Call): Promise<void> {
 async function status({ terminal, connect, flags }: Call, name: string): Promise<void> {
   const { connector, tasks }: Status = JSON.parse(await connect('GET', pathOf(name, '/status')))
   const rows = [connector, ...tasks].map(
-    ({ id, state, worker_id: worker, trace = null, problems = [], last_commit_age_ms: ageMs }) => ({
+    ({ id, state, worker_id: worker, trace = null, problems = [], last_commit_age_ms: ageMs, figures }) => ({
       part: id === undefined ? 'connector' : `task ${id}`,
       state,
       worker,
       error: trace?.split('\n')[0] ?? null,
       trace,
       problems,
+      ...(figures?.last_skipped && {
+        skipped: `Skipped records: ${figures.skipped_records}. The last: ${figures.last_skipped}`,
+      }),
       ...(ageMs !== undefined && { lastCommitAgeMs: ageMs }),
     }),
   )
   const withAllProblems = rows.flatMap((row): Row[] => [
     row,
     ...row.problems.slice(1).map(({ message }) => ({ part: '', state: '', worker: '', error: message })),
+    ...(row.skipped && !row.problems.some(({ subject }) => subject === 'skipped records')
+      ? [{ part: '', state: '', worker: '', error: row.skipped }]
+      : []),
   ])
   await printRows(terminal, flags.output, flags.output === 'table' ? withAllProblems : rows, [
     'part',
@@ -237,9 +245,8 @@ async function showOffsets({ terminal, connect }: Call, name: string): Promise<v
 }
 
 async function remove(call: Call, name: string): Promise<void> {
-  await call.connect('GET', pathOf(name))
-  const loss = `connector ${name} stops and loses its config, with the secrets in it`
-  if (!(await confirmLosses(call.terminal, call.flags, [loss])))
+  const config: Record<string, string> = JSON.parse(await call.connect('GET', pathOf(name, '/config')))
+  if (!(await confirmLosses(call.terminal, call.flags, describeConnectorDeletion(name, config))))
     return report(call, name, 'delete', `Would delete connector ${name}.`)
   await call.connect('DELETE', pathOf(name))
   await report(call, name, 'delete', `Deleted connector ${name}.`)

@@ -28,7 +28,7 @@ const sink = (name: string, topics = 'lines') => ({
 
 beforeAll(async () => {
   const launching = launchBrowser()
-  services = await startServices({ topics: ['clicks', 'lost', 'lines', 'edited', 'ledger'] })
+  services = await startServices({ topics: ['clicks', 'lost', 'lines', 'edited', 'ledger', 'live', 'rows'] })
   otherTab = await consoleClient(services.url)
   browser = await launching
   visit = await Visit.open(browser, services.url)
@@ -159,6 +159,69 @@ describe('topics', { timeout: 60_000 }, () => {
     await visit.goTo('/topics/edited')
     await visit.see(key.text)
     await visit.page.getByRole('columnheader', { name: 'Time' }).waitFor()
+  })
+})
+
+describe('the live view', { timeout: 60_000 }, () => {
+  it('resumes where it stopped, and accounts for every record that it does not show', async () => {
+    const connection = nodeServiceWorld.connect(serviceContext(services.cluster).connection)
+    onTestFinished(() => connection.close())
+    await using producer = new Client(connection).producer()
+    const send = (value: string, length = 1) =>
+      producer.send(
+        'live',
+        Array.from({ length }, () => ({ value })),
+      )
+    await visit.goTo('/topics/live?from=live')
+    await visit.page.locator('.badge', { hasText: 'Live' }).waitFor()
+    await send('before')
+    await visit.see('before')
+
+    await visit.click('Stop')
+    await send('between')
+    await visit.click('Resume')
+    await visit.see('between')
+    expect(await visit.rows('Records').count()).toBe(2)
+
+    await visit.click('Stop')
+    await send('backlog', 1_500)
+    await visit.click('Resume')
+    await visit.see(/^500 records · [\d,]+ older no longer shown/)
+    const accounted = async () =>
+      (await visit.page.locator('.scan-status [role=status]').innerText())
+        .match(/[\d,]+/g)
+        .reduce((total, count) => total + Number(count.replace(',', '')), 0)
+    await expect.poll(accounted, { timeout: 20_000 }).toBe(1_502)
+  })
+})
+
+describe('the overview', { timeout: 60_000 }, () => {
+  it('has the cause of each halt, failure and skip, and a missing topic', async () => {
+    await otherTab.post('records/produce', {
+      topic: 'rows',
+      value: { encoding: 'text', text: 'no JSON' },
+      headers: [],
+    })
+    const json = { 'value.converter': 'JsonConverter' }
+    for (const [name, topics, more] of [
+      ['waiting', 'absent', {}],
+      ['halted', 'rows', json],
+      ['failed', 'rows', { file: `${services.directory}/no/such/file` }],
+      ['skipping', 'rows', { ...json, 'errors.tolerance': 'all' }],
+    ])
+      await otherTab.post('connector/create', { name, config: { ...sink(name, topics).config, ...more } })
+
+    const problem = (hasText: RegExp) =>
+      visit.page.getByRole('listitem').filter({ hasText }).waitFor({ timeout: 40_000 })
+    await visit.goTo('/')
+    await problem(/halted1 of 1 tasks failed. The record at offset 0 of rows-0/)
+    await problem(/failed1 of 1 tasks failed. .*no\/such/)
+    await problem(/waitingWaiting for topics that do not exist: absent/)
+
+    await otherTab.post('connector/restart', { name: 'skipping' })
+    await visit.click('skipping')
+    await visit.see(/^It has skipped 1 record, the last at .*The record at offset 0 of rows-0/)
+    await visit.page.locator('.page-header').getByText('Warning').waitFor()
   })
 })
 

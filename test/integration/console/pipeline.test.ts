@@ -223,7 +223,7 @@ it("shows a connector's rate, lag, topics, snapshot and retained WAL", { timeout
   await visit.goTo('/connectors/capture')
   await expect.poll(figures, WAIT).toMatchObject({
     Rate: RATE,
-    Lag: expect.stringMatching(/ m?s$/),
+    Lag: expect.stringMatching(/ m?s( as of .* ago)?$/),
     Dropped: '0',
     Snapshot: '4 rows, done',
     'Retained WAL': expect.stringMatching(/B$/),
@@ -252,4 +252,23 @@ it("lists each topic's rate and retention, and shows the window of a key", { tim
   await visit.goTo('/topics/YEARLY?from=oldest')
   await visit.see('oslo 2023-12-19 00:00:00')
   await visit.checkAccessibility()
+})
+
+it('dates the lag of a capture that stands still, and names the slot that its deletion leaves', {
+  timeout: 120_000,
+}, async () => {
+  await visit.goTo('/connectors/capture')
+  await expect
+    .poll(figures, WAIT)
+    .toMatchObject({ Lag: expect.stringMatching(/ m?s as of [\d.]+ (s|min) ago$/) })
+
+  await visit.click('Delete connector')
+  const [statement] = (await visit.dialog.getByText(/replication slot/).innerText()).match(/SELECT .*\)/)
+  expect(await shell('sluice connector delete capture --dry-run 2>&1')).toContain(statement)
+  await visit.fill({ 'Type its name to confirm': 'capture' })
+  await visit.submit('Delete', 'Deleted connector capture')
+  // The slot is in use until the task has stopped.
+  await expect
+    .poll(() => shell(`psql -Atc "${statement}" -c 'SELECT count(*) FROM pg_replication_slots'`), WAIT)
+    .toMatch(/^\s*0\s*$/)
 })

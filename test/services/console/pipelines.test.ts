@@ -1,4 +1,5 @@
 /** What the console says of queries and connectors that drop, wait and fail. In virtual time. */
+
 import { afterAll, expect, it } from 'vitest'
 import { startConsole } from '../../../src/services/console/console.ts'
 import { plainPayload } from '../../../src/services/console/records/decoders.ts'
@@ -6,6 +7,7 @@ import { windowOf } from '../../../src/services/console/records/windowed-keys.ts
 import { startWorker } from '../connect/virtual.ts'
 import { conforming } from '../openapi.ts'
 import { startSqlCluster, stream } from '../sql/servers.ts'
+import { startVirtual } from '../virtual.ts'
 
 const own = await startSqlCluster()
 const { virtual, client, send } = own
@@ -94,7 +96,12 @@ it('counts the dead letters of a running sink, and lists it as needing attention
     'errors.tolerance': 'all',
     'errors.deadletterqueue.topic.name': 'dead',
   })
-  const attention = { severity: 'warning', message: 'It has skipped 3 records.' }
+  const attention = {
+    severity: 'warning',
+    message: expect.stringMatching(
+      /^It has skipped 3 records. The last: The record at offset 2 of letters-0 failed/,
+    ),
+  }
   await eventually(async () =>
     expect(await stepOf('archive')).toMatchObject({
       kind: 'sink',
@@ -105,6 +112,77 @@ it('counts the dead letters of a running sink, and lists it as needing attention
     }),
   )
   expect(await troubleOf('archive')).toEqual([{ kind: 'connector', name: 'archive', ...attention }])
+})
+
+it('keeps the count and the cause of skipped records through restarts, until the connector is deleted', {
+  timeout: 180_000,
+}, async () => {
+  await using other = await startVirtual()
+  let host = await startWorker(other, { 'allowed.directories': own.directory })
+  const config = {
+    'connector.class': 'FileStreamSink',
+    topics: 'rows',
+    file: `${own.directory}/rows`,
+    'value.converter': 'JsonConverter',
+    'errors.tolerance': 'all',
+  }
+  const producer = other.client().producer()
+  await other.run(other.client().admin.createTopics([{ name: 'rows', partitions: 1 }]))
+  const skip = () => other.run(producer.send('rows', { value: 'no JSON' }))
+  const skipped = (count: number) => ({
+    skipped_records: count,
+    last_skipped: expect.stringContaining(`offset ${count - 1} of rows-0`),
+  })
+  const statusIs = (expected: object) =>
+    other.until(async () => expect(await host.status('c')).toMatchObject(expected))
+  const warned = (count: number) => ({
+    tasks: [
+      {
+        state: 'RUNNING',
+        figures: skipped(count),
+        problems: [{ message: expect.stringContaining(`dead letter: ${count}.`) }],
+      },
+    ],
+  })
+
+  await skip()
+  await host.create('c', config)
+  await statusIs(warned(1))
+  // Within the interval at which the count is stored.
+  await skip()
+  await other.pass(1_000)
+  await host.call('PUT /connectors/c/stop')
+  await statusIs({ connector: { figures: skipped(2) }, tasks: [] })
+
+  await host.close()
+  host = await startWorker(other, { 'allowed.directories': own.directory })
+  await other.until(async () => (await host.call('PUT /connectors/c/resume')).status === 202)
+  await statusIs(warned(2))
+
+  await host.call('DELETE /connectors/c')
+  await other.pass(5_000)
+  await host.create('c', config)
+  await statusIs({ tasks: [{ state: 'RUNNING' }] })
+  expect((await host.status('c')).tasks[0].figures).toEqual({})
+})
+
+it('dates the lag of a capture that has stopped advancing', async () => {
+  const figures = { delay_ms: 12, last_change_ms: virtual.clock.wallMs() }
+  const status = {
+    name: 'capture',
+    type: 'source',
+    connector: { state: 'RUNNING' },
+    tasks: [{ id: 0, state: 'RUNNING', figures }],
+  }
+  const mock = await virtual.serve('quiet-worker', (_request, response) =>
+    response.end(JSON.stringify({ capture: { status } })),
+  )
+  await using watcher = await virtual.start(startConsole, { 'connect.url': mock.url })
+  const delay = async () => (await watcher.call('GET /api/pipelines')).body.steps[0].delayMs
+
+  expect(await delay()).toEqual({ status: 'current', value: 12 })
+  await virtual.pass(30_000)
+  expect(await delay()).toMatchObject({ status: 'stale', value: 12, ageMs: expect.closeTo(30_000, -4) })
 })
 
 it('says which service is missing from the graph', async () => {

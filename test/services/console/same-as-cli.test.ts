@@ -19,7 +19,7 @@ const sluice = (words: string) => sluiceIn(virtual.cluster, words)
 /** Each resolves to its refusal, or to null. */
 const viaCli = (words: string) =>
   sluice(words).then(({ exitCode, errors }) =>
-    exitCode === 0 ? null : errors.trim().replace(/^sluice: | \([A-Z_]+\)$/g, ''),
+    exitCode === 0 ? null : errors.trim().replace(/^sluice: /, ''),
   )
 const viaConsole = (name: string, input: object) =>
   post(name, input).then(({ body }) => body?.message ?? null)

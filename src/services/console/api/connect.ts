@@ -16,7 +16,9 @@ export type UnitState = s.InferFields<typeof unitState>
 const figures = s.object({
   skippedCount: s.integer,
   lastSkippedMs: s.optional(s.integer),
+  lastSkipped: s.described('Which record, and why, if the user may see records.', s.optional(s.string)),
   delayMs: s.optional(s.integer),
+  lastChangeMs: s.optional(s.integer),
   retainedWalBytes: s.optional(s.integer),
   snapshot: s.optional(
     s.object({ rows: s.integer, tables: s.integer, topic: s.string, complete: s.boolean }),
@@ -30,8 +32,11 @@ export const connectorSummary = s.object({
   ...unitState,
   overall: s.described('The state of the connector and its tasks together.', s.string),
   tasks: s.array(s.object({ id: s.integer, ...unitState })),
-  problem: s.described('The first that a task reports, if the user may see records.', s.optional(s.string)),
-  figures: s.described("Since its tasks started. Kafka's worker reports none.", s.optional(figures)),
+  problem: s.described(
+    'The first that it or a task reports, if the user may see records.',
+    s.optional(s.string),
+  ),
+  figures: s.described("Kafka's worker reports none.", s.optional(figures)),
 })
 export type ConnectorSummary = s.Infer<typeof connectorSummary>
 

@@ -274,6 +274,7 @@ export const ENDPOINTS = {
   ),
   'connector/verify': command("Compare a connector's tables with its topics", { ...named, repair: s.flag }),
   'connector/cancel-verification': command('Cancel that', named),
+  'connector/losses': query('Say what deleting a connector destroys and leaves', named, strings),
   'connector/delete': command('Delete a connector', named),
 
   users: query('List the SCRAM users, with their use', {}, views.userList),

@@ -1,6 +1,8 @@
 /** The connectors, topics and queries that records pass through. */
+
 import * as s from '../../common/http/api/schema.ts'
 import { integerOrNull, stringOrNull, strings } from './fields.ts'
+import { reading } from './readings.ts'
 
 const step = s.named(
   'PipelineStep',
@@ -13,11 +15,11 @@ const step = s.named(
     attention: s.nullable(s.object({ severity: s.choice(['bad', 'warning']), message: s.string })),
     rate: s.described('Offsets per second, over the last minute.', s.nullable(s.number)),
     lag: s.described("That of a query's or a sink's group.", integerOrNull),
-    delayMs: s.described('How long after its commit a capture has read its last change.', integerOrNull),
-    dropped: s.described(
-      'By a query since it was created, and by a connector since its tasks started.',
-      integerOrNull,
+    delayMs: s.described(
+      'How long after its commit a capture has read its last change.',
+      s.nullable(reading(s.integer)),
     ),
+    dropped: s.described('Since the query or the connector was created.', integerOrNull),
     groupId: stringOrNull,
     inputs: s.described('The ids of the steps that it reads.', strings),
   }),

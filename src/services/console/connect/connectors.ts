@@ -7,9 +7,9 @@ import type { ConsumerRecord } from '../../../client/index.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import {
   defineConfig,
-  type Figures,
   HIDDEN,
   key,
+  type ReportedFigures,
   type RestoreScope,
   Secrets,
   scrub,
@@ -31,7 +31,7 @@ interface WireState extends UnitStatus {
   readonly worker_id: string
   readonly trace?: string
   readonly last_commit_age_ms?: number
-  readonly figures?: Figures
+  readonly figures?: ReportedFigures
   readonly problems?: readonly { readonly kind: string; readonly message: string }[]
 }
 
@@ -102,13 +102,23 @@ function keyOf(key: WireKey, choices: readonly string[] = []): PluginKey {
 }
 
 /** A capture has one task, so only the skipped records are added up. */
-function figuresOf(tasks: readonly WireState[]): NonNullable<ConnectorSummary['figures']> {
-  const all = tasks.flatMap(({ figures }) => figures ?? [])
-  const { delay_ms: delayMs, retained_wal_bytes: retainedWalBytes, snapshot } = all[0] ?? {}
-  const skipTimes = all.flatMap((figures) => figures.last_skipped_ms ?? [])
+function figuresOf(
+  units: readonly WireState[],
+  showsRecords: boolean,
+): NonNullable<ConnectorSummary['figures']> {
+  const all = units.flatMap(({ figures }) => figures ?? [])
+  const {
+    delay_ms: delayMs,
+    last_change_ms: lastChangeMs,
+    retained_wal_bytes: retainedWalBytes,
+    snapshot,
+  } = all[0] ?? {}
+  const [newest] = all.toSorted((a, b) => (b.last_skipped_ms ?? 0) - (a.last_skipped_ms ?? 0))
   return {
     skippedCount: sum(all.map((figures) => figures.skipped_records ?? 0)),
-    lastSkippedMs: skipTimes.length > 0 ? Math.max(...skipTimes) : undefined,
+    lastSkippedMs: newest?.last_skipped_ms,
+    lastSkipped: showsRecords ? newest?.last_skipped : undefined,
+    lastChangeMs,
     delayMs,
     retainedWalBytes,
     snapshot,
@@ -118,8 +128,10 @@ function figuresOf(tasks: readonly WireState[]): NonNullable<ConnectorSummary['f
 function summaryOf(
   { name, type, connector, tasks }: WireStatus,
   plugin: string,
+  showsRecords: boolean,
   traceOf: (trace: string) => string | null,
 ): ConnectorSummary {
+  const units = [...tasks, connector]
   const stateOf = ({
     state,
     worker_id: worker,
@@ -138,7 +150,7 @@ function summaryOf(
     ...stateOf(connector),
     overall: overallState({ connector, tasks }),
     tasks: tasks.map((task) => ({ id: task.id, ...stateOf(task) })),
-    ...(tasks.some(({ figures }) => figures) && { figures: figuresOf(tasks) }),
+    ...(units.some(({ figures }) => figures) && { figures: figuresOf(units, showsRecords) }),
   }
 }
 
@@ -176,7 +188,9 @@ export class Connectors {
     ])
     const values = secrets.valuesIn(config)
     return {
-      ...summaryOf(status, pluginOf(config), (trace) => (showsTraces ? scrub(trace, values) : null)),
+      ...summaryOf(status, pluginOf(config), showsTraces, (trace) =>
+        showsTraces ? scrub(trace, values) : null,
+      ),
       config: secrets.hideAll(config),
     }
   }
@@ -262,16 +276,26 @@ export class Connectors {
     await this.#call('PUT', connectorPath(name, '/config'), config).catch(rethrow(hide))
   }
 
-  /** Only Sluice's worker reports problems, and it has removed the secrets from them. */
   async #fetchAll(showsProblems: boolean): Promise<{ summary: ConnectorSummary; config: ConnectorConfig }[]> {
     type Expanded = Record<string, { status?: WireStatus; info?: { config: ConnectorConfig } }>
     const all = await this.#call<Expanded>('GET', '/connectors?expand=status&expand=info')
-    return Object.values(all).flatMap(({ status, info: { config } = { config: {} } }) => {
-      if (status === undefined) return []
-      const [first] = showsProblems ? status.tasks.flatMap(({ problems = [] }) => problems) : []
-      const summary = summaryOf(status, pluginOf(config), () => null)
-      return [{ summary: first ? { ...summary, problem: first.message } : summary, config }]
-    })
+    const found = []
+    for (const { status, info: { config } = { config: {} } } of Object.values(all)) {
+      if (status === undefined) continue
+      const problem = showsProblems ? await this.#problemOf(status, config) : undefined
+      const summary = summaryOf(status, pluginOf(config), showsProblems, () => null)
+      found.push({ summary: problem ? { ...summary, problem } : summary, config })
+    }
+    return found
+  }
+
+  /** That of a failed task comes first. Only Sluice's worker reports problems, and it has removed the secrets from them. */
+  async #problemOf({ connector, tasks }: WireStatus, config: ConnectorConfig): Promise<string | undefined> {
+    const troubled = [connector, ...tasks].filter(({ problems, trace }) => problems?.length || trace)
+    const { problems: [first] = [], trace } =
+      troubled.find(({ state }) => state === 'FAILED') ?? troubled[0] ?? {}
+    if (first !== undefined || !trace) return first?.message
+    return scrub(trace, (await this.#secretsOf(config)).valuesIn(config)).split(/\r?\n/, 1)[0]
   }
 
   /** The worker lists each topic that a connector has ever used, so a sink's own list takes precedence. */

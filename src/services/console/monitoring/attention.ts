@@ -23,14 +23,17 @@ export function connectorAttention(
   const severity = CONNECTOR_SEVERITIES.get(overall)
   const failedCount = tasks.filter(({ state }) => state === 'FAILED').length
   if (severity !== undefined && failedCount > 0)
-    return { severity, message: `${failedCount} of ${tasks.length} tasks failed.` }
+    return { severity, message: `${failedCount} of ${tasks.length} tasks failed. ${problem ?? ''}`.trim() }
 
-  const { skippedCount = 0, lastSkippedMs = 0 } = figures ?? {}
+  const { skippedCount = 0, lastSkippedMs = 0, lastSkipped } = figures ?? {}
   const hasSkipped = skippedCount > 0 && nowMs - lastSkippedMs < RECENT_MS
   const reasons = [
     ...(severity === undefined ? [] : [problem ?? `Its state is ${overall}.`]),
     ...(hasSkipped && problem === undefined
-      ? [`It has skipped ${skippedCount.toLocaleString('en-US')} record${skippedCount === 1 ? '' : 's'}.`]
+      ? [
+          `It has skipped ${skippedCount.toLocaleString('en-US')} record${skippedCount === 1 ? '' : 's'}.`,
+          ...(lastSkipped ? [`The last: ${lastSkipped}`] : []),
+        ]
       : []),
   ]
   return reasons.length === 0 ? null : { severity: severity ?? 'warning', message: reasons.join(' ') }

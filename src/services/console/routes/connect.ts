@@ -2,6 +2,7 @@
 
 import { connectorPath } from '../../../admin-tools/connect-client.ts'
 import { topicsIn, type VerificationReport } from '../../../admin-tools/connector-verification.ts'
+import { describeConnectorDeletion } from '../../../admin-tools/impact/losses.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { printExactJson } from '../../connect/console-entry.ts'
 import { firstTopicOf } from '../api/constants.ts'
@@ -110,6 +111,9 @@ export function addConnectRoutes(router: Router, call: CallConnect, connectors: 
   )
   manage('connector/restart-task', ({ input }) => send('POST', input.name, `/tasks/${input.task}/restart`))
   manage('connector/reset-offsets', ({ input }) => send('DELETE', input.name, '/offsets'))
+  read('connector/losses', async ({ input: { name } }) =>
+    describeConnectorDeletion(name, (await connectors.describe(name, false)).config),
+  )
   manage('connector/delete', ({ input }) => send('DELETE', input.name))
   addVerificationRoutes(router, call)
   addSampleRoutes(router, connectors)

@@ -4,7 +4,6 @@ import { messageOf } from '../../../common/errors.ts'
 import type { PipelineStep } from '../api/pipelines.ts'
 import type { SqlOverview } from '../api/sql.ts'
 import type { Connectors, LinkedConnector } from '../connect/connectors.ts'
-import { orNull } from '../errors.ts'
 import { connectorAttention, queryAttention } from '../monitoring/attention.ts'
 import type { GroupSnapshot } from '../monitoring/groups.ts'
 import type { History } from '../monitoring/history.ts'
@@ -23,6 +22,8 @@ interface Samples {
 /** A step with the topics that it writes. */
 type Processor = PipelineStep & { readonly outputs: readonly string[] }
 
+/** A worker reports its figures every ten seconds. */
+const CURRENT_DELAY_MS = 20_000
 const TOPIC_PREFIX = 'topic '
 const topicId = (name: string): string => TOPIC_PREFIX + name
 
@@ -32,6 +33,16 @@ function groupFigures(
 ): Pick<PipelineStep, 'groupId' | 'rate' | 'lag'> {
   const group = groups.get(groupId ?? '')
   return { groupId, rate: group ? history.groupRate(group.groupId) : null, lag: group?.lag ?? null }
+}
+
+/** The delay is measured on a change, so it stands still when the capture does. */
+function delayOf({ figures, overall }: LinkedConnector, nowMs: number): PipelineStep['delayMs'] {
+  const { delayMs: value, lastChangeMs = nowMs } = figures ?? {}
+  if (value === undefined) return null
+  const ageMs = Math.max(0, Math.round(nowMs - lastChangeMs))
+  if (ageMs < CURRENT_DELAY_MS && ['RUNNING', 'WARNING'].includes(overall))
+    return { status: 'current', value }
+  return { status: 'stale', value, ageMs, reason: 'The capture has read no change since then.' }
 }
 
 function connectorStep(connector: LinkedConnector, samples: Samples): Processor {
@@ -49,7 +60,7 @@ function connectorStep(connector: LinkedConnector, samples: Samples): Processor 
     state: overall,
     attention: connectorAttention(connector, samples.nowMs),
     ...ownFigures,
-    delayMs: figures?.delayMs ?? null,
+    delayMs: delayOf(connector, samples.nowMs),
     dropped: figures?.skippedCount ?? null,
     inputs: isSink ? topics.map(topicId) : [],
     outputs: isSink ? [] : topics,
@@ -125,7 +136,7 @@ export function addPipelinesRoute(
     const [linked = [], overview, groups] = await Promise.all([
       listConnectors(session).catch(omitting('Connectors')),
       sql && readCatalog(router, sql, session, fetchOverview).catch(omitting('Queries')),
-      monitor.groups.get().catch(orNull),
+      monitor.groups.get().catch(omitting('Lags')),
     ])
 
     const samples = {

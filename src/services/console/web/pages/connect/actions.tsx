@@ -1,7 +1,7 @@
 /** The buttons that change a connector's state. Each asks first, and says what will happen. */
 import { Pause, Pencil, Play, RotateCcw, RotateCw, Square, Trash } from 'lucide-react'
 import type { ConnectorView } from '../../../api/connect.ts'
-import { command } from '../../lib/api.ts'
+import { command, useApi } from '../../lib/api.ts'
 import { navigate } from '../../lib/location.ts'
 import { Checkbox } from '../../ui/controls.tsx'
 import { Action, ConfirmDialog, FormDialog } from '../../ui/dialogs.tsx'
@@ -55,6 +55,7 @@ function Restart({ name }: Named) {
 }
 
 function Delete({ name }: Named) {
+  const losses = useApi('connector/losses', { name }, { refreshMs: false })
   const remove = async (): Promise<string> => {
     await command('connector/delete', { name })
     navigate('/connectors')
@@ -65,10 +66,10 @@ function Delete({ name }: Named) {
       title={`Delete connector ${name}?`}
       submitLabel="Delete"
       typedName={name}
+      losses={losses}
       onSubmit={remove}
     >
-      Its config and its secrets are lost. Its offsets remain, so a new connector with this name continues
-      from them.
+      Its offsets remain, so a new connector with this name continues from them.
     </ConfirmDialog>
   )
 }

@@ -2,7 +2,7 @@
 
 import type { ConnectorOffset, ConnectorView, UnitState } from '../../../api/connect.ts'
 import { useApi } from '../../lib/api.ts'
-import { bytes, countOf, duration, UNKNOWN, visible } from '../../lib/format.ts'
+import { bytes, countOf, duration, localTime, UNKNOWN, visible } from '../../lib/format.ts'
 import { pathOf } from '../../lib/location.ts'
 import { Card, Figures, Page, Tabs } from '../../ui/layout.tsx'
 import { Empty, Loaded, Notice } from '../../ui/states.tsx'
@@ -59,6 +59,19 @@ function SnapshotProgress({ connector: { figures } }: Props) {
     <Notice tone="info" title="Snapshot">
       It has read {countOf(rows, 'row')}, and is at table {tables}, for topic {visible(topic)}. Changes follow
       when it is done.
+    </Notice>
+  )
+}
+
+function LastSkipped({ connector: { figures } }: Props) {
+  if (figures?.lastSkippedMs === undefined) return null
+  const time = localTime(figures.lastSkippedMs).slice(0, -4)
+  return (
+    <Notice
+      tone="info"
+      title={`It has skipped ${countOf(figures.skippedCount, 'record')}, the last at ${time}`}
+    >
+      {visible(figures.lastSkipped ?? '')}
     </Notice>
   )
 }
@@ -153,6 +166,7 @@ export function ConnectorPage({ name, tab }: { readonly name: string; readonly t
         {(connector) => (
           <>
             <SnapshotProgress connector={connector} />
+            <LastSkipped connector={connector} />
             <Figures items={{ ...stepFigures(steps.get(id)), ...captureFiguresOf(connector) }} />
             <Figures
               items={{

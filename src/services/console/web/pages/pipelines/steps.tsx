@@ -1,10 +1,12 @@
 /** The figures, state and link of a pipeline's step, which the graph, the lists and the pages share. */
+import type { ReactNode } from 'react'
 import { Link } from 'wouter'
 import type { PipelineStep } from '../../../api/pipelines.ts'
 import { lastKnown, useApi, useFeatures } from '../../lib/api.ts'
 import { count, duration, perSecond, visible } from '../../lib/format.ts'
 import { pathOf } from '../../lib/location.ts'
 import { Badge } from '../../ui/layout.tsx'
+import { Loaded } from '../../ui/states.tsx'
 import type { Column } from '../../ui/table.tsx'
 import { StateBadge } from '../connect/states.tsx'
 
@@ -40,8 +42,13 @@ export function StepState({
   )
 }
 
-function lagText(step: PipelineStep | undefined): string {
-  return step?.delayMs == null ? count(step?.lag ?? null) : duration(step.delayMs)
+function lagText(step: PipelineStep | undefined): ReactNode {
+  if (!step?.delayMs) return count(step?.lag ?? null)
+  return (
+    <Loaded query={step.delayMs} isInline>
+      {duration}
+    </Loaded>
+  )
 }
 
 function Dropped({ step }: { readonly step: PipelineStep | undefined }) {
