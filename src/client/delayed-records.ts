@@ -1,5 +1,5 @@
 /** Lets a request see the records that `delivery.delay.ms` still holds back. */
-import { INCLUDES_DELAYED } from '../protocol/extensions/delayed-records.ts'
+import { INCLUDES_DELAYED } from '../protocol/delayed-records.ts'
 import { describeHealth } from '../protocol/extensions/describe-health.ts'
 import type { BrokerConnection } from './network/connection.ts'
 

@@ -145,7 +145,36 @@ describe('retention', () => {
     await write(world, 'orders', 1, { key: 'k' })
     await world.advance(2 * HOUR_MS + 1_000)
     await write(world, 'orders', 1, { key: 'k', timestampMs: world.nowMs + hoursAhead * HOUR_MS })
-    expect(await findingsOf(world)).toMatchObject([{ cause, message: expect.stringContaining(text) }])
+    const compaction = cause === 'retention-compact-only' ? [{ cause: 'compaction-no-deadline' }] : []
+    expect(await findingsOf(world)).toMatchObject([
+      { cause, message: expect.stringContaining(text) },
+      ...compaction,
+    ])
+  })
+
+  it('says when a delayed record is due, and that retention waits for it', async () => {
+    const configs = { 'delivery.delay.ms': 3 * HOUR_MS, 'retention.bytes': 0 }
+    await using world = await startSimulation({ topics: [{ name: 'orders', configs }] })
+    await write(world, 'orders', 1)
+    await world.advance(HOUR_MS - 1_000)
+    expect(await findingsOf(world)).toMatchObject([
+      { cause: 'retention-delayed' },
+      {
+        cause: 'delivery-delayed',
+        message: expect.stringMatching(/offsets 0 to 0. The first is due in 2 h/),
+      },
+    ])
+  })
+
+  it('says that a compaction is overdue', async () => {
+    const configs = { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': HOUR_MS }
+    await using world = await startSimulation({
+      topics: [{ name: 'orders', configs }],
+      configs: { 'log.cleaner.enable': false },
+    })
+    await write(world, 'orders', 1, { key: 'k' })
+    await world.advance(3 * HOUR_MS)
+    expect(await findingsOf(world)).toMatchObject([{ remedy: null }, { cause: 'compaction-overdue' }])
   })
 
   it('names the high watermark if it holds a segment back', async () => {

@@ -68,7 +68,11 @@ function valuesOf(records): number[] {
 }
 
 describe.for([
-  { name: 'Sluice', start: () => startCluster({ configs: CONFIGS }), skip: false },
+  {
+    name: 'Sluice',
+    start: () => startCluster({ configs: { ...CONFIGS, 'group.share.delivery.backoff.ms': 0 } }),
+    skip: false,
+  },
   {
     name: 'Apache Kafka',
     start: () =>

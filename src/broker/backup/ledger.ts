@@ -40,6 +40,7 @@ import {
 } from '../../protocol/stored/backup.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import { type BackupStore, backupKeys } from '../../storage/backup/backup-store.ts'
+import { hasErasureDeadline } from '../../storage/log/log-config.ts'
 import { raiseConflict } from '../object-store/bucket-commits.ts'
 import type { StoreServices } from '../object-store/services.ts'
 import type { WriterGuard } from '../object-store/writer-guard.ts'
@@ -168,9 +169,26 @@ export class Ledger {
       endOffset,
       leaderEpoch,
       sizeBytes: sizeOf(extents),
-      mergeOffset: mergeOffset(extents, this.#sparsePackIds, this.#copies.size),
+      mergeOffset: this.#needsRenewal(key) ? 0 : mergeOffset(extents, this.#sparsePackIds, this.#copies.size),
       purgeStamp: this.#purgeStamps.get(key) ?? '',
     }
+  }
+
+  /**
+   * A copy keeps the values that compaction has since removed from the log. With an erasure deadline, it is replaced once
+   * per retention. Its age counts up to the newest point, so that an upload which takes longer than that still completes.
+   */
+  #needsRenewal(key: string): boolean {
+    const copy = this.#copies.get(key)
+    if (copy === undefined || !this.#hasErasureDeadline(copy.topicId)) return false
+    const ageMs = (this.#catalog.points.at(-1)?.timeMs ?? 0) - copy.renewedMs
+    return ageMs >= this.#env.services.settings.number('backup.retention.ms')
+  }
+
+  #hasErasureDeadline(topicId: string): boolean {
+    const { quorum, settings } = this.#env.services
+    const topic = quorum.image.topics.get(topicId)
+    return topic !== undefined && hasErasureDeadline(settings.logConfig(topic.name))
   }
 
   onUploaded(report: PartitionReport): void {
@@ -181,6 +199,10 @@ export class Ledger {
       extents.every(({ baseOffset }, index) => baseOffset === (extents[index - 1]?.endOffset ?? baseOffset)),
       'the extents of a partition follow each other',
     )
+    const isRenewed = report.fromOffset <= startOffset && this.#hasErasureDeadline(topicId)
+    const renewedMs = isRenewed
+      ? this.#env.services.world.clock.wallMs()
+      : (this.#copies.get(key)?.renewedMs ?? 0)
     this.#copies.set(key, {
       topicId,
       partition,
@@ -190,6 +212,7 @@ export class Ledger {
       tier: null,
       asOfMs: AS_OF_POINT,
       extents,
+      renewedMs,
     })
     this.#purgeStamps.set(key, report.purgeStamp)
   }

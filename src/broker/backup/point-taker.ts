@@ -295,6 +295,7 @@ export class PointTaker {
         isExcluded,
         tier: null,
         extents: [],
+        renewedMs: 0,
         asOfMs: AS_OF_POINT,
       }
 

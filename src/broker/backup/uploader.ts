@@ -1,4 +1,5 @@
 /** Uploads the committed batches of the partitions that this broker leads, a bounded amount per request. */
+
 import { reportedElsewhere } from '../../common/errors.ts'
 import { PACK_BYTES, pacedMs, uploadOffset } from '../../coordination/backup/upload-plan.ts'
 import { errorCode } from '../../protocol/errors.ts'
@@ -10,6 +11,7 @@ import { randomUuid } from '../../runtime/random.ts'
 import { nextTurn, pause } from '../../runtime/scheduling/waiting.ts'
 import type { BackupStore } from '../../storage/backup/backup-store.ts'
 import { PackWriter } from '../../storage/backup/pack-writer.ts'
+import { hasErasureDeadline } from '../../storage/log/log-config.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import { RetryableBackupError, UnreadableLog, unreadableLog } from '../object-store/errors.ts'
 import { readyLeader, type StoreServices } from '../object-store/services.ts'
@@ -76,12 +78,15 @@ export class UploadStep {
 
     this.#plannedBytes = pendingBytes()
     try {
-      for (const upload of uploads)
-        await this.#copy(upload).catch((error: unknown) => {
-          if (!(error instanceof UnreadableLog)) throw error
-          upload.isUnreadable = true
-        })
-      await this.#send()
+      // A pack stays while any partition needs it. So those with an erasure deadline share packs only with each other.
+      for (const alike of Map.groupBy(uploads, ({ log }) => hasErasureDeadline(log.config)).values()) {
+        for (const upload of alike)
+          await this.#copy(upload).catch((error: unknown) => {
+            if (!(error instanceof UnreadableLog)) throw error
+            upload.isUnreadable = true
+          })
+        await this.#send()
+      }
     } finally {
       this.#pack?.draft.release()
     }

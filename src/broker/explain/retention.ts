@@ -41,7 +41,10 @@ export function explainLimits(
   { newestMs, isActive, bySize }: OldestSegment,
 ): readonly [RetentionCause, string] {
   if (!config.deletes)
-    return ['retention-compact-only', 'stays, because cleanup.policy does not include delete']
+    return [
+      'retention-compact-only',
+      'stays, because cleanup.policy does not include delete. A tombstone deletes a key',
+    ]
   if (config.retentionMs < 0 && config.retentionBytes < 0)
     return ['retention-unlimited', 'stays, because retention.ms and retention.bytes are both -1']
   if (config.retentionMs < 0) return ['retention-within-size', `stays, because ${bySize}`]

@@ -10,6 +10,8 @@ import {
   explain,
 } from '../../protocol/extensions/explain.ts'
 import { recentWindowStartMs } from '../../runtime/history/recent-values.ts'
+import { explainCompaction } from '../explain/compaction.ts'
+import { explainDelay } from '../explain/delay.ts'
 import { explainReplicas, explainReplication } from '../explain/replication.ts'
 import { explainRetention } from '../explain/retention.ts'
 import { explainTiering } from '../explain/tiering.ts'
@@ -66,6 +68,23 @@ function explainStorage(broker: BrokerServices, { log, records }: Partition, now
   })
 }
 
+function explainCleaner({ logs, settings }: BrokerServices, { topic, index }: Partition, nowMs: number) {
+  const log = logs.log(topic, index)
+  if (log === null) return []
+  const { config, logStartOffset, logEndOffset, lastStableOffset } = log
+  const firstDirtyOffset = Math.max(logStartOffset, logs.cleanedOffsetOf(log) ?? 0)
+  return explainCompaction({
+    nowMs,
+    config,
+    firstDirtyOffset,
+    firstDirtyMs: log.arrivals.timeOf(firstDirtyOffset) ?? nowMs,
+    logEndOffset,
+    lastStableOffset,
+    purgeableMs: log.cleanup.purgeableMs,
+    backoffMs: settings.number('log.cleaner.backoff.ms'),
+  })
+}
+
 function leaderOf(broker: BrokerServices, id: TopicPartition, nowMs: number): ExplainResponse['leaders'] {
   const partition = broker.partitions.byName(id.topic, id.partition)
   if (typeof partition === 'number' || partition.leaderError(-1) !== 0) return []
@@ -78,6 +97,8 @@ function leaderOf(broker: BrokerServices, id: TopicPartition, nowMs: number): Ex
       monotonicMs: broker.world.clock.monotonicMs(),
     }),
     ...explainStorage(broker, partition, nowMs),
+    ...explainCleaner(broker, partition, nowMs),
+    ...explainDelay(partition, nowMs),
   ]
   return [
     {

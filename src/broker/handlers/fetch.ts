@@ -12,8 +12,8 @@
 
 import { assert } from '../../common/assert.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
+import { INCLUDES_DELAYED } from '../../protocol/delayed-records.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import { INCLUDES_DELAYED } from '../../protocol/extensions/delayed-records.ts'
 import {
   allowedBytesTag,
   type ForwardedRead,

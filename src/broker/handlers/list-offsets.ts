@@ -10,8 +10,8 @@
 
 import { CLUSTER_NAME } from '../../coordination/acls/acl.ts'
 import { repeatedPartitions } from '../../coordination/repeated-partitions.ts'
+import { dueOnlyTag, INCLUDES_DELAYED } from '../../protocol/delayed-records.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import { dueOnlyTag, INCLUDES_DELAYED } from '../../protocol/extensions/delayed-records.ts'
 import {
   type ListOffsetsRequest,
   type ListOffsetsResponseInput,

@@ -7,7 +7,7 @@
 
 import { type GroupsState, isOfDeletedTopic } from '../../coordination/groups/state.ts'
 import { type MetadataImage, topicByName } from '../../coordination/metadata/image/image.ts'
-import { dueOnlyTag } from '../../protocol/extensions/delayed-records.ts'
+import { dueOnlyTag } from '../../protocol/delayed-records.ts'
 import { listOffsets } from '../../protocol/messages/list-offsets.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'

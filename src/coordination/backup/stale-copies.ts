@@ -45,6 +45,7 @@ export function staleCopy({
       endOffset,
       tier: null,
       extents: [],
+      renewedMs: 0,
       asOfMs,
     }
   }
@@ -58,7 +59,17 @@ export function staleCopy({
   const asOfMs = isDated ? previous.asOfMs : AS_OF_UNKNOWN
   // A restored cluster has a new prefix, in which it would find no uploads to adopt.
   const saved = encodeTierState(tier && { ...tier, isUnsure: false })
-  return { topicId, partition, isExcluded, startOffset, endOffset, tier: saved, extents, asOfMs }
+  return {
+    topicId,
+    partition,
+    isExcluded,
+    startOffset,
+    endOffset,
+    tier: saved,
+    extents,
+    asOfMs,
+    renewedMs: 0,
+  }
 }
 
 export function stalenessOf(copies: readonly PartitionCopy[]): Staleness {

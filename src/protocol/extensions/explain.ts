@@ -161,6 +161,10 @@ export type RetentionCause =
   | 'retention-local'
   | 'retention-tiered-due'
 
+export type CompactionCause = 'compaction-no-deadline' | 'compaction-pending' | 'compaction-overdue'
+
+export type DelayCause = 'delivery-delayed'
+
 export type TieringCause =
   | 'tiering-failing'
   | 'tiering-pending'

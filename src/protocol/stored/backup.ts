@@ -86,6 +86,8 @@ export const backupManifest = message({
         // The partition's state of tiered storage, which has the records below `startOffset`.
         tier: string({ nullable: true }),
         extents: array(struct(extentFields)),
+        // With `max.compaction.lag.ms`: when the partition was last uploaded from its start. Otherwise 0.
+        renewedMs: float64({ tag: 0, default: 0 }),
         // A stale copy has every record that was committed by this time.
         asOfMs: float64({ tag: 30, default: AS_OF_POINT }),
       }),

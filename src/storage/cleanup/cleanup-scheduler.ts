@@ -246,6 +246,7 @@ export class CleanupScheduler {
   async #dueLogs(): Promise<Log[]> {
     const due: DueLog[] = []
     await this.#forEachLog((log) => {
+      log.cleanup.rollIfOverdue(this.#clock.wallMs())
       const plan = this.#duePlan(log)
       if (plan !== null) due.push({ log, plan })
     })
@@ -254,14 +255,8 @@ export class CleanupScheduler {
 
   #duePlan(log: Log): CleaningPlan | null {
     if (log.isOffline || log.isClosing) return null
-    const plan = log.cleanup.planCleaning(this.#cleanedOffset(log), this.#clock.wallMs())
+    const plan = log.cleanup.planCleaning(this.#manager.cleanedOffsetOf(log), this.#clock.wallMs())
     return plan?.isDue === true ? plan : null
-  }
-
-  #cleanedOffset(log: Log): number | null {
-    return (
-      this.#manager.directoryOf(log)?.cleanerOffsets.get(partitionDirName(log.topic, log.partition)) ?? null
-    )
   }
 
   async #cleanLog({ log, plan }: DueLog): Promise<boolean> {

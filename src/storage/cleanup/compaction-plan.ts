@@ -3,6 +3,8 @@
  *
  * This is the counterpart of Kafka's LogCleanerManager. It excludes the active segment, offsets at or above
  * the last stable offset, and segments younger than `min.compaction.lag.ms`.
+ *
+ * `max.compaction.lag.ms` is a deadline that holds without further writes, and whatever the timestamps say.
  */
 
 import type { LogConfig } from '../log/log-config.ts'
@@ -18,6 +20,8 @@ export interface CleanableSegment {
   readonly maxTimestampMs: number
   /** The max timestamp of the first batch, or -1 if unknown. */
   readonly firstTimestampMs: number
+  /** When its first record arrived, or null if unknown. */
+  readonly firstArrivedMs?: number | null
 }
 
 export interface CleaningInput {
@@ -30,6 +34,8 @@ export interface CleaningInput {
   /** Every segment except the active one, oldest first. */
   readonly sealed: readonly CleanableSegment[]
   readonly activeBaseOffset: number
+  /** Since when a tombstone below `cleanedOffset` may be purged. Infinity if there is none. */
+  readonly purgeableMs?: number
   readonly config: Pick<
     LogConfig,
     | 'minCompactionLagMs'
@@ -46,7 +52,7 @@ export interface CleaningPlan {
   /** Exclusive. */
   readonly endOffset: number
   readonly dirtyRatio: number
-  /** The dirty ratio or `max.compaction.lag.ms` is exceeded. */
+  /** The dirty ratio or `max.compaction.lag.ms` is exceeded, by a record or by a tombstone that may be purged. */
   readonly isDue: boolean
 }
 
@@ -73,12 +79,15 @@ export function planCleaning(input: CleaningInput): CleaningPlan {
     }
     dirtyBytes += segment.sizeBytes
     if (segment.firstTimestampMs >= 0) oldestDirtyMs = Math.min(oldestDirtyMs, segment.firstTimestampMs)
+    oldestDirtyMs = Math.min(oldestDirtyMs, segment.firstArrivedMs ?? nowMs)
   }
   endOffset = Math.max(endOffset, firstDirtyOffset)
   const totalBytes = cleanBytes + dirtyBytes
   const dirtyRatio = totalBytes === 0 || endOffset === firstDirtyOffset ? 0 : dirtyBytes / totalBytes
   const exceedsMaxLag = nowMs - oldestDirtyMs > config.maxCompactionLagMs
-  const isDue = dirtyRatio > 0 && (dirtyRatio > config.minCleanableDirtyRatio || exceedsMaxLag)
+  const isPurgeDue = cleanBytes > 0 && nowMs - (input.purgeableMs ?? nowMs) > config.maxCompactionLagMs
+  const isDue =
+    isPurgeDue || (dirtyRatio > 0 && (dirtyRatio > config.minCleanableDirtyRatio || exceedsMaxLag))
   return { firstDirtyOffset, endOffset, dirtyRatio, isDue }
 }
 

@@ -33,6 +33,8 @@ export interface CompactionResult {
   readonly bytesBefore: number
   readonly bytesAfter: number
   readonly recordsDropped: number
+  /** The earliest delete horizon of the tombstones that were kept, or infinity. */
+  readonly nextHorizonMs: number
 }
 
 /** Limits which tombstones and markers a compaction purges. */
@@ -58,6 +60,7 @@ export function cleanableSegments(state: LogState): (CleanableSegment & { readon
     nextOffset: all[index + 1]?.baseOffset ?? state.logEndOffset,
     sizeBytes: segment.sizeBytes,
     indexBytes: segment.offsetIndex.entries.count * segment.offsetIndex.entries.entryBytes,
+    firstArrivedMs: state.arrivals.timeOf(segment.baseOffset),
     get maxTimestampMs() {
       return verifiedMaxTimestampMs(state, segment)
     },
@@ -81,6 +84,7 @@ export class Compaction {
   #purgedOffset = 0
   /** The base offset of the segment that follows the current group. */
   #groupEndOffset = -1
+  #nextHorizonMs = Number.POSITIVE_INFINITY
   #recordsDropped = 0
   #bytesBefore = 0
   #bytesAfter = 0
@@ -144,6 +148,7 @@ export class Compaction {
       bytesBefore: this.#bytesBefore,
       bytesAfter: this.#bytesAfter,
       recordsDropped: this.#recordsDropped,
+      nextHorizonMs: this.#nextHorizonMs,
     }
   }
 
@@ -259,6 +264,8 @@ export class Compaction {
       keepsRecord: ({ index, offset, hasValue }, key) => {
         if (offset >= dirtyKeys.endOffset) return true
         if (key === null || dirtyKeys.isSuperseded(key, offset, segment, recordsBefore + index)) return false
+        if (!hasValue && !mayPurge)
+          this.#nextHorizonMs = Math.min(this.#nextHorizonMs, horizonMs ?? this.#newHorizonMs)
         if (hasValue || !mayPurge) return true
         this.#purgedOffset = lastOffset + 1
         return false

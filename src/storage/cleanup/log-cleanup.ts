@@ -5,6 +5,7 @@ import type { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { isTransient, toDiskError } from '../disk-errors.ts'
 import type { LogSyncer } from '../log/append/log-syncer.ts'
+import { hasErasureDeadline } from '../log/log-config.ts'
 import { dueOffsetOf, type LogState } from '../log/log-state.ts'
 import { syncEpochs } from '../log/metadata-files.ts'
 import type { LogIntegrity } from '../scrub/log-integrity.ts'
@@ -44,6 +45,7 @@ export class LogCleanup {
   #lacksCodec = false
   #pauseCount = 0
   #isRewriting = false
+  #purgeableMs: number | null = null
 
   constructor(log: CleanedLog, owner: CleanupOwner) {
     this.#log = log
@@ -113,6 +115,24 @@ export class LogCleanup {
     return freedBytes ?? 0
   }
 
+  /** Since when the oldest compacted tombstone may be purged. Infinity if there is none, and null before this log's first compaction. */
+  get purgeableMs(): number | null {
+    return this.#purgeableMs
+  }
+
+  /** The active segment is never compacted. Without this, a log that gets no more writes would keep it for ever. */
+  rollIfOverdue(nowMs: number): void {
+    const { state, corruption, isTruncating } = this.#log
+    const { config, arrivals, segments, environment } = state
+    if (!hasErasureDeadline(config)) return
+    if (corruption !== null || isTruncating || environment.volume.isStalled || this.isPaused) return
+    // The next round, or an append, rolls a log that has queued appends.
+    if (state.writtenOffset !== state.logEndOffset) return
+
+    const arrivedMs = arrivals.timeOf(segments.active.baseOffset) ?? nowMs
+    if (nowMs - arrivedMs > config.maxCompactionLagMs) this.#tryRun(() => this.#log.roll(nowMs))
+  }
+
   /** Returns null if the log is not compacted, or cannot be compacted now. */
   planCleaning(
     cleanedOffset: number | null,
@@ -131,6 +151,8 @@ export class LogCleanup {
         cleanedOffset,
         sealed: cleanableSegments(state),
         activeBaseOffset: state.segments.active.baseOffset,
+        // Only a compaction finds the tombstones that were left before a restart.
+        purgeableMs: this.#purgeableMs ?? 0,
         config: state.config,
       }),
     )
@@ -154,9 +176,13 @@ export class LogCleanup {
     }
     try {
       if (!syncEpochs(state)) return null
-      return await this.rewriteExclusively(() =>
+      const result = await this.rewriteExclusively(() =>
         new Compaction(state, syncer, mayContinue, plan, bounds).run(mapBytes),
       )
+      // A slow follower can keep a tombstone past its horizon. That must not make the log due again at once.
+      if (result !== null && result.cleanedOffset !== null)
+        this.#purgeableMs = Math.max(result.nextHorizonMs, bounds.nowMs)
+      return result
     } catch (error) {
       if (error instanceof CorruptBatchError) this.#log.integrity.suspect(error.segment)
       else if (error instanceof MalformedBatchError) this.#suspendCompaction(error)

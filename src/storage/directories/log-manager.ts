@@ -332,6 +332,11 @@ export class LogManager {
     return this.#directoryOf.get(log) ?? null
   }
 
+  /** Where the log's last compaction stopped, or null if it was never compacted. */
+  cleanedOffsetOf(log: Log): number | null {
+    return this.directoryOf(log)?.cleanerOffsets.get(partitionDirName(log.topic, log.partition)) ?? null
+  }
+
   /** Creates an empty log in the named directory, or in the one with the fewest logs. */
   create(
     topic: string,

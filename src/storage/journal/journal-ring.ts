@@ -22,6 +22,8 @@ import {
 } from './journal-format.ts'
 
 const UNFINISHED_JOURNAL_FILE = `${JOURNAL_FILE}.tmp`
+/** An append may have to wait for one such write. */
+const WIPE_BYTES = 16 * BLOCK_BYTES
 
 type Done = (error: DiskError | null) => void
 
@@ -44,6 +46,8 @@ export class JournalRing {
   /** The oldest frame that the file names as needed. Nothing from there on may be overwritten. */
   #start: RingMark = { sequence: 0, distance: 0 }
   #end = this.#start
+  /** The freed frames before this distance are zeroed or overwritten. */
+  #wipedDistance = 0
 
   constructor(environment: JournalEnvironment, sizeBytes: number) {
     this.#environment = environment
@@ -59,6 +63,11 @@ export class JournalRing {
   /** The position of the next frame, or of the one that is being written. */
   get end(): RingMark {
     return this.#end
+  }
+
+  /** The oldest frame that a replay needs. */
+  get start(): RingMark {
+    return this.#start
   }
 
   /** The limit on the total size of one frame's entries. */
@@ -118,10 +127,11 @@ export class JournalRing {
     const offset = distance % this.#capacityBytes
     const frame = encodeFrame(this.#buffer, this.#salt, sequence, entries)
 
-    // Skip the end of the lap if the largest frame would not fit there.
+    // Skip the end of the lap if the largest frame would not fit there. Zero it, because no frame may overwrite it for long.
     const lapBytesLeft = this.#capacityBytes - offset
     const usedBytes = lapBytesLeft - frame.length < this.#buffer.length ? lapBytesLeft : frame.length
-    this.#writeDurably(frame, RING_POSITION + offset, (error) => {
+    const bytes = usedBytes === frame.length ? frame : Buffer.concat([frame], usedBytes)
+    this.#writeDurably(bytes, RING_POSITION + offset, (error) => {
       if (error === null) this.#end = { sequence: sequence + 1, distance: distance + usedBytes }
       done(error)
     })
@@ -137,6 +147,32 @@ export class JournalRing {
         if (error === null) this.#start = start
         done(error)
       })
+    })
+  }
+
+  /** Whether the file still has the content of a frame before `mark`. */
+  hasFramesBefore(mark: RingMark): boolean {
+    return this.#oldestDistance < mark.distance
+  }
+
+  get #oldestDistance(): number {
+    return Math.max(this.#wipedDistance, this.#end.distance - this.#capacityBytes)
+  }
+
+  /** Zeroes the next few frames before `mark`. */
+  wipeBefore(mark: RingMark, done: Done): void {
+    assert(mark.distance <= this.#start.distance, 'a wipe overwrites only what no replay needs')
+    const distance = this.#oldestDistance
+    const offset = distance % this.#capacityBytes
+    const sizeBytes = Math.min(
+      mark.distance - distance,
+      this.#capacityBytes - offset,
+      WIPE_BYTES,
+      this.#buffer.length,
+    )
+    this.#writeDurably(this.#buffer.subarray(0, sizeBytes).fill(0), RING_POSITION + offset, (error) => {
+      if (error === null) this.#wipedDistance = distance + sizeBytes
+      done(error)
     })
   }
 

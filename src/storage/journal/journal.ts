@@ -22,6 +22,11 @@ import { JournalRing, type RingMark, removeJournal } from './journal-ring.ts'
 
 /** Journaled segments are synced before Linux writes them back after 30 s, whose errors a closed file can miss. */
 const JOURNAL_CHECKPOINT_MS = 10_000
+/**
+ * Freed frames still hold records, which must not outlive their deletion from the log. They are zeroed after one to two of
+ * these periods, unless a busy journal has overwritten them by then.
+ */
+const JOURNAL_WIPE_MS = 120_000
 
 /** A log's bytes that wait for the next frame. The request may grow until that frame is written. */
 export interface JournalRequest {
@@ -56,6 +61,9 @@ export class Journal {
   #isCheckpointing = false
   /** The segments of all frames before this mark are synced, but the journal file does not record the new start yet. */
   #nextStart: RingMark | null = null
+  #wipeTimer: Timer | null = null
+  /** The frames before this mark are zeroed while no request waits. */
+  #wipeEnd: RingMark | null = null
   #isFileDeleted = false
   #isStopped = false
 
@@ -177,8 +185,8 @@ export class Journal {
 
   /** Waits for the end of the turn, so that the partitions of one request share a frame. */
   #scheduleWrite(): void {
-    if (this.#isWriteScheduled || this.#isWriting || (this.#queue.length === 0 && this.#nextStart === null))
-      return
+    const hasWork = this.#queue.length > 0 || this.#nextStart !== null || this.#wipeEnd !== null
+    if (this.#isWriteScheduled || this.#isWriting || !hasWork) return
     this.#isWriteScheduled = true
     this.#environment.clock.endOfTurn(this.#write)
   }
@@ -190,6 +198,7 @@ export class Journal {
     assert(!this.#isWriting, 'the ring has one operation in flight')
 
     if (this.#nextStart !== null) this.#writeStart(ring, this.#nextStart)
+    else if (this.#queue.length === 0 && this.#wipeEnd !== null) this.#wipe(ring, this.#wipeEnd)
     else if (!ring.isFull) this.#writeFrame(ring)
     // Only a checkpoint frees space. The logs sync their own segments meanwhile, and releases are retried.
     else this.#refuseQueued(ring.end.sequence)
@@ -278,6 +287,32 @@ export class Journal {
         if (lastSequence < start.sequence && !this.#releases.has(segment)) this.#dropHold(segment)
       this.#isCheckpointing = false
       this.#planCheckpoint(ring)
+      this.#planWipe(ring)
+    })
+  }
+
+  #planWipe(ring: JournalRing): void {
+    const { start } = ring
+    if (this.#isStopped || !ring.hasFramesBefore(start)) return
+    this.#wipeTimer ??= this.#environment.clock.schedule(JOURNAL_WIPE_MS, () => {
+      this.#wipeTimer = null
+      this.#wipeEnd = start
+      this.#scheduleWrite()
+      this.#planWipe(ring)
+    })
+  }
+
+  /** After an error, the next period tries again. */
+  #wipe(ring: JournalRing, end: RingMark): void {
+    if (!ring.hasFramesBefore(end)) {
+      this.#wipeEnd = null
+      return
+    }
+
+    this.#isWriting = true
+    ring.wipeBefore(end, (error) => {
+      if (error !== null) this.#wipeEnd = null
+      this.#onWriteEnded(error)
     })
   }
 
@@ -349,6 +384,7 @@ export class Journal {
   abandon(): void {
     this.#isStopped = true
     this.#checkpointTimer?.cancel()
+    this.#wipeTimer?.cancel()
     this.#ring?.close()
   }
 }

@@ -109,3 +109,8 @@ export const defaultLogConfig: LogConfig = {
   verifiesTransactions: true,
   tiering: null,
 }
+
+/** Whether the topic's deleted and overwritten values must be gone from every copy by a deadline. */
+export function hasErasureDeadline({ compacts, maxCompactionLagMs }: LogConfig): boolean {
+  return compacts && Number.isFinite(maxCompactionLagMs)
+}

@@ -64,12 +64,18 @@ async function openTransaction(stage, options = {}) {
 }
 
 export const retentionCases: Record<string, Case> = {
-  'compaction alone': retained(
-    'retention-compact-only',
-    '-c cleanup.policy=compact -c retention.ms=1s',
-    /^Set (\S+) to/,
-    (stage, [config]) => stage.alter(`--set ${config}`),
-  ),
+  'compaction without a deadline': {
+    covers: ['<compaction-no-deadline>'],
+    on: ['simulated'],
+    async cause(stage) {
+      await stage.createTopic('-c cleanup.policy=compact')
+      for (const _ of [1, 2]) await stage.write(1, { key: 'key' })
+    },
+    report: 'topic',
+    finding: /^compaction-no-deadline/,
+    remedy: /^Set (max.compaction.lag.ms) on/,
+    follow: (stage, [name]) => stage.alter(`--set ${name}=1s`),
+  },
   'no retention': retained(
     'retention-unlimited',
     '-c retention.ms=-1',

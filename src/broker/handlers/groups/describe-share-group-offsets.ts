@@ -12,9 +12,9 @@ import {
   type TopicIdPartition,
   toList,
 } from '../../../coordination/groups/consumer/partitions.ts'
+import { dueOnlyTag } from '../../../protocol/delayed-records.ts'
 import { errorMessage } from '../../../protocol/error-messages.ts'
 import { errorCode } from '../../../protocol/errors.ts'
-import { dueOnlyTag } from '../../../protocol/extensions/delayed-records.ts'
 import {
   type DescribeShareGroupOffsetsRequest,
   type DescribeShareGroupOffsetsResponseInput,

@@ -2,6 +2,8 @@
 import { COMMIT_WAITS_REMEDY } from '../../../common/reports/commit-waits.ts'
 import { KEPT_RECORDS_REMEDY, LEADER_WAIT_REMEDY } from '../../../common/reports/leader-wait.ts'
 import type {
+  CompactionCause,
+  DelayCause,
   GroupCause,
   ReplicationCause,
   RetentionCause,
@@ -33,6 +35,8 @@ export type Cause =
   | GroupCause
   | ReplicationCause
   | RetentionCause
+  | CompactionCause
+  | DelayCause
   | TieringCause
   | TransactionCause
   | LagCause
@@ -110,12 +114,11 @@ export const REMEDIES: Readonly<Record<Cause, string | null>> = {
   'under-min-isr':
     'Bring the missing replicas back. Lowering min.insync.replicas also works, but risks losing records.',
 
-  'retention-compact-only': 'Set cleanup.policy=compact,delete to delete old segments as well.',
+  'retention-compact-only': null,
   'retention-unlimited': 'Set retention.ms or retention.bytes on the topic.',
   'retention-due': 'Wait for the next run, or lower log.retention.check.interval.ms.',
   'retention-uncommitted': 'Bring the missing replicas back, so that the high watermark advances.',
-  'retention-delayed':
-    'Retention continues when they are due. Lower delivery.delay.ms to deliver them sooner.',
+  'retention-delayed': null,
   'retention-corrupt': 'Retention continues once the corrupt range is repaired or discarded.',
   'retention-future-timestamp':
     "Fix the producer's clock, or set message.timestamp.type=LogAppendTime. `sluice topic delete-records` deletes the records now.",
@@ -125,6 +128,12 @@ export const REMEDIES: Readonly<Record<Cause, string | null>> = {
   'retention-local':
     'To free disk space, lower local.retention.ms or local.retention.bytes, and segment.bytes. That deletes no record.',
   'retention-tiered-due': 'Wait for the next run, or lower remote.log.manager.task.interval.ms.',
+
+  'compaction-no-deadline':
+    'Set max.compaction.lag.ms on the topic if deleted values must be gone by a deadline.',
+  'compaction-pending': null,
+  'compaction-overdue': null,
+  'delivery-delayed': null,
 
   'tiering-failing':
     'Check the bucket, the network and the object.store configs. Uploads and reads resume by themselves. Until then, watch `sluice log dirs`, and grow a disk that fills up.',

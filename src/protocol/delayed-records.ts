@@ -1,5 +1,5 @@
 /** How a request departs from the usual view of a topic with `delivery.delay.ms`. */
-import { type CountTag, countTag } from './forwarding-tags.ts'
+import { type CountTag, countTag } from './extensions/forwarding-tags.ts'
 
 /**
  * The replica id of a Fetch or ListOffsets request that also sees the records that are not due. A tagged field would not do,

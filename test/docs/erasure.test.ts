@@ -1,0 +1,150 @@
+/** Follows `docs/operate/erasure.md` in virtual time, with its durations scaled down, and searches every file and object. */
+import { expect, it } from 'vitest'
+import { DATA } from '../../src/simulation/simulated-node.ts'
+import { readSmallFile } from '../../src/storage/atomic-file.ts'
+import { json } from '../backup/support/shop.ts'
+import { startStage } from '../backup/support/stage.ts'
+import { RECORD_BYTES, startEmpty } from '../tiering/support/archive.ts'
+import { read } from './pages.ts'
+
+const [CREATE, DELETE, EXPLAIN] = read('docs/operate/erasure.md').match(/^(echo .*)?sluice .*/gm)
+const [KEY, VALUE] = ['ada@example.com', '12 Analytical Row']
+
+const LAG_MS = 30_000
+const CONFIGS = {
+  'log.cleaner.backoff.ms': 5_000,
+  'log.segment.delete.delay.ms': 5_000,
+  'log.cleaner.delete.retention.ms': 20_000,
+  'backup.retention.ms': 40_000,
+  'backup.interval.ms': 5_000,
+}
+const SERVED_MS = LAG_MS + CONFIGS['log.cleaner.backoff.ms']
+const VALUE_MS = SERVED_MS + CONFIGS['log.segment.delete.delay.ms']
+const KEY_MS = 2 * VALUE_MS + CONFIGS['log.cleaner.delete.retention.ms']
+const BACKUP_MS = 2 * CONFIGS['backup.retention.ms'] + 12 * CONFIGS['backup.interval.ms']
+const JOURNAL_MS = 300_000
+
+function filesUnder(disk, dir: string): string[] {
+  return disk
+    .list(dir)
+    .flatMap(({ name, kind }) =>
+      kind === 'directory' ? filesUnder(disk, `${dir}/${name}`) : `${dir}/${name}`,
+    )
+}
+
+/** The kinds of places that have the text. */
+function placesOf({ simulation, store }, text: string): string[] {
+  const files = simulation.nodes.flatMap(({ disk }) =>
+    filesUnder(disk, DATA).filter((path) => readSmallFile(disk, path).includes(text)),
+  )
+  const places = files.map((path) => (path.includes('journal') ? 'journal' : 'replica'))
+  if ([...store.objects.values()].some((body) => body.includes(text))) places.push('bucket')
+  return [...new Set(places)].sort()
+}
+
+async function start() {
+  const settings = Object.fromEntries(Object.entries(CONFIGS).map(([name, ms]) => [name, String(ms)]))
+  const stage = await startStage({ settings })
+  async function follow(line: string): Promise<string> {
+    const [, input = '', words] = /^(?:echo '(.*)' \| )?sluice (.*)/.exec(line)
+    const { output, errors, exitCode } = await stage.sluice(
+      words.replace('=1d', `=${LAG_MS}`),
+      1,
+      `${input}\n`,
+    )
+    expect(exitCode, errors).toBe(0)
+    return output
+  }
+
+  await follow(CREATE)
+  await stage.run(stage.admin.createTopics([{ name: 'orders', partitions: 3 }]))
+  const producer = stage.client.producer({ compression: 'none' })
+  const send = (topic: string, record) => stage.run(producer.send(topic, record))
+  // Enough small writes to start the journals, in a topic that is needed for longer and could share a pack.
+  for (let count = 0; count < 60; count++)
+    await send('orders', { partition: count % 3, value: 'x'.repeat(500) })
+  // The first write of a new log bypasses the journal.
+  await send('people', { key: 'bob', value: 'stays' })
+  await stage.simulation.pass(6_000)
+  await send('people', { key: KEY, value: VALUE })
+  for (const partition of [0, 1, 2]) await send('orders', { partition, value: 'x'.repeat(5_000) })
+  await json(stage, 'backup create')
+  return Object.assign(stage, { follow })
+}
+
+it('leaves neither the value nor the key of a quiet topic anywhere after their deadlines', async () => {
+  using stage = await start()
+  const { simulation, clock, follow } = stage
+  expect(placesOf(stage, VALUE)).toEqual(['bucket', 'journal', 'replica'])
+
+  await follow(DELETE)
+  const deletedMs = clock.monotonicMs()
+  const passUntil = (ms: number) => simulation.pass(deletedMs + ms - clock.monotonicMs())
+  const values = async () =>
+    (await stage.read('people')).flatMap(({ records }) => records.map(({ value }) => value))
+  expect(await follow(EXPLAIN)).toMatch(/Offsets 0 to 2 are not compacted yet.* compacted within \d+ s/s)
+
+  await passUntil(SERVED_MS)
+  expect(await values()).toEqual(['stays', null])
+  const explained = await follow(EXPLAIN)
+  expect(explained).toMatch(/Tombstones still have the keys/)
+  expect(explained).not.toMatch(/compact,delete|not compacted yet/)
+  await passUntil(VALUE_MS)
+  expect(placesOf(stage, VALUE)).not.toContain('replica')
+
+  await passUntil(KEY_MS)
+  expect(placesOf(stage, KEY)).not.toContain('replica')
+  expect(await follow(EXPLAIN)).not.toMatch(/compaction-|Tombstones still/)
+  await passUntil(VALUE_MS + BACKUP_MS)
+  expect(placesOf(stage, VALUE)).not.toContain('bucket')
+  await passUntil(Math.max(KEY_MS + BACKUP_MS, JOURNAL_MS))
+  expect({ value: placesOf(stage, VALUE), key: placesOf(stage, KEY) }).toEqual({ value: [], key: [] })
+
+  // The zeroed journals still work, and the backup still has the rest.
+  await stage.run(stage.client.producer().send('people', { key: 'eve', value: 'later' }))
+  for (const node of simulation.nodes) node.losePower()
+  await simulation.start()
+  await stage.until(async () => expect(await values()).toEqual(['stays', 'later']))
+  await stage.until(() => json(stage, 'backup verify'))
+  await json(stage, 'topic restore people --as copy')
+  expect((await stage.read('copy'))[0].records[0]).toMatchObject({ key: 'bob', value: 'stays' })
+})
+
+it('purges a tombstone that was compacted before a restart, although its timestamp is in the future', async () => {
+  using stage = await startStage({ nodes: 1, settings: { 'backup.enable': 'false' } })
+  const configs = {
+    'cleanup.policy': 'compact',
+    'max.compaction.lag.ms': LAG_MS,
+    'delete.retention.ms': 60_000,
+  }
+  await stage.run(stage.admin.createTopics([{ name: 'people', partitions: 1, configs }]))
+  const timestampMs = stage.clock.wallMs() + 3_000_000
+  await stage.run(
+    stage.client.producer().send(
+      'people',
+      [VALUE, null].map((value) => ({ key: KEY, value, timestampMs })),
+    ),
+  )
+  const records = async () => (await stage.read('people'))[0].records
+
+  await stage.simulation.pass(LAG_MS + 16_000)
+  expect(await records()).toEqual([{ offset: 1, key: KEY, value: null }])
+  await stage.run(stage.simulation.node(1).stop())
+  await stage.simulation.start()
+  await stage.simulation.pass(60_000 + LAG_MS + 16_000)
+  expect(await records()).toEqual([])
+})
+
+it('deletes the tiered copy of a record after its retention', async () => {
+  const configs = { 'retention.ms': '20000', 'segment.ms': '5000' }
+  using archive = await startEmpty({ configs, settings: { 'log.retention.check.interval.ms': '1000' } })
+  await archive.run(
+    archive.client.producer({ compression: 'none' }).send('t', { value: VALUE.padEnd(RECORD_BYTES) }),
+  )
+  await archive.simulation.pass(6_000)
+  await archive.write(1, 2)
+  await archive.until(() => placesOf(archive, VALUE).includes('bucket'))
+
+  await archive.simulation.pass(20_000 + 62_000)
+  expect(placesOf(archive, VALUE)).toEqual([])
+})
