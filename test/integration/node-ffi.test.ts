@@ -13,6 +13,7 @@ const PROGRAM = `
 import { openSync, writeSync } from 'node:fs'
 import { bindByNode, loadSystemCalls } from '${SYSTEM_CALLS}'
 
+process.on('warning', ({ message }) => console.log(message))
 const calls = loadSystemCalls([bindByNode])
 const position = 2 ** 32 + 5
 const file = openSync('source', 'w+')
@@ -27,7 +28,7 @@ console.log(JSON.stringify({
 `
 
 it.skipIf(!hasPrerequisite('Linux', process.platform === 'linux'))(
-  `finds cached pages and sends a region on Node.js ${NODE_WITH_FFI}`,
+  `finds cached pages and sends a region, without a warning, on Node.js ${NODE_WITH_FFI}`,
   async () => {
     const directory = temporaryDirectory('sluice-ffi-')
     onTestFinished(() => directory.remove())

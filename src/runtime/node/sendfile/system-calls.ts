@@ -3,7 +3,7 @@
  *
  * Both load on first use. Pointers that the kernel returns travel as 64-bit integers.
  */
-import { createRequire, isBuiltin } from 'node:module'
+import { createRequire } from 'node:module'
 
 type NativeType = 'i32' | 'i64' | 'pointer'
 type NativeArgument = number | bigint | Buffer
@@ -34,8 +34,19 @@ const PROT_READ = 1
 const MAP_SHARED = 1
 const MAP_FAILED = -1n
 
+/** Loading it prints an ExperimentalWarning, on which an operator cannot act. A failure only costs speed. */
+function requireFfi(): NodeFfi {
+  const { emitWarning } = process
+  process.emitWarning = () => {}
+  try {
+    return createRequire(import.meta.url)('node:ffi')
+  } finally {
+    process.emitWarning = emitWarning
+  }
+}
+
 export function bindByNode(): Binder {
-  const ffi: NodeFfi = createRequire(import.meta.url)('node:ffi')
+  const ffi = requireFfi()
   return (name, result, parameters) =>
     ffi.dlopen(C_LIBRARY, { [name]: { arguments: parameters, return: result } }).functions[
       name
@@ -108,7 +119,6 @@ export function systemCalls(): SystemCalls | null {
   return loaded
 }
 
-/** `node:ffi` prints a warning when it is used, so this does not try it. */
 export function lacksSendfile(): boolean {
-  return process.platform === 'linux' && !isBuiltin('node:ffi') && systemCalls() === null
+  return process.platform === 'linux' && systemCalls() === null
 }
