@@ -90,6 +90,16 @@ it('sends keys, warns of rounded numbers, and resumes where it says', async () =
   )
 })
 
+it.each([
+  ['ID,card\n1,a\n', '1\n'],
+  ['ID,id\n1,2\n', '2\n'],
+  ['ID,Id\n1,2\n', ''],
+])('finds the key column id in %j, unless that is ambiguous', async (text, keys) => {
+  await using world = await startSimulation({ topics: ['orders'] })
+  await sluiceIn(world, 'produce orders --input csv --key-column id', streamOf(text))
+  expect((await sluiceIn(world, 'consume orders -f %k\\n')).output).toBe(keys)
+})
+
 describe('typed cells', () => {
   const convert = (cell: string, kind: string, style = {}) =>
     cellJson(cell, { kind, isNullable: false }, style)

@@ -27,10 +27,15 @@ const TEXT: CellType = { kind: 'string', isNullable: false }
 
 const simplified = (name: string): string => name.toLowerCase().replace(/[\s_-]/g, '')
 
-/** "Order ID" finds the field order_id. The codec refuses a column that finds none. */
+/** "Order ID" finds order_id. Returns `name` itself unless exactly one is similar. */
+function closestName(name: string, candidates: Iterable<string>): string {
+  const similar = [...candidates].filter((candidate) => simplified(candidate) === simplified(name))
+  return similar.length === 1 ? (similar[0] as string) : name
+}
+
+/** The codec refuses a column that finds no field. */
 function columnOf(name: string, index: number, fields: RowType['fields'] | undefined): Column {
-  const similar = [...(fields?.keys() ?? [])].filter((field) => simplified(field) === simplified(name))
-  const field = similar.length === 1 ? (similar[0] as string) : name
+  const field = closestName(name, fields?.keys() ?? [])
   return { index, name, field, type: fields?.get(field) ?? TEXT }
 }
 
@@ -65,9 +70,10 @@ export class CsvTable {
   #keyColumn(): Column | undefined {
     const { keyColumn, keyType } = this.#options
     if (keyColumn === undefined) return undefined
-    const index = this.#names.indexOf(keyColumn)
+    const name = closestName(keyColumn, this.#names)
+    const index = this.#names.indexOf(name)
     if (index < 0) throw new Error(`--key-column: the header has no column ${JSON.stringify(keyColumn)}`)
-    const column = columnOf(keyColumn, index, keyType?.fields)
+    const column = columnOf(name, index, keyType?.fields)
     return keyType?.fields === null ? { ...column, type: keyType } : column
   }
 
