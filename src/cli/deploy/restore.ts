@@ -145,7 +145,12 @@ function describePlan(task: Task, planned: Plan, flags: RestoreFlags): string[] 
   const { disks, verdict, point, oldData } = planned
   const isChosen = (flags.point ?? flags.at) !== undefined
   const restored = `This restores the point ${describePoint(point)}.`
-  const found = [...disks.map(describeDisk), ...describeUnsaved(planned)]
+  const elsewhere = task.deployment.isCompose ? ' that run outside this Compose project' : ''
+  const found = [
+    ...disks.map(describeDisk),
+    ...describeUnsaved(planned),
+    `First stop the applications${elsewhere}: a consumer that keeps running can skip records, and what a producer writes during the restore is lost.`,
+  ]
   if (oldData === 'none') return [...found, restored, 'Whatever was written after that time is lost.']
   if (oldData === 'saved')
     return [
@@ -153,7 +158,6 @@ function describePlan(task: Task, planned: Plan, flags: RestoreFlags): string[] 
       isChosen
         ? `${restored} It first writes a last point, with which you can undo that.`
         : 'This writes a last restore point, deletes the data on all nodes, and restores that point.',
-      'Stop the applications that run elsewhere first: what they write after the last point is lost.',
       'If you only need the cluster back as it is, this restores nothing and loses nothing:',
       `  ${task.command('start')}`,
     ]

@@ -150,6 +150,14 @@ it('starts an empty cluster only once it knows that the backup is empty', async 
   expect(changes).toEqual(['up'])
 })
 
+it.each(['empty empty empty', 'empty data empty', 'data data data'])(
+  'says to stop the applications before it restores the disks %s',
+  async (disks) => {
+    const { deploy } = await stoppedDeployment(disks)
+    expect((await deploy('restore --dry-run')).errors).toContain('First stop the applications')
+  },
+)
+
 it('names the restore if the backup is newer than the surviving disk', async () => {
   const { deploy } = await stoppedDeployment('empty data empty', '2999-01-01T00:00:00.000Z')
   for (const words of ['start', 'recover --dry-run'])
