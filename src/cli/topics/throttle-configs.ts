@@ -15,7 +15,7 @@ import {
   type PartitionMove,
   pendingMoves,
 } from '../../client/internal.ts'
-import { readThrottle, writeThrottle } from '../../protocol/extensions/throttle-tag.ts'
+import { readThrottle, writeThrottle } from '../../protocol/extensions/admin-tags.ts'
 import { alterPartitionReassignments } from '../../protocol/messages/alter-partition-reassignments.ts'
 import { type CommandWords, commandList, commandWords } from '../command-line.ts'
 import type { ConnectionFlags } from '../profile.ts'

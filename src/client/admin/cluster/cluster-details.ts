@@ -1,5 +1,5 @@
 /** The cluster, its quorum, features and reassignments as the plain values that `Admin` returns. */
-import { readHostId } from '../../../protocol/extensions/host-tag.ts'
+import { readHostId } from '../../../protocol/extensions/admin-tags.ts'
 import type { Cluster } from '../../cluster.ts'
 import type { TopicPartition } from '../../types.ts'
 import { byTopicAndPartition, numberOrNull } from '../batch.ts'

@@ -7,9 +7,8 @@
 
 import { type Hosts, hostsOfBrokers } from '../../../common/hosts.ts'
 import { errorCode } from '../../../protocol/errors.ts'
-import { readHostId } from '../../../protocol/extensions/host-tag.ts'
+import { readHostId, readThrottle, writeThrottle } from '../../../protocol/extensions/admin-tags.ts'
 import { computedAssignmentTag } from '../../../protocol/extensions/index.ts'
-import { readThrottle, writeThrottle } from '../../../protocol/extensions/throttle-tag.ts'
 import { addRaftVoter } from '../../../protocol/messages/add-raft-voter.ts'
 import { alterPartitionReassignments } from '../../../protocol/messages/alter-partition-reassignments.ts'
 import { type DescribeClusterResponse, describeCluster } from '../../../protocol/messages/describe-cluster.ts'

@@ -1,7 +1,7 @@
 /** DescribeCluster (KIP-700): lists the brokers and the node that accepts admin requests. */
 
 import { errorCode } from '../../../protocol/errors.ts'
-import { writeHostId } from '../../../protocol/extensions/host-tag.ts'
+import { writeHostId } from '../../../protocol/extensions/admin-tags.ts'
 import type {
   DescribeClusterRequest,
   DescribeClusterResponseInput,
