@@ -19,6 +19,19 @@ const ADDRESS_NAME = /url|uri|host|port|endpoint|server|region|class$/i
 
 export type RestoreScope = 'any-address' | 'same-address'
 
+/** Fills only the places that `hide` covers again, and only if the edit has kept their number. */
+function restoreInUrl(edited: string, stored: string): string {
+  const secrets = stored.match(IN_URL) ?? []
+  if (edited.match(IN_URL)?.length !== secrets.length) return edited
+  let index = 0
+  const restored = edited.replace(IN_URL, (given) => {
+    const secret = secrets[index++] as string
+    return given === HIDDEN ? secret : given
+  })
+  // A password with a slash is covered in a query, but would show if the edit moved it before the host.
+  return restored.replace(IN_URL, HIDDEN) === edited.replace(IN_URL, HIDDEN) ? restored : edited
+}
+
 export class ConnectorSecrets {
   readonly #declared: ReadonlySet<string>
 
@@ -45,12 +58,13 @@ export class ConnectorSecrets {
   restore(submitted: Properties, stored: Properties, scope: RestoreScope = 'any-address'): Properties {
     if (scope === 'same-address' && this.changesAddress(submitted, stored)) return submitted
     const hidden = this.hideAll(stored)
-    return Object.fromEntries(
-      Object.entries(submitted).map(([name, text]) => [
-        name,
-        hidden[name] === text ? (stored[name] ?? text) : text,
-      ]),
-    )
+    const restored = (name: string, text: string): string => {
+      const before = stored[name]
+      if (before === undefined) return text
+      if (hidden[name] === text) return before
+      return scope === 'any-address' && !this.#isSecret(name) ? restoreInUrl(text, before) : text
+    }
+    return Object.fromEntries(Object.entries(submitted).map(([name, text]) => [name, restored(name, text)]))
   }
 
   changesAddress(submitted: Properties, stored: Properties): boolean {

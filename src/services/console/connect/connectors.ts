@@ -23,7 +23,7 @@ import type {
   RecordTrial,
   UnitState,
 } from '../api/connect.ts'
-import { SELECTS_PLUGIN } from '../api/constants.ts'
+import { NOT_VALIDATED, SELECTS_PLUGIN } from '../api/constants.ts'
 import { UnreachableServiceError } from '../errors.ts'
 import type { CallConnect } from './connect-client.ts'
 
@@ -322,11 +322,17 @@ export class Connectors {
       ? await this.#call<ConnectorConfig>('GET', connectorPath(name, '/config'))
       : {}
     const secrets = isHidden ? await this.#secretsOf(stored) : new Secrets([])
+    const lostIn = (config: ConnectorConfig): string | undefined =>
+      Object.keys(config).find((own) => config[own]?.includes(HIDDEN) && config[own] !== stored[own])
+    const lost = lostIn(secrets.restore(submitted, stored))
+    if (lost !== undefined) throw new HttpError(400, `${lost}: replace ${HIDDEN} with the password.`)
+
     const config: ConnectorConfig = { ...secrets.restore(submitted, stored, scope), name }
-    const lost = Object.entries(config).find(
-      ([own, value]) => value.includes(HIDDEN) && value !== stored[own],
-    )
-    if (lost !== undefined) throw new HttpError(400, `${lost[0]}: replace ${HIDDEN} with the password.`)
+    if (lostIn(config) !== undefined)
+      throw new HttpError(
+        NOT_VALIDATED,
+        'The address has changed, so this config is validated with the stored password only when you save it.',
+      )
     return { config, hide: (text: string) => scrub(text, secrets.valuesIn(stored)) }
   }
 

@@ -3,9 +3,9 @@
 import { useMutation } from '@tanstack/react-query'
 import { useState } from 'react'
 import type { ConfigProblem, ConnectorConfig, ConnectorView } from '../../../api/connect.ts'
-import { versionOf } from '../../../api/constants.ts'
+import { NOT_VALIDATED, versionOf } from '../../../api/constants.ts'
 import type { InputOf } from '../../../api/endpoints.ts'
-import { command, useApi } from '../../lib/api.ts'
+import { ApiError, command, useApi } from '../../lib/api.ts'
 import { countOf, visible } from '../../lib/format.ts'
 import { navigate, pathOf } from '../../lib/location.ts'
 import { Button, Checkbox, type Option, SelectField, TextField } from '../../ui/controls.tsx'
@@ -21,11 +21,19 @@ interface Check {
   readonly problems: readonly ConfigProblem[]
   /** Of the trial on a record. Absent if the config itself is invalid. */
   readonly summary?: string
+  /** Why nothing was checked. The worker still validates what is saved. */
+  readonly skipped?: string
 }
 
 async function checkConfig(input: InputOf<'connector/validate'>): Promise<Check> {
-  const problems = await command('connector/validate', input)
-  return problems.length > 0 ? { problems } : await command('connector/try', input)
+  try {
+    const problems = await command('connector/validate', input)
+    return problems.length > 0 ? { problems } : await command('connector/try', input)
+  } catch (error) {
+    if (error instanceof ApiError && error.errorCode === NOT_VALIDATED)
+      return { problems: [], skipped: error.message }
+    throw error
+  }
 }
 
 /** The user may store such a config, because the record could be an exception. */
@@ -33,7 +41,8 @@ function failsOnlyOnRecord(check: Check | undefined): boolean {
   return check?.summary !== undefined && check.problems.length > 0
 }
 
-function Verdict({ problems, summary }: Check) {
+function Verdict({ problems, summary, skipped }: Check) {
+  if (skipped) return <Notice tone="info">{skipped}</Notice>
   const isValid = problems.length === 0
   return (
     <Notice
@@ -82,6 +91,16 @@ function configOrNull(text: string): ConnectorConfig | null {
   }
 }
 
+const SHARED_BY_PLUGINS = /^(name|topics|topics\.regex|tasks\.max|(key|value)\.converter)$/
+
+/** What was typed for one plugin, such as a database's password, must not reach another one's server. */
+function withPlugin(config: ConnectorConfig, plugin: string): ConnectorConfig {
+  const kept = Object.entries(config).filter(
+    ([name]) => !config['connector.class'] || SHARED_BY_PLUGINS.test(name),
+  )
+  return { ...Object.fromEntries(kept), 'connector.class': plugin }
+}
+
 interface ConfigFieldsProps {
   readonly text: string
   readonly isNew: boolean
@@ -98,7 +117,7 @@ function ConfigFields({ text, isNew, problems, onChange }: ConfigFieldsProps) {
   return (
     <>
       {isNew && config !== null && (
-        <PluginField plugin={plugin} onChange={(name) => change({ ...config, 'connector.class': name })} />
+        <PluginField plugin={plugin} onChange={(name) => change(withPlugin(config, name))} />
       )}
       <Checkbox
         label="Edit as JSON"
