@@ -322,17 +322,26 @@ export class Connectors {
       ? await this.#call<ConnectorConfig>('GET', connectorPath(name, '/config'))
       : {}
     const secrets = isHidden ? await this.#secretsOf(stored) : new Secrets([])
-    const lostIn = (config: ConnectorConfig): string | undefined =>
-      Object.keys(config).find((own) => config[own]?.includes(HIDDEN) && config[own] !== stored[own])
-    const lost = lostIn(secrets.restore(submitted, stored))
+    const shown = secrets.hideAll(stored)
+    const edited = Object.keys(submitted).filter(
+      (own) => submitted[own]?.includes(HIDDEN) && submitted[own] !== shown[own],
+    )
+    // Sluice's worker hides the passwords itself, and puts them back by the same rule.
+    const standIns = Object.entries(shown).map(([own, value]) => [own, value.replaceAll(HIDDEN, 'password')])
+    const restorable = secrets.restore(submitted, Object.fromEntries(standIns))
+    const lost = edited.find((own) => restorable[own]?.includes(HIDDEN))
     if (lost !== undefined) throw new HttpError(400, `${lost}: replace ${HIDDEN} with the password.`)
 
-    const config: ConnectorConfig = { ...secrets.restore(submitted, stored, scope), name }
-    if (lostIn(config) !== undefined)
+    if (
+      isHidden &&
+      scope === 'same-address' &&
+      (edited.length > 0 || secrets.changesAddress(submitted, stored))
+    )
       throw new HttpError(
         NOT_VALIDATED,
         'The address has changed, so this config is validated with the stored password only when you save it.',
       )
+    const config: ConnectorConfig = { ...secrets.restore(submitted, stored, scope), name }
     return { config, hide: (text: string) => scrub(text, secrets.valuesIn(stored)) }
   }
 
