@@ -9,9 +9,12 @@ const AGE_MS_MAX = 5_000
 export class Cached<Value> {
   readonly #clock: Clock
   readonly #load: () => Promise<Value>
+  readonly #ageMsMax: number
   #current: { readonly value: Promise<Value>; staleMs: number } | null = null
 
-  constructor(clock: Clock, load: () => Promise<Value>) {
+  /** With an `ageMsMax` of 0, only a load in flight is shared. */
+  constructor(clock: Clock, load: () => Promise<Value>, ageMsMax = AGE_MS_MAX) {
+    this.#ageMsMax = ageMsMax
     this.#clock = clock
     this.#load = load
   }
@@ -25,7 +28,7 @@ export class Cached<Value> {
       () => {
         const endMs = this.#clock.monotonicMs()
         current.staleMs =
-          endMs + Math.min(AGE_MS_MAX, Math.max(AGE_MS_MIN, (endMs - startMs) * AGE_PER_LOAD_TIME))
+          endMs + Math.min(this.#ageMsMax, Math.max(AGE_MS_MIN, (endMs - startMs) * AGE_PER_LOAD_TIME))
       },
       () => (current.staleMs = 0),
     )

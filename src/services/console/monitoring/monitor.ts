@@ -37,7 +37,7 @@ export class Monitor {
   readonly #stop = new AbortController()
 
   constructor(cluster: Cluster, clock: Clock, log: Log) {
-    this.health = new Cached(clock, () => attempt(fetchHealthVerdict(cluster).catch(nullIfUnsupported)))
+    this.health = new Cached(clock, () => attempt(fetchHealthVerdict(cluster).catch(nullIfUnsupported)), 0)
     this.topics = new Cached(clock, () => loadTopics(cluster, null))
     this.groups = new Cached(clock, () => loadGroups(cluster))
     this.#clock = clock
@@ -50,7 +50,6 @@ export class Monitor {
 
   /** Call after a change, so that the next page shows it. */
   invalidate(): void {
-    this.health.invalidate()
     this.topics.invalidate()
     this.groups.invalidate()
   }

@@ -31,5 +31,9 @@ it("counts a snapshot's rows and tables until its last row, and then follows the
     event('a', 'u', 'false'),
     ...others,
   ])
-  expect(figures).toEqual({ snapshot: { rows: 4, tables: 2, topic: 'b', complete: true }, delay_ms: 250 })
+  expect(figures).toEqual({
+    snapshot: { rows: 4, tables: 2, topic: 'b', complete: true },
+    delay_ms: 250,
+    last_change_ms: 1_250,
+  })
 })

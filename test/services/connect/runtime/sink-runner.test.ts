@@ -32,6 +32,7 @@ async function startSink({ task = {}, properties = {}, ...options } = {}) {
   const consumer = {
     assignment: [at(0), at(1)],
     isSessionLive: true,
+    missingTopics: [],
     poll: ({ timeoutMs, signal }) => feed.take(clock, signal, timeoutMs),
     ...Object.fromEntries(['commit', 'seek', 'pause', 'resume'].map((name) => [name, note(name)])),
     close: note('close consumer'),
