@@ -1,8 +1,9 @@
 /** Measures how late the records of a delayed topic reach a waiting consumer, and what a million waiting records cost: `npm run bench -- delay`. */
-import { readFileSync } from 'node:fs'
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../../src/client/index.ts'
 import { startBroker } from '../../test/cluster/support/broker-process.ts'
+import { residentBytesOf } from '../../test/support/process-usage.ts'
 import { percentile } from '../support/percentile.ts'
 
 const DELAY_MS = 2_000
@@ -43,8 +44,7 @@ async function reportLateness(topic: string, delayMs: number): Promise<void> {
 
 async function reportFilling(topic: string, delayMs: number): Promise<void> {
   await createTopic(topic, delayMs)
-  const residentMiB = () =>
-    Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${broker.pid}/status`, 'utf8'))?.[1]) / 1024
+  const residentMiB = () => residentBytesOf(broker.process.pid) / 2 ** 20
   const records = Array.from({ length: RECORDS_PER_SEND }, () => ({ value: 'job' }))
   const beforeMiB = residentMiB()
   const startMs = performance.now()
