@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../../src/client/index.ts'
 import { startBroker } from '../../test/cluster/support/broker-process.ts'
-import { residentBytesOf } from '../../test/support/process-usage.ts'
+import { memoryMiB } from '../../test/support/process-usage.ts'
 import { percentile } from '../support/percentile.ts'
 
 const DELAY_MS = 2_000
@@ -44,7 +44,7 @@ async function reportLateness(topic: string, delayMs: number): Promise<void> {
 
 async function reportFilling(topic: string, delayMs: number): Promise<void> {
   await createTopic(topic, delayMs)
-  const residentMiB = () => residentBytesOf(broker.process.pid) / 2 ** 20
+  const residentMiB = () => memoryMiB(broker.process.pid)
   const records = Array.from({ length: RECORDS_PER_SEND }, () => ({ value: 'job' }))
   const beforeMiB = residentMiB()
   const startMs = performance.now()
