@@ -56,6 +56,7 @@ it('shows a lost quorum, also if the broker that it asks is frozen', OPTIONS, as
     .poll(notices, { timeout: 60_000 })
     .toContainEqual(expect.stringMatching(/^Unhealthy\s*No controller quorum/))
   await visit.see('The cluster is unavailable')
+  await expect.poll(brokersUp, { timeout: 60_000 }).toEqual(['1 of 3'])
 })
 
 it('has no verdict and no count while no broker responds', OPTIONS, async () => {

@@ -17,7 +17,7 @@ export interface Column<Row> {
   readonly width?: number
   /** `actions` holds buttons, and has no visible title. */
   readonly kind?: 'number' | 'code' | 'actions'
-  /** The share that a column without a width claims before optional columns are shown. */
+  /** The room that it claims when the table decides which optional columns fit. The default is its width. */
   readonly widthMin?: number
   /** A table that is too narrow leaves these out: by ascending `priority`, and then from the right. */
   readonly isOptional?: boolean
@@ -139,7 +139,7 @@ function useWindow(heights: readonly number[], isVirtual: boolean) {
 
 function fitting<Row>(columns: readonly Column<Row>[], available: number): readonly Column<Row>[] {
   const needed = columns.reduce(
-    (total, { width, widthMin }) => total + (width ?? widthMin ?? SHARED_WIDTH_MIN),
+    (total, { width, widthMin }) => total + (widthMin ?? width ?? SHARED_WIDTH_MIN),
     0,
   )
   const lowest = Math.min(

@@ -157,6 +157,14 @@ export function recordColumns(
       cell: ({ key }) => <Preview payload={key} />,
     },
     ...(fields.length === 0 ? [value] : fields.map(fieldColumn)),
-    { title: 'Size', kind: 'number', width: 90, isOptional: true, cell: ({ sizeBytes }) => bytes(sizeBytes) },
+    // It claims more than it takes, so that it appears only beside a wide value.
+    {
+      title: 'Size',
+      kind: 'number',
+      width: 90,
+      widthMin: 170,
+      isOptional: true,
+      cell: ({ sizeBytes }) => bytes(sizeBytes),
+    },
   ]
 }
