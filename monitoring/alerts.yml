@@ -91,6 +91,28 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.consumergroup }} has members and lag on {{ $labels.topic }}, but commits nothing."
+      - alert: SluiceConsumerFailing
+        expr: max by (job, consumergroup, topic) (sluice_group_failing_partitions) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.consumergroup }} keeps failing at a record of {{ $labels.topic }}. `sluice explain group` names it."
+      - alert: SluiceConsumerDown
+        # Only a group without members is idle. After a day, it counts as abandoned.
+        expr: |
+          max by (job, consumergroup, topic) (sluice_group_lag_seconds{consumergroup!~"sluice-resend-.*"}) > 0
+          and on (job, consumergroup) sluice_group_idle_seconds < 86400
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.consumergroup }} has unread records in {{ $labels.topic }}, and no members."
+      - alert: SluiceUnreadRecordsExpiring
+        # The ratio leaves out a group without members once it has missed records.
+        expr: max by (job, consumergroup, topic) (sluice_group_retention_used_ratio) >= 0.75
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Retention will soon delete records of {{ $labels.topic }} that {{ $labels.consumergroup }} has not read."
       - alert: SluiceEventLoopSaturated
         expr: kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent < 0.1
         for: 10m

@@ -1,6 +1,18 @@
-/** Names a group's dead letter topic. The broker and the tools must agree on it, and existing topics depend on it. */
+/** A group's dead letter topic. The broker and the tools must agree on it, and existing topics depend on its name. */
 
-const PREFIX = 'dlq.'
+export const DEAD_LETTER_TOPIC_PREFIX = 'dlq.'
+/** A broker writes the letters of share groups only to a topic that has this config (KIP-1191). */
+export const DEAD_LETTER_OPT_IN = 'errors.deadletterqueue.group.enable'
+
+/** A letter may be the last copy of its record, so nothing removes it. It is larger than its record, which may have been compressed. */
+export const DEAD_LETTER_TOPIC_CONFIGS: Readonly<Record<string, string>> = {
+  [DEAD_LETTER_OPT_IN]: 'true',
+  'cleanup.policy': 'delete',
+  'retention.ms': '-1',
+  'retention.bytes': '-1',
+  'max.message.bytes': String(64 * 1024 * 1024),
+}
+
 const TOPIC_NAME_LENGTH_MAX = 249
 const HASH_DIGITS = 16
 const HASH_SUFFIX = new RegExp(`--[0-9a-f]{${HASH_DIGITS}}$`)
@@ -17,7 +29,7 @@ function hashOf(text: string): string {
  * the id keeps it apart from other groups' topics. An id that already ends like such a name gets a hash too.
  */
 export function deadLetterTopicOf(groupId: string): string {
-  const name = PREFIX + groupId
+  const name = DEAD_LETTER_TOPIC_PREFIX + groupId
   const legal = name.replace(/[^\w.-]/gu, '-')
   if (legal === name && name.length <= TOPIC_NAME_LENGTH_MAX && !HASH_SUFFIX.test(name)) return name
 

@@ -423,11 +423,13 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
   }
 
   #count(parts: readonly FetchedPartition[]): void {
-    const { broker, connection } = this.#call
+    const { broker, connection, clientId } = this.#call
     // The gateway counts what it delivers.
     if (connection.closed || this.#isForwarded) return
-    for (const { partition, target, sizeBytes, errorCode: code } of parts) {
+    for (const part of parts) {
+      const { partition, target, sizeBytes, errorCode: code } = part
       const topic = partition?.topic ?? target.topic
+      if (sizeBytes > 0) broker.refetches.onDelivered(connection, clientId ?? '', topic, part)
       broker.traffic.onFetched(topic, target.topicId, sizeBytes, code !== 0)
       broker.usage.onFetched(topic, connection.principal, sizeBytes)
     }

@@ -32,6 +32,7 @@ import { explainHandler } from './explain.ts'
 import { fetchHandler } from './fetch.ts'
 import { findCoordinatorHandler } from './find-coordinator.ts'
 import { groupHandlers } from './groups/index.ts'
+import { lagHandlers } from './groups/lag.ts'
 import { heartbeatHandler } from './heartbeat.ts'
 import { incrementalAlterConfigsHandler } from './incremental-alter-configs.ts'
 import { initProducerIdHandler } from './init-producer-id.ts'
@@ -132,6 +133,7 @@ export const handlers: readonly Handler[] = [
   drainProducersHandler,
   absentMembersHandler,
   startTicketHandler,
+  ...lagHandlers,
   forwardRequestHandler,
   ...saslHandlers,
   ...verificationHandlers,

@@ -25,10 +25,11 @@ export const syncGroupHandler = serve(syncGroup, access, (request, call, permiss
 
   const onReply = (reply: GroupReply): void => {
     const body = replyBody(reply, 'sync-group')
-    const usesStarts = mayBeKafkajs || usesStartsTag.read(request) > 0
+    const startsAtEnd = usesStartsTag.read(request) > 0
+    const member = { groupId, memberId, startsAtEnd, usesStarts: mayBeKafkajs || startsAtEnd }
     if (body.errorCode !== 0) call.reply(body)
     else
-      afterStoringStarts({ groupId, memberId, usesStarts }, call, permissions, (isStored) =>
+      afterStoringStarts(member, call, permissions, (isStored) =>
         call.reply(isStored ? body : syncGroupError(errorCode.REBALANCE_IN_PROGRESS)),
       )
   }

@@ -7,6 +7,7 @@ import { absentMembers } from '../../protocol/extensions/absent-members.ts'
 import { drainProducers } from '../../protocol/extensions/drain-producers.ts'
 import { forwardRequest } from '../../protocol/extensions/forward-request.ts'
 import { readForwardedClient, type Tagged } from '../../protocol/extensions/forwarding-tags.ts'
+import { readBacklog } from '../../protocol/extensions/group-lag.ts'
 import { readReplica } from '../../protocol/extensions/read-replica.ts'
 import { replicaPush } from '../../protocol/extensions/replica-push.ts'
 import { startTicket } from '../../protocol/extensions/start-ticket.ts'
@@ -52,6 +53,7 @@ function claimsToBeBroker({ api, apiVersion, request }: RequestContext): boolean
       return (request as { readonly replicaId: number }).replicaId >= 0
     case drainProducers.key:
     case forwardRequest.key:
+    case readBacklog.key:
     case readReplica.key:
     case absentMembers.key:
     case startTicket.key:

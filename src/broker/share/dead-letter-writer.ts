@@ -97,9 +97,10 @@ async function withContents(
     if (decodedBytes > shareLimits.deadLetterReadBytes) endOffset = Math.min(endOffset, first)
     if (first >= endOffset || !letters.some(({ offset }) => offset >= first && offset <= last)) continue
     const records = readBatchRecords(batches, at, limits.bufferedPayloadBytesMax)
-    for (const { offset, key, value, headers } of records.ok ? records.value : []) {
+    for (const { offset, timestamp, key, value, headers } of records.ok ? records.value : []) {
       const letter = byOffset.get(Number(offset))
-      if (letter !== undefined) byOffset.set(letter.offset, { ...letter, key, value, headers })
+      if (letter !== undefined)
+        byOffset.set(letter.offset, { ...letter, key, value, headers, timestampMs: Number(timestamp) })
       decodedBytes += (key?.length ?? 0) + (value?.length ?? 0)
       for (const header of headers) decodedBytes += header.value?.length ?? 0
     }

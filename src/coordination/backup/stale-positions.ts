@@ -56,7 +56,11 @@ export function* groupRewinds(
           commitTimestamp: BigInt(committed.commitTimestampMs),
           expireTimestamp: -1n,
           topicId: committed.topicId,
-          _unknownTaggedFields: offsetTags({ ...committed, startOffset: rewound(committed.startOffset) }),
+          _unknownTaggedFields: offsetTags({
+            ...committed,
+            skip: null,
+            startOffset: rewound(committed.startOffset),
+          }),
         }
         yield { type: 'OffsetCommit', key: { group, topic, partition }, value }
       }

@@ -85,6 +85,9 @@ function explainRemoval(command: GroupCommand, member: AnyMember): Explanation {
       const timeout = timeoutMs === undefined ? '' : ` of ${durationText(timeoutMs)}`
       return ['session-timeout', `was removed: it sent no heartbeat within its session timeout${timeout}`]
     }
+    case 'skip-records':
+    case 'resume-skips':
+      return ['records-skipped', 'was removed, so that it reads the offset after the skipped records']
     case 'sync-phase-ended':
       return late('send SyncGroup')
     case 'join-group':
@@ -116,7 +119,7 @@ function serverSideGroup(state: GroupsState, groupId: string) {
   )
 }
 
-function membersOf(state: GroupsState, groupId: string): Members {
+export function membersOf(state: GroupsState, groupId: string): Members {
   return (state.groups.get(groupId) ?? serverSideGroup(state, groupId))?.members ?? OrderedMap.empty()
 }
 
@@ -202,6 +205,8 @@ export function groupChanges(
     const updated = to.get(command.request.memberId)
     if (old && updated) changes.push([updated, explainUpdate(old, updated, command)])
   }
+  if (changes.length === 0 && command.type === 'skip-records')
+    return [{ groupId, cause: 'records-skipped', memberId: '', message: 'An operator skipped records' }]
   return changes.map(([member, [cause, text]]) => ({
     groupId,
     cause,

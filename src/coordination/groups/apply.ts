@@ -6,7 +6,13 @@
  * partition, the one at the higher log offset wins.
  */
 
-import { partitionCountTag, startOffsetTag } from '../../protocol/extensions/group-tags.ts'
+import {
+  partitionCountTag,
+  skipGenerationTag,
+  skippedFromTag,
+  startOffsetTag,
+  startsAtEndTag,
+} from '../../protocol/extensions/group-tags.ts'
 import { OrderedMap } from '../ordered-map.ts'
 import { isProblem, type Problem } from '../problem.ts'
 import { type ClassicGroup, type Member, newGroup, withMember } from './classic-group.ts'
@@ -117,6 +123,7 @@ type StoredOffset = Pick<OffsetCommitValue, 'offset' | 'metadata' | 'commitTimes
 const NO_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAA'
 
 function committedOf(value: StoredOffset, logOffset: bigint): CommittedOffset {
+  const fromOffset = skippedFromTag.read(value)
   return {
     offset: value.offset,
     leaderEpoch: value.leaderEpoch ?? -1,
@@ -126,6 +133,9 @@ function committedOf(value: StoredOffset, logOffset: bigint): CommittedOffset {
     topicId: value.topicId ?? NO_TOPIC_ID,
     partitionCount: partitionCountTag.read(value),
     startOffset: startOffsetTag.read(value),
+    startsAtEnd: startsAtEndTag.read(value) > 0,
+    skip: fromOffset < 0n ? null : { fromOffset, generation: skipGenerationTag.read(value) },
+    reachedMs: Number(value.commitTimestamp),
     logOffset,
   }
 }
@@ -176,7 +186,9 @@ function withOffset(
     return withGroupOffsets(state, groupId, withTopic(offsets, topic, partitions.without(partition)))
   }
   if (before !== undefined && before.logOffset > committed.logOffset) return state
-  const changed = withTopic(offsets, topic, partitions.with(partition, committed))
+  const stored =
+    before?.offset === committed.offset ? { ...committed, reachedMs: before.reachedMs } : committed
+  const changed = withTopic(offsets, topic, partitions.with(partition, stored))
   return withGroupOffsets(withSimpleGroup(state, groupId), groupId, changed)
 }
 

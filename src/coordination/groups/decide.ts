@@ -26,6 +26,7 @@ import {
   decideResumeShareState,
   decideShareStateChanged,
 } from './share/share-state.ts'
+import { decideResumeSkips, decideSkipRecords } from './skipped-records.ts'
 import { decideStartsFound, decideStartsUsed } from './start-offsets.ts'
 import type { GroupsState } from './state.ts'
 import { decideStreamsGroupHeartbeat } from './streams/heartbeat.ts'
@@ -60,6 +61,10 @@ export function decide(state: GroupsState, command: GroupCommand, context: Group
       return decideTxnOffsetCommit(state, command, context)
     case 'offset-delete':
       return decideOffsetDelete(state, command, context)
+    case 'skip-records':
+      return decideSkipRecords(state, command, context)
+    case 'resume-skips':
+      return decideResumeSkips(state, command.groupId, context)
     case 'delete-groups':
       return decideDeleteGroups(state, command)
     case 'session-expired':

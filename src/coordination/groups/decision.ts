@@ -6,6 +6,7 @@
  * complete any parked request. When a timer expires, the host passes the timer's command to `decide`.
  */
 
+import type { SkipRecordsRequest, SkipRecordsResponse } from '../../protocol/extensions/group-lag.ts'
 import type {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponseInput,
@@ -141,6 +142,12 @@ export interface OffsetDeleteCommand extends ClientRequest {
   readonly request: OffsetDeleteRequest
 }
 
+export interface SkipRecordsCommand {
+  readonly type: 'skip-records'
+  readonly token: number
+  readonly request: SkipRecordsRequest
+}
+
 /** Lists only this coordinator's groups. The handler merges the results of several coordinators. */
 export interface DeleteGroupsCommand extends ClientRequest {
   readonly type: 'delete-groups'
@@ -161,6 +168,8 @@ export interface StartsFoundEvent {
   readonly type: 'starts-found'
   readonly groupId: string
   readonly starts: readonly PartitionBounds[]
+  /** The member has declared that it starts at the end. */
+  readonly startsAtEnd?: boolean
 }
 
 /** A kafkajs member has looked up the end of these partitions, and so does not start at their beginning. */
@@ -209,6 +218,7 @@ export type GroupEvent =
       readonly stateEpoch: number
     }
   | { readonly type: 'resume-share-state'; readonly groupId: string }
+  | { readonly type: 'resume-skips'; readonly groupId: string }
 
 export type GroupCommand =
   | JoinGroupCommand
@@ -223,6 +233,7 @@ export type GroupCommand =
   | OffsetCommitCommand
   | TxnOffsetCommitCommand
   | OffsetDeleteCommand
+  | SkipRecordsCommand
   | DeleteGroupsCommand
   | GroupEvent
 
@@ -253,6 +264,7 @@ export type GroupReply =
   | { readonly token: number; readonly api: 'offset-commit'; readonly body: OffsetCommitResponseInput }
   | { readonly token: number; readonly api: 'txn-offset-commit'; readonly body: TxnOffsetCommitResponseInput }
   | { readonly token: number; readonly api: 'offset-delete'; readonly body: OffsetDeleteResponseInput }
+  | { readonly token: number; readonly api: 'skip-records'; readonly body: SkipRecordsResponse }
   | { readonly token: number; readonly api: 'delete-groups'; readonly body: DeleteGroupsResponseInput }
 
 export interface ExpiryPosition {
@@ -387,5 +399,6 @@ export const timerKey = {
   sync: (groupId: string) => `sync/${groupId}`,
   absence: (groupId: string) => `absence/${groupId}`,
   shareState: (groupId: string) => `share-state/${groupId}`,
+  skips: (groupId: string) => `skips/${groupId}`,
   expiry: 'expiry',
 } as const

@@ -8,7 +8,13 @@
  * Every offset record also has the topic's partition count from when the group began to read it. A partition beyond that count
  * has no records from before the group's time, so the group starts at its beginning.
  */
-import { partitionCountTag, startOffsetTag } from '../../protocol/extensions/group-tags.ts'
+import {
+  partitionCountTag,
+  skipGenerationTag,
+  skippedFromTag,
+  startOffsetTag,
+  startsAtEndTag,
+} from '../../protocol/extensions/group-tags.ts'
 import { usesConsumerProtocolType } from './classic-group.ts'
 import { assignedPartitions } from './consumer/classic-protocol.ts'
 import { eachPartition } from './consumer/partitions.ts'
@@ -52,7 +58,7 @@ export interface Position {
 
 const NO_POSITION: Position = { offset: NO_OFFSET, leaderEpoch: -1, metadata: '', startOffset: NO_OFFSET }
 
-function recordOf(
+export function recordOf(
   state: GroupsState,
   groupId: string,
   { topic, partition }: TopicPartition,
@@ -77,7 +83,7 @@ export function storedPartitionCount(
 }
 
 /** Remembers each topic's result, because finding it visits all of the group's offsets in the topic. */
-function partitionCounts(
+export function partitionCounts(
   state: GroupsState,
   groupId: string,
   topics: TopicLookup,
@@ -111,8 +117,8 @@ export function positionsOf(
   }
 }
 
-/** Adds the partition count to the records of a commit. */
-export function withPartitionCounts(
+/** Adds the tagged fields that outlast a commit: the partition count, and a skip that the group has not advanced from. */
+export function withKeptTags(
   state: GroupsState,
   groupId: string,
   records: readonly OffsetRecord[],
@@ -123,8 +129,10 @@ export function withPartitionCounts(
     const { key, value } = record
     // The record version with an expiry timestamp has no tagged fields.
     if (value.expireTimestamp >= 0n) return record
-    const count = recordOf(state, groupId, key, topics)?.partitionCount || firstCountOf(key.topic)
-    return { ...record, value: { ...value, ...partitionCountTag.write(count) } }
+    const stored = recordOf(state, groupId, key, topics)
+    const partitionCount = stored?.partitionCount || firstCountOf(key.topic)
+    const skip = stored?.offset === value.offset ? stored.skip : null
+    return { ...record, value: { ...value, _unknownTaggedFields: offsetTags({ partitionCount, skip }) } }
   })
 }
 
@@ -181,7 +189,7 @@ export function firstOfNewTopics(
 
 export function decideStartsFound(
   state: GroupsState,
-  { groupId, starts }: StartsFoundEvent,
+  { groupId, starts, startsAtEnd = false }: StartsFoundEvent,
   context: GroupsContext,
 ): GroupsDecision {
   const { topics, nowMs } = context
@@ -197,7 +205,12 @@ export function decideStartsFound(
     const startOffset = isAdded ? logStartOffset : endOffset
     // If the start is the beginning, it suits every consumer.
     const offset = startOffset === logStartOffset ? startOffset : NO_OFFSET
-    return startRecord(groupId, start, { offset, startOffset, topicId, partitionCount }, nowMs)
+    return positionRecord(
+      groupId,
+      start,
+      { offset, startOffset, startsAtEnd, topicId, partitionCount },
+      nowMs,
+    )
   })
   return { ...noChange, records }
 }
@@ -212,34 +225,40 @@ export function decideStartsUsed(
     const stored = recordOf(state, groupId, id, topics)
     const isDue = stored?.offset === NO_OFFSET && stored.startOffset >= 0n
     if (!isDue || hasPendingOffset(state, groupId, id.topic, id.partition)) return []
-    return startRecord(groupId, id, { ...stored, offset: stored.startOffset }, nowMs)
+    return positionRecord(groupId, id, { ...stored, offset: stored.startOffset }, nowMs)
   })
   return { ...noChange, records }
 }
 
-function startRecord(
+type TaggedFields = Pick<CommittedOffset, 'partitionCount'> &
+  Partial<Pick<CommittedOffset, 'startOffset' | 'startsAtEnd' | 'skip'>>
+
+/** An offset record that the coordinator writes itself. */
+export function positionRecord(
   group: string,
   { topic, partition }: TopicPartition,
-  start: Pick<CommittedOffset, 'offset' | 'startOffset' | 'topicId' | 'partitionCount'>,
+  position: Pick<CommittedOffset, 'offset' | 'topicId'> & TaggedFields & { readonly metadata?: string },
   nowMs: number,
 ): OffsetRecord {
   const value = {
-    offset: start.offset,
+    offset: position.offset,
     leaderEpoch: -1,
-    metadata: '',
+    metadata: position.metadata ?? '',
     commitTimestamp: BigInt(nowMs),
     expireTimestamp: -1n,
-    topicId: start.topicId,
-    _unknownTaggedFields: offsetTags(start),
+    topicId: position.topicId,
+    _unknownTaggedFields: offsetTags(position),
   }
   return { type: 'OffsetCommit', key: { group, topic, partition }, value }
 }
 
-export function offsetTags({
-  partitionCount,
-  startOffset,
-}: Pick<CommittedOffset, 'partitionCount' | 'startOffset'>): OffsetRecord['value']['_unknownTaggedFields'] {
-  return [partitionCountTag.write(partitionCount), startOffsetTag.write(startOffset)].flatMap(
-    (tagged) => tagged._unknownTaggedFields ?? [],
-  )
+export function offsetTags(fields: TaggedFields): OffsetRecord['value']['_unknownTaggedFields'] {
+  const { partitionCount, startOffset = NO_OFFSET, startsAtEnd = false, skip } = fields
+  return [
+    partitionCountTag.write(partitionCount),
+    startOffsetTag.write(startOffset),
+    startsAtEndTag.write(Number(startsAtEnd)),
+    skippedFromTag.write(skip?.fromOffset ?? NO_OFFSET),
+    skipGenerationTag.write(skip?.generation ?? 0),
+  ].flatMap((tagged) => tagged._unknownTaggedFields ?? [])
 }

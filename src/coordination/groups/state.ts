@@ -13,6 +13,12 @@ import type { ConsumerGroup } from './consumer/consumer-group.ts'
 import type { ShareGroup } from './share/share-group.ts'
 import type { StreamsGroup } from './streams/streams-group.ts'
 
+export interface Skip {
+  readonly fromOffset: bigint
+  /** The members of a classic group may have an older position up to this generation. 0 if none has. */
+  readonly generation: number
+}
+
 export interface CommittedOffset {
   readonly offset: bigint
   /** Leader epoch of the last consumed record, or -1 if unknown. */
@@ -26,6 +32,12 @@ export interface CommittedOffset {
   readonly partitionCount: number
   /** Set if the coordinator wrote the record when the partition was first assigned. -1 for a client's commit. */
   readonly startOffset: bigint
+  /** The member that `startOffset` was stored for starts there. Otherwise it may start at the beginning. */
+  readonly startsAtEnd: boolean
+  /** Set if an operator has moved the group here, and it has not advanced since. */
+  readonly skip: Skip | null
+  /** When the group reached this offset. Most clients commit an unchanged offset again. */
+  readonly reachedMs: number
   /** Offset of the commit record in `__consumer_offsets`. It orders commits for the same partition. */
   readonly logOffset: bigint
 }

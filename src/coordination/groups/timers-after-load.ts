@@ -5,6 +5,7 @@ import { type GroupsContext, type TimerChange, timerKey } from './decision.ts'
 import { absenceTimer, storedAbsences } from './kafkajs/absent-members.ts'
 import { rebalanceTimer, sessionTimeout } from './record-draft.ts'
 import { hasUnfinishedChange, resumeTimer } from './share/share-state.ts'
+import { unnoticedSkips } from './skipped-records.ts'
 import type { GroupsState } from './state.ts'
 
 /**
@@ -16,6 +17,10 @@ export function timersAfterLoad(state: GroupsState, context: GroupsContext): Tim
   for (const group of state.groups.values()) {
     const absences = storedAbsences(group)
     if (absences.size > 0) timers.push(absenceTimer(group.id))
+    if (unnoticedSkips(state, group).length > 0) {
+      const command = { type: 'resume-skips', groupId: group.id } as const
+      timers.push({ type: 'set', key: timerKey.skips(group.id), delayMs: 0, command })
+    }
     for (const member of group.members.values()) {
       timers.push({
         type: 'set',

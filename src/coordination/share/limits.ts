@@ -22,8 +22,6 @@ export const shareLimits = {
   /** With the defaults, five deliveries span 3 s + 12 s + 48 s + 192 s. */
   backoffFactor: 4,
   backoffMsMax: 900_000,
-  /** The `max.message.bytes` of a dead letter topic that the broker creates. A letter is its record, decompressed, with more headers. */
-  deadLetterBytesMax: 64 * 1024 * 1024,
   deadLettersPerWriteMax: 500,
   deadLetterReadBytes: 1024 * 1024,
   deadLetterWriteTimeoutMs: 5_000,

@@ -6,6 +6,7 @@ import { errorResponses } from '../../broker/handlers/common/error-responses.ts'
 import { describeHealthError } from '../../broker/handlers/describe-health.ts'
 import { drainProducersResponse } from '../../broker/handlers/drain-producers.ts'
 import { explainError } from '../../broker/handlers/explain.ts'
+import { describeLagError, readBacklogError, skipRecordsError } from '../../broker/handlers/groups/lag.ts'
 import { startTicketError } from '../../broker/handlers/kafkajs/start-ticket-requests.ts'
 import { readReplicaError } from '../../broker/handlers/read-replica.ts'
 import { replicaPushError } from '../../broker/handlers/replica-push.ts'
@@ -24,6 +25,7 @@ import { describeLogins } from '../../protocol/extensions/describe-logins.ts'
 import { drainProducers } from '../../protocol/extensions/drain-producers.ts'
 import { explain } from '../../protocol/extensions/explain.ts'
 import { forwardRequest } from '../../protocol/extensions/forward-request.ts'
+import { describeLag, readBacklog, skipRecords } from '../../protocol/extensions/group-lag.ts'
 import { readReplica } from '../../protocol/extensions/read-replica.ts'
 import { replicaPush } from '../../protocol/extensions/replica-push.ts'
 import { reserveRestart } from '../../protocol/extensions/reserve-restart.ts'
@@ -177,6 +179,9 @@ export const errorResponders = {
   StartTicket: responder(startTicket, startTicketError),
   ReadReplica: responder(readReplica, readReplicaError),
   Explain: responder(explain, explainError),
+  DescribeLag: responder(describeLag, describeLagError),
+  ReadBacklog: responder(readBacklog, readBacklogError),
+  SkipRecords: responder(skipRecords, skipRecordsError),
   VerifyReplica: responder(verifyReplica, verificationError),
   DigestReplica: responder(digestReplica, verificationError),
   DiscardCorrupt: responder(discardCorrupt, verificationError),

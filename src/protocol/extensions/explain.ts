@@ -124,6 +124,7 @@ export type GroupCause =
   | 'group-full'
   | 'subscription-changed'
   | 'topics-changed'
+  | 'records-skipped'
   | 'rebalance-completed'
 
 export type ReplicationCause =

@@ -7,22 +7,38 @@ export const absentMsTag: CountTag = countTag(10_001)
 /** Of an OffsetCommit: the partitions from this index on did not exist when the group began to read the topic. */
 export const partitionCountTag: CountTag = countTag(10_001)
 
-const START_OFFSET_TAG = 10_002
 const INT64_BYTES = 8
 
-/** Of an OffsetCommit, and of a partition in an OffsetFetch response: the group's start offset. -1 is stored as no field. */
-export const startOffsetTag = {
-  write(offset: bigint): Tagged {
-    if (offset === -1n) return {}
-    const data = Buffer.alloc(INT64_BYTES)
-    data.writeBigInt64BE(offset)
-    return { _unknownTaggedFields: [{ tag: START_OFFSET_TAG, data }] }
-  },
-  read({ _unknownTaggedFields: fields }: Tagged): bigint {
-    const data = fields?.find((field) => field.tag === START_OFFSET_TAG)?.data
-    return data?.length === INT64_BYTES ? data.readBigInt64BE() : -1n
-  },
+interface OffsetTag {
+  write(offset: bigint): Tagged
+  read(tagged: Tagged): bigint
 }
+
+/** -1 is stored as no field. */
+function offsetTag(tag: number): OffsetTag {
+  return {
+    write(offset) {
+      if (offset === -1n) return {}
+      const data = Buffer.alloc(INT64_BYTES)
+      data.writeBigInt64BE(offset)
+      return { _unknownTaggedFields: [{ tag, data }] }
+    },
+    read({ _unknownTaggedFields: fields }) {
+      const data = fields?.find((field) => field.tag === tag)?.data
+      return data?.length === INT64_BYTES ? data.readBigInt64BE() : -1n
+    },
+  }
+}
+
+/** Of an OffsetCommit, and of a partition in an OffsetFetch response: the group's start offset. */
+export const startOffsetTag: OffsetTag = offsetTag(10_002)
+
+/** Of an OffsetCommit with a start offset: 1 if the member that it was stored for starts there. */
+export const startsAtEndTag: CountTag = countTag(10_003)
+
+/** Of an OffsetCommit that skipped records: the first of them, and the last generation whose members may not know. */
+export const skippedFromTag: OffsetTag = offsetTag(10_004)
+export const skipGenerationTag: CountTag = countTag(10_005)
 
 /** Of SyncGroup and ConsumerGroupHeartbeat: 1 if the member starts at the end of partitions, and so needs the group's start offsets. */
 export const usesStartsTag: CountTag = countTag(10_002)

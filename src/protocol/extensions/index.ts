@@ -16,6 +16,7 @@ import { describeLogins } from './describe-logins.ts'
 import { drainProducers } from './drain-producers.ts'
 import { explain } from './explain.ts'
 import { forwardRequest } from './forward-request.ts'
+import { describeLag, readBacklog, skipRecords } from './group-lag.ts'
 import { readReplica } from './read-replica.ts'
 import { replicaPush } from './replica-push.ts'
 import { reportLoad } from './report-load.ts'
@@ -50,6 +51,9 @@ export const extensionApis = [
   forwardRequest,
   startTicket,
   describeLogins,
+  describeLag,
+  readBacklog,
+  skipRecords,
 ] as unknown as readonly Api[]
 
 export const SLUICE_SOFTWARE_NAME = 'sluice'

@@ -16,6 +16,7 @@ import { describeLogins } from '../../../src/protocol/extensions/describe-logins
 import { drainProducers } from '../../../src/protocol/extensions/drain-producers.ts'
 import { explain } from '../../../src/protocol/extensions/explain.ts'
 import { forwardRequest } from '../../../src/protocol/extensions/forward-request.ts'
+import { describeLag, readBacklog, skipRecords } from '../../../src/protocol/extensions/group-lag.ts'
 import { readReplica } from '../../../src/protocol/extensions/read-replica.ts'
 import { replicaPush } from '../../../src/protocol/extensions/replica-push.ts'
 import { reserveRestart } from '../../../src/protocol/extensions/reserve-restart.ts'
@@ -236,6 +237,16 @@ const groupRequests: readonly TypicalRequest[] = [
 const adminRequests: readonly TypicalRequest[] = [
   typical(describeLogins, () => ({})),
   typical(checkNode, () => ({})),
+  typical(describeLag, () => ({ groupId: null })),
+  typical(readBacklog, (_version, { topic }) => ({ positions: [{ topic, partition: 0, offset: 0n }] })),
+  typical(skipRecords, (_version, { topic }) => ({
+    groupId: 'g',
+    topic,
+    topicId: '',
+    partition: 0,
+    fromOffset: 0n,
+    toOffset: 1n,
+  })),
   typical(describeHealth, () => ({})),
   typical(usage, () => ({ action: usageAction.describe, toMs: 1 })),
   typical(startTicket, () => ({ principal: 'User:ANONYMOUS', clientId: 'app', ticket: 2, partitions: [] })),

@@ -96,6 +96,28 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 40m
         exp_samples: []
+  - name: groups that fail, are down or fall behind retention
+    interval: 1m
+    input_series:
+      - { series: 'sluice_group_failing_partitions{job="s",consumergroup="failing",topic="t"}', values: 1x60 }
+      - { series: 'sluice_group_failing_partitions{job="s",consumergroup="recovered",topic="t"}', values: 1x20 0x40 }
+      - { series: 'sluice_group_lag_seconds{job="s",consumergroup="down",topic="t"}', values: 0+60x60 }
+      - { series: 'sluice_group_idle_seconds{job="s",consumergroup="down"}', values: 0+60x60 }
+      - { series: 'sluice_group_lag_seconds{job="s",consumergroup="abandoned",topic="t"}', values: 85000+60x60 }
+      - { series: 'sluice_group_idle_seconds{job="s",consumergroup="abandoned"}', values: 85000+60x60 }
+      - { series: 'sluice_group_lag_seconds{job="s",consumergroup="finished",topic="t"}', values: 0x60 }
+      - { series: 'sluice_group_idle_seconds{job="s",consumergroup="finished"}', values: 0+60x60 }
+      - { series: 'sluice_group_lag_seconds{job="s",consumergroup="sluice-resend-dlq.a",topic="dlq.a"}', values: 0+60x60 }
+      - { series: 'sluice_group_idle_seconds{job="s",consumergroup="sluice-resend-dlq.a"}', values: 0+60x60 }
+      - { series: 'sluice_group_retention_used_ratio{job="s",consumergroup="late",topic="t"}', values: 0.8x60 }
+      - { series: 'sluice_group_retention_used_ratio{job="s",consumergroup="down",topic="t"}', values: 0.1x60 }
+    promql_expr_test:
+      - expr: count by (alertname, consumergroup) (ALERTS{alertstate="firing",consumergroup!=""})
+        eval_time: 40m
+        exp_samples:
+          - { labels: '{alertname="SluiceConsumerFailing",consumergroup="failing"}', value: 1 }
+          - { labels: '{alertname="SluiceConsumerDown",consumergroup="down"}', value: 1 }
+          - { labels: '{alertname="SluiceUnreadRecordsExpiring",consumergroup="late"}', value: 1 }
   - name: replication slots
     interval: 1m
     input_series:

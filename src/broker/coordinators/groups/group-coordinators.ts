@@ -23,6 +23,7 @@ import { CommitWaits } from './commit-waits.ts'
 import { type GroupTypes, groupStateMachine } from './group-state-machine.ts'
 import { cachedGroupsContext, type GroupServices, type ServerSideType } from './groups-context.ts'
 import { InternalTopicCreations } from './internal-topic-creations.ts'
+import { OwnerHistory } from './owner-history.ts'
 import type { BoundsLookup } from './partition-bounds.ts'
 import { TopicPatterns } from './topic-patterns.ts'
 
@@ -38,6 +39,7 @@ export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
   readonly context: () => GroupsContext
   /** Why groups rebalanced. It outlives this broker's coordinators, but not the process. */
   readonly history = new EventHistory<Omit<GroupChangeEvent, 'groupId'> & { readonly timeMs: number }>()
+  readonly owners = new OwnerHistory()
   readonly internalTopics = new InternalTopicCreations(() => this.#services().world.clock)
   readonly commitWaits = new CommitWaits(() => this.#services().world.clock)
   /** The lookups in flight for start offsets, by group and partitions. */
@@ -54,7 +56,7 @@ export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
           command?.type === 'expire-offsets' || command?.type === 'evict-groups'
             ? { ...context(), nowMs: services().world.calendar.wallMs() }
             : context(),
-        (change) => this.#onChange(change),
+        (change, before) => this.#onChange(change, before),
         (change) => (host) => {
           void sendShareStateChange(services().shares.persister, change).then(({ event }) =>
             host.submit(event),
@@ -73,8 +75,10 @@ export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
     this.#services = services
   }
 
-  #onChange({ groupId, ...change }: GroupChangeEvent): void {
+  #onChange(event: GroupChangeEvent, before: GroupsState): void {
+    const { groupId, ...change } = event
     const { clock, log } = this.#services().world
+    this.owners.onChange(event, before, this.context())
     this.history.add(groupId, { ...change, timeMs: clock.wallMs() })
     log.info(`Group ${JSON.stringify(groupId)}: ${change.message}`, { cause: change.cause })
   }

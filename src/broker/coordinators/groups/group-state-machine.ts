@@ -71,7 +71,7 @@ function assignsMemberId({ replies: [reply] }: GroupsDecision): boolean {
 
 export function groupStateMachine(
   context: (command?: GroupCommand) => GroupsContext,
-  onChange: (change: GroupChangeEvent) => void = () => {},
+  onChange: (change: GroupChangeEvent, before: GroupsState) => void = () => {},
   changeShareState: (change: ShareStateChange) => Effect<GroupEvent> = () => () => {},
   onEvicted: (groupIds: readonly string[]) => void = () => {},
   onRebalanceChanged: (groupId: string) => void = () => {},
@@ -90,7 +90,7 @@ export function groupStateMachine(
       return shareStateChange ? [changeShareState(shareStateChange)] : []
     },
     observe(before, after, command) {
-      for (const change of groupChanges(before, after, command)) onChange(change)
+      for (const change of groupChanges(before, after, command)) onChange(change, before)
       const groupId = groupIdOf(command)
       if (groupId === null) return
       const isRebalancing = after.groups.get(groupId)?.phase === 'PreparingRebalance'

@@ -5,13 +5,12 @@
  * callers get the same topic.
  */
 
+import { DEAD_LETTER_TOPIC_CONFIGS } from '../../../common/dead-letter-topic.ts'
 import { replicationFactorMax } from '../../../common/hosts.ts'
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { placementBrokers } from '../../../coordination/metadata/partitions/placement.ts'
 import { OFFSETS_TOPIC, USAGE_TOPIC } from '../../../coordination/metadata/topic-name.ts'
 import { SHARE_STATE_TOPIC } from '../../../coordination/share/coordinator/state.ts'
-import { shareLimits } from '../../../coordination/share/limits.ts'
-import { DEAD_LETTER_OPT_IN } from '../../../coordination/share/partition/dead-letter.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { type CreateTopicsRequest, createTopics } from '../../../protocol/messages/create-topics.ts'
 import type { Requester } from '../../controller/commands/envelope.ts'
@@ -82,13 +81,7 @@ export async function ensureShareStateTopic(broker: BrokerServices): Promise<voi
 
 /** Resolves with an error code. */
 export async function createDeadLetterTopic(broker: BrokerServices, name: string): Promise<number> {
-  // The broker's defaults could compact the letters, or refuse one that is larger than its record was.
-  const configs = {
-    [DEAD_LETTER_OPT_IN]: 'true',
-    'cleanup.policy': 'delete',
-    'max.message.bytes': String(shareLimits.deadLetterBytesMax),
-  }
-  const spec = { name, partitions: -1, replicationFactor: -1, configs }
+  const spec = { name, partitions: -1, replicationFactor: -1, configs: DEAD_LETTER_TOPIC_CONFIGS }
   return (await createMissingTopics(broker, [spec])).get(name) ?? 0
 }
 

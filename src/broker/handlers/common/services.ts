@@ -20,6 +20,7 @@ import type { ShareCoordinators } from '../../coordinators/share/share-coordinat
 import type { TransactionCoordinators } from '../../coordinators/transactions/transaction-coordinators.ts'
 import type { FetchSessions } from '../../fetch/fetch-sessions.ts'
 import type { MissedRecords } from '../../fetch/missed-records.ts'
+import type { Refetches } from '../../fetch/refetches.ts'
 import type { Gateway } from '../../forwarding/gateway.ts'
 import type { LateCopies } from '../../forwarding/late-copies.ts'
 import type { LegacyProducers } from '../../forwarding/legacy-producers.ts'
@@ -87,6 +88,7 @@ export interface BrokerServices {
   bucketAdmin: BucketAdmin | null
   readonly traffic: TopicTraffic
   readonly missedRecords: MissedRecords
+  readonly refetches: Refetches
   readonly rejectedBatches: RateLimitedWarning
   readonly loopbackHint: LoopbackHint
   readonly comparison: LeaderComparison

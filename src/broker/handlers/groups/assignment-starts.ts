@@ -20,11 +20,13 @@ export interface AssignedMember {
   readonly memberId: string
   /** The client uses start offsets. Other clients apply their own reset policy, except in partitions that are added. */
   readonly usesStarts: boolean
+  /** The client has declared that it starts at the end. kafkajs shows that only later. */
+  readonly startsAtEnd: boolean
 }
 
 /** Calls `respond` with false if the member must not get its assignment yet, because it would skip records. */
 export function afterStoringStarts(
-  { groupId, memberId, usesStarts }: AssignedMember,
+  { groupId, memberId, usesStarts, startsAtEnd }: AssignedMember,
   call: Call<never>,
   permissions: Permissions,
   respond: (isStored: boolean) => void,
@@ -43,7 +45,7 @@ export function afterStoringStarts(
     partitions.filter(({ topic }) => permissions.allows('READ', 'Topic', topic))
   if (usesStarts) {
     const missing = readable(withoutStart(state, groupId, assigned, broker.groups.context()))
-    continueAfter(call, storeStarts(broker, groupId, missing), respond)
+    continueAfter(call, storeStarts(broker, groupId, missing, startsAtEnd), respond)
     return
   }
 
@@ -64,6 +66,7 @@ export async function storeStarts(
   broker: BrokerServices,
   groupId: string,
   partitions: readonly TopicPartition[],
+  startsAtEnd = false,
 ): Promise<boolean> {
   const { groups, world } = broker
   // All members get their assignments at once, and share one lookup.
@@ -74,7 +77,8 @@ export async function storeStarts(
 
   const coordinator = groups.of(groupId)
   if (typeof coordinator === 'number' || coordinator.unavailableCode !== 0) return false
-  if (found.length > 0 && !coordinator.execute({ type: 'starts-found', groupId, starts: found })) return false
+  if (found.length > 0 && !coordinator.execute({ type: 'starts-found', groupId, starts: found, startsAtEnd }))
+    return false
   if (unknown.length === 0) return (await new Promise((resolve) => coordinator.whenCommitted(resolve))) === 0
 
   const names = listFirst(

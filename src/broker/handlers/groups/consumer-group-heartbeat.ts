@@ -35,10 +35,12 @@ function respond(
     call.reply(body)
     return
   }
+  const startsAtEnd = usesStartsTag.read(request) > 0
   const member = {
     groupId: request.groupId,
     memberId: body.memberId ?? request.memberId,
-    usesStarts: usesStartsTag.read(request) > 0,
+    usesStarts: startsAtEnd,
+    startsAtEnd,
   }
   // After this error the member sends a full request, and so gets its assignment again.
   const refusal = {

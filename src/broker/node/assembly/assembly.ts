@@ -21,6 +21,7 @@ import { ShareCoordinators } from '../../coordinators/share/share-coordinators.t
 import { TransactionCoordinators } from '../../coordinators/transactions/transaction-coordinators.ts'
 import { FetchSessions } from '../../fetch/fetch-sessions.ts'
 import { MissedRecords } from '../../fetch/missed-records.ts'
+import { Refetches } from '../../fetch/refetches.ts'
 import { Gateway } from '../../forwarding/gateway.ts'
 import { LateCopies } from '../../forwarding/late-copies.ts'
 import { LegacyProducers } from '../../forwarding/legacy-producers.ts'
@@ -233,12 +234,13 @@ function createForwarding(
 function createGroupServices(
   { config, world, metrics }: NodeContext,
   services: () => BrokerServices,
-): Pick<BrokerServices, 'groups' | 'absentMembers' | 'startTickets' | 'missedRecords'> {
+): Pick<BrokerServices, 'groups' | 'absentMembers' | 'startTickets' | 'missedRecords' | 'refetches'> {
   return {
     groups: new GroupCoordinators(services),
     absentMembers: new AbsentMembers(services),
     startTickets: new StartTickets(config.nodeId, world.clock),
     missedRecords: new MissedRecords(world, metrics),
+    refetches: new Refetches(world.clock),
   }
 }
 

@@ -18,12 +18,10 @@ import {
   collectStrays,
   collectTopics,
 } from '../../monitoring/partition-metrics.ts'
-import { collectShareLag } from '../../monitoring/share-lag.ts'
-import { brokerRequests } from '../../peers/broker-request.ts'
 import type { ClusterQuorum } from '../../quorum/metadata-quorum.ts'
 
 async function collect(scrape: Scrape, services: BrokerServices, quorum: ClusterQuorum): Promise<void> {
-  const { world, config, settings, partitions, groups, shares, traffic } = services
+  const { world, config, settings, partitions, groups, traffic } = services
   const { clock } = world
   const { nodeId } = config
   const { image, isActive } = quorum
@@ -38,13 +36,7 @@ async function collect(scrape: Scrape, services: BrokerServices, quorum: Cluster
   await runInSlices(clock, traffic.collect(scrape))
   await runInSlices(clock, collectReplicas(scrape, nodeId, partitions.all()))
   const states = groups.running.filter((one) => one.unavailableCode === 0).map(({ state }) => state)
-  const requestToBroker = brokerRequests(() => services, 'lag')
-  const shareStates = shares.running.map(({ state }) => state)
-  const sources = { nodeId, clock, partitions, requestToBroker }
-  await Promise.all([
-    collectLag(scrape, image, states, sources),
-    collectShareLag(scrape, image, shareStates, sources),
-  ])
+  await collectLag(scrape, services, states)
 }
 
 function logChanges(quorum: ClusterQuorum, { clock, log }: World): void {

@@ -23,7 +23,8 @@ import type {
 import { draftOf, renewSession } from '../draft.ts'
 import { memberOf } from '../membership.ts'
 import type { OffsetRecord } from '../record.ts'
-import { withPartitionCounts } from '../start-offsets.ts'
+import { undoesSkip } from '../skipped-records.ts'
+import { withKeptTags } from '../start-offsets.ts'
 import { exceedsKeyLimit, type GroupsState } from '../state.ts'
 import { inputTopicsOf } from '../streams/streams-group.ts'
 import { commitDelayMs } from './delayed-commit.ts'
@@ -58,7 +59,9 @@ export function decideOffsetCommit(
   if (draft !== undefined && member !== undefined && isAlive && member.joining === null) {
     renewSession(draft, member)
   }
-  const written = recordsToWrite(state, request.groupId, records, context)
+  // Without a generation, the client is a tool, which may move the group back.
+  const generation = request.generationIdOrMemberEpoch
+  const written = recordsToWrite(state, request.groupId, generation < 0 ? null : generation, records, context)
   const writeDelayMs = commitDelayMs(state, command, written, context)
   return {
     records: written,
@@ -85,7 +88,7 @@ export function decideTxnOffsetCommit(
   const command = { apiVersion, request: { ...request, retentionTimeMs: -1n } }
   const topics = request.topics.map((topic) => committedTopic(topic, groupError, command, context, records))
   return {
-    records: recordsToWrite(state, request.groupId, records, context),
+    records: recordsToWrite(state, request.groupId, request.generationIdOrMemberEpoch, records, context),
     producerId: request.producerId,
     changes: [],
     replies: [{ token, api: 'txn-offset-commit', body: { throttleTimeMs: 0, topics } }],
@@ -93,14 +96,19 @@ export function decideTxnOffsetCommit(
   }
 }
 
+/** A member's commit that would undo a skip succeeds without a record, because an error would crash some clients. */
 function recordsToWrite(
   state: GroupsState,
   groupId: string,
+  memberGeneration: number | null,
   records: OffsetRecords,
   { topics }: GroupsContext,
 ): OffsetRecord[] {
   const all = [...records.values()].flatMap((ofTopic) => [...ofTopic.values()])
-  return withPartitionCounts(state, groupId, all, topics)
+  const kept = all.filter(
+    (record) => memberGeneration === null || !undoesSkip(state, record, memberGeneration, topics),
+  )
+  return withKeptTags(state, groupId, kept, topics)
 }
 
 function validateSize(

@@ -14,8 +14,8 @@ import { type ClassicGroup, type Member, usesConsumerProtocolType } from '../cla
 import { assignedPartitions } from '../consumer/classic-protocol.ts'
 import { type GroupsContext, type GroupsDecision, type TimerChange, timerKey } from '../decision.ts'
 import { draftOf, type GroupDraft, noChange, store, toDecision } from '../draft.ts'
-import { positionsOf } from '../start-offsets.ts'
-import type { GroupsState } from '../state.ts'
+import { positionsOf, type TopicPartition } from '../start-offsets.ts'
+import { committedOffset, type GroupsState } from '../state.ts'
 
 export function markPresent(draft: GroupDraft, memberId: string): void {
   const { group } = draft
@@ -65,14 +65,19 @@ export function rebalancingMembers(
   if (group?.phase !== 'PreparingRebalance' || !usesConsumerProtocolType(group)) return []
 
   const positionOf = positionsOf(state, groupId, context)
-  const resumeOffset = ({ offset, startOffset }: ReturnType<typeof positionOf>): bigint =>
-    [offset, startOffset].find((one) => one >= 0n) ?? 0n
+  const resumeOffset = (id: TopicPartition): bigint => {
+    // A member that does not know of a skip still fetches the record that it fails at, and sends no heartbeat between its attempts.
+    const skip = committedOffset(state, groupId, id.topic, id.partition)?.skip
+    if (skip?.generation === group.generation) return skip.fromOffset
+    const { offset, startOffset } = positionOf(id)
+    return [offset, startOffset].find((one) => one >= 0n) ?? 0n
+  }
   return [...group.members.values()]
     .filter(({ joining, mayBeKafkajs }) => joining === null && mayBeKafkajs)
     .map((member) => ({
       ...fetcherOf(member),
       generation: group.generation,
-      positions: partitionsOf(member).map((id) => ({ ...id, offset: resumeOffset(positionOf(id)) })),
+      positions: partitionsOf(member).map((id) => ({ ...id, offset: resumeOffset(id) })),
     }))
     .filter(({ positions }) => positions.length > 0)
 }

@@ -165,6 +165,9 @@ export function removeShareMember(
   write(draft, ...memberTombstones(group.id, memberId))
   cancelTimers(draft, memberId)
   updateGroupEpoch(draft, subscribedPartitionCounts(draft.group, context.topics), true)
+  // This timestamp says since when the group has had no members.
+  if (draft.group.members.size === 0)
+    write(draft, assignmentEpochRecord({ ...group, epoch: group.assignmentEpoch }, context.nowMs))
   return finish(draft)
 }
 

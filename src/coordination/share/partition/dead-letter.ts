@@ -1,10 +1,9 @@
 /** The records of a dead letter topic, and the rules for using one (KIP-1191). */
-import { deadLetterTopicOf } from '../../../common/dead-letter-topic.ts'
+import { failureHeaders, SHARE_HEADER_PREFIX } from '../../../common/dead-letter-headers.ts'
+import { DEAD_LETTER_OPT_IN, deadLetterTopicOf } from '../../../common/dead-letter-topic.ts'
 import type { NewRecord } from '../../../protocol/records/builder.ts'
 import { configResourceType } from '../../configs/definition.ts'
 import { configsOf, type MetadataImage } from '../../metadata/image/image.ts'
-
-export const DEAD_LETTER_OPT_IN = 'errors.deadletterqueue.group.enable'
 
 export interface DeadLetterSource {
   readonly groupId: string
@@ -19,25 +18,37 @@ export interface DeadLetter {
   readonly key: Buffer | null
   readonly value: Buffer | null
   readonly headers?: NewRecord['headers']
+  readonly timestampMs?: number
 }
 
 /** The stored state does not say why a record is archiving, so a rejection on the last delivery counts as exhaustion. */
 export function deadLetterRecord(source: DeadLetterSource, letter: DeadLetter, nowMs: number): NewRecord {
-  const { offset, deliveryCount, key, value } = letter
-  const headers = Object.entries({
-    topic: source.topic,
-    partition: source.partition,
+  const { groupId, topic, partition } = source
+  const { offset, deliveryCount, key, value, timestampMs = -1 } = letter
+  const [errorName, message] =
+    deliveryCount >= source.deliveryCountLimit
+      ? ['Exhausted', 'Offset delivery count exceeded the threshold.']
+      : ['Rejected', 'Offset rejected by client.']
+  const kafkas = Object.entries({
+    topic,
+    partition,
     offset,
-    group: source.groupId,
+    group: groupId,
     'delivery.count': deliveryCount,
-    message:
-      deliveryCount >= source.deliveryCountLimit
-        ? 'Offset delivery count exceeded the threshold.'
-        : 'Offset rejected by client.',
-  }).map(([name, text]) => ({ key: `__dlq.errors.${name}`, value: Buffer.from(String(text)) }))
+    message,
+  }).map(([name, text]) => ({ key: SHARE_HEADER_PREFIX + name, value: Buffer.from(String(text)) }))
+  const failure = {
+    ...source,
+    offset,
+    timestampMs,
+    attempts: deliveryCount,
+    errorName,
+    errorMessage: message,
+  }
+
   // A record that was sent again may still have the headers of its earlier dead letter.
-  const own = (letter.headers ?? []).filter((header) => !headers.some(({ key: name }) => name === header.key))
-  return { key, value, headers: [...own, ...headers], timestampMs: nowMs }
+  const own = (letter.headers ?? []).filter((header) => !header.key.startsWith(SHARE_HEADER_PREFIX))
+  return { key, value, headers: [...own, ...kafkas, ...failureHeaders(failure)], timestampMs: nowMs }
 }
 
 /**

@@ -1,0 +1,132 @@
+/** DescribeLag (1024), ReadBacklog (1025) and SkipRecords (1026): Sluice's APIs for groups that fall behind. */
+import type { GroupsState } from '../../../coordination/groups/state.ts'
+import { errorCode } from '../../../protocol/errors.ts'
+import {
+  type DescribeLagRequest,
+  type DescribeLagResponse,
+  describeLag,
+  type ReadBacklogResponse,
+  readBacklog,
+  type SkipRecordsResponse,
+  skipRecords,
+} from '../../../protocol/extensions/group-lag.ts'
+import { replyBody } from '../../coordinators/groups/group-coordinators.ts'
+import { readOwnBacklogs } from '../../monitoring/backlog-requests.ts'
+import { collectGroupLag, type GroupLag, type PartitionLag } from '../../monitoring/group-lag.ts'
+import type { Permissions } from '../../security/authorizer.ts'
+import { allOf, denialCode, needs, needsAllTopics, needsCluster, needsGroup } from '../common/access.ts'
+import { type AccessTo, type Handler, replyAsync, serve } from '../common/handler.ts'
+import type { BrokerServices } from '../common/services.ts'
+
+type WireGroup = DescribeLagResponse['groups'][number]
+
+export function describeLagError(_request: unknown, code: number): DescribeLagResponse {
+  return { throttleTimeMs: 0, errorCode: code, groups: [] }
+}
+
+export function readBacklogError(_request: unknown, code: number): ReadBacklogResponse {
+  return { errorCode: code, backlogs: [], refetches: [] }
+}
+
+export function skipRecordsError(
+  _request: unknown,
+  code: number,
+  errorMessage: string | null,
+): SkipRecordsResponse {
+  return { throttleTimeMs: 0, errorCode: code, errorMessage }
+}
+
+function int64(value: number | null | undefined): bigint {
+  return BigInt(Math.floor(value ?? -1))
+}
+
+function toWirePartition(found: PartitionLag): WireGroup['partitions'][number] {
+  const { topic, partition, committedOffset, progress, backlog, failure } = found
+  return {
+    topic,
+    partition,
+    committedOffset,
+    unreadOffset: backlog.unreadOffset,
+    endOffset: backlog.endOffset,
+    lag: int64(found.lag),
+    waitMs: backlog.waitMs,
+    progress,
+    standstillMs: int64(found.standstillMs),
+    failingOffset: int64(failure?.offset),
+    attemptCount: failure?.attemptCount ?? 0,
+    lastAttemptAgeMs: int64(failure?.lastAgeMs),
+  }
+}
+
+function toWireGroup(
+  { listed, memberCount, idleMs, partitions }: GroupLag,
+  permissions: Permissions,
+): WireGroup {
+  const { groupId, groupType = '', groupState = '', protocolType } = listed
+  return {
+    groupId,
+    type: groupType,
+    protocolType,
+    state: groupState,
+    memberCount,
+    idleMs: int64(idleMs),
+    partitions: partitions
+      .filter(({ topic }) => permissions.allows('DESCRIBE', 'Topic', topic))
+      .map(toWirePartition),
+  }
+}
+
+/** Returns an error code unless every coordinator in question is serving. A group that is left out would look healthy. */
+function statesOf({ groups }: BrokerServices, groupId: string | null): GroupsState[] | number {
+  if (groupId !== null) {
+    const state = groups.stateOf(groupId)
+    return typeof state === 'number' ? state : [state]
+  }
+  const coordinators = [...groups.all()]
+  const isLoading = coordinators.some(({ phase }) => phase === 'loading')
+  return isLoading ? errorCode.COORDINATOR_LOAD_IN_PROGRESS : coordinators.map(({ state }) => state)
+}
+
+const describeAccess: AccessTo<typeof describeLag> = needs(
+  ({ groupId }: DescribeLagRequest, permissions) =>
+    groupId === null ? 0 : denialCode(permissions, 'DESCRIBE', 'Group', groupId),
+  describeLagError,
+)
+
+const describeLagHandler = serve(describeLag, describeAccess, (request, call, permissions) => {
+  const states = statesOf(call.broker, request.groupId)
+  if (typeof states === 'number') {
+    call.reply(describeLagError(request, states))
+    return
+  }
+
+  const isWanted = (groupId: string): boolean =>
+    groupId === (request.groupId ?? groupId) && permissions.allows('DESCRIBE', 'Group', groupId)
+  const describing = collectGroupLag(call.broker, states, isWanted).then((found) => ({
+    ...describeLagError(request, errorCode.NONE),
+    groups: found.map((group) => toWireGroup(group, permissions)),
+  }))
+  replyAsync(call, describing)
+})
+
+const readBacklogHandler = serve(
+  readBacklog,
+  needsCluster('CLUSTER_ACTION', readBacklogError),
+  ({ positions }, call) => replyAsync(call, readOwnBacklogs(call.broker, positions)),
+)
+
+/** The rights of a commit. */
+const skipAccess: AccessTo<typeof skipRecords> = allOf(
+  needsGroup('READ', skipRecordsError),
+  needsAllTopics('READ', ({ topic }) => [topic], skipRecordsError),
+)
+
+const skipRecordsHandler = serve(skipRecords, skipAccess, (request, call) => {
+  call.broker.groups.request(
+    request.groupId,
+    (token) => ({ type: 'skip-records', token, request }),
+    (reply) => call.reply(replyBody(reply, 'skip-records')),
+  )
+})
+
+export const lagHandlers: readonly Handler[] = [describeLagHandler, readBacklogHandler, skipRecordsHandler]

@@ -1,0 +1,168 @@
+/** The lag of the groups that this broker coordinates, in records and in time. The metrics, the CLI and the console all show this. */
+import { membersOf } from '../../coordination/explain/group-changes.ts'
+import { judgeProgress, type Refetch, type Verdict } from '../../coordination/explain/progress.ts'
+import { eachPartition } from '../../coordination/groups/consumer/partitions.ts'
+import {
+  type GroupPosition,
+  groupPositions,
+  lastUsedMs,
+} from '../../coordination/groups/describe/group-positions.ts'
+import { type ListedGroup, listGroups } from '../../coordination/groups/describe/list-groups.ts'
+import { NO_OFFSET, type TopicPartition } from '../../coordination/groups/start-offsets.ts'
+import type { GroupsState } from '../../coordination/groups/state.ts'
+import { limits } from '../../runtime/limits.ts'
+import { runInSlices } from '../../runtime/scheduling/slices.ts'
+import { settleWithin } from '../../runtime/scheduling/waiting.ts'
+import type { GroupCoordinators } from '../coordinators/groups/group-coordinators.ts'
+import type { SharePersister, StateSummary } from '../coordinators/share/persister.ts'
+import { type Backlog, UNKNOWN_BACKLOG } from './backlog.ts'
+import { type BacklogServices, type Backlogs, fetchBacklogs } from './backlog-requests.ts'
+
+export interface LagServices extends BacklogServices {
+  readonly groups: Pick<GroupCoordinators, 'context' | 'owners'>
+  readonly shares: { readonly persister: Pick<SharePersister, 'readSummary'> }
+}
+
+interface Position extends GroupPosition {
+  /** Of a share group: the records after `offset` that are done. Null if its share coordinator has not responded. */
+  readonly finishedCount?: number | null
+}
+
+export interface PartitionLag extends Position, Verdict {
+  readonly backlog: Backlog
+  /** Null if it is unknown. */
+  readonly lag: number | null
+}
+
+interface Group<Partition> {
+  readonly listed: ListedGroup
+  readonly state: GroupsState
+  readonly partitions: readonly Partition[]
+}
+
+export interface GroupLag extends Group<PartitionLag> {
+  readonly memberCount: number
+  /** Null if it is unknown. */
+  readonly idleMs: number | null
+}
+
+const NO_FILTERS = { statesFilter: [], typesFilter: [] }
+const UNKNOWN: Verdict = { progress: 'unknown', standstillMs: -1, failure: null }
+
+function nameOf({ topic, partition }: TopicPartition): string {
+  return `${partition} ${topic}`
+}
+
+async function sharePositions(
+  { shares, quorum, world }: LagServices,
+  state: GroupsState,
+  groupId: string,
+): Promise<Position[]> {
+  const group = state.shareGroups.get(groupId)
+  const ids = [...eachPartition(group?.initialized ?? new Map())]
+  let summaries: readonly StateSummary[] = []
+  const reading = shares.persister.readSummary(groupId, ids).then((found) => {
+    summaries = found
+  })
+  await settleWithin(world.clock, limits.lagRequestTimeoutMs, reading)
+
+  const [owner = null] = group?.members.values() ?? []
+  return ids.flatMap(({ topicId, partition }, index) => {
+    const topic = quorum.image.topics.get(topicId)?.name
+    const summary = summaries[index]
+    const offset = summary?.errorCode === 0 ? summary.startOffset : NO_OFFSET
+    const finishedCount = summary?.errorCode === 0 ? Math.max(0, summary.deliveryCompleteCount) : null
+    return topic === undefined
+      ? []
+      : { topic, partition, committedOffset: offset, offset, reachedMs: null, owner, finishedCount }
+  })
+}
+
+/** Returns a function that judges a position. */
+function judge({ groups, world }: LagServices, backlogs: Backlogs) {
+  const nowMs = world.clock.wallMs()
+  const refetches = new Map<string, Refetch[]>()
+  for (const [name, ofPartition] of Map.groupBy(backlogs.refetches, nameOf))
+    refetches.set(
+      name,
+      ofPartition.map((one) => ({
+        ...one,
+        offset: Number(one.offset),
+        firstAgeMs: Number(one.firstAgeMs),
+        lastAgeMs: Number(one.lastAgeMs),
+      })),
+    )
+
+  return ({ state, listed: { groupId } }: Group<Position>, position: Position): PartitionLag => {
+    const { offset, reachedMs, owner, finishedCount } = position
+    const backlog = finishedCount === null ? UNKNOWN_BACKLOG : backlogs.of(position)
+    const { logStartOffset, endOffset } = backlog
+    if (endOffset < 0n) return { ...position, ...UNKNOWN, backlog, lag: null }
+
+    const verdict = judgeProgress({
+      unreadOffset: Number(backlog.unreadOffset),
+      endOffset: Number(endOffset),
+      isUnstable: backlog.isUnstable,
+      waitMs: Number(backlog.waitMs),
+      commit: reachedMs === null ? null : { offset: Number(offset), ageMs: nowMs - reachedMs },
+      occupiedMs: groups.owners.occupiedMs(groupId, nowMs),
+      owner,
+      departures: groups.owners.departuresFrom(state, groupId, position, nowMs),
+      // A share group's members send no Fetch requests.
+      refetches: (finishedCount === undefined && refetches.get(nameOf(position))) || [],
+    })
+    const lag = Number(endOffset - (offset < 0n ? logStartOffset : offset)) - (finishedCount ?? 0)
+    return { ...position, ...verdict, backlog, lag: Math.max(0, lag) }
+  }
+}
+
+/** The states are immutable and older than the end offsets, so no commit can overtake those. */
+export async function collectGroupLag(
+  services: LagServices,
+  states: readonly GroupsState[],
+  isWanted: (groupId: string) => boolean = () => true,
+): Promise<GroupLag[]> {
+  const { clock } = services.world
+  const context = services.groups.context()
+  const groups: Group<Position>[] = []
+  const shareReads: Promise<unknown>[] = []
+  function* findPositions(): Generator<void, void> {
+    for (const state of states)
+      for (const listed of listGroups(state, NO_FILTERS).filter(({ groupId }) => isWanted(groupId))) {
+        const add = (partitions: Position[]): number => groups.push({ listed, state, partitions })
+        if (listed.groupType === 'share')
+          shareReads.push(sharePositions(services, state, listed.groupId).then(add))
+        else add(groupPositions(state, listed.groupId, context))
+        yield
+      }
+  }
+  await runInSlices(clock, findPositions())
+  await Promise.all(shareReads)
+
+  const lagOf = judge(
+    services,
+    await fetchBacklogs(
+      services,
+      groups.flatMap(({ partitions }) => partitions),
+    ),
+  )
+  function* judgeAll(): Generator<void, GroupLag[]> {
+    const found: GroupLag[] = []
+    for (const group of groups) {
+      const {
+        state,
+        listed: { groupId },
+      } = group
+      const usedMs = lastUsedMs(state, groupId, context.nowMs)
+      found.push({
+        ...group,
+        partitions: group.partitions.map((position) => lagOf(group, position)),
+        memberCount: membersOf(state, groupId).size,
+        idleMs: usedMs === null ? null : Math.max(0, context.nowMs - usedMs),
+      })
+      yield
+    }
+    return found
+  }
+  return runInSlices(clock, judgeAll())
+}
