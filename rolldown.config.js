@@ -37,7 +37,7 @@ const esModules = {
   plugins: [licenses],
   input: {
     main: 'src/main.ts',
-    'filter-process': 'src/services/console/records/filter-process.ts',
+    'filter-process': 'src/admin-tools/node/filter-process.ts',
     'transfer-thread': 'src/broker/object-store/transfer-thread.ts',
     ...EXPORTS,
     kafkajs: 'src/kafkajs/es-module.ts',

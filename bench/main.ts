@@ -48,6 +48,10 @@ export const bench: Suite = {
       needs: 'Linux, Chromium',
       duration: MINUTES,
     },
+    'group-lag': {
+      summary: 'The time of `sluice group list` with the lag of 1,000 groups',
+      duration: UNDER_A_MINUTE,
+    },
     delay: {
       summary: 'How late a delayed record arrives, and the memory of a million that wait',
       needs: 'Linux',

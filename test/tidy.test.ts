@@ -39,7 +39,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   serde: ['runtime'],
   streams: ['serde', 'client', 'protocol', 'runtime'],
   formats: ['client'],
-  'admin-tools': ['formats', 'client', 'coordination', 'protocol', 'runtime'],
+  'admin-tools': ['formats', 'serde', 'client', 'coordination', 'protocol', 'runtime'],
   services: ['admin-tools', 'formats', 'streams', 'serde', 'client', 'security', 'protocol', 'runtime'],
   cli: [
     'admin-tools',
@@ -116,7 +116,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   scrub: ['controller', 'peers', 'partitions', 'config'],
   checklist: ['peers', 'security', 'config'],
   explain: ['coordinators', 'partitions'],
-  monitoring: ['coordinators', 'controller', 'peers', 'partitions', 'config'],
+  monitoring: ['coordinators', 'fetch', 'controller', 'peers', 'partitions', 'config'],
   bucket: ['tiering', 'backup', 'object-store'],
   tiering: ['backup', 'object-store', 'controller', 'partitions'],
   backup: ['object-store', 'coordinators', 'controller', 'peers', 'partitions', 'quorum', 'config'],
@@ -151,6 +151,7 @@ const PURE_BUILTINS = ['node:zlib', 'node:util', 'node:assert']
 const PACKAGES: Record<string, readonly string[]> = {
   'runtime/node': ['*'],
   'streams/node': ['*'],
+  'admin-tools/node': ['*'],
   'kafkajs/node': ['node:net', 'node:tls'],
   common: ['node:module'],
   runtime: [],
@@ -223,7 +224,7 @@ function moduleOf(file: string): string {
 
 /** These implement interfaces with Node.js's own I/O. */
 function isNodeAdapter(name: string): boolean {
-  return /^src\/(runtime|streams|kafkajs)\/node\//.test(name)
+  return /^src\/(runtime|streams|kafkajs|admin-tools)\/node\//.test(name)
 }
 
 function importsOf(text: string): string[] {

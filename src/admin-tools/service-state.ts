@@ -15,6 +15,13 @@ const GROUP_PROTOCOLS = new Map([
 ])
 const GROUP_PREFIX = /^(_sluice-sql-|sluice-mirror-|_confluent)/
 
+const RESEND_GROUP_PREFIX = 'sluice-resend-'
+
+/** Its offsets say which letters of a dead letter topic have been sent again. It is also the transactional id for sending them. */
+export function resendGroupOf(topic: string): string {
+  return RESEND_GROUP_PREFIX + topic
+}
+
 /** The service's name as it stands in a sentence, or null for any other topic. */
 export function serviceOfTopic(topic: string): string | null {
   return TOPICS.find(([pattern]) => pattern.test(topic))?.[1] ?? null
@@ -25,6 +32,7 @@ export function serviceOfGroup(group: {
   readonly groupId: string
   readonly protocolType: string
 }): string | null {
+  if (group.groupId.startsWith(RESEND_GROUP_PREFIX)) return 'sluice dlq'
   if (GROUP_PREFIX.test(group.groupId)) return serviceOfTopic(group.groupId)
   return GROUP_PROTOCOLS.get(group.protocolType) ?? null
 }

@@ -41,6 +41,7 @@ import { addMirrorCommands, type MirrorHost } from './mirror/mirror.ts'
 import { type OutputFormat, printResult } from './output.ts'
 import { addPerfCommands } from './perf/perf.ts'
 import { addConsumeCommand } from './records/consume.ts'
+import { addDeadLetterCommands } from './records/dead-letters.ts'
 import { addProduceCommand } from './records/produce.ts'
 import { addSchemaCommands } from './schema/schema.ts'
 import { addSecurityCommands, type SecurityHost } from './security/security.ts'
@@ -88,6 +89,7 @@ export function buildProgram(host: ProgramHost): Command {
   addProduceCommand(program, context)
   addConsumeCommand(program, context)
   addGroupCommands(program, context)
+  addDeadLetterCommands(program, context)
   addTransactionCommands(program, context)
   addApplyCommands(program, context)
 

@@ -12,7 +12,7 @@ export { codecOfCode, compress, decompress } from '../protocol/compression/compr
 export { type ErrorName, errorCode, isRetriable } from '../protocol/errors.ts'
 export { abortable, sharedAbortController } from './abort.ts'
 export { Admin } from './admin/admin.ts'
-export { byTopicAndPartition, existingOnly, mayHaveApplied, numberOrNull, ONCE } from './admin/batch.ts'
+export { existingOnly, mayHaveApplied, numberOrNull, ONCE } from './admin/batch.ts'
 export {
   awaitTopicRestore,
   beginTopicRestore,
@@ -59,16 +59,22 @@ export type { Explanation, Finding } from './admin/explain/explanation.ts'
 export { explainGroup } from './admin/explain/group.ts'
 export { explainTopic } from './admin/explain/partitions.ts'
 export { GROUP_TYPES } from './admin/groups/group-details.ts'
-export { alterGroupOffsets } from './admin/groups/group-offsets.ts'
+export {
+  describeGroup,
+  type GroupDescription,
+  type GroupLag,
+  lagTotals,
+  type PartitionProgress,
+  surveyGroups,
+} from './admin/groups/group-lag.ts'
+export { alterGroupOffsets, skipGroupRecords } from './admin/groups/group-offsets.ts'
 export {
   deleteGroups,
   describeClassicGroups,
-  describeGroup,
   fetchGroupType,
-  type GroupDescription,
   listAllGroups,
 } from './admin/groups/groups.ts'
-export { alterPositions, type GroupPosition, lagOf, listPositions } from './admin/groups/positions.ts'
+export { alterPositions, type GroupPosition, listPositions } from './admin/groups/positions.ts'
 export {
   fetchCreationWarnings,
   fetchMinIsrs,
@@ -146,7 +152,7 @@ export { byTopic, partitionName, without } from './group/partitions.ts'
 export { optionRemedies, type Remedies } from './network/remedies.ts'
 export { createApplicationCluster, createNodeClientWorld } from './node-world.ts'
 export { checkOptions, invalidOption, requireOptions } from './options.ts'
-export { FAILURE_HEADERS, failedRecord } from './processing/failed-records.ts'
+export { failedRecord } from './processing/failed-records.ts'
 export { isTransient } from './processing/lifetime.ts'
 export { type AtomicRequest, MissingPartitionError } from './producer/atomic-send.ts'
 export { failuresIn, refusalsIn } from './producer/delivery-error.ts'

@@ -51,7 +51,7 @@ it('lists, describes, explains, resets and deletes a share group', async () => {
   await world.settled((await world.settled(consumer.poll()))[1].accept())
   expect(await jsonOf('group list --type share')).toMatchObject([{ group: 'workers', state: 'Stable' }])
   expect((await sluiceIn(world, 'group describe workers')).output.split(/\s+/).join(' ')).toBe(
-    'share group workers Stable members 1 simple TOPIC PARTITION START-OFFSET LOG-END-OFFSET LAG ASSIGNED-MEMBERS jobs 0 1 4 2 1 ',
+    'share group workers Stable members 1 simple TOPIC PARTITION START-OFFSET LOG-END-OFFSET LAG ASSIGNED-MEMBERS WAITING jobs 0 1 4 2 1 0 s ',
   )
   expect(await jsonOf('group describe workers --members')).toMatchObject([{ partitions: 'jobs:0' }])
   expect((await sluiceIn(world, 'group reset workers --to earliest')).exitCode).toBe(1)

@@ -35,7 +35,7 @@ it('consumes up to an offset or a time', async () => {
   expect((await sluiceIn(world, 'consume orders --until 2 -g g')).errors).toContain('cannot be combined')
 })
 
-it('says that it created a topic, and at a terminal how to decode values with a schema', async () => {
+it('says that it created a topic, and how to decode values with a schema', async () => {
   await using world = await startSimulation()
   const produce = () => sluiceIn(world, 'produce ordres --value-encoding hex', streamOf('000000000702\n'))
   expect((await produce()).errors).toMatch(
@@ -44,7 +44,7 @@ it('says that it created a topic, and at a terminal how to decode values with a 
   expect((await produce()).errors).toBe('1 record sent to ordres\n')
   const atTerminal = await sluiceIn(world, 'consume ordres', undefined, { outputIsTerminal: true })
   expect(atTerminal.errors).toMatch(/^Warning: .*--value-encoding readable.*\n$/)
-  expect((await sluiceIn(world, 'consume ordres')).errors).toBe('')
+  expect((await sluiceIn(world, 'consume ordres')).errors).toBe(atTerminal.errors)
 })
 
 it('lists and deletes topics by pattern', async () => {

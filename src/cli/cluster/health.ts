@@ -1,11 +1,14 @@
 /** `sluice cluster health`: a verdict, the affected nodes and partitions, and exit code 1 unless all is well. */
+
 import type { Command } from 'commander'
+import { findStuckGroups } from '../../admin-tools/groups/stuck-groups.ts'
 import {
   fetchHealthVerdict,
   type HealthReport as Health,
   type HealthVerdict,
 } from '../../admin-tools/health.ts'
 import { numberOrNull } from '../../client/internal.ts'
+import { commandLine, commandWords } from '../command-line.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { countOf, escapeControls, jsonText, table } from '../output.ts'
@@ -13,6 +16,34 @@ import { healthAdvice, withAdvice } from './health-advice.ts'
 
 /** More would scroll the verdict away. JSON has all that the controller reports. */
 const PARTITIONS_LISTED_MAX = 10
+const GROUPS_LISTED_MAX = 10
+
+type GroupsVerdict = Awaited<ReturnType<typeof findStuckGroups>>
+
+/** A stuck group is its application's problem, and must not keep a script from restarting a node. So the exit code ignores it. */
+function groupLines({ stuck, uncheckedCount }: GroupsVerdict, flags: ClusterFlags): string[] {
+  const lines = stuck
+    .toSorted((a, b) => Number(b.cause === 'failing') - Number(a.cause === 'failing'))
+    .slice(0, GROUPS_LISTED_MAX)
+    .flatMap(({ groupId, message }) => [
+      `- Group ${escapeControls(groupId)} ${message}. To see why, and the way out:`,
+      `    ${commandLine(commandWords('explain group', [groupId]), flags)}`,
+    ])
+  if (stuck.length > GROUPS_LISTED_MAX)
+    lines.push(`${countOf(stuck.length - GROUPS_LISTED_MAX, 'stuck group')} not listed; -o json has all`)
+  if (uncheckedCount !== 0)
+    lines.push(
+      `The lag of ${uncheckedCount === null ? 'the groups' : countOf(uncheckedCount, 'group')} could not be checked.`,
+    )
+  return lines
+}
+
+function headline(problemCount: number, stuckCount: number): string {
+  if (problemCount > 0) return 'Unhealthy'
+  return stuckCount === 0
+    ? 'Healthy'
+    : `Healthy, but ${countOf(stuckCount, 'group')} ${stuckCount === 1 ? 'is' : 'are'} stuck`
+}
 
 /** Keeps the controller's order of states, which starts with the worst. Within each, internal topics come last. */
 function sortedPartitions({ partitions }: Health): Health['partitions'] {
@@ -28,7 +59,9 @@ function sortedPartitions({ partitions }: Health): Health['partitions'] {
 
 function healthText(
   { problems, warnings, nodes, report: health }: HealthVerdict,
+  groups: GroupsVerdict,
   advice: readonly string[],
+  flags: ClusterFlags,
 ): string {
   const hasHosts = nodes.some(({ hostId }) => hostId !== null)
   const rows = nodes.map(({ hostId, id, roles, state, outOfSyncCount, restart }) => ({
@@ -50,8 +83,9 @@ function healthText(
   const { offlineCount, underMinIsrCount, unwritableCount, underReplicatedCount } = health
   const omitted = offlineCount + underMinIsrCount + unwritableCount + underReplicatedCount - partitions.length
   const verdict = [
-    problems.length === 0 ? 'Healthy' : 'Unhealthy',
+    headline(problems.length, groups.stuck.length),
     ...problems.map((problem) => `- ${escapeControls(problem)}`),
+    ...groupLines(groups, flags),
     ...warnings.map((warning) => `Warning: ${escapeControls(warning)}`),
     ...(health.newestRestorePointAgeMs < 0
       ? []
@@ -72,11 +106,14 @@ function healthText(
 export function addHealthCommand(parent: Command, context: CliContext, name = 'health'): void {
   const { terminal } = context
   withClusterFlags(
-    parent.command(name).description('check the quorum, nodes and partitions; exits with 1 if unhealthy'),
+    parent.command(name).description('check the nodes, partitions and groups; exits with 1 if unhealthy'),
     context,
   ).action((flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
-      const verdict = await fetchHealthVerdict(cluster).catch((error: unknown) => {
+      const [verdict, groups] = await Promise.all([
+        fetchHealthVerdict(cluster),
+        findStuckGroups(cluster),
+      ]).catch((error: unknown) => {
         throw withAdvice(context, error)
       })
       const { problems, warnings, report: health } = verdict
@@ -87,6 +124,8 @@ export function addHealthCommand(parent: Command, context: CliContext, name = 'h
         problems,
         ...fields,
         warnings,
+        stuckGroups: groups.stuck,
+        uncheckedGroupCount: groups.uncheckedCount,
         nodes: health.nodes.map((node) => ({
           ...node,
           interruptedTopicCount: numberOrNull(node.interruptedTopicCount),
@@ -95,7 +134,7 @@ export function addHealthCommand(parent: Command, context: CliContext, name = 'h
       }
       await terminal.write(
         flags.output === 'table'
-          ? healthText(verdict, healthAdvice(context, health))
+          ? healthText(verdict, groups, healthAdvice(context, health), flags)
           : `${jsonText(json, flags.output)}\n`,
       )
       if (problems.length > 0) terminal.setExitCode(1)

@@ -1,13 +1,24 @@
 /** `sluice explain group|topic|partition`: causes and remedies, followed by the recent history. */
+
 import type { Command } from 'commander'
-import { type Explanation, explainGroup, explainTopic, type Finding } from '../../client/internal.ts'
+import { explainGroupWithKeys } from '../../admin-tools/groups/stuck-groups.ts'
+import { Client } from '../../client/index.ts'
+import { type Explanation, explainTopic, type Finding } from '../../client/internal.ts'
+import { durationText } from '../../protocol/durations.ts'
+import { commandLine, commandWords } from '../command-line.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { parseWholeNumber } from '../grammar/values.ts'
 import { countOf, escapeControls } from '../output.ts'
+import { recordTextsOf } from '../records/texts.ts'
 
 interface ExplainFlags extends ClusterFlags {
   readonly all?: boolean
+}
+
+interface ShownFinding extends Finding {
+  /** It carries out the remedy. */
+  readonly command?: string
 }
 
 const FINDINGS_PER_CAUSE = 3
@@ -17,7 +28,7 @@ function sentence({ topic, partition, message }: Finding): string {
   return `${topic === null ? '' : `${topic}-${partition}: `}${message}.`
 }
 
-function findingLines(findings: readonly Finding[], showsAll: boolean): string[] {
+function findingLines(findings: readonly ShownFinding[], showsAll: boolean): string[] {
   return [...Map.groupBy(findings, ({ cause }) => cause)].flatMap(([cause, same]) => {
     const shown = showsAll ? same : same.slice(0, FINDINGS_PER_CAUSE)
     const remedies = new Set(shown.flatMap(({ remedy }) => remedy ?? []))
@@ -27,6 +38,7 @@ function findingLines(findings: readonly Finding[], showsAll: boolean): string[]
       ...shown.map((finding) => `  ${sentence(finding)}`),
       ...(shown.length < same.length ? [`  … and ${same.length - shown.length} more (--all)`] : []),
       ...[...remedies].map((remedy) => `  Remedy: ${remedy}`),
+      ...shown.flatMap(({ command }) => (command === undefined ? [] : `    ${command}`)),
     ]
   })
 }
@@ -67,6 +79,17 @@ function print(
   return terminal.write(`${lines.map(escapeControls).join('\n')}\n`)
 }
 
+function withSkipCommand(finding: Finding, groupId: string, flags: ExplainFlags): ShownFinding {
+  const { topic, partition, offset } = finding
+  if (offset === undefined) return finding
+  const words = commandWords(
+    'group skip',
+    [groupId],
+    ['-t', `${topic}`, '-p', `${partition}`, '--offset', `${offset}`],
+  )
+  return { ...finding, command: commandLine(words, flags) }
+}
+
 export function addExplainCommands(program: Command, context: CliContext): void {
   const explain = program
     .command('explain')
@@ -76,12 +99,15 @@ export function addExplainCommands(program: Command, context: CliContext): void 
       '--all',
       'show every finding and the whole history',
     )
-  command('group <group>', 'why a group rebalanced, and why it lags').action(
+  command('group <group>', 'why a group lags or rebalanced, and at which record it fails').action(
     (groupId: string, flags: ExplainFlags) =>
       withCluster(context, flags, async (cluster) => {
-        const found = await explainGroup(cluster, groupId)
-        const title = `Group ${groupId}: ${found.state}, ${countOf(found.memberCount, 'member')}, lag ${found.lag}`
-        await print(context, flags, title, found)
+        const texts = await recordTextsOf(context, flags)
+        const found = await explainGroupWithKeys(Client.untraced(cluster), cluster, groupId, () => texts)
+        const wait = found.waitMs ? `, oldest unread for ${durationText(found.waitMs)}` : ''
+        const title = `Group ${groupId}: ${found.state}, ${countOf(found.memberCount, 'member')}, lag ${found.lag}${wait}`
+        const findings = found.findings.map((finding) => withSkipCommand(finding, groupId, flags))
+        await print(context, flags, title, { ...found, findings })
       }),
   )
   const questions = 'why the ISR shrank, why read_committed is stuck, and what retention waits for'

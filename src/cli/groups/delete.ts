@@ -42,8 +42,8 @@ async function deleteOffsets(
   flags: OffsetFlags,
 ): Promise<void> {
   const admin = new Admin(cluster)
-  const { type, offsets } = await describeGroup(cluster, groupId)
-  const positions = offsets
+  const { type, partitions } = await describeGroup(cluster, groupId)
+  const positions = partitions
     .filter(({ topic, committedOffset }) => committedOffset !== null && flags.topic.includes(topic))
     .map(({ topic, partition, committedOffset }) => ({ topic, partition, offset: committedOffset }))
   const committed = Map.groupBy(positions, ({ topic }) => topic)

@@ -1,17 +1,20 @@
 /** `sluice group …`: list and describe. */
 
 import { type Command, Option } from 'commander'
+import { stuckGroupOf } from '../../admin-tools/groups/stuck-groups.ts'
 import { serviceOfGroup } from '../../admin-tools/service-state.ts'
 import type { GroupMember, StreamsGroupMember, StreamsTask } from '../../client/index.ts'
 import {
-  Admin,
   byTopic,
   type Cluster,
   describeGroup,
   GROUP_TYPES,
   type GroupDescription,
+  lagTotals,
   partitionName,
+  surveyGroups,
 } from '../../client/internal.ts'
+import { durationText } from '../../protocol/durations.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { escapeControls, printRows, type Row, table } from '../output.ts'
@@ -19,9 +22,28 @@ import { shownRows } from '../service-state.ts'
 import { addDeleteCommands } from './delete.ts'
 import { addResetCommand } from './reset.ts'
 import { addRewindCommand } from './rewind.ts'
+import { addSkipCommand } from './skip.ts'
 
-const OFFSET_COLUMNS = ['topic', 'partition', 'committedOffset', 'logEndOffset', 'lag', 'memberId', 'host']
-const SHARE_OFFSET_COLUMNS = ['topic', 'partition', 'startOffset', 'logEndOffset', 'lag', 'assignedMembers']
+const OFFSET_COLUMNS = [
+  'topic',
+  'partition',
+  'committedOffset',
+  'logEndOffset',
+  'lag',
+  'memberId',
+  'host',
+  'waiting',
+]
+const SHARE_OFFSET_COLUMNS = [
+  'topic',
+  'partition',
+  'startOffset',
+  'logEndOffset',
+  'lag',
+  'assignedMembers',
+  'waiting',
+]
+const LIST_COLUMNS = ['group', 'state', 'protocolType', 'type', 'members', 'lag', 'waiting', 'stuck']
 const MEMBER_COLUMNS = ['memberId', 'clientId', 'host', 'partitions']
 const STREAMS_MEMBER_COLUMNS = ['memberId', 'processId', 'host', 'active', 'standby', 'warmup']
 
@@ -32,6 +54,7 @@ interface DescribeFlags extends ClusterFlags {
 
 interface SelectionFlags extends ClusterFlags {
   readonly internal?: boolean
+  readonly type?: string
 }
 
 interface Report {
@@ -58,37 +81,68 @@ function memberRow(member: GroupMember | StreamsGroupMember): Row {
   return { ...member, partitions, active, standby, warmup }
 }
 
-function tableOf({ type, members, offsets }: GroupDescription, flags: DescribeFlags): [Row[], string[]] {
+/** Programs get milliseconds, and people the column `waiting`. */
+function waitFields(waitMs: number | null, { output }: ClusterFlags): Row {
+  if (output !== 'table') return { waitMs }
+  if (waitMs === null) return { waiting: null }
+  // Arrival times are too coarse for milliseconds.
+  return { waiting: waitMs < 2_000 ? `${Math.floor(waitMs / 1_000)} s` : durationText(waitMs) }
+}
+
+function tableOf({ type, members, partitions }: GroupDescription, flags: DescribeFlags): [Row[], string[]] {
   if (flags.members)
     return [members.map(memberRow), type === 'streams' ? STREAMS_MEMBER_COLUMNS : MEMBER_COLUMNS]
-  if (type !== 'share') return [offsets.map((offset) => ({ ...offset })), OFFSET_COLUMNS]
+
   const assigned = Map.groupBy(
-    members.flatMap(({ assignment }) => assignment),
-    partitionName,
+    members.flatMap((member) => member.assignment.map((id) => ({ name: partitionName(id), member }))),
+    ({ name }) => name,
   )
-  const rows = offsets.map(({ topic, partition, committedOffset, logEndOffset, lag }) => ({
-    topic,
-    partition,
-    startOffset: committedOffset,
-    logEndOffset,
-    lag,
-    assignedMembers: assigned.get(partitionName({ topic, partition }))?.length ?? 0,
-  }))
-  return [rows, SHARE_OFFSET_COLUMNS]
+  const rows = partitions.map(({ topic, partition, committedOffset, endOffset, lag, waitMs }) => {
+    const owners = assigned.get(partitionName({ topic, partition })) ?? []
+    const ends = { logEndOffset: endOffset ?? -1, lag, ...waitFields(waitMs, flags) }
+    if (type === 'share')
+      return { topic, partition, startOffset: committedOffset, ...ends, assignedMembers: owners.length }
+    const { memberId = '', clientId = '', host = '' } = owners[0]?.member ?? {}
+    return { topic, partition, committedOffset, ...ends, memberId, clientId, host }
+  })
+  return [rows, type === 'share' ? SHARE_OFFSET_COLUMNS : OFFSET_COLUMNS]
 }
 
 function reportOf(group: string, description: GroupDescription, flags: DescribeFlags): Report {
-  const { state, type, memberCount: members, protocol, offsets } = description
+  const { state, type, memberCount: members, assignor: protocol, partitions } = description
   const shared = { group, state, members, protocol }
   const kind = type === 'share' || type === 'streams' ? `${type} group` : 'group'
   const heading = `${kind} ${group}  ${state}  members ${members}  ${protocol}`
   if (flags.summary) {
-    const row = { ...shared, totalLag: offsets.reduce((sum, { lag }) => sum + (lag ?? 0), 0) }
+    const { lag, waitMs } = lagTotals(partitions)
+    const row = { ...shared, totalLag: lag, ...waitFields(waitMs, flags) }
     return { heading, rows: [{ ...row, type }], columns: Object.keys(row) }
   }
 
   const [rows, columns] = tableOf(description, flags)
   return { heading, rows: rows.map((row) => ({ ...row, ...shared, type })), columns }
+}
+
+async function list({ terminal }: CliContext, cluster: Cluster, flags: SelectionFlags): Promise<void> {
+  const groups = (await surveyGroups(cluster)).filter(({ type }) => type === (flags.type ?? type))
+  const rows = groups.map((group) => {
+    const { groupId, state, protocolType, type, memberCount: members, partitions } = group
+    const { lag, waitMs } = lagTotals(partitions)
+    const stuck = stuckGroupOf(group)?.cause ?? null
+    return {
+      group: groupId,
+      state,
+      protocolType,
+      type,
+      members,
+      lag,
+      ...waitFields(waitMs, flags),
+      stuck,
+      service: serviceOfGroup(group) ?? undefined,
+    }
+  })
+  const shown = shownRows(terminal, flags, 'group', rows, ({ service }) => service !== undefined)
+  await printRows(terminal, flags.output, shown, LIST_COLUMNS)
 }
 
 async function describe(
@@ -116,30 +170,11 @@ async function describe(
 
 export function addGroupCommands(program: Command, context: CliContext): void {
   const group = program.command('group').description('manage consumer, share and streams groups')
-  withClusterFlags(group.command('list').alias('ls').description('list groups'), context)
+  withClusterFlags(group.command('list').alias('ls').description('list groups with their lag'), context)
     .addOption(new Option('--type <type>', 'only groups of this type').choices(GROUP_TYPES))
     .option('--internal', 'include the groups of the services')
-    .action((flags: SelectionFlags & { readonly type?: string }) =>
-      withCluster(context, flags, async (cluster) => {
-        const listed = (await new Admin(cluster).listGroups()).filter(
-          ({ type }) => type === (flags.type ?? type),
-        )
-        const rows = listed.map(({ groupId, state, protocolType, type }) => ({
-          group: groupId,
-          state,
-          protocolType,
-          type,
-          service: serviceOfGroup({ groupId, protocolType }) ?? undefined,
-        }))
-        const shown = shownRows(
-          context.terminal,
-          flags,
-          'group',
-          rows,
-          ({ service }) => service !== undefined,
-        )
-        await printRows(context.terminal, flags.output, shown, ['group', 'state', 'protocolType', 'type'])
-      }),
+    .action((flags: SelectionFlags) =>
+      withCluster(context, flags, (cluster) => list(context, cluster, flags)),
     )
   withClusterFlags(
     group.command('describe <group...>').description('show the offsets and lag of groups'),
@@ -150,6 +185,7 @@ export function addGroupCommands(program: Command, context: CliContext): void {
     .action((groupIds: string[], flags: ClusterFlags) =>
       withCluster(context, flags, (cluster) => describe(context, cluster, groupIds, flags)),
     )
+  addSkipCommand(group, context)
   addResetCommand(group, context)
   addRewindCommand(group, context)
   addDeleteCommands(group, context)

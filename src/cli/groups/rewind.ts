@@ -4,6 +4,7 @@
  * After a recovery, new records reuse the offsets that the survivor lacks. A group that has committed beyond them would skip those records.
  */
 import type { Command } from 'commander'
+import { isActiveGroup } from '../../admin-tools/groups/reset.ts'
 import type { PartitionOffset } from '../../client/index.ts'
 import {
   alterPositions,
@@ -21,7 +22,6 @@ import { countOf, printNotes, printResult, warn } from '../output.ts'
 import type { ConnectionFlags } from '../profile.ts'
 import { withProgress } from '../progress.ts'
 import { offsetUndo } from './offset-list.ts'
-import { isActiveGroup } from './reset.ts'
 
 /** A consumer that stopped during the outage could not leave its group. It stays a member for its session timeout, by default up to 45 s. */
 const MEMBER_PATIENCE_MS = 90_000

@@ -1,6 +1,7 @@
 /** `sluice perf produce|consume`: measures throughput and latency with the producer and consumer of `sluice/client`. */
 
 import { type Command, InvalidArgumentError } from 'commander'
+import { EARLIEST } from '../../admin-tools/records/positions.ts'
 import { type Cluster, Producer } from '../../client/internal.ts'
 import { limits } from '../../runtime/limits.ts'
 import { type CliContext, type ClusterFlags, stopOnSignal, withCluster } from '../context.ts'
@@ -9,7 +10,6 @@ import { durationIn, parsePositiveDuration, parseSize, parseWholeNumber } from '
 import { confirmGroupReading } from '../groups/group-reading.ts'
 import { countOf, printResult, type Row, sizeText } from '../output.ts'
 import { perSecond, withProgress } from '../progress.ts'
-import { EARLIEST } from '../records/positions.ts'
 import { ACKS, type DeliveryFlags, withDeliveryFlags } from '../records/produce.ts'
 import { readRecords } from '../records/record-reader.ts'
 import { type PlanFlags, withLossFlags } from '../safeguards.ts'

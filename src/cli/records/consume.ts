@@ -3,7 +3,9 @@
  *
  * Without `--follow`, it prints the records that exist at startup. With a group, it commits after printing.
  */
+
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { EARLIEST, LATEST, type Position } from '../../admin-tools/records/positions.ts'
 import type { ConsumerRecord } from '../../client/index.ts'
 import type { Cluster } from '../../client/internal.ts'
 import { printRecord, type RecordCodecs } from '../../formats/record-json.ts'
@@ -20,19 +22,12 @@ import type { PlanFlags } from '../safeguards.ts'
 import { UnfinishedWork } from '../unfinished-work.ts'
 import { ConsumeAccount } from './consume-account.ts'
 import { type CodecFlags, codecsOf, withCodecFlags } from './field-codec.ts'
-import {
-  EARLIEST,
-  LATEST,
-  POSITION_HELP,
-  type Position,
-  parsePosition,
-  splitRange,
-  timePosition,
-} from './positions.ts'
+import { POSITION_HELP, parsePosition, splitRange, timePosition } from './positions.ts'
 import { compileFormat, FORMAT_HELP } from './record-format.ts'
 import { readRecords } from './record-reader.ts'
+import { type SearchFlags, withSearch, withSearchFlags } from './search.ts'
 
-interface ConsumeFlags extends PlanFlags, ConnectionFlags, CodecFlags {
+interface ConsumeFlags extends PlanFlags, ConnectionFlags, CodecFlags, SearchFlags {
   readonly output: OutputFormat | 'json-array'
   readonly topic?: string[]
   readonly fromBeginning?: boolean
@@ -95,8 +90,8 @@ class RecordPrinter {
   readonly #terminal: Terminal
   readonly #output: ConsumeFlags['output']
   readonly #codecs: RecordCodecs
-  /** A person is watching, and has not been told yet how to decode values with a schema. */
-  #mayHint: boolean
+  /** The fields that are printed as bytes, until the user has been told how to decode them. */
+  #rawFields: ('key' | 'value')[]
   readonly #format: ReturnType<typeof compileFormat>
 
   constructor(terminal: Terminal, flags: ConsumeFlags, codecs: RecordCodecs) {
@@ -104,7 +99,7 @@ class RecordPrinter {
     this.#terminal = terminal
     this.#output = flags.output
     this.#codecs = codecs
-    this.#mayHint = flags.valueEncoding === 'raw' && terminal.outputIsTerminal
+    this.#rawFields = (['key', 'value'] as const).filter((field) => flags[`${field}Encoding`] === 'raw')
     this.#format = compileFormat(flags.format, terminal.outputIsTerminal, (placeholder) =>
       warn(terminal, `--format has no placeholder ${placeholder}; sluice consume --help lists them`),
     )
@@ -115,7 +110,7 @@ class RecordPrinter {
     let text = ''
     try {
       for (const stored of records) {
-        if (this.#mayHint && hasSchemaId(stored.value)) this.#hint(stored.topic)
+        for (const field of this.#rawFields) if (hasSchemaId(stored[field])) this.#hint(stored.topic, field)
         const record = await asText(stored, this.#codecs)
         if (this.#output === 'table') text += this.#format(record, stored)
         else if (this.#output === 'json-array')
@@ -135,9 +130,12 @@ class RecordPrinter {
     if (this.#output === 'json-array') await this.#terminal.write(this.count === 0 ? '[]\n' : '\n]\n')
   }
 
-  #hint(topic: string): void {
-    this.#mayHint = false
-    warn(this.#terminal, `values of ${topic} seem to have a schema; --value-encoding readable decodes them`)
+  #hint(topic: string, field: 'key' | 'value'): void {
+    this.#rawFields = this.#rawFields.filter((other) => other !== field)
+    warn(
+      this.#terminal,
+      `${field}s of ${topic} seem to have a schema; --${field}-encoding readable decodes them`,
+    )
   }
 
   #json(record: ConsumerRecord): string {
@@ -172,23 +170,32 @@ async function consume(
   })
 
   let isJoining = group !== undefined
-  const status = (elapsedMs: number): string | null => {
-    if (isJoining) return `Joining group ${group}`
-    return terminal.outputIsFile ? `${printer.count} records, ${perSecond(printer.count, elapsedMs)}/s` : null
-  }
-  await withProgress(context, status, (redraw) =>
-    readRecords(cluster, {
-      ...{ topics, partitions, start, end, group, follow, max, signal: stop.signal },
-      isolation: flags.readCommitted ? 'read_committed' : flags.isolationLevel,
-      onAssigned() {
-        isJoining = false
-        redraw()
-      },
-      onRange: (starts, ends) => account.onRange(starts, ends),
-      onCommitted: () => account.onCommitted(),
-      onRecords: (records) => printer.print(records).then(() => isOutputOpen),
-    }),
-  ).catch((error: unknown) => {
+  await withSearch(context, flags, (search) => {
+    const status = (elapsedMs: number): string | null => {
+      if (isJoining) return `Joining group ${group}`
+      if (search !== null) return search.status(printer.count, elapsedMs)
+      return terminal.outputIsFile
+        ? `${printer.count} records, ${perSecond(printer.count, elapsedMs)}/s`
+        : null
+    }
+    return withProgress(context, status, (redraw) =>
+      readRecords(cluster, {
+        ...{ topics, partitions, start, end, group, follow, max, signal: stop.signal },
+        isolation: flags.readCommitted ? 'read_committed' : flags.isolationLevel,
+        select: search?.select,
+        onAssigned() {
+          isJoining = false
+          redraw()
+        },
+        onRange(starts, ends) {
+          account.onRange(starts, ends)
+          search?.onRange(starts, ends)
+        },
+        onCommitted: () => account.onCommitted(),
+        onRecords: (records) => printer.print(records).then(() => isOutputOpen),
+      }),
+    )
+  }).catch((error: unknown) => {
     throw printer.count === 0 ? error : new UnfinishedWork(error, account.lines())
   })
   if (!isOutputOpen) return
@@ -248,7 +255,7 @@ export function addConsumeCommand(parent: Command, context: CliContext): void {
     .addOption(new Option('-J').implies({ output: 'jsonl' }).hideHelp())
     .addOption(new Option('-e, --exit').conflicts('follow').hideHelp())
     .addHelpText('after', FORMAT_HELP)
-  withAliases(withCodecFlags(command), {
+  withAliases(withCodecFlags(withSearchFlags(command)), {
     '-G': '--group',
     '-c': '--max',
     '--num': '--max',

@@ -1,7 +1,8 @@
 /** Reads topics up to their end, standalone or in a consumer group. `consume` and `perf consume` share it. */
+
+import { fetchPartitions, LATEST, offsetsAt, type Position } from '../../admin-tools/records/positions.ts'
 import { ClientError, type ConsumerRecord, type PartitionOffset } from '../../client/index.ts'
 import { type Cluster, Consumer, isRetriableError, partitionName } from '../../client/internal.ts'
-import { fetchPartitions, LATEST, offsetsAt, type Position } from './positions.ts'
 
 /** How long to retry without `follow`. Long enough for a leader failover. */
 const RETRY_TIMEOUT_MS = 30_000
@@ -23,6 +24,8 @@ export interface ReadOptions {
   readonly max?: number | undefined
   readonly isolation: 'read_committed' | 'read_uncommitted'
   readonly signal: AbortSignal
+  /** Without a group: leaves records out, before `max` counts them. */
+  readonly select?: ((records: readonly ConsumerRecord[]) => Promise<readonly ConsumerRecord[]>) | undefined
   /** Called when the partitions are known, which in a group takes a rebalance. */
   onAssigned(): void
   /** Without a group, called with the first offset of each partition, and the ends by partition name. */
@@ -98,7 +101,8 @@ async function pollUntil(
       if (recordsLeft === 0) break
       const end = ends?.get(partitionName(batch)) ?? Number.POSITIVE_INFINITY
       if (batch.nextOffset >= end) consumer.pause([batch])
-      const records = batch.records.slice(0, recordsLeft).filter(({ offset }) => offset < end)
+      const inRange = batch.records.filter(({ offset }) => offset < end)
+      const records = ((await options.select?.(inRange)) ?? inRange).slice(0, recordsLeft)
       const { offset = batch.nextOffset, leaderEpoch = batch.leaderEpoch } = batch.records[recordsLeft] ?? {}
       recordsLeft -= records.length
       if (!(await options.onRecords(records))) recordsLeft = 0

@@ -1,6 +1,7 @@
 /** `sluice partition verify` and `sluice partition discard-corrupt`. */
 
 import type { Command } from 'commander'
+import { fetchPartitions } from '../../admin-tools/records/positions.ts'
 import type {
   PartitionVerification,
   ReplicaDifference,
@@ -22,7 +23,6 @@ import { collectNumbers } from '../grammar/repetition.ts'
 import { parseWholeNumber } from '../grammar/values.ts'
 import { countOf, printNotes, printResult, printRows, sizeText } from '../output.ts'
 import { perSecond, withProgress } from '../progress.ts'
-import { fetchPartitions } from '../records/positions.ts'
 import { withAccount } from '../unfinished-work.ts'
 
 interface VerifyFlags extends ClusterFlags {

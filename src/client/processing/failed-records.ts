@@ -1,4 +1,5 @@
 /** The records of retry and dead letter topics: the original bytes, with headers that name the source and the error. */
+import { FAILURE_HEADERS, failureHeaders } from '../../common/dead-letter-headers.ts'
 import { messageOf } from '../../common/errors.ts'
 import { type Blame, blameOf, blameOfHandler } from '../../common/failures.ts'
 import { Admin } from '../admin/admin.ts'
@@ -7,18 +8,7 @@ import type { Cluster } from '../cluster.ts'
 import { type ConsumerRecord, DecodeError, PartitionError } from '../consumer/consumer-record.ts'
 import type { ProducerRecord } from '../producer/records.ts'
 
-export const FAILURE_HEADERS = {
-  topic: 'sluice.source.topic',
-  partition: 'sluice.source.partition',
-  offset: 'sluice.source.offset',
-  timestampMs: 'sluice.source.timestamp',
-  groupId: 'sluice.group',
-  attempts: 'sluice.attempts',
-  errorName: 'sluice.error.name',
-  errorMessage: 'sluice.error.message',
-} as const
 const HEADER_NAMES = new Set<string>(Object.values(FAILURE_HEADERS))
-const ERROR_LENGTH_MAX = 1_000
 
 /** What is at fault when a serializer or a handler fails on a record. */
 export function blameOfFailure(error: unknown): Blame {
@@ -63,19 +53,15 @@ export function failedRecord(
   const textOf = (thrown: unknown, field: 'name' | 'message'): string => {
     const text =
       (thrown as Partial<Error> | null | undefined)?.[field] ?? (field === 'name' ? 'Error' : thrown)
-    return typeof text === 'object' ? '' : String(text).slice(0, ERROR_LENGTH_MAX)
+    return typeof text === 'object' ? '' : String(text)
   }
-  const values = {
+  const added = failureHeaders({
     ...source,
     groupId,
     attempts,
     errorName: textOf(error, 'name'),
     errorMessage: textOf(originalError(error), 'message'),
-  }
-  const added = Object.entries(FAILURE_HEADERS).map(([field, key]) => ({
-    key,
-    value: String(values[field as keyof typeof FAILURE_HEADERS]),
-  }))
+  })
   return { key: source.key, value: source.value, headers: [...ownHeaders(source), ...added] }
 }
 

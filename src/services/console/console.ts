@@ -22,6 +22,7 @@ import { addAdministrationRoutes } from './routes/administration.ts'
 import { addBackupRoutes } from './routes/backups.ts'
 import { addClusterRoutes } from './routes/cluster.ts'
 import { addConnectRoutes } from './routes/connect.ts'
+import { addDeadLetterRoutes } from './routes/dead-letters.ts'
 import { addDenialsRoute } from './routes/denials.ts'
 import { addGroupRoutes } from './routes/groups.ts'
 import { addLoginRoutes } from './routes/login.ts'
@@ -66,7 +67,8 @@ function addRoutes(
   addTopicRoutes(asUser, masks)
   addRecordRoutes(asUser, scans, guard)
   addScanRoutes(asUser, scans)
-  addGroupRoutes(asUser)
+  addDeadLetterRoutes(asUser, scans)
+  addGroupRoutes(asUser, scans)
   addAdministrationRoutes(asUser)
   addUsageRoutes(asUser, prices)
   addBackupRoutes(asUser)

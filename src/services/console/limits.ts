@@ -22,8 +22,6 @@ export const consoleLimits = {
   samplesMax: 360,
   /** A sample keeps this many topics and groups: those with the highest values. */
   seriesPerSampleMax: 100,
-  /** The list of groups has the lag of this many, because each takes a request. */
-  groupsWithLagMax: 2_000,
 
   /** Scans, live tails and exports. */
   scansMax: 16,
@@ -34,16 +32,10 @@ export const consoleLimits = {
   previewFieldsMax: 40,
   previewFieldDepthMax: 3,
   previewFieldLengthMax: 100,
-  /** Of the records that one request shows in full or sends back. */
-  heldRecordBytesMax: 32 * 1024 * 1024,
   /** A response ends if the browser has read nothing for this long. */
   stalledResponseMs: MINUTE_MS,
 
   /** Each runs in a process of its own. */
   filtersMax: 8,
   filterLengthMax: 2_000,
-  filterBatchTimeoutMs: 2_000,
-  filterHeapMiB: 128,
-  /** The whole process, with Node.js itself and what lies outside the heap. */
-  filterResidentMiB: 256,
 } as const

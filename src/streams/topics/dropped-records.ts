@@ -9,7 +9,8 @@ import {
   type NewTopic,
   type ProducerRecord,
 } from '../../client/index.ts'
-import { type Cluster, FAILURE_HEADERS, failedRecord } from '../../client/internal.ts'
+import { type Cluster, failedRecord } from '../../client/internal.ts'
+import { FAILURE_HEADERS } from '../../common/dead-letter-headers.ts'
 import { messageOf } from '../../common/errors.ts'
 import { aclOperation } from '../../protocol/acl-codes.ts'
 import { metadata } from '../../protocol/messages/metadata.ts'

@@ -1,6 +1,6 @@
 /** Commands that destroy count first, ask only a person, change nothing in a dry run, and print the way back. */
 import { describe, expect, it } from 'vitest'
-import { person, startShop, undoCommands } from './support.ts'
+import { person, startShop, undoCommands, withoutWaits } from './support.ts'
 
 const BYTES = String.raw`\(about \d+ B\)`
 const ALL = `20 records ${BYTES}; not read yet: 6 by group billing$`
@@ -159,7 +159,10 @@ it.each([
   await must('quota set --user ada --default-client-id --produce 1MB')
   await must('topic alter orders --set segment.ms=1d')
   await must('group reset partial --offsets orders:1=5')
-  const whole = async () => [await state(), (await must('group describe partial')).output]
+  const whole = async () => [
+    await state(),
+    withoutWaits((await must('group describe partial -o json')).output),
+  ]
   const before = await whole()
 
   const commands = undoCommands((await must(words)).errors)

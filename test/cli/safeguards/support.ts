@@ -30,6 +30,9 @@ export function person(...answers: string[]) {
 }
 
 /** `orders` has 10 records in each of two partitions. Group `billing` has read 4 and 10 of them, and `audit` all. */
+/** A wait grows by itself. */
+export const withoutWaits = (json: string) => json.replace(/"waitMs": \d+/g, '')
+
 export async function startShop(options = {}) {
   const world = await startSimulation({
     topics: [{ name: 'orders', partitions: 2 }],
@@ -52,7 +55,7 @@ export async function startShop(options = {}) {
 
   async function state(): Promise<string[]> {
     const outputs = []
-    for (const words of STATE_COMMANDS) outputs.push((await sluice(words)).output)
+    for (const words of STATE_COMMANDS) outputs.push(withoutWaits((await sluice(words)).output))
     return [...outputs, ...(await sluice('group list')).output.match(/^\S+/gm)]
   }
   return { world, sluice, must, produce, state }

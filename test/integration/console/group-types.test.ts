@@ -25,8 +25,8 @@ it('shows, resets and deletes a share group, and shows the tasks of a streams gr
   const visit = await Visit.open(browser, service.url)
   await visit.click('Groups')
   await eventually(() => visit.cells('Groups')).toEqual([
-    ['counter', 'Stable', 'streams', 'jobs', '1', '–'],
-    ['workers', 'Stable', 'share', 'jobs', '1', '3'],
+    ['counter', 'Stable', 'streams', 'jobs', '1', '5', expect.any(String)],
+    ['workers', 'Stable', 'share', 'jobs', '1', '3', expect.any(String)],
   ])
   await visit.click('counter')
   await visit.click('Members')
@@ -34,14 +34,14 @@ it('shows, resets and deletes a share group, and shows the tasks of a streams gr
 
   await visit.goTo('/groups/workers')
   await visit.see('Start offset')
-  await eventually(() => visit.cells('Offsets')).toEqual([['jobs', '0', '1', '5', '3']])
+  await eventually(() => visit.cells('Offsets')).toEqual([['jobs', '0', '1', '5', '3', expect.any(String)]])
   expect(await visit.page.locator('.tabs a').allInnerTexts()).toEqual(['Lag', 'Members'])
   await visit.click('Reset offsets')
   await visit.see('Stop its consumers first')
   await visit.see('also if it was accepted')
   expect(await visit.violations()).toEqual([])
   await consumer.close()
-  await eventually(() => visit.cells('Preview')).toEqual([['jobs', '0', '1', '0', '5', 'Repeats 1']])
+  await eventually(() => visit.cells('Preview')).toEqual([['jobs', '0', '1', '0', 'Repeats 1']])
   await visit.submit('Reset offsets', 'Reset 1 offset')
   expect(await client.admin.listShareGroupOffsets('workers')).toMatchObject([{ startOffset: 0, lag: 5 }])
   await visit.click('Delete group')

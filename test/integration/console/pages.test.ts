@@ -229,9 +229,9 @@ describe('records', () => {
       async () => (await shop.client.admin.listOffsets(['orders.dead-letters'], 'latest'))[0].offset,
     ).toBe(1)
     await visit.goTo('/topics/orders.dead-letters')
-    await visit.click('Send 1 dead letter back')
-    await visit.see('1 record to copy')
-    await visit.submit('Send back', 'Sent 1 record back')
+    await visit.click('Send dead letters back')
+    await visit.see('1 dead letter to topic copy')
+    await visit.submit('Send', 'Sent 1 dead letter again')
     await eventually(() => received).toEqual([
       ['source', 'trace-id'],
       ['source', 'trace-id'],
@@ -250,14 +250,16 @@ describe('groups', () => {
     await visit.goTo('/groups')
     await visit.click(groupId)
     await visit.heading(groupId).waitFor()
-    await eventually(() => visit.cells('Offsets')).toEqual([['copy', '0', 'shop', '50', '151', '101']])
+    await eventually(() => visit.cells('Offsets')).toEqual([
+      ['copy', '0', 'shop', '50', '151', '101', expect.any(String)],
+    ])
     await visit.click('Members')
     await eventually(() => column('Members', 3)).toEqual(['copy: 0'])
     await visit.click('Reset offsets')
     await visit.see('Stop its consumers first')
     await consumer.close()
     await visit.fill({ 'Move to': 'shift', Records: '-20' })
-    await eventually(() => visit.cells('Preview')).toEqual([['copy', '0', '50', '30', '121', 'Repeats 20']])
+    await eventually(() => visit.cells('Preview')).toEqual([['copy', '0', '50', '30', 'Repeats 20']])
     await visit.submit('Reset offsets', 'Reset 1 offset')
     expect(await shop.client.admin.listGroupOffsets(groupId)).toMatchObject([{ offset: 30 }])
     await visit.click('Rebalances')

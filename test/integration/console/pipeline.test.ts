@@ -203,7 +203,7 @@ it("shows a query's warnings in full, and pauses, resumes and terminates it", {
     const { lag } = await visit.page.evaluate(
       "fetch('/api/cluster/charts').then((response) => response.json())",
     )
-    const listed = (await visit.cells('Groups')).reduce((sum, cells) => sum + numberIn(cells.at(-1)), 0)
+    const listed = (await visit.cells('Groups')).reduce((sum, cells) => sum + numberIn(cells.at(-2)), 0)
     const total = numberIn(await visit.page.getByText(/ in all$/).textContent())
     return new Set([lag.series[0].values.at(-1), listed, total]).size
   }

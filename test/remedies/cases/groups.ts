@@ -170,6 +170,27 @@ async function fetchLikeKafkajs(stage, clientId: string) {
   return fetchers
 }
 
+/** Three members in turn get the only record, and `end` before they commit it. */
+function restarting(cause: string, end: (stage, one) => Promise<unknown>): Case {
+  return {
+    covers: [`<${cause}>`],
+    on: ['simulated'],
+    async cause(stage) {
+      await stage.createTopic('-p 2')
+      await stage.write(1, { partition: 0 })
+      for (const _ of [1, 2, 3]) await end(stage, await join(stage, { sessionTimeoutMs: 6_000 }))
+    },
+    report: 'group',
+    finding: new RegExp(`^${cause}: .* at offset 0,`),
+    remedy: /If the record is at fault, skip it/,
+    async follow(stage) {
+      const [command] = /sluice .*group skip .*/.exec(await stage.run(`sluice explain group ${stage.group}`))
+      await stage.run(command)
+      await stage.pass(600_000)
+    },
+  }
+}
+
 const catchUp = (stage, _, one) => commit(stage, one, [100, 100])
 
 export const groupCases: Record<string, Case> = {
@@ -299,9 +320,30 @@ export const groupCases: Record<string, Case> = {
     },
     report: 'group',
     finding: /^no-members/,
-    remedy: /^Start a consumer/,
+    remedy: /^Start the application/,
     follow: (stage) => stage.run(`sluice consume ${stage.topic} --group ${stage.group} -n 10`),
   },
+  'an abandoned group': {
+    covers: ['<abandoned>'],
+    on: ['simulated'],
+    async cause(stage) {
+      const { member } = await startGroup(stage)
+      await stage.settled(member.leave())
+      await stage.write(10)
+      await stage.pass(25 * 3_600_000)
+    },
+    report: 'group',
+    finding: /^abandoned/,
+    remedy: /`(sluice group delete)` removes it/,
+    async follow(stage, [command]) {
+      await stage.run(`${command} ${stage.group}`)
+      await stage.run(`sluice group reset ${stage.group} -t ${stage.topic} --to latest`)
+    },
+  },
+  'a consumer that crashes at a record': restarting('record-failing', (stage, { member }) =>
+    stage.settled(member.leave()),
+  ),
+  'a handler that outlasts the session': restarting('record-timing-out', (stage) => stage.pass(7_000)),
   'records that were deleted unread': {
     covers: ['<offset-out-of-range>'],
     async cause(stage) {
@@ -338,7 +380,7 @@ export const groupCases: Record<string, Case> = {
     },
     report: 'group',
     finding: /^consumer-stalled/,
-    remedy: /missing commits/,
+    remedy: /never commits/,
     follow: (stage, _, one) => commit(stage, one, [100, 0]),
   },
   'a slow consumer': slow('consumer-slow', /make processing faster/, [0, 1], [100, 100], catchUp),

@@ -194,12 +194,14 @@ describe('the OpenAPI document', () => {
       )
       if (status !== 200) failed.push(name)
     }
-    // The console's tests of Connect, SQL and backups have such objects.
+    // The console's tests of Connect, SQL, backups and failing groups have such objects.
     expect(failed.sort()).toEqual([
       'backup/points',
       'connector',
+      'connector/losses',
       'connector/offsets',
       'connector/verification',
+      'group/skip-plan',
       'sql/query',
       'sql/query/status',
     ])

@@ -32,7 +32,6 @@ it('keeps a bounded number of samples and groups, and does not show a dropped gr
     groupId: `g${lag}`,
     lag,
     committed: null,
-    missingTopics: [],
   }))
   for (let second = 1; second <= 400; second++) history.add(snapshot(second, {}), groups)
   expect(history.lag().timesMs).toHaveLength(consoleLimits.samplesMax)
@@ -45,16 +44,9 @@ it('keeps a bounded number of samples and groups, and does not show a dropped gr
 
 it('shows a gap, and not a drop, while a lag is known only in part', () => {
   const history = new History()
-  const states = [
-    {},
-    { lag: 0, missingTopics: ['a'] },
-    { lag: null, isUnavailable: true },
-    { missingTopics: ['deleted'] },
-  ]
+  const states = [{}, { lag: null, unknownBecause: 'unavailable' }, {}]
   for (const [index, state] of states.entries())
-    history.add(snapshot(index + 1, { a: [0] }), [
-      { groupId: 'g', lag: 3_600, committed: null, missingTopics: [], ...state },
-    ])
+    history.add(snapshot(index + 1, { a: [0] }), [{ groupId: 'g', lag: 3_600, committed: null, ...state }])
   for (const group of [undefined, 'g'])
-    expect(history.lag(group).series[0].values).toEqual([3_600, null, null, 3_600])
+    expect(history.lag(group).series[0].values).toEqual([3_600, null, 3_600])
 })

@@ -99,10 +99,11 @@ describe('a masked topic', () => {
     const connector = { name: 'copy', config: {} }
     const responses = await Promise.all([
       exportAs('jsonl'),
-      api.post('records/send-back', {
+      api.post('dead-letters/resend', {
         topic: 'pay-eu',
-        sourceTopic: 'orders',
-        records: [{ partition: 0, offset: 4 }],
+        to: 'orders',
+        letters: '0-4',
+        ends: [{ partition: 0, offset: 5 }],
       }),
       api.post('sql/run', { sql: "PRINT 'pay-eu';", from: 'earliest' }),
       api.post('connector/create', connector),

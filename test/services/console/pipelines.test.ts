@@ -1,8 +1,8 @@
 /** What the console says of queries and connectors that drop, wait and fail. In virtual time. */
 
 import { afterAll, expect, it } from 'vitest'
+import { plainPayload } from '../../../src/admin-tools/records/decoders.ts'
 import { startConsole } from '../../../src/services/console/console.ts'
-import { plainPayload } from '../../../src/services/console/records/decoders.ts'
 import { windowOf } from '../../../src/services/console/records/windowed-keys.ts'
 import { startWorker } from '../connect/virtual.ts'
 import { conforming } from '../openapi.ts'

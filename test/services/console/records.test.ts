@@ -319,17 +319,23 @@ describe('contents', () => {
     expect(csv).toContain(`"'@x,""y""\\u000d\\u000a"`)
   })
 
-  it("of Connect's dead letters go back only to the confirmed topic", async () => {
+  it("of Connect's dead letters go back only if the preview has shown them", async () => {
     const source = await topicWith('source', 2)
-    const headers = { own: 'kept', '__connect.errors.topic': source, '__connect.errors.partition': '1' }
+    const headers = {
+      own: 'kept',
+      '__connect.errors.topic': source,
+      '__connect.errors.partition': '1',
+      '__connect.errors.offset': '0',
+    }
     const topic = await topicWith('failed', 1, [{ key: 'k', value: 'v', headers }])
-    const input = { topic, records: [{ partition: 0, offset: 0 }] }
-    expect((await api.post('records/send-back', { ...input, sourceTopic: 'numbers' })).body.message).toMatch(
-      /no dead letter of numbers/,
-    )
-    expect((await api.post('records/send-back', { ...input, sourceTopic: source })).body).toEqual({
-      count: 1,
+    const { ends } = (await api.get('dead-letters/plan', { topic })).body
+    await api.post('records/import', {
+      topic,
+      lines: [JSON.stringify({ value: 'later', headers })],
+      firstLine: 1,
     })
+    expect((await api.post('dead-letters/resend', { topic, ends })).body).toEqual({ count: 1 })
+    expect((await api.get('dead-letters/plan', { topic })).body).toMatchObject({ count: 1 })
     const { body } = await api.get('record', { topic: source, partition: 1, offset: 0 })
     expect(body).toMatchObject({
       key: { text: 'k' },
@@ -344,10 +350,12 @@ it('previews an offset reset within the bounds of each partition', async () => {
   const offsets = [10, 50].map((offset, partition) => ({ topic: 'numbers', partition, offset }))
   await client.admin.alterGroupOffsets('readers', offsets)
   const plan = async (input: object) =>
-    (await api.get('group/reset-plan', { group: 'readers', ...input })).body.map(({ offset }) => offset)
+    (await api.get('group/reset-plan', { group: 'readers', ...input })).body.offsets.map(
+      ({ offset }) => offset,
+    )
   expect(await plan({ to: 'shift', at: -20 })).toEqual([0, 30])
   expect(await plan({ to: 'offset', at: 999, topic: 'numbers' })).toEqual([100, 100, 100])
-  expect(await plan({ to: 'time', at: START_MS + 31 })).toEqual([11, 10])
+  expect(await plan({ to: 'time', at: START_MS + 31 })).toEqual([11, 10, 10])
   expect(await plan({ to: 'latest', topic: 'numbers', partition: 1 })).toEqual([100])
   expect(await client.admin.listGroupOffsets('readers')).toMatchObject(offsets)
 })

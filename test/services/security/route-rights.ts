@@ -176,16 +176,22 @@ const webConsole = [
   ],
   [/\/records\/produce$/, [WRITE], { input: { ...topic, key: null, value: null, headers: [] } }],
   [/\/records\/import$/, [WRITE], { input: { ...topic, lines: ['{"value":"a"}'], firstLine: 1 } }],
+  [/\/dead-letters\/plan$/, [READ, 'DESCRIBE group sluice-resend-$'], { input: topic }],
   [
-    /\/records\/send-back$/,
-    [READ],
-    { input: { ...topic, sourceTopic: '$', records: [{ partition: 0, offset: 0 }] }, fails: 400 },
+    /\/dead-letters\/resend$/,
+    [READ, 'DESCRIBE group sluice-resend-$', 'WRITE transactionalId sluice-resend-$'],
+    { input: { ...topic, ends: [{ partition: 0, offset: 1 }] } },
   ],
 
   [/\/groups$/, [GROUP], { lists: '$' }],
   [/\/group(\/explanation)?$/, [GROUP], { input: group }],
   [/\/group\/reset-plan$/, [GROUP, DESCRIBE], { input: { ...group, ...topic, to: 'earliest' } }],
   [/\/group\/reset$/, ['READ group $', READ], { input: { ...group, ...OFFSETS } }],
+  [
+    /\/group\/skip(-plan)?$/,
+    [GROUP, READ],
+    { input: { ...group, ...topic, partition: 0, offset: 9 }, fails: 404 },
+  ],
   [/\/group\/losses$/, [GROUP], { input: group }],
   [/\/group\/delete$/, ['DELETE group $'], { input: group }],
 

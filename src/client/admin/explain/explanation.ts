@@ -18,6 +18,9 @@ type TransactionCause =
 
 type LagCause =
   | 'no-members'
+  | 'abandoned'
+  | 'record-failing'
+  | 'record-timing-out'
   | 'topology-not-ready'
   | 'rebalancing'
   | 'frequent-rebalances'
@@ -51,6 +54,8 @@ export interface Finding {
   readonly message: string
   /** Null if nothing needs to be done. */
   readonly remedy: string | null
+  /** The record at which a group keeps failing. */
+  readonly offset?: number
 }
 
 export interface HistoryEvent extends Finding {
@@ -83,6 +88,7 @@ export const REMEDIES: Readonly<Record<Cause, string | null>> = {
   'group-full': 'Run fewer members, or raise group.max.size.',
   'subscription-changed': 'If this repeats, check that all members subscribe to the same topics.',
   'topics-changed': null,
+  'records-skipped': null,
   'rebalance-completed': null,
 
   'disk-failed': 'Repair or replace the disk, and restart the broker.',
@@ -149,7 +155,12 @@ export const REMEDIES: Readonly<Record<Cause, string | null>> = {
     'Abort it with `sluice transaction abort -t TOPIC -p PARTITION --start-offset OFFSET`.',
   'transaction-unknown': 'Bring the transaction coordinators back: check `sluice cluster health`.',
 
-  'no-members': 'Start a consumer. If the group is no longer used, `sluice group delete` removes it.',
+  'no-members': 'Start the application, or read in its log why it has ended.',
+  abandoned: 'Start a consumer. If the group is no longer used, `sluice group delete` removes it.',
+  'record-failing':
+    "The application's log has the error. If the record is at fault, skip it: it is kept as a dead letter, and the application can keep running. A consumer that commits whole batches may fail at a later record, whose offset you can give instead.",
+  'record-timing-out':
+    'The handler outlasts the session timeout or max.poll.interval.ms, or its process dies. Give it more time, or call heartbeat() in kafkajs. If the record is at fault, skip it: it is kept as a dead letter.',
   'topology-not-ready':
     "Create the source topics, and give co-partitioned topics equal partition counts. The application's log names the topic.",
   rebalancing: 'Members that are slow to rejoin delay the rebalance by up to their rebalance timeout.',
@@ -159,7 +170,7 @@ export const REMEDIES: Readonly<Record<Cause, string | null>> = {
   'offset-out-of-range':
     'kafkajs continues at the first record that is left, and other clients as auto.offset.reset says. Raise the retention, so that it outlasts the lag.',
   'consumer-stalled':
-    'Check the member for a record that it retries forever, a blocked call, or missing commits.',
+    'It does not fetch the records again, so its handler is slow or blocked, retries by itself, or never commits.',
   'consumer-slow': 'Add members, or make processing faster.',
   'commit-waits': COMMIT_WAITS_REMEDY,
   'slow-partition-blocks':

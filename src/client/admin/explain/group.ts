@@ -2,13 +2,11 @@
 import { durationText } from '../../../protocol/durations.ts'
 import type { Cluster } from '../../cluster.ts'
 import { partitionName } from '../../group/partitions.ts'
-import { byTopicAndPartition } from '../batch.ts'
-import { listGroupOffsets } from '../groups/group-offsets.ts'
-import { describeGroups, type GroupDetails } from '../groups/groups.ts'
-import { listShareGroupOffsets } from '../groups/share-groups.ts'
+import { describeGroup, type GroupDescription, lagTotals } from '../groups/group-lag.ts'
+import type { GroupDetails } from '../groups/groups.ts'
 import type { BrokerFacts } from './broker-facts.ts'
 import { type Explanation, type Finding, findingOf, type HistoryEvent } from './explanation.ts'
-import { explainBlockedMembers, explainLag, explainMissedRecords, type LagFacts } from './lag.ts'
+import { explainBlockedMembers, explainFailure, explainLag, explainMissedRecords, type LagFacts } from './lag.ts'
 import { confirmedFacts } from './partitions.ts'
 
 const FREQUENT_WINDOW_MS = 10 * 60_000
@@ -17,12 +15,18 @@ const FREQUENT_COUNT_MIN = 3
 const FAILURE_CAUSES = ['session-timeout', 'poll-timeout', 'rebalance-timeout']
 /** A member needs some time with its partitions before its progress means anything. */
 const SETTLING_MS = 30_000
+/** kafkajs waits for up to 30 s before it restarts a consumer that has crashed. */
+const RESTART_MS_MAX = 60_000
+const ABANDONED_MS = 24 * 3_600_000
 
 export interface GroupExplanation extends Explanation {
   readonly state: string
   readonly memberCount: number
-  /** Over the partitions that have a committed offset and a leader. */
+
+  /** Of the partitions whose leader has responded. */
   readonly lag: number
+  /** For how long the oldest unread record has waited. Null if that is unknown. */
+  readonly waitMs: number | null
 }
 
 function historyOf({ responses }: BrokerFacts, { type }: GroupDetails): HistoryEvent[] {
@@ -38,7 +42,19 @@ function historyOf({ responses }: BrokerFacts, { type }: GroupDetails): HistoryE
     .sort((a, b) => a.timeMs - b.timeMs)
 }
 
-function groupFindings(group: GroupDetails, lag: number, recent: readonly HistoryEvent[]): Finding[] {
+function knownLagOf({ partitions }: GroupDescription): number {
+  return partitions.reduce((sum, { lag }) => sum + (lag ?? 0), 0)
+}
+
+function absenceFindings(group: GroupDescription): Finding[] {
+  const { members, partitions, idleMs } = group
+  const isRestarting = partitions.some(({ failure }) => failure !== null && failure.lastAgeMs < RESTART_MS_MAX)
+  if (members.length > 0 || isRestarting || !partitions.some(({ lag, progress }) => lag && progress !== 'caught-up')) return []
+  const absence = idleMs === null ? 'has no members' : `has had no members for ${durationText(idleMs)}`
+  return [findingOf(null, (idleMs ?? 0) < ABANDONED_MS ? 'no-members' : 'abandoned', `Lag ${knownLagOf(group)}: the group ${absence}`)]
+}
+
+function groupFindings(group: GroupDescription, recent: readonly HistoryEvent[]): Finding[] {
   const findings: Finding[] = []
   if (group.state === 'NotReady')
     findings.push(
@@ -50,8 +66,7 @@ function groupFindings(group: GroupDetails, lag: number, recent: readonly Histor
     )
   else if (group.members.length > 0 && group.state !== 'Stable')
     findings.push(findingOf(null, 'rebalancing', `The group is in state ${group.state}`))
-  if (group.members.length === 0 && lag > 0)
-    findings.push(findingOf(null, 'no-members', `Lag ${lag}: the group has no members`))
+  findings.push(...absenceFindings(group))
   const failureCount = recent.filter(({ cause }) => FAILURE_CAUSES.includes(cause)).length
   if (failureCount >= FREQUENT_COUNT_MIN) {
     const message = `Members timed out ${failureCount} times in the last ${durationText(FREQUENT_WINDOW_MS)}`
@@ -66,71 +81,51 @@ function commitWaitFindings({ responses }: BrokerFacts): Finding[] {
   return [findingOf(null, 'commit-waits', `A member waits for its commits ${percent} % of the time`)]
 }
 
-/** Commits say nothing about the progress of a share group, and its lag comes from its share state. */
-async function explainShareGroup(cluster: Cluster, group: GroupDetails): Promise<GroupExplanation> {
-  const offsets = await listShareGroupOffsets(cluster, group.groupId)
-  const lag = offsets.reduce((sum, one) => sum + (one.lag ?? 0), 0)
+/** Commits say nothing about the progress of a share group. */
+function shareFindings(group: GroupDescription): Finding[] {
   const assigned = new Set(group.members.flatMap(({ assignment }) => assignment.map(partitionName)))
-  const unassigned = offsets
+  const unassigned = group.partitions
     .filter((one) => one.lag && assigned.size > 0 && !assigned.has(partitionName(one)))
-    .map((one) =>
-      findingOf(one, 'partition-unassigned', `Lag ${one.lag}: no member is assigned the partition`),
-    )
-  const brokers = await confirmedFacts(cluster, group.groupId, [])
-  const findings = [...brokers.addressFindings, ...groupFindings(group, lag, []), ...unassigned]
-  return {
-    state: group.state,
-    memberCount: group.members.length,
-    lag,
-    findings,
-    history: historyOf(brokers, group),
-    missingBrokers: brokers.missingBrokers,
-  }
+    .map((one) => findingOf(one, 'partition-unassigned', `Lag ${one.lag}: no member is assigned the partition`))
+  return [...groupFindings(group, []), ...unassigned]
 }
 
-export async function explainGroup(cluster: Cluster, groupId: string): Promise<GroupExplanation> {
-  const group = (await describeGroups(cluster, [groupId]))[0] as GroupDetails
-  if (group.type === 'share') return explainShareGroup(cluster, group)
-
-  const offsets = await listGroupOffsets(cluster, groupId)
-  const assigned = group.members.flatMap((member) => member.assignment.map((id) => ({ ...id, member })))
-  const named = new Map([...offsets, ...assigned].map((id) => [partitionName(id), id]))
-  // Metadata omits the topics that the client may not describe.
-  const { topics } = await cluster.retrying(() => cluster.refresh(null))
-  const visible = new Set(topics.map(({ name }) => name))
-  const partitions = [...named.values()].filter(({ topic }) => visible.has(topic)).sort(byTopicAndPartition)
-
-  const brokers = await confirmedFacts(cluster, groupId, partitions)
-  const history = historyOf(brokers, group)
+function consumerFindings(group: GroupDescription, brokers: BrokerFacts, history: readonly HistoryEvent[]): Finding[] {
+  const { partitions, members } = group
   const nowMs = Number(brokers.responses[0]?.nowMs ?? 0n)
   const isSettled = history.every(({ timeMs }) => nowMs - timeMs >= SETTLING_MS)
   const commits = isSettled ? brokers.responses.flatMap(({ commits }) => commits) : []
   const facts: LagFacts = {
     group,
     brokers,
-    committed: new Map(offsets.map((id) => [partitionName(id), id.offset])),
-    owners: new Map(assigned.map((id) => [partitionName(id), id.member])),
+    committed: new Map(partitions.flatMap((id) => (id.committedOffset === null ? [] : [[partitionName(id), id.committedOffset]]))),
+    owners: new Map(members.flatMap((member) => member.assignment.map((id) => [partitionName(id), member]))),
     recentCommits: new Map(commits.map((id) => [partitionName(id), Number(id.recentRecords)])),
   }
 
-  const lag = offsets.reduce(
-    (sum, id) =>
-      sum + Math.max(0, Number(brokers.leaders.get(partitionName(id))?.highWatermark ?? 0n) - id.offset),
-    0,
-  )
   const recent = history.filter(({ timeMs }) => nowMs - timeMs < FREQUENT_WINDOW_MS)
+  return [
+    ...partitions.flatMap((one) => explainFailure(one, nowMs)),
+    ...groupFindings(group, recent),
+    ...commitWaitFindings(brokers),
+    ...explainBlockedMembers(facts),
+    ...explainMissedRecords(facts),
+    ...partitions.flatMap((one) => (one.failure === null ? explainLag(facts, one) : [])),
+  ]
+}
+
+export async function explainGroup(cluster: Cluster, groupId: string): Promise<GroupExplanation> {
+  // A partition without a leader gets a finding, and is not waited for.
+  const group = await describeGroup(cluster, groupId, { retryMs: 0 })
+  const isShared = group.type === 'share'
+  const brokers = await confirmedFacts(cluster, groupId, isShared ? [] : group.partitions)
+  const history = historyOf(brokers, group)
   return {
     state: group.state,
-    memberCount: group.members.length,
-    lag,
-    findings: [
-      ...brokers.addressFindings,
-      ...groupFindings(group, lag, recent),
-      ...commitWaitFindings(brokers),
-      ...explainBlockedMembers(facts),
-      ...explainMissedRecords(facts),
-      ...partitions.flatMap((id) => explainLag(facts, id)),
-    ],
+    memberCount: group.memberCount,
+    lag: knownLagOf(group),
+    waitMs: lagTotals(group.partitions).waitMs,
+    findings: [...brokers.addressFindings, ...(isShared ? shareFindings(group) : consumerFindings(group, brokers, history))],
     history,
     missingBrokers: brokers.missingBrokers,
   }

@@ -1,8 +1,8 @@
 /** Why a group lags in one partition. It compares the appends and the commits of about the last minute. */
+import type { PartitionProgress } from '../groups/group-lag.ts'
 import { listFirst } from '../../../common/list-first.ts'
 import { durationText } from '../../../protocol/durations.ts'
 import { partitionName } from '../../group/partitions.ts'
-import type { TopicPartition } from '../../types.ts'
 import type { GroupDetails, GroupMember } from '../groups/groups.ts'
 import type { BrokerFacts, LeaderFacts } from './broker-facts.ts'
 import { type Finding, findingOf } from './explanation.ts'
@@ -98,7 +98,17 @@ export function explainMissedRecords({ brokers, committed, owners }: LagFacts): 
   )
 }
 
-export function explainLag(facts: LagFacts, id: TopicPartition): Finding[] {
+export function explainFailure(one: PartitionProgress, nowMs: number): Finding[] {
+  if (one.failure === null) return []
+  const { offset, attemptCount, lastAgeMs } = one.failure
+  const standstillMs = one.standstillMs ?? 0
+  const timesOut = one.progress === 'timing-out'
+  const since = `${new Date(nowMs - standstillMs).toISOString().replace(/\.\d+/, '')} (${durationText(standstillMs)} ago)`
+  const message = `The group keeps ${timesOut ? 'timing out' : 'failing'} at offset ${offset}, and has not advanced since ${since}. It has tried ${attemptCount} times, last ${durationText(lastAgeMs)} ago`
+  return [{ ...findingOf(one, timesOut ? 'record-timing-out' : 'record-failing', message), offset }]
+}
+
+export function explainLag(facts: LagFacts, id: PartitionProgress): Finding[] {
   const name = partitionName(id)
   const leader = facts.brokers.leaders.get(name)
   if (leader === undefined) return offlineFindings(facts.brokers, id)
@@ -108,7 +118,7 @@ export function explainLag(facts: LagFacts, id: TopicPartition): Finding[] {
     const message = `${logStartOffset - offset} record(s) were deleted before the group consumed them`
     return [findingOf(id, 'offset-out-of-range', message)]
   }
-  const lag = Number(leader.highWatermark) - offset
+  const lag = id.progress === 'caught-up' ? 0 : (id.lag ?? Number(leader.highWatermark) - offset)
   const blocked = leader.findings.find(({ cause }) => cause === 'under-min-isr')
   if (lag <= 0) return blocked ? [findingOf(id, blocked.cause, blocked.message)] : []
   const corrupt = corruptionsOf(facts.brokers, id).filter(

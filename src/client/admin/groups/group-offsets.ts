@@ -1,4 +1,5 @@
-/** Admin operations on the committed offsets of a group. As in Kafka, only an empty group's offsets can be altered. */
+/** Admin operations on the committed offsets of a group. As in Kafka, only an empty group's offsets can be altered freely. */
+import { type SkipRecordsRequest, skipRecords } from '../../../protocol/extensions/group-lag.ts'
 import { offsetCommit } from '../../../protocol/messages/offset-commit.ts'
 import { offsetDelete } from '../../../protocol/messages/offset-delete.ts'
 import type { Cluster } from '../../cluster.ts'
@@ -37,13 +38,14 @@ export async function listGroupOffsets(
   return offsets.filter(({ offset }) => offset >= 0).sort(byTopicAndPartition)
 }
 
-/** The high watermarks by partition name. A partition that is offline or deleted is absent. */
-export async function endOffsets(
+/** By partition name. A partition that is offline or deleted is absent. */
+export async function reportedOffsets(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
+  at: 'earliest' | 'latest',
   options: BatchOptions = {},
 ): Promise<Map<string, number>> {
-  const found = await listOffsets(cluster, partitions, 'latest', options).catch((error: unknown) => {
+  const found = await listOffsets(cluster, partitions, at, options).catch((error: unknown) => {
     if (!(error instanceof AdminError)) throw error
     return error.succeeded.map(({ value }) => value as ListedOffset)
   })
@@ -56,7 +58,7 @@ export async function listGroupLag(
   options: BatchOptions = {},
 ): Promise<PartitionLag[]> {
   const offsets = await listGroupOffsets(cluster, groupId, options)
-  const ends = await endOffsets(cluster, offsets, options)
+  const ends = await reportedOffsets(cluster, offsets, 'latest', options)
   return offsets.map((committed) => {
     const endOffset = ends.get(partitionName(committed)) ?? null
     return {
@@ -109,6 +111,17 @@ export async function deleteGroupOffsets(
         (item) => `${partitionName(item)} of group ${groupId}`,
       )
       return (item) => void resultOf(item)
+    },
+  })
+}
+
+/** Moves a group past records, also while it has members. It may be repeated. */
+export async function skipGroupRecords(cluster: Cluster, request: SkipRecordsRequest): Promise<void> {
+  await runBatch(cluster, [request], {}, {
+    route: toCoordinator('group', () => request.groupId),
+    async send(node) {
+      const response = await cluster.request(node, skipRecords, request)
+      return () => void checked(response, `${partitionName(request)} of group ${request.groupId}`)
     },
   })
 }

@@ -18,41 +18,15 @@ import { streamsGroupDescribe } from '../../../protocol/messages/streams-group-d
 import type { Api } from '../../../protocol/schema/message.ts'
 import { brokerError, ClientError } from '../../client-error.ts'
 import type { Cluster } from '../../cluster.ts'
-import { partitionName } from '../../group/partitions.ts'
 import type { BrokerConnection } from '../../network/connection.ts'
 import type { TopicPartition } from '../../types.ts'
-import { type BatchOptions, byTopicAndPartition, checked, resultsByName, runBatch } from '../batch.ts'
+import { type BatchOptions, checked, resultsByName, runBatch } from '../batch.ts'
 import { toCoordinator } from '../routes.ts'
-import type { GroupDetails, GroupListing, GroupMember } from './group-details.ts'
-import { endOffsets } from './group-offsets.ts'
-import { lagOf, listPositions } from './positions.ts'
+import type { GroupDetails, GroupListing } from './group-details.ts'
 import { fromShareGroup } from './share-groups.ts'
 import { fromStreamsGroup } from './streams-groups.ts'
 
 export type { GroupDetails, GroupListing, GroupMember } from './group-details.ts'
-
-export interface GroupOffset {
-  readonly topic: string
-  readonly partition: number
-  /** The start offset of a share group. Null if the group has no offset. */
-  readonly committedOffset: number | null
-  readonly logEndOffset: number
-  readonly lag: number | null
-  /** Empty in a share group, whose partitions have no single owner. */
-  readonly memberId: string
-  readonly clientId: string
-  readonly host: string
-}
-
-export interface GroupDescription {
-  readonly groupId: string
-  readonly state: string
-  readonly protocol: string
-  readonly type: string
-  readonly memberCount: number
-  readonly members: readonly GroupMember[]
-  readonly offsets: readonly GroupOffset[]
-}
 
 /** A static member by its instance id, or any member by its member id. */
 export type MemberIdentity =
@@ -237,33 +211,6 @@ export function describeGroups(
       }
     },
   })
-}
-
-/** One group with the owner and the lag of each partition. Throws GROUP_ID_NOT_FOUND for an unknown group. */
-export async function describeGroup(cluster: Cluster, groupId: string): Promise<GroupDescription> {
-  const [{ state, type, assignor, members }] = (await describeGroups(cluster, [groupId])) as [GroupDetails]
-  const owners = new Map(
-    (type === 'share' ? [] : members).flatMap((member) =>
-      member.assignment.map((one) => [partitionName(one), member]),
-    ),
-  )
-  const committed = new Map(
-    (await listPositions(cluster, { groupId, type })).map((one) => [partitionName(one), one]),
-  )
-  const owned = members.flatMap(({ assignment }) => assignment)
-  const partitions = [
-    ...new Map([...committed.values(), ...owned].map((one) => [partitionName(one), one])).values(),
-  ]
-  const ends = await endOffsets(cluster, partitions)
-  const offsets = partitions.sort(byTopicAndPartition).map(({ topic, partition }) => {
-    const name = partitionName({ topic, partition })
-    const committedOffset = committed.get(name)?.offset ?? null
-    const logEndOffset = ends.get(name) ?? -1
-    const lag = lagOf(committed.get(name), ends.get(name))
-    const { memberId = '', clientId = '', host = '' } = owners.get(name) ?? {}
-    return { topic, partition, committedOffset, logEndOffset, lag, memberId, clientId, host }
-  })
-  return { groupId, state, protocol: assignor, type, memberCount: members.length, members, offsets }
 }
 
 /** Null if the group does not exist. */

@@ -32,8 +32,3 @@ export function alterPositions(
 ): Promise<void> {
   return (type === 'share' ? alterShareGroupOffsets : alterGroupOffsets)(cluster, groupId, offsets)
 }
-
-export function lagOf(position: GroupPosition | undefined, endOffset: number | undefined): number | null {
-  if (position?.lag !== undefined) return position.lag
-  return position?.offset == null || endOffset === undefined ? null : Math.max(0, endOffset - position.offset)
-}

@@ -75,8 +75,8 @@ const DEAD_LETTER_KEYS = {
     min: -1,
   }),
   'errors.deadletterqueue.context.headers.enable': key.boolean({
-    doc: 'Adds the origin and the error to a dead letter, as __connect.errors.* headers.',
-    default: false,
+    doc: 'Adds the origin and the error to a dead letter, so that sluice dlq can list it and send it again.',
+    default: true,
   }),
 }
 

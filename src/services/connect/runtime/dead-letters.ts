@@ -1,6 +1,7 @@
 /** The dead letter topic, and how a sink writes the records that it could not process to it, as they were consumed. */
 
 import type { ConsumerRecord, HeadersInput, Producer } from '../../../client/index.ts'
+import { CONNECT_HEADER_PREFIX, failureHeaders } from '../../../common/dead-letter-headers.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { blameOf } from '../../../common/failures.ts'
 import { replicationFactorMax } from '../../../common/hosts.ts'
@@ -52,7 +53,7 @@ export function contextHeaders(
     'exception.stacktrace': scrub(traceOf(error), run.secrets),
   }
   return Object.entries(fields).map(([name, value]) => ({
-    key: `__connect.errors.${name}`,
+    key: CONNECT_HEADER_PREFIX + name,
     value: String(value).slice(0, HEADER_LENGTH_MAX),
   }))
 }
@@ -77,8 +78,12 @@ export class SinkDeadLetters {
     if (deadLetterTopic === '') return
 
     const { topic, partition, offset, key, value, timestampMs } = record
+    const cause = { errorName: error.name, errorMessage: scrub(error.message, run.secrets) }
     const context = config.sink['errors.deadletterqueue.context.headers.enable']
-      ? contextHeaders(this.#env, { topic, partition, offset }, step, error)
+      ? [
+          ...contextHeaders(this.#env, { topic, partition, offset }, step, error),
+          ...failureHeaders({ ...record, ...cause, groupId: config.consumer.groupId ?? '', attempts: 1 }),
+        ]
       : []
     const headers: HeadersInput = [...record.headers, ...context]
     const preferredCodec = (value?.length ?? 0) > UNCOMPRESSED_BYTES_MAX ? 'gzip' : undefined

@@ -3,7 +3,6 @@
 import { OPERATION_NAMES, RESOURCE_TYPE_NAMES, ROLES } from '../../../admin-tools/access/tables.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { verificationReport } from '../../common/http/api/verification.ts'
-import { consoleLimits } from '../limits.ts'
 import * as connect from './connect.ts'
 import { ABILITY_SCOPES, COMPATIBILITY_LEVELS } from './constants.ts'
 import { at, connectorName, name, partition, strings, subject, text } from './fields.ts'
@@ -198,9 +197,17 @@ export const ENDPOINTS = {
     },
     count,
   ),
-  'records/send-back': command(
-    'Send dead letters back to their source',
-    { ...topic, sourceTopic: name, records: s.array(records.recordPosition, consoleLimits.pageRecordsMax) },
+  'dead-letters/plan': query(
+    'Preview sending dead letters again',
+    records.resendInput,
+    s.object({ count: s.integer, preview: strings, ends: s.array(records.recordPosition) }),
+  ),
+  'dead-letters/resend': command(
+    'Send dead letters again, each once',
+    {
+      ...records.resendInput,
+      ends: s.described('Those of the preview.', s.array(records.recordPosition, OFFSETS_MAX)),
+    },
     count,
   ),
 
@@ -208,11 +215,25 @@ export const ENDPOINTS = {
   group: query('Describe a group', group, views.groupView),
   'group/chart': query("Get a group's recent lag", group, views.chart),
   'group/explanation': query("Explain a group's rebalances and lag", group, views.groupExplanation),
-  'group/reset-plan': query('Preview an offset reset', resetInput, s.array(views.plannedOffset)),
+  'group/reset-plan': query(
+    'Preview an offset reset',
+    resetInput,
+    s.object({ offsets: s.array(views.plannedOffset), warnings: strings }),
+  ),
   'group/reset': command("Commit a group's offsets", {
     ...group,
-    offsets: s.array(views.partitionOffset, OFFSETS_MAX),
+    offsets: s.array(views.plannedOffset, OFFSETS_MAX),
   }),
+  'group/skip-plan': query(
+    'Preview skipping the records at which a group fails',
+    { ...group, topic: s.optional(name), partition: s.optional(partition), offset: s.optional(s.natural) },
+    s.array(views.plannedSkip),
+  ),
+  'group/skip': command(
+    "Copy records to a group's dead letter topic, and move the group past them",
+    { ...group, ...views.partitionOffset.fields },
+    s.object({ count: s.integer, deadLetterTopic: s.string }),
+  ),
   'group/losses': query('Say what deleting a group destroys', group, strings),
   'group/delete': command('Delete a group', group),
 

@@ -82,6 +82,8 @@ const recordPreview = s.object({
   sizeBytes: s.integer,
   /** Set if the record is a dead letter. */
   sourceTopic: stringOrNull,
+  /** Why a dead letter has failed. */
+  cause: s.optional(s.string),
   /** With `withFields`: the starts of the value's fields, by their paths. Strings have no quotes. */
   fields: s.optional(s.array(s.object({ path: s.string, text: s.string }))),
 })
@@ -103,10 +105,28 @@ export const recordInput = {
 }
 export type RecordInput = s.InferFields<typeof recordInput>
 
+export const resendInput = {
+  topic: name,
+  to: s.described("The default is each letter's source.", s.optional(name)),
+  letters: s.described(
+    'The default is every letter that has not been sent.',
+    s.optional(
+      s.custom(s.string.json, 'positions such as 0-17,2-5', (value) =>
+        typeof value === 'string' && /^\d{1,9}-\d{1,15}(,\d{1,9}-\d{1,15})*$/.test(value) ? value : undefined,
+      ),
+    ),
+  ),
+}
+export type ResendInput = s.InferFields<typeof resendInput>
+
 export const selectionInput = {
   topic: name,
   from: s.choice(['newest', 'oldest', 'offset', 'time', 'live']),
   at: s.described('The offset, or the time in milliseconds.', at),
+  until: s.described(
+    'Each partition ends before the first record of this time, in milliseconds.',
+    s.optional(s.natural),
+  ),
   partition: s.optional(s.natural),
   search: s.described(
     'A text in the key, the value or a header, ignoring case.',
@@ -138,6 +158,9 @@ const scanProgress = s.object({
   /** The records on which the filter failed, for example for a missing field. They do not match. */
   failedCount: s.integer,
   firstFailure: stringOrNull,
+  /** The records that could not be decoded with their schema, so that a search may have missed them. */
+  undecodedCount: s.integer,
+  firstUndecoded: stringOrNull,
   offlinePartitions: integers,
 })
 export type ScanProgress = s.Infer<typeof scanProgress>

@@ -103,7 +103,7 @@ export const healthView = s.object({
 export type HealthView = s.Infer<typeof healthView>
 
 export const trouble = s.object({
-  kind: s.choice(['cluster', 'broker', 'service', 'connector', 'query', 'topic']),
+  kind: s.choice(['group', 'cluster', 'broker', 'service', 'connector', 'query', 'topic']),
   name: s.string,
   severity: s.choice(['bad', 'warning', 'info']),
   message: s.string,
@@ -226,6 +226,7 @@ const finding = s.object({
   partition: integerOrNull,
   message: s.string,
   remedy: stringOrNull,
+  offset: s.described('The record at which a group keeps failing.', s.optional(s.integer)),
 })
 export type Finding = s.Infer<typeof finding>
 
@@ -239,11 +240,14 @@ export const explanationView = s.named(
 )
 export type ExplanationView = s.Infer<typeof explanationView>
 
+const waitMs = s.described('For how long the oldest unread record has waited.', integerOrNull)
+
 export const groupExplanation = s.object({
   ...explanationView.fields,
   state: s.string,
   memberCount: s.integer,
   lag: s.integer,
+  waitMs,
 })
 
 export const groupSummary = s.object({
@@ -255,6 +259,11 @@ export const groupSummary = s.object({
   memberCount: integerOrNull,
   topics: strings,
   lag: integerOrNull,
+  waitMs,
+  unknownBecause: s.described('Why there is no lag.', s.nullable(s.choice(['denied', 'unavailable']))),
+  stuck: s.nullable(
+    s.object({ groupId: s.string, cause: s.choice(['failing', 'stalled', 'down']), message: s.string }),
+  ),
 })
 export type GroupSummary = s.Infer<typeof groupSummary>
 
@@ -284,6 +293,7 @@ const position = s.object({
   offset: integerOrNull,
   endOffset: integerOrNull,
   lag: integerOrNull,
+  waitMs,
   clientId: stringOrNull,
 })
 export const groupView = s.object({
@@ -295,15 +305,21 @@ export const groupView = s.object({
   coordinator: s.integer,
   members: s.array(member),
   offsets: s.array(position),
+  lag: integerOrNull,
+  waitMs,
 })
 export type GroupView = s.Infer<typeof groupView>
 
 export const plannedOffset = s.object({
   ...partitionOffset.fields,
-  currentOffset: integerOrNull,
-  endOffset: s.integer,
+  previousOffset: s.described(
+    'If the group has another offset by now, the reset is refused.',
+    s.optional(integerOrNull),
+  ),
 })
 export type PlannedOffset = s.Infer<typeof plannedOffset>
+
+export const plannedSkip = s.object({ ...partitionOffset.fields, preview: s.string })
 
 const REFERENCES_MAX = 1_000
 

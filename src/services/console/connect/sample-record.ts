@@ -1,10 +1,11 @@
 /** Reads a record on which to try a sink's config. It uses the user's login, and returns no record that a mask covers. */
+
+import { RangeReader, rangesOf } from '../../../admin-tools/records/range-reader.ts'
 import type { ConsumerRecord } from '../../../client/index.ts'
+import { readFailure } from '../../../common/dead-letter-headers.ts'
 import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import { mapConsoleError } from '../errors.ts'
-import { sourceTopicOf } from '../records/dead-letters.ts'
 import { Mask, type MaskRule } from '../records/masks.ts'
-import { RangeReader, rangesOf } from '../records/range-reader.ts'
 import type { Session } from '../sessions/session.ts'
 
 export type Sample = { readonly record: ConsumerRecord } | { readonly record: null; readonly reason: string }
@@ -37,7 +38,7 @@ export async function readSample(
     if (record === null) return { record, reason: `Topic ${topic} has no record with a value.` }
 
     // A converter's error can quote the record.
-    const isMasked = Mask.of(masks, topic, sourceTopicOf(record) ?? topic) !== null
+    const isMasked = Mask.of(masks, topic, readFailure(record.headers)?.topic ?? topic) !== null
     return isMasked ? { record: null, reason: `The records of topic ${topic} are masked.` } : { record }
   } catch (error) {
     const response = mapConsoleError(error)

@@ -59,15 +59,12 @@ function ratesOf(before: Counters, after: Counters, seconds: number): Highest {
 }
 
 /** A lag that leaves partitions out is a gap, because it would look as if the group had caught up. */
-function lagsOf(
-  groups: readonly GroupSnapshot[],
-  topics: TopicsSnapshot['topics'],
-): Pick<Sample, 'lag' | 'totalLag'> {
-  const existing = new Set(topics.map(({ name }) => name))
-  const isPartial = ({ isUnavailable, missingTopics }: GroupSnapshot): boolean =>
-    isUnavailable || missingTopics.some((topic) => existing.has(topic))
-  const lag = new Highest(groups.map((group) => [group.groupId, isPartial(group) ? null : group.lag]))
-  return { lag, totalLag: groups.some(isPartial) ? undefined : lag.total }
+function lagsOf(groups: readonly GroupSnapshot[]): Pick<Sample, 'lag' | 'totalLag'> {
+  const lag = new Highest(groups.map((group) => [group.groupId, group.lag]))
+  return {
+    lag,
+    totalLag: groups.some(({ unknownBecause }) => unknownBecause === 'unavailable') ? undefined : lag.total,
+  }
 }
 
 export class History {
@@ -93,7 +90,7 @@ export class History {
       timeMs,
       produced: previous ? ratesOf(previous.ends, ends, seconds) : undefined,
       consumed: previous?.commits && commits ? ratesOf(previous.commits, commits, seconds) : undefined,
-      ...(groups && lagsOf(groups, topics)),
+      ...(groups && lagsOf(groups)),
       diskBytes: new Map(brokers.map(({ id, sizeBytes }) => [id, sizeBytes])),
     })
   }

@@ -2,9 +2,9 @@
 
 import { serviceOfTopic } from '../../../admin-tools/service-state.ts'
 import { nameMatcher } from '../../../common/config/name-patterns.ts'
+import { isFailureHeader } from '../../../common/dead-letter-headers.ts'
 import type { ServiceConfig } from '../../common/config.ts'
 import type { Payload } from '../api/records.ts'
-import { quotesFailure } from './dead-letters.ts'
 import { replaceValues } from './json-text.ts'
 
 const MASKED = '[masked]'
@@ -49,6 +49,11 @@ export function readMaskRules(config: ServiceConfig): MaskRule[] {
     readRule(config, rule),
   )
   return rules.length === 0 ? [] : [...rules, SERVICES_RULE]
+}
+
+/** Such a header has an error's message or trace, which can quote the record. */
+function quotesFailure(header: string): boolean {
+  return isFailureHeader(header) && /message|stack/.test(header)
 }
 
 /** `cardNumber`, `Card-Number` and `customer.card_number` are one name. A whole path would miss the field elsewhere. */

@@ -7,10 +7,10 @@
  */
 
 import { sum } from '../../../admin-tools/partial-results.ts'
+import type { OffsetRange, RangeReader } from '../../../admin-tools/records/range-reader.ts'
 import type { ConsumerRecord } from '../../../client/index.ts'
 import type { RecordPosition, RecordPreview } from '../api/records.ts'
 import type { Payloads } from './payloads.ts'
-import type { OffsetRange, RangeReader } from './range-reader.ts'
 import type { Selection } from './selection.ts'
 
 export interface PageScanOptions {

@@ -1,6 +1,11 @@
 /** The endpoints that stream records: scans, live tails and exports. */
 
-import type { ConsumerRecord } from '../../../client/index.ts'
+import {
+  type OffsetRange,
+  RangeReader,
+  rangesOf,
+  readerOptions,
+} from '../../../admin-tools/records/range-reader.ts'
 import { toError } from '../../../common/errors.ts'
 import { closeQuietly, Resources } from '../../../common/resources.ts'
 import type { Clock } from '../../../runtime/clock.ts'
@@ -12,14 +17,11 @@ import type { ScanEvent, ScanInput } from '../api/records.ts'
 import { mapConsoleError } from '../errors.ts'
 import { consoleLimits } from '../limits.ts'
 import { EXPORT_FORMATS } from '../records/export-formats.ts'
-import { Filter } from '../records/filter.ts'
 import { resumePositions, tail } from '../records/live-tail.ts'
 import { PageScan } from '../records/page-scan.ts'
 import { type PayloadSources, Payloads } from '../records/payloads.ts'
-import { type OffsetRange, RangeReader, rangesOf, readerOptions } from '../records/range-reader.ts'
 import type { ScanSlots } from '../records/scan-slots.ts'
 import { Selection } from '../records/selection.ts'
-import { searchText } from '../records/text-search.ts'
 import type { AddEndpoint, Call } from './router.ts'
 import { StreamedResponse } from './streamed-response.ts'
 
@@ -50,7 +52,6 @@ async function withScan(
   work: (scan: Scan) => Promise<void>,
 ): Promise<void> {
   const { input } = call
-  const { search } = input
   const { clock } = call.session
   if (input.from === 'offset' || input.from === 'time') s.natural.read(input.at, 'at')
 
@@ -58,17 +59,13 @@ async function withScan(
   const resources = new Resources()
   try {
     resources.add(services.slots.take(call.session, input.filter !== undefined))
-    const filter = input.filter === undefined ? null : resources.add(new Filter(input.filter, payloads))
-    response.signal.addEventListener('abort', () => filter?.close())
+    const selection = resources.add(new Selection(input, payloads))
+    response.signal.addEventListener('abort', () => selection.close())
     const [{ ranges, offlinePartitions }] = await Promise.all([
       rangesOf(call.admin, input),
-      filter?.compile(),
+      selection.start(),
     ])
-    const searcher =
-      search === undefined
-        ? null
-        : (records: readonly ConsumerRecord[]) => searchText(records, search, payloads)
-    const selection = new Selection(searcher, filter, offlinePartitions)
+    selection.offlinePartitions = offlinePartitions
     await work({ ...call, clock, ranges, selection, payloads, response, resources })
   } finally {
     await closeQuietly(resources)
@@ -132,6 +129,9 @@ async function sendFile(scan: Scan, format: keyof typeof EXPORT_FORMATS): Promis
   const reader = scan.resources.add(new RangeReader(scan.session.client, input.topic, input.uncommitted))
   for await (const records of reader.read(scan.ranges, response.signal)) {
     const lines = await linesOf(await selection.select(records), scan.payloads)
+    const { outage } = scan.payloads.schemas
+    if (outage !== null && scan.payloads.undecoded.count > 0)
+      throw new HttpError(502, `The export would be wrong. ${outage}`)
     await response.write(response.hasStarted ? lines : header + lines)
   }
   response.end(response.hasStarted ? '' : header)

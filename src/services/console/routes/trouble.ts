@@ -1,4 +1,4 @@
-/** What needs attention beside the health of the brokers: topics, disks, connectors, queries, and services that do not respond. */
+/** What needs attention beside the health of the brokers: topics, disks, groups, connectors, queries, and services that do not respond. */
 
 import { messageOf } from '../../../common/errors.ts'
 import { corruptionRemedy, corruptionText } from '../../../common/reports/corruption.ts'
@@ -8,7 +8,7 @@ import type { SqlClient } from '../../sql/console-entry.ts'
 import { VOLUME_WARNING_SHARE } from '../api/constants.ts'
 import type { TopicView, Trouble } from '../api/views.ts'
 import type { Connectors } from '../connect/connectors.ts'
-import { mapConsoleError, UnreachableServiceError } from '../errors.ts'
+import { attempt, mapConsoleError, UnreachableServiceError } from '../errors.ts'
 import { connectorAttention, queryAttention } from '../monitoring/attention.ts'
 import type { Session } from '../sessions/session.ts'
 import { fetchOverview } from './query-problems.ts'
@@ -82,6 +82,31 @@ async function brokerTrouble({ monitor }: Session): Promise<Trouble[]> {
   ]
 }
 
+async function groupTrouble({ monitor }: Session): Promise<Trouble[]> {
+  const reading = await attempt(monitor.groups.get())
+  if (!('value' in reading))
+    return [
+      {
+        kind: 'cluster',
+        name: '',
+        severity: 'warning',
+        message: `The groups could not be checked: ${reading.reason}`,
+      },
+    ]
+  return reading.value.flatMap(({ groupId: name, stuck }): Trouble[] =>
+    stuck === null
+      ? []
+      : [
+          {
+            kind: 'group',
+            name,
+            severity: stuck.cause === 'failing' ? 'bad' : 'warning',
+            message: `It ${stuck.message}.`,
+          },
+        ],
+  )
+}
+
 async function connectorTrouble(
   connectors: Connectors,
   maySeeRecords: Promise<boolean>,
@@ -129,6 +154,7 @@ export function addTroubleRoute(router: Router, { registry, connectors, sql, hin
       ask('SQL', maySeeServices && sql && queryTrouble(sql, router.maySeeRecords(session), nowMs)),
       ask('Schema Registry', registry?.listSchemaTypes().then(() => []) ?? null),
       brokerTrouble(session),
+      groupTrouble(session),
     ])
     const unchecked = Object.entries({ Connect: connectors, SQL: sql }).flatMap(
       ([name, service]): Trouble[] =>

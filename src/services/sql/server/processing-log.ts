@@ -1,6 +1,6 @@
 /** What a query could not read or evaluate. */
 import type { Client, ConsumerRecord } from '../../../client/index.ts'
-import { FAILURE_HEADERS } from '../../../client/internal.ts'
+import { FAILURE_HEADERS } from '../../../common/dead-letter-headers.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'

@@ -1,5 +1,6 @@
 /** What `sluice explain` reports about a group or a topic: findings with their remedies, and the recent history. */
 import { CircleCheck, History as HistoryIcon } from 'lucide-react'
+import type { ReactNode } from 'react'
 import type { ExplanationView, Finding } from '../../api/views.ts'
 import { localTime, visible } from '../lib/format.ts'
 import { Badge, Card } from '../ui/layout.tsx'
@@ -9,7 +10,20 @@ const ITEMS_MAX = 200
 /** These only say why retention keeps a segment. */
 const AS_CONFIGURED = /^retention-(not|within|compact|unlimited|active|local)/
 
-function Item({ finding, timeMs }: { readonly finding: Finding; readonly timeMs?: number }) {
+interface FindingsProps extends Pick<ExplanationView, 'findings'> {
+  /** A button that carries out the remedy. */
+  readonly actionOf?: ((finding: Finding) => ReactNode) | undefined
+}
+
+function Item({
+  finding,
+  timeMs,
+  action,
+}: {
+  readonly finding: Finding
+  readonly timeMs?: number
+  readonly action?: ReactNode
+}) {
   const { cause, topic, partition, message, remedy } = finding
   const isTrouble = remedy !== null && cause !== 'member-left' && !AS_CONFIGURED.test(cause)
   return (
@@ -22,23 +36,25 @@ function Item({ finding, timeMs }: { readonly finding: Finding; readonly timeMs?
         {topic !== null && <b>{`${topic}-${partition}: `}</b>}
         {visible(message)}
         {remedy !== null && <p className="muted">{remedy}</p>}
+        {action}
       </div>
     </li>
   )
 }
 
-function FindingList({ findings }: Pick<ExplanationView, 'findings'>) {
+function FindingList({ findings, actionOf }: FindingsProps) {
   return (
     <ul className="events">
-      {findings.slice(0, ITEMS_MAX).map((finding) => (
-        <Item key={JSON.stringify(finding)} finding={finding} />
+      {findings.slice(0, ITEMS_MAX).map((finding, index) => (
+        // biome-ignore lint/suspicious/noArrayIndexKey: a finding's message changes with each refresh
+        <Item key={index} finding={finding} action={actionOf?.(finding)} />
       ))}
       {findings.length > ITEMS_MAX && <li className="muted">and {findings.length - ITEMS_MAX} more</li>}
     </ul>
   )
 }
 
-export function Findings({ findings }: Pick<ExplanationView, 'findings'>) {
+export function Findings({ findings, actionOf }: FindingsProps) {
   const problems = findings.filter(({ cause }) => !AS_CONFIGURED.test(cause))
   const kept = findings.filter(({ cause }) => AS_CONFIGURED.test(cause))
   return (
@@ -47,7 +63,7 @@ export function Findings({ findings }: Pick<ExplanationView, 'findings'>) {
         {problems.length === 0 ? (
           <Empty title="Nothing is wrong" icon={CircleCheck} />
         ) : (
-          <FindingList findings={problems} />
+          <FindingList findings={problems} actionOf={actionOf} />
         )}
       </Card>
       {kept.length > 0 && (

@@ -20,6 +20,7 @@ const KINDS: Readonly<Record<Trouble['kind'], { title: string; pathOf?: (name: s
   service: { title: 'Service' },
   broker: { title: 'Broker', pathOf: (name) => pathOf('brokers', name) },
   topic: { title: 'Topic', pathOf: (name) => pathOf('topics', name) },
+  group: { title: 'Group', pathOf: (name) => pathOf('groups', name) },
   connector: { title: 'Connector', pathOf: (name) => pathOf('connectors', name) },
   query: { title: 'Query', pathOf: queryPath },
 }
@@ -65,7 +66,9 @@ const LAG_COLUMNS: readonly Column<LagRow>[] = [
       step ? <StepLink step={step} /> : <NameLink page="groups" name={groupId} />,
   },
   { title: 'Kind', width: 110, isOptional: true, value: ({ step }) => step?.kind ?? 'group' },
-  ...GROUP_COLUMNS.filter(({ title }) => ['State', 'Topics', 'Members', 'Total lag'].includes(title)),
+  ...GROUP_COLUMNS.filter(({ title }) =>
+    ['State', 'Topics', 'Members', 'Total lag', 'Oldest unread'].includes(title),
+  ),
 ]
 
 /** It has the sample of the lag's chart, with the groups of queries, so that the two add up. */

@@ -1,9 +1,10 @@
 /** The page of one group. */
 
-import { RotateCcw, Trash } from 'lucide-react'
-import type { GroupView, StreamsTask } from '../../../api/views.ts'
+import { RotateCcw, SkipForward, Trash } from 'lucide-react'
+import type { ReactNode } from 'react'
+import type { Finding, GroupView, StreamsTask } from '../../../api/views.ts'
 import { command, useApi, useFeature } from '../../lib/api.ts'
-import { count, partitionName, sumOf, UNKNOWN, visible } from '../../lib/format.ts'
+import { count, partitionName, UNKNOWN, visible } from '../../lib/format.ts'
 import { navigate, pathOf } from '../../lib/location.ts'
 import { ChartCard } from '../../ui/chart.tsx'
 import { Action, ConfirmDialog } from '../../ui/dialogs.tsx'
@@ -13,8 +14,9 @@ import { type Column, Table } from '../../ui/table.tsx'
 import { Findings, History } from '../explanation.tsx'
 import { ServiceWarning } from '../internal.tsx'
 import { NameLink } from '../links.tsx'
-import { GroupState } from './groups.tsx'
+import { GroupState, WAIT_COLUMN, waitText } from './groups.tsx'
 import { ResetOffsets } from './reset-offsets.tsx'
+import { SkipRecords } from './skip-records.tsx'
 
 type Member = GroupView['members'][number]
 
@@ -87,11 +89,12 @@ function Offsets({
       value: ({ lag }) => lag,
       cell: ({ lag }) => <Meter share={(lag ?? 0) / highest}>{count(lag)}</Meter>,
     },
+    WAIT_COLUMN,
   ]
   return (
     <>
-      <ChartCard title="Lag over time" chart={chart} unit="records" />
       {canExplain && <Diagnosis group={groupId} />}
+      <ChartCard title="Lag over time" chart={chart} unit="records" />
       <Card title="Lag by partition">
         <Table
           label="Offsets"
@@ -107,7 +110,19 @@ function Offsets({
 
 function Diagnosis({ group }: { readonly group: string }) {
   const findings = useApi('group/explanation', { group }).data?.findings ?? []
-  return findings.length === 0 ? null : <Findings findings={findings} />
+  const skipAction = ({ topic, partition, offset }: Finding): ReactNode =>
+    topic !== null &&
+    partition !== null &&
+    offset !== undefined && (
+      <Action
+        label={`Skip offset ${offset}`}
+        icon={SkipForward}
+        needs="group:reset"
+        on={group}
+        dialog={<SkipRecords group={group} topic={topic} partition={partition} offset={offset} />}
+      />
+    )
+  return findings.length === 0 ? null : <Findings findings={findings} actionOf={skipAction} />
 }
 
 function Rebalances({ group }: { readonly group: string }) {
@@ -197,7 +212,8 @@ export function GroupPage({ name, tab }: { readonly name: string; readonly tab: 
           <>
             <Figures
               items={{
-                'Total lag': count(sumOf(group.offsets, ({ lag }) => lag)),
+                'Total lag': count(group.lag),
+                'Oldest unread': waitText(group.waitMs),
                 Members: count(group.members.length),
                 Protocol: group.type,
                 Assignor: visible(group.assignor) || UNKNOWN,

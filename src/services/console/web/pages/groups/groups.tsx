@@ -3,7 +3,7 @@
 import type { ReactNode } from 'react'
 import type { GroupSummary } from '../../../api/views.ts'
 import { lastKnown, useApi } from '../../lib/api.ts'
-import { countOf } from '../../lib/format.ts'
+import { count, countOf, duration, UNKNOWN } from '../../lib/format.ts'
 import { SearchBox, useSearchFilter } from '../../ui/controls.tsx'
 import { Badge, Card, Page } from '../../ui/layout.tsx'
 import { Empty, Loaded } from '../../ui/states.tsx'
@@ -11,11 +11,38 @@ import { type Column, Table } from '../../ui/table.tsx'
 import { InternalCheckbox, useShowsInternal } from '../internal.tsx'
 import { NameLink } from '../links.tsx'
 
+const STUCK_NAMES = { failing: 'Failing', stalled: 'Stalled', down: 'Down' }
+
 export function GroupState({ state }: { readonly state: string }) {
   return (
     <Badge tone={state === 'Stable' ? 'good' : ['Empty', 'Dead'].includes(state) ? undefined : 'warning'}>
       {state}
     </Badge>
+  )
+}
+
+export function waitText(waitMs: number | null): string {
+  return waitMs === null ? UNKNOWN : duration(waitMs < 1_000 ? 0 : waitMs - (waitMs % 1_000))
+}
+
+export const WAIT_COLUMN: Column<{ readonly waitMs: number | null }> = {
+  title: 'Oldest unread',
+  kind: 'number',
+  width: 130,
+  value: ({ waitMs }) => waitMs,
+  cell: ({ waitMs }) => waitText(waitMs),
+}
+
+function TotalLag({ group: { lag, unknownBecause } }: { readonly group: GroupSummary }) {
+  if (unknownBecause === null) return count(lag)
+  const reading =
+    unknownBecause === 'denied'
+      ? ({ status: 'denied', reason: 'You need DESCRIBE on the group.' } as const)
+      : ({ status: 'failed', reason: "Its coordinator or a partition's leader did not respond." } as const)
+  return (
+    <Loaded query={reading} isInline>
+      {() => null}
+    </Loaded>
   )
 }
 
@@ -30,12 +57,24 @@ export const GROUP_COLUMNS: readonly Column<GroupSummary>[] = [
     width: 180,
     isOptional: true,
     value: ({ state }) => state,
-    cell: ({ state }) => <GroupState state={state} />,
+    cell: ({ state, stuck }) =>
+      stuck ? (
+        <Badge tone={stuck.cause === 'failing' ? 'bad' : 'warning'}>{STUCK_NAMES[stuck.cause]}</Badge>
+      ) : (
+        <GroupState state={state} />
+      ),
   },
   { title: 'Type', width: 110, isOptional: true, value: ({ type }) => type },
   { title: 'Topics', isOptional: true, value: ({ topics }) => topics.join(', ') },
   { title: 'Members', kind: 'number', width: 110, isOptional: true, value: ({ memberCount }) => memberCount },
-  { title: 'Total lag', kind: 'number', width: 130, value: ({ lag }) => lag },
+  {
+    title: 'Total lag',
+    kind: 'number',
+    width: 150,
+    value: ({ lag }) => lag,
+    cell: (group) => <TotalLag group={group} />,
+  },
+  WAIT_COLUMN,
 ]
 
 export function GroupTable({

@@ -3,7 +3,7 @@ import { useState } from 'react'
 import type { ResetInput } from '../../../api/endpoints.ts'
 import type { PlannedOffset } from '../../../api/views.ts'
 import { command, useApi } from '../../lib/api.ts'
-import { count, countOf, partitionName, UNKNOWN } from '../../lib/format.ts'
+import { count, countOf, partitionName, visible } from '../../lib/format.ts'
 import { type Option, SelectField, TextField } from '../../ui/controls.tsx'
 import { FormDialog } from '../../ui/dialogs.tsx'
 import { Empty, Loaded, Notice } from '../../ui/states.tsx'
@@ -22,9 +22,9 @@ const AMOUNT_FIELDS = {
   shift: { label: 'Records', type: 'number', placeholder: '-100' },
 }
 
-function effectOf({ offset, currentOffset }: PlannedOffset): string {
-  if (currentOffset === null) return UNKNOWN
-  const change = offset - currentOffset
+function effectOf({ offset, previousOffset = null }: PlannedOffset): string {
+  if (previousOffset === null) return 'First offset'
+  const change = offset - previousOffset
   return change === 0 ? 'No change' : `${change < 0 ? 'Repeats' : 'Skips'} ${count(Math.abs(change))}`
 }
 
@@ -36,16 +36,9 @@ const COLUMNS: readonly Column<PlannedOffset>[] = [
     kind: 'number',
     width: 110,
     isOptional: true,
-    value: ({ currentOffset }) => currentOffset,
+    value: ({ previousOffset }) => previousOffset ?? null,
   },
   { title: 'New offset', kind: 'number', width: 100, value: ({ offset }) => offset },
-  {
-    title: 'New lag',
-    kind: 'number',
-    width: 90,
-    isOptional: true,
-    value: ({ offset, endOffset }) => endOffset - offset,
-  },
   { title: 'Effect', kind: 'number', width: 140, cell: effectOf },
 ]
 
@@ -77,7 +70,7 @@ export function ResetOffsets({ groupId }: { readonly groupId: string }) {
     at,
   }
   const plan = useApi('group/reset-plan', input, { refreshMs: false, enabled: isComplete })
-  const planned = isComplete && !plan.isFetching ? (plan.data ?? []) : []
+  const planned = isComplete && !plan.isFetching ? (plan.data?.offsets ?? []) : []
   const reset = async (): Promise<string> => {
     await command('group/reset', { group: groupId, offsets: planned })
     return `Reset ${countOf(planned.length, 'offset')} of ${groupId}`
@@ -122,10 +115,16 @@ export function ResetOffsets({ groupId }: { readonly groupId: string }) {
           />
         )}
       </div>
+      {isComplete &&
+        plan.data?.warnings.map((warning) => (
+          <Notice key={warning} tone="warning">
+            {visible(warning)}
+          </Notice>
+        ))}
       {isComplete && (
         <div className="card">
           <Loaded query={plan}>
-            {(rows) => (
+            {({ offsets: rows }) => (
               <Table
                 label="Preview"
                 rows={rows}

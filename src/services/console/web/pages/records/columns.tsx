@@ -92,6 +92,12 @@ function fieldColumn(path: string, index: number): Column<RecordPreview> {
   }
 }
 
+const CAUSE_COLUMN: Column<RecordPreview> = {
+  title: 'Cause',
+  width: 240,
+  cell: ({ cause = '' }) => <div className="two-lines">{visible(cause)}</div>,
+}
+
 function keyWidth(records: readonly RecordPreview[]): number {
   const widthOf = ({ key }: RecordPreview): number =>
     key?.window
@@ -166,5 +172,6 @@ export function recordColumns(
       isOptional: true,
       cell: ({ sizeBytes }) => bytes(sizeBytes),
     },
+    ...(records.some(({ cause }) => cause !== undefined) ? [CAUSE_COLUMN] : []),
   ]
 }

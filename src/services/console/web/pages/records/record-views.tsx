@@ -6,9 +6,9 @@ import { useApi } from '../../lib/api.ts'
 import { bytes, localTime } from '../../lib/format.ts'
 import { Action, Dialog } from '../../ui/dialogs.tsx'
 import { Loaded } from '../../ui/states.tsx'
+import { SendBackDialog } from './dead-letters.tsx'
 import { ResendDialog } from './produce.tsx'
 import { Headers, PayloadSection } from './record-contents.tsx'
-import { SendBackDialog } from './transfer.tsx'
 
 interface RecordProps {
   readonly topic: TopicDetails

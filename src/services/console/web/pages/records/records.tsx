@@ -11,19 +11,23 @@ import { Badge, Card } from '../../ui/layout.tsx'
 import { Empty, Failure, Loading, Notice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { FieldChooser, idOf, recordColumns, useFieldChoice } from './columns.tsx'
+import { SendBackDialog } from './dead-letters.tsx'
 import { ExpandedRecord, RecordDrawer } from './record-views.tsx'
 import { ScanForm, useScanInput } from './scan-form.tsx'
-import { ExportDialog, ImportDialog, SendBackDialog } from './transfer.tsx'
+import { ExportDialog, ImportDialog } from './transfer.tsx'
 import { type Scan, useScan } from './use-scan.ts'
 
+/** Their positions travel in a URL. */
+const SELECTED_LETTERS_MAX = 500
+
 function statusText(
-  { records, progress, status, olderCount, earlierSkippedCount }: Scan,
-  { search, filter }: ScanInput,
+  { records, progress, status, cursor, olderCount, earlierSkippedCount }: Scan,
+  { from, search, filter }: ScanInput,
 ): string {
   const skippedCount = earlierSkippedCount + (progress?.skippedCount ?? 0)
   const parts = [
     status === 'stopped' && 'Stopped',
-    countOf(records.length, 'record'),
+    `${cursor === null || from === 'live' ? '' : 'The first '}${countOf(records.length, 'record')}`,
     (search || filter) && progress && `${count(progress.scannedCount)} scanned`,
     olderCount && `${count(olderCount)} older no longer shown`,
     skippedCount && `${count(skippedCount)} skipped to keep up`,
@@ -42,7 +46,10 @@ function StatusBar({
 }) {
   const { status, progress } = scan
   const isLive = input.from === 'live'
-  const deadLetters = scan.records.filter(({ sourceTopic }) => sourceTopic !== null)
+  const isSearch = (input.search ?? input.filter) !== undefined
+  const deadLetters = scan.records
+    .filter(({ sourceTopic }) => sourceTopic !== null)
+    .slice(0, SELECTED_LETTERS_MAX)
   return (
     <div className="scan-status">
       {isLive &&
@@ -67,12 +74,14 @@ function StatusBar({
       <span className="end" />
       {deadLetters.length > 0 && (
         <Action
-          label={`Send ${countOf(deadLetters.length, 'dead letter')} back`}
+          label={
+            isSearch ? `Send ${countOf(deadLetters.length, 'dead letter')} back` : 'Send dead letters back'
+          }
           icon={Undo2}
           variant="quiet"
           needs="topic:write"
           on={deadLetters[0]?.sourceTopic ?? undefined}
-          dialog={<SendBackDialog topic={input.topic} records={deadLetters} />}
+          dialog={<SendBackDialog topic={input.topic} records={isSearch ? deadLetters : undefined} />}
         />
       )}
       <Action
@@ -96,13 +105,25 @@ function StatusBar({
 }
 
 function Warnings({ scan: { progress, error, records } }: { readonly scan: Scan }) {
-  const { failedCount = 0, firstFailure, offlinePartitions = [] } = progress ?? {}
+  const {
+    failedCount = 0,
+    firstFailure,
+    undecodedCount = 0,
+    firstUndecoded,
+    offlinePartitions = [],
+  } = progress ?? {}
   return (
     <>
       {error !== null && records.length > 0 && <Notice tone="bad">{error.message}</Notice>}
       {offlinePartitions.length > 0 && (
         <Notice tone="warning">
           These partitions are offline, so their records are missing: {offlinePartitions.join(', ')}
+        </Notice>
+      )}
+      {undecodedCount > 0 && (
+        <Notice tone="warning">
+          {countOf(undecodedCount, 'record')} could not be decoded, so a match may have been missed.{' '}
+          {firstUndecoded}
         </Notice>
       )}
       {failedCount > 0 && (
@@ -118,6 +139,8 @@ function Warnings({ scan: { progress, error, records } }: { readonly scan: Scan 
 function NoRecords({ scan, input }: { readonly scan: Scan; readonly input: ScanInput }) {
   if (scan.error !== null)
     return <Failure error={scan.error} onRetry={input.from === 'live' ? scan.loadMore : scan.restart} />
+  if (scan.status !== 'running' && scan.progress?.undecodedCount)
+    return <Empty title="The search is incomplete" />
   const title = input.filter
     ? 'No record matches the filter'
     : input.search

@@ -45,6 +45,7 @@ export function useScanInput(topic: string): ScanInput {
     topic,
     from: (parameters.get('from') ?? 'newest') as ScanInput['from'],
     at: number('at'),
+    until: number('until'),
     partition: number('partition'),
     search: parameters.get('text') || undefined,
     filter: parameters.get('filter') || undefined,
@@ -60,6 +61,10 @@ export function partitionOptions({ partitions }: TopicView, none: string): Optio
   return [['', none], ...partitions.map(({ partition }) => String(partition))]
 }
 
+function fieldTime(ms: number): string {
+  return localTime(ms).slice(0, 19).replace(' ', 'T')
+}
+
 export function TimeField({
   ms = Date.now() - HOUR_MS,
   ...props
@@ -68,14 +73,7 @@ export function TimeField({
   readonly name: string
 }) {
   return (
-    <TextField
-      label="Time"
-      type="datetime-local"
-      step={1}
-      required
-      defaultValue={localTime(ms).slice(0, 19).replace(' ', 'T')}
-      {...props}
-    />
+    <TextField label="Time" type="datetime-local" step={1} required defaultValue={fieldTime(ms)} {...props} />
   )
 }
 
@@ -90,6 +88,7 @@ function urlOfForm(form: HTMLFormElement): string {
         : text('from') === 'offset'
           ? text('offset')
           : '',
+    until: text('until') && String(new Date(text('until')).getTime()),
     partition: text('partition'),
     text: text('mode') === 'text' ? text('query') : '',
     filter: text('mode') === 'filter' ? text('query') : '',
@@ -256,6 +255,16 @@ export function ScanForm({
       <SearchFields draft={draft} onChange={setDraft} />
       <Button type="submit" label="Search" icon={Search} />
       <div className="scan-options">
+        {draft.from !== 'live' && (
+          <TextField
+            key={input.until}
+            label="Until"
+            name="until"
+            type="datetime-local"
+            step={1}
+            defaultValue={input.until === undefined ? '' : fieldTime(input.until)}
+          />
+        )}
         <ViewOptions topic={topic} input={input} onChange={({ target }) => submit(target.form)} />
         {draft.mode === 'filter' && <Examples />}
       </div>

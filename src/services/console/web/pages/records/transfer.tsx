@@ -1,12 +1,11 @@
-/** Moves many records: export, import, and sending dead letters back. */
+/** Moves many records: export and import. */
 
 import { useEffect, useRef, useState } from 'react'
 import { INVALID_LINE } from '../../../api/constants.ts'
-import type { RecordPreview, ScanInput } from '../../../api/records.ts'
+import type { ScanInput } from '../../../api/records.ts'
 import { ApiError, command, urlOf } from '../../lib/api.ts'
 import { countOf } from '../../lib/format.ts'
 import { linesOf } from '../../lib/lines.ts'
-import { navigate, urlWith } from '../../lib/location.ts'
 import { Checkbox, type Option, SelectField, TextField } from '../../ui/controls.tsx'
 import { closeDialog, Dialog, FormDialog } from '../../ui/dialogs.tsx'
 import { onRecordsWritten } from './use-scan.ts'
@@ -16,14 +15,14 @@ const EXPORT_FORMATS: readonly Option[] = [
   ['csv', 'CSV: decoded, for spreadsheets'],
 ]
 const IMPORT_BATCH = { lines: 5_000, characters: 1_000_000 }
-const SEND_BACK_BATCH = 500
 
 export function ExportDialog({ input, isMasked }: { readonly input: ScanInput; readonly isMasked: boolean }) {
   const [format, setFormat] = useState(isMasked ? 'csv' : 'jsonl')
-  const { topic, partition, from, search, filter } = input
+  const { topic, partition, from, until, search, filter } = input
   const scope = [
     partition === undefined ? 'all records' : `the records of partition ${partition}`,
     (from === 'offset' || from === 'time') && `from the chosen ${from} on`,
+    until !== undefined && 'up to the chosen time',
     search && 'that contain the text',
     filter && 'that match the filter',
   ]
@@ -119,53 +118,6 @@ export function ImportDialog({ topic }: { readonly topic: string }) {
       />
       <Checkbox label="Keep each record's partition" name="keepPartition" />
       {sentCount > 0 && <p role="status">Imported {countOf(sentCount, 'record')} so far.</p>}
-    </FormDialog>
-  )
-}
-
-export function SendBackDialog({
-  topic,
-  records,
-}: {
-  readonly topic: string
-  readonly records: readonly RecordPreview[]
-}) {
-  const bySource = [...Map.groupBy(records, ({ sourceTopic }) => sourceTopic ?? '')]
-  // Trying again after a failure must not repeat the batches that succeeded.
-  const sent = useRef(new Set<RecordPreview>())
-  const sendBack = async (): Promise<string> => {
-    for (const [sourceTopic, group] of bySource) {
-      const unsent = group.filter((record) => !sent.current.has(record)).sort((a, b) => a.offset - b.offset)
-      while (unsent.length > 0) {
-        const batch = unsent.splice(0, SEND_BACK_BATCH)
-        await command('records/send-back', {
-          topic,
-          sourceTopic,
-          records: batch.map(({ partition, offset }) => ({ partition, offset })),
-        })
-        for (const record of batch) sent.current.add(record)
-      }
-    }
-    navigate(urlWith({ record: '' }), { replace: true })
-    return `Sent ${countOf(records.length, 'record')} back`
-  }
-  return (
-    <FormDialog
-      title={`Send ${countOf(records.length, 'dead letter')} of ${topic} back?`}
-      submitLabel="Send back"
-      onSubmit={sendBack}
-    >
-      <ul>
-        {bySource.map(([sourceTopic, group]) => (
-          <li key={sourceTopic}>
-            {countOf(group.length, 'record')} to <b>{sourceTopic}</b>
-          </li>
-        ))}
-      </ul>
-      <p className="muted">
-        Every group that reads the source receives them again, without the error headers. They also stay in{' '}
-        {topic}.
-      </p>
     </FormDialog>
   )
 }

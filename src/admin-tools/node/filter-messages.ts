@@ -1,4 +1,12 @@
-/** The messages between the console and a filter's process. Each request gets one reply. */
+/** The messages between a search and its filter's process, and that process's limits. Each request gets one reply. */
+
+export const filterLimits = {
+  batchTimeoutMs: 2_000,
+  heapMiB: 128,
+  /** The whole process, with Node.js itself and what lies outside the heap. */
+  residentMiB: 256,
+  errorLengthMax: 400,
+} as const
 
 /** Records of one partition, in columns. A column that the filter does not name is empty. */
 export interface FilterBatch {

@@ -1,11 +1,12 @@
 /** The entry point of a process that evaluates one CEL filter. `filter.ts` starts it. */
+
 import { createContext, Script } from 'node:vm'
 import { Environment } from '@marcbachmann/cel-js'
-import { parseJsonValue } from '../../../serde/json-values.ts'
-import { parseIso } from '../../../serde/readable/times.ts'
-import { Decimal, Timestamp } from '../../../serde/values.ts'
-import { consoleLimits } from '../limits.ts'
+import { parseJsonValue } from '../../serde/json-values.ts'
+import { parseIso } from '../../serde/readable/times.ts'
+import { Decimal, Timestamp } from '../../serde/values.ts'
 import type { FilterBatch, FilterReply, FilterRequest } from './filter-messages.ts'
+import { filterLimits } from './filter-messages.ts'
 import { startMemoryGuard } from './memory-guard.ts'
 
 type Predicate = (variables: object) => unknown
@@ -51,6 +52,10 @@ function createEnvironment(): Environment {
       .registerOperator(`${TIMESTAMP} ${operator} string`, (a: Date, b: string) =>
         apply(nanosOf(a), nanosOf(b)),
       )
+  // The key 131337 is parsed as a number, although its producer may have meant a string.
+  environment
+    .registerOperator('double == string', (a: number, b: string) => String(a) === b)
+    .registerOperator('int == string', (a: bigint, b: string) => String(a) === b)
   // The library derives the other order and `!=` from this.
   return environment.registerOperator(
     `string == ${TIMESTAMP}`,
@@ -124,7 +129,7 @@ function evaluate(predicate: Predicate, batch: FilterBatch): FilterReply {
 
 function summaryOf(error: unknown): string {
   const { summary, message } = error as Error & { summary?: string }
-  return (summary ?? message).slice(0, consoleLimits.previewLengthMax)
+  return (summary ?? message).slice(0, filterLimits.errorLengthMax)
 }
 
 function compile(source: string): Predicate {
@@ -136,7 +141,7 @@ function compile(source: string): Predicate {
 }
 
 let predicate: Predicate = () => false
-// The script's timeout interrupts any JavaScript, also if the console has died and cannot kill this process.
+// The script's timeout interrupts any JavaScript, also if the parent has died and cannot kill this process.
 const sandbox = createContext({ work: null })
 const runWork = new Script('work()')
 
@@ -147,16 +152,16 @@ function respond(request: FilterRequest): FilterReply {
       return { matches: [], failedCount: 0, firstFailure: null }
     }
     sandbox.work = () => evaluate(predicate, request)
-    return runWork.runInContext(sandbox, { timeout: consoleLimits.filterBatchTimeoutMs }) as FilterReply
+    return runWork.runInContext(sandbox, { timeout: filterLimits.batchTimeoutMs }) as FilterReply
   } catch (error) {
     if ('source' in request) return { error: `The filter is invalid: ${summaryOf(error)}` }
     return {
-      error: `The filter took more than ${consoleLimits.filterBatchTimeoutMs} ms for one batch. Simplify it.`,
+      error: `The filter took more than ${filterLimits.batchTimeoutMs} ms for one batch. Simplify it.`,
     }
   }
 }
 
 // A filter may fail on every record, and stack traces would dominate its time.
 Error.stackTraceLimit = 0
-const guarded = await startMemoryGuard(consoleLimits.filterResidentMiB * 2 ** 20)
+const guarded = await startMemoryGuard(filterLimits.residentMiB * 2 ** 20)
 process.on('message', (request: FilterRequest) => process.send?.(guarded(() => respond(request))))

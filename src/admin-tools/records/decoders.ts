@@ -1,7 +1,16 @@
 /** Shows bytes without a schema: as what they seem to be, or with the decoder that the user has chosen. */
-import { utf8Of } from '../../../formats/bytes.ts'
-import { DOUBLE, FLOAT } from '../../../serde/readable/scalars.ts'
-import type { Decoder, Payload } from '../api/records.ts'
+import { utf8Of } from '../../formats/bytes.ts'
+import { DOUBLE, FLOAT } from '../../serde/readable/scalars.ts'
+
+/** A key, a value or a header's value, as text. */
+export interface Payload {
+  readonly format: 'text' | 'json' | 'binary' | 'number' | 'avro' | 'protobuf' | 'json-schema'
+  readonly text: string
+  readonly schemaId?: number | undefined
+  readonly message?: string | undefined
+  /** Why the bytes are shown as binary, although they seem to name a schema or a decoder was chosen. */
+  readonly problem?: string | undefined
+}
 
 /** Control characters other than tabs, line breaks and the start of a terminal's colour code, which log lines have. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: it looks for them
@@ -43,7 +52,7 @@ export function plainPayload(bytes: Buffer): Payload {
   return { format: /^\s*[[{]/.test(text) && isJson(text) ? 'json' : 'text', text }
 }
 
-export function decodeAs(decoder: Exclude<Decoder, 'auto'>, bytes: Buffer): Payload {
+export function decodeAs(decoder: keyof typeof NUMBERS | 'binary' | 'text', bytes: Buffer): Payload {
   if (decoder === 'binary') return binaryPayload(bytes)
   if (decoder === 'text') return { format: 'text', text: bytes.toString() }
 

@@ -1,16 +1,26 @@
 /** Finds and reads ranges of offsets in the partitions of one topic. */
 
-import { availableOffsets } from '../../../admin-tools/partial-results.ts'
-import type { Admin, Client, Consumer, ConsumerOptions, ConsumerRecord } from '../../../client/index.ts'
-import { partitionName } from '../../../client/internal.ts'
-import { HttpError } from '../../common/http/errors.ts'
-import type { ScanInput } from '../api/records.ts'
+import type { Admin, Client, Consumer, ConsumerOptions, ConsumerRecord } from '../../client/index.ts'
+import { partitionName } from '../../client/internal.ts'
+import { availableOffsets } from '../partial-results.ts'
+import { Refusal } from '../refusal.ts'
 
 /** `end` is exclusive. */
 export interface OffsetRange {
   readonly partition: number
   readonly start: number
   readonly end: number
+}
+
+export interface RangeSelection {
+  readonly topic: string
+  readonly partition?: number | undefined
+  /** `offset` and `time` start at `at`. Anything else starts at the beginning. */
+  readonly from?: string
+  readonly at?: number | undefined
+  /** Each range ends before the first record of this time. */
+  readonly until?: number | undefined
+  readonly uncommitted?: boolean | undefined
 }
 
 const MiB = 1024 * 1024
@@ -34,20 +44,20 @@ export function readerOptions(uncommitted?: boolean): ConsumerOptions {
 /** The offsets that a scan covers, as of now. */
 export async function rangesOf(
   admin: Admin,
-  { topic, partition, from, at = 0, uncommitted }: Pick<ScanInput, 'topic' | 'from'> & Partial<ScanInput>,
+  { topic, partition, from, at = 0, until, uncommitted }: RangeSelection,
 ): Promise<{ ranges: OffsetRange[]; offlinePartitions: number[] }> {
   const [details] = await admin.describeTopics([topic])
   const selected = (details?.partitions ?? []).filter(
     (one) => partition === undefined || one.partition === partition,
   )
-  if (selected.length === 0) throw new HttpError(404, `Topic ${topic} has no partition ${partition}.`)
+  if (selected.length === 0) throw new Refusal(`Topic ${topic} has no partition ${partition}.`, 'missing')
   const led = selected
     .filter(({ leader }) => leader !== null)
     .map((one) => ({ topic, partition: one.partition }))
   const options = { isolation: isolationOf(uncommitted), retryMs: LEADER_WAIT_MS } as const
   const [starts, ends] = await Promise.all([
     availableOffsets(admin, led, from === 'time' ? at : 'earliest', options),
-    availableOffsets(admin, led, 'latest', options),
+    availableOffsets(admin, led, until ?? 'latest', options),
   ])
   const ranges = led.flatMap((id) => {
     const first = starts.get(partitionName(id))
@@ -64,6 +74,13 @@ export async function rangesOf(
   }
 }
 
+/** The consumer's Buffers are views of a whole fetch response. */
+export function detached(record: ConsumerRecord): ConsumerRecord {
+  const copy = (bytes: Buffer | null): Buffer | null => bytes && Buffer.from(bytes)
+  const headers = record.headers.map(({ key, value }) => ({ key, value: copy(value) }))
+  return { ...record, key: copy(record.key), value: copy(record.value), headers }
+}
+
 export class RangeReader {
   readonly #consumer: Consumer
   readonly #topic: string
@@ -78,7 +95,7 @@ export class RangeReader {
   /** Yields consecutive records of one partition at a time. */
   async *read(
     ranges: readonly OffsetRange[],
-    signal: AbortSignal,
+    signal?: AbortSignal,
   ): AsyncGenerator<readonly ConsumerRecord[]> {
     const topic = this.#topic
     const wanted = ranges.filter(({ start, end }) => start < end)
@@ -108,5 +125,20 @@ export class RangeReader {
 
   close(): Promise<void> {
     return this.#consumer.close()
+  }
+}
+
+/** Like `RangeReader.read`, for a single use. */
+export async function* readRanges(
+  client: Client,
+  topic: string,
+  ranges: readonly OffsetRange[],
+  signal?: AbortSignal,
+): AsyncGenerator<readonly ConsumerRecord[]> {
+  const reader = new RangeReader(client, topic)
+  try {
+    yield* reader.read(ranges, signal)
+  } finally {
+    await reader.close()
   }
 }

@@ -1,0 +1,53 @@
+/**
+ * Which letters of a partition have been sent again. It is stored as a committed offset of the topic's resend group, so that it
+ * changes in the transaction that sends them, and is deleted with the topic.
+ */
+import type { PartitionOffset } from '../../client/index.ts'
+import { Refusal } from '../refusal.ts'
+
+/** The default of `offset.metadata.max.bytes`. */
+const METADATA_LENGTH_MAX = 4_096
+
+type Range = readonly [from: number, to: number]
+
+export class SentOffsets {
+  /** Every letter below it has been sent. */
+  #offset: number
+  /** The ranges above it that have been sent too. They ascend and do not touch. */
+  #ranges: Range[]
+
+  constructor({ offset = 0, metadata }: Partial<PartitionOffset> = {}) {
+    this.#offset = offset
+    this.#ranges = Array.from((metadata ?? '').matchAll(/(\d+)\+(\d+)/g), ([, distance, length]) => {
+      const from = offset + Number(distance)
+      return [from, from + Number(length)]
+    })
+  }
+
+  get firstUnsent(): number {
+    return this.#offset
+  }
+
+  has(offset: number): boolean {
+    return offset < this.#offset || this.#ranges.some(([from, to]) => from <= offset && offset < to)
+  }
+
+  /** Adds the offsets from `from` up to, but not including, `to`. */
+  add(from: number, to: number): void {
+    const touching = this.#ranges.filter(([start, end]) => start <= to && from <= end)
+    const merged: Range = [Math.min(from, touching[0]?.[0] ?? from), Math.max(to, touching.at(-1)?.[1] ?? to)]
+    const others = this.#ranges.filter((range) => !touching.includes(range))
+    if (merged[0] <= this.#offset) this.#offset = Math.max(this.#offset, merged[1])
+    else others.push(merged)
+    this.#ranges = others.sort(([a], [b]) => a - b)
+  }
+
+  toCommit(): { readonly offset: number; readonly metadata: string } {
+    const metadata = this.#ranges.map(([from, to]) => `${from - this.#offset}+${to - from}`).join()
+    if (metadata.length > METADATA_LENGTH_MAX)
+      throw new Refusal(
+        `too many letters have been sent out of order. Send the oldest ones first, from offset ${this.#offset} on, if need be to another topic`,
+      )
+    return { offset: this.#offset, metadata }
+  }
+}

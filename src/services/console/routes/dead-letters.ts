@@ -1,0 +1,50 @@
+/** Sends dead letters again. */
+import {
+  describeResend,
+  planResend,
+  type ResendRequest,
+  resend,
+} from '../../../admin-tools/dead-letters/resend.ts'
+import { sum } from '../../../admin-tools/partial-results.ts'
+import { HttpError } from '../../common/http/errors.ts'
+import type { ResendInput } from '../api/records.ts'
+import type { AddEndpoint, Call } from './router.ts'
+import type { ScanServices } from './scans.ts'
+
+export function addDeadLetterRoutes(add: AddEndpoint, { slots, masks }: ScanServices): void {
+  async function withRequest<Result>(
+    { input, session }: Call<ResendInput>,
+    work: (request: ResendRequest) => Promise<Result>,
+  ): Promise<Result> {
+    const { topic, to, letters } = input
+    const positions = letters?.split(',').map((text) => {
+      const [partition = 0, offset = 0] = text.split('-').map(Number)
+      return { partition, offset }
+    })
+    // A letter has the masks of its own topic and of its source.
+    const checkTarget: ResendRequest['checkTarget'] = (target, { failure }) => {
+      if (masks.some(({ covers }) => (covers(topic) || covers(failure?.topic ?? topic)) && !covers(target)))
+        throw new HttpError(403, `${topic} has masked fields, which ${target} would show.`)
+    }
+
+    const slot = slots.take(session, false)
+    return work({ topic, to, positions, checkTarget, signal: session.ended }).finally(() => slot.close())
+  }
+
+  add('dead-letters/plan', async (call) => {
+    const { client, cluster } = call.session
+    const plan = await withRequest(call, (request) => planResend(client, cluster, request))
+    return {
+      count: sum(plan.targets.map(({ count }) => count)),
+      preview: describeResend(plan),
+      ends: plan.ends,
+    }
+  })
+  add('dead-letters/resend', async (call) => {
+    let count = 0
+    await withRequest(call, (request) =>
+      resend(call.session.client, { ...request, ends: call.input.ends }, (sent) => (count += sent)),
+    )
+    return { count }
+  })
+}
