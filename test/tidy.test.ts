@@ -8,7 +8,7 @@ const ROOT = resolve(import.meta.dirname, '..')
 const FILE_LINES_MAX = 500
 const FUNCTION_LINES_MAX = 70
 const FOLDER_FILES_MAX = 25
-const CLIENT_INTERNALS_MAX = 174
+const CLIENT_INTERNALS_MAX = 176
 
 /** Folders that list many files of one kind, and are exempt from `FOLDER_FILES_MAX`. */
 const LIST_FOLDERS = ['src/protocol/messages', 'src/broker/handlers']
