@@ -58,7 +58,9 @@ it('lists, describes, explains, resets and deletes a share group', async () => {
   await world.settled(consumer.close())
   expect(await jsonOf('group reset workers --to earliest')).toMatchObject([{ offset: 0, previousOffset: 1 }])
   expect(await jsonOf('group describe workers --summary')).toMatchObject([{ type: 'share', totalLag: 4 }])
-  expect((await sluiceIn(world, 'explain group workers')).output).toContain('Lag 4: the group has no members')
+  expect((await sluiceIn(world, 'explain group workers')).output).toContain(
+    'Lag 4: the group has had no members',
+  )
   await sluiceIn(world, 'group delete workers')
   expect(await jsonOf('group list')).toMatchObject([{ group: 'team' }])
 })

@@ -1,8 +1,8 @@
 /** Admin calls from a client whose cached leader or coordinator has died. */
 
 import { expect, it } from 'vitest'
+import { describeGroup } from '../../src/client/admin/groups/group-lag.ts'
 import { alterGroupOffsets } from '../../src/client/admin/groups/group-offsets.ts'
-import { describeGroup } from '../../src/client/admin/groups/groups.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { deleteGroup, deleteRecordsBefore } from './admin-calls.ts'
 
@@ -22,7 +22,7 @@ it('finds the new coordinator of a group', async () => {
   await world.settled(alterGroupOffsets(client, 'team', [{ topic: 'orders', partition: 0, offset: 1 }]))
   await loseCoordinator()
   expect(await world.settled(describeGroup(client, 'team'))).toMatchObject({
-    offsets: [{ committedOffset: 1 }],
+    partitions: [{ committedOffset: 1 }],
   })
   await loseCoordinator()
   await world.settled(deleteGroup(client, 'team'))

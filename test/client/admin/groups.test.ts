@@ -1,7 +1,9 @@
 /** The admin's methods for groups of each type, and for transactions. */
-import { describe, expect, it } from 'vitest'
-import { describeGroup, fetchGroupType } from '../../../src/client/admin/groups/groups.ts'
-import { alterPositions, lagOf, listPositions } from '../../../src/client/admin/groups/positions.ts'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { describeGroup, surveyGroups } from '../../../src/client/admin/groups/group-lag.ts'
+import { fetchGroupType } from '../../../src/client/admin/groups/groups.ts'
+import { alterPositions, listPositions } from '../../../src/client/admin/groups/positions.ts'
+import { BrokerConnection } from '../../../src/client/network/connection.ts'
 import { TransactionRequests } from '../../../src/client/producer/transaction-requests.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { streamsGroupHeartbeat } from '../../../src/protocol/messages/streams-group-heartbeat.ts'
@@ -52,9 +54,10 @@ describe.each(['classic', 'consumer'])('a %s group', (protocol) => {
     expect(await settled(describeGroup(cluster, 'g'))).toMatchObject({
       type: protocol,
       memberCount: 1,
-      offsets: [
-        { ...at(0), committedOffset: 1, logEndOffset: 3, lag: 2, memberId, clientId: 'test' },
-        { ...at(1), committedOffset: null, logEndOffset: 0, lag: null, memberId },
+      members: [{ memberId, clientId: 'test' }],
+      partitions: [
+        { ...at(0), committedOffset: 1, endOffset: 3, lag: 2 },
+        { ...at(1), committedOffset: null, endOffset: 0, lag: 0 },
       ],
     })
     expect([
@@ -140,10 +143,9 @@ it('describes a share group, and moves and deletes its start offsets', async () 
   ])
   expect(await admin.describeGroups(['q'])).toEqual([described])
   expect((await admin.listShareGroupOffsets('q'))[0]).toEqual({ ...at(0), startOffset: 1, lag: 1 })
-  expect((await settled(describeGroup(cluster, 'q'))).offsets[0]).toMatchObject({
+  expect((await settled(describeGroup(cluster, 'q'))).partitions[0]).toMatchObject({
     committedOffset: 1,
     lag: 1,
-    memberId: '',
   })
   await expect(admin.alterShareGroupOffsets('q', [{ ...at(0), offset: 0 }])).rejects.toMatchObject({
     code: 'NON_EMPTY_GROUP',
@@ -160,16 +162,39 @@ it('describes a share group, and moves and deletes its start offsets', async () 
   expect(await admin.listShareGroupOffsets('q')).toEqual([])
 })
 
-it("takes a share group's lag as it is, and computes another's", () => {
-  const lags = [
-    lagOf({ offset: 1, lag: 7 }, 3),
-    lagOf({ offset: 1 }, 3),
-    lagOf({ offset: 4 }, 3),
-    lagOf({ offset: null }, 3),
-    lagOf({ offset: 1 }, undefined),
-    lagOf(undefined, 3),
-  ]
-  expect(lags).toEqual([7, 2, 0, null, null, null])
+it("counts the same lag with only Kafka's APIs, but no time", async () => {
+  const { admin, cluster, settled } = await start()
+  await admin.alterGroupOffsets('behind', [{ ...at(0), offset: 1 }])
+  await admin.alterGroupOffsets('beyond', [{ ...at(0), offset: 4 }])
+  await admin.alterGroupOffsets('uncommitted', [{ ...at(1), offset: 0 }])
+  await admin.alterShareGroupOffsets('queue', [{ ...at(0), offset: 1 }])
+  const survey = async () =>
+    (await settled(surveyGroups(cluster))).map(({ groupId, partitions: [{ lag, waitMs }] }) => [
+      groupId,
+      lag,
+      waitMs !== null,
+    ])
+  expect(await survey()).toEqual([
+    ['behind', 2, true],
+    ['beyond', 0, true],
+    ['queue', 2, true],
+    ['uncommitted', 3, true],
+  ])
+
+  const { versionOf } = BrokerConnection.prototype
+  const kafka = vi.spyOn(BrokerConnection.prototype, 'versionOf').mockImplementation(function (api, ...rest) {
+    return api.name === 'DescribeLag' ? null : versionOf.call(this, api, ...rest)
+  })
+  onTestFinished(() => kafka.mockRestore())
+  expect(await survey()).toEqual([
+    ['behind', 2, false],
+    ['beyond', 0, true],
+    ['queue', 2, false],
+    ['uncommitted', 3, false],
+  ])
+  expect(await settled(describeGroup(cluster, 'behind'))).toMatchObject({
+    partitions: [{ lag: 2, waitMs: null }, { lag: 0 }],
+  })
 })
 
 it('describes a streams group with its tasks as input partitions', async () => {

@@ -1,6 +1,7 @@
 /** Rebalances, commits and fencing under each group protocol. */
 import { describe, expect, it } from 'vitest'
-import { describeGroup, describeGroups } from '../../../src/client/admin/groups/groups.ts'
+import { describeGroup } from '../../../src/client/admin/groups/group-lag.ts'
+import { describeGroups } from '../../../src/client/admin/groups/groups.ts'
 import { assignors } from '../../../src/client/group/assignors.ts'
 import { deleteGroup, deleteTopic } from '../admin-calls.ts'
 import { FIRST, GROUP, PROTOCOLS, start, TOPIC } from './support.ts'

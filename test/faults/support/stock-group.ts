@@ -17,7 +17,7 @@
  *    fetch from that broker then times out, even after a consumer restart.
  */
 import type { Consumer, Kafka } from 'kafkajs'
-import { describeGroup } from '../../../src/client/admin/groups/groups.ts'
+import { describeGroup } from '../../../src/client/admin/groups/group-lag.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { committedOffsets } from '../../../src/client/group/offsets.ts'
 import { until } from '../../support/wait.ts'
@@ -136,8 +136,10 @@ export class StockGroup {
 
   /** Describes the group's state, for debugging a stall. */
   async #describeState(cluster: Cluster, committed: readonly number[]): Promise<string> {
-    const { state, memberCount, offsets } = await describeGroup(cluster, this.name)
-    const owned = offsets.map(({ partition, memberId }) => `${partition} by ${memberId ?? 'nobody'}`)
+    const { state, memberCount, members } = await describeGroup(cluster, this.name)
+    const owned = members.map(
+      ({ assignment, memberId }) => `${assignment.map(({ partition }) => partition)} by ${memberId}`,
+    )
     const partitions = this.#labels.map(
       (labels, partition) =>
         `${partition}: committed ${committed[partition]}, delivered ${labels.length}, ends at ${this.#topic.endOf(partition)}`,
