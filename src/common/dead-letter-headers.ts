@@ -31,7 +31,9 @@ export interface Failure {
 }
 
 /** What a letter says of itself. Any producer can write that. */
-export type StatedFailure = { readonly [Field in keyof Failure]: Failure[Field] | null } & { readonly topic: string }
+export type StatedFailure = { readonly [Field in keyof Failure]: Failure[Field] | null } & {
+  readonly topic: string
+}
 
 interface Header {
   readonly key: string
@@ -75,7 +77,8 @@ export function readFailure(headers: readonly Header[]): StatedFailure | null {
 
   const text = (field: keyof Failure): string | null =>
     headers.findLast(({ key }) => key === names[field])?.value?.toString() ?? null
-  const number = (field: keyof Failure): number | null => (/^-?\d{1,16}$/.test(text(field) ?? '') ? Number(text(field)) : null)
+  const number = (field: keyof Failure): number | null =>
+    /^-?\d{1,16}$/.test(text(field) ?? '') ? Number(text(field)) : null
   return {
     topic,
     partition: number('partition'),

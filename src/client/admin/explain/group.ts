@@ -6,7 +6,13 @@ import { describeGroup, type GroupDescription, lagTotals } from '../groups/group
 import type { GroupDetails } from '../groups/groups.ts'
 import type { BrokerFacts } from './broker-facts.ts'
 import { type Explanation, type Finding, findingOf, type HistoryEvent } from './explanation.ts'
-import { explainBlockedMembers, explainFailure, explainLag, explainMissedRecords, type LagFacts } from './lag.ts'
+import {
+  explainBlockedMembers,
+  explainFailure,
+  explainLag,
+  explainMissedRecords,
+  type LagFacts,
+} from './lag.ts'
 import { confirmedFacts } from './partitions.ts'
 
 const FREQUENT_WINDOW_MS = 10 * 60_000
@@ -48,10 +54,23 @@ function knownLagOf({ partitions }: GroupDescription): number {
 
 function absenceFindings(group: GroupDescription): Finding[] {
   const { members, partitions, idleMs } = group
-  const isRestarting = partitions.some(({ failure }) => failure !== null && failure.lastAgeMs < RESTART_MS_MAX)
-  if (members.length > 0 || isRestarting || !partitions.some(({ lag, progress }) => lag && progress !== 'caught-up')) return []
+  const isRestarting = partitions.some(
+    ({ failure }) => failure !== null && failure.lastAgeMs < RESTART_MS_MAX,
+  )
+  if (
+    members.length > 0 ||
+    isRestarting ||
+    !partitions.some(({ lag, progress }) => lag && progress !== 'caught-up')
+  )
+    return []
   const absence = idleMs === null ? 'has no members' : `has had no members for ${durationText(idleMs)}`
-  return [findingOf(null, (idleMs ?? 0) < ABANDONED_MS ? 'no-members' : 'abandoned', `Lag ${knownLagOf(group)}: the group ${absence}`)]
+  return [
+    findingOf(
+      null,
+      (idleMs ?? 0) < ABANDONED_MS ? 'no-members' : 'abandoned',
+      `Lag ${knownLagOf(group)}: the group ${absence}`,
+    ),
+  ]
 }
 
 function groupFindings(group: GroupDescription, recent: readonly HistoryEvent[]): Finding[] {
@@ -86,11 +105,17 @@ function shareFindings(group: GroupDescription): Finding[] {
   const assigned = new Set(group.members.flatMap(({ assignment }) => assignment.map(partitionName)))
   const unassigned = group.partitions
     .filter((one) => one.lag && assigned.size > 0 && !assigned.has(partitionName(one)))
-    .map((one) => findingOf(one, 'partition-unassigned', `Lag ${one.lag}: no member is assigned the partition`))
+    .map((one) =>
+      findingOf(one, 'partition-unassigned', `Lag ${one.lag}: no member is assigned the partition`),
+    )
   return [...groupFindings(group, []), ...unassigned]
 }
 
-function consumerFindings(group: GroupDescription, brokers: BrokerFacts, history: readonly HistoryEvent[]): Finding[] {
+function consumerFindings(
+  group: GroupDescription,
+  brokers: BrokerFacts,
+  history: readonly HistoryEvent[],
+): Finding[] {
   const { partitions, members } = group
   const nowMs = Number(brokers.responses[0]?.nowMs ?? 0n)
   const isSettled = history.every(({ timeMs }) => nowMs - timeMs >= SETTLING_MS)
@@ -98,7 +123,11 @@ function consumerFindings(group: GroupDescription, brokers: BrokerFacts, history
   const facts: LagFacts = {
     group,
     brokers,
-    committed: new Map(partitions.flatMap((id) => (id.committedOffset === null ? [] : [[partitionName(id), id.committedOffset]]))),
+    committed: new Map(
+      partitions.flatMap((id) =>
+        id.committedOffset === null ? [] : [[partitionName(id), id.committedOffset]],
+      ),
+    ),
     owners: new Map(members.flatMap((member) => member.assignment.map((id) => [partitionName(id), member]))),
     recentCommits: new Map(commits.map((id) => [partitionName(id), Number(id.recentRecords)])),
   }
@@ -125,7 +154,10 @@ export async function explainGroup(cluster: Cluster, groupId: string): Promise<G
     memberCount: group.memberCount,
     lag: knownLagOf(group),
     waitMs: lagTotals(group.partitions).waitMs,
-    findings: [...brokers.addressFindings, ...(isShared ? shareFindings(group) : consumerFindings(group, brokers, history))],
+    findings: [
+      ...brokers.addressFindings,
+      ...(isShared ? shareFindings(group) : consumerFindings(group, brokers, history)),
+    ],
     history,
     missingBrokers: brokers.missingBrokers,
   }

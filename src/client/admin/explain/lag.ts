@@ -1,8 +1,9 @@
 /** Why a group lags in one partition. It compares the appends and the commits of about the last minute. */
-import type { PartitionProgress } from '../groups/group-lag.ts'
+
 import { listFirst } from '../../../common/list-first.ts'
 import { durationText } from '../../../protocol/durations.ts'
 import { partitionName } from '../../group/partitions.ts'
+import type { PartitionProgress } from '../groups/group-lag.ts'
 import type { GroupDetails, GroupMember } from '../groups/groups.ts'
 import type { BrokerFacts, LeaderFacts } from './broker-facts.ts'
 import { type Finding, findingOf } from './explanation.ts'

@@ -117,11 +117,16 @@ export async function deleteGroupOffsets(
 
 /** Moves a group past records, also while it has members. It may be repeated. */
 export async function skipGroupRecords(cluster: Cluster, request: SkipRecordsRequest): Promise<void> {
-  await runBatch(cluster, [request], {}, {
-    route: toCoordinator('group', () => request.groupId),
-    async send(node) {
-      const response = await cluster.request(node, skipRecords, request)
-      return () => void checked(response, `${partitionName(request)} of group ${request.groupId}`)
+  await runBatch(
+    cluster,
+    [request],
+    {},
+    {
+      route: toCoordinator('group', () => request.groupId),
+      async send(node) {
+        const response = await cluster.request(node, skipRecords, request)
+        return () => void checked(response, `${partitionName(request)} of group ${request.groupId}`)
+      },
     },
-  })
+  )
 }
