@@ -28,9 +28,9 @@ const TIMESTAMP = 'google.protobuf.Timestamp'
 const MAY_BE_JSON = /^\s*([[{"]|-?\d[\d.eE+-]*\s*$|(true|false|null)\s*$)/
 const MAY_EXCEED_DOUBLE = /\d{16}/
 
-function createEnvironment(): Environment {
+function createEnvironment(keyType: 'dyn' | 'string'): Environment {
   const environment = new Environment({ enableOptionalTypes: true, homogeneousAggregateLiterals: false })
-    .registerVariable('key', 'dyn')
+    .registerVariable('key', keyType)
     .registerVariable('value', 'dyn')
     .registerVariable('text', 'string')
     .registerVariable('headers', 'map')
@@ -52,7 +52,7 @@ function createEnvironment(): Environment {
       .registerOperator(`${TIMESTAMP} ${operator} string`, (a: Date, b: string) =>
         apply(nanosOf(a), nanosOf(b)),
       )
-  // The key 131337 is parsed as a number, although its producer may have meant a string.
+  // The text 131337 is parsed as a number, although its producer may have meant a string.
   environment
     .registerOperator('double == string', (a: number, b: string) => String(a) === b)
     .registerOperator('int == string', (a: bigint, b: string) => String(a) === b)
@@ -102,7 +102,8 @@ function evaluate(predicate: Predicate, batch: FilterBatch): FilterReply {
       return new Date(batch.timestampsMs[index] ?? 0)
     },
     get key() {
-      return contentOf(batch.keys[index])
+      const key = contentOf(batch.keys[index])
+      return usesKeyAsText && (typeof key === 'number' || typeof key === 'bigint') ? batch.keys[index] : key
     },
     get value() {
       return (value ??= contentOf(batch.values[index]))
@@ -133,7 +134,8 @@ function summaryOf(error: unknown): string {
 }
 
 function compile(source: string): Predicate {
-  const parsed = createEnvironment().parse(source)
+  usesKeyAsText = createEnvironment('string').parse(source).check().error === undefined
+  const parsed = createEnvironment('dyn').parse(source)
   const { error, type } = parsed.check()
   if (error !== undefined) throw error
   if (type !== 'bool' && type !== 'dyn') throw new Error(`its result is of type ${type}, not true or false`)
@@ -141,6 +143,8 @@ function compile(source: string): Predicate {
 }
 
 let predicate: Predicate = () => false
+/** The filter is valid for a key that is a string, as `key.startsWith("13")` is, and `key > 5` is not. */
+let usesKeyAsText = false
 // The script's timeout interrupts any JavaScript, also if the parent has died and cannot kill this process.
 const sandbox = createContext({ work: null })
 const runWork = new Script('work()')

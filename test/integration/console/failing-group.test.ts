@@ -75,7 +75,7 @@ it('counts a partition without a commit, and resets it too', async () => {
   await visit.goTo('/groups/audit')
   await expect
     .poll(() => visit.page.getByRole('table', { name: 'Offsets' }).innerText(), SOON)
-    .toMatch(/\b[23][05]0\b/)
+    .toMatch(/orders\t0\t–\t–\t(\d{3})\t\1/)
   await visit.click('Reset offsets')
   await visit.see('First offset')
   await visit.submit('Reset offsets', 'Reset 2 offsets')

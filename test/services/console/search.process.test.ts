@@ -63,7 +63,9 @@ it.each([
   ['orders', 'search', 'zürich', [0, 3]],
   ['orders', 'search', 'a/b', [1]],
   ['orders', 'filter', 'key == "131337"', [0, 2]],
-  ['orders', 'filter', 'key == 131337 || key in ["1313370"]', [0, 1, 2]],
+  ['orders', 'filter', 'key in ["1313370"]', [1]],
+  ['orders', 'filter', 'key.startsWith("1313")', [0, 1, 2]],
+  ['orders', 'filter', 'key > 131337', [1]],
   ['typed', 'search', '"total":200', [1]],
   ['typed', 'filter', 'value.total < 100', [0]],
 ])('find in %s with the %s %s the offsets %j', async (topic, kind, text, offsets) => {

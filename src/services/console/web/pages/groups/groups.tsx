@@ -22,7 +22,8 @@ export function GroupState({ state }: { readonly state: string }) {
 }
 
 export function waitText(waitMs: number | null): string {
-  return waitMs === null ? UNKNOWN : duration(waitMs < 1_000 ? 0 : waitMs - (waitMs % 1_000))
+  if (waitMs === null) return UNKNOWN
+  return waitMs < 1_000 ? '0 s' : duration(waitMs - (waitMs % 1_000))
 }
 
 export const WAIT_COLUMN: Column<{ readonly waitMs: number | null }> = {

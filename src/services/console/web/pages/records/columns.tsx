@@ -163,6 +163,7 @@ export function recordColumns(
       cell: ({ key }) => <Preview payload={key} />,
     },
     ...(fields.length === 0 ? [value] : fields.map(fieldColumn)),
+    ...(records.some(({ cause }) => cause !== undefined) ? [CAUSE_COLUMN] : []),
     // It claims more than it takes, so that it appears only beside a wide value.
     {
       title: 'Size',
@@ -172,6 +173,5 @@ export function recordColumns(
       isOptional: true,
       cell: ({ sizeBytes }) => bytes(sizeBytes),
     },
-    ...(records.some(({ cause }) => cause !== undefined) ? [CAUSE_COLUMN] : []),
   ]
 }
