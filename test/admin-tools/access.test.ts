@@ -120,11 +120,12 @@ describe('users', () => {
     return expectFromBoth({ ...operation, before: withOld(mechanisms), state }, refusal, expected)
   })
 
-  it("refuses to delete the brokers' own user", () => {
-    const user = cluster.clientOptions().sasl.username
-    const operation = { words: `user delete ${user}`, endpoint: 'user/delete', input: { user } }
-    const count = async () =>
-      (await client.admin.describeCredentials()).filter((one) => one.user === user).length
+  it.each(['delete', 'alter'])("refuses to %s the brokers' own user", (verb) => {
+    const { username: user, password } = cluster.clientOptions().sasl
+    const input = { user, password: 'new' }
+    const operation = { words: `user ${verb} ${user}`, endpoint: ENDPOINTS[verb], input }
+    const logIn = (mechanism) => connect(user, password, mechanism).refresh([])
+    const count = async () => (await Promise.all(MECHANISMS.map(logIn))).length
     return expectFromBoth({ ...operation, state: count }, 'the brokers log in to each other as', 2)
   })
 

@@ -62,6 +62,17 @@ async function surveyLogins(
   }
 }
 
+/** The users with which the brokers log in to each other, as far as they report them. */
+export async function fetchBrokerUsers(cluster: Cluster): Promise<Set<string>> {
+  const { reports } = await surveyLogins(cluster)
+  return new Set(reports.flatMap(({ brokerUser }) => brokerUser ?? []))
+}
+
+function checkNotBrokerUser(user: string, reports: readonly DescribeLoginsResponse[]): void {
+  if (reports.some(({ brokerUser }) => brokerUser === user))
+    throw new Refusal(`the brokers log in to each other as ${user}; give them another user first`, 'conflict')
+}
+
 export async function listUsers(cluster: Cluster): Promise<UserList> {
   const byUser = Map.groupBy(await describeUsers(cluster), ({ user }) => user)
   const { reports, unseen } = await surveyLogins(cluster)
@@ -168,6 +179,9 @@ export async function planPasswordChange(
   { mechanisms = [], iterations }: PasswordOptions = {},
 ): Promise<PasswordPlan> {
   const existing = await fetchCredentials(cluster, user)
+  // A broker reads its password only at its start. The others could not log in to the first one that restarts.
+  const { reports, unseen } = await surveyLogins(cluster)
+  if (reports.length + unseen.length > 1) checkNotBrokerUser(user, reports)
   return planCredentials(cluster, user, existing, withOwnMechanisms(existing, mechanisms), iterations)
 }
 
@@ -185,8 +199,7 @@ export async function planUserDeletion(
 
   // The deletion closes the user's connections, which would stop replication, or this operation halfway.
   const { reports } = await surveyLogins(cluster)
-  if (reports.some(({ brokerUser }) => brokerUser === user))
-    throw new Refusal(`the brokers log in to each other as ${user}; give them another user first`, 'conflict')
+  checkNotBrokerUser(user, reports)
   if (!isPartial && reports.some(({ caller }) => caller === `User:${user}`))
     throw new Refusal(`you are logged in as ${user}; log in as another user to delete it`, 'conflict')
 

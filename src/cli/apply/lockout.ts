@@ -1,4 +1,5 @@
 /** Keeps a cluster file from taking away the access that would be needed to correct it, or that the brokers need. */
+import { fetchBrokerUsers } from '../../admin-tools/access/users.ts'
 import type { Cluster, ClusterOptions } from '../../client/internal.ts'
 import {
   type Acl,
@@ -25,17 +26,21 @@ function principalOfLogin({ ssl, sasl }: Login): string | null {
 export class Lockout {
   readonly #caller: string | null
   readonly #readPolicy: () => Promise<AuthorizerPolicy>
+  readonly #fetchBrokerUsers: () => Promise<ReadonlySet<string>>
 
   constructor(terminal: Terminal, cluster: Cluster, login: Login) {
     this.#caller = principalOfLogin(login)
     let policy: Promise<AuthorizerPolicy> | undefined
     this.#readPolicy = () => (policy ??= cluster.retrying(() => readPolicy(terminal, cluster)))
+    let brokerUsers: Promise<ReadonlySet<string>> | undefined
+    this.#fetchBrokerUsers = () => (brokerUsers ??= fetchBrokerUsers(cluster))
   }
 
   /** Why a user's password must not be deleted or reset, or null if it may be. */
   async reasonToKeep(user: string): Promise<string | null> {
     const principal = `User:${user}`
     if (principal === this.#caller) return 'you are logged in with it'
+    if ((await this.#fetchBrokerUsers()).has(user)) return 'the brokers log in to each other with it'
     return (await this.#readPolicy()).superUsers.has(principal) ? 'it is a super user' : null
   }
 

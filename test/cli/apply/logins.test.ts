@@ -55,6 +55,21 @@ it('sets passwords from each provider, resets them on request, and leaves the ca
     expect(await canLogIn(login), login).toBe(works)
 })
 
+it("neither prunes nor resets the brokers' user, also without the right to read super.users", async () => {
+  await using own = await startCluster({
+    users: { operator: 'operator' },
+    acls: [{ user: 'operator', allow: ['ALTER'], cluster: true }],
+  })
+  const { username } = own.clientOptions().sasl
+  for (const users of [[], [{ name: username, password: PASSWORD }]]) {
+    const words = `apply -f - --execute --prune --reset-passwords --bootstrap ${own.bootstrap}`
+    const file = JSON.stringify({ users: [{ name: 'operator' }, ...users] })
+    const { output, errors } = await sluiceAs('operator:operator', words, file)
+    expect(errors).toContain(`user ${username} stays as it is, because the brokers log in to each other`)
+    expect(output).not.toContain(username)
+  }
+})
+
 it('protects every administrator if a certificate or a token hides who the caller is', async () => {
   const sasl = { mechanism: 'scram-sha-512', username: 'admin', password: 'hunter2' }
   const connection = new Cluster(createNodeClientWorld(), { bootstrap: cluster.bootstrap, sasl })
