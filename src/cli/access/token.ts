@@ -116,9 +116,7 @@ export function addTokenCommands(program: Command, context: CliContext): void {
     .option('--period <duration>', "from now (default: the broker's maximum)", parsePositiveDuration)
     .action(changing('renew'))
 
-  withLossFlags(
-    command('expire <id>', 'revoke a token; its open connections last until they re-authenticate'),
-  )
+  withLossFlags(command('expire <id>', 'revoke a token, and close its connections'))
     .option('--period <duration>', 'let it expire after this time, instead of now', parsePositiveDuration)
     .action(changing('expire'))
 }
