@@ -221,6 +221,11 @@ describe('configs', () => {
     const shown = await get('/connectors/secret/config')
     expect(shown).toMatchObject({ code: '[hidden]', url: 'db://ada:[hidden]@host?password=[hidden]&a=b' })
     await call('PUT /connector-plugins/ScriptedSource/config/validate', shown)
+    const moved = { ...shown, url: 'db://other' }
+    const { body } = await call('PUT /connector-plugins/ScriptedSource/config/validate', moved)
+    expect(body.configs.flatMap(({ value }) => value.errors)).toEqual([
+      'code: replace [hidden] with the password',
+    ])
     await worker.create('secret', { ...shown, code: 'changed' })
     expect(seen).toEqual(
       ['hunter22', 'hunter22', 'changed'].map((pin) => `${pin} db://ada:s3cret@host?password=p4ss&a=b`),

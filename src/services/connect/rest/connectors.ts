@@ -124,8 +124,6 @@ export class Connectors {
         `Connector name configuration (${submitted.name}) doesn't match connector name in the URL (${name})`,
       )
     const properties = await this.withPasswords(name, { ...submitted, name })
-    const hidden = Object.keys(properties).find((key) => properties[key]?.includes(HIDDEN))
-    if (hidden !== undefined) throw new HttpError(400, `${hidden}: replace ${HIDDEN} with the password`)
     requireNoProblems(await validateConnector(this.#worker, properties))
 
     let isNew = false

@@ -44,7 +44,12 @@ async function connectorProblems(
 }
 
 export async function validateConnector(worker: WorkerContext, submitted: Properties): Promise<Inspection> {
-  const resolved = await worker.providers.resolve(submitted).catch((error: ConfigError) => error)
+  // A plugin would try to log in with the placeholder, and report a wrong password.
+  const hidden = Object.keys(submitted).find((key) => submitted[key]?.includes(HIDDEN))
+  const resolved =
+    hidden === undefined
+      ? await worker.providers.resolve(submitted).catch((error: ConfigError) => error)
+      : new ConfigError(hidden, `replace ${HIDDEN} with the password`)
   if (resolved instanceof Error) {
     const problems = new Map([[resolved.key, resolved.message.slice(resolved.key.length + 2)]])
     return { ...(await inspectConnector(submitted, worker)), config: null, problems }
