@@ -129,7 +129,7 @@ export function endOffsetOf(writes: readonly JournaledWrite[]): number {
 
 /**
  * A block in the middle of a frame holds a client's bytes, which could imitate a header. Such an imitation cannot have the
- * journal's random salt. The salt is taken from one of the first three blocks, which always start a frame.
+ * journal's random salt. The salt is taken from one of the first three blocks, which start a frame unless they are zeroed.
  */
 function findFrames(content: Buffer): Frame[] {
   const frames: Frame[] = []

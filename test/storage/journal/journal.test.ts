@@ -102,6 +102,30 @@ describe('appends', () => {
 })
 
 describe('the ring', () => {
+  it.each([14, 20, 45])(
+    'zeroes %i freed frames, and keeps the needed ones through a power loss at each step',
+    async (count) => {
+      const freed = numbers(count).map((index) => `freed ${'x'.repeat((Number(index) * 7_000) % 25_000)}`)
+      const needed = ['a', 'y'.repeat(20_000), 'b']
+      for (let hasFreed = true, steps = 0; hasFreed; steps++) {
+        const world = await JournalWorld.open()
+        world.store(...freed)
+        const hasWiped = () => world.syncsOf(() => world.clock.advance(1)).length > 0
+        // The second wipe comes before the checkpoint that would free the needed frames.
+        world.clock.advance(235_000)
+        world.store(...needed)
+        let syncCount = 0
+        for (let ms = 0; syncCount < steps && ms < 9_000; ms++) if (hasWiped()) syncCount++
+        hasFreed = world.content(JOURNAL).includes('freed')
+        expect(syncCount).toBe(steps)
+
+        world.losePower()
+        expect(await world.valuesAfterStart()).toEqual(['first', ...freed, ...needed])
+        expect(world.errors).toEqual([])
+      }
+    },
+  )
+
   it.each([30, 31, 47, 48, 49, 200])(
     'is reused, and has what a replay needs after %i frames',
     async (count) => {
