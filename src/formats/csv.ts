@@ -5,9 +5,11 @@ import { escapeControls } from '../common/escape-controls.ts'
 const NOT_TEXT =
   /^\s*[=+\-@']|^[\d.][\d.e-]*$|^(true|false)$|^(\d+-)?(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*-?\d+$/i
 
+/** Without an exponent. `toLocaleString` would build such a formatter for each number. */
+const DECIMAL = new Intl.NumberFormat('en-US', { useGrouping: false, maximumFractionDigits: 6 })
+
 function field(cell: unknown): string {
-  if (typeof cell === 'number')
-    return cell.toLocaleString('en-US', { useGrouping: false, maximumFractionDigits: 6 })
+  if (typeof cell === 'number') return Number.isSafeInteger(cell) ? String(cell) : DECIMAL.format(cell)
   if (cell === null || cell === undefined) return ''
   const text = escapeControls(String(cell))
   return `"${NOT_TEXT.test(text) ? "'" : ''}${text.replaceAll('"', '""')}"`
