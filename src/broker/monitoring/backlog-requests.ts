@@ -1,8 +1,9 @@
 /** Collects backlogs from the partitions' leaders. Nothing is cached, because a stale end offset would hide a backlog. */
+
 import { topicByName, unfencedBrokerIds } from '../../coordination/metadata/image/image.ts'
 import { type ReadBacklogResponse, readBacklog } from '../../protocol/extensions/group-lag.ts'
 import { limits } from '../../runtime/limits.ts'
-import { nextTurn } from '../../runtime/scheduling/waiting.ts'
+import { TimeSlicer } from '../../runtime/scheduling/slices.ts'
 import type { World } from '../../runtime/world.ts'
 import type { Refetches } from '../fetch/refetches.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
@@ -36,14 +37,12 @@ export async function readOwnBacklogs(
   positions: readonly Position[],
 ): Promise<ReadBacklogResponse> {
   const backlogs: Backlog[] = []
-  let sliceStartMs = world.clock.monotonicMs()
+  const slicer = new TimeSlicer(world.clock)
   for (const { topic, partition, offset } of positions) {
     backlogs.push(
       await backlogOf(partitions.byName(topic, partition), Number(offset), world.calendar.wallMs()),
     )
-    if (world.clock.monotonicMs() - sliceStartMs < limits.computationSliceMs) continue
-    await nextTurn(world.clock)
-    sliceStartMs = world.clock.monotonicMs()
+    await slicer.maybeYield()
   }
   return {
     errorCode: 0,

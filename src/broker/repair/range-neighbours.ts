@@ -6,14 +6,15 @@
  * - If 12 now reads as 6, the range ends at 6, and a repair drops 8.
  * - If 12 reads as 14, the range includes 12, and a repair stores that batch twice.
  */
+
 import type { OffsetRange } from '../../common/reports/corruption.ts'
 import { baseOffset, lastOffset, recordCount } from '../../protocol/records/batch.ts'
+import { TimeSlicer } from '../../runtime/scheduling/slices.ts'
 import type { Log } from '../../storage/log/log.ts'
 import { isSameBatch } from '../../storage/scrub/batch-identity.ts'
 import { type IntactCopy, readIntactCopy } from '../../storage/scrub/intact-copy.ts'
 import type { RangeReplacement } from '../../storage/scrub/range-replacement.ts'
 import { offsetsOf, parseCopy } from '../../storage/scrub/repair-plan.ts'
-import { TimeSlicer } from '../../storage/segment/segment-scan-async.ts'
 import type { ReplicaSources } from './replica-sources.ts'
 
 /** `unknown`: a read or a request failed during the comparison. */

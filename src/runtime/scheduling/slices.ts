@@ -2,15 +2,36 @@
 import type { Clock } from '../clock.ts'
 import { limits } from '../limits.ts'
 
+/** Yields to the event loop when a time slice is used up. */
+export class TimeSlicer {
+  readonly #clock: Clock
+  #startedMs: number
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+    this.#startedMs = clock.monotonicMs()
+  }
+
+  /** Returns null while the slice lasts, which saves an await. */
+  maybeYield(): Promise<void> | null {
+    if (this.#clock.monotonicMs() - this.#startedMs < limits.computationSliceMs) return null
+    return new Promise((resolve) => {
+      this.#clock.schedule(0, () => {
+        this.#startedMs = this.#clock.monotonicMs()
+        resolve()
+      })
+    })
+  }
+}
+
 /** Resumes the generator until it returns, and lets other work run every few milliseconds. */
 export async function runInSlices<Result>(clock: Clock, work: Generator<void, Result>): Promise<Result> {
-  let sliceStartMs = clock.monotonicMs()
+  const slicer = new TimeSlicer(clock)
   for (;;) {
     const step = work.next()
     if (step.done) return step.value
-    if (clock.monotonicMs() - sliceStartMs < limits.computationSliceMs) continue
-    await new Promise<void>((resolve) => clock.schedule(0, resolve))
-    sliceStartMs = clock.monotonicMs()
+    const pause = slicer.maybeYield()
+    if (pause !== null) await pause
   }
 }
 

@@ -90,7 +90,7 @@ export async function findVersion(
       if (!(error instanceof InvalidSchemaError)) throw error
     })
     if ((normalizes ? parsed?.normalized() : parsed?.canonical) === text) return stored
-    await view.yieldToRequests()
+    await view.slicer.maybeYield()
   }
   return undefined
 }

@@ -48,7 +48,7 @@ export async function compatibilityProblems(
   for (const stored of versions.toReversed()) {
     const problems = await problemsWith(view, candidate, stored)
     if (problems.length > 0) return problems.slice(0, registryLimits.incompatibilitiesListedMax)
-    await view.yieldToRequests()
+    await view.slicer.maybeYield()
   }
   return []
 }

@@ -1,4 +1,5 @@
 /** What routes and decisions read, and the lookups that they share. */
+import type { TimeSlicer } from '../../runtime/scheduling/slices.ts'
 import { registryError, subjectNotFound } from './errors.ts'
 import type { RegistryParser } from './schema-parser.ts'
 import type { Settings } from './settings.ts'
@@ -11,7 +12,7 @@ export interface RegistryView {
   readonly settings: Settings
   readonly parser: RegistryParser
   /** Lets other requests run between the steps of a long comparison. */
-  yieldToRequests(): Promise<void>
+  readonly slicer: TimeSlicer
 }
 
 export type VersionSelector = number | 'latest'

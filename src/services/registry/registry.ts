@@ -4,7 +4,8 @@ import { Client } from '../../client/index.ts'
 import { messageOf } from '../../common/errors.ts'
 import { Resources } from '../../common/resources.ts'
 import { Gauge } from '../../runtime/node/metrics/prom-client.ts'
-import { pause, timeoutSignal } from '../../runtime/scheduling/waiting.ts'
+import { TimeSlicer } from '../../runtime/scheduling/slices.ts'
+import { timeoutSignal } from '../../runtime/scheduling/waiting.ts'
 import { ensureCompactedTopic, whenReachable } from '../common/compacted-topic.ts'
 import type { ServiceConfig } from '../common/config.ts'
 import { FencedWriter } from '../common/fenced-writer.ts'
@@ -149,7 +150,7 @@ export function startRegistry(context: ServiceContext): Promise<RunningService> 
       state,
       settings: new Settings(state, options),
       parser: new RegistryParser(state),
-      yieldToRequests: () => pause(clock, 0),
+      slicer: new TimeSlicer(clock),
     }
     addRoutes(routeContext(server.app, view, store), client, options.isModeMutable)
     new Gauge({

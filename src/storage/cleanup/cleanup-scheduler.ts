@@ -8,10 +8,10 @@
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Log as EventLog } from '../../runtime/log.ts'
+import { TimeSlicer } from '../../runtime/scheduling/slices.ts'
 import type { LogManager } from '../directories/log-manager.ts'
 import { partitionDirName } from '../directories/partition-dir-names.ts'
 import type { Log } from '../log/log.ts'
-import { TimeSlicer } from '../segment/segment-scan-async.ts'
 import type { CleaningPlan } from './compaction-plan.ts'
 
 export interface CleanupOptions {

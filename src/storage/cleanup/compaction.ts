@@ -7,6 +7,7 @@
  */
 
 import { BatchField, baseTimestamp, hasDeleteHorizon, maxTimestamp } from '../../protocol/records/batch.ts'
+import { TimeSlicer } from '../../runtime/scheduling/slices.ts'
 import type { LogSyncer } from '../log/append/log-syncer.ts'
 import type { LogState } from '../log/log-state.ts'
 import { findAbortedTransactions } from '../producers/aborted-transactions.ts'
@@ -16,7 +17,7 @@ import type { BatchInfo } from '../segment/batch-info.ts'
 import { wholeBatch } from '../segment/batch-records.ts'
 import { verifiedMaxTimestampMs } from '../segment/index-repair.ts'
 import type { Segment } from '../segment/segment.ts'
-import { scanSegmentAsync, TimeSlicer } from '../segment/segment-scan-async.ts'
+import { scanSegmentAsync } from '../segment/segment-scan-async.ts'
 import { CleanedOutput, createCleanedSegment } from './cleaned-segment.ts'
 import { type BatchRetention, type FilteredBatch, filterBatch } from './compaction-filter.ts'
 import type { CleanableSegment } from './compaction-plan.ts'

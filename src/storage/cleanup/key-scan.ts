@@ -1,13 +1,14 @@
 /** The first pass of a compaction: visits the keys of a log in order, without those of markers and aborted transactions. */
 
 import type { ScannedRecord } from '../../protocol/records/record-scanner.ts'
+import type { TimeSlicer } from '../../runtime/scheduling/slices.ts'
 import type { LogState } from '../log/log-state.ts'
 import { findAbortedTransactions } from '../producers/aborted-transactions.ts'
 import { readTransactionMarker } from '../producers/transaction-marker.ts'
 import { type BatchInfo, nextOffsetOf } from '../segment/batch-info.ts'
 import { wholeBatch } from '../segment/batch-records.ts'
 import type { Segment } from '../segment/segment.ts'
-import { scanSegmentAsync, type TimeSlicer } from '../segment/segment-scan-async.ts'
+import { scanSegmentAsync } from '../segment/segment-scan-async.ts'
 import type { CleaningPlan } from './compaction-plan.ts'
 import { CompactionTransactions } from './compaction-transactions.ts'
 import { keyedVisitor } from './offset-map.ts'

@@ -4,12 +4,13 @@
  * The file is a sequence of runs, each sorted by bucket. A slice is one bucket of one run. The position and checksum of every
  * slice stay in memory, so every read is verified and the file needs no sync.
  */
+
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import { type DiskFile, joinPath } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
+import type { TimeSlicer } from '../../runtime/scheduling/slices.ts'
 import { catchDiskError } from '../disk-errors.ts'
 import type { LogState } from '../log/log-state.ts'
-import type { TimeSlicer } from '../segment/segment-scan-async.ts'
 import { copySlot, SLOT_WORDS } from './offset-map.ts'
 
 /** As in Kafka, opening a log removes any file with this suffix. */

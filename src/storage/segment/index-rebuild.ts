@@ -7,13 +7,14 @@
 
 import { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
+import { TimeSlicer } from '../../runtime/scheduling/slices.ts'
 import { catchDiskError, isTransient, toDiskError } from '../disk-errors.ts'
 import type { LogState } from '../log/log-state.ts'
 import { isLocalLoss } from '../scrub/salvage-read.ts'
 import { type BatchInfo, nextOffsetOf } from './batch-info.ts'
 import { Segment } from './segment.ts'
 import { scanBatches } from './segment-scan.ts'
-import { CorruptBatchError, scanSegmentAsync, TimeSlicer } from './segment-scan-async.ts'
+import { CorruptBatchError, scanSegmentAsync } from './segment-scan-async.ts'
 
 /** The indexes of a segment's first bytes. */
 interface Draft {

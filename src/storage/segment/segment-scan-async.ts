@@ -4,6 +4,7 @@
  * It verifies checksums, and also offsets, which no checksum covers. Compaction must not rewrite corrupt
  * data.
  */
+
 import {
   BATCH_HEADER_BYTES,
   batchSizeBytes,
@@ -11,8 +12,8 @@ import {
   MAGIC,
   magicOf,
 } from '../../protocol/records/batch.ts'
-import type { Clock } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
+import type { TimeSlicer } from '../../runtime/scheduling/slices.ts'
 import type { LogState } from '../log/log-state.ts'
 import { type BatchInfo, nextOffsetOf, readBatchInfo } from './batch-info.ts'
 import type { Segment } from './segment.ts'
@@ -23,28 +24,6 @@ export class CorruptBatchError extends Error {
     super(reason)
     this.name = 'CorruptBatchError'
     this.segment = segment
-  }
-}
-
-/** Yields to the event loop when a time slice is used up. */
-export class TimeSlicer {
-  readonly #clock: Clock
-  #startedMs: number
-
-  constructor(clock: Clock) {
-    this.#clock = clock
-    this.#startedMs = clock.monotonicMs()
-  }
-
-  /** Returns null while the slice lasts, which saves an await. */
-  maybeYield(): Promise<void> | null {
-    if (this.#clock.monotonicMs() - this.#startedMs < limits.maintenanceSliceMs) return null
-    return new Promise((resolve) => {
-      this.#clock.schedule(0, () => {
-        this.#startedMs = this.#clock.monotonicMs()
-        resolve()
-      })
-    })
   }
 }
 
