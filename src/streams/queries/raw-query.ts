@@ -34,6 +34,11 @@ export interface QueryTransport {
   close(): void
 }
 
+export function compareRows({ key: a }: RawRow, { key: b }: RawRow): number {
+  if (typeof a === 'string' || typeof b === 'string') return a < b ? -1 : 1
+  return a.startMs - b.startMs || (a.key < b.key ? -1 : 1)
+}
+
 function rowsOf(store: unknown, query: RawQuery): Iterable<RawRow> {
   const { key, toMs } = query
   if (store instanceof WindowStore || store instanceof SessionStore)

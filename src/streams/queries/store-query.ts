@@ -11,7 +11,8 @@ import type { Row } from '../state/codecs.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
 import type { TimeRange } from '../state/window-store.ts'
 import type { KeyRouting } from '../topology/graph.ts'
-import { QUERY_ROWS_MAX, type RawQuery, type RawRow } from './raw-query.ts'
+import { mergedPages, type ReadRows } from './merged-pages.ts'
+import { compareRows, QUERY_ROWS_MAX, type RawQuery, type RawRow } from './raw-query.ts'
 
 export interface QueryOptions {
   /** Asks this partition, or all. Needed for a key that was not partitioned as Java's producer does it. */
@@ -23,6 +24,11 @@ export interface QueryOptions {
 export interface ScanOptions extends QueryOptions {
   /** At most 100,000. Without it, a query returns all its rows, and fails if it reaches that many. */
   readonly limit?: number | undefined
+}
+
+interface KeyBounds<Key> {
+  readonly from?: Key | undefined
+  readonly to?: Key | undefined
 }
 
 /** Its methods throw `StoreUnavailableError`. */
@@ -37,11 +43,6 @@ export interface QueryRouter {
 }
 
 const TIMEOUT_MS_DEFAULT = 10_000
-
-function compareRows({ key: a }: RawRow, { key: b }: RawRow): number {
-  if (typeof a === 'string' || typeof b === 'string') return a < b ? -1 : 1
-  return a.startMs - b.startMs || (a.key < b.key ? -1 : 1)
-}
 
 export class StoreQuery<Key, Value> {
   readonly #store: StoreDefinition
@@ -72,10 +73,20 @@ export class StoreQuery<Key, Value> {
   async range(
     options: ScanOptions & { readonly from?: Key | undefined; readonly to?: Key | undefined } = {},
   ): Promise<Row<Key, Value>[]> {
-    const [from, to] = [options.from, options.to].map((key) =>
-      key === undefined ? undefined : this.#store.codecs.key.encode(key),
+    return await this.#run(false, undefined, this.#encoded(options), options)
+  }
+
+  /** @internal All rows of `range`, in pages. Each row is read once, however many partitions there are. */
+  async *scan(bounds: KeyBounds<Key>): AsyncIterable<Row<Key, Value>[]> {
+    const { from, to } = this.#encoded(bounds)
+    const partitions = await this.#retrying(TIMEOUT_MS_DEFAULT, () =>
+      this.#choosePartitions(undefined, 'all'),
     )
-    return await this.#run(false, undefined, { from, to }, options)
+    const read: ReadRows = (partition, start, limit) =>
+      this.#retrying(TIMEOUT_MS_DEFAULT, () =>
+        this.#router.execute({ store: this.#store.name, partitions: [partition], from: start, to, limit }),
+      )
+    for await (const rows of mergedPages(partitions, from, read)) yield rows.map((row) => this.#decoded(row))
   }
 
   /** The windows that start in the range, or the sessions that overlap it, oldest first. Without `key`, those of any keys. */
@@ -109,13 +120,25 @@ export class StoreQuery<Key, Value> {
     return rows
       .sort(compareRows)
       .slice(0, limit)
-      .map((row) => ({
-        key: (typeof row.key === 'string'
-          ? codecs.key.decode(row.key)
-          : { ...row.key, key: codecs.key.decode(row.key.key) }) as RowKey,
-        value: codecs.value.decode(row.value) as Value,
-        timestampMs: row.timestampMs,
-      }))
+      .map((row) => this.#decoded(row))
+  }
+
+  #encoded(bounds: KeyBounds<Key>): Pick<RawQuery, 'from' | 'to'> {
+    const [from, to] = [bounds.from, bounds.to].map((key) =>
+      key === undefined ? undefined : this.#store.codecs.key.encode(key),
+    )
+    return { from, to }
+  }
+
+  #decoded<RowKey>({ key, value, timestampMs }: RawRow): Row<RowKey, Value> {
+    const { codecs } = this.#store
+    return {
+      key: (typeof key === 'string'
+        ? codecs.key.decode(key)
+        : { ...key, key: codecs.key.decode(key.key) }) as RowKey,
+      value: codecs.value.decode(value) as Value,
+      timestampMs,
+    }
   }
 
   async #choosePartitions(key: Key | undefined, chosen: QueryOptions['partition']): Promise<number[]> {

@@ -1,7 +1,7 @@
 /** Runs a pull query on a table's store, wherever its partitions are, or on a stream's topic. */
 
 import type { Clock } from '../../../runtime/clock.ts'
-import { pause } from '../../../runtime/scheduling/waiting.ts'
+import { nextTurn } from '../../../runtime/scheduling/waiting.ts'
 import { StoreUnavailableError } from '../../../streams/errors.ts'
 import { QUERY_ROWS_MAX } from '../../../streams/queries/raw-query.ts'
 import type { StoreQuery } from '../../../streams/queries/store-query.ts'
@@ -16,13 +16,12 @@ import { schemaTypeOf } from '../formats/format.ts'
 import { type StepOf, stepsOf } from '../planner/plan.ts'
 import type { PullPlan } from '../planner/pull.ts'
 import type { Row } from '../types/sql-types.ts'
-import { compareValues, equalValues } from '../types/values.ts'
+import { compareValues } from '../types/values.ts'
 import type { Engine } from './engine.ts'
 import type { QueryRun } from './persistent-queries.ts'
 import { type Batches, inSlices } from './results.ts'
 import { scanTopic, sourceRows } from './topic-scan.ts'
 
-const PAGE_ROWS = 1_000
 const TIME_MS_MAX = 2 ** 52
 type Store = StoreQuery<Key, unknown>
 type Page = readonly StoredRow<Key, unknown>[]
@@ -70,17 +69,10 @@ async function* keyPages(store: Store, plan: PullPlan, clock: Clock): AsyncItera
     })
   if (keys !== null) return
 
-  // Other requests run between the pages.
-  for (let last: Key | undefined; ; await pause(clock, 0)) {
-    const rows = await store.range({
-      from: last ?? keyBounds.from ?? undefined,
-      to: keyBounds.to ?? undefined,
-      limit: PAGE_ROWS,
-    })
-    // The lower bound is inclusive.
-    yield last !== undefined && equalValues(rows[0]?.key as never, last as never) ? rows.slice(1) : rows
-    if (rows.length < PAGE_ROWS) return
-    last = rows.at(-1)?.key
+  for await (const page of store.scan({ from: keyBounds.from ?? undefined, to: keyBounds.to ?? undefined })) {
+    yield page
+    // Other requests run between the pages.
+    await nextTurn(clock)
   }
 }
 
