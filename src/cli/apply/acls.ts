@@ -25,7 +25,7 @@ import {
 import { aclCommands, parseOperation } from '../access/acl-selection.ts'
 import { checkNewName, type FileValue } from './file-value.ts'
 import type { Scope } from './scope.ts'
-import type { Change, Planning, Section, Step } from './section.ts'
+import type { Change, Planning, Run, Section, Step } from './section.ts'
 
 const RESOURCE_KEYS = {
   Topic: 'topic',
@@ -104,7 +104,7 @@ function byKey(acls: readonly Acl[]): Map<string, Acl> {
 }
 
 /** One request for all, so that an ALLOW never takes effect without the DENY that limits it. */
-function stepOf(action: 'create' | 'delete', acls: readonly Acl[], run: Step['run']): Step[] {
+function stepOf(action: 'create' | 'delete', acls: readonly Acl[], run: Run): Step[] {
   const changes = acls.map(
     (acl): Change => ({ action, kind: 'acl', name: acl.principal, detail: formatAcl(acl) }),
   )

@@ -6,14 +6,14 @@
  */
 
 import { withCounter } from '../../admin-tools/impact/record-counter.ts'
-import { ClientError } from '../../client/index.ts'
-import type { Cluster } from '../../client/internal.ts'
+import { Admin, type Cluster } from '../../client/internal.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
-import { type CliContext, describeError } from '../context.ts'
+import type { CliContext } from '../context.ts'
 import { countOf, escapeControls, printRows, warn } from '../output.ts'
 import { askToContinue, printUndo, promptOf } from '../safeguards.ts'
 import { readClusterFiles } from './cluster-file.ts'
 import { readDeclarations } from './declarations.ts'
+import { countChanges, execute, validate } from './execution.ts'
 import { findClusterFiles } from './file-paths.ts'
 import { Lockout, type Login } from './lockout.ts'
 import { Mistakes } from './mistakes.ts'
@@ -41,17 +41,6 @@ function phaseOf(step: Step): number {
   return deletion.kind === 'topic' ? 2 : 1
 }
 
-function countChanges(steps: Iterable<Step>): number {
-  return [...steps].reduce((count, { changes }) => count + changes.length, 0)
-}
-
-async function validate({ validation }: Step): Promise<void> {
-  await validation?.run().catch((error: unknown) => {
-    if (!(error instanceof ClientError) || error.retriable) throw error
-    validation.source.report(describeError(error))
-  })
-}
-
 async function plan(planning: Omit<Planning, 'prunesUser'>): Promise<Step[]> {
   const { terminal, flags } = planning
   const isPruning = flags.prune === true
@@ -71,7 +60,7 @@ async function plan(planning: Omit<Planning, 'prunesUser'>): Promise<Step[]> {
       isPruning && (users === null || (user !== null && users.has(user)))
     steps = steps.concat(await sections[name].plan(entries, { ...planning, prunesUser }))
   }
-  for (const step of steps) await validate(step)
+  await validate(new Admin(planning.cluster), steps)
   mistakes.throwIfAny()
 
   return steps.sort((a, b) => phaseOf(a) - phaseOf(b))
@@ -137,18 +126,6 @@ async function confirmed(terminal: Terminal, flags: ApplyFlags, steps: readonly 
   return result
 }
 
-/** Stops at the first failure. `done` receives the steps that completed. */
-async function execute(steps: readonly Step[], done: Set<Step>): Promise<void> {
-  for (const step of steps) {
-    await step.run().catch((error: unknown) => {
-      const progress = `${countChanges(done)} of ${countOf(countChanges(steps), 'change')}`
-      const advice = `Stopped after ${progress}. Fix the cause and repeat the command, which continues from there.`
-      throw new Error(`${describeError(error)}\n${advice}`, { cause: error })
-    })
-    done.add(step)
-  }
-}
-
 function summaryOf(flags: ApplyFlags, steps: readonly Step[], done: ReadonlySet<Step>): string {
   if (steps.length === 0) return 'Nothing to change.'
   if (flags.execute) return `Applied ${countOf(countChanges(done), 'change')}.`
@@ -189,7 +166,7 @@ export async function applyFiles(
     if (flags.execute && promptOf(terminal) !== undefined)
       await confirmOtherLosses(terminal, flags, destroying)
     const toRun = await confirmed(terminal, flags, steps)
-    if (flags.execute) await execute(toRun, done)
+    if (flags.execute) await execute(new Admin(cluster), toRun, done)
   } finally {
     if (flags.output !== 'table') await print()
     printUndo(

@@ -2,11 +2,11 @@
 
 import { parseQuota, type QuotaValues } from '../../admin-tools/access/quotas.ts'
 import { entityText, QUOTAS } from '../../admin-tools/access/tables.ts'
-import type { QuotaEntity } from '../../client/index.ts'
+import type { QuotaAlteration, QuotaEntity } from '../../client/index.ts'
 import { Admin, type Cluster } from '../../client/internal.ts'
 import { quotaUndo } from '../access/quota.ts'
 import { checkNewName, duplicateGuard, type FileValue } from './file-value.ts'
-import { type Change, type Planning, type Section, type Step, validated } from './section.ts'
+import { type BatchCall, batchItem, type Change, type Planning, type Section, type Step } from './section.ts'
 
 interface WantedQuotas {
   readonly source: FileValue
@@ -58,11 +58,10 @@ function checkNewEntity({ user, clientId }: QuotaEntity): void {
   for (const name of [user, clientId]) checkNewName(name ?? '')
 }
 
-function planValues(
-  cluster: Cluster,
-  { source, entity, values }: WantedQuotas,
-  existing: QuotaValues,
-): Step[] {
+const alter: BatchCall<QuotaAlteration> = (admin, alterations, options) =>
+  admin.alterQuotas(alterations, options)
+
+function planValues({ source, entity, values }: WantedQuotas, existing: QuotaValues): Step[] {
   const changed = Object.entries(values).filter(([key, value]) => existing[key] !== value)
   if (changed.length === 0) return []
 
@@ -76,7 +75,7 @@ function planValues(
     {
       changes,
       undo: quotaUndo(entity, Object.keys(alteration.values), existing),
-      ...validated(source, (options) => new Admin(cluster).alterQuotas([alteration], options)),
+      ...batchItem(source, alter, alteration),
     },
   ]
 }
@@ -118,7 +117,7 @@ async function planQuotas(entries: FileValue, { cluster, scope, prunesUser }: Pl
   const steps = [...wanted].flatMap(([key, quotas]) => {
     scope.check(quotas.source, ownerOf(quotas.entity))
     if (!existing.has(key)) quotas.source.attempt(() => checkNewEntity(quotas.entity))
-    return planValues(cluster, quotas, existing.get(key)?.values ?? {})
+    return planValues(quotas, existing.get(key)?.values ?? {})
   })
 
   const removals = [...existing]

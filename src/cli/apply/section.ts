@@ -1,7 +1,7 @@
 /** What the sections of a cluster file have in common. Each one reads its entries, plans their changes and exports them. */
 
 import type { RecordCounter } from '../../admin-tools/impact/record-counter.ts'
-import type { Cluster } from '../../client/internal.ts'
+import type { Admin, Cluster } from '../../client/internal.ts'
 import type { CommandWords } from '../command-line.ts'
 import type { ConnectFlags } from '../connector/connect-client.ts'
 import type { CliContext, ClusterFlags } from '../context.ts'
@@ -54,18 +54,31 @@ export interface Change {
   readonly detail: string | null
 }
 
-/** One admin call. It is safe to plan and run again after a failure. */
-export interface Step {
+/** An admin call that takes many items, and that the broker can check without executing it. */
+export type BatchCall<Item> = (
+  admin: Admin,
+  items: readonly Item[],
+  options: { readonly validateOnly: boolean },
+) => Promise<unknown>
+
+/** Steps with the same `call` share requests. A refusal is reported at the line of `source`. */
+export interface BatchItem {
+  readonly call: BatchCall<never>
+  readonly item: unknown
+  readonly source: FileValue
+}
+
+export type Run = () => Promise<unknown>
+
+/** One admin call, or one item of it. It is safe to plan and run again after a failure. */
+export type Step = {
   readonly changes: readonly Change[]
   readonly warnings?: readonly string[]
   /** Says what the call destroys. It is called only once the whole plan is valid. */
   describeLosses?(counter: RecordCounter): Promise<readonly string[]> | readonly string[]
   /** The commands that reverse the call. */
   readonly undo?: readonly CommandWords[]
-  /** Has the broker check the call without executing it. A refusal is reported at the line of `source`. */
-  readonly validation?: { readonly source: FileValue; run(): Promise<unknown> }
-  run(): Promise<unknown>
-}
+} & ({ readonly run: Run } | BatchItem)
 
 export interface Planning extends CliContext {
   readonly cluster: Cluster
@@ -86,13 +99,6 @@ export interface Section {
   export(cluster: Cluster, exporting: Exporting): Promise<object[]>
 }
 
-/** For a call that the broker can check in advance. */
-export function validated(
-  source: FileValue,
-  call: (options: { readonly validateOnly: boolean }) => Promise<unknown>,
-): Pick<Step, 'validation' | 'run'> {
-  return {
-    validation: { source, run: () => call({ validateOnly: true }) },
-    run: () => call({ validateOnly: false }),
-  }
+export function batchItem<Item>(source: FileValue, call: BatchCall<Item>, item: Item): BatchItem {
+  return { source, call, item }
 }

@@ -3,7 +3,7 @@
 import { describeConfigLosses } from '../../admin-tools/impact/config-losses.ts'
 import { describeTopicDeletion } from '../../admin-tools/impact/losses.ts'
 import { serviceOfTopic } from '../../admin-tools/service-state.ts'
-import { ClientError, type NewTopic } from '../../client/index.ts'
+import { ClientError, type ConfigAlteration, type NewPartitions, type NewTopic } from '../../client/index.ts'
 import {
   Admin,
   type Cluster,
@@ -32,7 +32,7 @@ import {
 import { warn } from '../output.ts'
 import { REPLICA_CONFIGS } from '../topics/throttle-configs.ts'
 import { duplicateGuard, type FileValue, suggestionFor } from './file-value.ts'
-import { type Change, type Planning, type Section, type Step, validated } from './section.ts'
+import { type BatchCall, batchItem, type Change, type Planning, type Section, type Step } from './section.ts'
 
 type Configs = Readonly<Record<string, string>>
 
@@ -163,20 +163,26 @@ function newTopicOf({ name, partitions = -1, replicationFactor = -1, configs }: 
   return { name, partitions, replicationFactor, configs }
 }
 
-function planCreation(admin: Admin, wanted: WantedTopic): Step {
+/** A retry after a lost response finds the topic. */
+const create: BatchCall<NewTopic> = (admin, topics, options) =>
+  admin.createTopics(topics, { ...options, ifNotExists: true })
+const addPartitions: BatchCall<NewPartitions> = (admin, totals, options) =>
+  admin.createPartitions(totals, options)
+const alter: BatchCall<ConfigAlteration> = (admin, alterations, options) =>
+  admin.alterConfigs(alterations, options)
+
+function planCreation(wanted: WantedTopic): Step {
   const { source, name, partitions, replicationFactor, configs } = wanted
   const details = Object.entries({ partitions, replicationFactor, ...configs })
     .filter(([, value]) => value !== undefined)
     .map(([key, value]) => `${key}=${value}`)
-  const topic = newTopicOf(wanted)
   return {
     changes: [changeOf('create', name, details.join(', ') || null)],
-    // A retry after a lost response finds the topic.
-    ...validated(source, (options) => admin.createTopics([topic], { ...options, ifNotExists: true })),
+    ...batchItem(source, create, newTopicOf(wanted)),
   }
 }
 
-function planLayout(admin: Admin, wanted: WantedTopic, existing: ExistingTopic): Step[] {
+function planLayout(wanted: WantedTopic, existing: ExistingTopic): Step[] {
   const { source, name, partitions = existing.partitions } = wanted
   const { replicationFactor = existing.replicationFactor } = wanted
   if (replicationFactor !== existing.replicationFactor)
@@ -195,9 +201,7 @@ function planLayout(admin: Admin, wanted: WantedTopic, existing: ExistingTopic):
       warnings: [
         `with more partitions, keys of topic ${name} move to other partitions; this cannot be undone`,
       ],
-      ...validated(source, (options) =>
-        admin.createPartitions([{ topic: name, count: partitions }], options),
-      ),
+      ...batchItem(source, addPartitions, { topic: name, count: partitions }),
     },
   ]
 }
@@ -221,12 +225,7 @@ function configsToReset(terminal: Terminal, { name, configs }: WantedTopic, own:
   })
 }
 
-function planConfigs(
-  admin: Admin,
-  wanted: WantedTopic,
-  existing: Configs,
-  { terminal, flags }: Planning,
-): Step[] {
+function planConfigs(wanted: WantedTopic, existing: Configs, { terminal, flags }: Planning): Step[] {
   const { source, name, configs } = wanted
   const set = Object.entries(configs).filter(([config, value]) => existing[config] !== value)
   const unset = flags.prune ? configsToReset(terminal, wanted, existing) : []
@@ -245,7 +244,7 @@ function planConfigs(
           ...unset.map((config) => ({ kind: 'delete' as const, name: config })),
         ]),
       undo: configUndo('topic', name, changed, existing),
-      ...validated(source, (options) => admin.alterConfigs([alteration], options)),
+      ...batchItem(source, alter, alteration),
     },
   ]
 }
@@ -292,8 +291,8 @@ async function planTopics(entries: FileValue, planning: Planning): Promise<Step[
   for (const topic of wanted) {
     const layout = existing.get(topic.name)
     const current = configs.get(topic.name)
-    if (layout === undefined || current === undefined) steps.push(planCreation(admin, topic))
-    else steps.push(...planLayout(admin, topic, layout), ...planConfigs(admin, topic, current, planning))
+    if (layout === undefined || current === undefined) steps.push(planCreation(topic))
+    else steps.push(...planLayout(topic, layout), ...planConfigs(topic, current, planning))
   }
 
   // The broker's validation reports the unknown ones.

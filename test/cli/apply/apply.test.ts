@@ -2,6 +2,8 @@
 
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
+import { execute } from '../../../src/cli/apply/execution.ts'
+import { batchItem } from '../../../src/cli/apply/section.ts'
 import { Admin } from '../../../src/client/internal.ts'
 import { startSimulation } from '../../../src/embedded/start-simulation.ts'
 import { sluiceIn, streamOf } from '../simulated-terminal.ts'
@@ -290,4 +292,33 @@ it('looks a password up only to set it', async () => {
   )
   await planIn(world, file, '--execute')
   expect((await applyIn(world, file, '', without)).errors).toBe('Nothing to change.\n')
+})
+
+const manyTopics = (count, configs) =>
+  JSON.stringify({ topics: Array.from({ length: count }, (_, index) => ({ name: `t${index}`, configs })) })
+
+it('validates and changes many topics in a few requests', async () => {
+  await using world = await startSimulation()
+  const creations = world.delay('CreateTopics', { ms: 1 })
+  const alterations = world.delay('IncrementalAlterConfigs', { ms: 1 })
+  for (const retention of ['7d', '8d']) {
+    const { errors } = await applyIn(world, manyTopics(120, { 'retention.ms': retention }), '--execute')
+    expect(errors).toContain('Applied 120 changes.')
+  }
+  expect(creations.count).toBeLessThan(10)
+  expect(alterations.count).toBe(4)
+})
+
+it('knows which changes of a request were made if one fails', async () => {
+  await using world = await startSimulation({ topics: ['t0', 't2'] })
+  const alter = (admin, items, options) => admin.alterConfigs(items, options)
+  const steps = ['t0', 't1', 't2'].map((name) => ({
+    changes: [{ name }],
+    ...batchItem(null, alter, { type: 'topic', name, set: { 'retention.ms': '1000' } }),
+  }))
+  const done = new Set()
+  await expect(world.settled(execute(new Admin(world.client()), steps, done))).rejects.toThrow(
+    /t1.*\nStopped after 2 of 3 changes/,
+  )
+  expect([...done]).toEqual([steps[0], steps[2]])
 })
