@@ -4,6 +4,7 @@
  */
 
 import { joinGroupError } from '../../coordination/groups/responses.ts'
+import { startsAtOnceTag } from '../../protocol/extensions/group-tags.ts'
 import { joinGroup } from '../../protocol/messages/join-group.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { clientOf } from '../requests/call.ts'
@@ -38,6 +39,7 @@ export const joinGroupHandler = serve(joinGroup, access, (request, call) => {
       clientHost: `/${clientOf(call).address}`,
       newMemberUuid: dashedUuid(broker.world.random.bytes(16)),
       mayBeKafkajs,
+      startsAtOnce: startsAtOnceTag.read(request) > 0,
     }),
     (reply) => {
       const body = replyBody(reply, 'join-group')

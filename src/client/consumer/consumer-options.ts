@@ -78,6 +78,8 @@ export interface ConsumerOptions<Key = Buffer, Value = Buffer> {
   readonly onDecodeError?: ((error: DecodeError) => unknown) | undefined
   /** Reports that `offsetReset` has replaced an invalid position, before any record from the new one. `poll` throws what it throws. */
   readonly onReset?: ((reset: PositionReset) => void) | undefined
+  /** @internal Skips the group's initial delay. */
+  readonly startsAtOnce?: boolean | undefined
 }
 
 const MiB = 1024 * 1024
@@ -147,6 +149,7 @@ export const CONSUMER_RULES: OptionRules<ConsumerOptions<unknown, unknown>> = {
   onLost: rule.function,
   onDecodeError: rule.function,
   onReset: rule.function,
+  startsAtOnce: rule.boolean,
 }
 
 /** The names in kafkajs, Java and librdkafka that `checkOptions` would not guess. */

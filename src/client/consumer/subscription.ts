@@ -130,6 +130,7 @@ export class Subscription {
       heartbeatIntervalMs: config.heartbeatIntervalMs,
       rebalanceTimeoutMs: config.maxPollIntervalMs,
       usesStarts: config.offsetReset === 'latest',
+      startsAtOnce: config.startsAtOnce,
       assignors: config.assignors,
       serverAssignor: config.serverAssignor ?? null,
     }

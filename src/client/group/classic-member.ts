@@ -4,7 +4,7 @@
  */
 
 import { errorCode } from '../../protocol/errors.ts'
-import { usesStartsTag } from '../../protocol/extensions/group-tags.ts'
+import { startsAtOnceTag, usesStartsTag } from '../../protocol/extensions/group-tags.ts'
 import { heartbeat } from '../../protocol/messages/heartbeat.ts'
 import { type JoinGroupResponse, joinGroup } from '../../protocol/messages/join-group.ts'
 import { leaveGroup } from '../../protocol/messages/leave-group.ts'
@@ -22,6 +22,8 @@ export interface MemberOptions {
   readonly rebalanceTimeoutMs: number
   /** The member starts at the end of partitions. A Sluice coordinator then stores that end before it assigns one. */
   readonly usesStarts?: boolean
+  /** A Sluice coordinator starts an empty group without waiting for other members. */
+  readonly startsAtOnce?: boolean | undefined
 }
 
 /** What the group's leader receives. */
@@ -176,6 +178,7 @@ export class ClassicMember {
       groupInstanceId: instanceId,
       protocolType: protocol.type,
       protocols: protocol.protocols(),
+      ...startsAtOnceTag.write(this.#options.startsAtOnce ? 1 : 0),
     }
     return this.link.request(joinGroup, body, this.#parkedRequest())
   }

@@ -41,6 +41,8 @@ export interface Member {
   readonly isNew: boolean
   /** By its last JoinGroup. True if this coordinator has received none. */
   readonly mayBeKafkajs: boolean
+  /** It has asked that the group skip the initial delay. */
+  readonly startsAtOnce?: boolean
 }
 
 /** Kafka's group states. A Dead group is simply absent. */

@@ -52,6 +52,7 @@ export interface JoinGroupCommand extends ClientRequest {
   /** A random UUID for the id of a new member. */
   readonly newMemberUuid: string
   readonly mayBeKafkajs: boolean
+  readonly startsAtOnce: boolean
 }
 
 export interface SyncGroupCommand extends ClientRequest {

@@ -48,9 +48,15 @@ export function prepareRebalance(draft: GroupDraft): void {
   else completeJoinOrWait(draft)
 }
 
+/** The member that starts an empty group decides. */
+function initialDelayMs({ group, context }: GroupDraft): number {
+  const [first] = group.members.values()
+  return first?.startsAtOnce ? 0 : context.config.initialRebalanceDelayMs
+}
+
 /** Delays the first rebalance of an empty group, so that members that start together share it. */
 function startInitialDelay(draft: GroupDraft): void {
-  const delayMs = draft.context.config.initialRebalanceDelayMs
+  const delayMs = initialDelayMs(draft)
   if (delayMs === 0) {
     if (draft.group.pendingMembers.size === 0) completeJoin(draft)
     else setInitialDelay(draft, PENDING_MEMBERS_DELAY_MS, 0)
@@ -73,7 +79,7 @@ export function endInitialDelay(draft: GroupDraft, remainingMs: number): void {
     return
   }
   draft.group = { ...draft.group, newMemberAdded: false }
-  const delayMs = Math.min(draft.context.config.initialRebalanceDelayMs, remainingMs)
+  const delayMs = Math.min(initialDelayMs(draft), remainingMs)
   setInitialDelay(draft, delayMs, remainingMs - delayMs)
 }
 
@@ -90,7 +96,7 @@ function waitForMembers(draft: GroupDraft): void {
 
 export function completeJoinIfAllJoined(draft: GroupDraft): void {
   const { group } = draft
-  const isDelayed = group.isInitialRebalance && draft.context.config.initialRebalanceDelayMs > 0
+  const isDelayed = group.isInitialRebalance && initialDelayMs(draft) > 0
   if (group.phase === 'PreparingRebalance' && !isDelayed && hasAllMembersJoined(group)) completeJoin(draft)
 }
 

@@ -42,3 +42,6 @@ export const skipGenerationTag: CountTag = countTag(10_005)
 
 /** Of SyncGroup and ConsumerGroupHeartbeat: 1 if the member starts at the end of partitions, and so needs the group's start offsets. */
 export const usesStartsTag: CountTag = countTag(10_002)
+
+/** Of JoinGroup: 1 if an empty group should not wait for other members, because a later one interrupts little. */
+export const startsAtOnceTag: CountTag = countTag(10_001)

@@ -80,6 +80,7 @@ export class LeaderElection {
       instanceId: null,
       sessionTimeoutMs,
       rebalanceTimeoutMs,
+      startsAtOnce: true,
     })
     this.#options = options
     this.#clock = clock

@@ -290,6 +290,8 @@ export class Instance {
       groupId: applicationId,
       topics: [...topology.graph.sources.keys()].map((name) => topicOf(applicationId, name)),
       assignors: [assignor],
+      // The assignor moves a task to the instance that has its state, also if that one joins later.
+      startsAtOnce: true,
       autoCommit: false,
       sessionTimeoutMs,
       heartbeatIntervalMs: Math.min(HEARTBEAT_INTERVAL_MS_MAX, Math.ceil(sessionTimeoutMs / 4)),

@@ -275,6 +275,7 @@ function addMember(draft: GroupDraft, command: JoinGroupCommand, id: string): vo
     syncing: null,
     hasSynced: false,
     isNew: true,
+    startsAtOnce: command.startsAtOnce,
   }
   draft.group = withMember(
     {

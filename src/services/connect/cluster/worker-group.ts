@@ -36,7 +36,7 @@ export class WorkerGroup {
     const metadata = (): Buffer => Buffer.from(JSON.stringify({ owned: [...worker.assignment.taskKeys] }))
     this.#membership = new ClassicMembership(
       cluster,
-      { ...context.config, instanceId: null },
+      { ...context.config, instanceId: null, startsAtOnce: true },
       {
         type: 'connect',
         protocols: () => [{ name: PROTOCOL, metadata: metadata() }],
