@@ -3,7 +3,7 @@
 import { EvaluationError, SqlError } from '../errors.ts'
 import { COLLECTED_ITEMS_DEFAULT } from '../limits.ts'
 import { arrayType, type SqlType, type SqlValue, type Struct, structType } from '../types/sql-types.ts'
-import { compareValues, distinct, equalValues, identityOf } from '../types/values.ts'
+import { compareValues, distinct, equalValues, identityOf, includes } from '../types/values.ts'
 import {
   type Accumulator,
   type AggregateFunction,
@@ -73,6 +73,13 @@ function collectList(limited: (items: List) => List): Accumulator<List> {
       const last = items.findLastIndex((item) => equalValues(item, value))
       return items.filter((_, index) => index !== last)
     },
+  }
+}
+
+function collectSet(limited: (items: List) => List): Accumulator<List> {
+  return {
+    ...listing((items) => limited(distinct(items))),
+    add: (items, value: SqlValue) => limited(includes(items, value) ? items : [...items, value]),
   }
 }
 
@@ -202,10 +209,7 @@ export const COLLECTING_AGGREGATES: readonly AggregateFunction[] = [
   }),
   aggregate('COLLECT_SET', 'The distinct values, with the same limit as COLLECT_LIST.', {
     signature: '(value T) ARRAY<T>',
-    create(site) {
-      const limited = limiting(site, 'collect_set')
-      return listing((items) => limited(distinct(items)))
-    },
+    create: (site) => collectSet(limiting(site, 'collect_set')),
   }),
   offsetAggregate('earliest'),
   offsetAggregate('latest'),

@@ -29,6 +29,12 @@ export function identityOf(value: SqlValue): string {
   return `{${entries.map(identityOf).sort().join()}}`
 }
 
+export function includes(values: readonly SqlValue[], value: SqlValue): boolean {
+  if (typeof value !== 'object' || value === null) return values.includes(value)
+  const identity = identityOf(value)
+  return values.some((one) => identityOf(one) === identity)
+}
+
 export function distinct(values: readonly SqlValue[]): SqlValue[] {
   const seen = new Set<string>()
   return values.filter((value) => seen.size < seen.add(identityOf(value)).size)
