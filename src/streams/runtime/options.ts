@@ -11,6 +11,7 @@ import { checkedName, type Storage } from '../state/store-definition.ts'
 import type { Drops } from '../tasks/drops.ts'
 import type { FailureOptions, FailurePolicy } from '../tasks/failures.ts'
 import type { WritersOf } from '../watermarks/stages.ts'
+import type { CommitBudget } from './commit-budget.ts'
 import type { StreamsEvent } from './events.ts'
 
 export interface QueryEndpoint {
@@ -60,6 +61,8 @@ export interface StreamsOptions {
   readonly wantedReplicas?: number | undefined
   /** @internal For a service whose user can skip the record at which a task has halted. */
   readonly reject?: FailureOptions['reject']
+  /** @internal For a service with many applications: it may lengthen `commitIntervalMs`. */
+  readonly commitBudget?: CommitBudget | undefined
   /** @internal Replaces the disk, in a simulation. */
   readonly stateDirectory?: StateDirectory | undefined
   /** @internal Replaces `queries`, for a service that has a listener already. */
@@ -98,6 +101,7 @@ const RULES: OptionRules<StreamsOptions> = {
   writersOf: rule.function,
   wantedReplicas: rule.integer(1),
   reject: rule.function,
+  commitBudget: rule.object,
   stateDirectory: rule.object,
   queryTransport: rule.function,
 }

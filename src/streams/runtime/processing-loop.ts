@@ -46,6 +46,8 @@ const SLICE_MS = 20
 const RECORDS_PER_TURN = 64
 /** Also ends a slice if the clock stands still, as in a simulation. */
 const RECORDS_PER_SLICE_MAX = 10_000
+/** So few outputs of a transaction wait for its commit, which saves a request for each. */
+const HELD_OUTPUTS_MAX = 32
 const POLL_MS = { waiting: 5, idle: 50 } as const
 const HOUSEKEEPING_INTERVAL_MS = 30_000
 const STOP_TIMEOUT_MS = 10_000
@@ -105,6 +107,7 @@ export class ProcessingLoop {
   /** Drops what `run` has not committed. */
   async close(): Promise<void> {
     this.#isStopping = true
+    this.#parts.services.config.commitBudget?.onQuiet(this)
     // If the abort fails, the coordinator aborts the transaction when it times out.
     await closeQuietly({ close: () => this.#changed.race(this.#writer.abort(), STOP_TIMEOUT_MS) })
     await this.#abandon()
@@ -191,9 +194,11 @@ export class ProcessingLoop {
       task.tick(nowMs)
       task.advanceWatermark()
     }
-    await this.#waitFor('the brokers, or for a serializer', sendOutputs(this.#writer, running))
+    const isCommitDue = nowMs >= this.#commitDueMs || this.#isBufferFull()
+    if (isCommitDue || !this.#mayHoldOutputs())
+      await this.#waitFor('the brokers, or for a serializer', sendOutputs(this.#writer, running))
 
-    if (nowMs >= this.#commitDueMs || this.#isBufferFull()) await this.#commit()
+    if (isCommitDue) await this.#commit()
     this.#maybeDoHousekeeping()
     for (const task of running) if (tasks.halts.review(task, nowMs)) tasks.restart(task)
 
@@ -226,6 +231,19 @@ export class ProcessingLoop {
     }
   }
 
+  /** Otherwise they are sent at once, so that the commit need not wait for them. */
+  #mayHoldOutputs(): boolean {
+    const { tasks, services } = this.#parts
+    const { isExactlyOnce, commitIntervalMs } = services.config
+    if (!isExactlyOnce || this.#commitIntervalMs() === commitIntervalMs) return false
+    return tasks.running.reduce((sum, { processor }) => sum + (processor?.outbox.size ?? 0), 0) <= HELD_OUTPUTS_MAX
+  }
+
+  #commitIntervalMs(): number {
+    const { commitIntervalMs, commitBudget } = this.#parts.services.config
+    return Math.max(commitIntervalMs, commitBudget?.intervalMsOf(this) ?? 0)
+  }
+
   #isBufferFull(): boolean {
     const { tasks, services } = this.#parts
     return tasks.active.reduce((sum, task) => sum + task.bufferedBytes, 0) > services.config.cacheBytes / 2
@@ -246,8 +264,9 @@ export class ProcessingLoop {
       this.#parts.totals.commits++
       this.#lastError = null
       this.#failures = 0
-    }
-    this.#commitDueMs = clock.monotonicMs() + config.commitIntervalMs
+      config.commitBudget?.onCommitted(this)
+    } else config.commitBudget?.onQuiet(this)
+    this.#commitDueMs = clock.monotonicMs() + this.#commitIntervalMs()
   }
 
   #waitFor<Result>(what: string, work: Promise<Result>): Promise<Result> {

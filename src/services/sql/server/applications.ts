@@ -1,5 +1,6 @@
 /** Each query with state is an application of `sluice/streams`. This names them, starts them and removes what they leave behind. */
 
+import { CommitBudget } from '../../../streams/runtime/commit-budget.ts'
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Client, PartitionOffset } from '../../../client/index.ts'
@@ -41,6 +42,7 @@ export class Applications {
   readonly #peers: Peers
   readonly #world: ServiceWorld
   readonly #log: Log
+  readonly #commitBudget = new CommitBudget()
   readonly #running = new Set<string>()
 
   constructor(client: Client, config: SqlConfig, peers: Peers, { world, log }: ServiceContext) {
@@ -122,6 +124,7 @@ export class Applications {
       client: this.cluster as Cluster,
       processingGuarantee: isExactlyOnce ? 'exactly-once' : 'at-least-once',
       commitIntervalMs: commitIntervalMsOf(environment.config),
+      commitBudget: environment.config.has('commit.interval.ms') ? undefined : this.#commitBudget,
       standbyReplicas: consume === undefined ? numberOf('num.standby.replicas') : 0,
       idleTimeoutMs: numberOf('ksql.idle.timeout.ms'),
       replicationFactor: Math.min(this.#config.replicationFactor, replicationFactorMax(brokers)),
