@@ -82,6 +82,8 @@ const KAFKAS_DEFAULTS: Readonly<Record<string, string>> = {
   'broker.heartbeat.interval.ms': '2000',
   'broker.session.timeout.ms': '9000',
   'leader.imbalance.check.interval.seconds': '300',
+  'share.auto.offset.reset': 'latest',
+  'share.isolation.level': 'read_uncommitted',
 }
 
 function withKafkasDefaults(
@@ -93,7 +95,7 @@ function withKafkasDefaults(
     configs: result.configs
       .filter(
         ({ name }) =>
-          !/^(backup|balancer|clock|disk|group.member.redirect|log.journal|log.read|log.verification|object.store|observability|offsets.commit.delay|offsets.retention.groups|produce|producer.retry|producer.state|proxied|remote.log.cache|replica.push|restarted.leader|sasl.plain|security.downgrade|shared|usage)\./.test(
+          !/^(backup|balancer|clock|disk|group.member.redirect|(group.)?share.delivery.backoff|log.journal|log.read|log.verification|object.store|observability|offsets.commit.delay|offsets.retention.groups|produce|producer.retry|producer.state|proxied|remote.log.cache|replica.push|restarted.leader|sasl.plain|security.downgrade|shared|usage)\./.test(
             name,
           ),
       )
@@ -171,7 +173,7 @@ describe('recorded exchanges', () => {
     const whole = exchanges.filter(({ api }) => api === 'DescribeConfigs')
     // The broker's own configs depend on its properties file. The next test covers them.
     const wanted = (exchange: Exchange) => whole.indexOf(exchange) !== 0
-    compareAll(describeConfigsApi, 9, (request) => describeConfigs(image, request, node), wanted)
+    compareAll(describeConfigsApi, 9, (request) => withKafkasDefaults(describeConfigs(image, request, node)), wanted)
   })
 
   it('DescribeConfigs of a broker, with all its configs', () => {
