@@ -4,6 +4,7 @@
  * once.
  */
 
+import { Refetches } from '../../../src/broker/fetch/refetches.ts'
 import { setImmediate } from 'node:timers/promises'
 import { onTestFinished } from 'vitest'
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts'
@@ -141,6 +142,7 @@ export class ReplicaNode {
       legacyProducers: { gateway: { isEnabled: false }, checkDirect: () => 0 },
       partitions: this.registry,
       fetchSessions: new FetchSessions(random, () => 100),
+      refetches: new Refetches(clock),
       suspectedLeaders,
       traffic: new TopicTraffic(this.metrics, image),
       clusterClock: { nearestWallMs: () => clock.wallMs() },

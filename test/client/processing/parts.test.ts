@@ -91,7 +91,7 @@ describe('a failed record', () => {
   const errorHeaders = (error) =>
     failedRecord(source, 'g', 1, error)
       .headers.slice(-2)
-      .map(({ value }) => value)
+      .map(({ value }) => String(value))
 
   it('stands for its source, and does not collect headers over its retries', () => {
     const first = stored(failedRecord(source, 'g', 1, 'no'))

@@ -46,7 +46,7 @@ async function lookUp(logs: Log[], onPause = () => {}) {
           leaderError: () => code,
           isHighWatermarkBehind,
           records: { logStartOffset: start },
-          log: { lastStableOffset: end },
+          readableOffset: () => end,
         }
       },
     },

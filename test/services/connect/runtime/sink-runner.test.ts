@@ -291,7 +291,8 @@ describe('bad records', () => {
   const tolerant = { ...json, 'errors.tolerance': 'all', 'errors.deadletterqueue.topic.name': 'dead' }
 
   it('commits past a bad record only when its dead letter is written', async () => {
-    const sink = await startSink({ properties: tolerant })
+    const properties = { ...tolerant, 'errors.deadletterqueue.context.headers.enable': false }
+    const sink = await startSink({ properties })
     const headers = [{ key: 'h', value: Buffer.from('v') }]
     await sink.deliver(batch(0, 0, ['1', '{'], { headers }))
     await sink.deliver(batch(0, 2, ['2']))
@@ -336,15 +337,13 @@ describe('bad records', () => {
   })
 
   it('describes the origin and the error in headers, without secrets', async () => {
-    const sink = await startSink({
-      properties: { ...tolerant, 'errors.deadletterqueue.context.headers.enable': true },
-    })
+    const sink = await startSink({ properties: tolerant })
     sink.task.put = ([record]) =>
       sink.context.reportError(record, new DataError(`hunter22${'x'.repeat(5_000)}`))
     await sink.deliver(batch(1, 8, ['1']))
     const headers = sink.sends[0].records[0].headers.map(({ key, value }) => [
       key.replace('__connect.errors.', ''),
-      value,
+      String(value),
     ])
     expect(Object.fromEntries(headers)).toEqual({
       topic: 't',
@@ -357,6 +356,14 @@ describe('bad records', () => {
       'exception.class.name': 'DataError',
       'exception.message': '[hidden]'.padEnd(4_000, 'x'),
       'exception.stacktrace': 'DataError: [hidden]'.padEnd(4_000, 'x'),
+      'sluice.source.topic': 't',
+      'sluice.source.partition': '1',
+      'sluice.source.offset': '8',
+      'sluice.source.timestamp': '7',
+      'sluice.group': 'connect-c',
+      'sluice.attempts': '1',
+      'sluice.error.name': 'DataError',
+      'sluice.error.message': '[hidden]'.padEnd(1_000, 'x'),
     })
   })
 
