@@ -1,5 +1,6 @@
 /** Lag as time, and the groups that `status` calls stuck. */
 import { describe, expect, it } from 'vitest'
+import { Client } from '../../src/client/index.ts'
 import { classicMember } from './classic-member.ts'
 import { startShop } from './shop.ts'
 import { causesOf } from './staging.ts'
@@ -162,6 +163,34 @@ describe('a consumer that does not advance', () => {
     application.bad.clear()
     await shop.world.advance('5s')
     expect(await rowOf(shop)).toMatchObject({ lag: 0, stuck: null })
+  })
+
+  it('is not blamed for the retries of another group with its client id and host', async () => {
+    await using shop = await startShop()
+    await shop.write(6)
+    await shop.commit('audit', 1, 0)
+    const options = { clientId: 'app', host: 'server' }
+    const slow = new Client(shop.world.client(options.host, options)).consumer({
+      groupId: 'audit',
+      topics: ['orders'],
+    })
+    expect(await shop.world.settled(slow.poll({ timeoutMs: 10_000 }))).toHaveLength(1)
+    shop.startApplication({ ...options, bad: ['v3'] })
+    await shop.world.advance('15s')
+
+    expect(await shop.json('group list')).toMatchObject([
+      { group: 'audit', members: 1, stuck: null },
+      { group: 'billing', stuck: 'failing' },
+    ])
+  })
+
+  it('is failing ahead of its commits if no other consumer can have fetched the record', async () => {
+    await using shop = await startShop()
+    await shop.write(6)
+    await shop.commit('billing', 0, 0)
+    shop.startApplication({ bad: ['v3'], commits: false })
+    await shop.world.advance('15s')
+    expect((await shop.must('status')).output).toContain('keeps failing at offset 3 of orders-0')
   })
 
   it('is down once it has stopped trying', async () => {

@@ -68,8 +68,15 @@ export function shopOn(world) {
     },
 
     /** Like Spring's listener: it commits each record, and after a failure seeks back to it. */
-    startApplication({ groupId = 'billing', clientId = 'app', bad = [], ...options } = {}) {
-      const consumer = new Client(world.client(`${groupId}-app`, { clientId })).consumer({
+    startApplication({
+      groupId = 'billing',
+      clientId = 'app',
+      host = '',
+      bad = [],
+      commits = true,
+      ...options
+    } = {}) {
+      const consumer = new Client(world.client(host || `${groupId}-app`, { clientId })).consumer({
         groupId,
         topics: ['orders'],
         offsetReset: 'earliest',
@@ -85,7 +92,7 @@ export function shopOn(world) {
           }
           application.handled.push(String(value))
           // A member that has been removed cannot commit.
-          await consumer.commit([{ topic, partition, offset: offset + 1 }]).catch(() => {})
+          if (commits) await consumer.commit([{ topic, partition, offset: offset + 1 }]).catch(() => {})
         }
       }
       const running = (async () => {

@@ -24,16 +24,29 @@ interface Refetch {
   readonly firstMs: number
   lastMs: number
   count: number
+  /** Another connection with this client id and host read the partition too, perhaps for another group. */
+  isAmbiguous: boolean
 }
+
+type Place = Pick<Refetch, 'topic' | 'partition' | 'offset' | 'clientId' | 'clientHost'>
+
+/** By topic, and then by partition. */
+type ConnectionDeliveries = Map<string, Map<number, Deliveries>>
 
 interface Connection {
   readonly socket: { readonly remoteAddress: string }
+  onClosed(callback: () => void): unknown
+}
+
+function clientKeyOf({ socket }: Connection, clientId: string): string {
+  return `${socket.remoteAddress} ${clientId.slice(0, CLIENT_ID_LENGTH_MAX)}`
 }
 
 export class Refetches {
   readonly #clock: Clock
-  /** By topic, and then by partition. */
-  readonly #deliveries = new WeakMap<Connection, Map<string, Map<number, Deliveries>>>()
+  readonly #deliveries = new WeakMap<Connection, ConnectionDeliveries>()
+  /** The same for the open connections, by their host and first client id. */
+  readonly #byClient = new Map<string, Set<ConnectionDeliveries>>()
   /** In the order of their latest delivery. A restarted consumer continues its entry. */
   readonly #refetches = new Map<string, Refetch>()
 
@@ -44,7 +57,7 @@ export class Refetches {
   /** Call with each part of a response that has records. */
   onDelivered(connection: Connection, clientId: string, topic: string, part: FetchedPartition): void {
     const { index: partition, fetchOffset } = part.target
-    const deliveries = this.#deliveriesOf(connection, topic, partition)
+    const deliveries = this.#deliveriesOf(connection, clientId, topic, partition)
     const offset = Number(fetchOffset)
     const wentBack = offset < deliveries.nextOffset
     deliveries.nextOffset = part.nextOffset
@@ -53,10 +66,14 @@ export class Refetches {
     deliveries.count = offset === deliveries.offset ? deliveries.count + 1 : 2
     deliveries.offset = offset
     if (deliveries.count < DELIVERIES_MIN || clientId.length > CLIENT_ID_LENGTH_MAX) return
-    const clientHost = `/${connection.socket.remoteAddress}`
+    const namesakes = this.#byClient.get(clientKeyOf(connection, clientId)) ?? []
+    const isAmbiguous = [...namesakes].some(
+      (other) => (other.get(topic)?.get(partition) ?? deliveries) !== deliveries,
+    )
     this.#add(
-      { topic, partition, offset, clientId, clientHost },
+      { topic, partition, offset, clientId, clientHost: `/${connection.socket.remoteAddress}` },
       deliveries.count === DELIVERIES_MIN ? DELIVERIES_MIN : 1,
+      isAmbiguous,
     )
   }
 
@@ -72,23 +89,43 @@ export class Refetches {
     }))
   }
 
-  #deliveriesOf(connection: Connection, topic: string, partition: number): Deliveries {
-    const topics = this.#deliveries.get(connection) ?? new Map<string, Map<number, Deliveries>>()
+  #deliveriesOf(connection: Connection, clientId: string, topic: string, partition: number): Deliveries {
+    const topics = this.#deliveries.get(connection) ?? this.#register(connection, clientId)
     const partitions = topics.get(topic) ?? new Map<number, Deliveries>()
     const known = partitions.get(partition)
     if (known !== undefined) return known
 
     const created = { nextOffset: -1, offset: -1, count: 0 }
-    this.#deliveries.set(connection, topics.set(topic, partitions.set(partition, created)))
+    topics.set(topic, partitions.set(partition, created))
     return created
   }
 
-  #add(where: Omit<Refetch, 'firstMs' | 'lastMs' | 'count'>, count: number): void {
+  #register(connection: Connection, clientId: string): ConnectionDeliveries {
+    const topics: ConnectionDeliveries = new Map()
+    const key = clientKeyOf(connection, clientId)
+    const namesakes = this.#byClient.get(key) ?? new Set()
+    this.#deliveries.set(connection, topics)
+    this.#byClient.set(key, namesakes.add(topics))
+    connection.onClosed(() => {
+      namesakes.delete(topics)
+      if (namesakes.size === 0) this.#byClient.delete(key)
+    })
+    return topics
+  }
+
+  #add(where: Place, count: number, isAmbiguous: boolean): void {
     const key = JSON.stringify(where)
     const nowMs = this.#clock.wallMs()
-    const refetch = this.#refetches.get(key) ?? { ...where, firstMs: nowMs, lastMs: nowMs, count: 0 }
+    const refetch = this.#refetches.get(key) ?? {
+      ...where,
+      firstMs: nowMs,
+      lastMs: nowMs,
+      count: 0,
+      isAmbiguous,
+    }
     refetch.lastMs = nowMs
     refetch.count += count
+    refetch.isAmbiguous ||= isAmbiguous
     this.#refetches.delete(key)
     this.#refetches.set(key, refetch)
 

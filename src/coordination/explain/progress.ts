@@ -31,6 +31,8 @@ export interface Departure extends Consumer {
 export interface Refetch extends Consumer {
   readonly offset: number
   readonly count: number
+  /** Another consumer with the same client id and host reads the partition too. */
+  readonly isAmbiguous: boolean
   readonly firstAgeMs: number
   readonly lastAgeMs: number
 }
@@ -62,17 +64,24 @@ export interface Verdict {
   } | null
 }
 
-/** A fetch names no group. It counts for this one if a recent owner's client sent it, and the group has not advanced since. */
+/**
+ * A fetch names no group. It counts for this one if a recent owner's client sent it, and the group has not advanced since.
+ *
+ * Client ids such as `kafkajs` are common to many groups, and so is a load balancer's address. So a fetch counts away from the
+ * group's position, as for a consumer that is ahead of its commits, only if no other consumer can have sent it.
+ */
 function ownRefetch(facts: ProgressFacts, standstillMs: number): Refetch | undefined {
   const { commit, unreadOffset, owner, departures } = facts
   const consumers = owner === null ? departures : [owner, ...departures]
+  const fitsPosition = ({ offset, isAmbiguous, firstAgeMs }: Refetch): boolean =>
+    isAmbiguous
+      ? (commit?.offset ?? unreadOffset) <= offset && offset <= unreadOffset
+      : (commit?.offset ?? 0) <= offset && (offset <= unreadOffset || firstAgeMs <= standstillMs)
   const own = facts.refetches.filter(
-    ({ clientId, clientHost, offset, firstAgeMs, lastAgeMs }) =>
-      lastAgeMs <= Math.min(ATTEMPT_AGE_MS_MAX, commit?.ageMs ?? Number.POSITIVE_INFINITY) &&
-      offset >= (commit?.offset ?? 0) &&
-      // A consumer may be ahead of its commits.
-      (offset <= unreadOffset || firstAgeMs <= standstillMs) &&
-      consumers.some((one) => one.clientId === clientId && one.clientHost === clientHost),
+    (refetch) =>
+      refetch.lastAgeMs <= Math.min(ATTEMPT_AGE_MS_MAX, commit?.ageMs ?? Number.POSITIVE_INFINITY) &&
+      fitsPosition(refetch) &&
+      consumers.some((one) => one.clientId === refetch.clientId && one.clientHost === refetch.clientHost),
   )
   return own.toSorted((a, b) => a.offset - b.offset)[0]
 }
