@@ -49,6 +49,14 @@ export function stuckGroupOf(group: GroupLag): StuckGroup | null {
     return { groupId, cause: 'failing', message }
   }
 
+  const unwritable = partitions.find(({ deadLetterProblem }) => deadLetterProblem !== null)
+  if (unwritable !== undefined)
+    return {
+      groupId,
+      cause: 'stalled',
+      message: `cannot write the dead letters of ${partitionName(unwritable)}`,
+    }
+
   const stalled = longestWaiting(partitions.filter(({ progress }) => progress === 'stalled'))
   if (stalled !== undefined)
     return {

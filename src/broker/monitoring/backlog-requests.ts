@@ -9,6 +9,7 @@ import type { Refetches } from '../fetch/refetches.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import type { ChannelServices } from '../peers/broker-channel.ts'
 import { connectTo } from '../peers/broker-request.ts'
+import type { ShareLeaders } from '../share/share-leaders.ts'
 import { type Backlog, backlogOf, UNKNOWN_BACKLOG } from './backlog.ts'
 
 /** Each may take a read from disk, and the request must end within its timeout. */
@@ -18,6 +19,7 @@ export interface BacklogServices extends ChannelServices {
   readonly world: ChannelServices['world'] & Pick<World, 'calendar'>
   readonly partitions: Pick<PartitionRegistry, 'byName'>
   readonly refetches: Pick<Refetches, 'list'>
+  readonly shareLeaders: Pick<ShareLeaders, 'deadLetterProblems'>
 }
 
 export interface Position {
@@ -26,14 +28,16 @@ export interface Position {
   readonly offset: bigint
 }
 
-export interface Backlogs {
+/** What a broker reports whatever the positions. */
+type Observations = Pick<ReadBacklogResponse, 'refetches' | 'deadLetterProblems'>
+
+export interface Backlogs extends Observations {
   /** `UNKNOWN_BACKLOG` if the leader has not responded. */
   of(position: Position): Backlog
-  readonly refetches: ReadBacklogResponse['refetches']
 }
 
 export async function readOwnBacklogs(
-  { world, partitions, refetches }: BacklogServices,
+  { world, partitions, refetches, shareLeaders }: BacklogServices,
   positions: readonly Position[],
 ): Promise<ReadBacklogResponse> {
   const backlogs: Backlog[] = []
@@ -53,6 +57,7 @@ export async function readOwnBacklogs(
       firstAgeMs: BigInt(Math.floor(one.firstAgeMs)),
       lastAgeMs: BigInt(Math.floor(one.lastAgeMs)),
     })),
+    deadLetterProblems: shareLeaders.deadLetterProblems(),
   }
 }
 
@@ -64,7 +69,7 @@ async function requestBacklogs(
 ): Promise<Omit<ReadBacklogResponse, 'errorCode'>> {
   if (brokerId === services.config.nodeId) return readOwnBacklogs(services, positions)
   const backlogs: Backlog[] = []
-  let refetches: ReadBacklogResponse['refetches'] = []
+  let observations: Observations = { refetches: [], deadLetterProblems: [] }
   try {
     const connection = await connectTo(services, brokerId, 'lag', limits.lagRequestTimeoutMs)
     try {
@@ -73,7 +78,7 @@ async function requestBacklogs(
         const response = await connection.request(readBacklog, { positions: next }, (body) => body)
         if (response.backlogs.length !== next.length) break
         backlogs.push(...response.backlogs)
-        refetches = response.refetches
+        observations = response
       } while (backlogs.length < positions.length)
     } finally {
       connection.close()
@@ -84,7 +89,7 @@ async function requestBacklogs(
       reason: String(error),
     })
   }
-  return { backlogs, refetches }
+  return { ...observations, backlogs }
 }
 
 function keyOf({ topic, partition, offset }: Position): string {
@@ -107,10 +112,14 @@ export async function fetchBacklogs(
   const found = new Map<string, Backlog | undefined>()
   const requests = (distinct.size === 0 ? [] : unfencedBrokerIds(image)).map(async (brokerId) => {
     const led = byLeader.get(brokerId) ?? []
-    const { backlogs, refetches } = await requestBacklogs(services, brokerId, led)
+    const { backlogs, ...observations } = await requestBacklogs(services, brokerId, led)
     for (const [index, position] of led.entries()) found.set(keyOf(position), backlogs[index])
-    return refetches
+    return observations
   })
-  const refetches = (await Promise.all(requests)).flat()
-  return { of: (position) => found.get(keyOf(position)) ?? UNKNOWN_BACKLOG, refetches }
+  const reports = await Promise.all(requests)
+  return {
+    of: (position) => found.get(keyOf(position)) ?? UNKNOWN_BACKLOG,
+    refetches: reports.flatMap(({ refetches }) => refetches),
+    deadLetterProblems: reports.flatMap(({ deadLetterProblems }) => deadLetterProblems),
+  }
 }

@@ -32,6 +32,7 @@ export interface PartitionLag extends Position, Verdict {
   readonly backlog: Backlog
   /** Null if it is unknown. */
   readonly lag: number | null
+  readonly deadLetterProblem: string | null
 }
 
 interface Group<Partition> {
@@ -92,12 +93,16 @@ function judge({ groups, world }: LagServices, backlogs: Backlogs) {
         lastAgeMs: Number(one.lastAgeMs),
       })),
     )
+  const problems = new Map(
+    backlogs.deadLetterProblems.map((one) => [`${nameOf(one)} ${one.groupId}`, one.reason]),
+  )
 
   return ({ state, listed: { groupId } }: Group<Position>, position: Position): PartitionLag => {
     const { offset, reachedMs, owner, finishedCount } = position
     const backlog = finishedCount === null ? UNKNOWN_BACKLOG : backlogs.of(position)
     const { logStartOffset, endOffset } = backlog
-    if (endOffset < 0n) return { ...position, ...UNKNOWN, backlog, lag: null }
+    const deadLetterProblem = problems.get(`${nameOf(position)} ${groupId}`) ?? null
+    if (endOffset < 0n) return { ...position, ...UNKNOWN, backlog, lag: null, deadLetterProblem }
 
     const verdict = judgeProgress({
       unreadOffset: Number(backlog.unreadOffset),
@@ -112,7 +117,7 @@ function judge({ groups, world }: LagServices, backlogs: Backlogs) {
       refetches: (finishedCount === undefined && refetches.get(nameOf(position))) || [],
     })
     const lag = Number(endOffset - (offset < 0n ? logStartOffset : offset)) - (finishedCount ?? 0)
-    return { ...position, ...verdict, backlog, lag: Math.max(0, lag) }
+    return { ...position, ...verdict, backlog, lag: Math.max(0, lag), deadLetterProblem }
   }
 }
 

@@ -38,6 +38,11 @@ interface Source {
   readonly partition: Partition
 }
 
+export interface DeadLetterFailure {
+  readonly reason: string
+  readonly sinceMs: number
+}
+
 interface Append {
   readonly name: string
   readonly topicId: string
@@ -123,6 +128,7 @@ export class DeadLetterWriter {
   readonly #metrics: ShareMetrics
   readonly #createTopic: (name: string) => Promise<number>
   readonly #channel: BrokerChannel<Append, number>
+  readonly #failures = new WeakMap<Source, DeadLetterFailure>()
   #warning: RateLimitedWarning | null = null
 
   /** `createTopic` resolves with an error code. */
@@ -143,7 +149,10 @@ export class DeadLetterWriter {
     ranges: readonly AcquiredRange[],
     { deadLetterTopic: name, copiesDeadLetters, deliveryCountLimit }: ShareConfigs,
   ): Promise<readonly AcquiredRange[]> {
-    if (name === null) return ranges
+    if (name === null) {
+      this.#failures.delete(source)
+      return ranges
+    }
     const { quorum, settings, world } = this.#services()
     const { partition } = source
     const all = lettersOf(ranges)
@@ -170,7 +179,13 @@ export class DeadLetterWriter {
     const code = await this.#append(name, partition.index, buildBatch(records))
     if (code !== 0) return this.#onFailed(source, name, errorName(code))
     this.#metrics.deadLetters.add(written.length)
+    this.#failures.delete(source)
     return rangesOf(written)
+  }
+
+  /** Null unless the source's last write has failed. */
+  failureOf(source: Source): DeadLetterFailure | null {
+    return this.#failures.get(source) ?? null
   }
 
   follow(image: MetadataImage): void {
@@ -200,8 +215,14 @@ export class DeadLetterWriter {
     return new Promise((settle) => partition.whenCommitted({ endOffset: outcome.lastOffset + 1, settle }))
   }
 
-  #onFailed({ id, partition }: Source, topic: string, reason: string): AcquiredRange[] {
+  #onFailed(source: Source, topic: string, reason: string): AcquiredRange[] {
+    const { id, partition } = source
     const { clock, log } = this.#services().world
+    const sinceMs = this.failureOf(source)?.sinceMs ?? clock.monotonicMs()
+    this.#failures.set(source, {
+      reason: `Dead letters cannot be written to topic ${topic}: ${reason}`,
+      sinceMs,
+    })
     this.#metrics.deadLetterFailures.add(1)
     this.#warning ??= new RateLimitedWarning(
       clock,

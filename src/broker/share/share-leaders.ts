@@ -2,6 +2,7 @@
 import { type ShareConfigs, shareConfigs } from '../../coordination/groups/share/share-configs.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { type SharePartitionId, sharePartitionKey } from '../../coordination/share/coordinator/state.ts'
+import type { ReadBacklogResponse } from '../../protocol/extensions/group-lag.ts'
 import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { Settings } from '../config/settings.ts'
 import type { Partition } from '../partitions/partition.ts'
@@ -15,6 +16,9 @@ type Services = DeadLetterServices & {
   readonly settings: Pick<Settings, 'layers'>
   readonly shares: Pick<ShareLeaderServices, 'persister'>
 }
+
+/** Longer than the creation of a dead letter topic, or an election in it. */
+const LASTING_FAILURE_MS = 10_000
 
 export class ShareLeaders {
   readonly #services: () => Services
@@ -77,6 +81,22 @@ export class ShareLeaders {
     if (this.#configsImage !== quorum.image.configs) this.#configs.clear()
     this.#configsImage = quorum.image.configs
     return this.#configs.get(groupId) ?? shareConfigs(quorum.image, settings.layers, groupId)
+  }
+
+  /** The share partitions whose dead letters keep failing. */
+  deadLetterProblems(): ReadBacklogResponse['deadLetterProblems'] {
+    const nowMs = this.#services().world.clock.monotonicMs()
+    return [...this.#leaders.values()].flatMap((leader) => {
+      const failure = this.#deadLetters.failureOf(leader)
+      if (failure === null || nowMs - failure.sinceMs < LASTING_FAILURE_MS) return []
+      const { id, partition } = leader
+      return {
+        groupId: id.groupId,
+        topic: partition.topic,
+        partition: partition.index,
+        reason: failure.reason,
+      }
+    })
   }
 
   follow(image: MetadataImage): void {

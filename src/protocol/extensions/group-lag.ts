@@ -60,6 +60,8 @@ export const describeLag = api({
             failingOffset: int64(),
             attemptCount: int32(),
             lastAttemptAgeMs: int64(),
+            /** For a share group: why the records that it has given up cannot leave the queue. */
+            deadLetterProblem: string({ nullable: true }),
           }),
         ),
       }),
@@ -109,6 +111,10 @@ export const readBacklog = api({
         firstAgeMs: int64(),
         lastAgeMs: int64(),
       }),
+    ),
+    /** Of the share partitions that this broker leads. */
+    deadLetterProblems: array(
+      struct({ groupId: string(), topic: string(), partition: int32(), reason: string() }),
     ),
   },
 })

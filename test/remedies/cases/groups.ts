@@ -344,6 +344,25 @@ export const groupCases: Record<string, Case> = {
     stage.settled(member.leave()),
   ),
   'a handler that outlasts the session': restarting('record-timing-out', (stage) => stage.pass(7_000)),
+  'a job queue whose dead letter topic has not opted in': {
+    covers: ['<dead-letters-unwritable>'],
+    on: ['simulated'],
+    async cause(stage) {
+      await stage.createTopic()
+      await stage.run(`sluice topic create dlq.${stage.group}`)
+      await stage.write(1)
+      const worker = stage.client().shareConsumer({ groupId: stage.group, topics: [stage.topic] })
+      const [job] = await stage.settled(worker.poll())
+      await stage.settled(job.reject())
+      await stage.pass(15_000)
+      assert.match(await stage.run('sluice status'), /is stuck\n- Group \S+ cannot write the dead letters of/)
+    },
+    report: 'group',
+    finding: /^dead-letters-unwritable.*errors.deadletterqueue.group.enable is not true/,
+    remedy: /`(sluice topic alter)`/,
+    follow: (stage, [command]) =>
+      stage.run(`${command} dlq.${stage.group} --set errors.deadletterqueue.group.enable=true`),
+  },
   'records that were deleted unread': {
     covers: ['<offset-out-of-range>'],
     async cause(stage) {

@@ -25,7 +25,7 @@ export function describeLagError(_request: unknown, code: number): DescribeLagRe
 }
 
 export function readBacklogError(_request: unknown, code: number): ReadBacklogResponse {
-  return { errorCode: code, backlogs: [], refetches: [] }
+  return { errorCode: code, backlogs: [], refetches: [], deadLetterProblems: [] }
 }
 
 export function skipRecordsError(
@@ -55,6 +55,7 @@ function toWirePartition(found: PartitionLag): WireGroup['partitions'][number] {
     failingOffset: int64(failure?.offset),
     attemptCount: failure?.attemptCount ?? 0,
     lastAttemptAgeMs: int64(failure?.lastAgeMs),
+    deadLetterProblem: found.deadLetterProblem,
   }
 }
 

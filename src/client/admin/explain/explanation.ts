@@ -21,6 +21,7 @@ type LagCause =
   | 'abandoned'
   | 'record-failing'
   | 'record-timing-out'
+  | 'dead-letters-unwritable'
   | 'topology-not-ready'
   | 'rebalancing'
   | 'frequent-rebalances'
@@ -161,6 +162,8 @@ export const REMEDIES: Readonly<Record<Cause, string | null>> = {
     "The application's log has the error. If the record is at fault, skip it: it is kept as a dead letter, and the application can keep running. A consumer that commits whole batches may fail at a later record, whose offset you can give instead.",
   'record-timing-out':
     'The handler outlasts the session timeout or max.poll.interval.ms, or its process dies. Give it more time, or call heartbeat() in kafkajs. If the record is at fault, skip it: it is kept as a dead letter.',
+  'dead-letters-unwritable':
+    'Correct that topic, for example with `sluice topic alter`. The failed jobs stay in the queue until then, and stop it if they become many.',
   'topology-not-ready':
     "Create the source topics, and give co-partitioned topics equal partition counts. The application's log names the topic.",
   rebalancing: 'Members that are slow to rejoin delay the rebalance by up to their rebalance timeout.',

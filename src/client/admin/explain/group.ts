@@ -108,7 +108,10 @@ function shareFindings(group: GroupDescription): Finding[] {
     .map((one) =>
       findingOf(one, 'partition-unassigned', `Lag ${one.lag}: no member is assigned the partition`),
     )
-  return [...groupFindings(group, []), ...unassigned]
+  const unwritable = group.partitions.flatMap((one) =>
+    one.deadLetterProblem === null ? [] : findingOf(one, 'dead-letters-unwritable', one.deadLetterProblem),
+  )
+  return [...unwritable, ...groupFindings(group, []), ...unassigned]
 }
 
 function consumerFindings(

@@ -36,6 +36,8 @@ export interface PartitionProgress extends TopicPartition {
     readonly attemptCount: number
     readonly lastAgeMs: number
   } | null
+  /** Why the records that a share group has given up cannot leave its queue. */
+  readonly deadLetterProblem: string | null
 }
 
 export interface GroupLag extends GroupListing {
@@ -66,6 +68,7 @@ const UNKNOWN = {
   progress: 'unknown',
   standstillMs: null,
   failure: null,
+  deadLetterProblem: null,
 } as const
 
 export function lagTotals(partitions: GroupLag['partitions']): LagTotals {
@@ -105,6 +108,7 @@ function fromWire({
       failingOffset < 0n
         ? null
         : { offset: Number(failingOffset), attemptCount, lastAgeMs: Number(one.lastAttemptAgeMs) },
+    deadLetterProblem: one.deadLetterProblem,
   }))
   return {
     groupId,
