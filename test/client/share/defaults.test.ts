@@ -135,6 +135,16 @@ it.each([
   })
 })
 
+it('gives the groups a.b and a_b a dead letter topic each', async () => {
+  const { cluster, client, letters } = await start({ records: 1 })
+  for (const groupId of ['a.b', 'a_b']) void client.work({ ...QUEUE, groupId }, (job) => job.reject())
+  await cluster.advance('20s')
+  expect({ dot: await letters('dlq.a.b'), underscore: await letters('dlq.a_b') }).toMatchObject({
+    dot: { length: 1 },
+    underscore: { length: 1 },
+  })
+})
+
 it('drops a job only if the group has turned dead letters off', async () => {
   const { cluster, client, settled, configure, lag } = await start({ records: 1 })
   await configure({ 'errors.deadletterqueue.topic.name': '' })

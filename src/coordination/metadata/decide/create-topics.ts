@@ -5,6 +5,7 @@
  * default. The caller authorizes the request and supplies the topic ids, which keeps the decision pure.
  */
 
+import { DEAD_LETTER_TOPIC_PREFIX } from '../../../common/dead-letter-topic.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
   CreateTopicsRequest,
@@ -177,7 +178,8 @@ function nameProblem(image: MetadataImage, name: string, progress: Progress): Pr
   if (topicByName(image, name) !== undefined) {
     return problem(errorCode.TOPIC_ALREADY_EXISTS, `Topic '${name}' already exists.`)
   }
-  if (!hasCollisionChars(name)) return undefined
+  // The groups `a.b` and `a_b` may both exist, and each needs its dead letter topic.
+  if (!hasCollisionChars(name) || name.startsWith(DEAD_LETTER_TOPIC_PREFIX)) return undefined
   const normalized = normalizeTopicName(name)
   const colliding = image.collidingNames.get(normalized)?.[0] ?? progress.normalizedNames.get(normalized)
   if (colliding === undefined) return undefined
