@@ -227,6 +227,22 @@ describe('a consumer that does not advance', () => {
     expect(causesOf((await shop.json('explain group g')).findings)).toEqual(['consumer-stalled'])
   })
 
+  it('is failing without any commit only if it restarts often, and not after three deploys', async () => {
+    await using shop = await startShop()
+    await shop.write(6)
+    const restartThrice = async (uptime: string) => {
+      for (const _ of [1, 2, 3]) {
+        const { member, join } = classicMember(shop.world.client(), { sessionTimeoutMs: 1_800_000 })
+        await shop.world.settled(join())
+        await shop.world.advance(uptime)
+        await shop.world.settled(member.leave())
+      }
+      return (await rowOf(shop, 'g')).stuck
+    }
+    expect(await restartThrice('15m')).toBe(null)
+    expect(await restartThrice('10s')).toBe('failing')
+  })
+
   it('is not stuck behind an open transaction, or if it commits nothing at all', async () => {
     await using shop = await startShop({ configs: { 'transaction.max.timeout.ms': 3_600_000 } })
     const producer = shop.client.producer({ transactionalId: 't', transactionTimeoutMs: 3_600_000 })
