@@ -87,7 +87,7 @@ export async function findStuckGroups(
   const own = cluster.fork()
   const groups = await orUnknown(own, surveyGroups(own, { retryMs: 0 })).finally(() => own.close())
   const isUnchecked = ({ partitions }: GroupLag): boolean =>
-    typeof partitions === 'string' || partitions.some(({ lag }) => lag === null)
+    typeof partitions === 'string' || partitions.some(({ progress }) => progress === 'unknown')
   return {
     stuck: groups?.flatMap((group) => stuckGroupOf(group) ?? []) ?? [],
     uncheckedCount: groups?.filter(isUnchecked).length ?? null,

@@ -1,4 +1,5 @@
 /** The admin's methods for groups of each type, and for transactions. */
+import { findStuckGroups } from '../../../src/admin-tools/groups/stuck-groups.ts'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { describeGroup, surveyGroups } from '../../../src/client/admin/groups/group-lag.ts'
 import { fetchGroupType } from '../../../src/client/admin/groups/groups.ts'
@@ -192,6 +193,7 @@ it("counts the same lag with only Kafka's APIs, but no time", async () => {
     ['queue', 2, false],
     ['uncommitted', 3, false],
   ])
+  expect(await settled(findStuckGroups(cluster))).toEqual({ stuck: [], uncheckedCount: 3 })
   expect(await settled(describeGroup(cluster, 'behind'))).toMatchObject({
     partitions: [{ lag: 2, waitMs: null }, { lag: 0 }],
   })
