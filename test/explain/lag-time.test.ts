@@ -165,17 +165,19 @@ describe('a consumer that does not advance', () => {
     expect(await rowOf(shop)).toMatchObject({ lag: 0, stuck: null })
   })
 
-  it('is not blamed for the retries of another group with its client id and host', async () => {
-    await using shop = await startShop()
+  it.each([
+    ['at one broker', 'app', 'app'],
+    ['at two nodes of a shared address', 'app;sluice.address=node-1:9092', 'app;sluice.address=node-2:9092'],
+  ])('is not blamed for the retries of a group with its client id and host %s', async (_, slowId, clientId) => {
+    await using shop = await startShop({ nodes: 3 })
     await shop.write(6)
     await shop.commit('audit', 1, 0)
-    const options = { clientId: 'app', host: 'server' }
-    const slow = new Client(shop.world.client(options.host, options)).consumer({
+    const slow = new Client(shop.world.client('server', { clientId: slowId })).consumer({
       groupId: 'audit',
       topics: ['orders'],
     })
     expect(await shop.world.settled(slow.poll({ timeoutMs: 10_000 }))).toHaveLength(1)
-    shop.startApplication({ ...options, bad: ['v3'] })
+    shop.startApplication({ host: 'server', clientId, bad: ['v3'] })
     await shop.world.advance('15s')
 
     expect(await shop.json('group list')).toMatchObject([

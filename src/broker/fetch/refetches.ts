@@ -1,5 +1,6 @@
 /** Notices consumers that go back to the same offset again and again, which is how most clients retry a failed handler. */
 import type { Clock } from '../../runtime/clock.ts'
+import type { ClientConnection } from '../network/client-connection.ts'
 import type { FetchedPartition } from './partition-fetch.ts'
 
 /** A rebalance or a pause makes a consumer fetch its records a second time. */
@@ -24,7 +25,7 @@ interface Refetch {
   readonly firstMs: number
   lastMs: number
   count: number
-  /** Another connection with this client id and host read the partition too, perhaps for another group. */
+  /** Another connection with this client id and host may read the partition too, perhaps for another group. */
   isAmbiguous: boolean
 }
 
@@ -35,6 +36,7 @@ type ConnectionDeliveries = Map<string, Map<number, Deliveries>>
 
 interface Connection {
   readonly socket: { readonly remoteAddress: string }
+  readonly view: ClientConnection['view']
   onClosed(callback: () => void): unknown
 }
 
@@ -67,9 +69,10 @@ export class Refetches {
     deliveries.offset = offset
     if (deliveries.count < DELIVERIES_MIN || clientId.length > CLIENT_ID_LENGTH_MAX) return
     const namesakes = this.#byClient.get(clientKeyOf(connection, clientId)) ?? []
-    const isAmbiguous = [...namesakes].some(
-      (other) => (other.get(topic)?.get(partition) ?? deliveries) !== deliveries,
-    )
+    // Behind a shared address, such a connection may go to any node.
+    const isAmbiguous =
+      connection.view === 'shared' ||
+      [...namesakes].some((other) => (other.get(topic)?.get(partition) ?? deliveries) !== deliveries)
     this.#add(
       { topic, partition, offset, clientId, clientHost: `/${connection.socket.remoteAddress}` },
       deliveries.count === DELIVERIES_MIN ? DELIVERIES_MIN : 1,

@@ -31,7 +31,7 @@ export interface Departure extends Consumer {
 export interface Refetch extends Consumer {
   readonly offset: number
   readonly count: number
-  /** Another consumer with the same client id and host reads the partition too. */
+  /** Another consumer with the same client id and host may read the partition too. */
   readonly isAmbiguous: boolean
   readonly firstAgeMs: number
   readonly lastAgeMs: number

@@ -106,7 +106,7 @@ export const readBacklog = api({
         clientId: string(),
         clientHost: string(),
         count: int32(),
-        /** Another connection with this client id and host has read the partition too. */
+        /** Another connection with this client id and host may read the partition too. */
         isAmbiguous: bool(),
         firstAgeMs: int64(),
         lastAgeMs: int64(),
