@@ -168,23 +168,26 @@ describe('a consumer that does not advance', () => {
   it.each([
     ['at one broker', 'app', 'app'],
     ['at two nodes of a shared address', 'app;sluice.address=node-1:9092', 'app;sluice.address=node-2:9092'],
-  ])('is not blamed for the retries of a group with its client id and host %s', async (_, slowId, clientId) => {
-    await using shop = await startShop({ nodes: 3 })
-    await shop.write(6)
-    await shop.commit('audit', 1, 0)
-    const slow = new Client(shop.world.client('server', { clientId: slowId })).consumer({
-      groupId: 'audit',
-      topics: ['orders'],
-    })
-    expect(await shop.world.settled(slow.poll({ timeoutMs: 10_000 }))).toHaveLength(1)
-    shop.startApplication({ host: 'server', clientId, bad: ['v3'] })
-    await shop.world.advance('15s')
+  ])(
+    'is not blamed for the retries of a group with its client id and host %s',
+    async (_, slowId, clientId) => {
+      await using shop = await startShop({ nodes: 3 })
+      await shop.write(6)
+      await shop.commit('audit', 1, 0)
+      const slow = new Client(shop.world.client('server', { clientId: slowId })).consumer({
+        groupId: 'audit',
+        topics: ['orders'],
+      })
+      expect(await shop.world.settled(slow.poll({ timeoutMs: 10_000 }))).toHaveLength(1)
+      shop.startApplication({ host: 'server', clientId, bad: ['v3'] })
+      await shop.world.advance('15s')
 
-    expect(await shop.json('group list')).toMatchObject([
-      { group: 'audit', members: 1, stuck: null },
-      { group: 'billing', stuck: 'failing' },
-    ])
-  })
+      expect(await shop.json('group list')).toMatchObject([
+        { group: 'audit', members: 1, stuck: null },
+        { group: 'billing', stuck: 'failing' },
+      ])
+    },
+  )
 
   it('is failing ahead of its commits if no other consumer can have fetched the record', async () => {
     await using shop = await startShop()

@@ -92,7 +92,8 @@ export function judgeProgress(facts: ProgressFacts): Verdict {
 
   const standstillMs = Math.min(waitMs, commit?.ageMs ?? waitMs)
   // A group that stores its offsets elsewhere never advances here, so its deploys must not add up to a crash loop.
-  const windowMs = commit === null ? Math.min(standstillMs, DEPARTURES_MIN * ATTEMPT_AGE_MS_MAX) : standstillMs
+  const windowMs =
+    commit === null ? Math.min(standstillMs, DEPARTURES_MIN * ATTEMPT_AGE_MS_MAX) : standstillMs
   const departures = facts.departures.filter(({ ageMs }) => ageMs <= windowMs)
   const lastDepartureAgeMs = departures.at(-1)?.ageMs ?? Number.POSITIVE_INFINITY
   const refetch = ownRefetch(facts, standstillMs)

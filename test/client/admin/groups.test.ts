@@ -1,6 +1,7 @@
 /** The admin's methods for groups of each type, and for transactions. */
-import { findStuckGroups } from '../../../src/admin-tools/groups/stuck-groups.ts'
+
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { findStuckGroups } from '../../../src/admin-tools/groups/stuck-groups.ts'
 import { describeGroup, surveyGroups } from '../../../src/client/admin/groups/group-lag.ts'
 import { fetchGroupType } from '../../../src/client/admin/groups/groups.ts'
 import { alterPositions, listPositions } from '../../../src/client/admin/groups/positions.ts'
