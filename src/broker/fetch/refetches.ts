@@ -1,6 +1,5 @@
 /** Notices consumers that go back to the same offset again and again, which is how most clients retry a failed handler. */
 import type { Clock } from '../../runtime/clock.ts'
-import type { ClientConnection } from '../network/client-connection.ts'
 import type { FetchedPartition } from './partition-fetch.ts'
 
 /** A rebalance or a pause makes a consumer fetch its records a second time. */
@@ -36,7 +35,7 @@ type ConnectionDeliveries = Map<string, Map<number, Deliveries>>
 
 interface Connection {
   readonly socket: { readonly remoteAddress: string }
-  readonly view: ClientConnection['view']
+  readonly view: string | null
   onClosed(callback: () => void): unknown
 }
 

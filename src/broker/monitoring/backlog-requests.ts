@@ -9,7 +9,6 @@ import type { Refetches } from '../fetch/refetches.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import type { ChannelServices } from '../peers/broker-channel.ts'
 import { connectTo } from '../peers/broker-request.ts'
-import type { ShareLeaders } from '../share/share-leaders.ts'
 import { type Backlog, backlogOf, UNKNOWN_BACKLOG } from './backlog.ts'
 
 /** Each may take a read from disk, and the request must end within its timeout. */
@@ -19,7 +18,7 @@ export interface BacklogServices extends ChannelServices {
   readonly world: ChannelServices['world'] & Pick<World, 'calendar'>
   readonly partitions: Pick<PartitionRegistry, 'byName'>
   readonly refetches: Pick<Refetches, 'list'>
-  readonly shareLeaders: Pick<ShareLeaders, 'deadLetterProblems'>
+  readonly shareLeaders: { deadLetterProblems(): ReadBacklogResponse['deadLetterProblems'] }
 }
 
 export interface Position {
