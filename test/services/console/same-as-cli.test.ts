@@ -88,6 +88,8 @@ it('give the same verdict while the nodes fail one by one', async () => {
   ]) {
     if (node !== null) await virtual.run(virtual.cluster.kill(node))
     await virtual.pass(30_000)
+    // Without a quorum, this request of the overview occupies the session's connection.
+    await get('cluster/quorum')
     const { problems, brokers } = (await get('cluster/health')).value
     const printed = JSON.parse((await sluice('status -o json')).output)
     const { output } = await sluice('status')

@@ -13,7 +13,10 @@ const LISTED_MAX = 10
 
 const FIRST_BROKER_WAIT_MS = 1_000
 
-/** The broker that this client has been using may be frozen or gone, which says nothing of the others. */
+/**
+ * The broker that this client has been using may be frozen or gone, which says nothing of the others. Or the request is queued behind
+ * one that waits for a quorum, so the further ones have their own connections.
+ */
 async function requestFromAnyBroker(cluster: Cluster): Promise<DescribeHealthResponse> {
   const first = cluster.request(null, describeHealth, {})
   try {
@@ -21,8 +24,13 @@ async function requestFromAnyBroker(cluster: Cluster): Promise<DescribeHealthRes
     return await withTimeout(cluster.world.clock, FIRST_BROKER_WAIT_MS, first, late)
   } catch (error) {
     if (!(error instanceof ClientError && error.retriable)) throw error
-    const others = cluster.nodes.map(({ nodeId }) => cluster.request(nodeId, describeHealth, {}))
-    return await Promise.any([first, ...others]).catch(() => first)
+    const lane = cluster.lane()
+    const others = cluster.nodes.map(async ({ nodeId }) =>
+      (await lane.connection(nodeId)).request(describeHealth, {}),
+    )
+    return await Promise.any([first, ...others])
+      .catch(() => first)
+      .finally(() => lane.close())
   }
 }
 
