@@ -198,6 +198,19 @@ describe('a consumer that does not advance', () => {
     expect((await shop.must('status')).output).toContain('keeps failing at offset 3 of orders-0')
   })
 
+  it("is not failing if it has left, and another group's member with its client id fails", async () => {
+    await using shop = await startShop()
+    const audit = shop.startApplication({ groupId: 'audit', host: 'server' })
+    await shop.world.advance('10s')
+    await shop.write(2)
+    await shop.world.advance('5s')
+    await audit.stop()
+    await shop.write(4, {}, 2)
+    shop.startApplication({ host: 'server', bad: ['v2'] })
+    await shop.world.advance('20s')
+    expect((await shop.json('status')).stuckGroups).toMatchObject([{ groupId: 'billing' }])
+  })
+
   it('is down once it has stopped trying', async () => {
     await using shop = await startShop()
     await shop.write(6)

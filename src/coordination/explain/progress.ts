@@ -12,6 +12,8 @@ import type { Progress } from '../../protocol/extensions/group-lag.ts'
 const DEPARTURES_MIN = 3
 /** Longer than the five minutes that Kubernetes waits at most before it restarts a container. */
 const ATTEMPT_AGE_MS_MAX = 6 * 60_000
+/** The leader and the coordinator measure their ages at different moments. */
+const AGE_SKEW_MS = 2_000
 /** As Kafka's `max.poll.interval.ms`. */
 const STALLED_MS = 5 * 60_000
 
@@ -68,11 +70,12 @@ export interface Verdict {
  * A fetch names no group. It counts for this one if a recent owner's client sent it, and the group has not advanced since.
  *
  * Client ids such as `kafkajs` are common to many groups, and so is a load balancer's address. So a fetch counts away from the
- * group's position, as for a consumer that is ahead of its commits, only if no other consumer can have sent it.
+ * group's position, as for a consumer that is ahead of its commits, only if no other consumer can have sent it. And fetches that go on
+ * after an owner has left are not that owner's.
  */
 function ownRefetch(facts: ProgressFacts, standstillMs: number): Refetch | undefined {
   const { commit, unreadOffset, owner, departures } = facts
-  const consumers = owner === null ? departures : [owner, ...departures]
+  const consumers = owner === null ? departures : [{ ...owner, ageMs: 0 }, ...departures]
   const fitsPosition = ({ offset, isAmbiguous, firstAgeMs }: Refetch): boolean =>
     isAmbiguous
       ? (commit?.offset ?? unreadOffset) <= offset && offset <= unreadOffset
@@ -81,7 +84,12 @@ function ownRefetch(facts: ProgressFacts, standstillMs: number): Refetch | undef
     (refetch) =>
       refetch.lastAgeMs <= Math.min(ATTEMPT_AGE_MS_MAX, commit?.ageMs ?? Number.POSITIVE_INFINITY) &&
       fitsPosition(refetch) &&
-      consumers.some((one) => one.clientId === refetch.clientId && one.clientHost === refetch.clientHost),
+      consumers.some(
+        ({ clientId, clientHost, ageMs }) =>
+          clientId === refetch.clientId &&
+          clientHost === refetch.clientHost &&
+          ageMs <= refetch.lastAgeMs + AGE_SKEW_MS,
+      ),
   )
   return own.toSorted((a, b) => a.offset - b.offset)[0]
 }
