@@ -1,6 +1,8 @@
 /** The Connect pages in Chromium. The tests share a connector, and run in order. */
+
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { Route } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
@@ -138,6 +140,17 @@ it('lists connectors and plugins, and deletes after asking', async () => {
   await visit.click('Delete connector')
   await visit.heading(`Delete connector ${NAME}?`).waitFor()
   await visit.fill({ 'Type its name to confirm': NAME })
+
+  // A poll that has started before the deletion reaches the console after it.
+  const poll = await new Promise<Route>((resolve) =>
+    visit.page.route('**/api/connector?*', resolve, { times: 1 }),
+  )
+  await visit.page.route('**/api/connector/delete', async (route) => {
+    const response = await route.fetch()
+    await poll.continue()
+    await poll.request().response()
+    await route.fulfill({ response })
+  })
   await visit.submit('Delete', 'Deleted connector')
   await visit.see('No connectors')
 })

@@ -75,6 +75,8 @@ it('shows the record at which a query has halted, and skips it', async () => {
   await visit.click('Skip the record')
   await visit.submit('Skip', 'goes on')
   await eventually(() => sql('SELECT share FROM shares')).toMatch(/^ +3$/m)
+  // The page would go on polling the query that this drops.
+  await visit.goTo('/sql')
   await sql('DROP STREAM shares; DROP STREAM terms;')
 })
 

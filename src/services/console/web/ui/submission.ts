@@ -29,8 +29,9 @@ export function useSubmission(
     // The form may hold a password.
     gcTime: 0,
     async mutationFn(data: FormData) {
-      // This pauses polling, which could ask for an object that is just being deleted.
+      // A poll could ask for an object that is just being deleted. So polling pauses, and the polls in flight end.
       focusManager.setFocused(false)
+      void queryClient.cancelQueries({ predicate: ({ state }) => state.data !== undefined })
       try {
         const message = await execute(data)
         if (message === null) form.isLocked = false
