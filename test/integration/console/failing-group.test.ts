@@ -50,7 +50,9 @@ it('skips 150 records of a running group, and sends each again once', async () =
 
   await visit.goTo('/')
   await visit.see('It keeps failing at offset 37 of orders-0')
+  expect(await visit.page.locator('.notice').innerText()).toMatch(/^1 problem/)
   await visit.goTo('/groups/billing')
+  await visit.page.getByText('Failing', { exact: true }).waitFor()
   await visit.see('The record has the key "131337"')
   await visit.click('Skip offset 37')
   await visit.dialog.getByLabel('Up to and including offset').fill('186')
@@ -61,6 +63,7 @@ it('skips 150 records of a running group, and sends each again once', async () =
   isFixed = true
   await visit.goTo('/topics/dlq.billing')
   await visit.see('Skipped: An operator skipped the record')
+  await visit.page.getByRole('columnheader', { name: 'Time' }).waitFor()
   await visit.click('Send dead letters back')
   await visit.see('150 dead letters to topic orders; these groups will get them: billing')
   await visit.submit('Send', 'Sent 150 dead letters again')

@@ -22,6 +22,8 @@ beforeAll(async () => {
   )
   const api = await consoleClient(service.url)
   await api.post('topic/create', { topic: 'single', partitions: 3, replicationFactor: 1, configs: {} })
+  const offsets = [0, 1, 2].map((partition) => ({ topic: 'single', partition, offset: 0 }))
+  await api.post('group/reset', { group: 'readers', offsets })
   browser = await launching
   visit = await Visit.open(browser, service.url)
 }, 120_000)
@@ -43,6 +45,7 @@ it('shows offline partitions, on the overview and among the records', OPTIONS, a
   await cluster.kill(3)
   await visit.see(/Node 3 is down\..* 1 partition is offline\./)
   await visit.see('Offline: 1 of 3 partitions.')
+  await visit.see('The lag of 1 group could not be checked.')
   await expect.poll(brokersUp, { timeout: 20_000 }).toEqual(['2 of 3'])
   await visit.click('single')
   await visit.see('1 offline')

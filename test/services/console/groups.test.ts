@@ -50,6 +50,12 @@ it('count and reset a partition without a commit', async () => {
   expect((await post('group/reset', { group: 'audit', offsets: plan.offsets })).message).toContain(
     'has moved in orders-0 since the preview',
   )
+
+  const fresh = await get('group/reset-plan', { group: 'fresh', topic: 'orders', to: 'latest' })
+  await shop.commit('fresh', 2)
+  expect((await post('group/reset', { group: 'fresh', offsets: fresh.offsets })).message).toContain(
+    'has moved in orders-0 since the preview',
+  )
 })
 
 it('name a failing group, refuse its reset, skip its record and send that again', async () => {

@@ -307,14 +307,15 @@ export const groupView = s.object({
   offsets: s.array(position),
   lag: integerOrNull,
   waitMs,
+  stuck: groupSummary.fields.stuck,
 })
 export type GroupView = s.Infer<typeof groupView>
 
 export const plannedOffset = s.object({
   ...partitionOffset.fields,
   previousOffset: s.described(
-    'If the group has another offset by now, the reset is refused.',
-    s.optional(integerOrNull),
+    'Null if the group had no offset. If it has another by now, the reset is refused.',
+    integerOrNull,
   ),
 })
 export type PlannedOffset = s.Infer<typeof plannedOffset>

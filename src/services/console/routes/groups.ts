@@ -2,7 +2,7 @@
 
 import { applyReset, planReset, type ResetRequest } from '../../../admin-tools/groups/reset.ts'
 import { applySkip, describeSkip, planSkip } from '../../../admin-tools/groups/skip.ts'
-import { explainGroupWithKeys } from '../../../admin-tools/groups/stuck-groups.ts'
+import { explainGroupWithKeys, stuckGroupOf } from '../../../admin-tools/groups/stuck-groups.ts'
 import { describeOffsetDeletion } from '../../../admin-tools/impact/losses.ts'
 import { withCounter } from '../../../admin-tools/impact/record-counter.ts'
 import { EARLIEST, LATEST } from '../../../admin-tools/records/positions.ts'
@@ -53,6 +53,7 @@ async function groupView({ session, input }: GroupCall): Promise<GroupView> {
     members,
     offsets,
     ...lagTotals(partitions),
+    stuck: stuckGroupOf(group),
   }
 }
 

@@ -2,6 +2,7 @@
 
 import { messageOf } from '../../../common/errors.ts'
 import { corruptionRemedy, corruptionText } from '../../../common/reports/corruption.ts'
+import { countOf } from '../../../formats/amounts.ts'
 import type { DescribeHealthResponse } from '../../../protocol/extensions/describe-health.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
 import type { SqlClient } from '../../sql/console-entry.ts'
@@ -20,6 +21,10 @@ export interface TroubleSources {
   readonly sql: SqlClient | null
   /** It is set where the services are optional, so one that is not running is only mentioned. */
   readonly hint: string | undefined
+}
+
+function clusterWarning(message: string): Trouble {
+  return { kind: 'cluster', name: '', severity: 'warning', message }
 }
 
 function topicTrouble({ name, partitionCount, offlineCount, notWritableCount }: TopicView): Trouble[] {
@@ -62,9 +67,7 @@ async function brokerTrouble({ monitor }: Session): Promise<Trouble[]> {
       ? [{ kind: 'broker', name: String(id), severity: 'warning', message }]
       : []
   })
-  const warnings = (verdict?.warnings ?? []).map(
-    (message): Trouble => ({ kind: 'cluster', name: '', severity: 'warning', message }),
-  )
+  const warnings = (verdict?.warnings ?? []).map(clusterWarning)
   const corrupt = (health?.corruptions ?? []).map(
     (one): Trouble => ({
       kind: 'topic',
@@ -84,16 +87,9 @@ async function brokerTrouble({ monitor }: Session): Promise<Trouble[]> {
 
 async function groupTrouble({ monitor }: Session): Promise<Trouble[]> {
   const reading = await attempt(monitor.groups.get())
-  if (!('value' in reading))
-    return [
-      {
-        kind: 'cluster',
-        name: '',
-        severity: 'warning',
-        message: `The groups could not be checked: ${reading.reason}`,
-      },
-    ]
-  return reading.value.flatMap(({ groupId: name, stuck }): Trouble[] =>
+  if (!('value' in reading)) return [clusterWarning(`The groups could not be checked: ${reading.reason}`)]
+
+  const stuck = reading.value.flatMap(({ groupId: name, stuck }): Trouble[] =>
     stuck === null
       ? []
       : [
@@ -105,6 +101,10 @@ async function groupTrouble({ monitor }: Session): Promise<Trouble[]> {
           },
         ],
   )
+  const unknownCount = reading.value.filter(({ unknownBecause }) => unknownBecause === 'unavailable').length
+  return unknownCount === 0
+    ? stuck
+    : [...stuck, clusterWarning(`The lag of ${countOf(unknownCount, 'group')} could not be checked.`)]
 }
 
 async function connectorTrouble(

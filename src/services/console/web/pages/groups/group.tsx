@@ -204,7 +204,7 @@ export function GroupPage({ name, tab }: { readonly name: string; readonly tab: 
     <Page
       title={name}
       parent={{ title: 'Groups', path: '/groups' }}
-      badges={query.data && <GroupState state={query.data.state} />}
+      badges={query.data && <GroupState group={query.data} />}
       actions={actions}
     >
       <Loaded query={query}>

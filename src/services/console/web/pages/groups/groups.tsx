@@ -13,7 +13,13 @@ import { NameLink } from '../links.tsx'
 
 const STUCK_NAMES = { failing: 'Failing', stalled: 'Stalled', down: 'Down' }
 
-export function GroupState({ state }: { readonly state: string }) {
+export function GroupState({
+  group: { state, stuck },
+}: {
+  readonly group: Pick<GroupSummary, 'state' | 'stuck'>
+}) {
+  if (stuck)
+    return <Badge tone={stuck.cause === 'failing' ? 'bad' : 'warning'}>{STUCK_NAMES[stuck.cause]}</Badge>
   return (
     <Badge tone={state === 'Stable' ? 'good' : ['Empty', 'Dead'].includes(state) ? undefined : 'warning'}>
       {state}
@@ -58,12 +64,7 @@ export const GROUP_COLUMNS: readonly Column<GroupSummary>[] = [
     width: 180,
     isOptional: true,
     value: ({ state }) => state,
-    cell: ({ state, stuck }) =>
-      stuck ? (
-        <Badge tone={stuck.cause === 'failing' ? 'bad' : 'warning'}>{STUCK_NAMES[stuck.cause]}</Badge>
-      ) : (
-        <GroupState state={state} />
-      ),
+    cell: (group) => <GroupState group={group} />,
   },
   { title: 'Type', width: 110, isOptional: true, value: ({ type }) => type },
   { title: 'Topics', isOptional: true, value: ({ topics }) => topics.join(', ') },

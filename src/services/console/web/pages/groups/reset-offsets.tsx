@@ -22,7 +22,7 @@ const AMOUNT_FIELDS = {
   shift: { label: 'Records', type: 'number', placeholder: '-100' },
 }
 
-function effectOf({ offset, previousOffset = null }: PlannedOffset): string {
+function effectOf({ offset, previousOffset }: PlannedOffset): string {
   if (previousOffset === null) return 'First offset'
   const change = offset - previousOffset
   return change === 0 ? 'No change' : `${change < 0 ? 'Repeats' : 'Skips'} ${count(Math.abs(change))}`
@@ -36,7 +36,7 @@ const COLUMNS: readonly Column<PlannedOffset>[] = [
     kind: 'number',
     width: 110,
     isOptional: true,
-    value: ({ previousOffset }) => previousOffset ?? null,
+    value: ({ previousOffset }) => previousOffset,
   },
   { title: 'New offset', kind: 'number', width: 100, value: ({ offset }) => offset },
   { title: 'Effect', kind: 'number', width: 140, cell: effectOf },

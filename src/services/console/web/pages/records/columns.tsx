@@ -13,7 +13,14 @@ import { FORMAT_NAMES } from './record-contents.tsx'
 const FIELDS_AT_FIRST = 4
 const FIELDS_OFFERED_MAX = 100
 /** In pixels. A character is one of the table's code font. */
-const WIDTHS = { character: 7.6, keyPadding: 44, badge: 70, keyMax: 185, valueMin: 360 }
+const WIDTHS = {
+  character: 7.6,
+  keyPadding: 44,
+  badge: 70,
+  keyMax: 185,
+  valueMin: 360,
+  valueBesideCauseMin: 150,
+}
 
 export const idOf = ({ partition, offset }: RecordPreview): string => `${partition}-${offset}`
 
@@ -132,10 +139,11 @@ export function recordColumns(
       {record.offset}
     </Link>
   )
+  const hasCauses = records.some(({ cause }) => cause !== undefined)
   const value: Column<RecordPreview> = {
     title: 'Value',
     kind: 'code',
-    widthMin: WIDTHS.valueMin,
+    widthMin: hasCauses ? WIDTHS.valueBesideCauseMin : WIDTHS.valueMin,
     cell: (record) => <Preview payload={record.value} />,
   }
   return [
@@ -163,7 +171,7 @@ export function recordColumns(
       cell: ({ key }) => <Preview payload={key} />,
     },
     ...(fields.length === 0 ? [value] : fields.map(fieldColumn)),
-    ...(records.some(({ cause }) => cause !== undefined) ? [CAUSE_COLUMN] : []),
+    ...(hasCauses ? [CAUSE_COLUMN] : []),
     // It claims more than it takes, so that it appears only beside a wide value.
     {
       title: 'Size',
