@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { Client } from '../../../src/client/index.ts'
 import { nodeServiceWorld } from '../../../src/services/common/world.ts'
+import { startConsole } from '../../../src/services/console/console.ts'
 import { consoleClient } from '../../services/console/support.ts'
 import { serviceContext } from '../../services/support.ts'
 import { launchBrowser, Visit } from './browser.ts'
@@ -21,6 +22,8 @@ let visit: Visit = null
 
 const button = (name: string) => visit.page.getByRole('button', { name, exact: true }).last()
 const recordCount = async (topic: string) => (await otherTab.get('topic', { topic })).body.recordCount
+const produce = (topic: string) =>
+  otherTab.post('records/produce', { topic, value: { encoding: 'text', text: 'v' }, headers: [] })
 const sink = (name: string, topics = 'lines') => ({
   name,
   config: { 'connector.class': 'FileStreamSink', topics, file: `${services.directory}/${name}` },
@@ -63,6 +66,47 @@ describe('a form is executed once', { timeout: 60_000 }, () => {
     await visit.see('it is not known whether this was executed')
     await visit.submit('Produce', 'Produced offset 0')
     expect(await recordCount('lost')).toBe(1)
+  })
+
+  it('unless the user insists, if the console restarts before it has responded', async () => {
+    await otherTab.post('topic/create', { topic: 'restarted', configs: {} })
+    let service = await startConsole(serviceContext(services.cluster))
+    onTestFinished(() => service.close())
+    await using tab = await Visit.open(browser, service.url)
+    await tab.goTo('/topics/restarted')
+    await tab.page.route('**/records/produce', (route) => route.fetch().then(() => route.abort()), {
+      times: 1,
+    })
+    await tab.click('Produce')
+    await tab.click('Produce')
+    await tab.see('it is not known whether this was executed')
+
+    await service.close()
+    service = await startConsole(serviceContext(services.cluster, { listeners: service.url }))
+    await tab.click('Produce')
+    await tab.see('The console has restarted')
+    expect(await recordCount('restarted')).toBe(1)
+    await tab.submit('Produce', 'Produced offset 1')
+  })
+
+  it('if an import loses the response to its second batch', async () => {
+    await otherTab.post('topic/create', { topic: 'imported', configs: {} })
+    await visit.goTo('/topics/imported')
+    let batchCount = 0
+    await visit.page.route(
+      '**/records/import',
+      (route) => (++batchCount === 2 ? route.fetch().then(() => route.abort()) : route.continue()),
+      { times: 2 },
+    )
+    await visit.click('Import')
+    const buffer = Buffer.from('{"value":"v"}\n'.repeat(5_010))
+    await visit.dialog
+      .getByLabel('File')
+      .setInputFiles({ name: 'records.jsonl', mimeType: 'text/plain', buffer })
+    await visit.click('Import')
+    await visit.see('The lines before line 5001 were imported')
+    await visit.submit('Import', 'Imported 5,010 records')
+    expect(await recordCount('imported')).toBe(5_010)
   })
 
   it('after a double click on Run, however slow', async () => {
@@ -119,6 +163,31 @@ describe('a stale form is refused', { timeout: 60_000 }, () => {
     await visit.click('Set compatibility')
     await otherTab.post('subject/set-compatibility', { subject: 'edited', compatibility: 'FULL' })
     await expectRefusal('Save')
+  })
+
+  async function confirmLater(action: string, topic: string): Promise<void> {
+    await otherTab.post('topic/create', { topic, configs: {} })
+    await produce(topic)
+    await visit.goTo(`/topics/${topic}`)
+    await visit.click(action)
+    await visit.fill({ 'Type its name to confirm': topic })
+    await visit.see('this deletes 1 record')
+  }
+
+  it('for the deletion of a topic that was created again', async () => {
+    await confirmLater('Delete topic', 'again')
+    await otherTab.post('topic/delete', { topic: 'again' })
+    await otherTab.post('topic/create', { topic: 'again', configs: {} })
+    await produce('again')
+    await expectRefusal('Delete')
+    expect(await recordCount('again')).toBe(1)
+  })
+
+  it('for the records that Empty has not counted', async () => {
+    await confirmLater('Empty topic', 'emptied')
+    await produce('emptied')
+    await visit.submit('Empty', 'except for 1 record that arrived after the count')
+    expect(await recordCount('emptied')).toBe(1)
   })
 
   it('for all but one of several edits that arrive together', async () => {

@@ -58,6 +58,7 @@ const edit = {
   ),
 }
 const count = s.object({ count: s.integer })
+const topicEnds = s.array(views.partitionOffset)
 
 const resetInput = {
   ...group,
@@ -165,9 +166,17 @@ export const ENDPOINTS = {
     ...topic,
     count: s.between(1, 2 ** 31 - 1),
   }),
-  'topic/losses': query('Say what emptying or deleting a topic destroys', topic, strings),
-  'topic/empty': command("Delete a topic's records", topic),
-  'topic/delete': command('Delete a topic', topic),
+  'topic/losses': query(
+    'Say what emptying or deleting a topic destroys',
+    topic,
+    s.object({ losses: strings, topicId: s.string, ends: s.nullable(topicEnds) }),
+  ),
+  'topic/empty': command(
+    "Delete a topic's records before `ends`, and count the later ones",
+    { ...topic, ...edit, ends: s.nullable(topicEnds) },
+    count,
+  ),
+  'topic/delete': command('Delete a topic', { ...topic, ...edit }),
 
   record: query(
     'Get a whole record',

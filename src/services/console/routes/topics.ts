@@ -1,17 +1,19 @@
 /** Topics. */
 
 import { describeTopicDeletion } from '../../../admin-tools/impact/losses.ts'
-import { withCounter } from '../../../admin-tools/impact/record-counter.ts'
-import { succeeded } from '../../../admin-tools/partial-results.ts'
-import { type Admin, ClientError, type ResourceConfigs } from '../../../client/index.ts'
-import { explainTopic, fetchRestartWarnings, ONCE } from '../../../client/internal.ts'
+import { orUnknown, withCounter } from '../../../admin-tools/impact/record-counter.ts'
+import { succeeded, sum } from '../../../admin-tools/partial-results.ts'
+import { ClientError, type PartitionOffset, type ResourceConfigs } from '../../../client/index.ts'
+import { Admin, explainTopic, fetchRestartWarnings, ONCE } from '../../../client/internal.ts'
 import { withoutUnits } from '../../../common/config/units.ts'
 import { HttpError } from '../../common/http/errors.ts'
+import type { InputOf } from '../api/endpoints.ts'
 import type { RetentionView } from '../api/views.ts'
 import { attempt } from '../errors.ts'
 import { loadTopics } from '../monitoring/topics.ts'
 import type { MaskRule } from '../records/masks.ts'
-import type { AddEndpoint } from './router.ts'
+import type { AddEndpoint, Call } from './router.ts'
+import { editIfUnchanged } from './submissions.ts'
 
 const CONFIGS_PER_REQUEST = 500
 
@@ -24,14 +26,33 @@ function retentionOf(described: ResourceConfigs | undefined): RetentionView {
   }
 }
 
-async function emptyTopic(admin: Admin, topic: string): Promise<void> {
+async function fetchTopicId(admin: Admin, topic: string): Promise<string> {
+  return (await admin.describeTopics([topic]))[0]?.topicId ?? ''
+}
+
+async function fetchEnds(admin: Admin, topic: string): Promise<PartitionOffset[]> {
   const ends = await admin.listOffsets([topic], 'latest', { includeDelayed: true })
-  await admin
-    .deleteRecords(ends.map(({ partition, offset }) => ({ topic, partition, offset })))
-    .catch((error: unknown) => {
-      if (!(error instanceof ClientError && error.code === 'POLICY_VIOLATION')) throw error
-      throw new HttpError(400, `Topic ${topic} cannot be emptied unless its cleanup.policy includes delete.`)
-    })
+  return ends.map(({ partition, offset }) => ({ topic, partition, offset }))
+}
+
+/** Refuses a topic that was created again under the name that the form shows. */
+function ifSameTopic<Result>(
+  { admin, input: { topic, seen } }: Call<InputOf<'topic/delete'>>,
+  write: () => Promise<Result>,
+): Promise<Result> {
+  return editIfUnchanged({ object: `Topic ${topic}`, seen, read: () => fetchTopicId(admin, topic), write })
+}
+
+/** Deletes only the records that the preview has counted, and returns how many have arrived since. */
+async function emptyTopic({ admin, input }: Call<InputOf<'topic/empty'>>): Promise<{ count: number }> {
+  const { topic } = input
+  const ends = await fetchEnds(admin, topic)
+  const counted = input.ends?.map((end) => ({ ...end, topic })) ?? ends
+  await admin.deleteRecords(counted).catch((error: unknown) => {
+    if (!(error instanceof ClientError && error.code === 'POLICY_VIOLATION')) throw error
+    throw new HttpError(400, `Topic ${topic} cannot be emptied unless its cleanup.policy includes delete.`)
+  })
+  return { count: sum(ends.map(({ offset }) => offset)) - sum(counted.map(({ offset }) => offset)) }
 }
 
 export function addTopicRoutes(add: AddEndpoint, masks: readonly MaskRule[]): void {
@@ -83,9 +104,14 @@ export function addTopicRoutes(add: AddEndpoint, masks: readonly MaskRule[]): vo
     ])
   })
   add('topic/add-partitions', ({ admin, input }) => admin.createPartitions([input]))
-  add('topic/losses', ({ session, input }) =>
-    withCounter(session.cluster, (counter) => describeTopicDeletion(counter, [input.topic])),
-  )
-  add('topic/empty', ({ admin, input }) => emptyTopic(admin, input.topic))
-  add('topic/delete', ({ admin, input }) => admin.deleteTopics([input.topic]))
+  add('topic/losses', async ({ session: { cluster }, admin, input: { topic } }) => {
+    // The count comes last, so that it includes every record before the ends.
+    const topicId = await fetchTopicId(admin, topic)
+    return withCounter(cluster, async (counter) => {
+      const ends = await orUnknown(cluster, fetchEnds(new Admin(counter.cluster), topic))
+      return { topicId, ends, losses: await describeTopicDeletion(counter, [topic]) }
+    })
+  })
+  add('topic/empty', (call) => ifSameTopic(call, () => emptyTopic(call)))
+  add('topic/delete', (call) => ifSameTopic(call, () => call.admin.deleteTopics([call.input.topic])))
 }

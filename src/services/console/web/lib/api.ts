@@ -51,19 +51,23 @@ export function urlOf(name: string, input: object = {}): string {
   return `${CLUSTER_PATH}/api/${name}${entries.length > 0 ? `?${new URLSearchParams(entries)}` : ''}`
 }
 
+interface SendOptions {
+  readonly mayRetry?: boolean
+  readonly submissionId?: string | undefined
+  /** Binds the request to that token's session. The default is the current session, or else the next one. */
+  readonly csrfToken?: string | undefined
+}
+
 /** Sends a POST if there is a body. Rejects unless the status is a success. */
 export async function send(
   url: string,
   body?: object,
   signal?: AbortSignal,
-  {
-    mayRetry = true,
-    submissionId,
-  }: { readonly mayRetry?: boolean; readonly submissionId?: string | undefined } = {},
+  { mayRetry = true, submissionId, csrfToken }: SendOptions = {},
 ): Promise<Response> {
   const headers = {
     'content-type': 'application/json',
-    [CSRF_HEADER]: sessionStore.get()?.csrfToken ?? '',
+    [CSRF_HEADER]: csrfToken ?? sessionStore.get()?.csrfToken ?? '',
     ...(submissionId && { [SUBMISSION_HEADER]: submissionId }),
   }
   const post = body && { method: 'POST', headers, body: JSON.stringify(body) }
@@ -75,7 +79,7 @@ export async function send(
   const isStale = failure.error_code === STALE_CSRF_TOKEN
   if (mayRetry && (isStale || response.status === 401)) {
     await loadSession()
-    if (isStale) return send(url, body, signal, { mayRetry: false, submissionId })
+    if (isStale && csrfToken === undefined) return send(url, body, signal, { mayRetry: false, submissionId })
   }
   throw new ApiError(
     response.status,
@@ -97,8 +101,8 @@ export async function logOut(): Promise<void> {
   setSession(await (await send(urlOf('logout'), {})).json())
 }
 
-/** The ids of the requests that have had no response, by their content. */
-const unconfirmed = new Map<string, string>()
+/** The requests that have had no response, by their content. Only the session that received one knows its result. */
+const unconfirmed = new Map<string, SendOptions>()
 
 /** Call when a form closes. The same content in the next form is a new change. */
 export const forgetSubmissions = (): void => unconfirmed.clear()
@@ -110,14 +114,20 @@ export async function command<Name extends keyof Commands>(
 ): Promise<Commands[Name][1]> {
   const content = JSON.stringify([name, input])
   // `randomUUID` needs HTTPS.
-  const submissionId = unconfirmed.get(content) ?? crypto.getRandomValues(new Uint32Array(4)).join('-')
-  unconfirmed.set(content, submissionId)
+  const options = unconfirmed.get(content) ?? {
+    submissionId: crypto.getRandomValues(new Uint32Array(4)).join('-'),
+  }
+  unconfirmed.delete(content)
   try {
-    const result = await (await send(urlOf(name), input, undefined, { submissionId })).json()
-    unconfirmed.delete(content)
-    return result
+    return await (await send(urlOf(name), input, undefined, options)).json()
   } catch (error) {
+    if (error instanceof ApiError && error.errorCode === STALE_CSRF_TOKEN && options.csrfToken !== undefined)
+      throw new ApiError(
+        409,
+        'The console has restarted, and cannot tell whether this was executed. Check that first: if you submit it again, it is executed.',
+      )
     if (error instanceof ApiError && error.status !== 0) throw error
+    unconfirmed.set(content, { csrfToken: sessionStore.get()?.csrfToken, ...options })
     throw new ApiError(
       0,
       'The console did not respond, so it is not known whether this was executed. Submit it again to find out.',

@@ -52,10 +52,12 @@ export function ExportDialog({ input, isMasked }: { readonly input: ScanInput; r
   )
 }
 
-async function* batchesOf(file: File): AsyncGenerator<string[]> {
+async function* batchesOf(file: File, firstLine: number): AsyncGenerator<string[]> {
   let batch: string[] = []
   let characters = 0
+  let lineNumber = 0
   for await (const line of linesOf(file.stream())) {
+    if (++lineNumber < firstLine) continue
     batch.push(line)
     characters += line.length
     if (batch.length < IMPORT_BATCH.lines && characters < IMPORT_BATCH.characters) continue
@@ -69,11 +71,15 @@ async function* batchesOf(file: File): AsyncGenerator<string[]> {
 export function ImportDialog({ topic }: { readonly topic: string }) {
   const [sentCount, setSentCount] = useState(0)
   const isOpen = useRef(true)
+  // After a failure, the same file continues with the batch that failed.
+  const imported = useRef(new Map<string, { total: number; firstLine: number }>()).current
   useEffect(() => () => void (isOpen.current = false), [])
   const run = async (_values: unknown, form: FormData): Promise<string> => {
-    let [total, firstLine] = [0, 1]
+    const file = form.get('file') as File
+    const fileId = JSON.stringify([file.name, file.size, file.lastModified])
+    let { total, firstLine } = imported.get(fileId) ?? { total: 0, firstLine: 1 }
     try {
-      for await (const lines of batchesOf(form.get('file') as File)) {
+      for await (const lines of batchesOf(file, firstLine)) {
         if (!isOpen.current) return `Stopped after ${countOf(total, 'record')}, before line ${firstLine}`
         total += (
           await command('records/import', {
@@ -84,19 +90,20 @@ export function ImportDialog({ topic }: { readonly topic: string }) {
           })
         ).count
         firstLine += lines.length
+        imported.set(fileId, { total, firstLine })
         setSentCount(total)
       }
     } catch (error) {
       const reason =
         error instanceof TypeError ? 'The file is not UTF-8' : (error as Error).message.replace(/\.$/, '')
-      const imported = total > 0 && `The lines before line ${firstLine} were imported.`
+      const done = total > 0 && `The lines before line ${firstLine} were imported.`
       // The server checks a whole batch before it sends any of it.
       const uncertain =
         error instanceof ApiError &&
         error.errorCode !== INVALID_LINE &&
         error.status !== 403 &&
         `Some from line ${firstLine} on may have been imported.`
-      throw new Error([`${reason}.`, imported, uncertain].filter(Boolean).join(' '))
+      throw new Error([`${reason}.`, done, uncertain].filter(Boolean).join(' '))
     } finally {
       onRecordsWritten()
     }

@@ -1,5 +1,6 @@
 /** Creating, growing, emptying and deleting a topic. */
 
+import { versionOf } from '../../../api/constants.ts'
 import type { TopicSummary } from '../../../api/views.ts'
 import { command, useApi } from '../../lib/api.ts'
 import { countOf } from '../../lib/format.ts'
@@ -86,12 +87,19 @@ export function AddPartitions({ topic: { name, partitionCount } }: { readonly to
   )
 }
 
+/** What the topic holds as the dialog opens. */
+function usePreview(topic: string) {
+  const query = useApi('topic/losses', { topic }, { refreshMs: false })
+  const { losses, topicId, ends = null } = query.data ?? {}
+  return { losses: { ...query, data: losses }, seen: topicId === undefined ? null : versionOf(topicId), ends }
+}
+
 export function EmptyTopic({ topic: { name, service } }: { readonly topic: TopicSummary }) {
-  const losses = useApi('topic/losses', { topic: name }, { refreshMs: false })
+  const { losses, seen, ends } = usePreview(name)
   const empty = async (): Promise<string> => {
-    await command('topic/empty', { topic: name })
+    const { count } = await command('topic/empty', { topic: name, seen, ends })
     onRecordsWritten()
-    return `Emptied topic ${name}`
+    return `Emptied topic ${name}${count > 0 ? `, except for ${countOf(count, 'record')} that arrived after the count` : ''}`
   }
   return (
     <ConfirmDialog
@@ -109,9 +117,9 @@ export function EmptyTopic({ topic: { name, service } }: { readonly topic: Topic
 }
 
 export function DeleteTopic({ topic: { name, service } }: { readonly topic: TopicSummary }) {
-  const losses = useApi('topic/losses', { topic: name }, { refreshMs: false })
+  const { losses, seen } = usePreview(name)
   const remove = async (): Promise<string> => {
-    await command('topic/delete', { topic: name })
+    await command('topic/delete', { topic: name, seen })
     navigate('/topics')
     return `Deleted topic ${name}`
   }
