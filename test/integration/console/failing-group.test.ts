@@ -50,7 +50,8 @@ it('skips 150 records of a running group, and sends each again once', async () =
 
   await visit.goTo('/')
   await visit.see('It keeps failing at offset 37 of orders-0')
-  expect(await visit.page.locator('.notice').innerText()).toMatch(/^1 problem/)
+  // The other problem is the registry.
+  expect(await visit.page.locator('.notice').innerText()).toMatch(/^2 problems/)
   await visit.goTo('/groups/billing')
   await visit.page.getByText('Failing', { exact: true }).waitFor()
   await visit.see('The record has the key "131337"')
