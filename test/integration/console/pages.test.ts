@@ -55,7 +55,8 @@ describe('the cluster', () => {
       'leader',
     ])
     await eventually(() => visit.page.getByRole('img', { name: /^Chart/ }).count()).toBe(3)
-    await visit.see('Lag 120')
+    // Two partitions have 60 unread records each, and four without a commit have 100.
+    await visit.see('Lag 520')
   })
 
   it('shows the replicas, and runs the plan of the balancer', async () => {
@@ -251,7 +252,7 @@ describe('groups', () => {
     await visit.click(groupId)
     await visit.heading(groupId).waitFor()
     await eventually(() => visit.cells('Offsets')).toEqual([
-      ['copy', '0', 'shop', '50', '151', '101', expect.any(String)],
+      ['copy', '0', 'shop', '50', '152', '102', expect.any(String)],
     ])
     await visit.click('Members')
     await eventually(() => column('Members', 3)).toEqual(['copy: 0'])
