@@ -48,10 +48,6 @@ export const bench: Suite = {
       needs: 'Linux, Chromium',
       duration: MINUTES,
     },
-    'group-lag': {
-      summary: 'The time of `sluice group list` with the lag of 1,000 groups',
-      duration: UNDER_A_MINUTE,
-    },
     delay: {
       summary: 'How late a delayed record arrives, and the memory of a million that wait',
       needs: 'Linux',
@@ -144,6 +140,11 @@ export const bench: Suite = {
     streams: {
       summary: "The memory for a large state, and a standby's takeover",
       needs: 'Linux, 6 GB of disk',
+      duration: MINUTES,
+    },
+    survey: {
+      summary: 'What users do outside the hot path, at two sizes and beside a baseline',
+      needs: 'Chromium, the connector servers',
       duration: MINUTES,
     },
     tiering: {
