@@ -1,5 +1,6 @@
 /** Compares the configs of topics with those of their copies. */
-import type { ClientError, ResourceConfigs } from '../../../client/index.ts'
+import { sendInBatches } from '../../../admin-tools/batches.ts'
+import type { ClientError, ConfigAlteration, ResourceConfigs } from '../../../client/index.ts'
 import { messageOf } from '../../../common/errors.ts'
 import type { Log, SourceRecord } from '../api/index.ts'
 import { type FlowConfig, matcherOf } from './flow-config.ts'
@@ -69,25 +70,33 @@ export async function configDifferences(
     .filter(({ changes }) => changes.size > 0)
 }
 
+function alterationOf(
+  topic: string,
+  changes: readonly (readonly [string, string | null])[],
+): ConfigAlteration {
+  const set = Object.fromEntries(changes.flatMap(([name, value]) => (value === null ? [] : [[name, value]])))
+  const removed = changes.flatMap(([name, value]) => (value === null ? [name] : []))
+  return { type: 'topic', name: topic, set, delete: removed }
+}
+
 export async function syncConfigs(
   link: Link,
   topics: readonly CopiedTopic[],
   problems: string[],
 ): Promise<void> {
-  for (const { topic, changes } of await configDifferences(link, topics)) {
-    const alter = (entries: readonly (readonly [string, string | null])[]): Promise<void> => {
-      const set = Object.fromEntries(
-        entries.flatMap(([name, value]) => (value === null ? [] : [[name, value]])),
-      )
-      const removed = entries.flatMap(([name, value]) => (value === null ? [name] : []))
-      return link.target.admin.alterConfigs([{ type: 'topic', name: topic, set, delete: removed }])
-    }
+  const { admin } = link.target
+  const differences = await configDifferences(link, topics)
+  const alterations = new Map(differences.map((one) => [alterationOf(one.topic, [...one.changes]), one]))
+  await sendInBatches([...alterations.keys()], (batch) => admin.alterConfigs(batch), {
     // One config that the target does not know must not keep the others out.
-    await alter([...changes]).catch(async () => {
+    async onFailed(alteration) {
+      const { topic, changes } = alterations.get(alteration) as ConfigDifference
       for (const change of changes)
-        await alter([change]).catch(reportTo(problems, `Cannot set ${change[0]} on topic ${topic}`))
-    })
-  }
+        await admin
+          .alterConfigs([alterationOf(topic, [change])])
+          .catch(reportTo(problems, `Cannot set ${change[0]} on topic ${topic}`))
+    },
+  })
 }
 
 export type RelaxedConfigs = Record<string, string | number>

@@ -5,8 +5,9 @@
  * that has one of its ancestors. That also holds for topics that keep their names, and for rings of any length.
  */
 
+import { sendInBatches } from '../../../admin-tools/batches.ts'
 import { type Client, ClientError, type Producer, type TopicDetails } from '../../../client/index.ts'
-import { existingOnly } from '../../../client/internal.ts'
+import { existingOnly, partitionName } from '../../../client/internal.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { type Flow, keepsNames, matcherOf, STATE_PREFIX } from './flow-config.ts'
@@ -101,10 +102,15 @@ async function readOrigins(
   }
 }
 
-async function hasRecords({ admin }: Client, topic: string): Promise<boolean> {
-  const ends = await admin.listOffsets([topic], 'latest', { includeDelayed: true })
-  const starts = await admin.listOffsets([topic], 'earliest')
-  return ends.some(({ offset }, index) => offset > (starts[index]?.offset ?? 0))
+/** Returns those of the topics that have records. */
+async function withRecords({ admin }: Client, topics: readonly string[]): Promise<Set<string>> {
+  if (topics.length === 0) return new Set()
+  const ends = await admin.listOffsets(topics, 'latest', { includeDelayed: true })
+  const starts = await admin.listOffsets(topics, 'earliest')
+  const startOffsets = new Map(starts.map((start) => [partitionName(start), start.offset]))
+  return new Set(
+    ends.filter((end) => end.offset > (startOffsets.get(partitionName(end)) ?? 0)).map(({ topic }) => topic),
+  )
 }
 
 /** `looping` has the names that match, but would return to the cluster that they came from. */
@@ -123,7 +129,9 @@ export async function selectTopics({
   const matches = matcherOf(flow.config.topics, flow.config['topics.exclude'])
   const { targetNameOf, cameFromTarget } = namingOf(flow)
 
-  const topics: MirroredTopic[] = []
+  const topics: Omit<MirroredTopic, 'isForeign'>[] = []
+  /** The topics in the target that are not known to be copies of theirs. */
+  const unrelated: string[] = []
   const looping: string[] = []
   for (const [name, topic] of sources) {
     if (INTERNAL.test(name) || !matches(name)) continue
@@ -136,12 +144,13 @@ export async function selectTopics({
     const targetName = targetNameOf(name)
     const copy = targets.get(targetName)
     const ancestors = ancestorsInTarget(targetName)
-    const isForeign =
-      copy !== undefined && !ancestors.includes(topic.id) && (await hasRecords(target, targetName))
+    if (copy !== undefined && !ancestors.includes(topic.id)) unrelated.push(targetName)
     const hasOrigin = lineage.every((id) => ancestors.includes(id))
-    topics.push({ name, targetName, source: topic, target: copy, lineage, isForeign, hasOrigin })
+    topics.push({ name, targetName, source: topic, target: copy, lineage, hasOrigin })
   }
-  return { topics, looping }
+
+  const foreign = await withRecords(target, unrelated)
+  return { topics: topics.map((topic) => ({ ...topic, isForeign: foreign.has(topic.targetName) })), looping }
 }
 
 /** Rethrows an outage or a shutdown. Any other refusal concerns one object, and must not hold up the rest. */
@@ -159,16 +168,27 @@ export async function createCopies(
   problems: string[],
 ): Promise<void> {
   const replicationFactor = flow.config['replication.factor']
-  for (const { targetName: name, source, target } of topics.filter(
-    (topic) => !isCopied(topic) && !topic.isForeign,
-  )) {
-    const count = source.partitionCount
-    const topic = { name, partitions: count, ...(replicationFactor > 0 && { replicationFactor }) }
-    await (target === undefined
-      ? admin.createTopics([topic], { ifNotExists: true })
-      : admin.createPartitions([{ topic: name, count }])
-    ).catch(reportTo(problems, `Cannot create topic ${name} with ${count} partitions`))
-  }
+  const missing = topics.filter((topic) => !isCopied(topic) && !topic.isForeign)
+  const report = (name: string, count: number, error: unknown): void =>
+    reportTo(problems, `Cannot create topic ${name} with ${count} partitions`)(error)
+
+  const created = missing
+    .filter(({ target }) => target === undefined)
+    .map(({ targetName: name, source }) => ({
+      name,
+      partitions: source.partitionCount,
+      ...(replicationFactor > 0 && { replicationFactor }),
+    }))
+  await sendInBatches(created, (batch) => admin.createTopics(batch, { ifNotExists: true }), {
+    onFailed: ({ name, partitions }, error) => report(name, partitions, error),
+  })
+
+  const grown = missing
+    .filter(({ target }) => target !== undefined)
+    .map(({ targetName: topic, source }) => ({ topic, count: source.partitionCount }))
+  await sendInBatches(grown, (batch) => admin.createPartitions(batch), {
+    onFailed: ({ topic, count }, error) => report(topic, count, error),
+  })
 }
 
 /** Records the ancestors of the copies, and returns whether any were missing. */
