@@ -39,13 +39,14 @@ export class RecordDecoder {
     this.#memoryOffset = payload.byteOffset
   }
 
-  /** Appends the records from `fromOffset` on. The batch's header is at `position`. Throws if they are malformed. */
+  /** Appends the records from `fromOffset` up to `maxOffset`. The batch's header is at `position`. Throws if they are malformed. */
   decode(
     header: Buffer,
     position: number,
     { topic, partition }: TopicPartition,
     fromOffset: number,
     records: ConsumerRecord[],
+    maxOffset = Number.POSITIVE_INFINITY,
   ): void {
     const firstOffset = baseOffset(header, position)
     const epoch = leaderEpoch(header, position)
@@ -59,11 +60,14 @@ export class RecordDecoder {
       this.#at++
       const deltaMs = this.#varint()
       const offset = firstOffset + this.#varint()
+      if (offset < fromOffset || offset > maxOffset) {
+        this.#take(end - this.#at)
+        continue
+      }
       const key = this.#field()
       const value = this.#field()
       const headers = this.#headers()
       if (this.#at !== end) throw new Error(`the record at offset ${offset} does not have its declared size`)
-      if (offset < fromOffset) continue
       const timestampMs = isAppendTime ? baseMs : baseMs + deltaMs
       records.push({ topic, partition, offset, leaderEpoch: epoch, timestampMs, key, value, headers })
     }

@@ -71,14 +71,22 @@ export class RecordSet {
   readonly #aborted: AbortedTransaction[]
   /** The producers that are inside an aborted transaction. */
   readonly #aborting = new Set<bigint>()
+  readonly #maxOffset: number
   #bytes: Buffer
   #at = 0
   #offset: number
   #leaderEpoch: number
   #isDetached = false
 
-  /** A response starts with a whole batch, so records before `from` are skipped. */
-  constructor(source: TopicPartition, bytes: Buffer, from: Position, aborted: readonly AbortedTransaction[]) {
+  /** A response has whole batches, so records before `from` are skipped. Those after `maxOffset` may be too. */
+  constructor(
+    source: TopicPartition,
+    bytes: Buffer,
+    from: Position,
+    aborted: readonly AbortedTransaction[],
+    maxOffset = Number.POSITIVE_INFINITY,
+  ) {
+    this.#maxOffset = maxOffset
     this.#source = source
     this.#offset = from.offset
     this.#leaderEpoch = from.leaderEpoch
@@ -178,7 +186,7 @@ export class RecordSet {
       const key = markers[0]?.key
       if (key != null && controlTypeOf(key) === 'abort') this.#aborting.delete(producerId(bytes, at))
     } else {
-      decoder.decode(bytes, at, this.#source, this.#offset, records)
+      decoder.decode(bytes, at, this.#source, this.#offset, records, this.#maxOffset)
       this.#noteCompression(compressionCode(bytes, at))
     }
     return payload.value.length

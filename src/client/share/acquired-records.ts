@@ -28,7 +28,7 @@ export function acquiredRecords(
   const ranges = acquired.toSorted((a, b) => Number(a.firstOffset - b.firstOffset))
   const from = { offset: Number(ranges[0]?.firstOffset ?? 0), leaderEpoch: -1 }
   // With `read_committed`, the broker does not acquire aborted records.
-  const decoded = new RecordSet(source, bytes, from, []).decode(
+  const decoded = new RecordSet(source, bytes, from, [], Number(ranges.at(-1)?.lastOffset ?? -1)).decode(
     Number.POSITIVE_INFINITY,
     Number.POSITIVE_INFINITY,
   )
