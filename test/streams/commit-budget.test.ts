@@ -26,7 +26,8 @@ async function started(commitBudget) {
   /** Resolves to the virtual time that it took. */
   const drain = async () => {
     let waitedMs = 0
-    for (; cluster.received.length < sent && waitedMs < 30_000; waitedMs += 10) await cluster.world.advance(10)
+    for (; cluster.received.length < sent && waitedMs < 30_000; waitedMs += 10)
+      await cluster.world.advance(10)
     expect(cluster.received).toEqual(Array.from({ length: sent }, (_, index) => `a=${index + 1}`))
     return waitedMs
   }

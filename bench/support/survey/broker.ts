@@ -15,13 +15,21 @@ async function timeRoundTrip(lab: Lab, client: Client, size: number, configs = {
   })
 }
 
-const roundTrip = (name: string, baseline: string, clientOf: (lab: Lab) => Promise<Client>, configs = {}): Case => ({
+const roundTrip = (
+  name: string,
+  baseline: string,
+  clientOf: (lab: Lab) => Promise<Client>,
+  configs = {},
+): Case => ({
   name,
   baseline,
   size: 20_000,
   async prepare(lab, size) {
     const client = await lab.once('client', () => clientOf(lab))
-    return { run: () => timeRoundTrip(lab, client, size, configs), baseline: () => timeRoundTrip(lab, lab.client, size) }
+    return {
+      run: () => timeRoundTrip(lab, client, size, configs),
+      baseline: () => timeRoundTrip(lab, lab.client, size),
+    }
   },
 })
 
@@ -50,7 +58,8 @@ async function clusterClient(lab: Lab): Promise<Client> {
 async function timeJobs(lab: Lab, size: number, jobsPerSend: number): Promise<number> {
   const topic = await lab.topic(0, 1)
   await using producer = lab.client.producer()
-  for (let sent = 0; sent < size; sent += jobsPerSend) await producer.send(topic, times(jobsPerSend, recordOf))
+  for (let sent = 0; sent < size; sent += jobsPerSend)
+    await producer.send(topic, times(jobsPerSend, recordOf))
   const stop = new AbortController()
   const done = Promise.withResolvers<number>()
   const startMs = performance.now()
@@ -80,12 +89,17 @@ async function brokerWithBucket(lab: Lab) {
 export const brokerCases: Case[] = [
   roundTrip('Broker: write and read over TLS', 'Without TLS', tlsClient),
   roundTrip('Broker: write and read on three nodes', 'On one', clusterClient),
-  roundTrip('Broker: write and read delayed records', 'Without a delay', async (lab) => lab.client, { 'delivery.delay.ms': 1 }),
+  roundTrip('Broker: write and read delayed records', 'Without a delay', async (lab) => lab.client, {
+    'delivery.delay.ms': 1,
+  }),
   {
     name: 'Client: work on jobs that were sent in one call',
     baseline: 'Sent in calls of 100',
     size: 1_000,
-    prepare: async (lab, size) => ({ run: () => timeJobs(lab, size, size), baseline: () => timeJobs(lab, size, 100) }),
+    prepare: async (lab, size) => ({
+      run: () => timeJobs(lab, size, size),
+      baseline: () => timeJobs(lab, size, 100),
+    }),
   },
   {
     name: 'Broker: back up new records to S3',

@@ -7,7 +7,9 @@ import { type Case, type Lab, orderOf, recordOf, timed, times } from './lab.ts'
 const SCHEMA = JSON.stringify({
   type: 'record',
   name: 'Order',
-  fields: Object.entries({ id: 'long', customer: 'string', amount: 'double', note: 'string' }).map(([name, type]) => ({ name, type })),
+  fields: Object.entries({ id: 'long', customer: 'string', amount: 'double', note: 'string' }).map(
+    ([name, type]) => ({ name, type }),
+  ),
 })
 
 function fileOf(lab: Lab, lines: string[]): string {
@@ -20,18 +22,24 @@ function fileOf(lab: Lab, lines: string[]): string {
 const printing = (lab: Lab, words: string, lines: number) => () =>
   timed(async () => assert.ok((await lab.cli(words)).split('\n').length > lines))
 
-const produce = (name: string, linesOf: (orders) => string[], flagsOf: (lab: Lab) => Promise<string>): Case => ({
+const produce = (
+  name: string,
+  linesOf: (orders) => string[],
+  flagsOf: (lab: Lab) => Promise<string>,
+): Case => ({
   name,
   baseline: 'From JSON lines, unchanged',
   size: 20_000,
   async prepare(lab, size) {
     const orders = times(size, orderOf)
-    const producing = (lines: string[], flags: string, file = fileOf(lab, lines)) => async () => {
-      const topic = await lab.topic(0, 1)
-      const ms = await timed(() => lab.cli(`produce ${topic} -f ${file} ${flags}`.trim()))
-      assert.equal((await lab.client.admin.listOffsets([topic], 'latest'))[0].offset, size)
-      return ms
-    }
+    const producing =
+      (lines: string[], flags: string, file = fileOf(lab, lines)) =>
+      async () => {
+        const topic = await lab.topic(0, 1)
+        const ms = await timed(() => lab.cli(`produce ${topic} -f ${file} ${flags}`.trim()))
+        assert.equal((await lab.client.admin.listOffsets([topic], 'latest'))[0].offset, size)
+        return ms
+      }
     return { run: producing(linesOf(orders), await flagsOf(lab)), baseline: producing(jsonLines(orders), '') }
   },
 })
@@ -51,7 +59,10 @@ const consume = (flags: string): Case => ({
   size: 20_000,
   async prepare(lab, size) {
     const topic = await lab.topic(size)
-    return { run: printing(lab, `consume ${topic} ${flags}`, 1), baseline: printing(lab, `consume ${topic}`, size) }
+    return {
+      run: printing(lab, `consume ${topic} ${flags}`, 1),
+      baseline: printing(lab, `consume ${topic}`, size),
+    }
   },
 })
 
@@ -83,7 +94,8 @@ export const cliCases: Case[] = [
     async prepare(lab, size) {
       const topic = await lab.topic(9_000, 6)
       const offsetsOf = (offset: number) => times(6, (partition) => ({ topic, partition, offset }))
-      for (let index = 0; index < size; index++) await lab.client.admin.alterGroupOffsets(`g${index}`, offsetsOf(index))
+      for (let index = 0; index < size; index++)
+        await lab.client.admin.alterGroupOffsets(`g${index}`, offsetsOf(index))
       return { run: printing(lab, 'group list', size), baseline: printing(lab, 'topic list', 1) }
     },
   },
@@ -94,9 +106,16 @@ export const cliCases: Case[] = [
     async prepare(lab, size) {
       const topic = await lab.topic(size, 1, (offset) => ({
         ...recordOf(offset),
-        headers: { 'sluice.source.topic': 'orders', 'sluice.source.partition': '0', 'sluice.source.offset': `${offset}` },
+        headers: {
+          'sluice.source.topic': 'orders',
+          'sluice.source.partition': '0',
+          'sluice.source.offset': `${offset}`,
+        },
       }))
-      return { run: printing(lab, `dlq list ${topic}`, size), baseline: printing(lab, `consume ${topic}`, size) }
+      return {
+        run: printing(lab, `dlq list ${topic}`, size),
+        baseline: printing(lab, `consume ${topic}`, size),
+      }
     },
   },
 ]

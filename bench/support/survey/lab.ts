@@ -123,7 +123,9 @@ export class Lab {
     const target = await this.topic()
     await using producer = this.client.producer()
     const rewrite = ({ key, value }) => ({ key, value: JSON.stringify(JSON.parse(value)) })
-    return await timed(() => read(this.client, topics, count, (records) => producer.send(target, records.map(rewrite))))
+    return await timed(() =>
+      read(this.client, topics, count, (records) => producer.send(target, records.map(rewrite))),
+    )
   }
 
   cli(words: string, bootstrap = this.bootstrap): Promise<string> {

@@ -1,8 +1,8 @@
 /** The survey's rows of the console, the registry, Connect and the mirror. */
 import assert from 'node:assert/strict'
-import { launchBrowser } from '../../../test/integration/console/browser.ts'
 import { insertOrders, ordersTable } from '../../../test/integration/connectors/pipeline.ts'
 import { startMysql } from '../../../test/integration/connectors/servers.ts'
+import { launchBrowser } from '../../../test/integration/console/browser.ts'
 import { Driver } from '../../../test/services/connect/connectors/iceberg/driver.ts'
 import { workerApi } from '../../../test/services/connect/support.ts'
 import { httpClient, spawnService } from '../../../test/services/support.ts'
@@ -48,7 +48,9 @@ export const serviceCases: Case[] = [
       const [{ url }, topic] = [await lab.service('console'), await lab.topic(size)]
       const download = (format: string) => () =>
         timed(async () => {
-          const response = await fetch(`${url}/api/records/export?topic=${topic}&from=oldest&format=${format}`)
+          const response = await fetch(
+            `${url}/api/records/export?topic=${topic}&from=oldest&format=${format}`,
+          )
           assert.ok((await response.text()).split('\n').length > size)
         })
       return { run: download('csv'), baseline: download('jsonl') }
@@ -102,18 +104,30 @@ export const serviceCases: Case[] = [
     baseline: "MySQL's client prints them, and the client sends as many",
     size: 10_000,
     async prepare(lab, size) {
-      const mysql = await lab.once('mysql', async () => lab.cleanup.adopt(await startMysql(), (one) => one.close()))
+      const mysql = await lab.once('mysql', async () =>
+        lab.cleanup.adopt(await startMysql(), (one) => one.close()),
+      )
       const table = lab.newName()
       await mysql.sql(ordersTable(table))
       await insertOrders(mysql, table, 0, size)
-      const config = { 'connector.class': 'JdbcSource', 'table.whitelist': table, mode: 'bulk', 'poll.interval.ms': 3_600_000 }
+      const config = {
+        'connector.class': 'JdbcSource',
+        'table.whitelist': table,
+        mode: 'bulk',
+        'poll.interval.ms': 3_600_000,
+      }
       return {
         run: (prefix = lab.newName()) =>
           timeConnector(lab, { ...mysql.config, ...config, 'topic.prefix': prefix }, async () => {
-            await waitFor('its topic', async () => (await lab.client.admin.listTopics()).includes(prefix + table))
+            await waitFor('its topic', async () =>
+              (await lab.client.admin.listTopics()).includes(prefix + table),
+            )
             await read(lab.client, [prefix + table], size)
           }),
-        baseline: () => timed(async () => lab.topic((await mysql.print(`SELECT id, big, amount, at, note FROM ${table}`)).length)),
+        baseline: () =>
+          timed(async () =>
+            lab.topic((await mysql.print(`SELECT id, big, amount, at, note FROM ${table}`)).length),
+          ),
       }
     },
   },
@@ -124,16 +138,23 @@ export const serviceCases: Case[] = [
     async prepare(lab, size) {
       const topic = await lab.topic(size)
       const run = () => {
-        const table = { 'iceberg.catalog.type': 'hadoop', 'iceberg.catalog.warehouse': lab.directory, 'iceberg.tables': lab.newName() }
+        const table = {
+          'iceberg.catalog.type': 'hadoop',
+          'iceberg.catalog.warehouse': lab.directory,
+          'iceberg.tables': lab.newName(),
+        }
         const observer = new Driver(table)
-        const rowCount = async () => Number((await observer.table())?.metadata.snapshots.at(-1)?.summary['total-records'])
+        const rowCount = async () =>
+          Number((await observer.table())?.metadata.snapshots.at(-1)?.summary['total-records'])
         const config = {
           'connector.class': 'IcebergSink',
           topics: topic,
           'iceberg.tables.auto-create-enabled': true,
           'iceberg.control.commit.interval-ms': 1_000,
         }
-        return timeConnector(lab, { ...table, ...config }, () => waitFor('every row', async () => (await rowCount()) === size))
+        return timeConnector(lab, { ...table, ...config }, () =>
+          waitFor('every row', async () => (await rowCount()) === size),
+        )
       }
       return { run, baseline: () => lab.copy([topic], size) }
     },
@@ -147,7 +168,14 @@ export const serviceCases: Case[] = [
         const names = times(size, (index) => prefix + index)
         await client.admin.createTopics(names.map((name) => ({ name })))
         await using producer = client.producer()
-        await Promise.all(names.map((name) => producer.send(name, times(10, () => ({ value: name })))))
+        await Promise.all(
+          names.map((name) =>
+            producer.send(
+              name,
+              times(10, () => ({ value: name })),
+            ),
+          ),
+        )
         return names
       }
       const target = await lab.once('target', () => lab.broker())
@@ -155,10 +183,15 @@ export const serviceCases: Case[] = [
         const names = await create(lab, prefix)
         const startMs = performance.now()
         await using _mirror = spawnSluice(
-          `mirror --from ${lab.bootstrap} --to ${target.bootstrap} --topics ${prefix}.* --name ${prefix}`.split(' '),
+          `mirror --from ${lab.bootstrap} --to ${target.bootstrap} --topics ${prefix}.* --name ${prefix}`.split(
+            ' ',
+          ),
         )
         const exists = (name: string) => name.startsWith(prefix)
-        await waitFor('the topics', async () => (await target.client.admin.listTopics()).filter(exists).length >= size)
+        await waitFor(
+          'the topics',
+          async () => (await target.client.admin.listTopics()).filter(exists).length >= size,
+        )
         await read(target.client, names, 10 * size)
         return performance.now() - startMs
       }

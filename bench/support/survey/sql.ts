@@ -52,7 +52,10 @@ const join = (name: string, kind: 'STREAM' | 'TABLE', within: string): Case => (
     const right = await source(lab, kind, size)
     const left = await source(lab, 'STREAM', size)
     const select = `SELECT a.k, a.amount, b.note FROM ${left} a JOIN ${right} b ${within} ON a.k = b.k`
-    return { run: () => timeQuery(lab, 'STREAM', select, size), baseline: () => lab.copy([left, right], 2 * size) }
+    return {
+      run: () => timeQuery(lab, 'STREAM', select, size),
+      baseline: () => lab.copy([left, right], 2 * size),
+    }
   },
 })
 
@@ -77,7 +80,10 @@ const scan = (name: string, size: number, window: string): Case => ({
   async prepare(lab, count) {
     const stream = await source(lab, 'STREAM', count, 24)
     const table = await persist(lab, 'TABLE', `SELECT k, SUM(id) FROM ${stream} ${window} GROUP BY k`, count)
-    return { run: () => timeRows(lab, `SELECT * FROM ${table};`, count), baseline: () => lab.parse(table, count) }
+    return {
+      run: () => timeRows(lab, `SELECT * FROM ${table};`, count),
+      baseline: () => lab.parse(table, count),
+    }
   },
 })
 
@@ -90,7 +96,11 @@ const restart: Case = {
     const restarting = (id: string) => async (statement: string, isDone: (server) => unknown) => {
       const configs = [`ksql.service.id=${id}`, `ksql.streams.state.dir=${lab.directory}`]
       const startMs = performance.now()
-      await using service = await spawnService('sql', [lab.bootstrap], ...configs.flatMap((one) => ['--set', one]))
+      await using service = await spawnService(
+        'sql',
+        [lab.bootstrap],
+        ...configs.flatMap((one) => ['--set', one]),
+      )
       const server = sqlClient(service.url)
       await server.execute(statement, EARLIEST)
       await waitFor('an answer', () => isDone(server))
@@ -99,8 +109,15 @@ const restart: Case = {
       return ms
     }
     const [busy, empty] = [lab.newName(), lab.newName()]
-    const answers = (server) => server.rows(`SELECT * FROM ${busy}${size - 1};`).then((rows) => rows.length === 10, () => false)
-    const tables = times(size, (index) => `CREATE TABLE ${busy}${index} AS SELECT k, COUNT(*) FROM s GROUP BY k;`)
+    const answers = (server) =>
+      server.rows(`SELECT * FROM ${busy}${size - 1};`).then(
+        (rows) => rows.length === 10,
+        () => false,
+      )
+    const tables = times(
+      size,
+      (index) => `CREATE TABLE ${busy}${index} AS SELECT k, COUNT(*) FROM s GROUP BY k;`,
+    )
     const stream = `CREATE STREAM s (k STRING KEY, id INT) WITH (KAFKA_TOPIC='${topic}', VALUE_FORMAT='JSON');`
     await restarting(busy)(stream + tables.join(''), answers)
     return {
@@ -113,7 +130,13 @@ const restart: Case = {
 export const sqlCases: Case[] = [
   join('SQL: stream-table join', 'TABLE', ''),
   join('SQL: stream-stream join', 'STREAM', 'WITHIN 1 HOUR GRACE PERIOD 1 HOUR'),
-  aggregate('SQL: sum in 60 overlapping windows', 1_000, 'SUM(id)', 'WINDOW HOPPING (SIZE 1 HOUR, ADVANCE BY 1 MINUTE)', 60),
+  aggregate(
+    'SQL: sum in 60 overlapping windows',
+    1_000,
+    'SUM(id)',
+    'WINDOW HOPPING (SIZE 1 HOUR, ADVANCE BY 1 MINUTE)',
+    60,
+  ),
   aggregate('SQL: COLLECT_SET', 3_000, 'COLLECT_SET(note)', '', 1),
   scan('SQL: scan of a table in 24 partitions', 6_000, ''),
   scan('SQL: scan of a windowed table', 6_000, 'WINDOW TUMBLING (SIZE 1 HOUR)'),
@@ -124,7 +147,8 @@ export const sqlCases: Case[] = [
     async prepare(lab, size) {
       const stream = await source(lab, 'STREAM', size)
       return {
-        run: () => timeRows(lab, `SELECT note, COUNT(*) FROM ${stream} GROUP BY note EMIT CHANGES LIMIT 1;`, 1),
+        run: () =>
+          timeRows(lab, `SELECT note, COUNT(*) FROM ${stream} GROUP BY note EMIT CHANGES LIMIT 1;`, 1),
         baseline: () => timeRows(lab, `SELECT note FROM ${stream} WHERE id > 1 EMIT CHANGES LIMIT 1;`, 1),
       }
     },

@@ -236,7 +236,9 @@ export class ProcessingLoop {
     const { tasks, services } = this.#parts
     const { isExactlyOnce, commitIntervalMs } = services.config
     if (!isExactlyOnce || this.#commitIntervalMs() === commitIntervalMs) return false
-    return tasks.running.reduce((sum, { processor }) => sum + (processor?.outbox.size ?? 0), 0) <= HELD_OUTPUTS_MAX
+    return (
+      tasks.running.reduce((sum, { processor }) => sum + (processor?.outbox.size ?? 0), 0) <= HELD_OUTPUTS_MAX
+    )
   }
 
   #commitIntervalMs(): number {

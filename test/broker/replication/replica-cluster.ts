@@ -4,12 +4,12 @@
  * once.
  */
 
-import { Refetches } from '../../../src/broker/fetch/refetches.ts'
 import { setImmediate } from 'node:timers/promises'
 import { onTestFinished } from 'vitest'
 import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts'
 import { Settings } from '../../../src/broker/config/settings.ts'
 import { FetchSessions } from '../../../src/broker/fetch/fetch-sessions.ts'
+import { Refetches } from '../../../src/broker/fetch/refetches.ts'
 import { apiVersionsHandler } from '../../../src/broker/handlers/api-versions.ts'
 import type { BrokerServices } from '../../../src/broker/handlers/common/services.ts'
 import { deleteRecordsHandler } from '../../../src/broker/handlers/delete-records.ts'

@@ -1,6 +1,5 @@
 /** Each query with state is an application of `sluice/streams`. This names them, starts them and removes what they leave behind. */
 
-import { CommitBudget } from '../../../streams/runtime/commit-budget.ts'
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Client, PartitionOffset } from '../../../client/index.ts'
@@ -8,6 +7,7 @@ import type { Cluster } from '../../../client/internal.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { replicationFactorMax } from '../../../common/hosts.ts'
 import type { Log } from '../../../runtime/log.ts'
+import { CommitBudget } from '../../../streams/runtime/commit-budget.ts'
 import type { StreamsEvent } from '../../../streams/runtime/events.ts'
 import type { StreamsOptions } from '../../../streams/runtime/options.ts'
 import { Streams } from '../../../streams/streams.ts'

@@ -173,7 +173,12 @@ describe('recorded exchanges', () => {
     const whole = exchanges.filter(({ api }) => api === 'DescribeConfigs')
     // The broker's own configs depend on its properties file. The next test covers them.
     const wanted = (exchange: Exchange) => whole.indexOf(exchange) !== 0
-    compareAll(describeConfigsApi, 9, (request) => withKafkasDefaults(describeConfigs(image, request, node)), wanted)
+    compareAll(
+      describeConfigsApi,
+      9,
+      (request) => withKafkasDefaults(describeConfigs(image, request, node)),
+      wanted,
+    )
   })
 
   it('DescribeConfigs of a broker, with all its configs', () => {
