@@ -8,8 +8,12 @@ const COLUMNS = 'id BIGINT, customer STRING, amount DOUBLE, note STRING'
 const HOUR_MS = 3_600_000
 const START_MS = (Math.floor(Date.now() / HOUR_MS) - 2) * HOUR_MS
 
-/** 50 keys, within one hour. */
-const hotRecordOf = (id: number) => ({ ...recordOf(id), key: `k${id % 50}`, timestampMs: START_MS + 10 * id })
+/** A key has 500 records at any size, because a set's output grows with the square of its items. All are within one hour. */
+const hotRecords = (count: number) => (id: number) => ({
+  ...recordOf(id),
+  key: `k${id % (count / 500)}`,
+  timestampMs: START_MS + 10 * id,
+})
 
 async function serverOf(lab: Lab) {
   return sqlClient((await lab.service('sql', '--set', `ksql.streams.state.dir=${lab.directory}`)).url)
@@ -64,7 +68,7 @@ const aggregate = (name: string, size: number, call: string, window: string, out
   baseline: 'A tumbling sum',
   size,
   async prepare(lab, count) {
-    const stream = await source(lab, 'STREAM', count, 1, hotRecordOf)
+    const stream = await source(lab, 'STREAM', count, 1, hotRecords(count))
     const select = (call: string, window: string) => `SELECT k, ${call} FROM ${stream} ${window} GROUP BY k`
     return {
       run: () => timeQuery(lab, 'TABLE', select(call, window), outputsEach * count),

@@ -74,7 +74,7 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'group.coordinator.rebalance.protocols':
     'Leaving out `consumer` or `streams` refuses clients with that `group.protocol`.',
   'group.initial.rebalance.delay.ms':
-    'Time an empty group waits for more members before it rebalances. With 0, it waits up to 50 ms for clients that already have a member id.',
+    'Time an empty group waits for more members before it rebalances. With 0, it waits up to 50 ms for clients that already have a member id, as it does for Streams and the services.',
   'group.max.session.timeout.ms': 'Longest session timeout that a member may request.',
   'group.max.size': 'Most members in one group.',
   'group.member.redirect.enable':
