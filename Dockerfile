@@ -1,4 +1,4 @@
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /sluice
 # The dependencies come first, so that a change of the source reuses their layer.
 COPY package.json package-lock.json .npmrc ./
@@ -13,7 +13,7 @@ RUN sdk=@aws-sdk/credential-provider-node \
 # The base image has Node.js, so the checkout's own copy is removed.
 RUN npm prune --omit=dev --ignore-scripts && rm -rf node_modules/node-linux-* node_modules/.bin/node
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 # tini forwards signals. Health checks in many Compose files call nc.
 RUN apt-get update \
  && apt-get install -y --no-install-recommends tini netcat-openbsd \

@@ -6,7 +6,7 @@ const { npm_command: command, npm_execpath: npm, npm_config_omit: omitted = '' }
 
 /**
  * npm skips the optional RocksDB binding if it runs on a Node.js before 22.18. But the checkout's scripts, like this one, run on
- * its own Node.js 24, and the tests need the binding. So npm runs once more, on that Node.js.
+ * its own Node.js 26, and the tests need the binding. So npm runs once more, on that Node.js.
  */
 function installSkippedBinding() {
   const isSkipped = !existsSync('node_modules/@harperfast/rocksdb-js') && !omitted.includes('optional')

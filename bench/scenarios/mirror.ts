@@ -67,7 +67,7 @@ async function measure(name: string, commandOf: (file: string) => string[]): Pro
       )
     const before = cpuSeconds(mirror.child.pid)
     await transaction.commit()
-    for (let left = count; left > 0; )
+    for (let left = count; left > 0;)
       for (const { records } of await consumer.poll({ signal: AbortSignal.timeout(120_000) }))
         left -= records.length
     return cpuSeconds(mirror.child.pid) - before

@@ -197,7 +197,7 @@ async function librdkafka({ bootstrap, topic, count, rdkafka }: Job): Promise<Co
     async produce(recordAt) {
       const producer = new Producer({ 'bootstrap.servers': bootstrap, 'linger.ms': 50 }, { acks: -1 })
       await call(producer, 'connect', {})
-      for (let index = 0; index < count; ) {
+      for (let index = 0; index < count;) {
         const { key, value } = recordAt(index)
         try {
           producer.produce(topic, null, value, key)
@@ -218,7 +218,7 @@ async function librdkafka({ bootstrap, topic, count, rdkafka }: Job): Promise<Co
       )
       await call(consumer, 'connect', {})
       consumer.subscribe([topic])
-      for (let isDone = false; !isDone; )
+      for (let isDone = false; !isDone;)
         for (const { value } of await call(consumer, 'consume', RECORDS_PER_CALL)) isDone = onValue(value)
       await call(consumer, 'disconnect')
     },

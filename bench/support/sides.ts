@@ -38,7 +38,7 @@ async function prepare(
 ): Promise<void> {
   const placed = replicas === undefined ? {} : { replicas }
   await sendRequest(server.port, createTopicsFrame([{ name: topic, partitions: 1, configs, ...placed }]))
-  for (let written = 0; written < BATCHES_PREPARED; )
+  for (let written = 0; written < BATCHES_PREPARED;)
     if (produceErrorCode(await sendRequest(server.port, prepared(topic))) === 0) written++
 }
 

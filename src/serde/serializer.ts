@@ -28,8 +28,7 @@ const STRATEGIES = ['topic', 'record', 'topic-record'] as const
 
 /** Confluent's TopicNameStrategy, RecordNameStrategy and TopicRecordNameStrategy, or a function. */
 export type SubjectNameStrategy =
-  | (typeof STRATEGIES)[number]
-  | ((context: SerdeContext, recordName: string | undefined) => string)
+  (typeof STRATEGIES)[number] | ((context: SerdeContext, recordName: string | undefined) => string)
 
 export interface SerializerOptions {
   /** The text, or for Avro and JSON Schema the parsed JSON. Without it, the subject's latest version encodes. */

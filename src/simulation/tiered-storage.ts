@@ -78,7 +78,7 @@ export class SimulatedTiering {
   async injectFaults(durationMs: number): Promise<void> {
     const clock = this.#simulation.clientClock()
     const random = this.#simulation.random.stream('store faults')
-    for (let leftMs = durationMs; leftMs > 0; ) {
+    for (let leftMs = durationMs; leftMs > 0;) {
       const lastsMs = Math.min(leftMs, random.between(1, FAULT_MS_MAX))
       this.#store.faults = random.pick(STORE_FAULTS)
       await pause(clock, lastsMs)

@@ -1,5 +1,5 @@
 /** What `sluice produce` makes of files as people save them, however they are cut into chunks. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { codecsOf } from '../../src/cli/records/field-codec.ts'
 import { RecordInput } from '../../src/cli/records/record-input.ts'

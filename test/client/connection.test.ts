@@ -71,7 +71,7 @@ class FakeBroker {
 
   /** Sends in reads of at most `pieceBytes`. */
   send(bytes: Buffer, pieceBytes: number): void {
-    for (let from = 0; from < bytes.length; ) {
+    for (let from = 0; from < bytes.length;) {
       const room = this.#receiver?.nextBuffer() ?? Buffer.alloc(0)
       expect(room.length).toBeGreaterThan(0)
       this.windows.add(room.buffer)

@@ -9,6 +9,8 @@ import { BrokerCluster } from './support/broker-cluster.ts'
 import { kafkaOf, readTopic } from './support/kafkajs-client.ts'
 
 const WITHOUT_KOFFI = `--import=${new URL('../support/without-koffi.js', import.meta.url)}`
+const WITHOUT_FFI = '--no-experimental-ffi'
+const BINDINGS = { 'node:ffi': '', koffi: WITHOUT_FFI, none: `${WITHOUT_FFI} ${WITHOUT_KOFFI}` }
 vi.setConfig({ testTimeout: 180_000 })
 
 const digest = (bytes: Buffer) => createHash('sha256').update(bytes).digest('hex')
@@ -19,11 +21,11 @@ function logDigest(cluster: BrokerCluster, node: number): string {
   return digest(Buffer.concat(segments.sort().map((name) => readFileSync(`${directory}/${name}`))))
 }
 
-describe.skipIf(!hasPrerequisite('Linux', process.platform === 'linux')).each([true, false])(
-  'koffi installed: %s',
-  (hasKoffi) => {
+describe.skipIf(!hasPrerequisite('Linux', process.platform === 'linux')).each(Object.keys(BINDINGS))(
+  'with the binding %s',
+  (binding) => {
     it('serves the same bytes to a consumer and to a follower that catches up', async () => {
-      if (!hasKoffi) vi.stubEnv('NODE_OPTIONS', WITHOUT_KOFFI)
+      vi.stubEnv('NODE_OPTIONS', BINDINGS[binding])
       const cluster = await BrokerCluster.start({
         settings: { 'log.segment.bytes': String(8 * 1024 ** 2), 'log.read.verify.enable': 'false' },
       })
@@ -57,7 +59,7 @@ describe.skipIf(!hasPrerequisite('Linux', process.platform === 'linux')).each([t
       await vi.waitFor(() => expect(logDigest(cluster, 3)).toBe(logDigest(cluster, 1)), 30_000)
       // The binding loads when the first region is considered.
       const libraries = readFileSync(`/proc/${cluster.node(1).process.pid}/maps`, 'utf8')
-      expect(libraries.includes('koffi')).toBe(hasKoffi)
+      expect(libraries.includes('koffi')).toBe(binding === 'koffi')
     })
   },
 )

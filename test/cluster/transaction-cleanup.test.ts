@@ -53,7 +53,7 @@ async function end(producer: RawProducer, committed: boolean): Promise<void> {
 /** Committed or not. A fetch returns one segment at most. */
 async function storedValues(topic: string): Promise<string[]> {
   const values: string[] = []
-  for (let offset = 0n; ; ) {
+  for (let offset = 0n; ;) {
     const batches = batchesIn((await fetchFrom(raw, topic, { offset })).records)
     if (batches.length === 0) return values
     for (const { header, records } of batches) {

@@ -1,7 +1,7 @@
 /** Replays what Java 17 gave for generated regular expressions and time patterns. `record-java-patterns.ts` records it. */
 import { readFileSync } from 'node:fs'
 import { gunzipSync } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { JavaRegex } from '../../src/services/common/java/regex/java-regex.ts'
 import { printCases, RECORDED, regexCases, resultOf } from './pattern-cases.ts'
@@ -25,10 +25,10 @@ it.each([
   expect(valid.filter(([, , , , java, own]) => own === java).length / valid.length).toBeGreaterThan(shareMin)
 })
 
-it('fails on no pattern in another way than by refusing it', () => {
+it('fails on no pattern in another way than by refusing it', async () => {
   const noise = fc.string({ unit: fc.constantFrom(..."ab1()[]{}\\^$|?*+.&-,:<>pQExu'#yMd ") })
   const noisy = fc.tuple(fc.constantFrom('find', 'replace', 'parse'), noise, noise, fc.constant('UTC'))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(regexCases, printCases, noisy), (words) => typeof resultOf(words) === 'string'),
     { numRuns: 1_000 },
   )

@@ -1,8 +1,8 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { PartitionMap } from '../../src/common/collections/partition-map.ts'
 
-it('behaves like a Map', () => {
+it('behaves like a Map', async () => {
   const step = fc.tuple(
     fc.constantFrom('set', 'delete', 'get'),
     fc.constantFrom('a', 'b'),
@@ -18,5 +18,5 @@ it('behaves like a Map', () => {
       expect([map.get(topic, partition), map.size]).toEqual([model.get(topic + partition), model.size])
     }
   })
-  fc.assert(property, { seed: 1, numRuns: 20 })
+  await fc.assert(property, { seed: 1, numRuns: 20 })
 })

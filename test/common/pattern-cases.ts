@@ -1,5 +1,5 @@
 /** Generates regular expressions and time patterns with their inputs, and runs them as `PatternOracle.java` does. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { DATE_TIME_FORMATTER } from '../../src/services/common/java/date-dialects.ts'
 import { DatePattern } from '../../src/services/common/java/date-pattern.ts'
 import { JavaRegex, RegexError } from '../../src/services/common/java/regex/java-regex.ts'

@@ -7,7 +7,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { executeSync } from '../support/processes.ts'
 import { printCases, RECORDED, regexCases, resultOf } from './pattern-cases.ts'
 

@@ -1,12 +1,12 @@
 /** Compares OrderedMap with Map, and checks that earlier versions never change. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { OrderedMap } from '../../src/coordination/ordered-map.ts'
 
 describe('OrderedMap', () => {
-  it('matches a sorted Map after any inserts and deletes', () => {
+  it('matches a sorted Map after any inserts and deletes', async () => {
     const change = fc.record({ key: fc.integer({ min: 0, max: 120 }), add: fc.boolean() })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 600, size: 'max' }), (changes) => {
         let map = OrderedMap.empty<number, number>()
         const reference = new Map<number, number>()

@@ -1,4 +1,4 @@
-/** Follows docs/start/install.md and the README's examples outside the checkout, on the oldest supported Node.js and on 24, and runs a broker on 22. Needs git, MariaDB and the npm registry. */
+/** Follows docs/start/install.md and the README's examples outside the checkout, on the oldest supported Node.js and on 26, and runs a broker on 22. Needs git, MariaDB and the npm registry. */
 import { cpSync, existsSync, readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
@@ -149,7 +149,7 @@ describe(`a checkout on Node.js ${OLDEST_NODE}`, () => {
     expect(output()).not.toMatch(/rolldown|chunk|\.js\.map/)
   })
 
-  it('runs tests that need Node.js 24 with npm test', async () => {
+  it('runs tests that need Node.js 26 with npm test', async () => {
     // The flag skips only `pretest`, the same build that `npm start` has run.
     const output = await new Shell(clone, oldestNodeBin).run(
       'npm test --ignore-scripts -- test/runtime/es2024-fallbacks.test.ts',

@@ -86,7 +86,7 @@ class Load {
     const retry = { initialRetryTime: 50, maxRetryTime: 500, retries: 60 }
     const producer = kafka.producer({ retry })
     await producer.connect()
-    for (let next = 0; !this.#isStopped; ) {
+    for (let next = 0; !this.#isStopped;) {
       const numbers = Array.from({ length: partitionsPerSend }, () => next++)
       const messages = numbers.map((number) => ({
         partition: number % PARTITIONS.length,

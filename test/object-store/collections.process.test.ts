@@ -39,7 +39,7 @@ it('backs up, tiers and serves 200 MB without forcing full collections', async (
 
   const consumer = client.consumer({})
   consumer.assign([{ topic: 't', partition: 0, offset: 0 }])
-  for (let offset = 0; offset < RECORD_COUNT; )
+  for (let offset = 0; offset < RECORD_COUNT;)
     for (const { records } of await consumer.poll({ timeoutMs: 100 }))
       for (const { value } of records) expect(value.equals(valueAt(offset++))).toBe(true)
   // V8 collects a few times by itself after a start. A buffer for each block would cause dozens.

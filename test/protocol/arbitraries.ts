@@ -1,5 +1,5 @@
 /** Generates values of any message at any version from its schema, including nulls, for property tests. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { isNullable, isPresent } from '../../src/protocol/codec/shape.ts'
 import type { Field, Fields } from '../../src/protocol/schema/field.ts'
 import { ZERO_UUID } from '../../src/protocol/uuid.ts'

@@ -22,7 +22,7 @@ import type { Decoded } from '../../src/protocol/wire-error.ts'
 function filesOf(archive: string): ReadonlyMap<string, Buffer> {
   const tar = gunzipSync(readFileSync(join(import.meta.dirname, '..', 'golden', 'log-dirs', archive)))
   const files = new Map<string, Buffer>()
-  for (let at = 0; at + 512 <= tar.length; ) {
+  for (let at = 0; at + 512 <= tar.length;) {
     const name = tar.toString('utf8', at, at + 100).replace(/\0.*$/s, '')
     if (name === '') break
     const sizeBytes = Number.parseInt(tar.toString('latin1', at + 124, at + 136), 8)

@@ -1,5 +1,5 @@
 /** Round-trips arbitrary values at every version of every message. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { compile, encodeToBuffer } from '../../src/protocol/codec/compile.ts'
 import { messageFromJson, messageToJson } from '../../src/protocol/codec/json.ts'
@@ -19,10 +19,10 @@ function versionsOf(message: Message): number[] {
 }
 
 describe('round trip', () => {
-  test.each(messages.map((message) => [message.name, message] as const))('%s', (_, message) => {
+  test.each(messages.map((message) => [message.name, message] as const))('%s', async (_, message) => {
     for (const version of versionsOf(message)) {
       const codec = compile(message, version)
-      fc.assert(
+      await fc.assert(
         fc.property(structOf(message.fields, version, isFlexible(message, version)), (value) => {
           const bytes = encodeToBuffer(message, version, value)
           const decoded = codec.decode(bytes)

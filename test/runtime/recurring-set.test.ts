@@ -1,16 +1,16 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { RecurringSet } from '../../src/common/collections/recurring-set.ts'
 
 const members = Array.from({ length: 50 }, (_, index) => ({ index }))
 type Member = (typeof members)[number]
 
-it('has the same members and order as a Set', () => {
+it('has the same members and order as a Set', async () => {
   const step = fc.record({
     kind: fc.constantFrom('add', 'add', 'add', 'delete', 'delete', 'forget', 'clear'),
     index: fc.nat(members.length - 1),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 400 }), (steps) => {
       const model = new Set<Member>()
       const set = new RecurringSet<Member>()

@@ -1,14 +1,14 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { TimerHeap } from '../../src/runtime/scheduling/timer-heap.ts'
 
-it('runs due timers by time and then by creation, and skips cancelled ones', () => {
+it('runs due timers by time and then by creation, and skips cancelled ones', async () => {
   const step = fc.oneof(
     { weight: 4, arbitrary: fc.record({ kind: fc.constant('add'), value: fc.nat(20) }) },
     { weight: 3, arbitrary: fc.record({ kind: fc.constant('cancel'), value: fc.nat(200) }) },
     { weight: 1, arbitrary: fc.record({ kind: fc.constant('run'), value: fc.nat(25) }) },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 300 }), (steps) => {
       const heap = new TimerHeap()
       const ran: number[] = []

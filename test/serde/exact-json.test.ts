@@ -1,5 +1,5 @@
 /** The fast path for inexact numbers must agree with the parser that reports every number. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { JsonNumber, parseJson, parseJsonExactly } from '../../src/serde/json.ts'
 

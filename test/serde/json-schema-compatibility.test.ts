@@ -1,5 +1,5 @@
 /** Each row is a rule, an old schema, a new one that breaks the rule, and a new one that does not. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { BACKWARD, brokenRules, explained, jsonSchema, times } from './support.ts'
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { Decimal, isFramed, loadParser, readFrame, Timestamp, writeFrame } from '../../src/serde/index.ts'
 
@@ -20,8 +20,8 @@ it("writes the shortest two's complement, as Java does", () => {
   expect(hex).toEqual(['00', '7f', '0080', '80', 'ff7f'])
 })
 
-it('keeps any decimal through bytes and text', () => {
-  fc.assert(
+it('keeps any decimal through bytes and text', async () => {
+  await fc.assert(
     fc.property(fc.bigInt(), fc.nat(40), (unscaled, scale) => {
       const decimal = new Decimal(unscaled, scale)
       expect(Decimal.fromBytes(decimal.toBytes(), scale)).toEqual(decimal)
@@ -30,8 +30,8 @@ it('keeps any decimal through bytes and text', () => {
   )
 })
 
-it('keeps any 64-bit count of nanoseconds through text', () => {
-  fc.assert(
+it('keeps any 64-bit count of nanoseconds through text', async () => {
+  await fc.assert(
     fc.property(fc.bigInt(-(2n ** 63n), 2n ** 63n), (nanos) => {
       expect(Timestamp.from(String(new Timestamp(nanos))).epochNanos).toBe(nanos)
     }),

@@ -67,7 +67,7 @@ async function seedsToCatch(
   baseline: BaselineSeeds,
 ): Promise<Caught | null> {
   const flags = [...(tiers ? ['--tiering'] : []), ...(faults ? ['--faults', faults.join()] : [])]
-  for (let next = 1; next <= seedsMax; ) {
+  for (let next = 1; next <= seedsMax;) {
     let seed = next - 1
     let violation: string | null = null
     try {

@@ -1,5 +1,5 @@
 /** The caches that spare window stores, session stores and queues their scans change no result, whatever they evict. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { encodeNumber } from '../../src/streams/encoding/bytes.ts'
 import { MemoryBackend } from '../../src/streams/state/backend.ts'
@@ -122,13 +122,13 @@ const SUBJECTS = {
   },
 }
 
-it.each(Object.entries(SUBJECTS))('%s behaves as it does without a cache', (_name, subject) => {
+it.each(Object.entries(SUBJECTS))('%s behaves as it does without a cache', async (_name, subject) => {
   const property = fc.property(steps, (list) => {
     const expected = JSON.stringify(run(subject, list, 0))
     for (const cacheBytes of [1_000, 6_000, 20_000, 1_000_000])
       expect(JSON.stringify(run(subject, list, cacheBytes))).toBe(expected)
   })
-  fc.assert(property, RUNS)
+  await fc.assert(property, RUNS)
 })
 
 it.each([0, 1_000_000])('includes both ends of a fetch, with a cache of %i bytes', (cacheBytes) => {

@@ -2,7 +2,7 @@
 
 import { readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { Decimal, Timestamp } from '../../src/serde/values.ts'
 import { delimit, readDelimited } from '../../src/streams/encoding/bytes.ts'
@@ -23,7 +23,7 @@ async function rocks(path = scratch(), onDiscard = (reason) => expect.unreachabl
 }
 
 describe('the default codec', () => {
-  it('restores what it stores', () => {
+  it('restores what it stores', async () => {
     const leaves = [
       fc.string({ unit: 'binary' }),
       fc.double(),
@@ -48,7 +48,7 @@ describe('the default codec', () => {
       withSet: true,
       maxDepth: 3,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(
         values,
         (value) => void expect(defaultValueCodec.decode(defaultValueCodec.encode(value))).toEqual(value),
@@ -61,13 +61,13 @@ describe('the default codec', () => {
     ['numbers', fc.double({ noNaN: true }).map((number) => number + 0)],
     ['bigints', fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n)],
     ['strings', fc.string()],
-  ])('keeps the order of %s as keys', (_name, keys) => {
+  ])('keeps the order of %s as keys', async (_name, keys) => {
     const property = fc.property(keys, keys, (a, b) => {
       const [x, y] = [a, b].map((key) => defaultKeyCodec.encode(key))
       expect([x < y, delimit(x) < delimit(y)]).toEqual([a < b, a < b])
       expect(defaultKeyCodec.decode(readDelimited(`${delimit(x)}\0\0`, 0).key)).toBe(a)
     })
-    fc.assert(property, seeded(500))
+    await fc.assert(property, seeded(500))
   })
 
   it('gives equal objects one key, and refuses what it would lose', () => {
@@ -116,7 +116,7 @@ it.each([
       }
     }
   })
-  fc.assert(property, { ...seeded(runs), endOnFailure: true })
+  await fc.assert(property, { ...seeded(runs), endOnFailure: true })
 })
 
 it('writes a tombstone only for a key that has committed', () => {

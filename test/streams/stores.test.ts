@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { Decimal, Timestamp } from '../../src/serde/values.ts'
 import { encodeNumber, prefixEnd } from '../../src/streams/encoding/bytes.ts'

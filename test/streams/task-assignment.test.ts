@@ -1,5 +1,5 @@
 /** The assignment of tasks, over repeated rebalances. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { assignTasks } from '../../src/streams/runtime/task-assignment.ts'
 
@@ -17,7 +17,7 @@ function after(assigned) {
   }))
 }
 
-it('balances within a few rebalances, never starts a task cold if it is warm elsewhere, and then stays', () => {
+it('balances within a few rebalances, never starts a task cold if it is warm elsewhere, and then stays', async () => {
   const changes = fc.array(fc.integer({ min: -1, max: 3 }), { minLength: 1, maxLength: 6 })
   const property = fc.property(
     fc.integer({ min: 1, max: 30 }),
@@ -55,7 +55,7 @@ it('balances within a few rebalances, never starts a task cold if it is warm els
       }
     },
   )
-  fc.assert(property, { seed: 1, numRuns: 300 })
+  await fc.assert(property, { seed: 1, numRuns: 300 })
 })
 
 it('gives each stateful task its standbys, and fails over to them', () => {

@@ -1,5 +1,5 @@
 /** Runs before each test file. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, vi } from 'vitest'
 import { cpuSecondsWithChildren } from './process-usage.ts'
 import { killLeftovers } from './processes.ts'

@@ -101,7 +101,7 @@ function checkBatches(records: Buffer, fromOffset: number): number {
 export async function consume(name: string, { endpoint, partitions }: Leader, count: number): Promise<void> {
   const offsets = new Map(partitions.map((partition) => [partition, 0]))
   await withLink(endpoint, async (link) => {
-    for (let read = 0; read < count; ) {
+    for (let read = 0; read < count;) {
       const wanted = Array.from(offsets, ([partition, offset]) => ({
         partition,
         fetchOffset: BigInt(offset),

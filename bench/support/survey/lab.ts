@@ -56,7 +56,7 @@ export async function fill(client: Client, topic: string, count: number, make = 
 export async function read(client: Client, topics: string[], count: number, take = async (_records) => {}) {
   await using consumer = client.consumer({ topics, waitForTopics: true, maxPollRecords: RECORDS_PER_SEND })
   const signal = AbortSignal.timeout(TIMEOUT_MS)
-  for (let left = count; left > 0; )
+  for (let left = count; left > 0;)
     for (const { records } of await consumer.poll({ signal })) {
       left -= records.length
       await take(records)

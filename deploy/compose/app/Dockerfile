@@ -1,4 +1,4 @@
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 WORKDIR /app
 RUN npm install --ignore-scripts kafkajs@2.2.4
 COPY app.mjs ./

@@ -12,8 +12,7 @@ export interface Endpoint extends Address {
 }
 
 export type Parsed<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly message: string }
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly message: string }
 
 const ENDPOINT = /^(?:([A-Za-z0-9_.-]+):\/\/)?(?:\[([0-9a-fA-F:.%]+)\]|([^:[\]/]*)):(\d{1,5})$/
 

@@ -38,7 +38,7 @@ export async function resolveBootstrapServers(
       : await discoverPeer(world, transport, address)
 
   try {
-    for (let warnAtMs = world.clock.monotonicMs() + WARNING_INTERVAL_MS; ; ) {
+    for (let warnAtMs = world.clock.monotonicMs() + WARNING_INTERVAL_MS; ;) {
       const found = await Promise.all(bootstrapServers.map(discover))
       checkRunning()
       if (

@@ -202,7 +202,7 @@ export class BrokerLifecycle {
 
   async #register(): Promise<void> {
     const { controller, world } = this.#options
-    for (let hasWarned = false; ; ) {
+    for (let hasWarned = false; ;) {
       const registration = await this.#registration()
       if (this.#phase !== 'running') return
       const reply = await controller.call(

@@ -50,7 +50,7 @@ export async function commitBucket(services: StoreServices, changes: BucketChang
   const deletions = [...(changes.deletions ?? [])]
   // A sweep takes a state without its topic for that of a deleted one.
   const partSize = topics.length > 0 ? Number.POSITIVE_INFINITY : CHANGES_PER_REQUEST_MAX
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     isLast = Math.max(tiers.length, deletions.length) <= partSize
     await send(services, {
       leaderId,

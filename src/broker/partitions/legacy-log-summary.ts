@@ -24,7 +24,7 @@ function newestEpochs(log: PartitionLog, endOffset: number): EpochStart[] {
     return log.latestLeaderEpoch < 0 ? [] : [{ epoch: log.latestLeaderEpoch, startOffset: endOffset }]
 
   const epochs: EpochStart[] = []
-  for (let offset = endOffset; offset > log.logStartOffset; ) {
+  for (let offset = endOffset; offset > log.logStartOffset;) {
     const epoch = log.leaderEpochOf(offset - 1)
     if (epoch < 0 || epochs.length === EPOCHS_MAX) break
     const previousEnd = epoch === 0 ? -1 : log.endOffsetForLeaderEpoch(epoch - 1).endOffset

@@ -149,7 +149,7 @@ export class TieredLog {
     // A slice never spans a lost range, and comes with only the aborted transactions that overlap it. So a consumer does not
     // wait for an abort marker that was skipped, and keeps the producer's later records.
     const { manifestKey = null, lostRanges = [] } = this.state ?? {}
-    for (let offset = fromOffset; manifestKey !== null && offset < log.logStartOffset; ) {
+    for (let offset = fromOffset; manifestKey !== null && offset < log.logStartOffset;) {
       const [lostFrom, lostTo] = lostRanges.find(([, toOffset]) => toOffset > offset) ?? [Infinity, Infinity]
       const upperBoundOffset = Math.min(options.upperBoundOffset, lostFrom)
       const found =

@@ -96,7 +96,7 @@ export class RangeNeighbours {
 
     // A log cannot be read backwards, so bisect for the end of the previous batch.
     let low = this.#log.segmentAt(fromOffset).baseOffset
-    for (let high = fromOffset; low < high; ) {
+    for (let high = fromOffset; low < high;) {
       const middle = Math.floor((low + high) / 2)
       const found = await this.#readBatch(middle)
       if (found !== null && lastOffset(found, 0) >= fromOffset) high = middle

@@ -49,7 +49,7 @@ export class ReplicaSources {
   ): Promise<{ copies: IntactCopy[]; toOffset: number }> {
     const copies: IntactCopy[] = []
     let sizeBytes = 0
-    for (let { fromOffset } = wanted; fromOffset < wanted.toOffset; ) {
+    for (let { fromOffset } = wanted; fromOffset < wanted.toOffset;) {
       if (sizeBytes > limits.repairBytesMax) return { copies, toOffset: fromOffset }
       const response = await this.#request(brokerId, { ...wanted, fromOffset }, 'records')
       if (response === null || response.fromOffset >= response.toOffset) break

@@ -114,7 +114,7 @@ export class RegistryFollower {
         this.#nowMs() - known.readMs < SCHEMA_RELOAD_MS
       const replica = isContinued ? known : emptyReplica(topic.id)
 
-      for (replica.nextOffset = Math.max(replica.nextOffset, start); replica.nextOffset < end; )
+      for (replica.nextOffset = Math.max(replica.nextOffset, start); replica.nextOffset < end;)
         await this.#readNext(name, log, replica)
       replica.readMs = this.#nowMs()
       this.#replica = replica

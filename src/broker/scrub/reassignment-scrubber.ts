@@ -111,7 +111,7 @@ export class ReassignmentScrubber {
   async #scrub({ log }: Partition, isCurrent: () => boolean): Promise<void> {
     // Producers may be faster than the scrub. Later batches are validated as they arrive.
     const endOffset = log.logEndOffset
-    for (let offset = 0; offset < endOffset && isCurrent(); ) {
+    for (let offset = 0; offset < endOffset && isCurrent();) {
       const checked = await log.integrity.checkSegment(offset, async () => isCurrent())
       if (checked?.isLast) return
       // The segment was compacted, repaired or deleted meanwhile.

@@ -54,7 +54,7 @@ export class Chunk {
     this.#slice = slice
     const open = [...(aborted ?? [])]
     for (const buffer of slice.buffers)
-      for (let position = 0; position < buffer.length; ) {
+      for (let position = 0; position < buffer.length;) {
         const sizeBytes = batchSizeBytes(buffer, position)
         this.batches.push({
           baseOffset: baseOffset(buffer, position),

@@ -41,10 +41,7 @@ export async function saveLocalCopies(
     if (isValid || (await rewriteSegment(services, store, { topicId, partition: index }, segment))) continue
 
     const range = { directory, revision, leaderEpoch, boundOffset: Math.min(segment.endOffset, endOffset) }
-    for (
-      let fromOffset = Math.max(segment.baseOffset, log.logStartOffset);
-      fromOffset < range.boundOffset;
-    ) {
+    for (let fromOffset = Math.max(segment.baseOffset, log.logStartOffset); fromOffset < range.boundOffset;) {
       const added = await new SegmentUpload(env, partition, { ...range, fromOffset }).run()
       spliced = spliceSegments(spliced, added)
       fromOffset = (added.at(-1) as RemoteSegment).endOffset

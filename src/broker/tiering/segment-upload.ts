@@ -54,7 +54,7 @@ export class SegmentUpload {
     const { clock } = services.world
     const puts: Promise<RemoteSegment>[] = []
     let deadlineMs = Number.POSITIVE_INFINITY
-    for (let offset = this.#range.fromOffset; offset < this.#range.boundOffset; ) {
+    for (let offset = this.#range.fromOffset; offset < this.#range.boundOffset;) {
       await new Promise<void>((resolve) => uploadSlots.acquire(resolve))
       deadlineMs = Math.min(deadlineMs, clock.monotonicMs() + STEP_MS)
       const draft = new ObjectDraft(store)

@@ -83,7 +83,7 @@ async function scan(
   startOffset: number,
   visit: (page: StoredPage) => void,
 ): Promise<void> {
-  for (let offset = startOffset; offset < log.highWatermark; ) {
+  for (let offset = startOffset; offset < log.highWatermark;) {
     if (!isWaiting()) throw new UsageError(errorCode.REQUEST_TIMED_OUT, 'The client has disconnected')
     const options = {
       sizeBytesMax: limits.usageReadBytes,

@@ -137,7 +137,7 @@ async function discardPrefix(
   ]
   if (output === 'table' && listing.length > 0) await printResult(terminal, output, listing, {})
 
-  for (let isComplete = !execute; !isComplete; )
+  for (let isComplete = !execute; !isComplete;)
     isComplete = (await requestBucket(cluster, 'discard', { prefix })).isComplete
 
   const count = [...plan.prefixes, ...plan.unknown].reduce((sum, { objectCount }) => sum + objectCount, 0)

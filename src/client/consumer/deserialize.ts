@@ -60,7 +60,7 @@ function* deserializeAll(
 }
 
 async function finish(steps: Steps, first: unknown): Promise<Deserialized> {
-  for (let pending = first; ; ) {
+  for (let pending = first; ;) {
     const step = await Promise.resolve(pending).then(
       (value) => steps.next(value),
       (error: unknown) => steps.throw(error),

@@ -29,7 +29,7 @@ function assignRoundRobin(group: AssignorInput): GroupAssignment {
   let turn = 0
   for (const [topic, count] of group.partitionCounts) {
     if (!shares.some(({ topics }) => topics.has(topic))) continue
-    for (let partition = 0; partition < count; ) {
+    for (let partition = 0; partition < count;) {
       const share = shares[turn++ % shares.length]
       if (share?.topics.has(topic)) share.partitions.push({ topic, partition: partition++ })
     }

@@ -42,7 +42,7 @@ export function acquiredRecords(
   for (const { firstOffset, lastOffset, deliveryCount } of ranges) {
     const last = Number(lastOffset)
     let next = Number(firstOffset)
-    for (let record = decoded.records[index]; record && record.offset <= last; ) {
+    for (let record = decoded.records[index]; record && record.offset <= last;) {
       if (record.offset >= next) {
         addMissing(next, record.offset - 1)
         result.records.push({ record, deliveryCount })

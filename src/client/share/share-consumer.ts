@@ -91,7 +91,7 @@ export class ShareConsumer<Key = Buffer, Value = Buffer> implements AsyncIterabl
   async #poll(timeoutMs: number, signal: AbortSignal | undefined): Promise<ShareRecord<Key, Value>[]> {
     const { cluster, changed, errors } = this.#fetcher
     const deadlineMs = cluster.world.clock.monotonicMs() + timeoutMs
-    for (let isLate = false; !changed.isClosed; ) {
+    for (let isLate = false; !changed.isClosed;) {
       signal?.throwIfAborted()
       errors.throwPending()
       const locks = this.#fetcher.take(this.#maxPollRecords)

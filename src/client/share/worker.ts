@@ -70,7 +70,7 @@ export class Worker<Key, Value> {
 
   readonly #runJob = async (lock: RecordLock): Promise<void> => {
     this.#running++
-    for (let isDue = true; isDue; ) {
+    for (let isDue = true; isDue;) {
       try {
         const job = await this.#fetcher.deserialize(lock)
         if (job !== null) await this.#spans.process(lock.record, () => this.#handler(job))

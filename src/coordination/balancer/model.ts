@@ -27,14 +27,7 @@ export interface PartitionFacts {
 }
 
 export type MoveReason =
-  | 'lost broker'
-  | 'host'
-  | 'rack'
-  | 'disk'
-  | 'topic spread'
-  | 'replica count'
-  | 'bytes'
-  | 'leader'
+  'lost broker' | 'host' | 'rack' | 'disk' | 'topic spread' | 'replica count' | 'bytes' | 'leader'
 
 export interface ModelPartition {
   readonly facts: PartitionFacts

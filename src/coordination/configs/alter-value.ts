@@ -13,8 +13,7 @@ export const alterOperation = { set: 0, delete: 1, append: 2, subtract: 3 } as c
 
 /** The new value, or an error. A null value deletes the config. */
 export type AlteredValue =
-  | { readonly ok: true; readonly value: string | null }
-  | { readonly ok: false; readonly problem: Problem }
+  { readonly ok: true; readonly value: string | null } | { readonly ok: false; readonly problem: Problem }
 
 export interface ConfigOperation {
   readonly name: string

@@ -9,8 +9,7 @@ import type { ConfigDefinition, ConfigType } from './definition.ts'
 import { type ConfigValue, invalid, validationProblem } from './validator.ts'
 
 export type ParsedConfig =
-  | { readonly ok: true; readonly value: ConfigValue }
-  | { readonly ok: false; readonly problem: string }
+  { readonly ok: true; readonly value: ConfigValue } | { readonly ok: false; readonly problem: string }
 
 const INTEGER = /^[+-]?\d+$/
 const DOUBLE = /^[+-]?(?:NaN|Infinity|(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?[dDfF]?)$/

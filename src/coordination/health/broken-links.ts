@@ -30,7 +30,7 @@ export function brokersToDemote(
   { isIdle, isDemoted }: Demotions,
 ): Map<number, BrokenLink[]> {
   const chosen = new Map<number, BrokenLink[]>()
-  for (let left = links; left.length > 0; ) {
+  for (let left = links; left.length > 0;) {
     const inboundCount = (id: number): number => left.filter(({ to }) => to === id).length
     const worst = left
       .flatMap(({ from, to }) => [from, to])

@@ -234,7 +234,7 @@ class RaftNode implements RaftMachine {
   }
 
   #become(first: Transition): void {
-    for (let next: Transition | null = first; next !== null; ) {
+    for (let next: Transition | null = first; next !== null;) {
       if (next !== first) this.#role.end()
       this.#role = this.#createRole(next)
       next = this.#role.begin()

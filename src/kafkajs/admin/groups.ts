@@ -9,12 +9,7 @@ import { check } from './arguments.ts'
 export type GroupOverview = { groupId: string; protocolType: string }
 
 export type ConsumerGroupState =
-  | 'Empty'
-  | 'PreparingRebalance'
-  | 'CompletingRebalance'
-  | 'Stable'
-  | 'Dead'
-  | 'Unknown'
+  'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable' | 'Dead' | 'Unknown'
 
 export type MemberDescription = {
   memberId: string

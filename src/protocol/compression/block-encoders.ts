@@ -34,7 +34,7 @@ function findMatches(source: Buffer): number {
 
   let count = 0
   let literalsStart = 0
-  for (let at = 1; at <= startMax; ) {
+  for (let at = 1; at <= startMax;) {
     const word = words.getInt32(at, true)
     const slot = Math.imul(word, HASH_MULTIPLIER) >>> hashShift
     const distance = at - (positions[slot] as number)

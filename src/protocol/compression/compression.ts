@@ -16,8 +16,7 @@ export type CompressionCodec = 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
 const codecs: readonly CompressionCodec[] = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
 
 export type Decompressed =
-  | { readonly ok: true; readonly bytes: Buffer }
-  | { readonly ok: false; readonly error: CompressionFailure }
+  { readonly ok: true; readonly bytes: Buffer } | { readonly ok: false; readonly error: CompressionFailure }
 
 /** Returns null for the unassigned codes 5 to 7. */
 export function codecOfCode(code: number): CompressionCodec | null {

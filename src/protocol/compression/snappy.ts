@@ -94,7 +94,7 @@ export function* splitSnappyBlocks(bytes: Buffer): Generator<SnappyBlock> {
     yield measureBlock(bytes)
     return
   }
-  for (let at = SNAPPY_HEADER.length; at < bytes.length; ) {
+  for (let at = SNAPPY_HEADER.length; at < bytes.length;) {
     if (bytes.length - at < 4) throw new CodecError('corrupt')
     const end = at + 4 + bytes.readUInt32BE(at)
     if (end > bytes.length) throw new CodecError('corrupt')

@@ -51,7 +51,7 @@ function readFrame(bytes: Buffer): ZstdFrame | null {
     ? readContentSize(bytes, contentSizeAt, contentSizeBytes)
     : decodeWindowDescriptor(bytes[5] as number)
   let contentBytesMax = 0
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     if (bytes.length - at < 3) return null
     const header = bytes.readUIntLE(at, 3)
     const type = (header >>> 1) & 3

@@ -167,7 +167,4 @@ export type CompactionCause = 'compaction-no-deadline' | 'compaction-pending' | 
 export type DelayCause = 'delivery-delayed'
 
 export type TieringCause =
-  | 'tiering-failing'
-  | 'tiering-pending'
-  | 'tiering-unstable'
-  | 'tiering-copy-disabled'
+  'tiering-failing' | 'tiering-pending' | 'tiering-unstable' | 'tiering-copy-disabled'

@@ -11,13 +11,7 @@ import { api } from '../schema/message.ts'
  * - `unassigned`: no member has the partition.
  */
 export type Progress =
-  | 'unknown'
-  | 'caught-up'
-  | 'reading'
-  | 'failing'
-  | 'timing-out'
-  | 'stalled'
-  | 'unassigned'
+  'unknown' | 'caught-up' | 'reading' | 'failing' | 'timing-out' | 'stalled' | 'unassigned'
 
 /** DescribeLag (1024): how far the groups of one broker's coordinators are behind. A number that is unknown is -1. */
 export const describeLag = api({

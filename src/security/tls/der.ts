@@ -24,7 +24,7 @@ export interface DerValue {
 /** Splits `bytes` into consecutive values. Throws a `RangeError` if they are malformed. */
 export function decode(bytes: Buffer): DerValue[] {
   const values: DerValue[] = []
-  for (let start = 0; start < bytes.length; ) {
+  for (let start = 0; start < bytes.length;) {
     const first = bytes.readUInt8(start + 1)
     const lengthBytes = first < 0x80 ? 0 : first & 0x7f
     const contentStart = start + 2 + lengthBytes

@@ -15,7 +15,7 @@ const REFERENCE = /\\(.)|\$\{(\w+)\}|\$(\d+)/g
 /** Rejects with a message that names the config. */
 export async function parsePrincipalRules(text: string): Promise<PrincipalMapper> {
   const rules: PrincipalMapper[] = []
-  for (let position = 0; position < text.length; ) {
+  for (let position = 0; position < text.length;) {
     RULE.lastIndex = position
     const match = RULE.exec(text)
     if (match === null)

@@ -4,8 +4,7 @@ import { protocolOptions } from './protocol-options.ts'
 
 /** A file in any supported format, or PEM text from the configs (KIP-651). */
 export type StoreSource =
-  | { readonly file: string; readonly password: string | null }
-  | { readonly text: string }
+  { readonly file: string; readonly password: string | null } | { readonly text: string }
 
 export interface TlsSettings {
   readonly keyStore: StoreSource | null

@@ -108,7 +108,7 @@ export class Lexer {
 
   #scan(start: number): Token {
     let offset = start
-    for (TRIVIA.lastIndex = offset; TRIVIA.test(this.#text); ) offset = TRIVIA.lastIndex
+    for (TRIVIA.lastIndex = offset; TRIVIA.test(this.#text);) offset = TRIVIA.lastIndex
     if (offset >= this.#text.length) return { kind: 'end', text: '', offset }
     for (const [kind, pattern] of TOKENS) {
       pattern.lastIndex = offset

@@ -38,7 +38,7 @@ function parseValue(lexer: Lexer): Partial<Omit<UninterpretedOption, '$typeName'
 function parseAggregate(lexer: Lexer): string {
   const parts: string[] = []
   lexer.expect('{')
-  for (let depth = 1, previous = ''; ; ) {
+  for (let depth = 1, previous = ''; ;) {
     if (lexer.kind === 'end') throw lexer.unexpected('"}"')
     const token = lexer.next()
     if (token === '{' && ++depth > MESSAGE_DEPTH_MAX)

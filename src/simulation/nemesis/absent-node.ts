@@ -91,7 +91,7 @@ async function crashUnderLoad(
 
   const losesPower = random.chance(0.5)
   const apartMsMax = random.pick(APART_MS_MAX)
-  for (const left = [...nodes]; left.length > 0; ) {
+  for (const left = [...nodes]; left.length > 0;) {
     const node = random.pick(left)
     left.splice(left.indexOf(node), 1)
     transcript.note('nemesis', `${losesPower ? 'cuts the power of' : 'kills'} ${node.host}`)

@@ -53,7 +53,7 @@ export function* validBatches(
   offsetMin = 0,
 ): Generator<ObservedBatch & { readonly position: number }> {
   let nextOffset = offsetMin
-  for (let position = 0; bytes.length - position >= BATCH_HEADER_BYTES; ) {
+  for (let position = 0; bytes.length - position >= BATCH_HEADER_BYTES;) {
     const sizeBytes = batchSizeBytes(bytes, position)
     if (sizeBytes < BATCH_HEADER_BYTES || sizeBytes > bytes.length - position) return
     if (magicOf(bytes, position) !== MAGIC || !isCrcValid(bytes, position)) return

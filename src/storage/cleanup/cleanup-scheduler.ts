@@ -218,7 +218,7 @@ export class CleanupScheduler {
   async expireProducers(): Promise<void> {
     const slicer = new TimeSlicer(this.#clock)
     for (const log of [...this.#manager.logs()])
-      for (let hasMore = true; hasMore; ) {
+      for (let hasMore = true; hasMore;) {
         hasMore = log.expireProducers(this.#clock.wallMs()) === limits.producerExpiriesPerStepMax
         const pause = slicer.maybeYield()
         if (pause !== null) await pause

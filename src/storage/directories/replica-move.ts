@@ -21,8 +21,7 @@ import type { LogManager } from './log-manager.ts'
 const REPLICA_MOVE_RETRY_MS = 1_000
 
 export type MoveOutcome =
-  | { readonly kind: 'moved'; readonly log: Log }
-  | { readonly kind: 'given-up'; readonly reason: string }
+  { readonly kind: 'moved'; readonly log: Log } | { readonly kind: 'given-up'; readonly reason: string }
 
 export class ReplicaMove {
   readonly #manager: LogManager

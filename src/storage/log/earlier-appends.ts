@@ -77,7 +77,7 @@ export async function findEarlierAppend(
   let bytesLeft = limits.forwardSearchBytesMax
   for (const attempt of attempts) {
     const { from, to } = attemptRange(log, attempt)
-    for (let offset = from; offset < to; ) {
+    for (let offset = from; offset < to;) {
       const read = bytesLeft > 0 ? await readCandidates(log, offset, to, batch) : null
       if (read === null) return { kind: 'unknown' }
       bytesLeft -= read.sizeBytes

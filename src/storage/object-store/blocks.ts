@@ -243,7 +243,7 @@ export function* salvageBlocks(
   position: number,
   bytes: Buffer,
 ): Generator<Buffer | UnreadableObject> {
-  for (let at = 0; at >= 0 && at < bytes.length; ) {
+  for (let at = 0; at >= 0 && at < bytes.length;) {
     try {
       const [content] = openBlocks(cipher, objectKey, position + at, bytes.subarray(at))
       at += HEADER_BYTES + bytes.readUInt32BE(at + SIZE_AT) + CHECKSUM_BYTES

@@ -33,7 +33,7 @@ function rewriteSegment(state: LogState, segment: Segment, fromPosition: number)
   const chunk = buffers.acquire(limits.readChunkBytes)
   try {
     const file = segment.log.use()
-    for (let position = fromPosition; position < segment.writtenBytes; ) {
+    for (let position = fromPosition; position < segment.writtenBytes;) {
       const wanted = Math.min(chunk.length, segment.writtenBytes - position)
       const bytesRead = file.readSync(chunk, 0, wanted, position)
       if (bytesRead === 0) return

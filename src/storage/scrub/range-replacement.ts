@@ -254,7 +254,7 @@ export class RangeReplacement {
   /** Returns the offset that the pieces have reached. */
   async #addPieces(output: CleanedOutput, first: Piece, next: NextPiece): Promise<number> {
     const startPosition = output.position
-    for (let piece = first; ; ) {
+    for (let piece = first; ;) {
       this.#assertFits(piece)
       for (const batch of piece.batches) {
         const info = readBatchInfo(batch, 0)

@@ -160,7 +160,7 @@ function findOriginals(input: RepairInput, candidates: readonly Buffer[], usesOw
   let rest: OffsetRange = input
   let index = 0
   let movedCount = 0
-  for (let bytes = input.corruptBytes; bytes.length > 0; ) {
+  for (let bytes = input.corruptBytes; bytes.length > 0;) {
     const matches = (batch: Buffer): boolean =>
       isWithin(batch, rest) && isOriginalOf(batch, bytes, input.epochOf)
     let found = index

@@ -95,7 +95,7 @@ class SegmentCheck {
 
   *run(): Reading<SegmentFindings> {
     const { start, endPosition, endOffset, recoveryPoint, isCompacted } = this.#bounds
-    for (let { position } = start; position < endPosition; ) {
+    for (let { position } = start; position < endPosition;) {
       const batch = yield* this.#validBatchAt(position)
       if (batch !== null) yield* this.#add(batch)
       position = batch?.endPosition ?? (yield* this.#passInvalid(position))
@@ -317,7 +317,7 @@ class SegmentCheck {
   /** The position of the first valid batch in [from, limit), or `limit`. */
   *#search(from: number, limit: number): Reading<number> {
     const window = this.#window
-    for (let position = from; position + BATCH_HEADER_BYTES <= limit; ) {
+    for (let position = from; position + BATCH_HEADER_BYTES <= limit;) {
       const at = yield* window.load(position, BATCH_HEADER_BYTES)
       const count = Math.min(window.endPosition, limit) - position - BATCH_HEADER_BYTES + 1
       const magics = window.bytes.subarray(at + BatchField.MAGIC_BYTE, at + BatchField.MAGIC_BYTE + count)

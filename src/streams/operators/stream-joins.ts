@@ -127,7 +127,7 @@ class Unmatched {
       }
       this.#queue.put(timeMs, id, null)
       const key = this.#codecs.key.decode(readDelimited(id, 1).key)
-      for (let position = 0; position < value.length; ) {
+      for (let position = 0; position < value.length;) {
         const start = position + NUMBER_SIZE
         position = start + decodeNumber(value, position)
         const own = this.#codecs.value.decode(value.slice(start, position))

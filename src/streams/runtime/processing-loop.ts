@@ -213,7 +213,7 @@ export class ProcessingLoop {
     const { clock } = services
     const startMs = clock.monotonicMs()
     const endMs = startMs + SLICE_MS
-    for (let total = 0; total < RECORDS_PER_SLICE_MAX && !this.#isBufferFull(); ) {
+    for (let total = 0; total < RECORDS_PER_SLICE_MAX && !this.#isBufferFull();) {
       let count = 0
       for (const task of running) count += Number(task.runContinuations())
       // Each task gets its turn, however slow its records are. A turn ends early once the slice is over.

@@ -104,7 +104,7 @@ function encodeRecord({ timeMs, sequence, source, content }: HeldRecord): Bytes 
 
 function decodeBatch(stored: Bytes): HeldRecord[] {
   const records: HeldRecord[] = []
-  for (const reader = new PartReader(stored); !reader.isDone; )
+  for (const reader = new PartReader(stored); !reader.isDone;)
     records.push({
       timeMs: reader.number(),
       sequence: reader.number(),

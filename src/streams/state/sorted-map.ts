@@ -57,7 +57,7 @@ export class SortedMap<Value> {
     const entries: [Bytes, Value][] = []
     let { chunkIndex, index } = locate(chunks, reverse ? to : from)
     if (reverse) index--
-    for (let chunk = chunks[chunkIndex]; chunk !== undefined; ) {
+    for (let chunk = chunks[chunkIndex]; chunk !== undefined;) {
       for (; index >= 0 && index < chunk.length; index += step) {
         const key = chunk[index] as Bytes
         if (entries.length === limit || key < from || key >= to) return entries

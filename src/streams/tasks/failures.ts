@@ -44,7 +44,7 @@ export function handleFailure(
 
   // A dead letter that is refused is another failure of the record. The policy decides again, until it names the same topic.
   const { onError = 'fail', applicationId } = options
-  for (const refusing = new Set<string>(); ; ) {
+  for (const refusing = new Set<string>(); ;) {
     const action = typeof onError === 'function' ? onError(error) : onError
     if (action === 'skip') return null
     if (typeof action !== 'object')

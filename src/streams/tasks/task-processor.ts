@@ -259,7 +259,7 @@ export class TaskProcessor {
     this.#span = null
     for (const node of this.#nodes) {
       this.#setWatermarks(node, { history, windows: watermarkMs })
-      for (let isDone = false; !isDone; )
+      for (let isDone = false; !isDone;)
         try {
           this.#operators.get(node)?.onWatermark?.()
           isDone = true

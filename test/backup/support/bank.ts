@@ -65,7 +65,7 @@ export class Bank {
     const producer = client.producer({ transactionalId: groupId })
     await producer.initTransactions()
     const [committed] = await client.admin.listGroupOffsets(groupId, { requireStable: true })
-    for (let number = committed?.offset ?? 0; !this.#isStopped; ) {
+    for (let number = committed?.offset ?? 0; !this.#isStopped;) {
       const transaction = await producer.beginTransaction()
       await transaction.send('ledger', { partition: 0, key: teller, value: String(number) })
       await pause(clock, this.random.below(800))

@@ -132,7 +132,7 @@ export async function soak(seed: number): Promise<number> {
   // A bucket is copied in the middle of the faults, as the loss of the cluster would leave it.
   const buckets = []
   store.faults = { latencyMsMax: random.chance(0.5) ? 10 : 200, lostResponseChance: 0.02, lateChance: 0.02 }
-  for (const untilMs = simulation.queue.nowMs + FAULTS_MS; simulation.queue.nowMs < untilMs; ) {
+  for (const untilMs = simulation.queue.nowMs + FAULTS_MS; simulation.queue.nowMs < untilMs;) {
     await run(injectFault(stage, random))
     buckets.push(new Map(store.objects))
   }

@@ -78,7 +78,7 @@ it("returns a large response's slab to the pool", () => {
   receiver.returnsLargeSlabs = true
   const frame = Buffer.alloc(900_004)
   frame.writeInt32BE(900_000)
-  for (let at = 0; at < frame.length; ) {
+  for (let at = 0; at < frame.length;) {
     const count = frame.copy(receiver.nextBuffer(), 0, at)
     receiver.received(count)
     at += count

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { FrameReceiver } from '../../../src/broker/network/frame-receiver.ts'
 import { type Slab, SlabPool } from '../../../src/broker/network/slab-pool.ts'
@@ -26,8 +26,8 @@ function feed(receiver: FrameReceiver, stream: Buffer, pieces: readonly number[]
 }
 
 describe('FrameReceiver', () => {
-  it('delivers frames intact and in order for any chunking and retention of slabs', () => {
-    fc.assert(
+  it('delivers frames intact and in order for any chunking and retention of slabs', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 20_000 }), { maxLength: 20 }),
         fc.array(fc.integer({ min: 1, max: 9_000 }), { minLength: 1, maxLength: 5 }),

@@ -96,7 +96,7 @@ async function observe(simulation: Simulation, timestamps: readonly number[]) {
   const batches: string[] = []
   const aborted = new Set<string>()
   const epochs = new Set<number>()
-  for (let offset = startOffset; offset < endOffset; ) {
+  for (let offset = startOffset; offset < endOffset;) {
     const partitions = [{ partition: 0, fetchOffset: BigInt(offset), partitionMaxBytes: 10_000 }]
     const { responses } = await atLeader(fetch, {
       maxWaitMs: 0,

@@ -77,7 +77,7 @@ class MemoryConnection implements Connection {
       this.#early.push(bytes)
       return
     }
-    for (let position = 0; position < bytes.length && !this.#closed; ) {
+    for (let position = 0; position < bytes.length && !this.#closed;) {
       const copied = bytes.copy(receiver.nextBuffer(), 0, position)
       position += copied
       receiver.received(copied)

@@ -1,7 +1,7 @@
 /** Decoding the record batches of a Fetch response. */
 
 import { crc32 } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { decodeRecordSet, RecordSet } from '../../../src/client/consumer/record-set.ts'
 import { refreshCrc, setLogAppendTime } from '../../../src/protocol/records/batch.ts'
@@ -14,7 +14,7 @@ const first = buildBatch([record('a'), record('b')], { baseOffset: 10 })
 
 it.each(['none', 'gzip', 'snappy', 'lz4', 'zstd'])(
   'decodes any records with compression %s',
-  (compression) => {
+  async (compression) => {
     const bytes = fc.option(
       fc.uint8Array({ maxLength: 20_000, size: 'large' }).map((array) => Buffer.from(array)),
     )
@@ -23,7 +23,7 @@ it.each(['none', 'gzip', 'snappy', 'lz4', 'zstd'])(
     })
     const timestampMs = fc.integer({ min: 0, max: 2 ** 50 })
     const records = fc.array(fc.record({ key: bytes, value: bytes, timestampMs, headers }), { minLength: 1 })
-    fc.assert(
+    await fc.assert(
       fc.property(records, (sent) => {
         const batch = buildBatch(sent, { compression, baseOffset: 2 ** 40, leaderEpoch: 3 })
         const expected = sent.map((one, index) => ({ ...one, offset: 2 ** 40 + index, leaderEpoch: 3 }))

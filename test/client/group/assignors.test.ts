@@ -1,5 +1,5 @@
 /** The built-in assignors, and the leader's withholding of partitions that move. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { assignors } from '../../../src/client/group/assignors.ts'
 import { assignPartitions, decodeAssignment } from '../../../src/client/group/consumer-protocol.ts'

@@ -1,5 +1,5 @@
 /** The authorizer's rules, its index, and its configs. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { Authorizer } from '../../../src/broker/security/authorizer.ts'
 import { type Acl, canonicalHost, type Operation } from '../../../src/coordination/acls/acl.ts'
@@ -91,7 +91,7 @@ describe('authorize', () => {
   })
 })
 
-it('finds the same ACLs as a scan, after any sequence of changes', () => {
+it('finds the same ACLs as a scan, after any sequence of changes', async () => {
   const name = fc.constantFrom('a', 'ab', 'abc', 'b', '*')
   const entry = fc.record({
     resourceName: name,
@@ -99,7 +99,7 @@ it('finds the same ACLs as a scan, after any sequence of changes', () => {
     principal: fc.constantFrom('User:a', 'User:b'),
   })
   const change = fc.tuple(fc.constantFrom(...'0123456789'), fc.option(entry, { freq: 3 }))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(change)), name, (batches, resourceNameFilter) => {
       const index = new AclIndex()
       let { acls } = emptyImage

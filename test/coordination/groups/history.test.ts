@@ -2,7 +2,7 @@
  * Random histories: the log replays to the in-memory state, each request gets one response, and fencing
  * holds.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { GroupCommand, GroupReply } from '../../../src/coordination/groups/decision.ts'
 import type { GroupsState } from '../../../src/coordination/groups/state.ts'
@@ -161,9 +161,9 @@ function durable(state: GroupsState, keeps: ReadonlySet<string>): unknown {
 }
 
 describe('histories of a group', () => {
-  it('replay to the in-memory state, reply once per request, and keep the group valid', () => {
+  it('replay to the in-memory state, reply once per request, and keep the group valid', async () => {
     const act = fc.tuple(fc.nat(8), fc.nat(CLIENTS - 1), fc.nat(7))
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(act, { maxLength: 80, size: 'max' }),
         fc.constantFrom(0, 3_000),

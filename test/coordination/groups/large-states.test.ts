@@ -38,7 +38,7 @@ it.each([1, 3, 200])('expires groups of every type in short decisions, if one in
   }
 
   const recordCounts = []
-  for (let command = { type: 'expire-offsets' }; command !== undefined; ) {
+  for (let command = { type: 'expire-offsets' }; command !== undefined;) {
     const decision = decide(state, command, { ...context, nowMs: LATE_MS })
     state = applyDecision(state, decision, logOffset)
     recordCounts.push(decision.records.length)

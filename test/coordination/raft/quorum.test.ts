@@ -1,5 +1,5 @@
 /** Quorum arithmetic, checked against tables and naive implementations. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { majorityOf, majorityOffset, tally } from '../../../src/coordination/raft/quorum/majority.ts'
 
@@ -17,8 +17,8 @@ describe('majority', () => {
     expect(majorityOf(count)).toBe(majority)
   })
 
-  it('overlaps every other majority', () => {
-    fc.assert(
+  it('overlaps every other majority', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 99 }), (count) => {
         expect(2 * majorityOf(count)).toBeGreaterThan(count)
         expect(2 * (majorityOf(count) - 1)).toBeLessThanOrEqual(count)
@@ -26,8 +26,8 @@ describe('majority', () => {
     )
   })
 
-  it('overlaps every majority of a set with one more member', () => {
-    fc.assert(
+  it('overlaps every majority of a set with one more member', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 99 }), (count) => {
         expect(majorityOf(count) + majorityOf(count + 1)).toBeGreaterThan(count + 1)
       }),
@@ -68,9 +68,9 @@ describe('tally', () => {
     expect(tally(answers(text))).toBe(outcome)
   })
 
-  it('never changes once it is won or lost', () => {
+  it('never changes once it is won or lost', async () => {
     const answer = fc.constantFrom(true, false, null)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(answer, { minLength: 1, maxLength: 9 }), fc.boolean(), (given, late) => {
         const before = tally(given)
         const after = tally(given.map((one) => one ?? late))
@@ -99,9 +99,9 @@ describe('majority offset', () => {
     expect(majorityOffset(offsets)).toBe(expected)
   })
 
-  it('is the largest offset that a majority has reached', () => {
+  it('is the largest offset that a majority has reached', async () => {
     const offsets = fc.array(fc.integer({ min: -1, max: 20 }), { minLength: 1, maxLength: 9 })
-    fc.assert(
+    await fc.assert(
       fc.property(offsets, (given) => {
         const enough = (offset: number) =>
           given.filter((one) => one >= offset).length >= majorityOf(given.length)

@@ -3,7 +3,7 @@
  * a controller that ignores, rejects or accepts proposals. A clean election must lose no acknowledged record,
  * and logs must be equal below the high watermark.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { Story } from './story-verbs.ts'
 
@@ -51,10 +51,10 @@ function lineOf(story: Story, kind: number, node: number, amount: number): strin
 }
 
 describe('any history', () => {
-  it('keeps acknowledged records on every ISR member', () => {
+  it('keeps acknowledged records on every ISR member', async () => {
     let acknowledged = 0
     const event = fc.tuple(fc.nat(17), fc.constantFrom(...NODES), fc.nat(9))
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(event, { maxLength: 150, size: 'max' }),
         fc.constantFrom(1, 2),
@@ -78,9 +78,9 @@ describe('any history', () => {
     expect(acknowledged).toBeGreaterThan(1_000)
   })
 
-  it('ends with equal logs once all brokers are up and receive metadata', () => {
+  it('ends with equal logs once all brokers are up and receive metadata', async () => {
     const event = fc.tuple(fc.nat(17), fc.constantFrom(...NODES), fc.nat(9))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(event, { maxLength: 100, size: 'max' }), (events) => {
         const story = new Story()
         story.step('cluster replicas=1,2,3 min-isr=1 lag=10s')

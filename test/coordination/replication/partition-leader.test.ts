@@ -1,5 +1,5 @@
 /** The leader state machine: high watermark, ISR, acks and the end of an epoch. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   type LeaderEffect,
@@ -416,9 +416,9 @@ describe('metadata updates', () => {
 })
 
 describe('any sequence of events', () => {
-  it("keeps the high watermark monotonic and within every ISR member's log", () => {
+  it("keeps the high watermark monotonic and within every ISR member's log", async () => {
     const event = fc.tuple(fc.nat(5), fc.integer({ min: 2, max: 3 }), fc.nat(20))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(event, { maxLength: 120, size: 'max' }), (events) => {
         const machine = leader({}, 0, 1)
         const has = new Map([

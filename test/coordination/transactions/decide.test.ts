@@ -283,7 +283,7 @@ it('expires idle ids in bounded slices', () => {
   expect(run({ type: 'expire-ids', from: '' }).records).toEqual([])
   context = { ...context, nowMs: context.nowMs + context.idExpirationMs }
   const slices: number[] = []
-  for (let next: TransactionEvent | undefined = { type: 'expire-ids', from: '' }; next !== undefined; ) {
+  for (let next: TransactionEvent | undefined = { type: 'expire-ids', from: '' }; next !== undefined;) {
     const { records, timers }: TransactionsDecision = run(next)
     slices.push(records.length)
     next = timers[0]?.type === 'set' ? timers[0].command : undefined

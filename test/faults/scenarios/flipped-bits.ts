@@ -225,7 +225,7 @@ export async function flipBits({
     await reader.reach(500)
 
     const flipper = new BitFlipper(cluster, seed)
-    for (let count = 0; count < flips; ) {
+    for (let count = 0; count < flips;) {
       if (!flipper.tryFlip(progress.acknowledged)) continue
       reader.rewind(count++ % PARTITIONS.length)
       await pause(pauseMs)

@@ -78,7 +78,7 @@ function startLoad(cluster: Cluster) {
   let isRunning = true
   const loops = writers.map(async (writer) => {
     let longestMs = 0
-    for (let lastMs = performance.now(); isRunning; ) {
+    for (let lastMs = performance.now(); isRunning;) {
       if (!(await writer.sendNext())) continue
       longestMs = Math.max(longestMs, performance.now() - lastMs)
       lastMs = performance.now()

@@ -153,7 +153,7 @@ async function manyConnections(cluster: BrokerCluster, count: number): Promise<C
 
 /** The offset of the first record that the topic still has. */
 async function firstOffset(connection: RawConnection): Promise<number> {
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const options = { offset: BigInt(offset), partitionMaxBytes: 1 }
     const { records } = check(await fetchFrom(connection, TOPIC, options))
     for (let at = 0; at < records.length; at += batchSizeBytes(records, at)) {

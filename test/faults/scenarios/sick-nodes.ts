@@ -73,7 +73,7 @@ class FileTransfer {
     const producer = this.#kafka.producer()
     await producer.connect()
     const startOf = (index: number) => Math.floor((this.#bytes.length * index) / CHUNKS)
-    for (let index = partition; index < CHUNKS; ) {
+    for (let index = partition; index < CHUNKS;) {
       const messages = []
       for (let at = index; at < CHUNKS && messages.length < (this.#isHurrying ? 20 : 1); at += PARTITIONS)
         messages.push({

@@ -108,7 +108,7 @@ class Follower {
   }
 
   async catchUp(): Promise<void> {
-    for (const startMs = Date.now(); ; ) {
+    for (const startMs = Date.now(); ;) {
       const records = (await this.#consumer.poll({ timeoutMs: 100 })).flatMap((batch) => batch.records)
       for (const { value } of records) if (value !== null) this.#add(JSON.parse(value).payload)
       if (records.length === 0 || records.at(-1).timestampMs >= startMs) return

@@ -75,7 +75,7 @@ function connectorsOf({ mysql, postgres, search }, registryUrl: string) {
 /** Each server prints its own values, so no code of the connectors takes part. */
 async function compare({ mysql, postgres, search }, rows: number): Promise<void> {
   let compared = 0
-  for (let after = '0'; ; ) {
+  for (let after = '0'; ;) {
     const page = `FROM orders WHERE id > ${after} ORDER BY id LIMIT ${PAGE_ROWS}`
     const expected = await mysql.sql(
       `SELECT id, big, amount, DATE_FORMAT(at, '%Y-%m-%dT%T.%f'), note, LOWER(HEX(payload)) ${page}`,

@@ -1,5 +1,5 @@
 /** Seeded sequences of appends, pauses, seeks, handler errors, crashes and rebalances. `SEQUENCES` sets their number. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { IS_FULL } from '../../support/counts.ts'
 import {

@@ -1,5 +1,5 @@
 /** The interpreter has the results and the errors of the generated codecs. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { defaultBudget } from '../../../src/protocol/codec/budget.ts'
 import { compile } from '../../../src/protocol/codec/compile.ts'

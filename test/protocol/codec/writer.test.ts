@@ -1,5 +1,5 @@
 /** The writer never overwrites finished messages, does not copy large records, and sizes tagged fields. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Reader } from '../../../src/protocol/codec/reader.ts'
 import { Writer } from '../../../src/protocol/codec/writer.ts'
@@ -34,8 +34,8 @@ describe('memory', () => {
     }).toThrow(EncodeError)
   })
 
-  test('never overwrites a finished message, even with concurrent writers', () => {
-    fc.assert(
+  test('never overwrites a finished message, even with concurrent writers', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(fc.nat(200_000), fc.nat(1)), { maxLength: 30 }), (writes) => {
         const finished: { chunks: Buffer[]; fill: number; length: number }[] = []
         writes.forEach(([length, order], index) => {
@@ -109,9 +109,9 @@ test('can grow at any byte of any type', () => {
 })
 
 describe('primitive types', () => {
-  test('round-trips 32-bit and 64-bit varints', () => {
+  test('round-trips 32-bit and 64-bit varints', async () => {
     const edges = [0, 1, -1, 63, 64, -64, -65, 127, 128, 16383, 16384, 2 ** 31 - 1, -(2 ** 31)]
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.oneof(fc.constantFrom(...edges), fc.integer()),
         fc.oneof(

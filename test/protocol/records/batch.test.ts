@@ -1,5 +1,5 @@
 /** Reads back batches that were built or patched in place. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   baseOffset,
@@ -35,8 +35,8 @@ const records = fc.array(
   { minLength: 1, maxLength: 20 },
 )
 
-test('round-trips a batch with every codec', () => {
-  fc.assert(
+test('round-trips a batch with every codec', async () => {
+  await fc.assert(
     fc.property(records, fc.constantFrom('none', 'gzip', 'snappy', 'lz4', 'zstd'), (wanted, compression) => {
       const batch = buildBatch(wanted, {
         baseOffset: 1000,

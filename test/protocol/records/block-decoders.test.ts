@@ -1,6 +1,6 @@
 /** The WebAssembly decoders accept the same blocks as the decoders that they replace, and return the same bytes. */
 import { readFileSync } from 'node:fs'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import * as lz4 from 'lz4-napi'
 import * as snappy from 'snappy'
 import { describe, expect, test } from 'vitest'
@@ -93,7 +93,7 @@ test('the committed binary is that of the source', async () => {
 })
 
 describe('LZ4', () => {
-  test('agrees with the JavaScript decoder, and writes nothing beside the content', () => {
+  test('agrees with the JavaScript decoder, and writes nothing beside the content', async () => {
     const blocks = sometimesCorrupt(fc.oneof(content.map(compressLz4Block), sequences.map(writeLz4)))
     const outcomes = { valid: 0, refused: 0 }
     const property = fc.property(
@@ -112,7 +112,7 @@ describe('LZ4', () => {
         outcomes[end < 0 ? 'refused' : 'valid']++
       },
     )
-    fc.assert(property, RUNS)
+    await fc.assert(property, RUNS)
     expect(Math.min(outcomes.valid, outcomes.refused)).toBeGreaterThan(RUNS.numRuns / 5)
   })
 
@@ -140,7 +140,7 @@ function decodeSnappyInJavaScript(bytes: Buffer): string {
 }
 
 describe('Snappy', () => {
-  test('agrees with the native decoder, and so does the one in JavaScript', () => {
+  test('agrees with the native decoder, and so does the one in JavaScript', async () => {
     const compressed = content.map((plain) => snappy.compressSync(plain))
     const outcomes = { valid: 0, refused: 0 }
     const property = fc.property(
@@ -162,7 +162,7 @@ describe('Snappy', () => {
         outcomes[expected === 'corrupt' ? 'refused' : 'valid']++
       },
     )
-    fc.assert(property, RUNS)
+    await fc.assert(property, RUNS)
     expect(Math.min(outcomes.valid, outcomes.refused)).toBeGreaterThan(RUNS.numRuns / 5)
   })
 

@@ -1,5 +1,5 @@
 /** The native decoders read what the portable encoders write, and the sizes are close to the native ones. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import * as lz4 from 'lz4-napi'
 import * as snappy from 'snappy'
 import { describe, expect, test } from 'vitest'
@@ -54,13 +54,13 @@ const orders = Buffer.from(
 describe.each([
   ['LZ4', encodeLz4Block, decodeLz4, (plain) => lz4.compressSync(plain).subarray(4), 64 * KIB],
   ['Snappy', encodeSnappyBlock, (block) => snappy.uncompressSync(block), snappy.compressSync, 200 * KIB],
-])('%s', (_, encode, decode, encodeNatively, sizeBytesMax) => {
+])('%s', async (_, encode, decode, encodeNatively, sizeBytesMax) => {
   function expectRoundTrip(plain: Buffer) {
     expect(plain.equals(decode(encode(plain), plain.length))).toBe(true)
   }
 
-  test('round-trips through the native decoder', () => {
-    fc.assert(fc.property(contents(sizeBytesMax), expectRoundTrip), RUNS)
+  test('round-trips through the native decoder', async () => {
+    await fc.assert(fc.property(contents(sizeBytesMax), expectRoundTrip), RUNS)
   })
 
   test('round-trips every short length, and the longest', () => {

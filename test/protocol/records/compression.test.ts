@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { zstdCompressSync } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { compressFrameSync, decompressFrameSync } from 'lz4-napi'
 import { compressSync } from 'snappy'
 import { describe, expect, test } from 'vitest'
@@ -34,9 +34,9 @@ test('maps codecs to their codes', () => {
   expect([0, 1, 2, 3, 4, 5, 7].map(codecOfCode)).toEqual([...codecs, null, null])
 })
 
-describe.each(packing)('%s', (codec) => {
-  test('round-trips with a limit of exactly the content size, and fails below it', () => {
-    fc.assert(
+describe.each(packing)('%s', async (codec) => {
+  test('round-trips with a limit of exactly the content size, and fails below it', async () => {
+    await fc.assert(
       fc.property(contents, (content) => {
         const bytes = Buffer.from(content)
         const compressed = compress(codec, bytes)
@@ -50,12 +50,12 @@ describe.each(packing)('%s', (codec) => {
     )
   })
 
-  test('never throws or exceeds the limit on truncated or corrupt input', () => {
+  test('never throws or exceeds the limit on truncated or corrupt input', async () => {
     const bytes = Buffer.from(
       'every word of this sentence, every word of this sentence, and then a third. '.repeat(40),
     )
     const compressed = compress(codec, bytes)
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.nat(compressed.length - 1),
         fc.integer({ min: 1, max: 255 }),

@@ -1,5 +1,5 @@
 /** Checks CRC-32C against known values, and the native implementation against the JavaScript one. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { xxhash32 } from '../../../src/protocol/compression/xxhash32.ts'
 import { crc32c, plainCrc32c } from '../../../src/protocol/records/crc32c.ts'
@@ -15,8 +15,8 @@ test('known values of RFC 3720', () => {
   for (const [bytes, sum] of known) expect(crc32c(bytes, 0, bytes.length)).toBe(sum)
 })
 
-test('native and JavaScript implementations agree for any length and range', () => {
-  fc.assert(
+test('native and JavaScript implementations agree for any length and range', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 1500 }), fc.nat(20), fc.nat(20), (content, before, after) => {
       const bytes = Buffer.from(content)
       const padded = Buffer.concat([Buffer.alloc(before, 1), bytes, Buffer.alloc(after, 2)])

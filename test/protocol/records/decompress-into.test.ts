@@ -1,5 +1,5 @@
 import zlib from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { compress, decompress, decompressInto } from '../../../src/protocol/compression/compression.ts'
 
@@ -15,14 +15,14 @@ const corruptions = {
   padded: (bytes, at) => Buffer.concat([bytes, Buffer.alloc(1 + (at % 20), at % 3)]),
 }
 
-describe.each(['gzip', 'zstd', 'lz4', 'snappy'])('decompressInto with %s', (codec) => {
-  test('agrees with decompress, whatever the decoder saw before', () => {
+describe.each(['gzip', 'zstd', 'lz4', 'snappy'])('decompressInto with %s', async (codec) => {
+  test('agrees with decompress, whatever the decoder saw before', async () => {
     const input = fc.record({
       length: fc.oneof(fc.nat(6_000), fc.constantFrom(0, 4_095, 4_096, 4_097)),
       corruption: fc.constantFrom('none', ...Object.keys(corruptions)),
       at: fc.nat(1_000),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(input, ({ length, corruption, at }) => {
         const bytes = corruptions[corruption](compress(codec, text(at, length)), at)
         const summary = (result) => (result.ok ? result.bytes.toString('latin1') : result)

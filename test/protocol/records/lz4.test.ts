@@ -1,5 +1,5 @@
 /** Decoding into a given buffer agrees with the native encoder and with decoding into new buffers. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { compressFrameSync } from 'lz4-napi'
 import { expect, test } from 'vitest'
 import { compressLz4, decompressLz4, decompressLz4Into } from '../../../src/protocol/compression/lz4.ts'
@@ -19,7 +19,7 @@ const content = fc.array(fc.oneof(run, text), { maxLength: 6 }).map((runs) => Bu
 
 test.each([compressLz4, compressFrameSync])(
   'fills a buffer of the exact size, and no smaller one',
-  (compress) => {
+  async (compress) => {
     const property = fc.property(content, (plain) => {
       const frame = compress(plain)
       for (const spare of [0, 9]) {
@@ -28,11 +28,11 @@ test.each([compressLz4, compressFrameSync])(
       }
       if (plain.length > 0) expect(decompressLz4Into(frame, Buffer.alloc(plain.length - 1))).toBe('too-large')
     })
-    fc.assert(property, { numRuns: 300, seed: 1 })
+    await fc.assert(property, { numRuns: 300, seed: 1 })
   },
 )
 
-test('a corrupt frame reveals nothing that the buffer held before', () => {
+test('a corrupt frame reveals nothing that the buffer held before', async () => {
   const property = fc.property(content, fc.nat(), fc.nat(255), (plain, place, byte) => {
     const frame = compressLz4(plain)
     frame[place % frame.length] = byte
@@ -42,5 +42,5 @@ test('a corrupt frame reveals nothing that the buffer held before', () => {
     ]
     expect(Buffer.isBuffer(actual) ? actual.equals(expected as Buffer) : actual === expected).toBe(true)
   })
-  fc.assert(property, { numRuns: 1_000, seed: 1 })
+  await fc.assert(property, { numRuns: 1_000, seed: 1 })
 })

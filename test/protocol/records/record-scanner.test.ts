@@ -1,5 +1,5 @@
 /** The scanner agrees with the record decoder on valid and corrupted payloads, wherever the chunks end. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { BATCH_HEADER_BYTES } from '../../../src/protocol/records/batch.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
@@ -24,7 +24,7 @@ function scan(batch: Buffer, chunkBytes: number): unknown[] | null {
   return scanner.finish() === null ? seen : null
 }
 
-test.each(['intact', 'changed', 'truncated'])('%s payloads', (kind) => {
+test.each(['intact', 'changed', 'truncated'])('%s payloads', async (kind) => {
   const records = fc.array(record, { minLength: 1, maxLength: 4 })
   const property = fc.property(records, fc.nat(), fc.nat(255), fc.nat(40), (input, place, byte, chunk) => {
     let batch = buildBatch(input)
@@ -43,7 +43,7 @@ test.each(['intact', 'changed', 'truncated'])('%s payloads', (kind) => {
     for (const chunkBytes of [chunk + 1, 5 * chunk + 1, batch.length])
       expect(scan(batch, chunkBytes)).toEqual(expected)
   })
-  fc.assert(property, { numRuns: 2_000, seed: 1 })
+  await fc.assert(property, { numRuns: 2_000, seed: 1 })
 })
 
 test('a very long key is shortened independently of the chunks', () => {

@@ -105,7 +105,7 @@ function slowCommits(report): Case {
       const client = stage.connect()
       let offset = 0
       const commitFor = async (durationMs: number) => {
-        for (const endMs = stage.nowMs + durationMs; stage.nowMs < endMs; )
+        for (const endMs = stage.nowMs + durationMs; stage.nowMs < endMs;)
           await commitOffsets(client, member.metadata, [
             { topic: stage.topic, partition: 0, offset: ++offset },
           ])

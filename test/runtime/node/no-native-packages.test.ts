@@ -1,7 +1,7 @@
 /** As on Node.js 20 in a bundle, or after `--omit=optional`: no native package loads, and `node:zlib` has no zstd. */
 import { isBuiltin } from 'node:module'
 import zlib from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import * as snappy from 'snappy'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { reportMissingPackages } from '../../../src/broker/node/startup-checks/native-packages.ts'
@@ -65,7 +65,7 @@ it('reads a Snappy block above the size for WebAssembly and a zstd frame, also a
   }
 })
 
-it('reads the zstd of every level, with and without a declared size', () => {
+it('reads the zstd of every level, with and without a declared size', async () => {
   const runs = fc.array(
     fc.tuple(fc.uint8Array({ minLength: 1, maxLength: 200 }), fc.nat(3_000), fc.nat(60_000)),
   )
@@ -79,7 +79,7 @@ it('reads the zstd of every level, with and without a declared size', () => {
     const params = { [constants.ZSTD_c_compressionLevel]: level, [constants.ZSTD_c_contentSizeFlag]: hasSize }
     expect(decompress('zstd', zstdOf(plain, params), MIB).bytes.equals(plain)).toBe(true)
   })
-  fc.assert(property, { numRuns: 60, seed: 1 })
+  await fc.assert(property, { numRuns: 60, seed: 1 })
 })
 
 it('blames the set-up for a zstd window that it cannot read', () => {

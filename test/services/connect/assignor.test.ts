@@ -1,11 +1,11 @@
 /** Incremental assignment of tasks to workers. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { assignTasks } from '../../../src/services/connect/cluster/assignor.ts'
 
-it('balances in two rounds, and never hands a task straight to another worker', () => {
+it('balances in two rounds, and never hands a task straight to another worker', async () => {
   const owners = fc.array(fc.integer({ min: -1, max: 5 }), { maxLength: 40 })
-  fc.assert(
+  await fc.assert(
     fc.property(owners, fc.integer({ min: 1, max: 5 }), (ownerOf, workerCount) => {
       const tasks = ownerOf.map((_, index) => `c-${index}`)
       const members = Array.from({ length: workerCount }, (_, worker) => ({

@@ -1,5 +1,5 @@
 /** No page, search, filter or export shows a masked field. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, describe, expect, it } from 'vitest'
 import { Client } from '../../../src/client/client.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
@@ -174,7 +174,7 @@ it.each([
   [{ 'masking.fields': 'email' }, '"masking.fields" seems to concern security'],
 ])('refuses to start with %j', (configs, message) => expect(start(configs)).rejects.toThrow(message))
 
-it('replaces the same members as a parser would', () => {
+it('replaces the same members as a parser would', async () => {
   const { tree } = fc.letrec((tie) => ({
     tree: fc.oneof(
       fc.constantFrom(1.5, null, '"a":', '\\', '},', 'a'),
@@ -182,7 +182,7 @@ it('replaces the same members as a parser would', () => {
       fc.dictionary(fc.constantFrom('a', 'b', '"a', '{'), tie('tree'), { maxKeys: 3 }),
     ),
   }))
-  fc.assert(
+  await fc.assert(
     fc.property(tree, fc.nat(2), (value, indent) => {
       const text = JSON.stringify(value, null, indent)
       expect(

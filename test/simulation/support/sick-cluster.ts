@@ -100,7 +100,7 @@ export async function sickCluster({
     /** Writes for `durationMs`, and returns the longest gap. */
     async load(durationMs: number) {
       let gapMs = 0
-      for (const endMs = simulation.queue.nowMs + durationMs; simulation.queue.nowMs < endMs; ) {
+      for (const endMs = simulation.queue.nowMs + durationMs; simulation.queue.nowMs < endMs;) {
         gapMs = Math.max(gapMs, await run(cluster.writeAll(100)))
         await simulation.pass(200)
       }

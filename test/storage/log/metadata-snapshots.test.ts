@@ -99,7 +99,7 @@ describe('snapshots of the metadata log', () => {
     const id = { endOffset: 7, epoch: 2 }
     await settled(world, snapshots.write(7, 2, [Buffer.from('a'), Buffer.from('b')], NOW))
     const pieces: Buffer[] = []
-    for (let position = 0, isLast = false; !isLast; ) {
+    for (let position = 0, isLast = false; !isLast;) {
       const piece = await settled(world, snapshots.readChunk(id, position, 100))
       if (piece === null) return expect.unreachable('a chunk cannot be read')
       pieces.push(piece.bytes)

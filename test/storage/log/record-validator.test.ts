@@ -1,5 +1,5 @@
 /** Skipping plain records changes no verdict: the validator agrees with one that visits every record byte by byte. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { BATCH_HEADER_BYTES, BatchField } from '../../../src/protocol/records/batch.ts'
 import { buildBatch, encodeRecords } from '../../../src/protocol/records/builder.ts'
@@ -77,7 +77,7 @@ function validate(batch: Buffer, validator: RecordValidator, chunkBytes: number,
   }
 }
 
-test('valid and corrupt batches get the same verdict, errors and max timestamp', () => {
+test('valid and corrupt batches get the same verdict, errors and max timestamp', async () => {
   const codes = new Map<number, number>()
   const property = fc.property(scenario, (input) => {
     const general = new RecordValidator(input.config, NOW_MS, 3)
@@ -88,7 +88,7 @@ test('valid and corrupt batches get the same verdict, errors and max timestamp',
     const code = expected.failure?.errorCode ?? 0
     codes.set(code, (codes.get(code) ?? 0) + 1)
   })
-  fc.assert(property, RUNS)
+  await fc.assert(property, RUNS)
   expect(codes.size).toBe(3)
   expect(codes.get(0)).toBeGreaterThan(RUNS.numRuns / 5)
 })

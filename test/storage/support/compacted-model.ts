@@ -102,7 +102,7 @@ export function consume(world: ManagedWorld, log: Log): SeenRecord[] {
     const lastOffset = baseOffset + bytes.readInt32BE(at + 23)
     const producerId = bytes.readBigInt64BE(at + 43)
     const attributes = bytes.readInt16BE(at + 21)
-    for (; (aborted[0]?.firstOffset ?? Number.POSITIVE_INFINITY) <= lastOffset; ) {
+    for (; (aborted[0]?.firstOffset ?? Number.POSITIVE_INFINITY) <= lastOffset;) {
       const entry = aborted.shift()
       if (entry !== undefined) aborting.add(entry.producerId)
     }

@@ -150,7 +150,7 @@ export async function findPredecessor(
 
   // The points with this topic id are the newest ones, so a binary search finds the first without it.
   let predecessor: ListedPoint | null = null
-  for (let [low, high] = [0, older.length]; low < high; ) {
+  for (let [low, high] = [0, older.length]; low < high;) {
     const middle = (low + high) >> 1
     const point = older[middle] as ListedPoint
     const opened = await tryOpen(store, point, { acceptsLoss: true }, [])

@@ -89,7 +89,7 @@ export class DelegationTokenManager {
   async #removeExpired(): Promise<void> {
     const { log, calendar } = this.#world
     try {
-      for (let count: number = tokenLimits.removalsMax; count === tokenLimits.removalsMax; ) {
+      for (let count: number = tokenLimits.removalsMax; count === tokenLimits.removalsMax;) {
         count = await this.#quorum.submit((image) => decideRemoveExpiredTokens(image, wallMsOf(calendar)))
         if (count > 0) log.info(`Removed ${count} expired delegation tokens`, { count })
       }

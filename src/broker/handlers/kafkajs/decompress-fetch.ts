@@ -19,7 +19,7 @@ type FetchCall = Pick<Call<never>, 'broker' | 'connection' | 'clientId'>
 function* batchesOf({ records }: FetchedPartition): Generator<Buffer> {
   for (const buffer of records) {
     assert(Buffer.isBuffer(buffer), 'a fetch of kafkajs accepts no file regions')
-    for (let at = 0; at < buffer.length; ) {
+    for (let at = 0; at < buffer.length;) {
       const batch = wholeBatch(buffer, at)
       at += batch.length
       yield batch

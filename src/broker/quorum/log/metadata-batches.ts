@@ -102,7 +102,7 @@ function* positions(buffer: Buffer): Generator<number> {
 export function checkedSpans(buffers: readonly Buffer[]): EntrySpan[] | null {
   const spans: EntrySpan[] = []
   for (const buffer of buffers) {
-    for (let at = 0; at < buffer.length; ) {
+    for (let at = 0; at < buffer.length;) {
       const left = buffer.length - at
       if (left < BATCH_HEADER_BYTES) return null
       const sizeBytes = batchSizeBytes(buffer, at)

@@ -14,7 +14,7 @@ export async function* metadataLogChunks(
   log: PartitionLog,
   endOffset: number,
 ): AsyncGenerator<MetadataLogChunk> {
-  for (let offset = log.logStartOffset; offset < endOffset; ) {
+  for (let offset = log.logStartOffset; offset < endOffset;) {
     const slice = await read(log, offset, endOffset)
     if (slice.sizeBytes === 0)
       throw new Error(`The metadata log ends at offset ${offset}, expected ${endOffset}`)

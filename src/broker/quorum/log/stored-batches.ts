@@ -122,7 +122,7 @@ export function* batchesOfFile(disk: Disk, path: string, firstOffset: number): G
   try {
     const file = new BatchFile(opened)
     let offset = firstOffset
-    for (let position = 0; position < file.sizeBytes; ) {
+    for (let position = 0; position < file.sizeBytes;) {
       const valid = file.validBatch(position)
       const bytes =
         valid !== null && baseOffset(valid, 0) === offset ? valid : correctedBatch(file, position, offset)

@@ -48,7 +48,7 @@ export function parseInitialUsers(text: string): Entry[] {
     if (mechanism === undefined)
       throw invalidEntry(entries.length, 'the mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512')
     const fields = new Map<string, string>()
-    for (let terminator = ','; terminator === ','; ) {
+    for (let terminator = ','; terminator === ',';) {
       const [, written = '', quoted, bare = '', end = ''] = consume(FIELD)
       const name = written.toLowerCase()
       if (!FIELDS.includes(name) || fields.has(name))

@@ -11,10 +11,7 @@ import type {
 } from '../../../protocol/extensions/explain.ts'
 
 type TransactionCause =
-  | 'transaction-open'
-  | 'transaction-ending'
-  | 'transaction-hanging'
-  | 'transaction-unknown'
+  'transaction-open' | 'transaction-ending' | 'transaction-hanging' | 'transaction-unknown'
 
 type LagCause =
   | 'no-members'

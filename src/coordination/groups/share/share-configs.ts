@@ -7,8 +7,7 @@ import type { MetadataImage } from '../../metadata/image/image.ts'
 const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
 
 export type ShareOffsetReset =
-  | { readonly kind: 'latest' | 'earliest' }
-  | { readonly kind: 'by-duration'; readonly durationMs: number }
+  { readonly kind: 'latest' | 'earliest' } | { readonly kind: 'by-duration'; readonly durationMs: number }
 
 export interface ShareConfigs {
   readonly offsetReset: ShareOffsetReset

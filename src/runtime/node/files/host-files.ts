@@ -15,7 +15,7 @@ export function readHostFile(path: string): Buffer | null {
   }
   try {
     const buffer = Buffer.allocUnsafe(limits.configFileBytesMax + 1)
-    for (let size = 0; size < buffer.length; ) {
+    for (let size = 0; size < buffer.length;) {
       const count = readSync(descriptor, buffer, size, buffer.length - size, null)
       if (count === 0) return Buffer.from(buffer.subarray(0, size))
       size += count

@@ -26,7 +26,7 @@ async function runOnHost(relay: string, commandLine: string): Promise<string | n
 
   // The output passes through this process, because Docker has put the host's terminal into raw mode.
   let printedBytes = 0
-  for (let hasEnded = false; !hasEnded; ) {
+  for (let hasEnded = false; !hasEnded;) {
     await sleep(RELAY_POLL_MS)
     if (!existsSync(relay)) return 'the end of the script that runs commands on the host'
     hasEnded = existsSync(`${relay}/status`)

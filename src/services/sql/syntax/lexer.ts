@@ -67,7 +67,7 @@ function readToken(text: string, start: number): Token {
 export function tokenize(text: string): Token[] {
   if (text.length > SQL_LENGTH_MAX) throw new SqlError(`The SQL is longer than ${SQL_LENGTH_MAX} characters`)
   const tokens: Token[] = []
-  for (let position = 0; position < text.length; ) {
+  for (let position = 0; position < text.length;) {
     const skipped = matchEnd(SKIPPED, text, position)
     if (skipped >= 0) position = skipped
     else if (text.startsWith('/*', position)) {

@@ -39,16 +39,7 @@ export type TypeOf<Kind extends SqlType['kind']> = Extract<SqlType, { kind: Kind
 
 /** BIGINT is a bigint. A DATE is days since 1970, a TIME milliseconds since midnight, and a TIMESTAMP milliseconds since 1970. */
 export type SqlValue =
-  | null
-  | boolean
-  | number
-  | bigint
-  | string
-  | Buffer
-  | Decimal
-  | SqlValue[]
-  | SqlMap
-  | Struct
+  null | boolean | number | bigint | string | Buffer | Decimal | SqlValue[] | SqlMap | Struct
 export type SqlMap = Map<SqlValue, SqlValue>
 export interface Struct {
   [field: string]: SqlValue

@@ -50,7 +50,7 @@ export function validateHeaders(
 
   const batches: BatchInfo[] = []
   let recordsBefore = 0
-  for (let position = 0; position < records.length; ) {
+  for (let position = 0; position < records.length;) {
     const fault = structureFault(records, position)
     if (fault !== null) return appendFailure(errorCode.CORRUPT_MESSAGE, fault)
     if (magicOf(records, position) !== MAGIC) {

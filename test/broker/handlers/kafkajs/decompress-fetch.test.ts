@@ -34,7 +34,7 @@ const codecsIn = (connection) => batchesIn(connection).map((batch) => CODECS[com
 /** Reads partition 0 with kafkajs's own decoder and its filter of aborted records. */
 async function consume(connection, request = {}): Promise<string[]> {
   const values: string[] = []
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     await connection.poll({ 0: offset }, { maxWaitMs: 0, isolationLevel: 1, ...request })
     if (batchesIn(connection).length === 0) return values
     const { responses } = await decodeFetch(encodeToBuffer(fetch.response, 11, connection.lastFetch))

@@ -24,7 +24,7 @@ class TestClock {
   }
 
   async pass(ms: number): Promise<void> {
-    for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
       await new Promise(setImmediate)
       this.nowMs += 100
       for (const timer of [...this.timers])

@@ -37,7 +37,7 @@ export class FakeSocket implements Connection {
   }
   /** Bytes from the peer. */
   feed(bytes: Buffer): void {
-    for (let position = 0; position < bytes.length; ) {
+    for (let position = 0; position < bytes.length;) {
       const copied = bytes.copy(this.receiver?.nextBuffer() ?? Buffer.alloc(1), 0, position)
       position += copied
       this.receiver?.received(copied)

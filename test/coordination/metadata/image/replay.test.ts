@@ -1,6 +1,6 @@
 /** For random commands, replaying the log or a snapshot rebuilds the controller's image. */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { decideAllocateProducerIds } from '../../../../src/coordination/metadata/decide/allocate-producer-ids.ts'
 import { decideBrokerHeartbeat } from '../../../../src/coordination/metadata/decide/broker-heartbeat.ts'
@@ -74,14 +74,14 @@ function recordsOf(image: MetadataImage, command: Command, offset: bigint): read
 }
 
 describe('random command sequences', () => {
-  it('rebuild the same image from the log, and from a snapshot', () => {
+  it('rebuild the same image from the log, and from a snapshot', async () => {
     const command = fc.tuple(
       fc.nat(8),
       fc.nat(4),
       fc.integer({ min: 1, max: 4 }),
       fc.integer({ min: 1, max: 5 }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 60, size: 'max' }), (commands) => {
         const start = cluster('x', 'y', null)
         const log: MetadataRecord[] = []

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { resolve } from 'node:path'
 import { docker } from '../../../integration/docker/docker-cli.ts'
 
-const BASE_IMAGE = 'node:24-bookworm-slim'
+const BASE_IMAGE = 'node:26-bookworm-slim'
 const ROOT = resolve(import.meta.dirname, '../../../..')
 
 export function limitedContainers(count: number, memoryMiB: number) {

@@ -166,7 +166,7 @@ export async function compareWithJava(): Promise<boolean> {
     }
   }
   const cases = []
-  for (let valid = 0; valid < VALID_PAIRS; ) {
+  for (let valid = 0; valid < VALID_PAIRS;) {
     const first = generate(3, [], chance(0.8) ? ['record'] : undefined)
     const texts = shuffled([first, mutate(first)]).map((schema) => JSON.stringify(schema))
     if (texts[0] === texts[1]) continue

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { RetriableError } from '../../../../src/services/connect/api/index.ts'
 import { KeyGroups } from '../../../../src/services/connect/connectors/cdc/verify/key-groups.ts'

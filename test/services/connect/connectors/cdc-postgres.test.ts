@@ -97,7 +97,7 @@ describe('a restart', () => {
     const expected = (await whole.take(count)).map(summaryOf)
 
     const received = []
-    for (let offset = START; received.length < count; ) {
+    for (let offset = START; received.length < count;) {
       await using source = await startAt(offset)
       received.push(...(await source.take(1)).map(summaryOf))
       offset = source.offsets.get(PARTITION)

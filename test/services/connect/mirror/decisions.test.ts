@@ -210,7 +210,8 @@ describe('group offsets', () => {
   it('repeats a commit that was refused, and commits nothing once it is stopping', async () => {
     const groups = setUp()
     await groups.run()
-    Object.assign(groups, { source: { g: 6 }, refusal: 'GROUP_AUTHORIZATION_FAILED' })
+    groups.source = { g: 6 }
+    groups.refusal = 'GROUP_AUTHORIZATION_FAILED'
     expect([await groups.run(), groups.problems]).toEqual([
       ['checkpoint t 6 106 105'],
       [expect.stringMatching(/^Cannot commit the offsets of group g/)],
@@ -228,7 +229,8 @@ describe('group offsets', () => {
     groups.source.g = 50
     expect(await groups.run()).toEqual(['checkpoint t 10 110 null', 'commit 110'])
     expect(await groups.run()).toEqual([])
-    Object.assign(groups, { source: { g: 1 }, targetStart: 104 })
+    groups.source = { g: 1 }
+    groups.targetStart = 104
     expect(await groups.run()).toContain('commit 104')
   })
 
@@ -281,7 +283,8 @@ describe('group offsets', () => {
     await groups.run()
     groups.source = {}
     expect(await groups.run()).toEqual([])
-    Object.assign(groups, { source: { g: 'GROUP_AUTHORIZATION_FAILED' }, target: {} })
+    groups.source = { g: 'GROUP_AUTHORIZATION_FAILED' }
+    groups.target = {}
     expect([await groups.run(), groups.problems.length]).toEqual([[], 1])
     groups.source = {}
     expect([await groups.run(), await groups.run()]).toEqual([['forget'], []])

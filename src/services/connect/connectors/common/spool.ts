@@ -21,7 +21,7 @@ export class Spool {
       await unlink(path)
     }
     const position = this.#size
-    for (let done = 0; done < bytes.length; )
+    for (let done = 0; done < bytes.length;)
       done += (await this.#file.write(bytes, done, bytes.length - done, position + done)).bytesWritten
     this.#size += bytes.length
     return { position, length: bytes.length }

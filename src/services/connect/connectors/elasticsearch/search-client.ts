@@ -74,7 +74,7 @@ export class SearchClient {
 
   /** Rejects if no node responds, or if it refuses the login. A user without cluster privileges gets 403. */
   async ping(): Promise<void> {
-    for (let remaining = this.#config['connection.url'].length; ; ) {
+    for (let remaining = this.#config['connection.url'].length; ;) {
       try {
         const { status, body } = await this.#request('GET', '/_cluster/health?local=true')
         // A proxy may have routes only for the indices.

@@ -55,7 +55,7 @@ class FileSinkTask implements SinkTask {
 
     // `appendFile` writes in pieces, between which another task's lines could land.
     const bytes = Buffer.from(linesOf(records))
-    for (let start = 0; start < bytes.length; ) start += (await this.#file.write(bytes, start)).bytesWritten
+    for (let start = 0; start < bytes.length;) start += (await this.#file.write(bytes, start)).bytesWritten
     this.#mayEndInLine = false
   }
 

@@ -1,5 +1,5 @@
 /** Arbitrary JSON documents, and the rule by which a reader rebuilds one from its row. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 /** The configs that `sluice topic table` chooses for the rows. */
 export const TABLE_DEFAULTS = {

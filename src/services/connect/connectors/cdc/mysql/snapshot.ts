@@ -110,7 +110,7 @@ async function readTable(
 
   await server.run(async (session) => {
     await session.openCursor(sql, values)
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       const { columns, rows } = await session.fetch(config['snapshot.fetch.size'])
       const names = columns.map((column) => column.name)
       for (const row of (override === null ? rows : inColumnOrder(definition, names, rows)) as Cells[]) {

@@ -74,7 +74,7 @@ export async function streamChanges(capture: Capture, offset: SourceOffset): Pro
       if (host.ledger.hasChanged) queue.push([], reader.offset())
     }
 
-    for (let { position } = reader; position !== null; ) {
+    for (let { position } = reader; position !== null;) {
       const chunk = await chunks.advance(position)
       if (chunk === null) break
       queue.push(chunk.records, reader.offset(), chunk.bytes)

@@ -94,7 +94,7 @@ async function readTable(
   )
 
   const readKey = keyReaderOf(table)
-  for (let hasMore = true; hasMore; ) {
+  for (let hasMore = true; hasMore;) {
     const result = await sql.query(`FETCH ${config['snapshot.fetch.size']} FROM sluice`)
     for (const row of override === null
       ? result.rows

@@ -43,9 +43,7 @@ type RecordEntry = readonly [
   timestampMs: number,
 ]
 type Entry =
-  | RowEntry
-  | RecordEntry
-  | readonly [key: string, kind: 'changing', keyHash: number, omitted: number[]]
+  RowEntry | RecordEntry | readonly [key: string, kind: 'changing', keyHash: number, omitted: number[]]
 
 export interface RecordPlace {
   readonly partition: number

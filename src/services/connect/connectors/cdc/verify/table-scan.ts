@@ -40,7 +40,7 @@ export async function* scanTable(
     request,
     signal,
   } = verify
-  for (let after: Chunk<unknown>['lastKey'] | undefined; after !== null; ) {
+  for (let after: Chunk<unknown>['lastKey'] | undefined; after !== null;) {
     const startMs = clock.monotonicMs()
     const chunk: Chunk<unknown> = await readChunk(verify, table.description, after, options)
     // With another key, the scan would pass over rows, which would then look deleted.

@@ -90,7 +90,7 @@ export function decodeContainer<Item>(bytes: Buffer): Container<Item> {
   if (!MAGIC.equals(bytes.subarray(0, MAGIC.length))) throw new Error('it is not an Avro file')
   const start = decodeAt(HEADER, bytes, MAGIC.length)
   const blocks: { count: number; data: Buffer; sync: Buffer }[] = []
-  for (let block = start; block.offset < bytes.length; ) {
+  for (let block = start; block.offset < bytes.length;) {
     block = decodeAt(BLOCK, bytes, block.offset)
     blocks.push(block.value)
   }

@@ -262,7 +262,7 @@ export class Column {
     const codec = this.#codec
     const values = this.#values.content
     const range = new Range()
-    for (let at = 0; at < values.length; ) {
+    for (let at = 0; at < values.length;) {
       const end = at + (codec?.size ?? LENGTH_BYTES + values.readUInt32LE(at))
       range.add(codec ? codec.read(this.#values.view, at) : values.subarray(at + LENGTH_BYTES, end))
       at = end

@@ -17,7 +17,7 @@ async function* rowGroupsOf(blocks: AsyncIterable<Block>): AsyncIterable<unknown
   let rows: unknown[][] = []
   let size = 0
   for await (const { bytes } of blocks)
-    for (let start = 0; start < bytes.length; ) {
+    for (let start = 0; start < bytes.length;) {
       const end = start + LENGTH_BYTES + bytes.readUInt32BE(start)
       rows.push(deserialize(bytes.subarray(start + LENGTH_BYTES, end)))
       size += end - start
