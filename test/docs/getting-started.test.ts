@@ -40,7 +40,7 @@ async function followGettingStarted(cwd: string, port: number): Promise<void> {
   symlinkSync(PROGRAM, join(cwd, 'sluice'))
   const [app = ''] = codeBlocks(PAGE, 'js')
   writeFileSync(
-    join(cwd, 'app.mjs'),
+    join(cwd, 'consumer.mjs'),
     app.replace(/localhost:909(\d)/g, (_, digit) => `127.0.0.1:${port + Number(digit) - 2}`),
   )
 
@@ -63,6 +63,14 @@ async function followGettingStarted(cwd: string, port: number): Promise<void> {
   }
   const [healthy = '', degraded = ''] = PAGE.split('## Kill a node')
   await run(healthy)
+
+  const consumer = launch([process.execPath, 'consumer.mjs'], { cwd })
+  onTestFinished(() => consumer.kill('SIGKILL'))
+  await expect
+    .poll(() => consumer.output().match(/(?<=^ada paid: ).*/gm), WAIT)
+    .toEqual(['first', 'second', 'third'])
+  await consumer.kill('SIGINT')
+
   process.kill(Number.parseInt(readFileSync(join(cwd, 'data/3/.lock'), 'utf8'), 10), 'SIGKILL')
   await expect.poll(cluster.output, WAIT).toContain('Restart it with')
   await run(degraded)
