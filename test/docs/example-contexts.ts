@@ -5,6 +5,21 @@ const CLIENT = `
   import type { Client as SomeClient, Consumer, OffsetToCommit, Producer, ProducerRecord, Topic } from 'sluice/client'
   declare const client: SomeClient`
 
+const STREAMS = `
+  import type * as library from 'sluice/streams'
+  import { stores, TestDriver, windowedSerializer, windows } from 'sluice/streams'
+  declare const defineTopic: typeof library.defineTopic
+  declare const serializers: typeof library.serializers
+  type Order = { customer: string; cents: number; placedMs: number }
+  declare const orders: library.Topic<string, Order>
+  declare const totals: library.Topic<string, number>
+  declare const payments: library.Topic<string, { cents: number }>
+  declare const customers: library.Topic<string, { country: string }>
+  declare const builder: library.StreamsBuilder
+  declare const topology: library.Topology
+  declare const streams: library.Streams
+  declare function fetchRisk(order: Order): Promise<number>`
+
 export const EXAMPLE_CONTEXTS: Readonly<Record<string, string>> = {
   'CONTRIBUTING.md': `
     import { needsCluster } from '${ROOT}/src/broker/handlers/common/access.ts'
@@ -31,18 +46,7 @@ export const EXAMPLE_CONTEXTS: Readonly<Record<string, string>> = {
 
   'docs/build/transactions.md': CLIENT,
 
-  'docs/build/streams.md': `
-    import type * as library from 'sluice/streams'
-    import { stores, TestDriver, windowedSerializer, windows } from 'sluice/streams'
-    declare const defineTopic: typeof library.defineTopic
-    declare const serializers: typeof library.serializers
-    type Order = { customer: string; cents: number; placedMs: number }
-    declare const orders: library.Topic<string, Order>
-    declare const totals: library.Topic<string, number>
-    declare const payments: library.Topic<string, { cents: number }>
-    declare const customers: library.Topic<string, { country: string }>
-    declare const builder: library.StreamsBuilder
-    declare const topology: library.Topology
-    declare const streams: library.Streams
-    declare function fetchRisk(order: Order): Promise<number>`,
+  'docs/build/streams.md': STREAMS,
+
+  'docs/reference/streams.md': STREAMS,
 }
