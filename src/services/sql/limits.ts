@@ -1,4 +1,4 @@
-/** The limits that docs/services/sql.md states. */
+/** The limits that docs/reference/sql.md states. */
 
 /** The text of one request. */
 export const SQL_LENGTH_MAX = 1024 * 1024
