@@ -90,6 +90,23 @@ describe('a stateful task', () => {
     ['prefers old files to none', 2, 0, ['//1', '//0'], ['1//', '0//']],
     ['prefers old files for the remainder', 3, 0, ['0/0/0', '1/1/12'], ['0//', '12//']],
     [
+      'goes to the files of a late instance, if its owner is still restoring',
+      4,
+      0,
+      ['0123/23/23', '//01'],
+      ['23//', '01//'],
+    ],
+    ['goes there even if its owner has nothing ready', 4, 0, ['0123//23', '//01'], ['23//', '01//']],
+    ['goes there as the remainder too', 3, 0, ['012//2', '//01'], ['2//', '01//']],
+    [
+      'stays with an owner that is restoring, if no other instance has files',
+      2,
+      0,
+      ['1//', '0//'],
+      ['1//', '0//'],
+    ],
+    ['stays with an owner that is restoring from its own files', 2, 0, ['1//01', '0//01'], ['1//', '0//']],
+    [
       'waits on its last owner, not on a standby',
       3,
       0,

@@ -290,7 +290,7 @@ export class Instance {
       groupId: applicationId,
       topics: [...topology.graph.sources.keys()].map((name) => topicOf(applicationId, name)),
       assignors: [assignor],
-      // The assignor moves a task to the instance that has its state, also if that one joins later.
+      // A task that is still restoring moves to an instance that joins later with its state.
       startsAtOnce: true,
       autoCommit: false,
       sessionTimeoutMs,

@@ -16,7 +16,7 @@ export interface InstanceFacts {
   readonly active: readonly string[]
   /** The tasks whose state it has, nearly up to date. */
   readonly warm: readonly string[]
-  /** The tasks of which it has any state. */
+  /** The tasks of which it has any state, but not those that it is restoring from nothing. */
   readonly local: readonly string[]
 }
 
@@ -71,12 +71,15 @@ function balancedTargets(
   const readiness = (task: TaskFacts): number =>
     Number(instances.some((one) => isShort(one) && !wasActive(one, task) && isWarm(one, task)))
   const ordered = tasks.toSorted((a, b) => readiness(a) - readiness(b))
-  place(ordered, wasActive, share)
+  // The first instance to start gets every task. It must not go on rebuilding the state that a later one has on disk.
+  const staysActive: Claim = (instance, task) =>
+    wasActive(instance, task) && (hasState(instance, task) || !instances.some((one) => hasState(one, task)))
+  place(ordered, staysActive, share)
   place(ordered, isWarm, share)
 
   // The remainder stays where it is, if enough tasks are left to give every instance its share.
   const remainder = tasks.length % instances.length
-  for (const claims of [wasActive, isWarm])
+  for (const claims of [staysActive, isWarm])
     for (const task of ordered)
       if (instances.filter((one) => loadOf(one) > share).length < remainder) place([task], claims, share + 1)
 

@@ -29,6 +29,8 @@ export class TaskManager {
   #queues = new Map<string, InputQueue>()
   /** The tasks that have run since their stores were opened. Their state stays warm while they restart. */
   readonly #haveRun = new Set<string>()
+  /** The tasks that became active without local state, and have not run since. */
+  readonly #startedEmpty = new Set<string>()
 
   constructor(topology: Topology, services: TaskServices, state: LocalState) {
     this.#topology = topology
@@ -43,7 +45,8 @@ export class TaskManager {
 
   get subscription(): Omit<Subscription, 'endpoint'> {
     const warm = this.#state.openTasks.filter((id) => this.#haveRun.has(id) || this.#isCaughtUp(id))
-    return { active: this.assignment.active, warm, local: this.#state.localTasks }
+    const local = this.#state.localTasks.filter((id) => warm.includes(id) || !this.#startedEmpty.has(id))
+    return { active: this.assignment.active, warm, local }
   }
 
   get isWarmedUp(): boolean {
@@ -78,6 +81,11 @@ export class TaskManager {
     this.assignment = assignment
     this.halts.retain(assignment.active)
     for (const id of this.#latest.keys()) if (!assignment.active.includes(id)) this.#latest.delete(id)
+
+    const { localTasks } = this.#state
+    for (const id of assignment.active) if (!localTasks.includes(id)) this.#startedEmpty.add(id)
+    for (const id of assignment.standby) this.#startedEmpty.delete(id)
+
     for (const id of this.#state.openTasks) {
       if (!assignment.active.includes(id)) this.#haveRun.delete(id)
       if (assignment.active.includes(id) || assignment.standby.includes(id)) continue
@@ -141,7 +149,9 @@ export class TaskManager {
 
     for (const task of this.active) {
       task.maybeStart()
-      if (task.processor !== null) this.#haveRun.add(task.id)
+      if (task.processor === null) continue
+      this.#haveRun.add(task.id)
+      this.#startedEmpty.delete(task.id)
     }
 
     for (const progress of consumer.progress()) runningQueue(partitionName(progress))?.onProgress(progress)
