@@ -64,3 +64,27 @@ it('emits every update once if commits fail while outputs are held', async () =>
   await drain()
   expect(streams.metrics().retries).toBeGreaterThan(1)
 })
+
+it('commits the held outputs when it stops, and leaves the budget', async () => {
+  const budget = crowded()
+  const { world, streams, trickle, drain } = await started(budget)
+  await trickle(63)
+  await world.settled(streams.close())
+  await drain()
+
+  const alone = new CommitBudget()
+  const other = await started(alone)
+  await other.trickle(40)
+  expect(alone.intervalMs).toBe(25)
+  await other.world.settled(other.streams.close())
+  expect(alone.intervalMs).toBe(0)
+})
+
+it('emits every update once if the group rebalances while outputs are held', async () => {
+  const { start, streams, trickle, drain } = await started(crowded())
+  await trickle(160, (index) => {
+    if (index % 50 === 45) start(counting(), { commitBudget: crowded() })
+  })
+  await drain()
+  expect(streams.metrics().rebalances).toBeGreaterThan(2)
+})

@@ -12,7 +12,7 @@ const INTERVAL_MS_MAX = 500
 
 export class CommitBudget {
   /** By application, how many commits in a row had work. */
-  readonly #streaks = new Map<object, number>()
+  readonly #streaks = new WeakMap<object, number>()
   readonly #steady = new Set<object>()
 
   onCommitted(application: object): void {
@@ -27,9 +27,12 @@ export class CommitBudget {
     this.#steady.delete(application)
   }
 
-  /** The least time between its commits. */
-  intervalMsOf(application: object): number {
-    if (!this.#steady.has(application)) return 0
+  /** The least time between the commits of an application that has work all the time. */
+  get intervalMs(): number {
     return Math.min(INTERVAL_MS_MAX, (1_000 * this.#steady.size) / COMMITS_PER_SECOND)
+  }
+
+  intervalMsOf(application: object): number {
+    return this.#steady.has(application) ? this.intervalMs : 0
   }
 }

@@ -28,7 +28,7 @@ import type { Peers } from './peers.ts'
 const TRANSIENT_START_MS = 600_000
 
 /** It is short, because pull queries see only committed state. */
-export function commitIntervalMsOf(config: Config): number {
+function commitIntervalMsOf(config: Config): number {
   return Number(config.get('commit.interval.ms')) || 100
 }
 
@@ -80,6 +80,15 @@ export class Applications {
     return new Map([...fallbacks, ...Object.entries(properties)])
   }
 
+  /** The time between a busy query's commits, at this server's present load. */
+  currentCommitIntervalMs(config: Config): number {
+    return Math.max(commitIntervalMsOf(config), this.#budgetOf(config)?.intervalMs ?? 0)
+  }
+
+  #budgetOf(config: Config): CommitBudget | undefined {
+    return config.has('commit.interval.ms') ? undefined : this.#commitBudget
+  }
+
   transientId(): string {
     const { clock, random } = this.#world
     return `${this.#config.prefix}transient.${random.bytes(8).toString('hex')}.${clock.wallMs()}`
@@ -124,7 +133,7 @@ export class Applications {
       client: this.cluster as Cluster,
       processingGuarantee: isExactlyOnce ? 'exactly-once' : 'at-least-once',
       commitIntervalMs: commitIntervalMsOf(environment.config),
-      commitBudget: environment.config.has('commit.interval.ms') ? undefined : this.#commitBudget,
+      commitBudget: this.#budgetOf(environment.config),
       standbyReplicas: consume === undefined ? numberOf('num.standby.replicas') : 0,
       idleTimeoutMs: numberOf('ksql.idle.timeout.ms'),
       replicationFactor: Math.min(this.#config.replicationFactor, replicationFactorMax(brokers)),

@@ -30,7 +30,8 @@ interface CatchUpParts {
   readonly clock: Clock
   readonly applicationId: string
   readonly sourceTopics: readonly string[]
-  readonly commitIntervalMs: number
+  /** It grows on a busy server, and a check with it. */
+  commitIntervalMs(): number
   /** A record that it has read may still wait for its turn in event time. */
   readonly holdsInput: boolean
   readonly signal: AbortSignal
@@ -73,7 +74,7 @@ export class CatchUp {
   }
 
   get #toleranceMs(): number {
-    return TOLERANCE_MS + COMMITS_TOLERATED * this.#parts.commitIntervalMs
+    return TOLERANCE_MS + COMMITS_TOLERATED * this.#parts.commitIntervalMs()
   }
 
   async #watch(): Promise<void> {

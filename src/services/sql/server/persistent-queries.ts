@@ -14,7 +14,7 @@ import type { Catalog, PersistentQuery } from '../catalog/catalog.ts'
 import { skipFor } from '../execution/failures.ts'
 import type { TopologyEnvironment } from '../execution/topology.ts'
 import { isOrderedAggregate, stepsOf } from '../planner/plan.ts'
-import { type Applications, commitIntervalMsOf } from './applications.ts'
+import type { Applications } from './applications.ts'
 import { CatchUp } from './catch-up.ts'
 import { DropWatch } from './drop-watch.ts'
 import { ExpiryWatch } from './expiry-watch.ts'
@@ -97,7 +97,7 @@ export class QueryRun {
       clock,
       applicationId: applications.idOf(query),
       sourceTopics,
-      commitIntervalMs: commitIntervalMsOf(applications.configOf(query)),
+      commitIntervalMs: () => applications.currentCommitIntervalMs(this.environment.config),
       holdsInput: stepsOf(root).some(isOrderedAggregate),
       signal: this.#stop.signal,
     })
