@@ -2,8 +2,9 @@
 
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { execute } from '../../../src/cli/apply/execution.ts'
+import { execute, validate } from '../../../src/cli/apply/execution.ts'
 import { batchItem } from '../../../src/cli/apply/section.ts'
+import { ClientError } from '../../../src/client/index.ts'
 import { Admin } from '../../../src/client/internal.ts'
 import { startSimulation } from '../../../src/embedded/start-simulation.ts'
 import { sluiceIn, streamOf } from '../simulated-terminal.ts'
@@ -321,4 +322,13 @@ it('knows which changes of a request were made if one fails', async () => {
     /t1.*\nStopped after 2 of 3 changes/,
   )
   expect([...done]).toEqual([steps[0], steps[2]])
+})
+
+it('does not blame the file for an outage during the validation', async () => {
+  const outage = new ClientError('TIMED_OUT', 'no response', true)
+  const mistakes = []
+  const source = { report: (message) => mistakes.push(message) }
+  const step = { changes: [], ...batchItem(source, () => Promise.reject(outage), {}) }
+  await expect(validate(null, [step])).rejects.toBe(outage)
+  expect(mistakes).toEqual([])
 })
