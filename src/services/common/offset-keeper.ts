@@ -100,7 +100,7 @@ export class OffsetKeeper {
     const topics = [...new Set(offsets.map(({ topic }) => topic))]
     const metadata = encodeSubscription({ topics, userData: null, owned: [], generation: -1, rack: null })
     const timeouts = { sessionTimeoutMs, rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS }
-    const member = new ClassicMember(cluster, { groupId, instanceId: null, startsAtOnce: true, ...timeouts })
+    const member = new ClassicMember(cluster, { groupId, instanceId: null, ...timeouts })
     try {
       await member.join({
         type: CONSUMER_PROTOCOL_TYPE,
