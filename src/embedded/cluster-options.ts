@@ -27,14 +27,7 @@ export interface InitialRecord {
 }
 
 /** The network delay between nodes: a preset, or a range in milliseconds. */
-export type Latency = keyof typeof latencies | Pick<LinkDelays, 'minMs' | 'maxMs'> | FormerLatency
-
-interface FormerLatency {
-  /** @deprecated Use `minMs`. */
-  readonly leastMs: number
-  /** @deprecated Use `maxMs`. */
-  readonly mostMs: number
-}
+export type Latency = keyof typeof latencies | Pick<LinkDelays, 'minMs' | 'maxMs'>
 
 export interface TestClusterOptions {
   /** The number of brokers, all of which are voters. Default: 1. */
@@ -55,8 +48,7 @@ export interface TestClusterOptions {
 }
 
 /** Where nodes store data: in memory, or in a temporary directory that is removed when the cluster closes. */
-/** `folder` is a deprecated name of `directory`. */
-export type StorageKind = 'memory' | 'directory' | 'folder'
+export type StorageKind = 'memory' | 'directory'
 
 const latencies = {
   none: { minMs: 0, maxMs: 0 },
@@ -88,8 +80,7 @@ export function delaysOf({ latency = 'none' }: TestClusterOptions): LinkDelays {
   if (typeof latency === 'string' && !Object.hasOwn(latencies, latency))
     throw new RangeError(`latency: "${latency}" is not one of ${Object.keys(latencies).join(', ')}`)
 
-  const range = typeof latency === 'string' ? latencies[latency] : latency
-  const { minMs, maxMs } = 'leastMs' in range ? { minMs: range.leastMs, maxMs: range.mostMs } : range
+  const { minMs, maxMs } = typeof latency === 'string' ? latencies[latency] : latency
   if (!(minMs >= 0 && maxMs >= minMs)) throw new RangeError('latency: minMs must not be above maxMs')
   return { minMs, maxMs, slowShare: 0 }
 }

@@ -146,13 +146,7 @@ const acl: Check = (value, path) => {
     throw new TypeError(`${path} needs a topic, a group, a transactionalId or cluster: true`)
 }
 
-const latency: Check = (value, path) => {
-  const isFormer = Object.hasOwn(Object(value), 'leastMs')
-  const check = isFormer
-    ? shape({ leastMs: number, mostMs: number })
-    : shape({ minMs: number, maxMs: number })
-  check(value, path)
-}
+const latency = shape({ minMs: number, maxMs: number })
 
 const cluster = shape<TestClusterOptions & SecurityOptions & { storage: unknown; registry: unknown }>({
   nodes: optional(number),
@@ -166,9 +160,7 @@ const cluster = shape<TestClusterOptions & SecurityOptions & { storage: unknown;
   latency: optional(stringOr(latency)),
   tieredStorage: optional(boolean),
   registry: optional(boolean),
-  storage: optional(
-    expecting('"memory" or "directory"', rule.oneOf('memory', 'directory', 'folder').accepts),
-  ),
+  storage: optional(expecting('"memory" or "directory"', rule.oneOf('memory', 'directory').accepts)),
 })
 
 /** Throws a TypeError that names the first invalid option. */

@@ -394,7 +394,7 @@ describe.each([
         `const { startCluster } = require('sluice/testing')
         test.each(['gzip', 'snappy', 'lz4', 'zstd'])('recompresses to %s on disk and restarts', async (codec) => {
           const topics = [{ name: 't', configs: { 'compression.type': codec } }]
-          const cluster = await startCluster({ storage: 'folder', topics, records: { t: ['a', 'b'.repeat(500000)] } })
+          const cluster = await startCluster({ storage: 'directory', topics, records: { t: ['a', 'b'.repeat(500000)] } })
           await cluster.restart(1)
           await cluster.close()
         })`,

@@ -49,7 +49,7 @@ describe('a commit', () => {
     const { world, send, offsets, until, streams } = await running(counting(), AT_LEAST_ONCE)
     const fault = world.fail('OffsetCommit', { code: 'UNKNOWN_MEMBER_ID' })
     await send(clicks, click)
-    await until(() => fault.struck > 0)
+    await until(() => fault.count > 0)
     await world.advance('1s')
     expect(await offsets(CHANGELOG)).toEqual([0])
     fault.end()
@@ -61,7 +61,7 @@ describe('a commit', () => {
     const { world, send, received, streams, until } = await running(counting())
     const fault = world.delay('EndTxn', { ms: 1_000, times: 1 })
     await send(clicks, click)
-    await until(() => fault.struck === 1)
+    await until(() => fault.count === 1)
     expect([received, await streams.query('counts').get('a')]).toEqual([[], null])
     await world.advance('2s')
     expect([received, await streams.query('counts').get('a')]).toEqual([['a=1'], 1])
@@ -193,7 +193,7 @@ describe('after a failure', () => {
     ['Produce', { code: 'INVALID_TXN_STATE', topic: 'out' }],
     ['TxnOffsetCommit', { code: 'TRANSACTION_ABORTABLE' }],
     ['EndTxn', { code: 'PRODUCER_FENCED' }],
-    ['EndTxn', { code: 'PRODUCER_FENCED', carriedOut: true }],
+    ['EndTxn', { code: 'PRODUCER_FENCED', executed: true }],
   ])('of %s with %o, each record counts once', async (api, fault) => {
     const { world, send, received, metrics, eventsOf, until } = await running(counting())
     world.fail(api, { ...fault, times: 1 })

@@ -141,7 +141,7 @@ describe('a restore', () => {
     restorer.follow(store)
     await world.advance('1s')
     expect([restorer.isRestored(store), restorer.lagOf(store)]).toEqual([false, api === 'Fetch' ? 5 : null])
-    expect(fault.struck).toBeLessThan(30)
+    expect(fault.count).toBeLessThan(30)
     fault.end()
     await until(() => restorer.isRestored(store))
     expect(content()).toBe('a=2 c=1')

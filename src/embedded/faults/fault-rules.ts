@@ -28,8 +28,6 @@ export type FailFault<A extends ApiName = ApiName> = FaultLimit &
      * failure.
      */
     readonly executed?: boolean
-    /** @deprecated Use `executed`. */
-    readonly carriedOut?: boolean
   }
 
 export type DelayFault<A extends ApiName = ApiName> = FaultLimit &
@@ -42,8 +40,6 @@ export type DelayFault<A extends ApiName = ApiName> = FaultLimit &
 export interface Fault {
   /** How many requests the fault has applied to. */
   readonly count: number
-  /** @deprecated Use `count`. */
-  readonly struck: number
   /** Removes the fault. */
   end(): void
 }
@@ -81,7 +77,7 @@ export class FaultRules {
       )
     return this.#add(api, fault, {
       code: errorCode[fault.code],
-      executed: fault.executed ?? fault.carriedOut ?? false,
+      executed: fault.executed ?? false,
     })
   }
 
@@ -130,9 +126,6 @@ export class FaultRules {
     this.#rules.push(rule)
     return {
       get count() {
-        return rule.count
-      },
-      get struck() {
         return rule.count
       },
       end: () => this.#end(rule),

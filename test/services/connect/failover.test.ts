@@ -46,8 +46,8 @@ const FAULTS = {
     virtual.heal()
   },
   async 'the broker restarts, and responses are lost'({ cluster }) {
-    cluster.fail('EndTxn', { code: 'REQUEST_TIMED_OUT', carriedOut: true, times: 2 })
-    cluster.fail('Produce', { code: 'REQUEST_TIMED_OUT', carriedOut: true, times: 3 })
+    cluster.fail('EndTxn', { code: 'REQUEST_TIMED_OUT', executed: true, times: 2 })
+    cluster.fail('Produce', { code: 'REQUEST_TIMED_OUT', executed: true, times: 3 })
     await cluster.kill(1)
     await cluster.restart(1)
   },
@@ -97,7 +97,7 @@ it('fences all earlier tasks before those of new configs start, also one that no
   const slow = virtual.cluster.delay('InitProducerId', { ms: 2_000, times: 1 })
   await worker.call('PATCH /connectors/count/config', { 'tasks.max': 1 })
   await virtual.pass(1_500)
-  expect([starts, slow.struck]).toEqual([[true, true], 1])
+  expect([starts, slow.count]).toEqual([[true, true], 1])
   await virtual.until(() => starts.length === 3)
   await expect(virtual.run(transaction.commit())).rejects.toMatchObject({ name: 'ProducerFencedError' })
   expect(await readCounts(virtual, 1)).toEqual([])

@@ -265,10 +265,10 @@ it('copies each record once through a kill in its first transaction and an outag
   const unacknowledged = b.cluster.fail('Produce', {
     code: 'REQUEST_TIMED_OUT',
     topic: 't',
-    carriedOut: true,
+    executed: true,
   })
   const first = await clusters.mirror({ 'replication.factor': 1 })
-  await virtual.until(() => unacknowledged.struck > 0)
+  await virtual.until(() => unacknowledged.count > 0)
   await virtual.pass(100)
   first.kill()
   unacknowledged.end()
