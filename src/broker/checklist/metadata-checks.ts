@@ -1,4 +1,5 @@
 /** The checks of the production checklist that read the metadata: topics, hosts and backups. */
+import { isLoopback } from '../../common/address.ts'
 import { sharesHost } from '../../common/hosts.ts'
 import { listTopics, MIN_ISR_CONFIG, type TopicReplication } from '../../common/reports/restart-impact.ts'
 import { backupStatus, backupWarnings } from '../../coordination/backup/backup-status.ts'
@@ -13,7 +14,6 @@ import { bucketWarnings } from '../../coordination/object-store/bucket-status.ts
 import { tierWarnings } from '../../coordination/tiering/tier-state.ts'
 import type { Findings } from '../../protocol/extensions/check-node.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
-import { LOOPBACK_HOST } from '../config/quorum-exposure.ts'
 import type { Settings } from '../config/settings.ts'
 
 interface TopicFacts extends TopicReplication {
@@ -118,7 +118,7 @@ export function checkTopics(
 function findUndeclaredNeighbours(image: MetadataImage, { interBrokerListener }: BrokerConfig): number[][] {
   const endpoints = [...image.brokers.values()].flatMap(({ id, endPoints }) =>
     endPoints
-      .filter(({ name, host }) => name === interBrokerListener || LOOPBACK_HOST.test(host))
+      .filter(({ name, host }) => name === interBrokerListener || isLoopback(host))
       .map((endpoint) => ({ ...endpoint, id })),
   )
   return [...Map.groupBy(endpoints, ({ name, host }) => `${name} ${host}`).values()].map((group) =>

@@ -1,4 +1,5 @@
 /** Parses and formats `[NAME://]HOST:PORT`, the syntax of `listeners` and related configs. */
+import { splitAddress } from '../../common/address.ts'
 import { configList } from './config-list.ts'
 
 export interface Address {
@@ -14,27 +15,20 @@ export interface Endpoint extends Address {
 export type Parsed<T> =
   { readonly ok: true; readonly value: T } | { readonly ok: false; readonly message: string }
 
-const ENDPOINT = /^(?:([A-Za-z0-9_.-]+):\/\/)?(?:\[([0-9a-fA-F:.%]+)\]|([^:[\]/]*)):(\d{1,5})$/
+const ENDPOINT = /^(?:([\w.-]+):\/\/)?(.*)$/s
 
 export const DEFAULT_LISTENER: Endpoint = { name: 'PLAINTEXT', host: '127.0.0.1', port: 9092 }
 
 /** One endpoint; a missing name means PLAINTEXT. */
 export function parseEndpoint(text: string): Parsed<Endpoint> {
-  const match = ENDPOINT.exec(text.trim())
-  const port = Number(match?.[4])
-  if (match === null || port > 65_535)
+  const [, name = DEFAULT_LISTENER.name, rest = ''] = ENDPOINT.exec(text.trim()) ?? []
+  const address = splitAddress(rest)
+  if (address === null)
     return {
       ok: false,
       message: `"${text}" is not an endpoint; write NAME://HOST:PORT, HOST:PORT or [IPV6]:PORT`,
     }
-  return {
-    ok: true,
-    value: {
-      name: (match[1] ?? DEFAULT_LISTENER.name).toUpperCase(),
-      host: match[2] ?? match[3] ?? '',
-      port,
-    },
-  }
+  return { ok: true, value: { name: name.toUpperCase(), ...address } }
 }
 
 /** A comma-separated list of endpoints. */

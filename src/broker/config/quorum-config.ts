@@ -4,6 +4,7 @@
  * Without voters or bootstrap servers the node is standalone. The default cluster id is derived from the voter list, so nodes
  * need nothing but the same list to form a cluster.
  */
+import { splitAddress } from '../../common/address.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import { configList } from './config-list.ts'
 import { type Address, type Endpoint, endpointsOf, type Parsed } from './endpoints.ts'
@@ -43,7 +44,7 @@ export interface QuorumConfig {
 const TLS_MODES = ['allow', 'prefer', 'require'] as const
 const TLS_MODE = 'controller.quorum.tls.mode'
 const DEFAULT_LISTENER_NAME = 'CONTROLLER'
-const VOTER = /^(\d{1,10})@(?:\[([0-9a-fA-F:.%]+)\]|([^:[\]/@]+)):(\d{1,5})$/
+const VOTER = /^(\d{1,10})@(.*)$/
 /** Placeholder for a standalone voter, to which no node connects. */
 const STANDALONE_ADDRESS = { host: 'localhost', port: 0 }
 
@@ -53,10 +54,10 @@ export function parseVoters(text: string): Parsed<VoterEntry[]> {
   for (const part of configList(text)) {
     const match = VOTER.exec(part)
     const id = Number(match?.[1])
-    const port = Number(match?.[4])
-    if (match === null || port > 65_535) return { ok: false, message: `"${part}" is not ID@HOST:PORT` }
+    const address = splitAddress(match?.[2] ?? '')
+    if (!address?.host) return { ok: false, message: `"${part}" is not ID@HOST:PORT` }
     if (voters.some((voter) => voter.id === id)) return { ok: false, message: `node ${id} is listed twice` }
-    voters.push({ id, host: match[2] ?? match[3] ?? '', port })
+    voters.push({ id, ...address })
   }
   return { ok: true, value: voters.sort((a, b) => a.id - b.id) }
 }

@@ -1,16 +1,13 @@
 /** Detects a node that authenticates its clients, but lets anyone on the network use its quorum port. */
-import { formatAddress } from '../../common/address.ts'
+import { formatAddress, isLoopback } from '../../common/address.ts'
 import { withoutListenerPrefix } from '../../coordination/configs/definition.ts'
 import { usesSasl } from '../../security/security-protocol.ts'
 import type { BrokerConfig } from './broker-config.ts'
 
-export const LOOPBACK_HOST = /^(localhost|::1|127(\.\d+){3})$/i
-
 /** Null if there is nothing to warn about. */
 export function quorumExposureWarning({ quorum, securityProtocols, statics }: BrokerConfig): string | null {
   const { listener, tls, tlsMode } = quorum
-  if (listener === null || LOOPBACK_HOST.test(listener.host) || (tls !== null && tlsMode === 'require'))
-    return null
+  if (listener === null || isLoopback(listener.host) || (tls !== null && tlsMode === 'require')) return null
   const restrictsClients =
     [...securityProtocols.values()].some(usesSasl) ||
     Boolean(statics.get('authorizer.class.name')?.trim()) ||

@@ -1,6 +1,6 @@
 /** CheckNode (1016): Sluice's API for `sluice doctor`. It needs no controller, so it responds without a quorum too. */
 
-import { formatAddress } from '../../common/address.ts'
+import { formatAddress, isLoopback } from '../../common/address.ts'
 import { listFirst } from '../../common/list-first.ts'
 import { COMMIT_WAITS_REMEDY } from '../../common/reports/commit-waits.ts'
 import { listenerAddress } from '../../coordination/metadata/describe/shared-address.ts'
@@ -13,7 +13,6 @@ import { checkConfigs, checkVoterCount } from '../checklist/config-checks.ts'
 import { checkCertificates, checkDisk, checkLimits } from '../checklist/machine-checks.ts'
 import { checkBucket, checkHosts, checkTopics } from '../checklist/metadata-checks.ts'
 import { checkPeers } from '../checklist/peer-checks.ts'
-import { LOOPBACK_HOST } from '../config/quorum-exposure.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { needsNamedRight } from './common/access.ts'
 import { continueAfter, serve } from './common/handler.ts'
@@ -66,7 +65,7 @@ function checkCommitWaits(findings: Findings, { groups }: BrokerServices, permis
 function sharedAddressesOf({ config, quorum }: BrokerServices): { address: string; usesTls: boolean }[] {
   return [...config.securityProtocols].flatMap(([name, protocol]) => {
     const address = listenerAddress(quorum.image, config, name)
-    return address === null || LOOPBACK_HOST.test(address.host)
+    return address === null || isLoopback(address.host)
       ? []
       : { address: formatAddress(address), usesTls: usesTls(protocol) }
   })

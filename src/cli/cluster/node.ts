@@ -4,6 +4,7 @@
  * `drain` cordons a broker and reassigns all its replicas. `remove` takes a drained, stopped node out of the quorum
  * and unregisters it. If that node returns with its old directory, it is cordoned.
  */
+
 import { type Command, Option } from 'commander'
 import {
   addNode,
@@ -15,6 +16,7 @@ import {
   quorumOf,
   removeNode,
 } from '../../client/internal.ts'
+import { splitAddress } from '../../common/address.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { parseWholeNumber } from '../grammar/values.ts'
@@ -27,8 +29,6 @@ import {
 } from '../topics/reassignments.ts'
 import { withAccount } from '../unfinished-work.ts'
 
-const ADDRESS = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/
-
 function addAddCommand(parent: Command, context: CliContext): void {
   withClusterFlags(
     parent
@@ -39,10 +39,9 @@ function addAddCommand(parent: Command, context: CliContext): void {
     context,
   ).action((node: number, address: string, flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
-      const match = ADDRESS.exec(address)
-      if (match === null) throw new Error(`"${address}" is not HOST:PORT`)
-      const [, ipv6Host, host, port] = match
-      if (!(await addNode(cluster, { id: node, host: ipv6Host ?? host ?? '', port: Number(port) })))
+      const listener = splitAddress(address)
+      if (!listener?.host) throw new Error(`"${address}" is not HOST:PORT`)
+      if (!(await addNode(cluster, { id: node, ...listener })))
         throw new Error(
           `node ${node} is not an observer of the quorum; start it with this cluster's voters first (--quorum, or SLUICE_CONTROLLER_QUORUM_VOTERS in a container)`,
         )

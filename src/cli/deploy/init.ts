@@ -1,7 +1,7 @@
 /** `sluice init`: the directory of `sluice security init`, with backups, metrics and the rest of the production checklist. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { formatAddress } from '../../common/address.ts'
+import { formatAddress, isLoopback, splitAddress } from '../../common/address.ts'
 import { withoutUnits } from '../../common/config/units.ts'
 import { messageOf } from '../../common/errors.ts'
 import { SOFTWARE_VERSION } from '../../protocol/software-version.ts'
@@ -83,10 +83,9 @@ function parseHost(text: string): string {
 }
 
 function parseSharedAddress(text: string): Address {
-  const [, host, port] = /^(\[.+\]|[^:]+):(\d+)$/.exec(text) ?? []
-  if (host === undefined || port === undefined)
-    throw new InvalidArgumentError('expected HOST:PORT, such as kafka.example.com:9092.')
-  return { host: parseHost(host), port: numberUpTo(65_535)(port) }
+  const address = splitAddress(text)
+  if (!address?.host) throw new InvalidArgumentError('expected HOST:PORT, such as kafka.example.com:9092.')
+  return { host: parseHost(address.host), port: numberUpTo(65_535)(String(address.port)) }
 }
 
 /** Asks a person who has not said where the cluster runs. */
@@ -175,7 +174,7 @@ function checkBackupPlace(flags: Flags, { files }: SecurityHost): void {
 
   // On hosts, that can be a gateway on each of them.
   const url = flags.compose && flags.endpoint !== undefined ? new URL(flags.endpoint) : null
-  if (url === null || !/^(localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])$/.test(url.hostname)) return
+  if (url === null || !(isLoopback(url.hostname) || ['0.0.0.0', '[::]'].includes(url.hostname))) return
   const port = url.port && `:${url.port}`
   throw new Error(
     `--endpoint: in a node's container, ${url.hostname} is that container. For a server on this machine that listens on all addresses, use ${url.protocol}//${DOCKER_HOST_NAME}${port}. For a service of the project, use its name`,

@@ -2,6 +2,7 @@
 
 import { Client, ClientError } from '../../client/index.ts'
 import { sharedAbortController } from '../../client/internal.ts'
+import { isLoopback } from '../../common/address.ts'
 import { decodeProperties, parseProperties } from '../../common/config/properties.ts'
 import { messageOf } from '../../common/errors.ts'
 import { Resources } from '../../common/resources.ts'
@@ -11,7 +12,6 @@ import { TooManyWritesError, WriteError } from '../common/fenced-writer.ts'
 import { HttpError } from '../common/http/errors.ts'
 import { Forwarder } from '../common/http/forward.ts'
 import { acceptJson } from '../common/http/json-body.ts'
-import { isLoopback } from '../common/http/listener.ts'
 import { createHttpServer } from '../common/http/server.ts'
 import {
   kafkaConnection,

@@ -4,6 +4,7 @@ import { createHash, timingSafeEqual } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { formatAddress } from '../../common/address.ts'
 import { messageOf } from '../../common/errors.ts'
 import { nodeHttpClient } from '../../runtime/node/http/client.ts'
 import { StoreUnavailableError } from '../errors.ts'
@@ -67,9 +68,8 @@ export async function startQueryServer(
   })
 
   await once(server.listen(port, host), 'listening')
-  const name = advertisedHost.includes(':') ? `[${advertisedHost}]` : advertisedHost
   return {
-    endpoint: `http://${name}:${(server.address() as AddressInfo).port}`,
+    endpoint: `http://${formatAddress({ host: advertisedHost, port: (server.address() as AddressInfo).port })}`,
     send: (endpoint, query) => send(endpoint, authorization, query),
     close() {
       server.close()

@@ -1,10 +1,9 @@
 /** Logs when a client on another machine or in another container is told to connect to localhost. Its own error never reaches the broker. */
-import { formatAddress } from '../../../common/address.ts'
+import { formatAddress, isLoopback } from '../../../common/address.ts'
 import type { Connection } from '../../../runtime/network.ts'
 import { RateLimitedWarning } from '../../../runtime/rate-limited-warning.ts'
 import type { World } from '../../../runtime/world.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { LOOPBACK_HOST } from '../../config/quorum-exposure.ts'
 
 interface Caller {
   readonly listenerName: string
@@ -28,14 +27,14 @@ export class LoopbackHint {
   onMetadataRequest({ listenerName, socket }: Caller): void {
     const { advertised, hostGateways, containerGateways } = this.#config
     const endpoint = advertised.get(listenerName)
-    if (endpoint === undefined || !LOOPBACK_HOST.test(endpoint.host)) return
+    if (endpoint === undefined || !isLoopback(endpoint.host)) return
 
     // A client on the container's host arrives from a gateway, and reaches localhost through the published port.
     const peer = socket.remoteAddress
-    const isLocal = LOOPBACK_HOST.test(peer) || peer === socket.localAddress
+    const isLocal = isLoopback(peer) || peer === socket.localAddress
     if (isLocal || hostGateways.includes(peer) || containerGateways.includes(peer)) return
 
-    const others = [...advertised].filter(([, { host }]) => !LOOPBACK_HOST.test(host))
+    const others = [...advertised].filter(([, { host }]) => !isLoopback(host))
     this.#warning.warn({
       peer,
       listener: listenerName,

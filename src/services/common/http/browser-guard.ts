@@ -4,11 +4,13 @@
  * The Origin check stops cross-site requests. The Host check stops DNS rebinding, where a hostile name resolves to the
  * service's address and so passes as its origin.
  */
+
 import { isIP } from 'node:net'
 import type { FastifyReply, FastifyRequest } from 'fastify'
+import { isLoopback } from '../../../common/address.ts'
 import type { ServiceConfig } from '../config.ts'
 import { HttpError } from './errors.ts'
-import { type HttpListener, isLoopback } from './listener.ts'
+import type { HttpListener } from './listener.ts'
 
 const METHODS = 'GET,POST,PUT,PATCH,DELETE,HEAD'
 

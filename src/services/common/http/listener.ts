@@ -1,5 +1,5 @@
 /** Where a service listens, from `listeners` and the `ssl.*` configs. */
-import { isIP } from 'node:net'
+import { splitAddress } from '../../../common/address.ts'
 import { readHostFile } from '../../../runtime/node/files/host-files.ts'
 import type { TlsClientOptions, TlsServerOptions } from '../../../runtime/tls.ts'
 import { clientTlsOptions } from '../../../security/tls/client-options.ts'
@@ -13,15 +13,7 @@ export interface HttpListener {
   readonly tls: { readonly server: TlsServerOptions; readonly client: TlsClientOptions } | null
 }
 
-const LISTENER = /^(?:(https?):\/\/)?(?:\[([0-9a-f:.]+)\]|([\w.-]*)):(\d{1,5})\/?$/i
-
-export function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'))
-}
-
-export function addressOf(host: string, port: number): string {
-  return `${isIP(host) === 6 ? `[${host}]` : host}:${port}`
-}
+const LISTENER = /^(?:(https?):\/\/)?(.*?)\/?$/i
 
 async function loadTls(config: ServiceConfig, prefix: string): Promise<HttpListener['tls']> {
   const client = await clientTlsOptions({ get: (name) => config.text(prefix + name) }, readHostFile)
@@ -47,16 +39,16 @@ export async function listenerOf(
   const [text = `127.0.0.1:${defaultPort}`, ...others] = config.list('listeners')
   if (others.length > 0)
     throw new Error('listeners: a service has one listener; start another instance for a second')
-  const [, scheme, ipv6, name, port] = LISTENER.exec(text) ?? []
-  if (port === undefined || Number(port) > 65_535)
-    throw new Error('listeners: expected http://HOST:PORT or https://HOST:PORT')
+  const [, scheme, rest = ''] = LISTENER.exec(text) ?? []
+  const address = splitAddress(rest)
+  if (address === null) throw new Error('listeners: expected http://HOST:PORT or https://HOST:PORT')
   // `--listen` has no scheme, so a certificate selects https.
   const hasCertificate = (): boolean =>
     Boolean(config.text(`${tlsPrefix}ssl.keystore.location`, `${tlsPrefix}ssl.keystore.key`))
   const isTls = scheme === undefined ? hasCertificate() : scheme.toLowerCase() === 'https'
   return {
-    host: ipv6 ?? (name || '0.0.0.0'),
-    port: Number(port),
+    host: address.host || '0.0.0.0',
+    port: address.port,
     tls: isTls ? await loadTls(config, tlsPrefix) : null,
   }
 }

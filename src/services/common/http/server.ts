@@ -4,6 +4,7 @@ import type { Server } from 'node:http'
 import type { Server as HttpsServer } from 'node:https'
 import { hostname } from 'node:os'
 import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify'
+import { formatAddress, isLoopback } from '../../../common/address.ts'
 import { toError } from '../../../common/errors.ts'
 import type { Log } from '../../../runtime/log.ts'
 import type { Registry } from '../../../runtime/node/metrics/prom-client.ts'
@@ -22,7 +23,7 @@ import { BrowserGuard } from './browser-guard.ts'
 import { holdLease, setCaller } from './caller.ts'
 import { HttpError, toHttpError } from './errors.ts'
 import { serveHttp2 } from './http2.ts'
-import { addressOf, type HttpListener, isLoopback, listenerOf } from './listener.ts'
+import { type HttpListener, listenerOf } from './listener.ts'
 import { addOperationsRoutes, HEALTH_PATHS } from './operations.ts'
 
 export interface HttpServerOptions {
@@ -232,8 +233,8 @@ export async function createHttpServer(
       const port = await world.listen(app, host, listener.port)
       watchListener(reloader, app, listener)
       for (const ssl of [options.connection?.ssl, ...config.tlsOptions]) reloader.watch(ssl)
-      const url = `${tls === null ? 'http' : 'https'}://${addressOf(advertisedHost, port)}`
-      return { url, addresses: [addressOf(host, port)] }
+      const url = `${tls === null ? 'http' : 'https'}://${formatAddress({ host: advertisedHost, port })}`
+      return { url, addresses: [formatAddress({ host, port })] }
     },
     async close() {
       reloader.close()

@@ -1,8 +1,8 @@
 /** Chooses the login with which the console calls the SQL server for a user. */
+import { isLoopback } from '../../../common/address.ts'
 import type { ServerAddress } from '../../../runtime/http-client.ts'
 import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import { HttpError } from '../../common/http/errors.ts'
-import { isLoopback } from '../../common/http/listener.ts'
 import type { ServiceWorld } from '../../common/world.ts'
 import { CALLER_PATH, ServerError, SqlClient, UnreachableServerError } from '../../sql/console-entry.ts'
 import type { Session } from './session.ts'
@@ -15,7 +15,7 @@ function refusal(reason: string): HttpError {
 
 function isConfidential(url: string): boolean {
   const { protocol, hostname } = new URL(url)
-  return protocol === 'https:' || isLoopback(hostname.replace(/^\[|\]$/g, ''))
+  return protocol === 'https:' || isLoopback(hostname)
 }
 
 async function authorizationOf({ connection: { sasl } }: Session): Promise<string> {
