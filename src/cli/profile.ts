@@ -1,9 +1,10 @@
 /** Finds and reads the client properties of a command: a `--command-config` file, or a named profile. */
 
 import type { ClusterOptions } from '../client/internal.ts'
-import { decodeProperties, parseProperties } from '../common/config/properties.ts'
+import { parseProperties } from '../common/config/properties.ts'
 import { messageOf } from '../common/errors.ts'
 import { closestName } from '../common/options.ts'
+import { decodeText } from '../common/text-file.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import { type ClientSettings, clientSettings } from '../security/client-properties.ts'
 import { jaasFileIn } from '../security/sasl/login-modules.ts'
@@ -129,7 +130,7 @@ export function reportFallback(terminal: Terminal, { message, isOtherCluster }: 
 }
 
 export function propertiesOf(bytes: Buffer): Properties {
-  return new Map(parseProperties(decodeProperties(bytes)).map(({ key, value }) => [key, value]))
+  return new Map(parseProperties(decodeText(bytes)).map(({ key, value }) => [key, value]))
 }
 
 export function propertiesFileOf(

@@ -6,9 +6,9 @@
 
 import { parse } from 'csv-parse/sync'
 import type { UsageRow } from '../client/index.ts'
-import { decodeProperties } from '../common/config/properties.ts'
 import { messageOf } from '../common/errors.ts'
 import { escapeControls } from '../common/escape-controls.ts'
+import { decodeText } from '../common/text-file.ts'
 
 const PRICE_COLUMNS = ['per_gib_in', 'per_gib_out', 'per_gib_month'] as const
 /** Needed only for topics with tiered storage. */
@@ -133,7 +133,7 @@ function atLine(number: number, read: () => void): void {
 export function parsePriceList(bytes: Buffer, onWarning?: (message: string) => void): PriceList {
   if (bytes.toString('latin1', 0, 4) === 'PK\x03\x04')
     throw new Error('it is a workbook or an archive. Save it as CSV')
-  const { delimiter, header, rows } = findTable(decodeProperties(bytes))
+  const { delimiter, header, rows } = findTable(decodeText(bytes))
   const names = header.cells.map(columnName)
   const notes = findNotes(names, rows)
   atLine(header.number, () => checkHeader(names.filter((name) => !notes.includes(name))))

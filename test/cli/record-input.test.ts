@@ -45,9 +45,11 @@ it.each([
 })
 
 it.each([
-  ['--input-encoding utf-16le', utf16(TEXT)],
-  ['--input-encoding utf-16be', utf16(TEXT).swap16()],
-  ['UTF-32', latin1('\xff\xfe\0\0a\0\0\0')],
+  ['not text in UTF-8', utf16(TEXT)],
+  ['not text in UTF-8', utf16(TEXT).swap16(), { keySeparator: Buffer.from(':') }],
+  ['not text in UTF-8', latin1('\xff\xfe\0\0a\0\0\0')],
+  ['not text in UTF-8', latin1('f\xfcr'), { file: '-' }],
+  ['the header has NUL bytes', utf16('a,b\n1,2\n'), { input: 'csv' }],
   ['not valid utf-16le', utf16(`\ufeff${TEXT}`).subarray(0, -1)],
   ['not valid hex', 'abc\n', { valueEncoding: 'hex' }],
   ['not valid base64', 'a b!\n', { valueEncoding: 'base64' }],
@@ -62,8 +64,6 @@ it.each([
 })
 
 it.each([
-  ['is not UTF-8', latin1('f\xfcr')],
-  ['is not UTF-8', latin1('\xff\xfe\0\x80')],
   ['carriage return', Buffer.from('a\rb\r')],
   ['byte order mark', Buffer.from('a\ufeff')],
 ])('sends a piped line unchanged and warns: %s', async (warning, bytes) => {

@@ -9,8 +9,8 @@ import {
   planUserDeletion,
 } from '../../admin-tools/access/users.ts'
 import type { Cluster } from '../../client/internal.ts'
-import { decodeProperties } from '../../common/config/properties.ts'
 import { listFirst } from '../../common/list-first.ts'
+import { decodeText } from '../../common/text-file.ts'
 import {
   SCRAM_ITERATIONS_MAX,
   SCRAM_ITERATIONS_MIN,
@@ -184,7 +184,7 @@ async function onlyLine(input: AsyncIterable<Buffer>, source: string): Promise<s
 
 /** Drops the line break and the byte order mark that editors and shells add. */
 export function passwordLine(bytes: Buffer, source: string): string {
-  const line = decodeProperties(bytes).replace(/^\uFEFF|[\r\n]+$/g, '')
+  const line = decodeText(bytes).replace(/[\r\n]+$/, '')
   if (/[\r\n]/.test(line)) throw new Error(`${source} has several lines; expected only a password`)
   return line
 }

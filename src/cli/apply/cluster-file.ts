@@ -1,4 +1,5 @@
 /** Parses cluster files into values that know their lines. JSON is read as the subset of YAML that it is. */
+
 import {
   type Document,
   isAlias,
@@ -10,8 +11,8 @@ import {
   parseAllDocuments,
   visit,
 } from 'yaml'
-import { decodeProperties } from '../../common/config/properties.ts'
 import { messageOf } from '../../common/errors.ts'
+import { decodeText } from '../../common/text-file.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import { blankComments } from '../../serde/schema-text.ts'
 import { readSource } from '../context.ts'
@@ -47,9 +48,7 @@ async function readText(terminal: Terminal, path: string, name: string): Promise
   }
 
   try {
-    return decodeProperties(Buffer.concat(chunks))
-      .replace(/^\uFEFF+/, '')
-      .replace(/\r+\n?/g, '\n')
+    return decodeText(Buffer.concat(chunks)).replace(/\r+\n?/g, '\n')
   } catch (error) {
     throw new Error(`${name}: ${messageOf(error)}`)
   }

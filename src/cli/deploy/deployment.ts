@@ -3,9 +3,10 @@
  *
  * It has no state of its own: its nodes are the directories `node-N`, and their configs say the rest.
  */
+
 import { formatAddress } from '../../common/address.ts'
-import { decodeProperties } from '../../common/config/properties.ts'
 import { messageOf } from '../../common/errors.ts'
+import { decodeText } from '../../common/text-file.ts'
 import type { PrivateFiles } from '../../runtime/private-files.ts'
 import { PLAIN_HOST } from '../cluster/restart/plan.ts'
 import { type ConnectionFlags, propertiesOf, SERVICE_HOSTS_KEY } from '../profile.ts'
@@ -90,7 +91,7 @@ export class Deployment {
     const bytes = this.files.read(path)
     if (bytes === null) throw new Error(`${path} does not exist`)
     try {
-      return decodeProperties(bytes).replace(/^\uFEFF/, '')
+      return decodeText(bytes)
     } catch (error) {
       throw new Error(`${path}: ${messageOf(error)}`)
     }

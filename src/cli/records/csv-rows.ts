@@ -64,6 +64,8 @@ function layoutOf(head: string, headerRow: number, named: string | undefined): L
     .find((row) => /[^\s",;|]/.test(row))
     ?.replace(/"[^"]*"/g, '""')
   if (header === undefined) return null
+  if (header.includes('\0'))
+    throw new Error('the header has NUL bytes; name the encoding, as in --input-encoding utf-16le')
 
   const delimiter = named ?? declared ?? detectDelimiter(header)
   const [, ...later] = delimiter === undefined ? [] : header.split(delimiter)

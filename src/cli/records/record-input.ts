@@ -38,16 +38,18 @@ const CARRIAGE_RETURN = Buffer.of(0x0d)
 const SUSPICIOUS: Readonly<Record<string, string>> = {
   '\r': "contains a carriage return; if that ends your lines, use --delimiter '\\r'",
   '\n': 'contains a line feed, though earlier lines ended with a carriage return',
-  '\0': 'contains a NUL byte; if the input is text, name its encoding with --input-encoding',
   '\x1a': 'contains Ctrl-Z, the end-of-file mark of DOS',
   '\ufeff': 'contains a byte order mark, as when files are concatenated',
 }
 const SUSPICIOUS_CHARACTER = new RegExp(`[${Object.keys(SUSPICIOUS).join('')}]`)
 
+/** Throws for a line that is no text. UTF-16 without a mark would pass for UTF-8, but for its NUL bytes. */
 function suspicionOf(line: Buffer): string | undefined {
   const text = utf8Of(line)
-  if (text === null)
-    return 'is not UTF-8; if it is text, name its encoding, as in --input-encoding windows-1252'
+  if (text === null || text.includes('\0'))
+    throw new Error(
+      'not text in UTF-8; name its encoding, as in --input-encoding windows-1252 or utf-16le, or send its bytes with --input-encoding binary',
+    )
   return SUSPICIOUS[SUSPICIOUS_CHARACTER.exec(text)?.[0] ?? '']
 }
 
@@ -120,7 +122,7 @@ export class RecordInput {
 
   /** Yields null for a row that is no record, so that `position` is the row's number in a spreadsheet. */
   async *#parseRows(source: AsyncIterable<Buffer>): AsyncGenerator<InputRecord | null> {
-    const { inputEncoding, file, delimiter, keyColumn, decimalMark, headerRow = 1, skip = 0 } = this.#flags
+    const { inputEncoding, delimiter, keyColumn, decimalMark, headerRow = 1, skip = 0 } = this.#flags
     const { csvRowsOf, isBlank } = await import('./csv-rows.ts')
     const { CsvTable } = await import('./csv-table.ts')
     const options = {
@@ -132,7 +134,7 @@ export class RecordInput {
     }
 
     let table: InstanceType<typeof CsvTable> | undefined
-    const text = decodedInput(source, inputEncoding, file !== '-')
+    const text = decodedInput(source, inputEncoding)
     for await (const row of csvRowsOf(text, headerRow, delimiter?.toString())) {
       const isData = this.position >= headerRow && !row.cells.every(isBlank)
       if (isData && table && this.position > skip) yield this.#encode(table.textsOf(row))
@@ -156,7 +158,6 @@ export class RecordInput {
     const text = decodedInput(
       source,
       input === 'whole' && inputEncoding === 'auto' ? 'binary' : inputEncoding,
-      file !== '-',
     )
     if (input !== 'lines') return input === 'whole' ? wholeOf(text) : jsonObjectsOf(text)
     if (delimiter !== undefined) return piecesOf(text, delimiter)
@@ -170,6 +171,7 @@ export class RecordInput {
   /** Returns null for a line that is skipped. */
   async #parse(piece: Buffer): Promise<InputRecord | null> {
     const { keySeparator, skipEmpty, nullOnEmpty, inputEncoding, file } = this.#flags
+    if (this.unit === 'line' && inputEncoding !== 'binary') this.#warnOnce(suspicionOf(piece))
     const at = keySeparator === undefined ? -1 : piece.indexOf(keySeparator)
     if (skipEmpty && piece.length === 0) return null
     if (this.#codecs.value.isJson && !nullOnEmpty && at < 0 && piece.toString().trim() === '') return null
@@ -180,7 +182,6 @@ export class RecordInput {
       )
     }
     this.#guessFormat(piece)
-    if (this.unit === 'line' && inputEncoding !== 'binary') this.#warnOnce(suspicionOf(piece))
     if (this.unit === 'line' && piece.length === 0 && file !== '-' && !nullOnEmpty)
       this.#warnOnce('is empty; --skip-empty omits such lines')
     const text = keySeparator === undefined ? piece : piece.subarray(at + keySeparator.length)

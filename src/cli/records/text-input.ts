@@ -1,12 +1,14 @@
 /**
- * Reads text as editors and shells save it: with a byte order mark, in UTF-16, or in a named encoding.
+ * Reads text as editors and shells save it: in UTF-8 or UTF-16 with a byte order mark, or in a named encoding.
  *
- * Anything else passes through unchanged, because records may be binary.
+ * Anything else passes through unchanged. The caller checks that it is UTF-8, because only the caller can name the line.
  */
-import { InvalidArgumentError } from 'commander'
-import { BOM_BYTES_MAX, bomLength, detectEncoding, standardEncodingName } from '../../formats/text-layout.ts'
 
-const BOM_FIRST_BYTES: readonly unknown[] = [0xef, 0xfe, 0xff, 0x00]
+import { InvalidArgumentError } from 'commander'
+import { encodingByMark } from '../../common/text-file.ts'
+import { BOM_BYTES_MAX, bomLength, standardEncodingName } from '../../formats/text-layout.ts'
+
+const BOM_FIRST_BYTES: readonly unknown[] = [0xef, 0xfe, 0xff]
 
 export function parseInputEncoding(name: string): string {
   if (name === 'auto' || name === 'binary') return name
@@ -38,11 +40,6 @@ export async function peek(
   return [head, all()]
 }
 
-const adviceFor = (encoding: string | null): string =>
-  encoding === null
-    ? 'save it as UTF-8, or use --input-encoding binary'
-    : `use --input-encoding ${encoding}, or binary`
-
 async function* transcoded(input: AsyncIterable<Buffer>, encoding: string): AsyncGenerator<Buffer> {
   const decoder = new TextDecoder(encoding, { fatal: true })
   const decode = (chunk?: Buffer): Buffer => {
@@ -59,15 +56,11 @@ async function* transcoded(input: AsyncIterable<Buffer>, encoding: string): Asyn
 }
 
 /** `encoding` is a result of `parseInputEncoding`. Decoded text is yielded as UTF-8, without a byte order mark. */
-export async function* decodedInput(
-  source: AsyncIterable<Buffer>,
-  encoding: string,
-  isFile: boolean,
-): AsyncGenerator<Buffer> {
+export async function* decodedInput(source: AsyncIterable<Buffer>, encoding: string): AsyncGenerator<Buffer> {
   if (encoding !== 'auto') return yield* encoding === 'binary' ? source : transcoded(source, encoding)
   const [head, input] = await peek(source)
-  const detected = detectEncoding(head, isFile, adviceFor)
-  if (detected !== null) return yield* transcoded(input, detected)
+  const marked = encodingByMark(head)
+  if (marked !== 'utf-8') return yield* transcoded(input, marked)
   let skipBytes = bomLength(head, 'utf-8')
   for await (const chunk of input) {
     yield chunk.subarray(skipBytes)

@@ -62,13 +62,14 @@ export async function readText(
 ): Promise<string> {
   const chunks: Buffer[] = []
   let sizeBytes = 0
-  for await (const chunk of decodedInput(readSource(terminal, path), encoding, true)) {
+  for await (const chunk of decodedInput(readSource(terminal, path), encoding)) {
     sizeBytes += chunk.length
     if (sizeBytes > bytesMax) throw new Error(`${path} is larger than ${bytesMax} bytes`)
     chunks.push(chunk)
   }
   const text = utf8Of(Buffer.concat(chunks))
-  if (text === null) throw new Error(`${path} is not valid UTF-8; name its encoding with --input-encoding`)
+  if (text === null || text.includes('\0'))
+    throw new Error(`${path} is not valid UTF-8; name its encoding with --input-encoding`)
   // Some DOS tools end a file with Ctrl-Z.
   return text.endsWith('\x1a') ? text.slice(0, -1) : text
 }

@@ -17,8 +17,8 @@ import {
   placesOf,
   planMoves,
 } from '../../client/internal.ts'
-import { decodeProperties } from '../../common/config/properties.ts'
 import { messageOf } from '../../common/errors.ts'
+import { decodeText } from '../../common/text-file.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { collectNumbers, collectText } from '../grammar/repetition.ts'
@@ -95,7 +95,7 @@ async function readPlan(cluster: Cluster, { terminal }: CliContext, path: string
       if (size > FILE_MIB_MAX * 1024 ** 2) throw new Error(`it is larger than ${FILE_MIB_MAX} MiB`)
       chunks.push(chunk)
     }
-    wanted = parseReassignments(decodeProperties(Buffer.concat(chunks)).replace(/^\uFEFF/, ''))
+    wanted = parseReassignments(decodeText(Buffer.concat(chunks)))
   } catch (error) {
     throw new Error(escapeControls(`cannot use ${path}: ${messageOf(error)}`))
   }

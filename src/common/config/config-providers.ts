@@ -1,6 +1,7 @@
 /** Placeholders such as `${file:/etc/db.properties:password}`, and Kafka's built-in providers (KIP-297, KIP-632, KIP-887, KIP-993). */
+import { decodeText } from '../text-file.ts'
 import { confinePath, type RealPath } from './allowed-paths.ts'
-import { decodeProperties, parseProperties } from './properties.ts'
+import { parseProperties } from './properties.ts'
 
 const PLACEHOLDER = /\$\{([^{}:]*):((?:(?!\$\{)[^}])*)\}/g
 const PACKAGE = 'org.apache.kafka.common.config.provider.'
@@ -128,7 +129,7 @@ export class ConfigProvider {
 
     const valueIn = (content: Buffer): string => {
       if (isDirectory) return content.toString('utf8')
-      const property = parseProperties(decodeProperties(content)).findLast((one) => one.key === key)
+      const property = parseProperties(decodeText(content)).findLast((one) => one.key === key)
       if (property === undefined) throw new Error(`${path} has no key ${key}`)
       return property.value
     }

@@ -1,7 +1,7 @@
 /** Finds the JAAS login module of a mechanism, in a config or in a file. Errors name the config or the file. */
 
-import { decodeProperties } from '../../common/config/properties.ts'
 import { messageOf } from '../../common/errors.ts'
+import { decodeText } from '../../common/text-file.ts'
 import { type LoginModule, parseJaasConfig, parseJaasFile } from './jaas.ts'
 import type { SaslMechanism } from './sasl-options.ts'
 
@@ -52,7 +52,7 @@ export class JaasFile {
     this.#sections = withOrigin(`JAAS file ${path}`, () => {
       const bytes = readFile(path)
       if (bytes === null) throw new Error('no such file')
-      return parseJaasFile(decodeProperties(bytes))
+      return parseJaasFile(decodeText(bytes))
     })
   }
 

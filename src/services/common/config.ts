@@ -1,9 +1,10 @@
 /** The configs of a service, under the original's names: from properties files, then the environment, then `--set`. */
 
-import { decodeProperties, parseProperties } from '../../common/config/properties.ts'
+import { parseProperties } from '../../common/config/properties.ts'
 import { resolveUnit } from '../../common/config/units.ts'
 import { configNameOf } from '../../common/config/variable-names.ts'
 import { messageOf } from '../../common/errors.ts'
+import { decodeText } from '../../common/text-file.ts'
 import { readHostFile } from '../../runtime/node/files/host-files.ts'
 import type { TlsClientOptions } from '../../runtime/tls.ts'
 import { clientTlsOptions } from '../../security/tls/client-options.ts'
@@ -29,7 +30,7 @@ export function readConfigFile(path: string): Buffer {
 
 function fileEntries(path: string): [string, string][] {
   try {
-    return parseProperties(decodeProperties(readConfigFile(path))).map(({ key, value }) => [key, value])
+    return parseProperties(decodeText(readConfigFile(path))).map(({ key, value }) => [key, value])
   } catch (error) {
     throw new Error(`${path}: ${messageOf(error)}`)
   }

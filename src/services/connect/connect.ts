@@ -3,9 +3,10 @@
 import { Client, ClientError } from '../../client/index.ts'
 import { sharedAbortController } from '../../client/internal.ts'
 import { isLoopback } from '../../common/address.ts'
-import { decodeProperties, parseProperties } from '../../common/config/properties.ts'
+import { parseProperties } from '../../common/config/properties.ts'
 import { messageOf } from '../../common/errors.ts'
 import { Resources } from '../../common/resources.ts'
+import { decodeText } from '../../common/text-file.ts'
 import { keepRecordsYoung } from '../../runtime/node/process/heap.ts'
 import { readConfigFile } from '../common/config.ts'
 import { TooManyWritesError, WriteError } from '../common/fenced-writer.ts'
@@ -84,7 +85,7 @@ async function checkConverters({ converters }: WorkerConfig, plugins: Plugins): 
 }
 
 function readConnectorFile(path: string): Creation {
-  const text = decodeProperties(readConfigFile(path)).replace(/^\uFEFF/, '')
+  const text = decodeText(readConfigFile(path))
   const parsed =
     path.endsWith('.json') || /^\s*\{/.test(text)
       ? (parseExactJson(text) as Record<string, unknown>)

@@ -14,10 +14,6 @@ describe('properties files', () => {
     ['UTF-8 with a BOM', `\ufeff${clean}`],
     ['UTF-16LE', utf16(`\ufeff${clean}`)],
     ['UTF-16BE', utf16(`\ufeff${clean}`).swap16()],
-    ['UTF-16LE without a BOM', utf16(clean)],
-    ['UTF-16BE without a BOM', utf16(clean).swap16()],
-    ['Latin-1', Buffer.from(clean, 'latin1')],
-    ['UTF-8 with a Latin-1 comment', Buffer.concat([Buffer.from('# é\n', 'latin1'), Buffer.from(clean)])],
     ['CRLF', clean.replaceAll('\n', '\r\n')],
     ['CR', clean.replaceAll('\n', '\r')],
     ['CRLF converted twice', clean.replaceAll('\n', '\r\r\n')],
@@ -32,8 +28,11 @@ describe('properties files', () => {
   })
 
   it.each<[string, string | Buffer]>([
-    ['UTF-32', Buffer.from(new Uint32Array([0xfeff, 97, 61, 49]).buffer)],
-    ['mixed encodings', Buffer.concat([Buffer.from(clean), utf16('node.id=2')])],
+    ['line 1 is neither UTF-8', Buffer.from(new Uint32Array([0xfeff, 97, 61, 49]).buffer)],
+    ['line 1 is neither UTF-8', utf16('node.id=2')],
+    ['line 1 is neither UTF-8', utf16(clean).swap16()],
+    ['line 3 is neither UTF-8', Buffer.from('node.id=2\r\n\r\n# Région\r\n', 'latin1')],
+    ['line 5 is neither UTF-8', Buffer.concat([Buffer.from(clean), utf16('node.id=2')])],
     ['continues in another encoding', Buffer.concat([utf16(`\ufeff${clean}`), Buffer.from('node.id=2\n')])],
     ['line 1 has blanks after its final backslash', clean.replace('\\', '\\ ')],
     ['quotes would become part of the path', 'log.dirs="/srv/a"'],

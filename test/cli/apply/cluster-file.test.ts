@@ -22,7 +22,6 @@ it.each([
   ['a byte order mark', `\uFEFF${SHOP}`],
   ['UTF-16', utf16(SHOP.replaceAll('\n', '\r\n'))],
   ['big-endian UTF-16', utf16(SHOP).swap16()],
-  ['Latin-1', Buffer.from(SHOP, 'latin1')],
   ['no final line break', SHOP.trimEnd()],
   ["DOS's end of file", `${SHOP}\x1a`],
   ['trailing spaces and blank lines', `\n${SHOP.replaceAll('\n', ' \t\n\n')}`],

@@ -71,12 +71,9 @@ describe('the parser', () => {
     ])
   })
 
-  it('reads UTF-16 in either order, with or without a mark, and no zero bytes', () => {
-    const variants = ['é;', '\ufeffa;'].flatMap((text) => [
-      Buffer.from(text, 'utf16le'),
-      Buffer.from(text, 'utf16le').swap16(),
-    ])
-    expect(variants.map(decodeSqlFile)).toEqual(['é;', 'é;', 'a;', 'a;'])
-    expect(() => decodeSqlFile(Buffer.from('ab\0c'))).toThrow('neither UTF-8 nor UTF-16')
+  it('reads UTF-16 in either order, but not without its mark', () => {
+    const marked = Buffer.from('\ufeffé;', 'utf16le')
+    expect([marked, Buffer.from(marked).swap16()].map(decodeSqlFile)).toEqual(['é;', 'é;'])
+    expect(() => decodeSqlFile(marked.subarray(2))).toThrow('line 1 is neither UTF-8 nor UTF-16')
   })
 })

@@ -89,5 +89,5 @@ it('reads a BOM, UTF-16 and any line ending alike, and refuses Latin-1', async (
   const windows = `\ufeff${text.replaceAll('\n', '\r\n')}`
   for (const variant of [windows, Buffer.from(windows, 'utf16le'), text.replaceAll('\n', '\r')])
     expect(await run(variant)).toEqual(clean)
-  expect((await run(Buffer.from(text, 'latin1'))).out).toContain('Save it as UTF-8')
+  expect((await run(Buffer.from(text, 'latin1'))).out).toContain('save the file as UTF-8')
 })

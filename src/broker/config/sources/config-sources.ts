@@ -1,9 +1,10 @@
 /** Merges the user's configs. From lowest to highest precedence: properties files, environment, command line. */
 
 import type { RealPath } from '../../../common/config/allowed-paths.ts'
-import { decodeProperties, parseProperties } from '../../../common/config/properties.ts'
+import { parseProperties } from '../../../common/config/properties.ts'
 import { resolveUnit } from '../../../common/config/units.ts'
 import { messageOf } from '../../../common/errors.ts'
+import { decodeText } from '../../../common/text-file.ts'
 import {
   COMMAND_LINE,
   type ConfigEntries,
@@ -69,7 +70,7 @@ function fileEntries(path: string, readFile: ReadFile, { problems, warnings }: D
   try {
     const bytes = readFile(path)
     if (bytes === null) throw new Error('no such file')
-    const properties = parseProperties(decodeProperties(bytes))
+    const properties = parseProperties(decodeText(bytes))
     if (properties.length === 0) warnings.push(`file ${path} contains no properties`)
     return properties.map(({ key, value, line }) => ({
       name: key,

@@ -2,8 +2,8 @@
 
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
-import { decodeProperties } from '../../../common/config/properties.ts'
 import { messageOf } from '../../../common/errors.ts'
+import { decodeText } from '../../../common/text-file.ts'
 import type { Credentials } from '../../objects/object-store.ts'
 import { S3Error } from '../../objects/s3-error.ts'
 import { readHostFile } from '../files/host-files.ts'
@@ -24,7 +24,7 @@ function credentialsIn(variable: Variables): Credentials | undefined {
 function readVariables(path: string): Variables {
   if (statSync(path).isDirectory()) return (name) => readHostFile(join(path, name))?.toString().trim()
 
-  const text = decodeProperties(readHostFile(path) ?? Buffer.alloc(0)).replace(/^\uFEFF|[ \t]+#.*/g, '')
+  const text = decodeText(readHostFile(path) ?? Buffer.alloc(0)).replace(/[ \t]+#.*/g, '')
   if ((text.match(/^\[/gm)?.length ?? 0) > 1) throw new Error('it has more than one profile')
   return (name) =>
     new RegExp(`^[ \\t]*(?:export )?${name}[ \\t]*=[ \\t]*(["']?)(.*?)\\1[ \\t]*$`, 'im').exec(text)?.[2]

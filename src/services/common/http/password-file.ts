@@ -1,8 +1,9 @@
 /** Jetty's password file, which Confluent's services use: `name: password[,role…]`, where the password may be `MD5:hex`. */
 
 import { createHash, timingSafeEqual } from 'node:crypto'
-import { decodeProperties, parseProperties } from '../../../common/config/properties.ts'
+import { parseProperties } from '../../../common/config/properties.ts'
 import { messageOf } from '../../../common/errors.ts'
+import { decodeText } from '../../../common/text-file.ts'
 
 interface Account {
   /** The MD5 of the password, or its SHA-256 if the file has it in plain text. */
@@ -28,7 +29,7 @@ export class PasswordFile {
   readonly #accounts = new Map<string, Account>()
 
   constructor(bytes: Buffer) {
-    for (const { key, value, line } of parseProperties(decodeProperties(bytes))) {
+    for (const { key, value, line } of parseProperties(decodeText(bytes))) {
       try {
         if (this.#accounts.has(key)) throw new Error('the user is listed twice')
         this.#accounts.set(key, accountOf(value))

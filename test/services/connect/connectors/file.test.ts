@@ -288,7 +288,9 @@ it('reads the characters that Windows-1252 adds to Latin-1', async () => {
 
 it('does not guess UTF-16 without a mark', async () => {
   await using source = await setUp(utf16('first\n')).start()
-  await expect(source.poll()).rejects.toThrow('without a byte order mark; set file.encoding=utf-16le')
+  await expect(source.poll()).rejects.toThrow(
+    'line 1 has NUL bytes; save the file as UTF-8, or set file.encoding',
+  )
 })
 
 it('reads Latin-1, locates a line, and reads nothing once it is halted', async () => {

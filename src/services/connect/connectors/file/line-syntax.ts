@@ -1,6 +1,8 @@
 /** Finds and decodes the lines among a file's bytes. An offset counts bytes, so the file cannot be decoded first. */
+
 import { isUtf8 } from 'node:buffer'
-import { bomLength, detectEncoding, detectLineEnd } from '../../../../formats/text-layout.ts'
+import { encodingByMark } from '../../../../common/text-file.ts'
+import { bomLength, detectLineEnd } from '../../../../formats/text-layout.ts'
 
 /** The encoding and the line ends are told from this many bytes. */
 export const SAMPLE_BYTES = 64 * 1024
@@ -14,13 +16,10 @@ export interface LineBounds {
   readonly next: number
 }
 
-const adviceFor = (encoding: string | null): string =>
-  encoding === null ? 'save it as UTF-8' : `set file.encoding=${encoding}`
-
 const strictDecoder = (name: string) => new TextDecoder(name, { fatal: true, ignoreBOM: true })
 
 function encodingOf(sample: Buffer, configured: string): string {
-  if (configured === 'auto') return detectEncoding(sample, true, adviceFor) ?? 'utf-8'
+  if (configured === 'auto') return encodingByMark(sample)
   // TextDecoder takes this name for little-endian, but Java writes big-endian under it.
   return /^utf-16$/i.test(configured) && bomLength(sample, 'utf-16be') > 0 ? 'utf-16be' : configured
 }
@@ -45,7 +44,12 @@ export class LineSyntax {
     this.#lineFeed = this.#encode(0x0a)
     this.#return = this.#encode(0x0d)
 
-    const lineEnd = detectLineEnd(new TextDecoder(name).decode(sample, { stream: true }))
+    const head = new TextDecoder(name).decode(sample, { stream: true })
+    // A log that was truncated under its writer starts with a long run of NUL bytes, and is no such case.
+    if (configured === 'auto' && /^(?!\0{4})[^\0]?\0/.test(head))
+      throw new Error('line 1 has NUL bytes; save the file as UTF-8, or set file.encoding, as in utf-16le')
+
+    const lineEnd = detectLineEnd(head)
     this.isCertain = lineEnd !== null || sample.length >= SAMPLE_BYTES
     this.#endsAtReturn = lineEnd === '\r'
   }
