@@ -31,7 +31,10 @@ const zoneNames = Intl.supportedValuesOf('timeZone').flatMap((zone, index) => [
   ['print', 'z', `2025-0${index % 2 ? 1 : 7}-15T00:00:00Z`, zone],
   ['print', 'zzzz', `2025-0${index % 2 ? 7 : 1}-15T00:00:00Z`, zone],
 ])
-const printed = withJavaResults([...fc.sample(printCases, { seed, numRuns: count / 2 }), ...zoneNames])
+const printed = withJavaResults([
+  ...(await fc.sample(printCases, { seed, numRuns: count / 2 })),
+  ...zoneNames,
+])
 
 // What Java has printed is parsed as it is, and with one digit changed. Sluice also parses some patterns whose output Java cannot.
 const parsed = withJavaResults(
@@ -43,7 +46,7 @@ const changed = parsed.map(([operation, pattern, text, zone], index) => {
 })
 
 const rows = [
-  ...withJavaResults(fc.sample(regexCases, { seed, numRuns: count })).filter((row) => !splitsPair(row)),
+  ...withJavaResults(await fc.sample(regexCases, { seed, numRuns: count })).filter((row) => !splitsPair(row)),
   ...printed,
   ...parsed,
   ...withJavaResults(changed),

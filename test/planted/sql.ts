@@ -33,10 +33,10 @@ export const bugs = [
   },
   {
     name: 'a table scan repeats the row between two pages',
-    file: `${SOURCE}/server/pull-query.ts`,
-    from: 'rows.slice(1) : rows',
-    to: 'rows : rows',
-    tests: [`${TESTS}/server.test.ts`],
+    file: 'src/streams/queries/merged-pages.ts',
+    from: '?.key}\\0`',
+    to: '?.key}`',
+    tests: ['test/streams/merged-pages.test.ts'],
   },
   {
     name: 'a pull query skips every record while the registry is away',

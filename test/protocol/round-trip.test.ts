@@ -40,10 +40,10 @@ describe('round trip', () => {
     }
   })
 
-  test('every truncated message decodes to an error without throwing', () => {
+  test('every truncated message decodes to an error without throwing', async () => {
     for (const message of messages) {
       const version = message.versions.max
-      const [value] = fc.sample(structOf(message.fields, version, isFlexible(message, version)), {
+      const [value] = await fc.sample(structOf(message.fields, version, isFlexible(message, version)), {
         numRuns: 1,
         seed: 7,
       })

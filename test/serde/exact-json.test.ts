@@ -46,8 +46,9 @@ const { json } = fc.letrec((tie) => ({
   ),
 }))
 
-it('reads and refuses the same texts as the slow parser', () => {
-  const outcomes = fc.sample(json, { seed: 1, numRuns: 3_000 }).map((text) => {
+it('reads and refuses the same texts as the slow parser', async () => {
+  const texts = await fc.sample(json, { seed: 1, numRuns: 3_000 })
+  const outcomes = texts.map((text) => {
     const outcome = outcomeOf(() => parse(text))
     expect(outcome, text).toBe(outcomeOf(() => parseJson(text, 10)))
     return outcome

@@ -433,7 +433,7 @@ it('applies unevaluatedItems to an item that a tuple loses, unless a subschema d
 })
 
 // Defaults and `oneOf` are left out: there the rules follow Confluent's, which are more lenient than validation.
-it('never calls a schema compatible that refuses a value of the old one', () => {
+it('never calls a schema compatible that refuses a value of the old one', async () => {
   const name = fc.constantFrom('a', 'b')
   const scalar = fc.constantFrom(null, true, 0, 1, 2.5, '', 'a', 'bb')
   const { schema } = fc.letrec((tie) => {
@@ -473,7 +473,7 @@ it('never calls a schema compatible that refuses a value of the old one', () => 
     )
     return { schema: fc.array(entry, { maxLength: 3 }).map(Object.fromEntries) }
   })
-  const values = fc.sample(
+  const values = await fc.sample(
     fc.oneof(
       scalar,
       fc.array(scalar, { maxLength: 3 }),
@@ -488,7 +488,7 @@ it('never calls a schema compatible that refuses a value of the old one', () => 
       return false
     }
   }
-  const schemas = fc.sample(schema, { numRuns: 100, seed: 1 }).map((source) => jsonSchema(source))
+  const schemas = (await fc.sample(schema, { numRuns: 100, seed: 1 })).map((source) => jsonSchema(source))
   const accepted = new Map(
     schemas.map((parsed) => [parsed, values.filter((value) => accepts(parsed, value))]),
   )

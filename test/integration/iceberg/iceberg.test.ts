@@ -54,7 +54,7 @@ it.each([1, 2, 3])('DuckDB rebuilds arbitrary documents from their rows, with se
     ...TABLE_DEFAULTS,
     'iceberg.tables': `db.json${seed}`,
   }).start()
-  const documents = sampleDocuments(seed, 60)
+  const documents = await sampleDocuments(seed, 60)
   for (let first = 0; first < documents.length; first += 10)
     await sink.commit(documents.slice(first, first + 10).map((one) => parseExactJson(JSON.stringify(one))))
 

@@ -158,7 +158,7 @@ class Sequence {
 }
 
 it.concurrent.for(Array.from({ length: COUNT }, (_, seed) => seed))('agrees in sequence %i', async (seed) => {
-  const [plan] = fc.sample(plans, { seed, numRuns: 1, unbiased: true })
+  const [plan] = await fc.sample(plans, { seed, numRuns: 1, unbiased: true })
   const cluster = process.env.KAFKA_BOOTSTRAP ? undefined : HEARTBEAT_REBALANCES
   const { deliveries } = await compare((stage) => new Sequence(stage, plan).execute(), cluster)
   expect(deliveries.flat().filter(({ isInOrder }) => !isInOrder)).toEqual([])

@@ -53,7 +53,7 @@ function checksOf(message, version: number) {
   }
 }
 
-test('agrees on every version of every message, also on corrupt bytes and on values of other versions', () => {
+test('agrees on every version of every message, also on corrupt bytes and on values of other versions', async () => {
   const random = new Random(1)
   const outcomes = { encoded: 0, refused: 0, decoded: 0, corrupt: 0 }
   for (const message of messages) {
@@ -63,10 +63,10 @@ test('agrees on every version of every message, also on corrupt bytes and on val
         numRuns: 2,
         seed: version + 1,
       })
-    const newest = sample(max)
+    const newest = await sample(max)
     for (let version = min; version <= max; version++) {
       const { encode, decode } = checksOf(message, version)
-      const own = sample(version)
+      const own = await sample(version)
       const partial = Object.keys(own[0]).map((name) => ({ ...own[0], [name]: undefined }))
       for (const value of [...partial, ...newest])
         outcomes[Buffer.isBuffer(encode(value)) ? 'encoded' : 'refused']++

@@ -280,7 +280,8 @@ describe('a repair', () => {
     await virtual.pass(1_000)
 
     await worker.call(`POST ${PATH}`, { repair: true })
-    for (const id of fc.sample(fc.shuffledSubarray(ids, { minLength: 140 }), { seed, numRuns: 1 })[0]) {
+    const [shuffled] = await fc.sample(fc.shuffledSubarray(ids, { minLength: 140 }), { seed, numRuns: 1 })
+    for (const id of shuffled) {
       database.write('t', id, 'newest', null)
       await virtual.pass(8)
     }

@@ -60,8 +60,8 @@ const documents = fc.oneof(
   value,
 )
 
-export const sampleDocuments = (seed: number, count: number) =>
-  fc.sample(documents, { seed, numRuns: count }).map((one) => one ?? {})
+export const sampleDocuments = async (seed: number, count: number) =>
+  (await fc.sample(documents, { seed, numRuns: count })).map((one) => one ?? {})
 
 /** A table does not tell a null field from an absent one. */
 export function withoutNulls(json) {

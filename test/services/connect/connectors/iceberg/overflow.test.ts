@@ -32,7 +32,7 @@ async function start(configs = {}) {
 
 it.each(upTo(20))('rebuilds arbitrary documents from their rows, with seed %i', async (seed) => {
   const { sink, rows } = await start()
-  const documents = sampleDocuments(seed, 40)
+  const documents = await sampleDocuments(seed, 40)
   for (let first = 0; first < documents.length; first += 8)
     await sink.commit(documents.slice(first, first + 8).map((one) => parseExactJson(JSON.stringify(one))))
   expect((await rows()).map(rebuild)).toEqual(documents.map(withoutNulls))
