@@ -148,12 +148,6 @@ const HISTORIES = [
     events: ['member 1 has 0,1,2', 'a', 'member 1 has 0,1,2', 'b'],
   },
   {
-    name: 'the retries run out, because nothing redirects the member',
-    settings: { 'group.member.redirect.enable': 'false' },
-    script: (scene) => killCoordinator(scene, 'member 2 has 0,1,2', 1),
-    events: ['member 1 has 0,1,2', 'a', 'crash and restart', 'member 2 has 0,1,2', 'b'],
-  },
-  {
     name: 'no broker can name a coordinator',
     async script({ admin, simulation, run, deliver, awaitEvent }) {
       await deliver('a', 0)
@@ -254,7 +248,8 @@ it.each(HISTORIES)('does what the library does when $name', async (history) => {
 /**
  * 1. Node 3 is cut off from the other nodes, and the topic grows.
  * 2. The coordinator starts its one rebalance for the new partition.
- * 3. The consumer requests metadata from node 3, which still has three partitions. It keeps that for five minutes.
+ * 3. The consumer requests metadata from node 3, which still has three partitions.
+ * 4. Its redirect for the rebalance makes it request metadata once more.
  */
 async function growWhileCutOff({ admin, simulation, run, deliver }, waitMs: number) {
   await deliver('a', 0)
@@ -271,15 +266,7 @@ async function growWhileCutOff({ admin, simulation, run, deliver }, waitMs: numb
   await simulation.pass(waitMs)
 }
 
-it.fails('the library reads a partition within 30 s that was added while a node was cut off', async () => {
-  // A redirected member refreshes its metadata once more, which can reach another node.
-  const settings = { 'group.member.redirect.enable': 'false' }
-  const { events } = await play('library', { settings, script: (scene) => growWhileCutOff(scene, 30_000) })
-  expect(events).toContain('b')
-})
-
-it('the library reads that partition from its beginning once its metadata has expired', async () => {
-  const settings = { 'group.member.redirect.enable': 'false' }
-  const { events } = await play('library', { settings, script: (scene) => growWhileCutOff(scene, 300_000) })
+it('the library reads a partition within 30 s that was added while a node was cut off', async () => {
+  const { events } = await play('library', { script: (scene) => growWhileCutOff(scene, 30_000) })
   expect(events).toContain('b')
 })

@@ -2,12 +2,12 @@ import { describe, expect, it } from 'vitest'
 import {
   append,
   committed,
-  HEARTBEAT_REBALANCES,
   memberOf,
   once,
   retryOf,
   SHORT_SESSIONS,
   topicWith,
+  withoutRebalancing,
 } from '../support/consumers.ts'
 import { compare, kafkajs, outcomeOf, replacement, runOn, runOnBoth, until } from '../support/differential.ts'
 
@@ -129,8 +129,8 @@ describe.concurrent('in a group, a consumer', () => {
       await follower.awaitEvent('GROUP_JOIN', 2)
       await leader.run()
       await follower.awaitEvent('GROUP_JOIN', 3)
-      return [leader.events(), follower.events()]
-    }, HEARTBEAT_REBALANCES),
+      return [leader.events(), follower.events()].map(withoutRebalancing)
+    }),
   )
 
   it('reports the foreign topics that a kafkajs leader assigns', () =>

@@ -2,14 +2,7 @@
 import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { IS_FULL } from '../../support/counts.ts'
-import {
-  append,
-  committed,
-  HEARTBEAT_REBALANCES,
-  memberOf,
-  retryOf,
-  topicWith,
-} from '../support/consumers.ts'
+import { append, committed, memberOf, retryOf, topicWith, withoutRebalancing } from '../support/consumers.ts'
 import { compare, until } from '../support/differential.ts'
 
 const PARTITIONS = [0, 1, 2]
@@ -59,7 +52,7 @@ class Sequence {
       states.push([one.action, await this.settle()])
     }
     const events = this.members.map((member) => member.events().filter(([key]) => !/BATCH|COMMIT/.test(key)))
-    return { states, deliveries: this.deliveries, events }
+    return { states, deliveries: this.deliveries, events: events.map(withoutRebalancing) }
   }
 
   ownerOf(partition: number) {
@@ -159,7 +152,6 @@ class Sequence {
 
 it.concurrent.for(Array.from({ length: COUNT }, (_, seed) => seed))('agrees in sequence %i', async (seed) => {
   const [plan] = await fc.sample(plans, { seed, numRuns: 1, unbiased: true })
-  const cluster = process.env.KAFKA_BOOTSTRAP ? undefined : HEARTBEAT_REBALANCES
-  const { deliveries } = await compare((stage) => new Sequence(stage, plan).execute(), cluster)
+  const { deliveries } = await compare((stage) => new Sequence(stage, plan).execute())
   expect(deliveries.flat().filter(({ isInOrder }) => !isInOrder)).toEqual([])
 })

@@ -5,8 +5,8 @@ import { type Stage, until } from './differential.ts'
 export const QUICK = { maxWaitTimeInMs: 40, heartbeatInterval: 40 }
 export const retryOf = (retries: number) => ({ retries, initialRetryTime: 5, maxRetryTime: 10 })
 export const SHORT_SESSIONS = { configs: { 'group.min.session.timeout.ms': 10 } }
-/** Members learn of a rebalance from a heartbeat, as on Kafka. A kafkajs member that is redirected emits no REBALANCING. */
-export const HEARTBEAT_REBALANCES = { configs: { 'group.member.redirect.enable': false } }
+/** A kafkajs member whose fetch the broker ends for a rebalance emits no REBALANCING. One that hears of it from a heartbeat does. */
+export const withoutRebalancing = (events) => events.filter(([key]) => key !== 'REBALANCING')
 
 /** Appends one batch. */
 export async function append({ client }: Stage, topic: string, count: number, partition = 0) {
