@@ -96,7 +96,7 @@ function authorizedTopic(topic: TopicBody, { broker }: Call<never>, permissions:
  */
 function needsDisconnect({ errorCode: code }: GroupBody, requireStable: boolean, call: Call<never>): boolean {
   if (code !== errorCode.NOT_COORDINATOR || !requireStable || call.connection.view === 'shared') return false
-  return isLibrdkafka(call.connection) && call.broker.settings.boolean('group.member.redirect.enable')
+  return isLibrdkafka(call.connection)
 }
 
 export const offsetFetchHandler = serve(offsetFetch, checkedByHandler(), (request, call, permissions) => {

@@ -225,7 +225,6 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'remote.log.cache.bytes': { type: 'LONG', default: '134217728', valid: '[4194304,...]' },
   'observability.names.enable': { type: 'BOOLEAN', default: 'true' },
   'observability.series.max': { type: 'INT', default: '10000', valid: '[1,...,100000]' },
-  'group.member.redirect.enable': { type: 'BOOLEAN', default: 'true' },
   'group.share.delivery.backoff.ms': shareBackoff,
   'log.read.verify.enable': { type: 'BOOLEAN', default: 'true' },
   'offsets.commit.delay.ms': commitDelay,

@@ -77,8 +77,6 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
     'Time an empty group waits for more members before it rebalances. With 0, it waits up to 50 ms for clients that already have a member id, as it does for Streams and the services.',
   'group.max.session.timeout.ms': 'Longest session timeout that a member may request.',
   'group.max.size': 'Most members in one group.',
-  'group.member.redirect.enable':
-    'Leads [kafkajs](compatibility.md#kafkajs-consumers) and [librdkafka](compatibility.md#coordinators-in-doubt) consumers to their new coordinator, and makes kafkajs members join a rebalance at once.',
   'group.min.session.timeout.ms': 'Shortest session timeout that a member may request.',
   'inter.broker.listener.name': 'Listener that followers fetch from.',
   'leader.imbalance.check.interval.seconds': 'Time between preferred leader elections.',

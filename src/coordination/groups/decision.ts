@@ -346,8 +346,6 @@ export interface GroupsConfig {
    * has set a retention time, after which all expire.
    */
   readonly idleGroupsMax: number | null
-  /** `group.member.redirect.enable` */
-  readonly redirectsMembers: boolean
   /** `start.offsets.enable` */
   hasStartOffsets(groupId: string): boolean
   /** `offsets.commit.delay.ms` */

@@ -188,7 +188,6 @@ export class AbsentMembers {
 
   /** The coordinators that the metadata assigns to this broker. Null for one that is not serving yet. */
   #coordinators(isWanted: (partition: PartitionImage) => boolean): (GroupCoordinator | null)[] {
-    if (!this.#isEnabled) return []
     const { config, quorum, groups } = this.#services()
     return [...(topicByName(quorum.image, OFFSETS_TOPIC)?.partitions ?? [])]
       .filter(([, partition]) => partition.leader === config.nodeId && isWanted(partition))
@@ -198,10 +197,6 @@ export class AbsentMembers {
 
   #isUnique(absence: string, runningIds: readonly number[]): boolean {
     return runningIds.every((id) => this.#unique.get(id)?.has(absence))
-  }
-
-  get #isEnabled(): boolean {
-    return this.#services().settings.boolean('group.member.redirect.enable')
   }
 
   #lostFrom(coordinator: GroupCoordinator) {
@@ -218,7 +213,7 @@ export class AbsentMembers {
   #rebalancingIn(groupId: string) {
     const { groups } = this.#services()
     const coordinator = groups.of(groupId)
-    const isServing = typeof coordinator !== 'number' && coordinator.unavailableCode === 0 && this.#isEnabled
+    const isServing = typeof coordinator !== 'number' && coordinator.unavailableCode === 0
     const members = isServing ? rebalancingMembers(coordinator.state, groupId, groups.context()) : []
     if (members.length === 0) this.#rebalances.delete(groupId)
     return members.map((member) => ({

@@ -60,7 +60,6 @@ export function groupsContext(
       idleGroupsMax: settings.isConfigured('offsets.retention.minutes')
         ? null
         : Math.ceil(settings.number('offsets.retention.groups.max') / coordinatorCount),
-      redirectsMembers: settings.boolean('group.member.redirect.enable'),
       hasStartOffsets: (groupId) =>
         ownConfig(image, groupId, 'start.offsets.enable')?.trim().toLowerCase() !== 'false',
       commitDelayMs: groupConfig(COMMIT_DELAY, settings, image, COMMIT_DELAY),

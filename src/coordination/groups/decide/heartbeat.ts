@@ -34,8 +34,7 @@ export function decideHeartbeat(
   // The session is suspended while the member has a parked request.
   if (member.joining === null && member.syncing === null) renewSession(draft, member)
   if (member.id === group.leaderId && command.mayBeKafkajs) rebalanceIfTopicsGrew(state, draft)
-  const mustRejoin =
-    draft.group.phase === 'PreparingRebalance' || hasAbandonedSync(group, member, command, context)
+  const mustRejoin = draft.group.phase === 'PreparingRebalance' || hasAbandonedSync(group, member, command)
   const code = mustRejoin ? errorCode.REBALANCE_IN_PROGRESS : 0
   draft.replies.push({ token, api: 'heartbeat', body: heartbeatResponse(code) })
   return toDecision(draft, group)

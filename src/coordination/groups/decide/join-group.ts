@@ -89,8 +89,7 @@ export function decideJoinGroup(
   if (code !== 0) return reject(command, code)
 
   markPresent(draft, request.memberId)
-  if (config.redirectsMembers && command.mayBeKafkajs && draft.group.absentMembers.size > 0)
-    draft.timers.push(absenceTimer(group.id))
+  if (command.mayBeKafkajs && draft.group.absentMembers.size > 0) draft.timers.push(absenceTimer(group.id))
   return toDecision(draft, existing)
 }
 
@@ -231,10 +230,7 @@ function joinKnown(draft: GroupDraft, command: JoinGroupCommand): number {
       break
     case 'Stable':
       // A leader rejoins to trigger a new assignment.
-      if (
-        isUnchanged &&
-        (draft.group.leaderId !== member.id || rejoinsInPlace(member, command, draft.context))
-      )
+      if (isUnchanged && (draft.group.leaderId !== member.id || rejoinsInPlace(member, command)))
         return replyWithCurrentGeneration(draft, command, member)
       break
     case 'Empty':

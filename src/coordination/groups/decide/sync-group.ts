@@ -62,7 +62,7 @@ export function decideSyncGroup(
     case 'Stable':
       if (
         group.leaderId === member.id &&
-        rejoinsInPlace(member, command, context) &&
+        rejoinsInPlace(member, command) &&
         changesAssignment(group, command)
       )
         return rebalanceForLeader(group, member, command, context)

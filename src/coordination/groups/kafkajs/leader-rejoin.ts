@@ -6,34 +6,25 @@
  */
 import { assert } from '../../../common/assert.ts'
 import { type ClassicGroup, type Member, noBytes } from '../classic-group.ts'
-import type { GroupsContext, HeartbeatCommand, JoinGroupCommand, SyncGroupCommand } from '../decision.ts'
+import type { HeartbeatCommand, JoinGroupCommand, SyncGroupCommand } from '../decision.ts'
 
-export function rejoinsInPlace(
-  member: Member,
-  command: JoinGroupCommand | SyncGroupCommand,
-  { config }: GroupsContext,
-): boolean {
+export function rejoinsInPlace(member: Member, command: JoinGroupCommand | SyncGroupCommand): boolean {
   // kafkajs has no static members, and a static leader that restarts sends no assignment.
-  return config.redirectsMembers && command.mayBeKafkajs && member.instanceId === null
+  return command.mayBeKafkajs && member.instanceId === null
 }
 
 /**
  * A kafkajs leader requests metadata between its JoinGroup and its SyncGroup. If that fails, it resumes its fetchers and sends
  * heartbeats in the new generation. Unless one of them fails, the group waits a whole rebalance timeout for its assignment.
  */
-export function hasAbandonedSync(
-  group: ClassicGroup,
-  member: Member,
-  command: HeartbeatCommand,
-  { config }: GroupsContext,
-): boolean {
+export function hasAbandonedSync(group: ClassicGroup, member: Member, command: HeartbeatCommand): boolean {
   assert(
     command.request.generationId === group.generation,
     'a heartbeat of another generation has been rejected',
   )
   const owesAssignment =
     group.phase === 'CompletingRebalance' && member.id === group.leaderId && member.syncing === null
-  return config.redirectsMembers && command.mayBeKafkajs && owesAssignment
+  return command.mayBeKafkajs && owesAssignment
 }
 
 export function changesAssignment(group: ClassicGroup, { request }: SyncGroupCommand): boolean {

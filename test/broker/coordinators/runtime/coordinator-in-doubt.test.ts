@@ -157,19 +157,12 @@ it('sends no member away while another controller is elected', async () => {
   expect([...errors]).toEqual(['UNKNOWN_MEMBER_ID'])
 })
 
-it.each([
-  ['true', 'disconnected'],
-  ['false', 'NOT_COORDINATOR'],
-])(
-  'fails the OffsetFetch of a librdkafka consumer at another broker; redirects: %s',
-  async (value, expected) => {
-    const settings = { 'group.member.redirect.enable': value }
-    const { simulation, others, fetchOffsets } = await startCoordinator({ settings })
-    const [to] = others
-    expect({
-      consumer: await simulation.settled(fetchOffsets(LIBRDKAFKA, { to })),
-      admin: await simulation.settled(fetchOffsets(LIBRDKAFKA, { to, requireStable: false })),
-      java: await simulation.settled(fetchOffsets(JAVA, { to })),
-    }).toEqual({ consumer: expected, admin: 'NOT_COORDINATOR', java: 'NOT_COORDINATOR' })
-  },
-)
+it('closes the connection for the OffsetFetch of a librdkafka consumer at another broker', async () => {
+  const { simulation, others, fetchOffsets } = await startCoordinator()
+  const [to] = others
+  expect({
+    consumer: await simulation.settled(fetchOffsets(LIBRDKAFKA, { to })),
+    admin: await simulation.settled(fetchOffsets(LIBRDKAFKA, { to, requireStable: false })),
+    java: await simulation.settled(fetchOffsets(JAVA, { to })),
+  }).toEqual({ consumer: 'disconnected', admin: 'NOT_COORDINATOR', java: 'NOT_COORDINATOR' })
+})

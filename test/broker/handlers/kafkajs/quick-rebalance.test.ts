@@ -191,11 +191,6 @@ describe('leaves a fetch waiting', () => {
       expect(await outcomeOf(poll())).toBe('waited')
     },
   )
-
-  it('with group.member.redirect.enable=false', async () => {
-    const { poll, outcomeOf } = await withMember({ settings: { 'group.member.redirect.enable': 'false' } })
-    expect(await outcomeOf(poll())).toBe('waited')
-  })
 })
 
 it('ends the fetch beside a group that has the same client id and other partitions', async () => {

@@ -5,10 +5,9 @@ import { errorCode } from '../../../../src/protocol/errors.ts'
 import { assignmentOf, KafkajsGroup, SESSION_MS } from './kafkajs-group.ts'
 
 const SPLIT = { a: [0], b: [1] }
-const OFF = { 'group.member.redirect.enable': 'false' }
 
-function movedGroup(configs = {}): KafkajsGroup {
-  const group = new KafkajsGroup({ t: 2 }, configs).stabilize(SPLIT)
+function movedGroup(): KafkajsGroup {
+  const group = new KafkajsGroup({ t: 2 }).stabilize(SPLIT)
   group.reload()
   return group
 }
@@ -30,11 +29,8 @@ describe('a leader that rejoins', () => {
     expect(group.beat('b')).toBe(errorCode.REBALANCE_IN_PROGRESS)
   })
 
-  it.each([
-    ['another client', {}, false],
-    ['kafkajs with the config off', OFF, true],
-  ])('starts a rebalance at once for %s', (_, configs, mayBeKafkajs) => {
-    const group = Object.assign(movedGroup(configs), { mayBeKafkajs })
+  it('starts a rebalance at once for another client', () => {
+    const group = Object.assign(movedGroup(), { mayBeKafkajs: false })
     group.join('a')
     expect(group.classic.phase).toBe('PreparingRebalance')
   })
@@ -68,11 +64,8 @@ describe('absent members', () => {
     expect(waitThroughMoves(movedGroup())).toBe(SESSION_MS + 3_000)
   })
 
-  it.each([
-    ['another client', {}, false],
-    ['kafkajs with the config off', OFF, true],
-  ])('get a new session with each move for %s', (_, configs, mayBeKafkajs) => {
-    const group = Object.assign(movedGroup(configs), { mayBeKafkajs })
+  it('get a new session with each move for another client', () => {
+    const group = Object.assign(movedGroup(), { mayBeKafkajs: false })
     expect(waitThroughMoves(group)).toBe(Number.POSITIVE_INFINITY)
   })
 
