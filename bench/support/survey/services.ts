@@ -32,8 +32,14 @@ async function timeConnector(lab: Lab, config: object, work: () => Promise<unkno
   const { url } = await lab.service('connect', '--set', `allowed.directories=${lab.directory}`)
   const [worker, name] = [workerApi(url), lab.newName()]
   const ms = await timed(async () => {
-    await worker.create(name, { 'value.converter.schemas.enable': false, ...config })
-    await work()
+    await worker.create(name, {
+      'key.converter': 'StringConverter',
+      'value.converter.schemas.enable': false,
+      ...config,
+    })
+    await work().catch(async (cause) => {
+      throw new Error(JSON.stringify(await worker.status(name)), { cause })
+    })
   })
   await worker.call(`DELETE /connectors/${name}`)
   return ms
