@@ -85,6 +85,8 @@ describe('a listener on which all brokers advertise one address', () => {
         new KafkajsConnection(world.client('app').world, clientId, { host: `node-${nodeId}`, port: 7000 }),
       )
     const [demoted] = nodes.filter(({ impairments }) => impairments.length > 0)
+    expect(nodes.map(({ nodeId }) => nodeId)).toEqual([1, 2, 3])
+    expect([1, 2]).toContain(demoted.nodeId)
     for (const { nodeId } of nodes)
       expect(await at(nodeId)).toEqual(nodeId === demoted.nodeId ? 'closed' : [SHARED_BROKER_ID])
     expect(await at(demoted.nodeId, 'app;sluice.address=localhost:1')).toEqual([SHARED_BROKER_ID])
@@ -92,7 +94,7 @@ describe('a listener on which all brokers advertise one address', () => {
 
   it('keeps the usual view before the upgrade is finalized, and fails health', async () => {
     const { brokersOf, problems } = await start(SHARED, { isFinalized: false })
-    expect(await brokersOf()).not.toContain(SHARED_BROKER_ID)
+    expect(await brokersOf()).toEqual([2])
     expect(await problems()).toEqual([expect.stringContaining('the upgrade is not finalized')])
   })
 
@@ -195,12 +197,20 @@ describe('a listener on which all brokers advertise one address', () => {
       await Promise.all([0, 1, 2].map((partition) => producer.send('orders', { partition, value: 'x' })))
       const batches = []
       while (batches.length < 3) batches.push(...(await consumer.poll()))
-      return batches.map((batch) => batch.topicId)
+      return batches
+        .toSorted((a, b) => a.partition - b.partition)
+        .map(({ topicId, partition, records }) => ({
+          topicId,
+          partition,
+          offsets: records.map(({ offset }) => offset),
+        }))
     }
-    expect(await world.settled(sendAndRead())).toEqual(Array(3).fill(topicId))
+    const eachAt = (offset: number) =>
+      [0, 1, 2].map((partition) => ({ topicId, partition, offsets: [offset] }))
+    expect(await world.settled(sendAndRead())).toEqual(eachAt(0))
     simulation.node(3).freeze(Number.MAX_SAFE_INTEGER)
     const startMs = world.nowMs
-    expect(await world.settled(sendAndRead())).toHaveLength(3)
+    expect(await world.settled(sendAndRead())).toEqual(eachAt(1))
     expect(world.nowMs - startMs).toBeLessThan(6_000)
     await world.settled(client.close())
   })

@@ -17,5 +17,5 @@ it('is not told that its offset is out of range, which would reset it to the end
   }
   await until('a successor', 10_000, () => leaderId() !== 1)
   expect(await run(connect(2).send('a'))).toBe(0)
-  expect(await poll(1)).not.toEqual({ 0: 'OFFSET_OUT_OF_RANGE' })
+  expect(await poll(1)).toEqual({ 0: 'OFFSET_NOT_AVAILABLE' })
 })

@@ -1,4 +1,5 @@
 /** A broker that retries a write neither stores it twice nor drops it. */
+
 import { describe, expect, it } from 'vitest'
 import {
   writeAppendAttempts,
@@ -7,6 +8,7 @@ import {
 } from '../../../src/protocol/extensions/forwarding-tags.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
 import { limits } from '../../../src/runtime/limits.ts'
+import { itIsKnownToFail } from '../../support/known-failure.ts'
 import { forwardingCluster, TOPIC } from './support.ts'
 
 const MAY_BE_STORED = 'REQUEST_TIMED_OUT'
@@ -132,10 +134,14 @@ describe('the retry of an idempotent write, after five later batches through ano
   })
 
   // The leader appended only the records that it lacked, and the search looks for the whole batch.
-  it.fails('is stored once if its first records were stored before', async () => {
-    const { values } = await overtake({ sequences: [4, 5, 6, 7, 8], beginsWithStored: true })
-    expect(values).toBe('wabcde')
-  })
+  itIsKnownToFail(
+    'is stored once if its first records were stored before',
+    "expected 'wabcdefirstw' to be 'wabcde'",
+    async () => {
+      const { values } = await overtake({ sequences: [4, 5, 6, 7, 8], beginsWithStored: true })
+      expect(values).toBe('wabcde')
+    },
+  )
 })
 
 it('keeps pipelined idempotent writes going if the search reaches before the log start', async () => {

@@ -1,6 +1,8 @@
 /** Broken links that meet another fault, or the hold of an earlier one. `simulate:links` starts each state from a healthy cluster. */
+
 import { expect, it } from 'vitest'
 import { Producer } from '../../../src/client/internal.ts'
+import { itIsKnownToFail } from '../../support/known-failure.ts'
 import { sickCluster } from '../support/sick-cluster.ts'
 
 type Cluster = Awaited<ReturnType<typeof sickCluster>>
@@ -104,25 +106,29 @@ it('brokers whose clients use all of max.connections keep their roles', async ()
 })
 
 // A known limit: the restarted broker could not fetch from it, so the link counts as broken.
-it.fails('a broker that leads nothing and whose clients use all of max.connections stays in the ISR', async () => {
-  const settings = { 'max.connections': '40', 'auto.leader.rebalance.enable': 'false' }
-  const cluster = await sickCluster({ settings })
-  const { simulation } = cluster
-  const restart = async (id: number): Promise<void> => {
-    await cluster.run(simulation.node(id).stop())
-    await cluster.run(simulation.node(id).start())
-  }
-  await restart(3)
-  await cluster.untilWell()
-  await simulation.pass(3_000)
-  for (let index = 0; index < 45; index++)
-    simulation
-      .client(`idle-${index}`, { bootstrap: ['node-3:9092'] })
-      .refresh(['orders'])
-      .catch(() => {})
-  await simulation.pass(2_000)
+itIsKnownToFail(
+  'a broker that leads nothing and whose clients use all of max.connections stays in the ISR',
+  "{ '3': [ 'broker-unreachable' ] }",
+  async () => {
+    const settings = { 'max.connections': '40', 'auto.leader.rebalance.enable': 'false' }
+    const cluster = await sickCluster({ settings })
+    const { simulation } = cluster
+    const restart = async (id: number): Promise<void> => {
+      await cluster.run(simulation.node(id).stop())
+      await cluster.run(simulation.node(id).start())
+    }
+    await restart(3)
+    await cluster.untilWell()
+    await simulation.pass(3_000)
+    for (let index = 0; index < 45; index++)
+      simulation
+        .client(`idle-${index}`, { bootstrap: ['node-3:9092'] })
+        .refresh(['orders'])
+        .catch(() => {})
+    await simulation.pass(2_000)
 
-  await restart(2)
-  await simulation.pass(15_000)
-  expect(cluster.impairments()).toEqual({})
-})
+    await restart(2)
+    await simulation.pass(15_000)
+    expect(cluster.impairments()).toEqual({})
+  },
+)

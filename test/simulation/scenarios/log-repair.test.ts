@@ -14,6 +14,7 @@ import { currentAssignment } from '../../../src/simulation/nemesis/partition-cop
 import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
 import { CLIENT_PORT } from '../../../src/simulation/simulated-node.ts'
 import { createTopic } from '../../client/admin-calls.ts'
+import { itIsKnownToFail } from '../../support/known-failure.ts'
 import { type ReplicaCluster, replicaCluster } from './replica-cluster.ts'
 
 const VALUES = Array.from({ length: 60 }, (_, index) => `<value ${index}>`)
@@ -228,8 +229,8 @@ describe('the last electable replica dies after another has resigned over a corr
   }
 
   // A known limit: a resignation removes the replica from the ISR and the ELR, and a repair does not undo that.
-  it.fails('elects the repaired replica', async () => {
-    expect((await cluster.partition()).leaderId).toBe(1)
+  itIsKnownToFail('elects the repaired replica', 'expected -1 to be 1', () => {
+    expect(currentAssignment(cluster.simulation.nodes, 't-0')?.leader).toBe(1)
   })
 
   it('is offline until that replica returns, and then serves every record', async () => {

@@ -4,8 +4,10 @@
  * That broker is fenced. It accepts the connection and serves ApiVersions, but closes the connection at the Metadata request.
  * kafkajs turns to the next address only if it cannot connect.
  */
+
 import { beforeAll, expect, it } from 'vitest'
 import { KafkajsProducer } from '../../../src/simulation/workload/kafkajs/producer.ts'
+import { itIsKnownToFail } from '../../support/known-failure.ts'
 import { sickCluster, TOPIC } from '../support/sick-cluster.ts'
 
 let cluster: Awaited<ReturnType<typeof sickCluster>>
@@ -29,7 +31,7 @@ async function startAndSend(nodeIds: readonly number[]): Promise<void> {
   await cluster.run(producer.send([{ key: 0, label: 'order' }]))
 }
 
-it.fails('sends through the other brokers', () => startAndSend([1, 2, 3]))
+itIsKnownToFail('sends through the other brokers', 'Closed connection', () => startAndSend([1, 2, 3]))
 
 it('sends if another broker is listed first', () => startAndSend([2, 3, 1]))
 

@@ -1,9 +1,11 @@
 /** A flipped bit in the two header fields that the CRC does not cover, above the recovery point. */
+
 import { expect, it } from 'vitest'
 import { randomSurvival } from '../../../src/runtime/memory/crash-survival.ts'
 import type { MemoryDisk } from '../../../src/runtime/memory/memory-disk.ts'
 import { reopenLog } from '../../../src/storage/recovery/log-open.ts'
 import { RangeReplacement } from '../../../src/storage/scrub/range-replacement.ts'
+import { itIsKnownToFail } from '../../support/known-failure.ts'
 import { sizedBatch, testBatch } from '../support/batches.ts'
 import { corruptOffsets, DIRECTORY, TestWorld, withoutTailMark } from '../support/world.ts'
 
@@ -180,15 +182,23 @@ it('writes the checkpoint again after a crash, which may have left it unsynced',
 })
 
 // The limits in the guarantees list these two. Only a comparison with another replica finds them.
-it.fails('finds a base offset that has moved within a gap of a compacted log', () => {
-  const world = crashed([1, 1, 1], { offsets: [0, 4, 9] })
-  world.disk.flipBit(SEGMENT, BATCH_BYTES + LOWEST_OFFSET_BYTE, 0)
-  expect(corruptOffsets(world.open({ recoveryPoint: 0 }, { compacts: true }))).toHaveLength(1)
-})
+itIsKnownToFail(
+  'finds a base offset that has moved within a gap of a compacted log',
+  'expected [] to have a length of 1',
+  () => {
+    const world = crashed([1, 1, 1], { offsets: [0, 4, 9] })
+    world.disk.flipBit(SEGMENT, BATCH_BYTES + LOWEST_OFFSET_BYTE, 0)
+    expect(corruptOffsets(world.open({ recoveryPoint: 0 }, { compacts: true }))).toHaveLength(1)
+  },
+)
 
-it.fails("finds another log's batch whose offset and epoch fit", () => {
-  const world = crashed([1, 1, 1])
-  const foreign = sizedBatch(300, { baseOffset: 1, leaderEpoch: 1, baseTimestamp: 7 })
-  world.disk.corrupt(SEGMENT, BATCH_BYTES, foreign)
-  expect(corruptOffsets(world.open({ recoveryPoint: 0 }))).toHaveLength(1)
-})
+itIsKnownToFail(
+  "finds another log's batch whose offset and epoch fit",
+  'expected [] to have a length of 1',
+  () => {
+    const world = crashed([1, 1, 1])
+    const foreign = sizedBatch(300, { baseOffset: 1, leaderEpoch: 1, baseTimestamp: 7 })
+    world.disk.corrupt(SEGMENT, BATCH_BYTES, foreign)
+    expect(corruptOffsets(world.open({ recoveryPoint: 0 }))).toHaveLength(1)
+  },
+)

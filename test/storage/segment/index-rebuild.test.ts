@@ -1,4 +1,5 @@
 /** Index rebuilds of segments that are too large to scan in one turn. Each asynchronous read takes a millisecond of the test's clock. */
+
 import { beforeEach, expect, it, vi } from 'vitest'
 import { DiskError } from '../../../src/runtime/disk.ts'
 import { limits } from '../../../src/runtime/limits.ts'
@@ -7,6 +8,7 @@ import { rebuildIndexes, startIndexRebuild } from '../../../src/storage/segment/
 import { Segment } from '../../../src/storage/segment/segment.ts'
 import { segmentFileName } from '../../../src/storage/segment/segment-names.ts'
 import { lowerLimits } from '../../services/limits.ts'
+import { itIsKnownToFail } from '../../support/known-failure.ts'
 import { batchAt, Replica } from '../scrub/support.ts'
 import { dice } from '../support/managed-world.ts'
 
@@ -265,8 +267,11 @@ it('retention keeps the log online if the end of a sealed segment is unreadable'
   expectRetentionToSurviveBadEnd(WITH_EARLY_MAX))
 
 // Counting this error as a mismatch would let a passing error erase valid indexes.
-it.fails('retention keeps the log online if the batch with the max timestamp is unreadable', () =>
-  expectRetentionToSurviveBadEnd(BATCHES))
+itIsKnownToFail(
+  'retention keeps the log online if the batch with the max timestamp is unreadable',
+  '{ freedBytes: +0, isOffline: true }',
+  () => expectRetentionToSurviveBadEnd(BATCHES),
+)
 
 /** The first segment has one chunk and an empty time index, so its first use rebuilds it at once. */
 function smallWithoutTimeIndex(): Replica {

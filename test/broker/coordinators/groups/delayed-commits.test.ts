@@ -1,10 +1,12 @@
 /** `offsets.commit.delay.ms`: what is acknowledged early, and what a crash or a planned move does to it. */
+
 import { describe, expect, it } from 'vitest'
 import { Client } from '../../../../src/client/client.ts'
 import { commitOffsets, committedOffsets } from '../../../../src/client/group/offsets.ts'
 import { Producer } from '../../../../src/client/producer/producer.ts'
 import { startStage } from '../../../backup/support/stage.ts'
 import { classicMember } from '../../../explain/classic-member.ts'
+import { itIsKnownToFail } from '../../../support/known-failure.ts'
 
 const DELAY = 'offsets.commit.delay.ms'
 const ORDERS = { topic: 'orders', partition: 0 }
@@ -227,20 +229,26 @@ it('stores a commit that overrides the higher offset of an open transaction', as
 })
 
 // A known limit: the election does not wait for the coordinator.
-it.fails('keeps a commit through a preferred election while its coordinator is paused', async () => {
-  using stage = await start({ settings: { [DELAY]: '1000', 'leader.imbalance.check.interval.seconds': '1' } })
-  const { run, simulation, admin } = stage
-  const preferring = (first: number) => [{ ...OFFSETS, replicas: [...new Set([first, 1, 2, 3])] }]
-  const controller = (await run(admin.describeQuorum())).leaderId
-  const coordinator = simulation.node((controller % 3) + 1)
-  await run(admin.alterReassignments(preferring(coordinator.id)))
-  await simulation.pass(3_000)
-  await stage.until(() => stage.commit(11).then(() => true))
-  await stage.commit(12)
+itIsKnownToFail(
+  'keeps a commit through a preferred election while its coordinator is paused',
+  'expected 11 to be 12',
+  async () => {
+    using stage = await start({
+      settings: { [DELAY]: '1000', 'leader.imbalance.check.interval.seconds': '1' },
+    })
+    const { run, simulation, admin } = stage
+    const preferring = (first: number) => [{ ...OFFSETS, replicas: [...new Set([first, 1, 2, 3])] }]
+    const controller = (await run(admin.describeQuorum())).leaderId
+    const coordinator = simulation.node((controller % 3) + 1)
+    await run(admin.alterReassignments(preferring(coordinator.id)))
+    await simulation.pass(3_000)
+    await stage.until(() => stage.commit(11).then(() => true))
+    await stage.commit(12)
 
-  coordinator.freeze(simulation.queue.nowMs + 1_200)
-  const operator = new Client(simulation.client('operator', { bootstrap: [`node-${controller}:9092`] }))
-  await run(operator.admin.alterReassignments(preferring(controller)))
-  await simulation.pass(3_000)
-  expect(await stage.fetch()).toBe(12)
-})
+    coordinator.freeze(simulation.queue.nowMs + 1_200)
+    const operator = new Client(simulation.client('operator', { bootstrap: [`node-${controller}:9092`] }))
+    await run(operator.admin.alterReassignments(preferring(controller)))
+    await simulation.pass(3_000)
+    expect(await stage.fetch()).toBe(12)
+  },
+)
