@@ -56,7 +56,7 @@ it.each([
   ['src/broker/node/node.ts', []],
   ['test/year/calendar.ts', ['test/year/year.long.test.ts']],
   ['.ci/platforms', ['test/integration/platforms.test.ts']],
-  ['test/integration/upgrade.test.ts', ['test/integration/upgrade.test.ts']],
+  ['test/integration/restore.test.ts', ['test/integration/restore.test.ts']],
 ])('selects the nightly tests that %s belongs to', (file, tests) =>
   expect(nightlyTestsOf([file])).toEqual(tests),
 )

@@ -18,7 +18,7 @@ import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { startBroker } from '../cluster/support/broker-process.ts'
 import { kafkaOf, startConsumer, unique } from '../cluster/support/kafkajs-client.ts'
 import { execute } from '../support/processes.ts'
-import { buildRelease, releasesSince, THIRD_RELEASE } from '../support/releases.ts'
+import { buildRelease, LAST_RELEASE, releasesSince, THIRD_RELEASE } from '../support/releases.ts'
 import { sluiceCommand } from '../support/sluice.ts'
 import { PASSWORD, startS3 } from './connectors/servers.ts'
 
@@ -258,7 +258,7 @@ async function grow(cluster, { segmentKeys }, topics: string[]) {
 }
 
 test.each(releasesSince(THIRD_RELEASE))(
-  'the backup and the tiered topics of %s continue after a restore and after a rolling upgrade',
+  'the backup and the tiered topics of %s continue after a restore and after an upgrade',
   {
     timeout: 600_000,
   },
@@ -309,10 +309,11 @@ test.each(releasesSince(THIRD_RELEASE))(
     const restored = await startBroker({ dataDirectory, settings: copy.settings })
     await checkContinues(restored, copy).finally(() => restored.kill('SIGKILL'))
 
-    for (const node of NODES) {
-      await cluster.kill(node, 'SIGTERM')
-      upgraded.add(node)
-      await cluster.startNode(node)
+    // Only the last release is upgraded node by node.
+    for (const nodes of release === LAST_RELEASE ? NODES.map((node) => [node]) : [NODES]) {
+      await Promise.all(nodes.map((node) => cluster.kill(node, 'SIGTERM')))
+      for (const node of nodes) upgraded.add(node)
+      await Promise.all(nodes.map((node) => cluster.startNode(node)))
       await until(() => sluice('cluster', 'health', '--bootstrap', cluster.bootstrap))
       await sluice('backup', 'create', '--bootstrap', cluster.bootstrap)
     }

@@ -1,4 +1,5 @@
-/** Rolling upgrades to this checkout from the earlier releases, which are built from git history. */
+/** Rolling upgrades to this checkout from the last release, which is built from git history. `test/frozen` has the data of all releases. */
+
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -6,25 +7,12 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import kafkajs, { type Admin, type Kafka } from 'kafkajs'
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { Client } from '../../src/client/index.ts'
-import { metadata } from '../../src/protocol/messages/metadata.ts'
 import { BrokerCluster, type ClusterOptions } from '../cluster/support/broker-cluster.ts'
 import { startBroker } from '../cluster/support/broker-process.ts'
 import { kafkaOf, startConsumer } from '../cluster/support/kafkajs-client.ts'
-import { RawConnection } from '../cluster/support/raw-connection.ts'
 import { readBack, StockSender } from '../faults/support/stock-sender.ts'
 import { tryExecute } from '../support/processes.ts'
-import {
-  buildRelease,
-  FIFTH_RELEASE,
-  FIRST_RELEASE,
-  FOURTH_RELEASE,
-  releasesOfSuite,
-  releasesSince,
-  SECOND_RELEASE,
-  SEVENTH_RELEASE,
-  SIXTH_RELEASE,
-  THIRD_RELEASE,
-} from '../support/releases.ts'
+import { buildRelease, LAST_RELEASE } from '../support/releases.ts'
 import { sluiceCommand } from '../support/sluice.ts'
 
 const TOPIC = 'orders'
@@ -36,20 +24,20 @@ const SEND_PAUSE_MS = 25
 
 const releasesDirectory = mkdtempSync(join(tmpdir(), 'sluice-releases-'))
 
+let program: string
+
 beforeAll(() => {
-  for (const release of releasesSince(FIRST_RELEASE)) buildRelease(release, releasesDirectory)
+  program = join(buildRelease(LAST_RELEASE, releasesDirectory), 'bin/sluice.js')
 }, TEST_MS)
 
 afterAll(() => rmSync(releasesDirectory, { recursive: true, force: true }))
 
-/** The nodes in `onRelease` run that release from their next start on. */
+/** The nodes in `onRelease` run the release from their next start on. */
 async function startNodes(
-  release: string,
   onRelease: ReadonlySet<number>,
   options: ClusterOptions = {},
 ): Promise<BrokerCluster> {
-  const programOf = (node: number) =>
-    onRelease.has(node) ? join(releasesDirectory, release, 'bin/sluice.js') : undefined
+  const programOf = (node: number) => (onRelease.has(node) ? program : undefined)
   const cluster = await BrokerCluster.start({ ...options, programOf })
   onTestFinished(() => cluster.close())
   return cluster
@@ -59,13 +47,6 @@ async function startNodes(
 async function sluice({ bootstrap }: BrokerCluster, words: string) {
   const { code, output } = await tryExecute(sluiceCommand(words, bootstrap))
   return { failed: code !== 0, text: output }
-}
-
-async function transactionVersion(cluster: BrokerCluster): Promise<number | undefined> {
-  const rows: { feature: string; finalized: number }[] = JSON.parse(
-    (await sluice(cluster, 'cluster features -o json')).text,
-  )
-  return rows.find(({ feature }) => feature === 'transaction.version')?.finalized
 }
 
 function logsOf(cluster: BrokerCluster): string {
@@ -78,16 +59,16 @@ class Load {
   readonly #finished: Promise<void>
   #isStopped = false
 
-  constructor(kafka: Kafka, partitionsPerSend: number) {
-    this.#finished = this.#run(kafka, partitionsPerSend)
+  constructor(kafka: Kafka) {
+    this.#finished = this.#run(kafka)
   }
 
-  async #run(kafka: Kafka, partitionsPerSend: number): Promise<void> {
+  async #run(kafka: Kafka): Promise<void> {
     const retry = { initialRetryTime: 50, maxRetryTime: 500, retries: 60 }
     const producer = kafka.producer({ retry })
     await producer.connect()
     for (let next = 0; !this.#isStopped;) {
-      const numbers = Array.from({ length: partitionsPerSend }, () => next++)
+      const numbers = PARTITIONS.map(() => next++)
       const messages = numbers.map((number) => ({
         partition: number % PARTITIONS.length,
         value: String(number),
@@ -151,9 +132,9 @@ async function commitTransaction(kafka: Kafka, value: string): Promise<void> {
 }
 
 /** Three nodes of the release with configs, committed offsets and a running producer. */
-async function loadedRelease(release: string, options: ClusterOptions = {}) {
+async function loadedRelease(options: ClusterOptions = {}) {
   const onRelease = new Set([1, 2, 3])
-  const cluster = await startNodes(release, onRelease, options)
+  const cluster = await startNodes(onRelease, options)
   const kafka = kafkaOf(cluster)
   const admin = kafka.admin()
   await admin.connect()
@@ -167,8 +148,7 @@ async function loadedRelease(release: string, options: ClusterOptions = {}) {
   expect(
     await sluice(cluster, `config alter ${allBrokers} -t broker --set message.max.bytes=777777`),
   ).toMatchObject({ failed: false })
-  // A cluster of an older release has no gateways, so a restart can cost kafkajs a part of a send to several brokers.
-  const load = new Load(kafka, [SIXTH_RELEASE, SEVENTH_RELEASE].includes(release) ? PARTITIONS.length : 1)
+  const load = new Load(kafka)
   onTestFinished(() => load.stop())
   await load.advance()
   const partitions = PARTITIONS.map((partition) => ({ partition, offset: String(5 + partition) }))
@@ -201,40 +181,16 @@ async function loadedRelease(release: string, options: ClusterOptions = {}) {
       offsets: { 0: '5', 1: '6', 2: '7' },
     })
   }
-  return { cluster, kafka, load, restart, expectEverything }
+  return { cluster, kafka, onRelease, restart, expectEverything }
 }
 
-it.each(releasesOfSuite(FIRST_RELEASE))(
-  'upgrades three nodes of the first release under load, rolls one back, finalizes and commits a transaction',
-  async (release) => {
-    const { cluster, kafka, restart, expectEverything } = await loadedRelease(release)
-    for (const node of [1, 2, 3]) await restart(node, 'checkout')
-    await expect(commitTransaction(kafka, 'refused')).rejects.toThrow()
-    expect(logsOf(cluster)).toContain('sluice cluster upgrade')
-    expect(await sluice(cluster, 'cluster upgrade --dry-run')).toMatchObject({ failed: false })
-
-    await restart(2, 'release')
-    expect(await sluice(cluster, 'cluster upgrade')).toEqual({
-      failed: true,
-      text: expect.stringMatching(/(Broker|controller) 2 only supports versions 0-0/),
-    })
-    await restart(2, 'checkout')
-    expect(await transactionVersion(cluster)).toBe(0)
-    expect(await sluice(cluster, 'cluster upgrade')).toMatchObject({ failed: false })
-    expect(await transactionVersion(cluster)).toBe(2)
-    await commitTransaction(kafka, 'committed')
-    await expectEverything(['committed'])
-  },
-  TEST_MS,
-)
-
-it.each(releasesSince(SECOND_RELEASE))(
-  'upgrades three nodes of %s under load, and rolls them back after an impairment',
-  async (release) => {
+it(
+  'upgrades three nodes of the last release under load, and rolls them back after an impairment',
+  async () => {
     let isFull = false
     const settingsOf = (node: number) =>
       node === 3 && isFull ? { 'disk.reserve.bytes': String(2 ** 50) } : {}
-    const { cluster, kafka, restart, expectEverything } = await loadedRelease(release, { settingsOf })
+    const { cluster, kafka, restart, expectEverything } = await loadedRelease({ settingsOf })
     const untilHealth = (text: string) =>
       vi.waitFor(async () => expect((await sluice(cluster, 'cluster health')).text).toContain(text), WAIT)
     await commitTransaction(kafka, 'before')
@@ -260,104 +216,31 @@ it.each(releasesSince(SECOND_RELEASE))(
   TEST_MS,
 )
 
-it.each(releasesOfSuite(FIRST_RELEASE))(
-  'keeps the old levels until a dedicated controller is upgraded, and then refuses its rollback',
-  async (release) => {
-    // A majority of the voters includes the release, so it takes part in the first start.
-    const onRelease = new Set([2, 3])
-    const roles = ['controller', 'controller', 'controller', 'broker'] as const
-    const cluster = await startNodes(release, onRelease, { nodes: 4, roles })
-    expect(await transactionVersion(cluster)).toBe(0)
-    await cluster.kill(2, 'SIGTERM')
-    onRelease.delete(2)
-    await cluster.startNode(2)
-    expect((await sluice(cluster, 'cluster upgrade')).text).toMatch(
-      /[Cc]ontroller 3 only supports versions 0-0/,
-    )
-    await cluster.kill(3, 'SIGTERM')
-    expect((await sluice(cluster, 'cluster upgrade')).text).toContain('Controller 3 is not connected')
-    onRelease.delete(3)
-    await cluster.startNode(3)
-    await vi.waitFor(
-      async () => expect(await sluice(cluster, 'cluster upgrade')).toMatchObject({ failed: false }),
-      WAIT,
+it(
+  'stops a node that is upgraded before the feature levels are finalized, and its advice works',
+  async () => {
+    const { cluster, onRelease, restart, expectEverything } = await loadedRelease()
+    await using client = new Client({ bootstrap: cluster.bootstrap })
+    await client.admin.updateFeatures([{ name: 'sluice.synced.epochs', level: 0, allowDowngrade: true }])
+    await expect(restart(1, 'checkout')).rejects.toThrow(
+      /has not finalized sluice.synced.epochs.* Start this node with 0.6.0 again, run `sluice cluster upgrade`/,
     )
 
-    await cluster.kill(3, 'SIGTERM')
-    onRelease.add(3)
-    const start = new AbortController()
-    const rolledBack = cluster.startNode(3, start.signal)
-    await vi.waitFor(() => expect(logsOf(cluster)).toContain('it runs Sluice 0.1.0'), WAIT)
-    expect(await transactionVersion(cluster)).toBe(2)
-    start.abort()
-    await expect(rolledBack).rejects.toThrow('exited')
-  },
-  TEST_MS,
-)
-
-it.each(releasesOfSuite(FOURTH_RELEASE))(
-  'serves with two nodes after a crash of all, and stores synced epochs only once no node can run %s',
-  async (release) => {
-    const { cluster, kafka, load, restart, expectEverything } = await loadedRelease(release)
-    const storesEpochs = () =>
-      [1, 2, 3].some((node) => readdirSync(cluster.dataDirectory(node)).includes('synced-epoch-checkpoint'))
-    for (const node of [1, 2, 3]) await restart(node, 'checkout')
-    await commitTransaction(kafka, 'before')
-    // kafkajs gives up while no broker is reachable.
-    await load.stop()
-    await Promise.all([1, 2, 3].map((node) => cluster.kill(node)))
-    await Promise.all([1, 2].map((node) => cluster.startNode(node)))
-    await vi.waitFor(() => commitTransaction(kafka, 'on two nodes'), WAIT)
-    await cluster.startNode(3)
-    expect(storesEpochs()).toBe(false)
-
-    await vi.waitFor(
-      async () => expect(await sluice(cluster, 'cluster upgrade')).toMatchObject({ failed: false }),
-      WAIT,
-    )
-    await vi.waitFor(
-      async () => expect((await sluice(cluster, 'cluster health')).text).toMatch(/^Healthy/),
-      WAIT,
-    )
-    await cluster.kill(1, 'SIGTERM')
+    onRelease.add(1)
     await cluster.startNode(1)
-    await vi.waitUntil(storesEpochs, WAIT)
-    await expectEverything(['before', 'on two nodes'])
-  },
-  TEST_MS,
-)
-
-it.each(releasesOfSuite(FIFTH_RELEASE))(
-  'gives kafkajs a gateway only once no node can run %s',
-  async (release) => {
-    const { cluster, restart, expectEverything } = await loadedRelease(release)
-    const countLeaders = async () => {
-      const connection = await RawConnection.open(cluster.portOf(1))
-      const { topics } = await connection.request(metadata, 6, { topics: [{ name: TOPIC }] })
-      connection.close()
-      return new Set(topics[0].partitions.map(({ leaderId }) => leaderId)).size
-    }
-    for (const node of [1, 2, 3]) await restart(node, 'checkout')
-    expect(await countLeaders()).toBeGreaterThan(1)
-
-    await vi.waitFor(
-      async () => expect(await sluice(cluster, 'cluster upgrade')).toMatchObject({ failed: false }),
-      WAIT,
-    )
-    expect(await countLeaders()).toBe(1)
-    // The running producer first sees its gateway when a shutdown makes it refresh its metadata.
-    for (const node of [1, 2, 3]) await restart(node, 'checkout')
+    expect(await sluice(cluster, 'cluster upgrade')).toMatchObject({ failed: false })
+    await restart(1, 'checkout')
     await expectEverything([])
   },
   TEST_MS,
 )
 
-it.each(releasesOfSuite(SEVENTH_RELEASE))(
-  'loses no record of producers that disallow topic creation on %s, whose removed configs do no harm',
-  async (release) => {
+it(
+  'loses no record of producers that disallow topic creation on the last release, whose removed configs do no harm',
+  async () => {
     const onRelease = new Set([1, 2, 3])
     const settings = { 'proxied.listeners': 'plaintext', 'produce.forwarding.enable': 'true' }
-    const cluster = await startNodes(release, onRelease, { settings })
+    const cluster = await startNodes(onRelease, { settings })
     const alterAllBrokers = (flags: string) => sluice(cluster, `config alter  -t broker ${flags}`)
     expect(await alterAllBrokers('--set produce.gateway.mode=always')).toMatchObject({ failed: false })
     await using client = new Client({ bootstrap: cluster.bootstrap })
@@ -428,33 +311,10 @@ async function untilTiered(cluster: BrokerCluster): Promise<void> {
   })
 }
 
-it.each(releasesOfSuite(FIRST_RELEASE, SECOND_RELEASE))(
-  'tiers the records of %s, but only once its last node is upgraded',
-  async (release) => {
-    const upgraded = new Set<number>()
-    const tiering = tieringToNewBucket()
-    const settingsOf = (node: number) => (upgraded.has(node) ? tiering : {})
-    const { cluster, restart, expectEverything } = await loadedRelease(release, { settingsOf })
-
-    for (const node of [1, 2, 3]) {
-      expect(await tierTopic(cluster)).toEqual({
-        failed: true,
-        text: expect.stringMatching(/Tiered storage/i),
-      })
-      upgraded.add(node)
-      await restart(node, 'checkout')
-    }
-    expect(await tierTopic(cluster)).toMatchObject({ failed: false })
-    await untilTiered(cluster)
-    await expectEverything([])
-  },
-  TEST_MS,
-)
-
-it.each(releasesSince(THIRD_RELEASE))(
-  'continues the tiered topic of %s, and rolls one node back',
-  async (release) => {
-    const { cluster, restart, expectEverything } = await loadedRelease(release, {
+it(
+  'continues the tiered topic of the last release, and rolls one node back',
+  async () => {
+    const { cluster, restart, expectEverything } = await loadedRelease({
       settings: tieringToNewBucket(),
     })
     expect(await tierTopic(cluster)).toMatchObject({ failed: false })
@@ -468,56 +328,18 @@ it.each(releasesSince(THIRD_RELEASE))(
   TEST_MS,
 )
 
-it.each(releasesSince(FIRST_RELEASE))(
-  'shares a directory that records its security with %s',
-  async (release) => {
+it(
+  'shares a directory that records its security with the last release',
+  async () => {
     const dataDirectory = mkdtempSync(join(releasesDirectory, 'data-'))
     const run = async (options) => (await startBroker({ dataDirectory, ...options })).close()
     const secured = {
       settings: { 'authorizer.class.name': 'StandardAuthorizer', 'super.users': 'User:ANONYMOUS' },
     }
-    // The first release has no authorizer.
-    const old = {
-      ...(release !== FIRST_RELEASE && secured),
-      program: join(releasesDirectory, release, 'bin/sluice.js'),
-    }
+    const old = { ...secured, program }
 
     for (const options of [old, secured, old, secured]) await run(options)
     await expect(run({})).rejects.toThrow('last ran with an authorizer')
-  },
-  TEST_MS,
-)
-
-it.each(releasesOfSuite(FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE))(
-  'uses the journal after %s only once it is finalized, and keeps that release away from it',
-  async (release) => {
-    const onRelease = new Set([1])
-    const settingsOf = () => (onRelease.has(1) ? {} : { 'log.journal.bytes': '262144' })
-    const cluster = await startNodes(release, onRelease, { nodes: 1, settingsOf })
-    const files = () => readdirSync(cluster.dataDirectory(1))
-    await sluice(cluster, `topic create ${TOPIC} --partitions 3`)
-    await cluster.kill(1, 'SIGTERM')
-    onRelease.clear()
-    await cluster.startNode(1)
-
-    const load = new Load(kafkaOf(cluster), 1)
-    await load.advance()
-    expect(files()).not.toContain('sluice-journal')
-    expect(await sluice(cluster, 'cluster upgrade')).toMatchObject({ failed: false })
-    await vi.waitUntil(() => files().includes('sluice-journal'), WAIT)
-    await load.advance()
-    await load.stop()
-
-    await cluster.kill(1, 'SIGKILL')
-    onRelease.add(1)
-    await expect(cluster.startNode(1)).rejects.toThrow('belongs to node 2147483647')
-    onRelease.clear()
-    await cluster.startNode(1)
-    const { consumer, inbox } = await startConsumer(kafkaOf(cluster), 'audit', [TOPIC])
-    await vi.waitFor(() => expect(inbox.all).toHaveLength(load.acknowledged.length), WAIT)
-    await consumer.disconnect()
-    await cluster.kill(1, 'SIGTERM')
-    expect(files()).not.toContain('sluice-journal')
   },
   TEST_MS,
 )

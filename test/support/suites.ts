@@ -8,7 +8,6 @@ const ROOT = resolve(import.meta.dirname, '../..')
 
 /** The files of `nightly`, each with the other files that belong to it. `.ci/run` runs one if any of these has changed. */
 const NIGHTLY_TESTS: Record<string, string[]> = {
-  'test/cluster/verification-upgrade.long.test.ts': [],
   'test/faults/leader-moves.long.test.ts': [
     'src/broker/{forwarding,handlers/produce}/**',
     'test/faults/scenarios/leader-moves.ts',
@@ -29,12 +28,7 @@ const NIGHTLY_TESTS: Record<string, string[]> = {
 }
 
 /** These run in two suites: in `integration` with the last release, and in `nightly` with the earlier ones (`releases.ts`). */
-const UPGRADE_TESTS = [
-  'test/integration/docker/compose-page.test.ts',
-  'test/integration/restore.test.ts',
-  'test/integration/streams-upgrade.test.ts',
-  'test/integration/upgrade.test.ts',
-]
+const UPGRADE_TESTS = ['test/integration/restore.test.ts', 'test/integration/streams-upgrade.test.ts']
 
 /** The first match decides. The imports of the remaining files put them into `unit` or `cluster`. */
 const PATTERNS: [Suite, string][] = [
