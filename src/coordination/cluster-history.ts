@@ -17,7 +17,7 @@ export interface ClusterHistory {
 /** The history of a metadata log that Kafka or Sluice 0.1.0 started. */
 export const LEGACY_HISTORY: ClusterHistory = { id: ZERO_UUID, recovery: null }
 
-/** What a node reports about its metadata log. Sluice 0.1.0 sends no claim. */
+/** What a node reports about its metadata log. */
 export interface HistoryClaim {
   /** Null while the log is empty. */
   readonly history: ClusterHistory | null
@@ -25,6 +25,8 @@ export interface HistoryClaim {
   readonly isCommitted: boolean
   readonly hasLeader: boolean
 }
+
+export const EMPTY_CLAIM: HistoryClaim = { history: null, isCommitted: false, hasLeader: false }
 
 /** `ID`, or `ID,PREVIOUS_ID,LOST_NODE…`. The same text is stored on disk and sent to peers. */
 export function encodeHistory({ id, recovery }: ClusterHistory): string {
@@ -53,7 +55,7 @@ export interface StoredRecords {
   readonly isComplete: boolean
 }
 
-/** What a node reports in its Hello. Releases before 0.5.0 do not. */
+/** What a node reports in its Hello. */
 export interface Holdings extends StoredRecords {
   /** Its history was restored or recovered, and takes no writes until a majority of the configured voters has joined. */
   readonly awaitsVoters: boolean

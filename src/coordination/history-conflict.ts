@@ -6,7 +6,7 @@ export interface ConflictSide {
   readonly nodeIds: readonly number[]
   /** The one of them that `holdings` describes. */
   readonly nodeId: number
-  /** Null if that node runs a release before 0.5.0. */
+  /** Null if that node's Hello had none. */
   readonly holdings: Holdings | null
   readonly takesWrites: boolean
 }

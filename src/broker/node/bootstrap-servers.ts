@@ -4,7 +4,9 @@
  * A blank node waits until one server has a cluster to join, or until all have responded. In the second case they are the
  * initial voters. Starting with fewer could form two clusters, because their ids do not show whether they are a majority.
  */
+
 import { formatAddress } from '../../common/address.ts'
+import { EMPTY_CLAIM } from '../../coordination/cluster-history.ts'
 import type { PeerAddress, PeerTls } from '../../runtime/peers.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import type { World } from '../../runtime/world.ts'
@@ -34,7 +36,7 @@ export async function resolveBootstrapServers(
     needsVoters && listener !== null ? await serveDiscovery(world, transport, listener, self) : null
   const discover = async (address: PeerAddress): Promise<DiscoveredPeer | null> =>
     address.host === listener?.host && address.port === listener.port
-      ? { hello: self, claim: null }
+      ? { hello: self, claim: EMPTY_CLAIM }
       : await discoverPeer(world, transport, address)
 
   try {
@@ -50,7 +52,7 @@ export async function resolveBootstrapServers(
       )
         throw new Error(`Another node at controller.quorum.bootstrap.servers has node.id ${config.nodeId}`)
       const missing = bootstrapServers.filter((_, index) => found[index] === null)
-      if (!needsVoters || missing.length === 0 || found.some((peer) => peer?.claim?.isCommitted))
+      if (!needsVoters || missing.length === 0 || found.some((peer) => peer?.claim.isCommitted))
         return withVoters(config, found)
       if (world.clock.monotonicMs() >= warnAtMs) {
         warnAtMs += WARNING_INTERVAL_MS
@@ -72,6 +74,6 @@ function withVoters(config: BrokerConfig, found: readonly (DiscoveredPeer | null
     if (id !== undefined && !byId.has(id)) byId.set(id, { id, ...address })
   }
   const voters = [...byId.values()].sort((a, b) => a.id - b.id)
-  const clusterId = found.find((peer) => peer?.claim?.isCommitted)?.hello.clusterId ?? clusterIdOf(voters)
+  const clusterId = found.find((peer) => peer?.claim.isCommitted)?.hello.clusterId ?? clusterIdOf(voters)
   return { ...config, quorum: { ...config.quorum, voters, clusterId } }
 }

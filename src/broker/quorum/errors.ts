@@ -41,8 +41,8 @@ export class VoterChangeRejected extends Error {
   }
 }
 
-/** This node does not support a finalized feature level. The message names the remedy. */
-export class UnsupportedFeatureLevel extends Error {}
+/** This node cannot run on the cluster's feature levels, or with the release of its voters. The message names the remedy. */
+export class IncompatibleCluster extends Error {}
 
 /** The node must restart to repair its metadata log or snapshot. */
 export class MetadataCorruption extends Error {

@@ -1,59 +1,59 @@
 /**
- * Keeps nodes out of the quorum that do not support the finalized feature levels.
+ * Keeps this node out of a cluster whose feature levels it does not support, and apart from peers that are too old.
  *
- * The checks start once this node has caught up. An older image may have a level that was lowered since.
+ * The checks of the levels start once this node has caught up. An older image may have a level that was lowered since.
  */
 import {
-  areLevelsInUse,
-  finalizedLevels,
+  missingRetiredLevels,
+  rangeOf,
   supportsLevel,
   unsupportedLevelProblem,
 } from '../../coordination/metadata/feature-support.ts'
-import type { FeatureRange } from '../../coordination/metadata/features.ts'
+import {
+  type FeatureRange,
+  OLDEST_PEER_RELEASE,
+  RETIRED_FEATURES,
+} from '../../coordination/metadata/features.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
-import { UnsupportedFeatureLevel } from './errors.ts'
-import type { PeerGate } from './transport/peer-frames.ts'
-import { FIRST_RELEASE_VERSIONS } from './transport/peer-versions.ts'
+import { IncompatibleCluster } from './errors.ts'
+import type { Hello, PeerGate } from './transport/peer-frames.ts'
+
+/** The guard's view of its own node. */
+export interface FeatureGuardHost {
+  /** Both the stored and the configured voters. */
+  voterIds(): readonly number[]
+  /** Null if this node leads, or is not connected to a leader. */
+  leaderFeatures(): readonly FeatureRange[] | null
+  leave(reason: IncompatibleCluster): void
+}
 
 export class FeatureGuard {
   readonly #supported: readonly FeatureRange[]
-  readonly #leave: (reason: UnsupportedFeatureLevel) => void
+  readonly #host: FeatureGuardHost
+  /** The dialled peers whose last Hello was too old. Any process may connect to the listener, so only these can stop this node. */
+  readonly #oldPeerIds = new Set<number>()
   #checked: MetadataImage | null = null
-  /** Why a node of Sluice 0.1.0 must be disconnected, or null. */
-  #firstReleaseProblem: string | null = null
 
-  constructor(supported: readonly FeatureRange[], leave: (reason: UnsupportedFeatureLevel) => void) {
+  constructor(supported: readonly FeatureRange[], host: FeatureGuardHost) {
     this.#supported = supported
-    this.#leave = leave
+    this.#host = host
   }
 
   get hasStarted(): boolean {
     return this.#checked !== null
   }
 
-  /** Makes this node leave the quorum, and returns false, if it does not support the image's levels. */
+  /** Makes this node leave the quorum, and returns false, if it cannot run on the image's levels. */
   check(image: MetadataImage): boolean {
-    if (image.features === this.#checked?.features && image.brokers === this.#checked.brokers) return true
-    const problem = unsupportedLevelProblem(image, this.#supported)
-    if (problem !== null) {
-      this.#leave(new UnsupportedFeatureLevel(problem))
-      return false
-    }
-    this.#checked = image
-    const tooNew = finalizedLevels(image).find(
-      (level) => !supportsLevel(FIRST_RELEASE_VERSIONS.features, level),
-    )
-    this.#firstReleaseProblem =
-      tooNew === undefined || !areLevelsInUse(image)
-        ? null
-        : `it runs Sluice 0.1.0, which does not support the finalized level ${tooNew.level} of ${tooNew.name}; upgrade it`
-    return true
+    const isChecked = image.features === this.#checked?.features && image.brokers === this.#checked.brokers
+    const problem =
+      (isChecked ? null : unsupportedLevelProblem(image, this.#supported)) ?? this.#unfinalizedProblem(image)
+    if (problem === null) this.#checked = image
+    else this.#host.leave(new IncompatibleCluster(problem))
+    return problem === null
   }
 
-  /**
-   * Extends a gate to refuse Sluice 0.1.0, which would lower the levels if it became the controller. Later
-   * versions are admitted, so that they read the levels and stop with an explanation.
-   */
+  /** Extends a gate to refuse the peers that are too old. */
   around(gate: PeerGate): PeerGate {
     return {
       get claim() {
@@ -61,8 +61,49 @@ export class FeatureGuard {
       },
       admits: (message, claim) => gate.admits(message, claim),
       review: (hello, claim, isDialled) =>
-        gate.review(hello, claim, isDialled) ??
-        (hello.versions === undefined ? this.#firstReleaseProblem : null),
+        this.#reviewRelease(hello, isDialled) ?? gate.review(hello, claim, isDialled),
     }
+  }
+
+  /**
+   * This node always uses the retired features, so it must not serve beside nodes that do not. A controller of this release is about
+   * to finalize the missing levels. One that can run without them waits for the operator.
+   */
+  #unfinalizedProblem(image: MetadataImage): string | null {
+    const missing = missingRetiredLevels(image).map(({ name }) => name)
+    const isNewCluster = image.features.size === 0
+    const leader = missing.length === 0 || isNewCluster ? null : this.#host.leaderFeatures()
+    if (leader === null || missing.every((name) => rangeOf(leader, name).min > 0)) return null
+
+    return `The cluster has not finalized ${missing.join(', ')}, which this version of Sluice needs. No data was changed. Start this node with ${OLDEST_PEER_RELEASE} again, run \`sluice cluster upgrade\`, and then upgrade it.`
+  }
+
+  /** A minority of old voters is only refused, so that a forgotten node cannot stop a cluster that has been upgraded. */
+  #reviewRelease({ sender, versions }: Hello, isDialled: boolean): string | null {
+    const features = versions?.features ?? []
+    if (RETIRED_FEATURES.every((name) => supportsLevel(features, { name, level: 1 }))) {
+      this.#oldPeerIds.delete(sender.id)
+      return null
+    }
+
+    if (isDialled) {
+      this.#oldPeerIds.add(sender.id)
+      this.#leaveWithoutMajority()
+    }
+    return `node ${sender.id} runs a release before ${OLDEST_PEER_RELEASE}; stop it, and start it with this version`
+  }
+
+  #leaveWithoutMajority(): void {
+    const voterIds = this.#host.voterIds()
+    const oldIds = voterIds.filter((id) => this.#oldPeerIds.has(id))
+    if (oldIds.length === 0 || oldIds.length * 2 < voterIds.length) return
+
+    const subject = oldIds.length === 1 ? `Voter ${oldIds[0]} runs` : `Voters ${oldIds.join(', ')} run`
+    const problem = [
+      `${subject} a release before ${OLDEST_PEER_RELEASE}, which cannot share a cluster with this version of Sluice. No data was changed.`,
+      'Stop all nodes, and then start all with this version.',
+      `To avoid that downtime, first upgrade every node to ${OLDEST_PEER_RELEASE}, and run \`sluice cluster upgrade\`.`,
+    ]
+    this.#host.leave(new IncompatibleCluster(problem.join(' ')))
   }
 }

@@ -31,10 +31,9 @@ const STRANGERS_MAX = 64
 export class RejoinRequired extends Error {
   readonly peerId: number
   readonly clusterId: string
-  /** Null if the peer runs Sluice 0.1.0. */
-  readonly history: ClusterHistory | null
+  readonly history: ClusterHistory
 
-  constructor(peerId: number, clusterId: string, history: ClusterHistory | null) {
+  constructor(peerId: number, clusterId: string, history: ClusterHistory) {
     super(`Joining cluster ${clusterId} of node ${peerId}`)
     this.peerId = peerId
     this.clusterId = clusterId
@@ -57,7 +56,7 @@ export interface GuardedNode {
 
 /** A peer of another history, as of its last Hello. */
 interface Stranger extends Omit<ConflictSide, 'nodeIds'> {
-  readonly history: ClusterHistory | null
+  readonly history: ClusterHistory
   readonly hasLeader: boolean
   readonly seenMs: number
 }
@@ -102,31 +101,29 @@ export class HistoryGuard implements PeerGate {
     return history.id === LEGACY_HISTORY.id ? null : history
   }
 
-  admits(message: RaftMessage, sender: HistoryClaim | null): boolean {
+  admits(message: RaftMessage, sender: HistoryClaim): boolean {
     const own = this.claim
     const required = this.#bound(own) ?? this.#expected
-    return (
-      required === null || sender === null || admitsMessage(required, own.history === null, sender, message)
-    )
+    return required === null || admitsMessage(required, own.history === null, sender, message)
   }
 
-  review(hello: Hello, claim: HistoryClaim | null, isDialled: boolean): string | null {
+  review(hello: Hello, claim: HistoryClaim, isDialled: boolean): string | null {
     const own = this.claim
     const bound = this.#bound(own)
     const peerId = hello.sender.id
-    const peerHistory = claim?.isCommitted ? claim.history : null
+    const peerHistory = claim.isCommitted ? claim.history : null
     const isSameCluster = hello.clusterId === this.#options.clusterId
     const ownHistory = bound ?? own.history
     if (isSameCluster && (peerHistory === null || ownHistory === null || peerHistory.id === ownHistory.id)) {
       this.#refused.delete(peerId)
       this.#strangers.delete(peerId)
-      if (peerHistory !== null && (this.#expected === null || claim?.hasLeader)) this.#expected = peerHistory
+      if (peerHistory !== null && (this.#expected === null || claim.hasLeader)) this.#expected = peerHistory
       return null
     }
 
     // A peer that has committed nothing yet will adopt this node's cluster.
-    if (claim === null || peerHistory !== null) {
-      const stranger = this.#remember(hello, claim, isDialled || isSameCluster)
+    if (peerHistory !== null) {
+      const stranger = this.#remember(hello, claim, peerHistory, isDialled || isSameCluster)
       if (isDialled) this.#meet(hello, claim, stranger, bound)
     }
     return isSameCluster ? 'its metadata log has another history' : `it belongs to cluster ${hello.clusterId}`
@@ -168,13 +165,18 @@ export class HistoryGuard implements PeerGate {
     return isCommitted ? history : this.#stored
   }
 
-  #remember({ sender, holdings }: Hello, claim: HistoryClaim | null, isReported: boolean): Stranger {
+  #remember(
+    { sender, holdings }: Hello,
+    claim: HistoryClaim,
+    history: ClusterHistory,
+    isReported: boolean,
+  ): Stranger {
     const stranger = {
       nodeId: sender.id,
-      history: claim?.history ?? null,
-      hasLeader: claim?.hasLeader ?? false,
+      history,
+      hasLeader: claim.hasLeader,
       holdings: holdings ?? null,
-      takesWrites: claim !== null && takesWrites(claim, holdings),
+      takesWrites: takesWrites(claim, holdings),
       seenMs: this.#world.clock.monotonicMs(),
     }
     if (isReported && (this.#strangers.size < STRANGERS_MAX || this.#strangers.has(sender.id)))
@@ -182,7 +184,7 @@ export class HistoryGuard implements PeerGate {
     return stranger
   }
 
-  #meet(hello: Hello, claim: HistoryClaim | null, peer: Stranger, bound: ClusterHistory | null): void {
+  #meet(hello: Hello, claim: HistoryClaim, peer: Stranger, bound: ClusterHistory | null): void {
     this.#expected ??= peer.history
     const verdict = this.#verdict(hello, claim, bound)
     if (verdict === 'join') this.#node.leave(new RejoinRequired(peer.nodeId, hello.clusterId, peer.history))
@@ -192,14 +194,13 @@ export class HistoryGuard implements PeerGate {
 
   #verdict(
     { clusterId, holdings }: Hello,
-    claim: HistoryClaim | null,
+    claim: HistoryClaim,
     bound: ClusterHistory | null,
   ): ReturnType<typeof meetHistory> {
     const { clusterIdSource = 'configured', clusterId: ownClusterId, nodeId } = this.#options
     if (clusterId !== ownClusterId && clusterIdSource === 'configured') return 'refuse'
     // Without a leader to prefer, a node between two clusters would switch back and forth.
-    if (bound === null) return clusterIdSource !== 'peer' || claim?.hasLeader ? 'join' : 'refuse'
-    if (claim === null) return 'refuse'
+    if (bound === null) return clusterIdSource !== 'peer' || claim.hasLeader ? 'join' : 'refuse'
 
     return meetHistory(claim, holdings, {
       nodeId,
@@ -234,7 +235,7 @@ export class HistoryGuard implements PeerGate {
     // A running majority with records will never join, and clients must not mistake this node for its cluster.
     const running = [...this.#refused.values()].filter(
       ({ history, hasLeader, holdings }) =>
-        history?.id === peer.history?.id && hasLeader && holdings !== null && mayHoldRecords(holdings),
+        history.id === peer.history.id && hasLeader && holdings !== null && mayHoldRecords(holdings),
     )
     if (running.length * 2 > Math.max(voters.length, configuredVoterCount(this.#options)))
       this.#halt(running, clusterId, bound, null)
@@ -256,7 +257,7 @@ export class HistoryGuard implements PeerGate {
       return
     }
 
-    const isLost = foreign.some(({ history }) => history?.recovery?.previousId === bound.id)
+    const isLost = foreign.some(({ history }) => history.recovery?.previousId === bound.id)
     const cause = isLost ? `, because the recovery counted node ${nodeId} as lost` : ''
     const lines = [
       `The data on node ${nodeId} does not share its history with ${peers}${cause}. No data was changed.`,

@@ -18,8 +18,8 @@ import { createRaftNode, type RaftInitialState, type RaftStatus } from '../../co
 import { limits } from '../../runtime/limits.ts'
 import type { PeerAddress, PeerServer } from '../../runtime/peers.ts'
 import { CatchUp, type CatchUpView } from './catch-up.ts'
-import { MetadataCorruption, NotController, UnsupportedFeatureLevel } from './errors.ts'
-import { FeatureGuard } from './feature-guard.ts'
+import { IncompatibleCluster, MetadataCorruption, NotController } from './errors.ts'
+import { FeatureGuard, type FeatureGuardHost } from './feature-guard.ts'
 import { type GuardedNode, HistoryConflict, HistoryGuard, RejoinRequired } from './history-guard.ts'
 import { Leadership, type LeadershipHost } from './leadership.ts'
 import { ImageApplier } from './log/image-applier.ts'
@@ -104,7 +104,7 @@ export class RaftQuorum implements ClusterQuorum {
     this.#guard = new HistoryGuard(options, world, opened.voters, this.#guardedNode())
 
     const { clusterId, tls, clocks, versions = ownVersions() } = options
-    this.#features = new FeatureGuard(versions.features, (reason) => this.#fail(reason))
+    this.#features = new FeatureGuard(versions.features, this.#featureGuardHost())
     const hello = { clusterId, sender: this.#self, versions }
     const gate = this.#features.around(this.#guard)
     this.#peerContext = {
@@ -203,6 +203,14 @@ export class RaftQuorum implements ClusterQuorum {
     this.#driver.receive({ type: 'message', from: from.id, message })
   }
 
+  #featureGuardHost(): FeatureGuardHost {
+    return {
+      voterIds: () => [...new Set([...this.#voters.current, ...this.#options.voters].map(({ id }) => id))],
+      leaderFeatures: () => this.#links.versionsOf(this.#driver.status.leaderId ?? -1)?.features ?? null,
+      leave: (reason) => this.#fail(reason),
+    }
+  }
+
   #leadershipHost(): LeadershipHost {
     return {
       nodeId: this.#self.id,
@@ -262,7 +270,7 @@ export class RaftQuorum implements ClusterQuorum {
     for (const peer of await Promise.all(
       others.map((voter) => discoverPeer(this.#world, this.#peerContext, voter)),
     ))
-      if (peer !== null) this.#guard.review(peer.hello, peer.claim, true)
+      if (peer !== null) this.#peerContext.gate.review(peer.hello, peer.claim, true)
     if (!(this.#failure instanceof HistoryConflict)) return
 
     const { codec, hello, tls } = this.#peerContext
@@ -278,7 +286,8 @@ export class RaftQuorum implements ClusterQuorum {
     const found = await Promise.all(
       addresses.map(async (address) => {
         const peer = await discoverPeer(this.#world, this.#peerContext, address)
-        const isRefused = peer === null || this.#guard.review(peer.hello, peer.claim, true) !== null
+        const isRefused =
+          peer === null || this.#peerContext.gate.review(peer.hello, peer.claim, true) !== null
         return isRefused ? [] : [{ id: peer.hello.sender.id, ...address }]
       }),
     )
@@ -542,7 +551,7 @@ export class RaftQuorum implements ClusterQuorum {
     if (this.#failure !== null || this.#stopped !== null) return
     this.#failure = error
     if (
-      ![RejoinRequired, HistoryConflict, MetadataCorruption, UnsupportedFeatureLevel].some(
+      ![RejoinRequired, HistoryConflict, MetadataCorruption, IncompatibleCluster].some(
         (expected) => error instanceof expected,
       )
     )

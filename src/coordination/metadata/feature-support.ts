@@ -1,5 +1,5 @@
 /** Compares finalized feature levels with the ranges that nodes support. */
-import { type FeatureRange, runnableFeatures } from './features.ts'
+import { type FeatureRange, RETIRED_FEATURES, runnableFeatures } from './features.ts'
 import type { BrokerImage, MetadataImage } from './image/image.ts'
 
 export interface FeatureLevel {
@@ -7,22 +7,14 @@ export interface FeatureLevel {
   readonly level: number
 }
 
-/** The level of `SLUICE_BROKER_MARKER` from which a broker knows impairments. */
-export const IMPAIRMENTS_LEVEL = 2
-/** The level from which a broker takes part in backups. */
-export const BACKUP_LEVEL = 3
-/** The level from which a broker scrubs its replica when a reassignment waits for that. */
-export const REASSIGNMENT_SCRUB_LEVEL = 4
-/** The level from which a broker obeys the throttle of a reassignment. */
-export const REASSIGNMENT_THROTTLE_LEVEL = 5
-/** The level from which a broker redeems the start tickets of kafkajs consumers. */
+/** The level of `SLUICE_BROKER_MARKER` from which a broker redeems the start tickets of kafkajs consumers. */
 export const START_TICKETS_LEVEL = 6
 /** The level from which a broker obeys `delivery.delay.ms`. */
 export const DELIVERY_DELAY_LEVEL = 6
 
 /**
- * Brokers after Sluice 0.1.0 add this range to their registration. It is never finalized. Kafka and Sluice
- * 0.1.0 store it and ignore it.
+ * Brokers add this range to their registration. It is never finalized, and Kafka stores it and ignores it. Release 0.6.0 has
+ * level 5, and checks the levels up to that one, so the maximum must never fall.
  */
 export const SLUICE_BROKER_MARKER: FeatureRange = {
   name: 'sluice.broker',
@@ -44,6 +36,11 @@ export function registeredRanges({ features }: BrokerImage): FeatureRange[] {
   return features.map(({ name, minSupportedVersion: min, maxSupportedVersion: max }) => ({ name, min, max }))
 }
 
+/** False for a registration that Kafka has left in the metadata. */
+export function hasSluiceMarker(broker: BrokerImage | undefined): boolean {
+  return broker?.features.some(({ name }) => name === SLUICE_BROKER_MARKER.name) === true
+}
+
 export function allBrokersHaveLevel(image: MetadataImage, markerLevel: number): boolean {
   return [...image.brokers.values()].every(
     (broker) => rangeOf(registeredRanges(broker), SLUICE_BROKER_MARKER.name).max >= markerLevel,
@@ -59,6 +56,11 @@ export function finalizedLevels(image: MetadataImage): FeatureLevel[] {
   return [...image.features].map(([name, level]) => ({ name, level }))
 }
 
+/** The levels of retired features that the cluster has not finalized. */
+export function missingRetiredLevels(image: MetadataImage): FeatureLevel[] {
+  return RETIRED_FEATURES.filter((name) => !image.features.has(name)).map((name) => ({ name, level: 1 }))
+}
+
 /**
  * Whether a Sluice broker may have stored data under the finalized levels, which then must not be lowered.
  *
@@ -67,9 +69,7 @@ export function finalizedLevels(image: MetadataImage): FeatureLevel[] {
  * first Sluice broker registers. Sluice 0.1.0 sets no marker, but all later versions support its levels.
  */
 export function areLevelsInUse(image: MetadataImage): boolean {
-  for (const { features } of image.brokers.values())
-    if (features.some(({ name }) => name === SLUICE_BROKER_MARKER.name)) return true
-  return false
+  return [...image.brokers.values()].some(hasSluiceMarker)
 }
 
 /** Explains why a node with these ranges must not run on the image. Null if it may. */

@@ -28,25 +28,21 @@ export const STREAMS_FEATURE = 'streams.version'
 /** 0 disables transactions, 1 enables them, and 2 adds the epoch bump per transaction (KIP-890). */
 export const TRANSACTION_FEATURE = 'transaction.version'
 
-/** 1 lets brokers acknowledge small appends from the journal of their log directory. */
-export const JOURNAL_FEATURE = 'sluice.journal'
-
-/** 1 ranks the logs of restarted replicas by their synced epochs. */
-export const SYNCED_EPOCHS_FEATURE = 'sluice.synced.epochs'
-
-/** 1 lets brokers give kafkajs the gateway view, and forward its reads. */
-export const GATEWAY_FEATURE = 'sluice.gateway'
-
-/** 1 lets brokers show the cluster as one broker, and forward requests to each other's coordinators. */
-export const SHARED_ADDRESS_FEATURE = 'sluice.shared.address'
-
-/** Kafka refuses a metadata log with a feature that it does not know. So these levels are stored as configs of a private type. */
-export const PRIVATE_FEATURES: readonly string[] = [
-  GATEWAY_FEATURE,
-  JOURNAL_FEATURE,
-  SHARED_ADDRESS_FEATURE,
-  SYNCED_EPOCHS_FEATURE,
+/**
+ * Sluice's own features that are always on. No code checks their levels, and a controller finalizes any that is missing.
+ * Nodes still advertise them, because 0.6.0 checks the levels, and admits only nodes that support them.
+ *
+ * Kafka refuses a metadata log with a feature that it does not know. So these levels are stored as configs of a private type.
+ */
+export const RETIRED_FEATURES: readonly string[] = [
+  'sluice.gateway',
+  'sluice.journal',
+  'sluice.shared.address',
+  'sluice.synced.epochs',
 ]
+
+/** The first release that supports all retired features, and so the oldest that can share a cluster with this one. */
+export const OLDEST_PEER_RELEASE = '0.6.0'
 
 /** The quorum stores this level in control records. It is not in the image. */
 export const KRAFT_VERSION = 'kraft.version'
@@ -58,10 +54,7 @@ export const supportedFeatures: readonly FeatureRange[] = [
   { name: KRAFT_VERSION, min: 0, max: 1 },
   { name: 'metadata.version', min: 7, max: METADATA_VERSION },
   { name: SHARE_FEATURE, min: 0, max: 1 },
-  { name: GATEWAY_FEATURE, min: 0, max: 1 },
-  { name: JOURNAL_FEATURE, min: 0, max: 1 },
-  { name: SHARED_ADDRESS_FEATURE, min: 0, max: 1 },
-  { name: SYNCED_EPOCHS_FEATURE, min: 0, max: 1 },
+  ...RETIRED_FEATURES.map((name) => ({ name, min: 1, max: 1 })),
   { name: STREAMS_FEATURE, min: 0, max: 1 },
   { name: TRANSACTION_FEATURE, min: 0, max: 2 },
 ]

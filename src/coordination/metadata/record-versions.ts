@@ -6,7 +6,7 @@
  */
 
 import { encodeMetadataRecord } from '../../protocol/stored/metadata.ts'
-import { ELIGIBLE_LEADERS_FEATURE, METADATA_VERSION, PRIVATE_FEATURES } from './features.ts'
+import { ELIGIBLE_LEADERS_FEATURE, METADATA_VERSION, RETIRED_FEATURES } from './features.ts'
 import type { MetadataImage } from './image/image.ts'
 import { privateResourceType } from './private-resources.ts'
 import type { MetadataRecord, RegisterBrokerRecord } from './record.ts'
@@ -64,7 +64,7 @@ export function asStored(record: MetadataRecord, features: FinalizedLevels): Met
   switch (record.type) {
     case 'FeatureLevelRecord': {
       const { name, featureLevel } = record.value
-      if (!PRIVATE_FEATURES.includes(name)) return record
+      if (!RETIRED_FEATURES.includes(name)) return record
       const value = {
         resourceType: privateResourceType.features,
         resourceName: '',

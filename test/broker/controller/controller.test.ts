@@ -6,7 +6,7 @@ import { untyped } from '../../../src/broker/controller/commands/command.ts'
 import { Controller } from '../../../src/broker/controller/controller.ts'
 import { NotController } from '../../../src/broker/quorum/errors.ts'
 import type { ClusterQuorum, CommandPayload } from '../../../src/broker/quorum/metadata-quorum.ts'
-import { FIRST_RELEASE_VERSIONS } from '../../../src/broker/quorum/transport/peer-versions.ts'
+import type { ApiRange } from '../../../src/broker/quorum/transport/peer-versions.ts'
 import { encodeToBuffer } from '../../../src/protocol/codec/compile.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import {
@@ -22,7 +22,7 @@ const VERSION = brokerHeartbeat.versions.max
 function open(
   next: (payload: Buffer) => Promise<Buffer>,
   failure: Error | null = null,
-  apis = FIRST_RELEASE_VERSIONS.apis,
+  apis: readonly ApiRange[] = [{ key: brokerHeartbeat.key, min: 0, max: VERSION }],
 ): Controller {
   const lost = new NotController(2, 'leadership was lost before the change was committed')
   const quorum = {
@@ -71,10 +71,7 @@ describe('a request to the active controller', () => {
 describe('a request to a controller of another version', () => {
   const { key } = brokerHeartbeat
 
-  async function send(
-    apis: typeof FIRST_RELEASE_VERSIONS.apis,
-    request: BrokerHeartbeatRequest = heartbeat(2, 1n),
-  ) {
+  async function send(apis: readonly ApiRange[], request: BrokerHeartbeatRequest = heartbeat(2, 1n)) {
     const versions: number[] = []
     const respond = async (payload: Buffer): Promise<Buffer> => {
       versions.push(payload.readInt16BE(2))

@@ -1,11 +1,13 @@
 /** A quorum whose nodes support different protocol versions and feature levels. */
+
 import { describe, expect, it } from 'vitest'
 import { finalizeFeatures } from '../../../src/broker/controller/active/finalize-features.ts'
-import { UnsupportedFeatureLevel } from '../../../src/broker/quorum/errors.ts'
+import { IncompatibleCluster } from '../../../src/broker/quorum/errors.ts'
 import { metadataLogChunks } from '../../../src/broker/quorum/log/metadata-log-reader.ts'
-import { ownVersions } from '../../../src/broker/quorum/transport/peer-versions.ts'
+import { peerCodec } from '../../../src/broker/quorum/transport/peer-codec.ts'
+import { type NodeVersions, ownVersions } from '../../../src/broker/quorum/transport/peer-versions.ts'
 import { SLUICE_BROKER_MARKER } from '../../../src/coordination/metadata/feature-support.ts'
-import { supportedFeatures } from '../../../src/coordination/metadata/features.ts'
+import { RETIRED_FEATURES, supportedFeatures } from '../../../src/coordination/metadata/features.ts'
 import { snapshotRecords } from '../../../src/coordination/metadata/image/snapshot.ts'
 import type { MetadataRecord } from '../../../src/coordination/metadata/record.ts'
 import { encodeAtLevel } from '../../../src/coordination/metadata/record-versions.ts'
@@ -16,6 +18,15 @@ import { QuorumCluster } from './support/quorum-cluster.ts'
 const FUTURE = 'future.version'
 const ELR = 'eligible.leader.replicas.version'
 const later = { ...ownVersions(), features: [...supportedFeatures, { name: FUTURE, min: 0, max: 1 }] }
+const RETIRED_LEVELS = Object.fromEntries(RETIRED_FEATURES.map((name) => [name, 1]))
+const VERSIONS_0_6_0 = {
+  ...ownVersions(),
+  features: supportedFeatures.map((range) => (range.name in RETIRED_LEVELS ? { ...range, min: 0 } : range)),
+}
+const VERSIONS_0_5_0 = {
+  ...VERSIONS_0_6_0,
+  features: VERSIONS_0_6_0.features.filter(({ name }) => name !== 'sluice.shared.address'),
+}
 
 function level(name: string, featureLevel: number): MetadataRecord {
   return { type: 'FeatureLevelRecord', value: { name, featureLevel } }
@@ -71,6 +82,83 @@ describe('the handshake', () => {
   })
 })
 
+describe('a release before 0.6.0', () => {
+  /** Only greets the nodes that connect. */
+  function startOldNode(cluster: QuorumCluster, id: number, versions?: NodeVersions) {
+    const { clusterId, listener } = cluster.optionsOf(id, uuid(id))
+    const hello = { clusterId, sender: { id, directoryId: uuid(id) }, ...(versions && { versions }) }
+    const handlers = {
+      accept(stream) {
+        stream.send(peerCodec.encodeHello(hello))
+        return { received() {}, closed() {} }
+      },
+      onCall: () => Promise.reject(new Error('The old node is not the controller')),
+    }
+    return cluster.settled(
+      cluster.network.peersOf(listener.host).serve(listener.host, listener.port, handlers, null),
+    )
+  }
+
+  it.each([
+    ['0.5.0', VERSIONS_0_5_0],
+    ['0.1.0, which announces nothing', undefined],
+  ])('stops a node if the other voters run %s', async (_, versions) => {
+    const cluster = new QuorumCluster()
+    for (const id of [2, 3]) await startOldNode(cluster, id, versions)
+    const node = cluster.node(1)
+    await node.start()
+    await cluster.until(() => node.quorum.failure !== null, 'a failure')
+    expect(node.quorum.failure).toBeInstanceOf(IncompatibleCluster)
+    expect(node.quorum.failure.message).toMatch(/^Voters 2, 3 run a release before 0.6.0.* Stop all nodes/)
+    expect({ epoch: node.quorum.status.leaderEpoch, applied: node.quorum.appliedOffset }).toEqual({
+      epoch: 0,
+      applied: 0,
+    })
+  })
+
+  it('is only refused on a minority of the voters, until it is upgraded', async () => {
+    const cluster = new QuorumCluster()
+    const old = await startOldNode(cluster, 3, VERSIONS_0_5_0)
+    for (const id of [1, 2]) await cluster.node(id).start()
+    expect(await finalize(cluster)).toMatchObject(RETIRED_LEVELS)
+    expect(cluster.theLeader.quorum.brokenLinks).toMatchObject([
+      { toNodeId: 3, reason: 'node 3 runs a release before 0.6.0; stop it, and start it with this version' },
+    ])
+
+    await cluster.settled(old.close())
+    await cluster.node(3).start()
+    await cluster.settled(cluster.node(3).quorum.whenCaughtUp())
+    expect(cluster.up.map(({ quorum }) => quorum.failure)).toEqual([null, null, null])
+  })
+})
+
+describe('a cluster without the levels of the retired features', () => {
+  async function restartFollower(versions: NodeVersions) {
+    const cluster = new QuorumCluster()
+    for (const id of [1, 2, 3]) await Object.assign(cluster.node(id), { versions }).start()
+    await cluster.until(() => cluster.leader() !== null, 'a leader')
+    await commit(cluster, level('metadata.version', 30), level('sluice.journal', 1), broker('sluice'))
+
+    const node = cluster.otherThan(cluster.theLeader)
+    await node.stop()
+    await Object.assign(node, { versions: ownVersions() }).start()
+    return { cluster, caughtUp: cluster.settled(node.quorum.whenCaughtUp()) }
+  }
+
+  it('stops a node that would follow a controller of 0.6.0', async () => {
+    const { caughtUp } = await restartFollower(VERSIONS_0_6_0)
+    await expect(caughtUp).rejects.toThrow(
+      /has not finalized sluice.gateway, sluice.shared.address, sluice.synced.epochs.* run `sluice cluster upgrade`/,
+    )
+  })
+
+  it('gets them, and no other level, from a controller of this release', async () => {
+    const { cluster, caughtUp } = await restartFollower(ownVersions())
+    await caughtUp
+    expect(await finalize(cluster)).toEqual({ 'metadata.version': 30, ...RETIRED_LEVELS })
+  })
+})
+
 describe('a new cluster', () => {
   it('waits for a late voter, and starts at the levels that it supports', async () => {
     const cluster = new QuorumCluster()
@@ -79,10 +167,10 @@ describe('a new cluster', () => {
     expect(cluster.leader()).toBeNull()
     cluster.node(3).versions = {
       ...ownVersions(),
-      features: supportedFeatures.filter(({ name }) => name === 'metadata.version'),
+      features: supportedFeatures.filter(({ name }) => name === 'metadata.version' || name in RETIRED_LEVELS),
     }
     await cluster.node(3).start()
-    expect(await finalize(cluster)).toEqual({ 'metadata.version': 30 })
+    expect(await finalize(cluster)).toEqual({ 'metadata.version': 30, ...RETIRED_LEVELS })
   })
 
   it('starts at the newest levels without a voter that stays away', async () => {
@@ -103,7 +191,7 @@ describe('an unsupported feature level', () => {
     await expect(cluster.settled(node.quorum.whenCaughtUp())).rejects.toThrow(
       `finalized ${FUTURE} at level 1, but this version of Sluice supports only levels 0 to 0`,
     )
-    expect(await finalize(cluster)).toEqual({ [FUTURE]: 1 })
+    expect(await finalize(cluster)).toEqual({ [FUTURE]: 1, ...RETIRED_LEVELS })
   })
 
   it('stops a sole voter before it becomes the controller', async () => {
@@ -114,7 +202,7 @@ describe('an unsupported feature level', () => {
     node.versions = ownVersions()
     await node.start()
     await cluster.until(() => node.quorum.failure !== null || node.quorum.isActive, 'an outcome')
-    expect(node.quorum.failure).toBeInstanceOf(UnsupportedFeatureLevel)
+    expect(node.quorum.failure).toBeInstanceOf(IncompatibleCluster)
   })
 
   it('does not stop a node if it was lowered again', async () => {
@@ -132,7 +220,7 @@ describe('an unsupported feature level', () => {
   it('is lowered if only Kafka brokers are registered', async () => {
     const cluster = await QuorumCluster.started()
     await commit(cluster, level('metadata.version', 31), level(FUTURE, 1), broker('kafka'))
-    expect(await finalize(cluster)).toEqual({ 'metadata.version': 30 })
+    expect(await finalize(cluster)).toEqual({ 'metadata.version': 30, ...RETIRED_LEVELS })
   })
 })
 

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { peerCodec } from '../../../src/broker/quorum/transport/peer-codec.ts'
 import type { ClockExchange, PeerGate } from '../../../src/broker/quorum/transport/peer-frames.ts'
 import { PeerLinks } from '../../../src/broker/quorum/transport/peer-links.ts'
+import { ownVersions } from '../../../src/broker/quorum/transport/peer-versions.ts'
 import type { RaftMessage } from '../../../src/coordination/raft/message.ts'
 import { limits } from '../../../src/runtime/limits.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
@@ -33,7 +34,13 @@ class Nodes {
         log: silentLog,
         peers,
       },
-      { hello: { clusterId, sender: { id, directoryId } }, codec: peerCodec, tls: null, gate, clocks },
+      {
+        hello: { clusterId, sender: { id, directoryId }, versions: ownVersions() },
+        codec: peerCodec,
+        tls: null,
+        gate,
+        clocks,
+      },
       {
         received: (from, message) => told.push(`${from.id}: ${message.type} ${message.epoch}`),
         connected: (peer) => told.push(`connected ${peer}`),
@@ -240,11 +247,11 @@ describe('clock readings', () => {
     expect([first.readings, second.readings]).toEqual([Array(2).fill('2: 2000'), Array(2).fill('1: 1000')])
   })
 
-  it('are not sent to an older node, which would close the stream', async () => {
+  it('are not sent to a node whose Hello has none', async () => {
     const nodes = new Nodes()
     await nodes.node(1, 'cluster', 'one', exchange(1_000).clocks)
     const frames: unknown[] = []
-    const stream = nodes.network.peersOf('older').openStream({ host: 'node-1', port: 1 }, null, {
+    const stream = nodes.network.peersOf('node-2').openStream({ host: 'node-1', port: 1 }, null, {
       received: (frame) => frames.push(peerCodec.decodeFrame(frame)?.type),
       closed: () => frames.push('closed'),
     })

@@ -3,7 +3,8 @@
  *
  * A new cluster gets the highest levels that all connected nodes support. In directories that Kafka wrote,
  * higher levels are lowered to those with a warning, because clients adapt their behaviour to them. Configs
- * that a level requires are added if missing. Only an operator raises an existing level.
+ * that a level requires are added if missing. Only an operator raises an existing level, except that of a retired
+ * feature: this node uses those anyway, and every peer that the handshake admits supports them.
  *
  * The same command creates the initial SCRAM users, so they exist before any broker can register.
  */
@@ -18,6 +19,7 @@ import {
   areLevelsInUse,
   finalizedLevels,
   highestCommonLevel,
+  missingRetiredLevels,
 } from '../../../coordination/metadata/feature-support.ts'
 import { type FeatureRange, runnableFeatures } from '../../../coordination/metadata/features.ts'
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
@@ -50,9 +52,13 @@ function decideFeatures(
   const lowered = (areLevelsInUse(image) ? [] : finalizedLevels(image))
     .map(({ name, level }) => ({ feature: name, from: level, to: highestCommonLevel(nodes, name) }))
     .filter(({ from, to }) => from > to)
-  const levels = lowered.map(({ feature, to }) => ({
+  const changed = [
+    ...lowered.map(({ feature, to }) => ({ name: feature, level: to })),
+    ...missingRetiredLevels(image),
+  ]
+  const levels = changed.map(({ name, level }) => ({
     type: 'FeatureLevelRecord' as const,
-    value: { name: feature, featureLevel: to },
+    value: { name, featureLevel: level },
   }))
   const settings = keepsEligibleLeaders(image) ? elrConfigRecords(image, node) : []
   return { records: [...settings, ...levels, ...firstUserRecords(image, initialUsers)], reply: lowered }

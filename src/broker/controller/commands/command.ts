@@ -31,7 +31,7 @@ export interface ControllerContext {
   readonly node: NodeFacts & QuorumFacts
   /** The broker that received the request from the client. */
   readonly receivedBy: number
-  /** Null for a command of a node itself, and if the broker is too old to name its client. */
+  /** Null for a command of a node itself. */
   readonly requester: Requester | null
   readonly mutationQuotas: MutationQuotas
   readonly balancer: Balancer

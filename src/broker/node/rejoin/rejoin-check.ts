@@ -16,7 +16,7 @@ export function checkRejoin(
   nodeId: number,
   { history, peerId }: RejoinRequired,
 ): void {
-  if (history !== null && keepsRecords(history, stored.history ?? LEGACY_HISTORY, nodeId)) return
+  if (keepsRecords(history, stored.history ?? LEGACY_HISTORY, nodeId)) return
   const partitions = stored.directories.flatMap(({ path, partitions: names }) =>
     names.filter(
       (name) => isWorthKeeping(name.replace(/-\d+$/, '')) && hasRecords(disk, joinPath(path, name)),

@@ -12,7 +12,7 @@ import { NotController } from '../errors.ts'
 import type { CommandHandler, CommandPayload } from '../metadata-quorum.ts'
 import type { QuorumWorld } from '../raft-quorum-options.ts'
 import type { CommandReply, PeerContext } from './peer-frames.ts'
-import { type NodeVersions, versionsOf } from './peer-versions.ts'
+import type { NodeVersions } from './peer-versions.ts'
 
 /** Back-off after NOT_CONTROLLER if no other controller is known. */
 const CONTROLLER_RETRY_MS = 50
@@ -95,7 +95,7 @@ export class ControllerCalls {
       typeof payload === 'function' ? payload(apis) : payload
     if (isActive && this.#handler !== null) {
       try {
-        return { response: await this.#handler(payloadFor(versionsOf(this.#context.hello)), own) }
+        return { response: await this.#handler(payloadFor(this.#context.hello.versions), own) }
       } catch (error) {
         if (!(error instanceof NotController)) throw error
         return this.#wait(CONTROLLER_RETRY_MS, leftMs)

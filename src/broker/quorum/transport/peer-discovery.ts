@@ -1,5 +1,5 @@
 /** Learns who runs at a controller address, without taking part in the quorum. */
-import type { HistoryClaim } from '../../../coordination/cluster-history.ts'
+import { EMPTY_CLAIM, type HistoryClaim } from '../../../coordination/cluster-history.ts'
 import type { PeerAddress, PeerServer, PeerTls } from '../../../runtime/peers.ts'
 import type { QuorumWorld } from '../raft-quorum-options.ts'
 import type { Hello, PeerCodec } from './peer-frames.ts'
@@ -7,7 +7,7 @@ import { ownVersions } from './peer-versions.ts'
 
 export interface DiscoveredPeer {
   readonly hello: Hello
-  readonly claim: HistoryClaim | null
+  readonly claim: HistoryClaim
 }
 
 const HELLO_TIMEOUT_MS = 2_000
@@ -26,7 +26,7 @@ export function discoverPeer(
     const stream = peers.openStream(address, tls, {
       received(bytes) {
         const frame = codec.decodeFrame(bytes)
-        if (frame?.type === 'hello') resolve({ hello: frame.hello, claim: frame.claim ?? null })
+        if (frame?.type === 'hello') resolve({ hello: frame.hello, claim: frame.claim ?? EMPTY_CLAIM })
         stream.close()
       },
       closed() {
@@ -69,8 +69,7 @@ export function serveDiscovery(
     port,
     {
       accept(stream) {
-        const claim = { history: null, isCommitted: false, hasLeader: false }
-        stream.send(codec.encodeHello({ ...hello, versions: ownVersions() }, claim))
+        stream.send(codec.encodeHello({ ...hello, versions: ownVersions() }, EMPTY_CLAIM))
         const timer = clock.schedule(HELLO_TIMEOUT_MS, () => stream.close())
         return { received() {}, closed: () => timer.cancel() }
       },

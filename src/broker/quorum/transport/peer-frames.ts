@@ -10,11 +10,11 @@ import type { NodeVersions } from './peer-versions.ts'
 export interface Hello {
   readonly clusterId: string
   readonly sender: ReplicaKey
-  /** Absent in a command, and in the Hello of Sluice 0.1.0. */
+  /** Absent in a command. A stream without it is refused as too old. */
   readonly versions?: NodeVersions
-  /** Absent like `versions`. A peer that sends it accepts clock frames. */
+  /** Absent in a command. A peer that sends it accepts clock frames. */
   readonly clock?: ClockReading
-  /** Absent in a command, and before Sluice 0.5.0. */
+  /** Absent in a command, and while the node has no metadata log. */
   readonly holdings?: Holdings
 }
 
@@ -39,13 +39,13 @@ export type PeerFrame = { readonly claim?: HistoryClaim } & (
   | { readonly type: 'clock'; readonly clock: ClockReading }
 )
 
-/** Decides which peers and messages reach Raft. A null claim comes from Sluice 0.1.0. */
+/** Decides which peers and messages reach Raft. */
 export interface PeerGate {
   /** Sent with every frame, because it changes while a stream is open. */
   readonly claim: HistoryClaim
   /** Returns the reason to disconnect the peer, or null. */
-  review(hello: Hello, claim: HistoryClaim | null, isDialled: boolean): string | null
-  admits(message: RaftMessage, claim: HistoryClaim | null): boolean
+  review(hello: Hello, claim: HistoryClaim, isDialled: boolean): string | null
+  admits(message: RaftMessage, claim: HistoryClaim): boolean
 }
 
 export interface CommandRequest {
@@ -60,7 +60,7 @@ export type CommandReply =
 
 /** What this node needs for every peer session. */
 export interface PeerContext {
-  readonly hello: Hello
+  readonly hello: Hello & { readonly versions: NodeVersions }
   readonly codec: PeerCodec
   readonly gate: PeerGate
   readonly tls: PeerTls | null

@@ -4,12 +4,13 @@
  * The session disconnects a peer that belongs to another cluster, has the wrong node id, shares no protocol
  * version, sends a malformed frame or stops reading. No other stream is affected.
  */
+import { EMPTY_CLAIM } from '../../../coordination/cluster-history.ts'
 import type { RaftMessage, ReplicaKey } from '../../../coordination/raft/message.ts'
 import type { Clock, Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
 import type { PeerReceiver, PeerStream } from '../../../runtime/peers.ts'
 import type { Hello, PeerContext } from './peer-frames.ts'
-import { highestCommonVersion, type NodeVersions, versionsOf } from './peer-versions.ts'
+import { highestCommonVersion, type NodeVersions } from './peer-versions.ts'
 
 const CLOCK_INTERVAL_MS = 2_000
 
@@ -48,7 +49,7 @@ export class PeerSession implements PeerReceiver {
 
   /** Null before the peer's Hello. */
   get versions(): NodeVersions | null {
-    return this.#hello === null ? null : versionsOf(this.#hello)
+    return this.#hello?.versions ?? null
   }
 
   /** Sends this node's Hello. */
@@ -76,7 +77,7 @@ export class PeerSession implements PeerReceiver {
       this.close(frame === null ? 'it sent a malformed frame' : 'it sent a message before its Hello')
       return
     }
-    const claim = frame.claim ?? null
+    const claim = frame.claim ?? EMPTY_CLAIM
     const problem =
       (frame.type === 'hello' ? this.#helloProblem(hello) : null) ??
       gate.review(hello, claim, this.expectedId !== null)
@@ -108,9 +109,9 @@ export class PeerSession implements PeerReceiver {
     if (sender.id === this.#context.hello.sender.id) return 'it has the same node id as this node'
     if (this.expectedId !== null && sender.id !== this.expectedId)
       return `it is node ${sender.id}, expected node ${this.expectedId}`
-    const own = versionsOf(this.#context.hello).protocol
-    const theirs = versionsOf(hello).protocol
-    if (highestCommonVersion(own, theirs) === null)
+    const own = this.#context.hello.versions.protocol
+    const theirs = hello.versions?.protocol
+    if (theirs !== undefined && highestCommonVersion(own, theirs) === null)
       return `it supports quorum protocol versions ${theirs.min} to ${theirs.max}, and this node ${own.min} to ${own.max}`
     return this.#hello === null ? null : 'it sent a second Hello'
   }

@@ -2,6 +2,8 @@
  * Quorum nodes on in-memory disks and an in-memory network, in virtual time. Tests can start, kill, partition
  * and wipe them.
  */
+import { controllerApis } from '../../../../src/broker/controller/controller.ts'
+import { controllerCommands } from '../../../../src/broker/handlers/controller-commands.ts'
 import type { MetadataCommand } from '../../../../src/broker/quorum/metadata-quorum.ts'
 import { openRaftQuorum } from '../../../../src/broker/quorum/open-raft-quorum.ts'
 import { stepUntilSettled } from '../../../support/wait.ts'
@@ -13,7 +15,7 @@ import {
   type QuorumWorld,
   type RaftQuorumOptions,
 } from '../../../../src/broker/quorum/raft-quorum-options.ts'
-import { FIRST_RELEASE_VERSIONS, ownVersions } from '../../../../src/broker/quorum/transport/peer-versions.ts'
+import { ownVersions } from '../../../../src/broker/quorum/transport/peer-versions.ts'
 import type { Clock } from '../../../../src/runtime/clock.ts'
 import { silentLog } from '../../../../src/runtime/log.ts'
 import { MemoryDisk } from '../../../../src/runtime/memory/memory-disk.ts'
@@ -83,7 +85,7 @@ export class QuorumNode {
   /** The duration of other disk operations. */
   diskMs: () => number = () => 1
   /** What the node announces from its next start on. */
-  versions = ownVersions(FIRST_RELEASE_VERSIONS.apis)
+  versions = ownVersions(controllerApis(controllerCommands))
   #life: Life | null = null
   #starting: LogManager | null = null
 
