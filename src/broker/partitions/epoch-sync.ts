@@ -12,14 +12,10 @@ import {
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 
 export interface SyncedEpochStore {
-  /** False until the cluster has finalized the feature, because an earlier release would let the entries go stale. */
-  isEnabled(): boolean
   get(log: PartitionLog): SyncedEpoch | null
   /** `done` runs when the entry is durable, or the log is offline. */
   set(log: PartitionLog, synced: SyncedEpoch, done: () => void): void
 }
-
-export const noSyncedEpochs: SyncedEpochStore = { isEnabled: () => false, get: () => null, set() {} }
 
 /** The log end offset without any corrupt batches at the end. Those may be uncommitted, and then have no other copy. */
 export function validEndOffset({ integrity, logEndOffset }: PartitionLog): number {
@@ -46,10 +42,6 @@ export class EpochSync {
     this.#synced = store.get(log)
   }
 
-  get isEnabled(): boolean {
-    return this.#store.isEnabled()
-  }
-
   get position(): LogPosition {
     return logPosition(this.#log, this.#synced, validEndOffset(this.#log))
   }
@@ -61,7 +53,7 @@ export class EpochSync {
   /** Whether the log would still have this epoch's position after a crash. Only then may it count towards the high watermark. */
   hasSynced(leaderEpoch: number): boolean {
     const log = this.#log
-    return !this.isEnabled || logPosition(log, this.#synced, log.persistedOffset).epoch >= leaderEpoch
+    return logPosition(log, this.#synced, log.persistedOffset).epoch >= leaderEpoch
   }
 
   /** Call when the log has every record before the epoch's start, and none of the epoch. */
@@ -82,8 +74,7 @@ export class EpochSync {
 
   /** Calls `proceed` once a truncation to `offset` can no longer lower the log's epoch. */
   prepareTruncation(offset: number, proceed: () => void): void {
-    if (this.isEnabled) this.#write(syncedEpochBelow(this.#log, this.#synced, offset), proceed)
-    else proceed()
+    this.#write(syncedEpochBelow(this.#log, this.#synced, offset), proceed)
   }
 
   /** The new log may be in another log directory. */

@@ -25,7 +25,7 @@ export interface PartitionOptions<Self> {
   readonly dueClock: DueClock
   /** Set for a log that existed before this process. */
   readonly candidacy?: Candidacy | null
-  readonly syncedEpochs?: SyncedEpochStore
+  readonly syncedEpochs: SyncedEpochStore
   /** Keeps the log as a stray directory and replaces this partition with an empty one. */
   readonly moveToStray?: (partition: Self, hasCommitted: boolean) => void
   /** The impairments in the current metadata. */

@@ -10,7 +10,7 @@ import { type Hosts, NO_HOSTS } from '../../common/hosts.ts'
 import type { PartitionWait } from '../../common/reports/leader-wait.ts'
 import { backupStateOf, NO_BACKUP } from '../../coordination/backup/backup-state.ts'
 import { impairmentsOf, NO_IMPAIRMENTS } from '../../coordination/health/impairments.ts'
-import { SYNCED_EPOCHS_FEATURE, TIERING_FEATURE } from '../../coordination/metadata/features.ts'
+import { TIERING_FEATURE } from '../../coordination/metadata/features.ts'
 import { hostsOf } from '../../coordination/metadata/hosts.ts'
 import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
 import {
@@ -35,7 +35,6 @@ import { Candidacy, type LogLoss } from './candidacy.ts'
 import type { DueClock } from './due-timer.ts'
 import type { SyncedEpochStore } from './epoch-sync.ts'
 import { LeaderReplication } from './leader-replication.ts'
-import { readLogSummary } from './legacy-log-summary.ts'
 import { readLogReport } from './log-report.ts'
 import { Partition } from './partition.ts'
 import { noController, type PartitionController } from './partition-controller.ts'
@@ -45,7 +44,7 @@ import type { RemoteRecords } from './tiered-log.ts'
 
 /** Opens and deletes logs. Backed by the log manager. */
 export interface LogStore {
-  readonly syncedEpochs: Omit<SyncedEpochStore, 'isEnabled'>
+  readonly syncedEpochs: SyncedEpochStore
   /**
    * Opens or creates the log. Returns null if no directory can hold it. A log that `existed` earlier is not
    * recreated while a directory is offline, because it may be in that directory.
@@ -127,7 +126,6 @@ export class PartitionRegistry {
   #tick: Timer | null = null
   #stopped = false
   readonly #gauges: ReplicationGauges
-  readonly #syncedEpochs: SyncedEpochStore
   readonly #remoteRecords = (): RemoteRecords | null => this.remote
 
   constructor(
@@ -149,10 +147,6 @@ export class PartitionRegistry {
     this.#settings = settings
     this.#clock = clock
     this.#gauges = new ReplicationGauges(metrics, this)
-    this.#syncedEpochs = {
-      ...store.syncedEpochs,
-      isEnabled: () => this.#image?.features.has(SYNCED_EPOCHS_FEATURE) === true,
-    }
   }
 
   /**
@@ -243,7 +237,7 @@ export class PartitionRegistry {
   onFollowerFetch({ topics }: FetchRequest, replica: number): void {
     for (const { topicId, partitions } of topics)
       for (const { partition: index, currentLeaderEpoch, _unknownTaggedFields: fields } of partitions) {
-        const report = readLogReport(fields) ?? readLogSummary(fields)
+        const report = readLogReport(fields)
         if (report === null) continue
         const partition = this.#byId.get(topicId)?.partitions.get(index)
         partition?.onLogReport(replica, currentLeaderEpoch, report, this.#clock.monotonicMs())
@@ -428,7 +422,7 @@ export class PartitionRegistry {
       candidacy: existed
         ? new Candidacy(this.#nodeId, this.#store.lossOf(log), this.#events, forgetLoss)
         : null,
-      syncedEpochs: this.#syncedEpochs,
+      syncedEpochs: this.#store.syncedEpochs,
       moveToStray: (replaced, hasCommitted) => this.#moveToStray(replaced, hasCommitted),
       hosts: () => this.#hosts,
       impairments: () => this.#impairments,

@@ -37,7 +37,7 @@ import type { LogListener } from '../../storage/log/log-listener.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import { ControllerRequests } from './controller-requests.ts'
 import { type DueClock, DueTimer } from './due-timer.ts'
-import { EpochSync, noSyncedEpochs } from './epoch-sync.ts'
+import { EpochSync } from './epoch-sync.ts'
 import { FollowerLog } from './follower-log.ts'
 import { LeaderReadiness } from './leader-readiness.ts'
 import type { FollowerFetched, PartitionOptions } from './partition-inputs.ts'
@@ -115,7 +115,7 @@ export class Partition implements LogListener {
     this.#settings = options.settings
     this.#brokerEpochs = options.brokerEpochs
     this.#readiness = new LeaderReadiness(this, this.#requests, options)
-    this.epochSync = new EpochSync(options.syncedEpochs ?? noSyncedEpochs, log, () => this.#onEpochSynced())
+    this.epochSync = new EpochSync(options.syncedEpochs, log, () => this.#onEpochSynced())
     const { moveToStray } = options
     this.asFollower = new FollowerLog(
       this,

@@ -21,7 +21,6 @@ import type { World } from '../../runtime/world.ts'
 import type { ArrivalMark } from '../../storage/arrival/arrival-times.ts'
 import { appendFailure, type RecordsMemory } from '../../storage/log/append/append-outcome.ts'
 import type { LogRestart } from '../fetch/follower-tags.ts'
-import { writeLogSummary } from '../partitions/legacy-log-summary.ts'
 import { EMPTY_LOG_REPORT, writeLogReport } from '../partitions/log-report.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { FollowerListener } from '../partitions/partition-watchers.ts'
@@ -174,11 +173,10 @@ export class FollowedPartition implements FollowerListener {
    */
   get reportField(): UnknownTaggedField | null {
     const { epochSync, log } = this.partition
-    const { phase, isPrefixConfirmed, leaderEpoch } = this.#machine
+    const { phase, leaderEpoch } = this.#machine
     if (phase === 'reporting-corruption' && log.corruption?.replaceableEpoch === leaderEpoch)
-      return epochSync.isEnabled ? writeLogReport(EMPTY_LOG_REPORT) : null
+      return writeLogReport(EMPTY_LOG_REPORT)
     if (phase !== 'fetching') return null
-    if (!epochSync.isEnabled) return isPrefixConfirmed ? null : writeLogSummary(log)
     return epochSync.hasSynced(leaderEpoch) ? null : writeLogReport(epochSync.report)
   }
 
@@ -268,9 +266,7 @@ export class FollowedPartition implements FollowerListener {
     const { partition } = this
     const { isPrefixConfirmed, fetchOffset, leaderEpoch } = this.#machine
     if (!partition.isCandidate || !isPrefixConfirmed || fetchOffset < this.leaderHighWatermark) return
-    const { epochSync } = partition
-    if (isHighWatermarkCurrent || (epochSync.isEnabled && epochSync.hasSynced(leaderEpoch)))
-      partition.endCandidacy()
+    if (isHighWatermarkCurrent || partition.epochSync.hasSynced(leaderEpoch)) partition.endCandidacy()
   }
 
   #nowMs(): number {

@@ -103,8 +103,8 @@ function waitOrGoOn(
 /**
  * The followers whose logs extend the candidate's, best first.
  *
- * A replica that is not electable may have diverged. Until the cluster stores synced epochs, it can then be ahead and still lack a
- * committed record. So both logs must end in the same epoch, unless the candidate's is empty or in doubt.
+ * A replica that is not electable may have diverged. In data that was written without synced epochs, it can then be ahead and
+ * still lack a committed record. So both logs must end in the same epoch, unless the candidate's is empty or in doubt.
  */
 function extendingFollowers(facts: CandidacyFacts, followers: readonly number[]): number[] {
   const { partition, position, formerSuccessors } = facts

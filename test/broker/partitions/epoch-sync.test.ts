@@ -2,7 +2,6 @@
 import { expect, it, vi } from 'vitest'
 import { PartitionLogStore } from '../../../src/broker/node/partition-log-store.ts'
 import { EpochSync } from '../../../src/broker/partitions/epoch-sync.ts'
-import { readLogSummary, writeLogSummary } from '../../../src/broker/partitions/legacy-log-summary.ts'
 import { readLogReport, writeLogReport } from '../../../src/broker/partitions/log-report.ts'
 import { Partition } from '../../../src/broker/partitions/partition.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
@@ -13,10 +12,8 @@ import { SETTINGS } from '../support/partition.ts'
 
 const FILE = '/data/synced-epoch-checkpoint'
 
-const storeOf = (storage: ManagedWorld) => ({
-  ...new PartitionLogStore(storage.manager, silentLog, () => []).syncedEpochs,
-  isEnabled: () => true,
-})
+const storeOf = (storage: ManagedWorld) =>
+  new PartitionLogStore(storage.manager, silentLog, () => []).syncedEpochs
 const syncOf = (storage: ManagedWorld, index = 0) =>
   new EpochSync(storeOf(storage), storage.log(index), () => {})
 
@@ -209,18 +206,14 @@ it('takes a checkpointed high watermark beyond the synced records for no proof o
   expect(new PartitionLogStore(storage.manager, silentLog, () => []).lossOf(storage.log())).toBe('none')
 })
 
-it('reports the same in both formats while no epoch is stored, and ignores a field that is cut short', async () => {
+it('reports its last record while no epoch is stored, and ignores a field that is cut short', async () => {
   const storage = await withRecords([0, 0, 2, 3])
   storage.settle()
   storage.log().setHighWatermark(3)
   const { report } = syncOf(storage)
   expect(report).toEqual({ position: { epoch: 3, offset: 4 }, committed: { epoch: 2, offset: 3 } })
 
-  for (const [field, read] of [
-    [writeLogReport(report), readLogReport],
-    [writeLogSummary(storage.log()), readLogSummary],
-  ] as const) {
-    expect(read([field])).toEqual(report)
-    expect(read([{ ...field, data: field.data.subarray(1) }])).toBeNull()
-  }
+  const field = writeLogReport(report)
+  expect(readLogReport([field])).toEqual(report)
+  expect(readLogReport([{ ...field, data: field.data.subarray(1) }])).toBeNull()
 })

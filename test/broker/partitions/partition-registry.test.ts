@@ -1,7 +1,6 @@
 /** Replicas whose log could not be created because the disk was full. */
 
 import { expect, it } from 'vitest'
-import { noSyncedEpochs } from '../../../src/broker/partitions/epoch-sync.ts'
 import { type LogStore, PartitionRegistry } from '../../../src/broker/partitions/partition-registry.ts'
 import { emptyImage, topicByName } from '../../../src/coordination/metadata/image/image.ts'
 import { deltaBetween } from '../../../src/coordination/metadata/image/image-delta.ts'
@@ -114,7 +113,7 @@ it('is created despite a failed directory if it is newly assigned', () => {
     moveToStray() {},
     lossOf: () => 'none',
     forgetLoss() {},
-    syncedEpochs: noSyncedEpochs,
+    syncedEpochs: { get: () => null, set: (_log, _synced, done) => done() },
     hasOfflineDirectory: true,
   }
   const settings = { number: () => 0, logConfig: () => defaultLogConfig, leaderSettings: () => SETTINGS }

@@ -1,10 +1,12 @@
 /** A standalone partition on node 1, for tests that need no registry. Broker 2 is active. */
+import { PartitionLogStore } from '../../../src/broker/node/partition-log-store.ts'
 import { Partition } from '../../../src/broker/partitions/partition.ts'
 import type { PartitionController } from '../../../src/broker/partitions/partition-controller.ts'
 import type {
   LeaderPartition,
   LeaderSettings,
 } from '../../../src/coordination/replication/partition-leader.ts'
+import { silentLog } from '../../../src/runtime/log.ts'
 import type { ManagedWorld } from '../../storage/support/managed-world.ts'
 
 export const SETTINGS: LeaderSettings = { insyncReplicasMin: 1, lagMsMax: 30_000, restartWaitMs: 5_000 }
@@ -29,5 +31,6 @@ export function partitionOn(
     controller,
     nowMs: storage.clock.nowMs,
     dueClock: storage.clock,
+    syncedEpochs: new PartitionLogStore(storage.manager, silentLog, () => []).syncedEpochs,
   })
 }

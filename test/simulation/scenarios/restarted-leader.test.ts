@@ -1,6 +1,5 @@
 /** Which replica leads after all have crashed. Nodes 4 to 7 only keep the quorum, so that the replicas can fail in any order. */
-import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
-import { EpochSync } from '../../../src/broker/partitions/epoch-sync.ts'
+import { describe, expect, it } from 'vitest'
 import { ONCE } from '../../../src/client/admin/batch.ts'
 import { alterReplicaLogDirs } from '../../../src/client/admin/cluster/log-dirs.ts'
 import { createPartitions, deleteTopics } from '../../../src/client/admin/topics.ts'
@@ -45,12 +44,7 @@ async function start(nodes = 7, options = {}) {
   }
 }
 
-describe.each([true, false])('with synced epochs: %s', (isEnabled) => {
-  beforeEach(() => {
-    const spy = vi.spyOn(EpochSync.prototype, 'isEnabled', 'get').mockReturnValue(isEnabled)
-    onTestFinished(() => spy.mockRestore())
-  })
-
+describe('after a crash of all replicas', () => {
   it.each([1, 2, 3])(
     'two nodes of three serve after a crash during a write, without node %i',
     async (down) => {
@@ -81,7 +75,7 @@ describe.each([true, false])('with synced epochs: %s', (isEnabled) => {
     await startNodes(1, 2)
     await write('key', '<later>')
     // Node 2 has synced a later epoch, which outranks the longer log.
-    const values = ['<acked>', ...(isEnabled ? [] : ['<unacked>']), '<later>']
+    const values = ['<acked>', '<later>']
     expect([1, 2].map(valuesOn)).toEqual([values, values])
   })
 
