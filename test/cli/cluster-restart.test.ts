@@ -279,12 +279,10 @@ it('lets another run start the node that it waits for', async () => {
   expect(results.map(({ exitCode }) => exitCode)).toEqual([0, 0])
 })
 
-it.each([
-  ['UNSUPPORTED_VERSION', 'a node runs a release that cannot reserve restarts'],
-  ['CLUSTER_AUTHORIZATION_FAILED', 'reserving a restart needs ALTER on the cluster'],
-])('warns once, and goes on, if a reservation fails with %s', async (code, reason) => {
+it('warns once, and goes on, if the user may not reserve a restart', async () => {
+  const reason = 'reserving a restart needs ALTER on the cluster'
   const { world, sluice } = await start()
-  world.fail('ReserveRestart', { code })
+  world.fail('ReserveRestart', { code: 'CLUSTER_AUTHORIZATION_FAILED' })
   const { exitCode, errors } = await sluice([])
   expect(exitCode).toBe(0)
   expect(errors.match(/^Warning.*/gm)).toEqual([`Warning: Run no other rolling restart meanwhile: ${reason}`])

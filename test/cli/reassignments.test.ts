@@ -1,8 +1,9 @@
 /** `sluice partition reassign --throttle` keeps the throttle exactly as long as a reassignment runs. */
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { alterPartitionReassignmentsCommand } from '../../src/broker/handlers/alter-partition-reassignments.ts'
 import { alterReassignments, listReassignments } from '../../src/client/admin/cluster/cluster.ts'
 import { describePartitions } from '../../src/client/admin/topics.ts'
-import { SLUICE_BROKER_MARKER } from '../../src/coordination/metadata/feature-support.ts'
 import { type SimulatedCluster, startSimulation } from '../../src/embedded/start-simulation.ts'
 import { createTopic, deleteTopic, readConfigs } from '../client/admin-calls.ts'
 import { printedCommands, sluiceIn, streamOf } from './simulated-terminal.ts'
@@ -150,10 +151,14 @@ it('does not report a cancelled reassignment as done', async () => {
   await cancelled
 })
 
-describe('with brokers of 0.3.0', () => {
-  const { max } = SLUICE_BROKER_MARKER
-  beforeEach(() => void Object.assign(SLUICE_BROKER_MARKER, { max: 4 }))
-  afterEach(() => void Object.assign(SLUICE_BROKER_MARKER, { max }))
+describe('with a cluster that ignores the throttle of a request, as Kafka does', () => {
+  beforeEach(() => {
+    const { execute } = alterPartitionReassignmentsCommand
+    const spy = vi
+      .spyOn(alterPartitionReassignmentsCommand, 'execute')
+      .mockImplementation((request, ...rest) => execute({ ...request, _unknownTaggedFields: [] }, ...rest))
+    onTestFinished(() => spy.mockRestore())
+  })
 
   it.each(['--no-wait', 'partition cancel'])('says after %s how to remove the throttle', async (source) => {
     await using world = await loaded('a')

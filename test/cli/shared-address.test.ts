@@ -1,9 +1,9 @@
 /** The CLI and the client reach every node through one address: a listener that all brokers advertise alike, or a tunnel. */
 
-import { describe, expect, it, onTestFinished } from 'vitest'
-import { updateFeatures } from '../../src/client/admin/cluster/features.ts'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { Client } from '../../src/client/index.ts'
 import { Cluster } from '../../src/client/internal.ts'
+import { BrokerConnection } from '../../src/client/network/connection.ts'
 import { openSimulation } from '../../src/embedded/virtual/open-simulation.ts'
 import { SHARED_BROKER_ID } from '../../src/protocol/extensions/index.ts'
 import { describeConfigs } from '../../src/protocol/messages/describe-configs.ts'
@@ -14,13 +14,9 @@ import { run } from '../explain/staging.ts'
 import { sluiceIn, streamOf } from './simulated-terminal.ts'
 
 /** The listener OUTSIDE is on port 7000 of each node. */
-async function start(addressOf: (nodeId: number) => string, { isFinalized = true, ...configs } = {}) {
+async function start(addressOf: (nodeId: number) => string, configs = {}) {
   const { cluster: world, simulation } = await openSimulation({ nodes: 3, configs }, hostTurn)
   onTestFinished(() => world.close())
-  if (!isFinalized)
-    await world.settled(
-      updateFeatures(world.client(), [{ name: 'sluice.shared.address', level: 0, allowDowngrade: true }]),
-    )
   await run(world, 'topic create orders -p 3')
   const advertise = async (nodeId: number, address: string, more = {}) => {
     const own = `PLAINTEXT://node-${nodeId}:9092`
@@ -90,18 +86,6 @@ describe('a listener on which all brokers advertise one address', () => {
     for (const { nodeId } of nodes)
       expect(await at(nodeId)).toEqual(nodeId === demoted.nodeId ? 'closed' : [SHARED_BROKER_ID])
     expect(await at(demoted.nodeId, 'app;sluice.address=localhost:1')).toEqual([SHARED_BROKER_ID])
-  })
-
-  it('keeps the usual view before the upgrade is finalized, and fails health', async () => {
-    const { brokersOf, problems } = await start(SHARED, { isFinalized: false })
-    expect(await brokersOf()).toEqual([2])
-    expect(await problems()).toEqual([expect.stringContaining('the upgrade is not finalized')])
-  })
-
-  it('is closed before the upgrade is finalized if it is declared, because the usual view could lose records', async () => {
-    const { advertise, brokersOf } = await start(SHARED, { isFinalized: false })
-    await advertise(2, SHARED(), { 'shared.listener.name': 'OUTSIDE' })
-    expect(await brokersOf()).toBe('closed')
   })
 
   it('gives the commands the same results as the nodes do', async () => {
@@ -241,8 +225,10 @@ describe('a tunnel', () => {
     expect(await outside('topic list')).toMatchObject({ errors: '', exitCode: 0 })
   })
 
-  it('is not used if the cluster cannot serve it', async () => {
-    const { outside } = await start((id) => `node-${id}:1`, { isFinalized: false })
+  it('is not used if the cluster cannot serve it, as Kafka cannot', async () => {
+    const spy = vi.spyOn(BrokerConnection.prototype, 'offersSharedAddress', 'get').mockReturnValue(false)
+    onTestFinished(() => spy.mockRestore())
+    const { outside } = await start((id) => `node-${id}:1`)
     expect((await outside('produce orders', 'x\n')).errors).toMatch(
       /^sluice: .*which is unreachable from here/,
     )

@@ -1,20 +1,15 @@
 /** Looking for a tunnel costs a cluster with working addresses nothing that lasts. */
 
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { updateFeatures } from '../../src/client/admin/cluster/features.ts'
 import { findTunnel } from '../../src/client/network/tunnel.ts'
 import { openSimulation } from '../../src/embedded/virtual/open-simulation.ts'
 import { hostTurn } from '../../src/runtime/node/timers/host-turn.ts'
 
 const OPTIONS = { clientId: 'cli', connectTimeoutMs: 5_000, requestTimeoutMs: 30_000 }
 
-async function start(nodes: number, { isFinalized = true } = {}) {
+async function start(nodes: number) {
   const { cluster: world, simulation } = await openSimulation({ nodes }, hostTurn)
   onTestFinished(() => world.close())
-  if (!isFinalized)
-    await world.settled(
-      updateFeatures(world.client(), [{ name: 'sluice.shared.address', level: 0, allowDowngrade: true }]),
-    )
   const cluster = world.client('cli')
   const bootstrap = await world.settled(cluster.connection(null))
   const { clock, network } = cluster.world
@@ -65,8 +60,9 @@ it("leaves a failed connection to the caller's own request", async () => {
   expect(await find()).toBeNull()
 })
 
-it('probes nothing of a cluster that cannot serve a tunnel', async () => {
-  const { connect, find } = await start(3, { isFinalized: false })
+it('probes nothing of a cluster that cannot serve a tunnel, as Kafka cannot', async () => {
+  const { bootstrap, connect, find } = await start(3)
+  vi.spyOn(bootstrap, 'offersSharedAddress', 'get').mockReturnValue(false)
   expect(await find()).toBeNull()
   expect(connect).not.toHaveBeenCalled()
 })

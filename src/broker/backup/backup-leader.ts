@@ -156,7 +156,7 @@ export class BackupLeader {
     const { quorum, config } = this.#services
     const hasWork = this.#tasks.length > 0 || backupStateOf(quorum.image).restores.length > 0
     if (!(this.#takesPoints || hasWork) || backupLeaderOf(quorum.image) !== config.nodeId) return false
-    return setupProblem(quorum.image, config) === null
+    return setupProblem(config) === null
   }
 
   #resign(): void {

@@ -59,7 +59,7 @@ const PURGE_MARK_TAG = 10_001
 const PURGE_MARK_BYTES = 16
 
 /**
- * The leader's purge mark, in a tagged field of a Fetch response's partition that Kafka and Sluice 0.1.0 ignore. Only a
+ * The leader's purge mark, in a tagged field of a Fetch response's partition that Kafka ignores. Only a
  * follower that fetches from below the mark receives it.
  */
 export function writePurgeMark({ offset, count }: PurgeMark): readonly UnknownTaggedField[] {

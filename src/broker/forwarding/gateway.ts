@@ -6,7 +6,6 @@ import {
   withDistinctAddresses,
   withGateway,
 } from '../../coordination/metadata/describe/gateway.ts'
-import { GATEWAY_FEATURE } from '../../coordination/metadata/features.ts'
 import type { MetadataRequest, MetadataResponseInput } from '../../protocol/messages/metadata.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { ChannelServices } from '../peers/broker-channel.ts'
@@ -35,17 +34,9 @@ export class Gateway {
     return this.#services().quorum.image.brokers.size > 1
   }
 
-  /**
-   * The feature level keeps the view the same on all brokers during a rolling upgrade. kafkajs drops records if a retry is the
-   * first to see the gateway view, and the gateway has responded to its part of the send.
-   */
-  get isEnabled(): boolean {
-    return this.isForwarding && this.#services().quorum.image.features.has(GATEWAY_FEATURE)
-  }
-
   /** Whether the client may take this broker for the leader of every partition. */
   serves({ view }: GatewayCall['connection']): boolean {
-    return view === 'shared' || (view === 'gateway' && this.isEnabled)
+    return view === 'shared' || (view === 'gateway' && this.isForwarding)
   }
 
   /** Returns `response` unchanged unless the client may be kafkajs. */
@@ -66,7 +57,7 @@ export class Gateway {
   /** Whether the client would be sent here again if it refreshed its metadata. */
   isChosenFor(call: GatewayCall): boolean {
     if (call.connection.view === 'shared') return true
-    return this.isEnabled && this.#choose(call) === this.#services().config.nodeId
+    return this.isForwarding && this.#choose(call) === this.#services().config.nodeId
   }
 
   #choose({ clientId, connection: { listenerName } }: GatewayCall): number {

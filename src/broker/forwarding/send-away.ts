@@ -58,7 +58,7 @@ export function sendSharedClientsAway(
 
 /** Call when the broker has handed over its partitions, and so is no client's gateway. */
 export async function sendKafkajsAway(
-  { world: { clock, log }, quorum, config, router, gateway, legacyProducers: producers }: StoppingServices,
+  { world: { clock }, quorum, config, router, legacyProducers: producers }: StoppingServices,
   listeners: Pick<Listeners, 'stopListening' | 'connections'>,
 ): Promise<void> {
   const hasSuccessor = (): boolean =>
@@ -70,10 +70,6 @@ export async function sendKafkajsAway(
   const open = (): LegacyProducer[] =>
     producers.all.filter(({ connection }) => mayBeKafkajs(connection) && connection.canRespond)
 
-  if (!gateway.isEnabled && open().length > 0)
-    log.warn(
-      'kafkajs producers have no gateway, and can lose records in this shutdown. Run: sluice cluster upgrade',
-    )
   producers.onLeaving()
   await listeners.stopListening()
 

@@ -1,7 +1,7 @@
 /** AlterPartitionReassignments (45), versions 0–1: starts or cancels reassignments (KIP-455). */
 
 import { markReassignments } from '../../coordination/balancer/manual-assignments.ts'
-import { brokersObeyThrottles, throttleRecords } from '../../coordination/balancer/reassignment-throttles.ts'
+import { throttleRecords } from '../../coordination/balancer/reassignment-throttles.ts'
 import { decideAlterPartitionReassignments } from '../../coordination/metadata/decide/alter-partition-reassignments.ts'
 import { readThrottle, writeThrottle } from '../../protocol/extensions/admin-tags.ts'
 import { computedAssignmentTag } from '../../protocol/extensions/index.ts'
@@ -18,10 +18,10 @@ export const alterPartitionReassignmentsCommand = decisionCommand(alterPartition
     const { records, reply } = markReassignments(image, request, isComputed, decision)
 
     const rate = readThrottle(request._unknownTaggedFields)
-    const isObeyed = rate !== null && brokersObeyThrottles(image)
     return {
       records: [...throttleRecords(image, request, reply, rate), ...records],
-      reply: isObeyed ? { ...reply, _unknownTaggedFields: [writeThrottle(rate)] } : reply,
+      // Kafka ignores the throttle. The echo tells the client that this cluster obeys it.
+      reply: rate === null ? reply : { ...reply, _unknownTaggedFields: [writeThrottle(rate)] },
     }
   },
   errorResponse: (_request, errorCode, errorMessage) => ({

@@ -8,7 +8,6 @@
  */
 
 import { javaHashCode } from '../../coordination/coordinator-partition.ts'
-import { sharingObstacle } from '../../coordination/metadata/describe/shared-address.ts'
 import { KRAFT_VERSION, supportedFeatures } from '../../coordination/metadata/features.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { readNamedNode, writeIncarnations, writeNamedNode } from '../../protocol/extensions/handshake-tags.ts'
@@ -66,7 +65,6 @@ function features(broker: BrokerServices, version: number): Partial<ApiVersionsR
 
 function handshakeTags({ broker, connection: { namedNodeId } }: Call<never>): readonly UnknownTaggedField[] {
   const { image } = broker.quorum
-  if (sharingObstacle(image) !== null) return []
   const listed = [...image.brokers.values()].sort((a, b) => a.id - b.id).slice(0, INCARNATIONS_LISTED_MAX)
   return [
     ...(namedNodeId === null ? [] : writeNamedNode(namedNodeId)),

@@ -74,7 +74,7 @@ function refusalOf(
     )
 
   const isOff = request.action === backupAction.create && !settings.boolean('backup.enable')
-  const problem = isOff ? 'backup.enable is false' : setupProblem(quorum.image, config)
+  const problem = isOff ? 'backup.enable is false' : setupProblem(config)
   if (problem !== null) return backupError(null, errorCode.INVALID_CONFIG, problem)
   if (quorum.awaitsVoters)
     return backupError(

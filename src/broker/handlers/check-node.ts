@@ -25,15 +25,6 @@ function shortClientId(clientId: string | null): string {
   return (clientId ?? '').slice(0, 100)
 }
 
-function checkGateways(findings: Findings, { gateway }: BrokerServices): void {
-  if (!gateway.isForwarding || gateway.isEnabled) return
-  findings.warning(
-    'clients',
-    'kafkajs producers have no gateway, and can lose acknowledged records when a broker stops or crashes.',
-    'Finish the upgrade with: sluice cluster upgrade',
-  )
-}
-
 function checkProducerState(findings: Findings, { logs, producerAdmission }: BrokerServices): void {
   const budget = logs.producerBudget
   if (!budget.isForgetting) return
@@ -98,7 +89,6 @@ export const checkNodeHandler = serve(
     const voters = quorum.status.voters.map(({ id }) => id)
     checkVoterCount(cluster, voters.length)
     checkTopics(cluster, quorum.image, settings, (topic) => permissions.allows('DESCRIBE', 'Topic', topic))
-    checkGateways(cluster, call.broker)
     checkHosts(cluster, quorum.image, config, voters)
     checkBucket(cluster, quorum.image, config, wallMs)
 

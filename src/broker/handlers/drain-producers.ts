@@ -21,7 +21,7 @@ export const drainProducersHandler = serve(
     const modeOf = (name: string): string | undefined =>
       configsOf(quorum.image, { type: configResourceType.broker, name }).get('produce.gateway.mode')
     const haveGateways =
-      gateway.isEnabled &&
+      gateway.isForwarding &&
       [...quorum.image.brokers.keys()].every((id) => (modeOf(String(id)) ?? modeOf('')) === 'always')
     call.reply(drainProducersResponse(request, haveGateways ? 0 : errorCode.UNSUPPORTED_VERSION))
   },

@@ -12,13 +12,10 @@ import {
   type Impairments,
   impairmentRecords,
   impairmentsOf,
-  NO_IMPAIRMENTS,
-  supportsImpairments,
 } from '../../coordination/health/impairments.ts'
 import { healthLimits } from '../../coordination/health/limits.ts'
 import type { NodeFacts } from '../../coordination/metadata/config-layers.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
-import { assignReplicasToDirs } from '../../protocol/messages/assign-replicas-to-dirs.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import type { World } from '../../runtime/world.ts'
 import { logFailedDuty } from '../controller/active/failed-duty.ts'
@@ -96,17 +93,8 @@ export class HealthMonitor {
         `node ${successor} is in contact with a voter that cannot reach this node`,
       )
 
-    const wanted = this.#isSupported(image) ? found : NO_IMPAIRMENTS
-    const mayHaveWork = wanted.size > 0 && image !== this.#relieved
-    if (mayHaveWork || impairmentRecords(image, wanted).length > 0) void this.#commit(image, wanted)
-  }
-
-  /** A dedicated controller registers nothing, so only its handshake shows that it knows impairments. */
-  #isSupported(image: MetadataImage): boolean {
-    const { status, peerVersions } = this.#options.quorum
-    const supports = (nodeId: number): boolean =>
-      peerVersions.get(nodeId)?.apis.some(({ key }) => key === assignReplicasToDirs.key) ?? true
-    return supportsImpairments(image) && status.voters.every(({ id }) => supports(id))
+    const mayHaveWork = found.size > 0 && image !== this.#relieved
+    if (mayHaveWork || impairmentRecords(image, found).length > 0) void this.#commit(image, found)
   }
 
   async #transfer(to: number | null, reason: string): Promise<void> {

@@ -49,8 +49,8 @@ export interface BrokerStorage {
   readonly logs: PartitionLogStore
   /** Ties all directories to the history and to each other. Throws `DiskError`. */
   bindTo(history: ClusterHistory): void
-  /** Lets the log directories create their journals once `isFinalized` returns true. */
-  allowJournals(isFinalized: () => boolean): void
+  /** Lets the log directories create their journals. Call once the cluster has admitted the node. */
+  allowJournals(): void
   /** Starts retention, compaction and producer expiry. */
   startMaintenance(roles: ReplicaRoles): void
   /** Applies retention ahead of its schedule, once maintenance has started. */
@@ -140,8 +140,8 @@ export async function openStorage(
       },
       logs,
       bindTo: (committed) => bindDirectories(manager, committed),
-      allowJournals(isFinalized) {
-        manager.journalBytes = () => (isFinalized() ? settings.number('log.journal.bytes') : 0)
+      allowJournals() {
+        manager.journalBytes = () => settings.number('log.journal.bytes')
       },
       startMaintenance: (roles) => maintenance.start(roles),
       hurryRetention: () => maintenance.hurryRetention(),

@@ -8,7 +8,6 @@
 import { reportedElsewhere } from '../../common/errors.ts'
 import { Resources } from '../../common/resources.ts'
 import { LEGACY_HISTORY } from '../../coordination/cluster-history.ts'
-import { JOURNAL_FEATURE } from '../../coordination/metadata/features.ts'
 import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
 import { isEmptyDelta } from '../../coordination/metadata/image/delta.ts'
 import { emptyImage, type MetadataImage } from '../../coordination/metadata/image/image.ts'
@@ -290,7 +289,7 @@ export class Node {
     parts.services.logDirectoryMoves.resume()
     if (config.quorum.roles.includes('broker')) await this.#serve(parts, storage, quorum, security)
     recordSecurity(storage, config, this.#world.log)
-    storage.allowJournals(() => quorum.image.features.has(JOURNAL_FEATURE))
+    storage.allowJournals()
     storage.startMaintenance(replicaRoles(partitions, this.#world.clock))
     parts.services.health.watch()
 

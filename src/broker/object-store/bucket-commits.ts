@@ -18,12 +18,7 @@ const APPLY_POLL_MS = 5
 const APPLY_WAIT_MS_MAX = 5_000
 /** Keeps a metadata batch small. */
 const CHANGES_PER_REQUEST_MAX = 1_000
-/** A controller of 0.2.0 does not know the request, and will be upgraded. */
-const RETRYABLE_CODES: readonly number[] = [
-  errorCode.INVALID_UPDATE_VERSION,
-  errorCode.REQUEST_TIMED_OUT,
-  errorCode.UNSUPPORTED_VERSION,
-]
+const RETRYABLE_CODES: readonly number[] = [errorCode.INVALID_UPDATE_VERSION, errorCode.REQUEST_TIMED_OUT]
 
 /** Null is an entry's absence. */
 export type EntryValues = { readonly [Name in keyof BucketEntries]?: BucketEntries[Name] | null }

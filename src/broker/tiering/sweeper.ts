@@ -67,8 +67,6 @@ export class Sweeper {
     const { image } = services.quorum
     const deleted = [...tieredPartitions(image)].filter(({ topicId }) => !image.topics.has(topicId))
     if (deleted.length === 0) return
-    // This fails with a controller of 0.2.0, which would remove the states without a record.
-    await commitBucket(services, {})
     await committer.forget(deleted)
   }
 

@@ -9,7 +9,7 @@ const HEALTH_TIMEOUT_MS = 4_000
 const PATIENCE_MS = 3_500
 const POLL_MS = 250
 
-/** Null if the broker does not report its health, as Kafka and Sluice 0.1.0 do not, or if the user may not see it. */
+/** Null if the broker does not report its health, as Kafka does not, or if the user may not see it. */
 export async function healthIfServed(cluster: Cluster): Promise<DescribeHealthResponse | null> {
   // If no broker is reachable, the caller's own request reports that.
   return clusterHealth(cluster, HEALTH_TIMEOUT_MS).catch(() => null)

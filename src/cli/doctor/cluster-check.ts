@@ -24,7 +24,6 @@ const TIMEOUT_MS = 4_000
 const BROKER_SKEW_MS_MAX = 2_000
 /** The operator's own clock may be wrong, so only a large difference counts. */
 const OWN_SKEW_MS_MAX = 60_000
-const OLDER_VERSION = '0.2.0 or older'
 
 export interface PlacedFinding extends Finding {
   /** Empty if it concerns the whole cluster. */
@@ -47,12 +46,11 @@ interface NodeReport extends CheckNodeResponse {
 }
 
 /** Null from a release without the API. */
-async function fetchReport(cluster: Cluster, nodeId: number): Promise<NodeReport | null> {
+async function fetchReport(cluster: Cluster, nodeId: number): Promise<NodeReport> {
   const { clock } = cluster.world
-  const connection = await cluster.connection(nodeId).catch((error: unknown) => {
+  await cluster.connection(nodeId).catch((error: unknown) => {
     throw new Error(`it runs, so check its advertised.listeners and its certificate: ${describeError(error)}`)
   })
-  if (connection.versionOf(checkNode) === null) return null
 
   const sentMs = clock.wallMs()
   const response = await cluster.request(nodeId, checkNode, {})
@@ -142,8 +140,7 @@ export async function checkCluster(cluster: Cluster, options: ClusterOptions): P
   const versions = new Map<number, string>()
   const checkBroker = async (nodeId: number): Promise<void> => {
     const report = await fetchReport(cluster, nodeId)
-    versions.set(nodeId, report?.softwareVersion ?? OLDER_VERSION)
-    if (report === null) throw new Error(`it runs ${OLDER_VERSION}; use sluice doctor --config on its host`)
+    versions.set(nodeId, report.softwareVersion)
     reports.push(report)
   }
   const running = health.nodes.filter(({ isBroker, isUp }) => isBroker && isUp)

@@ -1,6 +1,6 @@
 /**
- * Kafka's throttle configs (KIP-73), for clusters that cannot throttle a reassignment themselves: Apache Kafka, and
- * those with a broker of Sluice 0.3.0 or older. The configs stay until a client removes them.
+ * Kafka's throttle configs (KIP-73), for Apache Kafka, which cannot throttle a reassignment itself.
+ * The configs stay until a client removes them.
  */
 
 import { ClientError } from '../../client/index.ts'

@@ -11,7 +11,6 @@ import type { UpdateBackupRequest } from '../../protocol/extensions/backup.ts'
 import type { RestorePoint } from '../../protocol/stored/backup.ts'
 import { type CreateTopicsContext, decideCreateTopics } from '../metadata/decide/create-topics.ts'
 import type { MetadataDecision } from '../metadata/decision.ts'
-import { BACKUP_LEVEL, rangeOf, registeredRanges, SLUICE_BROKER_MARKER } from '../metadata/feature-support.ts'
 import { configsOf, type MetadataImage } from '../metadata/image/image.ts'
 import { isActive } from '../metadata/partitions/new-partition.ts'
 import { privateResourceType } from '../metadata/private-resources.ts'
@@ -120,13 +119,6 @@ export function backupStateRecord(state: string): MetadataRecord {
 export function backupLeaderOf(image: MetadataImage): number {
   for (const broker of image.brokers.values()) if (isActive(broker)) return broker.id
   return -1
-}
-
-/** The brokers that would neither hold commits for a point, nor protect a topic that is being restored. */
-export function brokersWithoutBackups(image: MetadataImage): number[] {
-  return [...image.brokers.values()]
-    .filter((broker) => rangeOf(registeredRanges(broker), SLUICE_BROKER_MARKER.name).max < BACKUP_LEVEL)
-    .map(({ id }) => id)
 }
 
 interface Outcome {

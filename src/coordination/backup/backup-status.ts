@@ -6,7 +6,7 @@ import { booleanValue, numberValue } from '../configs/typed-value.ts'
 import { brokerConfig, type NodeFacts } from '../metadata/config-layers.ts'
 import type { MetadataImage } from '../metadata/image/image.ts'
 import { damagedPointsProblem } from '../object-store/bucket-status.ts'
-import { type BackupState, backupLeaderOf, backupStateOf, brokersWithoutBackups } from './backup-state.ts'
+import { type BackupState, backupLeaderOf, backupStateOf } from './backup-state.ts'
 import type { Staleness } from './stale-copies.ts'
 
 /** A point may take this long, and two more intervals, before it counts as overdue. */
@@ -26,11 +26,11 @@ export function backupStatus(image: MetadataImage, node: NodeFacts, nowMs: numbe
   const isEnabled = booleanValue(brokerConfig(image, node, 'backup.enable'))
   const intervalMs = numberValue(brokerConfig(image, node, 'backup.interval.ms'))
   const newestPointAgeMs = newestPointMs === null ? null : Math.max(0, nowMs - newestPointMs)
-  const obstacle = (isEnabled ? setupProblem(image, node) : null) ?? stopProblem(image, node)
+  const obstacle = (isEnabled ? setupProblem(node) : null) ?? stopProblem(image, node)
   if (!isEnabled || obstacle !== null)
     return { isEnabled, intervalMs, newestPointAgeMs, isOverdue: obstacle !== null, problem: obstacle }
 
-  // A leader of release 0.2.0 writes newer points without clearing the field.
+  // Release 0.2.0 wrote newer points without clearing the field.
   const partial = partialPoint?.timeMs === newestPointMs ? partialPoint : undefined
   const notStarted = notStartedProblem(image, node)
   const waitedMs = nowMs - (partial?.staleAsOfMs ?? newestPointMs ?? sinceMs ?? nowMs)
@@ -95,11 +95,8 @@ export function stopProblem(image: MetadataImage, node: NodeFacts): string | nul
   return `Backups have stopped: broker ${stop.brokerId} leads them, and lacks backup.enable=true or object.store.url. Set both on every broker, or turn backups off with backup.enable=false`
 }
 
-export function setupProblem(image: MetadataImage, { nodeId, statics }: NodeFacts): string | null {
-  if (!statics.get('object.store.url')) return `Node ${nodeId} has no object.store.url`
-  const outdated = brokersWithoutBackups(image)
-  if (outdated.length === 0) return null
-  return `These brokers run a version without backups: ${outdated.join(', ')}. Upgrade or unregister them`
+export function setupProblem({ nodeId, statics }: NodeFacts): string | null {
+  return statics.get('object.store.url') ? null : `Node ${nodeId} has no object.store.url`
 }
 
 /** Lasts until the new backup reaches as far back as `backup.retention.ms` promises. */

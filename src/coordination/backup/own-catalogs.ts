@@ -19,7 +19,7 @@ export function noCatalogs(epoch: number): OwnCatalogs {
   return { epoch, confirmed: null, floor: '', reserved: [] }
 }
 
-/** A leader of 0.2.0 commits no names, so every catalog up to its epoch counts as this cluster's. */
+/** Release 0.2.0 committed no names, so every catalog up to its last epoch counts as this cluster's. */
 export function ownCatalogsOf({ epoch, catalogs }: BackupState): OwnCatalogs {
   return catalogs?.epoch === epoch
     ? catalogs

@@ -9,7 +9,6 @@ import type {
   AlterPartitionReassignmentsRequest,
   AlterPartitionReassignmentsResponseInput,
 } from '../../protocol/messages/alter-partition-reassignments.ts'
-import { allBrokersHaveLevel, REASSIGNMENT_THROTTLE_LEVEL } from '../metadata/feature-support.ts'
 import { configsOf, type MetadataImage } from '../metadata/image/image.ts'
 import { isReassigning } from '../metadata/partitions/reassignment.ts'
 import { privateResourceType } from '../metadata/private-resources.ts'
@@ -39,10 +38,6 @@ export function throttleOf(image: MetadataImage, topicId: string, partition: num
     String(partition),
   )
   return text === undefined ? null : Number(text)
-}
-
-export function brokersObeyThrottles(image: MetadataImage): boolean {
-  return allBrokersHaveLevel(image, REASSIGNMENT_THROTTLE_LEVEL)
 }
 
 /** Without a rate, a reassignment in progress keeps its throttle, and a new one has none. */

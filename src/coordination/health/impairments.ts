@@ -1,21 +1,12 @@
 /**
  * Impairments: the reasons for which a live broker cannot do its work, as the controller has recorded them.
  *
- * They are stored as configs of a private resource type, one resource per broker, which Kafka and earlier versions keep
- * and ignore. They steer elections and ISR changes, but no guarantee depends on them.
- *
- * An earlier version, as the controller, would never clear one. So all of them are void while such a broker is active,
- * and each ends with the incarnation that it describes.
+ * They are stored as configs of a private resource type, one resource per broker, which Kafka keeps and ignores. They steer
+ * elections and ISR changes, but no guarantee depends on them. Each ends with the incarnation that it describes.
  */
 
 import type { Corruption } from '../../common/reports/corruption.ts'
-import {
-  IMPAIRMENTS_LEVEL,
-  rangeOf,
-  registeredRanges,
-  SLUICE_BROKER_MARKER,
-} from '../metadata/feature-support.ts'
-import type { BrokerImage, MetadataImage, PartitionImage } from '../metadata/image/image.ts'
+import type { MetadataImage, PartitionImage } from '../metadata/image/image.ts'
 import { privateResourceType } from '../metadata/private-resources.ts'
 import type { MetadataRecord } from '../metadata/record.ts'
 
@@ -79,13 +70,6 @@ const cache = new WeakMap<
   { brokers: MetadataImage['brokers']; found: Impairments }
 >()
 
-/** Whether every active broker runs a version that knows impairments. */
-export function supportsImpairments(image: MetadataImage): boolean {
-  const supports = (broker: BrokerImage): boolean =>
-    rangeOf(registeredRanges(broker), SLUICE_BROKER_MARKER.name).max >= IMPAIRMENTS_LEVEL
-  return [...image.brokers.values()].every((broker) => broker.fenced || supports(broker))
-}
-
 export function impairmentsOf(image: MetadataImage): Impairments {
   const cached = cache.get(image.configs)
   if (cached?.brokers === image.brokers) return cached.found
@@ -106,7 +90,7 @@ function readImpairments(image: MetadataImage): Impairments {
     })
     if (current.length > 0) found.set(brokerId, current)
   }
-  return found.size > 0 && supportsImpairments(image) ? found : NO_IMPAIRMENTS
+  return found.size > 0 ? found : NO_IMPAIRMENTS
 }
 
 interface StoredImpairment extends Omit<Impairment, 'cause'> {

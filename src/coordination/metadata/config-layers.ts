@@ -22,7 +22,7 @@ export const DEFAULT_REPLICAS = 3
 function clusterDefaults(image: MetadataImage): ConfigLookup {
   return {
     get(name) {
-      // A cluster that began with release 0.1.0 may still have nodes that know neither.
+      // A cluster that began with Kafka or release 0.1.0 lacks the flag, and keeps both off.
       if (name === 'balancer.enable' || name === 'usage.metering.enable')
         return hasFlag(image, 'default') ? 'true' : undefined
       const isReplicated = name === 'default.replication.factor' && hostCount(image) > 1

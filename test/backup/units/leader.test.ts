@@ -136,7 +136,6 @@ describe('the backup leader', () => {
 
   it.each([
     ['a lower broker joins', ({ quorum }) => quorum.setBroker(0)],
-    ['a broker without backups joins', ({ quorum }) => quorum.setBroker(2, { features: [] })],
     ['it is closed', ({ leader }) => leader.close()],
   ])('rejects tasks and takes no points when %s', async (_, change) => {
     const env = await start()

@@ -4,7 +4,6 @@ import { LeaderTerm } from '../../../src/broker/backup/leader-term.ts'
 import { emptyReport } from '../../../src/broker/backup/local-cut.ts'
 import { openLedger } from '../../../src/broker/backup/open-ledger.ts'
 import { backupStateOf, backupStateRecord } from '../../../src/coordination/backup/backup-state.ts'
-import { BACKUP_LEVEL, SLUICE_BROKER_MARKER } from '../../../src/coordination/metadata/feature-support.ts'
 import { apply } from '../../../src/coordination/metadata/image/apply.ts'
 import { emptyImage } from '../../../src/coordination/metadata/image/image.ts'
 import { bucketEntry, entryRecord } from '../../../src/coordination/object-store/bucket-state.ts'
@@ -84,16 +83,13 @@ class FakeQuorum {
   }
 
   setBroker(id, fields = {}) {
-    const features = [
-      { name: SLUICE_BROKER_MARKER.name, minSupportedVersion: 0, maxSupportedVersion: BACKUP_LEVEL },
-    ]
     const endPoints = [{ host: `broker${id}` }]
     const broker = {
       id,
       epoch: 1n,
       fenced: false,
       rack: null,
-      features,
+      features: [],
       endPoints,
       directories: [],
       cordonedDirectories: [],

@@ -92,8 +92,8 @@ describe.each([
   })
 })
 
-it('leaves the requests of newer clients, and all with the config off, to Kafka’s rules', async () => {
-  const { connect, run, admin } = await gatewayCluster()
+it('leaves the requests of newer clients to Kafka’s rules', async () => {
+  const { connect, run } = await gatewayCluster()
   const named = connect(4, 'shop')
   const poll = (connection, options) => run(connection.poll({ 0: 0 }, { maxWaitMs: 0, ...options }))
   await run(named.request(apiVersions, 3, { clientSoftwareName: 'sarama', clientSoftwareVersion: '1' }))
@@ -104,10 +104,6 @@ it('leaves the requests of newer clients, and all with the config off, to Kafka�
   expect(await run(offsetsOf(connect(1), -1n, { version: 4 }))).toEqual([0, NOT_LEADER, NOT_LEADER])
   expect(await run(offsetsOf(connect(1), -1n, { replicaId: 0 }))).toEqual([0, NOT_LEADER, NOT_LEADER])
   expect(await run(deleteBefore(connect(1), 0n, 2))).toBe(NOT_LEADER)
-
-  await run(admin.updateFeatures([{ name: 'sluice.gateway', level: 0, allowDowngrade: true }]))
-  expect(await poll(connect(4), {})).toEqual({ 0: NOT_LEADER })
-  expect(await run(offsetsOf(connect(1)))).toEqual([0, NOT_LEADER, NOT_LEADER])
 })
 
 it('follows a seek, although the earlier request still waits at the leader', async () => {

@@ -1,11 +1,10 @@
 /** A kafkajs producer sends everything to one broker, and so loses nothing. */
 import { describe, expect, it } from 'vitest'
-import { checkNode } from '../../../src/protocol/extensions/check-node.ts'
 import { SHARED_BROKER_ID } from '../../../src/protocol/extensions/index.ts'
 import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
-import { forwardingCluster, TOPIC, undoFeature } from './support.ts'
+import { forwardingCluster, hideGateways, TOPIC } from './support.ts'
 
 const SYNCS = ['sync', 'syncDirectory']
 
@@ -24,12 +23,6 @@ describe('the view', () => {
       expect(await run(connect(2).leaders(request))).toEqual([1, 2, 3])
     },
   )
-
-  it('needs its feature level', async () => {
-    const cluster = await forwardingCluster()
-    await undoFeature(cluster, 'sluice.gateway')
-    expect(await cluster.run(cluster.connect(2).leaders())).toEqual([1, 2, 3])
-  })
 
   it('does not name a broker that is cut off, also in its own response', async () => {
     const { connect, run, simulation } = await forwardingCluster()
@@ -115,9 +108,9 @@ describe('kills', () => {
     const options = { phase: 'faults', idempotent: false, concurrency: 3, pauseMsMax: 40 }
     // A loss needs a kill at the right moment, which not every seed has.
     let failures = []
+    hideGateways()
     for (let seed = 1; seed <= 8 && failures.length === 0; seed++) {
       const cluster = await forwardingCluster({ seed })
-      await undoFeature(cluster, 'sluice.gateway')
       const application = await cluster.application(options)
       await killEach(cluster)
       failures = await application.stop()
@@ -156,15 +149,13 @@ describe('a partition without a leader', () => {
     expect(await read(1)).toEqual(['a'])
   })
 
-  it('fails only that partition for other clients, and without a gateway', async () => {
+  it('fails only that partition for other clients', async () => {
     const cluster = await withOfflinePartition()
     const { connect, run, read } = cluster
     const named = connect(1)
     await run(named.request(apiVersions, 3, { clientSoftwareName: 'librdkafka', clientSoftwareVersion: '1' }))
     await run(Promise.all([sendToBoth(named), sendToBoth(connect(1), 6)]))
-    await undoFeature(cluster, 'sluice.gateway')
-    await run(sendToBoth(connect(1)))
-    expect(await read(1)).toEqual(['both', 'both', 'both'])
+    expect(await read(1)).toEqual(['both', 'both'])
   })
 })
 
@@ -185,15 +176,4 @@ it('a gateway keeps forwarding when its disk hangs', async () => {
   simulation.node(3).hangDisk(SYNCS)
   await simulation.pass(15_000)
   expect(await running.stop()).toEqual([])
-})
-
-it('the doctor warns while the cluster has no gateways', async () => {
-  const cluster = await forwardingCluster()
-  const findings = async () => {
-    const { clusterFindings } = await cluster.run(cluster.connect(1).request(checkNode, 0, {}))
-    return clusterFindings.filter(({ check }) => check === 'clients')
-  }
-  expect(await findings()).toEqual([])
-  await undoFeature(cluster, 'sluice.gateway')
-  expect(await findings()).toMatchObject([{ remedy: expect.stringContaining('sluice cluster upgrade') }])
 })

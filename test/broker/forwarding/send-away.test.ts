@@ -5,7 +5,7 @@ import { LOOKUP_WAIT_MS, PAUSE_WAIT_MS } from '../../../src/broker/forwarding/se
 import { SHARED_BROKER_ID } from '../../../src/protocol/extensions/index.ts'
 import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
 import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
-import { forwardingCluster, restartEach, undoFeature } from './support.ts'
+import { forwardingCluster, restartEach } from './support.ts'
 
 const NOT_LEADER = 'NOT_LEADER_OR_FOLLOWER'
 
@@ -81,13 +81,6 @@ describe('a request that crosses the close', () => {
       crossesAfterMs: 10,
     })
     expect(await cross(cluster, connection)).toEqual(['a'])
-  })
-
-  it('is stored while the cluster has no gateways, because the retry may leave it out', async () => {
-    const cluster = await forwardingCluster()
-    await undoFeature(cluster, 'sluice.gateway')
-    expect(await cross(cluster, cluster.connect(1))).toEqual(['a', 'b'])
-    expect(cluster.log(1)).toContain('kafkajs producers have no gateway')
   })
 })
 

@@ -1,5 +1,7 @@
 /** A simulated cluster, and clients of Produce v7 that choose their broker. */
-import { expect } from 'vitest'
+
+import { expect, onTestFinished, vi } from 'vitest'
+import { Gateway } from '../../../src/broker/forwarding/gateway.ts'
 import { Admin, Consumer } from '../../../src/client/internal.ts'
 import { errorName } from '../../../src/protocol/errors.ts'
 import { addPartitionsToTxn } from '../../../src/protocol/messages/add-partitions-to-txn.ts'
@@ -242,7 +244,8 @@ export async function restartEach({ simulation, run, move, until, partitions }) 
   }
 }
 
-/** Puts the cluster into the state before `sluice cluster upgrade`. */
-export function undoFeature({ run, admin }, name: string) {
-  return run(admin.updateFeatures([{ name, level: 0, allowDowngrade: true }]))
+/** Shows kafkajs the true leaders for the rest of the test, as Kafka would. */
+export function hideGateways(): void {
+  const spy = vi.spyOn(Gateway.prototype, 'serves').mockReturnValue(false)
+  onTestFinished(() => spy.mockRestore())
 }

@@ -28,7 +28,7 @@ import { offsetFetch } from '../../../src/protocol/messages/offset-fetch.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { syncGroup } from '../../../src/protocol/messages/sync-group.ts'
 import { KafkajsConnection } from '../../../src/simulation/workload/kafkajs/connection.ts'
-import { forwardingCluster, TOPIC, undoFeature } from '../forwarding/support.ts'
+import { forwardingCluster, TOPIC } from '../forwarding/support.ts'
 
 const SUFFIX = ';sluice.address=localhost:19092'
 const GROUPS = ['a', 'b', 'c', 'd', 'e', 'f']
@@ -164,22 +164,14 @@ describe('the view', () => {
     expect(await run(outcomeOf(connection.request(apiVersions, 2, {})))).toBe('closed')
     expect(simulation.transcript.lines.join('\n')).toContain('must contain ;sluice.address=HOST:PORT')
   })
-
-  it('is refused before the upgrade is finalized, because the advertised addresses may lead to another cluster', async () => {
-    const cluster = await forwardingCluster()
-    const { connect, run } = cluster
-    await undoFeature(cluster, 'sluice.shared.address')
-    expect(await run(outcomeOf(connect(1, `app${SUFFIX}`).request(apiVersions, 2, {})))).toBe('closed')
-  })
 })
 
-it('forwards the writes and reads of any client, without gateways too, and names no other replica', async () => {
+it('forwards the writes and reads of any client, and names no other replica', async () => {
   const cluster = await sharedCluster({
     'broker.rack': 'a',
     'replica.selector.class': 'RackAwareReplicaSelector',
   })
   const { tunnel, run } = cluster
-  await undoFeature(cluster, 'sluice.gateway')
   const connection = tunnel()
   await run(connection.request(apiVersions, 3, { clientSoftwareName: 'java', clientSoftwareVersion: '4' }))
   for (const partition of [0, 1, 2]) expect(await run(connection.send('<a>', { partition }))).toBe(0)

@@ -49,7 +49,6 @@ describe('a commit', () => {
 
   it.each([
     ['INVALID_UPDATE_VERSION', true],
-    ['UNSUPPORTED_VERSION', true],
     ['INVALID_REQUEST', false],
   ])('that fails with %s is retryable: %s', async (name, expected) => {
     bucket.services.controller.call.mockResolvedValue({ errorCode: errorCode[name] })

@@ -7,7 +7,7 @@ import { decideBrokerHeartbeat } from '../../../src/coordination/metadata/decide
 import { decideElectLeaders } from '../../../src/coordination/metadata/decide/elect-leaders.ts'
 import { type MetadataImage, topicByName } from '../../../src/coordination/metadata/image/image.ts'
 import { applied, heartbeat, node, uuid, withTopic } from '../metadata/support.ts'
-import { impaired, impairment, threeBrokers, withBroker, withMarker } from './support.ts'
+import { impaired, impairment, threeBrokers, withBroker } from './support.ts'
 
 const partitionOf = (image: MetadataImage, topic = 't') => topicByName(image, topic)?.partitions.get(0)
 const unreachableFrom = (...ids: number[]) =>
@@ -92,12 +92,9 @@ it('keeps a broker fenced for as long as its metadata is stalled', () => {
   expect(beat(impaired(image, {}))).toBe(false)
 })
 
-it('voids an impairment when its broker restarts, and all of them while an earlier version is active', () => {
+it('voids an impairment when its broker restarts', () => {
   const image = impaired(threeBrokers(), { 1: 'disk-full' })
   expect(impairmentsOf(image).size).toBe(1)
   expect(impairmentsOf(withBroker(image, 1, { epoch: 99n })).size).toBe(0)
-  const mixed = withMarker(image, 2, 1)
-  expect(impairmentsOf(mixed).size).toBe(0)
-  expect(impairmentsOf(withBroker(mixed, 2, { fenced: true })).size).toBe(1)
-  expect(impaired(mixed, {}).configs).toEqual(threeBrokers().configs)
+  expect(impaired(image, {}).configs).toEqual(threeBrokers().configs)
 })

@@ -8,15 +8,8 @@ import {
   isLinkBroken,
   isWhollyImpaired,
   NO_IMPAIRMENTS,
-  supportsImpairments,
 } from '../../../src/coordination/health/impairments.ts'
-import { IMPAIRMENTS_LEVEL } from '../../../src/coordination/metadata/feature-support.ts'
-import { impaired, impairment, threeBrokers, withMarker } from './support.ts'
-
-it('is supported from the first release that knew impairments', () => {
-  const supportsAt = (level: number) => supportsImpairments(withMarker(threeBrokers(), 2, level))
-  expect([IMPAIRMENTS_LEVEL - 1, IMPAIRMENTS_LEVEL].map(supportsAt)).toEqual([false, true])
-})
+import { impaired, impairment, threeBrokers } from './support.ts'
 
 it('parses the metadata once, because every Produce request reads the result', () => {
   const image = impaired(threeBrokers(), { 1: 'disk-full' })

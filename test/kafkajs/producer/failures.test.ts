@@ -1,7 +1,9 @@
 /** Retries and refusals, and the defects of kafkajs's producer that the replacement does not have. */
+
 import { describe, expect, it, vi } from 'vitest'
 import { retryScheduleOf } from '../../../src/kafkajs/producer/session.ts'
 import { RetryPolicy } from '../../../src/kafkajs/retry.ts'
+import { hideGateways } from '../../broker/forwarding/support.ts'
 import { compare, outcomeOf, runOn, runOnBoth, until } from '../support/differential.ts'
 import { FEW_RETRIES, messagesOf, numbers, setUp, storedValues } from './support.ts'
 
@@ -78,12 +80,12 @@ it('needs only the right to write, and reports a forbidden topic', () =>
   ))
 
 describe('unlike kafkajs', () => {
-  it.concurrent('stores every record of a call during which a leader crashes', async () => {
+  it('stores every record of a call during which a leader crashes', async () => {
+    // With a gateway, kafkajs would store them too.
+    hideGateways()
     const results = await runOnBoth(
       async (stage) => {
         const { cluster, client } = stage
-        // With a gateway, kafkajs would store them too.
-        await client.admin.updateFeatures([{ name: 'sluice.gateway', level: 0, allowDowngrade: true }])
         const options = { client: { retry: { retries: 30 } } }
         const { producer } = await setUp(stage, options)
         const topic = 'replicated'

@@ -117,17 +117,6 @@ export const doctorConfigCases: Record<string, Case> = {
     remedy: /run: (.*)$/,
     follow: (stage, [command]) => stage.run(command),
   },
-  'no gateways': {
-    covers: ['have no gateway'],
-    cause: (stage) =>
-      stage.settled(
-        updateFeatures(stage.connect(), [{ name: 'sluice.gateway', level: 0, allowDowngrade: true }]),
-      ),
-    report: 'doctor',
-    finding: /have no gateway/,
-    remedy: /with: (.*)$/,
-    follow: (stage, [command]) => stage.run(command),
-  },
 
   'one replica': weakTopic('loses the only replica', '-r 1', /only replica/),
   'two replicas': weakTopic('only two replicas', '-r 2', /only two replicas/),

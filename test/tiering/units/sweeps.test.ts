@@ -199,15 +199,6 @@ describe('a sweep', () => {
     expect(owner.id).toBe(OWNER_ID)
   })
 
-  it('leaves the state of a deleted topic to a controller that records deletions', async () => {
-    const { sweep, topics, call, state } = await sweeping('0-2')
-    const respond = call.getMockImplementation()
-    call.mockImplementation((...args) => ('changes' in args[2] ? respond(...args) : { errorCode: 35 }))
-    topics.clear()
-    await expect(sweep()).rejects.toThrow('UNSUPPORTED_VERSION')
-    expect(state()).not.toBe(null)
-  })
-
   it('fails in another bucket', async () => {
     const { sweep, objects } = await sweeping('0-2')
     objects.clear()

@@ -61,7 +61,7 @@ export function withTicket(
   if (!isDue) return body
 
   const ticket = startTickets.issue(holderOf(call), groupId, quorum.image)
-  const seesLeaders = gateway.isForwarding && (connection.isDirect || !gateway.isEnabled)
+  const seesLeaders = gateway.isForwarding && connection.isDirect
   let entryCount = 0
   const repeat = (partition: PartitionBody): PartitionBody[] => {
     if (!lacksOffset(partition) || (entryCount >= REPEATED_ENTRIES_WITH_GATEWAY_MAX && !seesLeaders))

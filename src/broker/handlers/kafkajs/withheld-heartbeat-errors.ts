@@ -27,7 +27,7 @@ export function withholdsError(
   return (
     code === errorCode.REBALANCE_IN_PROGRESS &&
     connection.view === 'gateway' &&
-    broker.gateway.isEnabled &&
+    broker.gateway.isForwarding &&
     broker.absentMembers.expectsFetch(groupId, memberId)
   )
 }

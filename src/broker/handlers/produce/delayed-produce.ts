@@ -79,7 +79,7 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
 
   get hasOtherGateway(): boolean {
     const { gateway } = this.call.broker
-    return gateway.isEnabled && !gateway.isChosenFor(this.call)
+    return gateway.isForwarding && !gateway.isChosenFor(this.call)
   }
 
   get address(): string {

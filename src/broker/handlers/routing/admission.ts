@@ -4,11 +4,7 @@
  */
 
 import { assert } from '../../../common/assert.ts'
-import {
-  hasBrokenLink,
-  listenerAddress,
-  sharingObstacle,
-} from '../../../coordination/metadata/describe/shared-address.ts'
+import { hasBrokenLink, listenerAddress } from '../../../coordination/metadata/describe/shared-address.ts'
 import type { Tagged } from '../../../protocol/extensions/forwarding-tags.ts'
 import { readNamedNode } from '../../../protocol/extensions/handshake-tags.ts'
 import { addPartitionsToTxn } from '../../../protocol/messages/add-partitions-to-txn.ts'
@@ -61,7 +57,7 @@ export class SharedAdmission implements RequestInterceptor {
     const problem = isFirst ? this.#chooseView(connection) : null
     if (problem !== null) return this.#refuse(call, problem)
     if (connection.sharedAddress === null) {
-      // The client connected before a second broker had registered, or before the upgrade was finalized.
+      // The client connected before a second broker had registered.
       const isOutdated = api.key === metadata.key && this.#addressOf(connection.listenerName) !== null
       if (isOutdated) call.disconnect('the listener has become a shared address')
       return !isOutdated
@@ -106,26 +102,21 @@ export class SharedAdmission implements RequestInterceptor {
   #chooseView(connection: RequestContext['connection']): string | null {
     assert(connection.sharedAddress === undefined, 'a connection never changes its view')
     const { listenerName, namedAddress } = connection
-    if (namedAddress === null) connection.sharedAddress = this.#addressOf(listenerName)
-    else {
-      connection.sharedAddress = parseNamedAddress(namedAddress)
-      if (connection.sharedAddress === null)
-        return `the client id must contain ;sluice.address=HOST:PORT, and has the address ${JSON.stringify(namedAddress.slice(0, 100))}`
+    if (namedAddress === null) {
+      connection.sharedAddress = this.#addressOf(listenerName)
+      return null
     }
 
     // The usual view is no fallback. Its addresses may lead to another cluster, or make kafkajs drop records.
-    return connection.sharedAddress === null ? null : this.#obstacle
+    connection.sharedAddress = parseNamedAddress(namedAddress)
+    return connection.sharedAddress === null
+      ? `the client id must contain ;sluice.address=HOST:PORT, and has the address ${JSON.stringify(namedAddress.slice(0, 100))}`
+      : null
   }
 
-  /** An undeclared listener keeps the usual view until the cluster can serve a shared address. A declared one never has that view. */
   #addressOf(listenerName: string): Address | null {
     const { config, quorum } = this.#services
-    const isAvailable = this.#obstacle === null || config.sharedListener?.name === listenerName
-    return isAvailable ? listenerAddress(quorum.image, config, listenerName) : null
-  }
-
-  get #obstacle(): string | null {
-    return sharingObstacle(this.#services.quorum.image)
+    return listenerAddress(quorum.image, config, listenerName)
   }
 
   #refuse(call: RequestContext & Call<unknown>, reason: string): false {

@@ -215,7 +215,7 @@ export function destinationOf(
   const { view, namedNodeId } = connection
   if (view === 'cluster' || forwardedFor !== undefined) return 'here'
   if (view === 'gateway')
-    return apiVersion <= (route.maxGatewayVersion ?? -1) && broker.gateway.isEnabled ? route.at : 'here'
+    return apiVersion <= (route.maxGatewayVersion ?? -1) && broker.gateway.isForwarding ? route.at : 'here'
   if (namedNodeId === null || route.ifNamed === undefined) return route.at
   return namedNodeId < 0 ? 'here' : route.ifNamed
 }

@@ -13,14 +13,6 @@ const RENEWAL_INTERVAL_MS = 2_000
 const REQUEST_TIMEOUT_MS = 4_000
 const RELEASE_RETRY_MS = 2_000
 
-const OLD_RELEASE = 'a node runs a release that cannot reserve restarts'
-/** The errors after which the restart goes on without a reservation, by code. It may be the upgrade from such a release. */
-const UNAVAILABLE_REASONS: Readonly<Record<string, string>> = {
-  UNSUPPORTED: OLD_RELEASE,
-  UNSUPPORTED_VERSION: OLD_RELEASE,
-  CLUSTER_AUTHORIZATION_FAILED: 'reserving a restart needs ALTER on the cluster',
-}
-
 export class RestartReservation {
   readonly #cluster: Cluster
   readonly #terminal: Terminal
@@ -45,8 +37,8 @@ export class RestartReservation {
       if (blockingNodeId >= 0)
         return `another rolling restart is at node ${blockingNodeId}; if that one has ended, its reservation expires within ${RESTART_RESERVATION_MS / 1_000} s`
     } catch (error) {
-      const reason = error instanceof ClientError ? UNAVAILABLE_REASONS[error.code] : undefined
-      if (reason === undefined) throw error
+      if (!(error instanceof ClientError) || error.code !== 'CLUSTER_AUTHORIZATION_FAILED') throw error
+      const reason = 'reserving a restart needs ALTER on the cluster'
       if (!this.#hasWarned) warn(this.#terminal, `Run no other rolling restart meanwhile: ${reason}`)
       this.#hasWarned = true
       this.#id = null

@@ -7,7 +7,7 @@
 
 import { type Hosts, hostsOfBrokers } from '../../../common/hosts.ts'
 import { errorCode } from '../../../protocol/errors.ts'
-import { readHostId, readThrottle, writeThrottle } from '../../../protocol/extensions/admin-tags.ts'
+import { readHostId, writeThrottle } from '../../../protocol/extensions/admin-tags.ts'
 import { computedAssignmentTag } from '../../../protocol/extensions/index.ts'
 import { addRaftVoter } from '../../../protocol/messages/add-raft-voter.ts'
 import { alterPartitionReassignments } from '../../../protocol/messages/alter-partition-reassignments.ts'
@@ -121,12 +121,6 @@ export async function alterReassignments(
         ...(tags.length > 0 && { _unknownTaggedFields: tags }),
       })
       const resultOf = resultsByPartition(checked(response, 'the reassignments').responses)
-      if (throttle !== undefined && readThrottle(response._unknownTaggedFields) === null)
-        throw new ClientError(
-          'UNSUPPORTED',
-          'an older node has joined the cluster, so the reassignments may run without their throttle',
-          false,
-        )
       return (item) => {
         try {
           resultOf(item)

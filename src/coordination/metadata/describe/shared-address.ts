@@ -6,7 +6,6 @@ import { errorCode } from '../../../protocol/errors.ts'
 import { SHARED_BROKER_ID } from '../../../protocol/extensions/index.ts'
 import type { MetadataResponseInput } from '../../../protocol/messages/metadata.ts'
 import { hasImpairment, impairmentsOf } from '../../health/impairments.ts'
-import { SHARED_ADDRESS_FEATURE } from '../features.ts'
 import type { MetadataImage } from '../image/image.ts'
 
 export interface SharedAddress {
@@ -19,13 +18,6 @@ export interface ListenerFacts {
   readonly interBrokerListener: string
   /** The advertised endpoint of `shared.listener.name`. */
   readonly sharedListener: (SharedAddress & { readonly name: string }) | null
-}
-
-/** Returns why no client can have a shared address, or null. */
-export function sharingObstacle(image: MetadataImage): string | null {
-  return image.features.has(SHARED_ADDRESS_FEATURE)
-    ? null
-    : 'the upgrade is not finalized; run: sluice cluster upgrade'
 }
 
 /**
@@ -60,7 +52,7 @@ export function addressProblems(image: MetadataImage, node: ListenerFacts): stri
       return 'they replicate through that listener; give each its own address there, and set shared.address'
     const isShared = listenerAddress(image, node, listenerName) !== null
     return isShared
-      ? sharingObstacle(image)
+      ? null
       : 'other brokers advertise other addresses there; give all the same, or each its own'
   }
 

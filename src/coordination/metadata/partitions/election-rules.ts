@@ -8,12 +8,7 @@ import type { Hosts } from '../../../common/hosts.ts'
 import { booleanValue, numberValue } from '../../configs/typed-value.ts'
 import { impairmentsOf } from '../../health/impairments.ts'
 import { type NodeFacts, topicConfig } from '../config-layers.ts'
-import {
-  REASSIGNMENT_SCRUB_LEVEL,
-  rangeOf,
-  registeredRanges,
-  SLUICE_BROKER_MARKER,
-} from '../feature-support.ts'
+import { hasSluiceMarker } from '../feature-support.ts'
 import { hostsOf } from '../hosts.ts'
 import type { MetadataImage } from '../image/image.ts'
 import { keepsEligibleLeaders } from './eligible-leaders.ts'
@@ -42,11 +37,7 @@ export function topicElection(image: MetadataImage, node: NodeFacts, topic: stri
   return {
     isActive: (broker) => isActive(image.brokers.get(broker)),
     impairments,
-    scrubs: (id) => {
-      const broker = image.brokers.get(id)
-      if (broker === undefined) return false
-      return rangeOf(registeredRanges(broker), SLUICE_BROKER_MARKER.name).max >= REASSIGNMENT_SCRUB_LEVEL
-    },
+    scrubs: (broker) => hasSluiceMarker(image.brokers.get(broker)),
     reportsCorruption: (broker, partitionId) =>
       (impairments.get(broker) ?? []).some(({ corruptions = [] }) =>
         corruptions.some((one) => one.topic === topic && one.partition === partitionId),

@@ -54,7 +54,7 @@ export interface ChangeFacts {
   readonly chooseLeader?: (candidates: readonly number[]) => number | undefined
   /** Bump the leader epoch even if the leader does not change. */
   readonly bumpsLeaderEpoch?: boolean
-  /** Whether a broker scrubs its replica when a reassignment waits for that. Earlier releases do not. */
+  /** Whether a broker scrubs its replica when a reassignment waits for that. Kafka does not. */
   readonly scrubs?: (broker: number) => boolean
   /** Whether a broker reports a corrupt range in this partition of the topic. */
   readonly reportsCorruption?: (broker: number, partitionId: number) => boolean

@@ -7,7 +7,7 @@ import { decideCompleteReassignment } from '../../../../src/coordination/metadat
 import { decideElectLeaders } from '../../../../src/coordination/metadata/decide/elect-leaders.ts'
 import { decideFenceBroker } from '../../../../src/coordination/metadata/decide/fence-broker.ts'
 import { listPartitionReassignments } from '../../../../src/coordination/metadata/describe/list-partition-reassignments.ts'
-import { REASSIGNMENT_SCRUB_LEVEL } from '../../../../src/coordination/metadata/feature-support.ts'
+import { SLUICE_BROKER_MARKER } from '../../../../src/coordination/metadata/feature-support.ts'
 import { type MetadataImage, topicByName } from '../../../../src/coordination/metadata/image/image.ts'
 import { withMarker } from '../../health/support.ts'
 import { applied, cluster, heartbeat, node, withTopic } from '../support.ts'
@@ -215,15 +215,14 @@ function verdict(decision: ReturnType<typeof reassign>) {
 }
 
 describe('a reassignment to fewer replicas', () => {
-  function shrunk(level: number): MetadataImage {
-    const image = withMarker(trio, 1, level)
+  function shrunk(image: MetadataImage): MetadataImage {
     const topics = [{ name: 't', partitions: [{ partitionIndex: 0, replicas: [1] }] }]
     const request = { timeoutMs: 0, allowReplicationFactorChange: true, topics }
     return applied(image, decideAlterPartitionReassignments(image, request, node).records)
   }
 
-  it('does not wait for a broker of an earlier release', () => {
-    expect(only(shrunk(REASSIGNMENT_SCRUB_LEVEL - 1)).replicas).toEqual([1])
+  it('does not wait for a broker that Kafka has registered', () => {
+    expect(only(shrunk(trio)).replicas).toEqual([1])
   })
 
   it.each([
@@ -231,7 +230,7 @@ describe('a reassignment to fewer replicas', () => {
     ['ignores a delayed report', 1, -1, [1, 2, 3]],
     ['ignores the report of a removed replica', 2, 0, [1, 2, 3]],
   ])('%s', (_, brokerId, epochDelta, replicas) => {
-    const image = shrunk(REASSIGNMENT_SCRUB_LEVEL)
+    const image = shrunk(withMarker(trio, 1, SLUICE_BROKER_MARKER.max))
     const partitionEpoch = only(image).partitionEpoch + epochDelta
     const request = { brokerId, topicId: topicByName(image, 't').id, partition: 0, partitionEpoch }
     expect(only(applied(image, decideCompleteReassignment(image, request, node).records)).replicas).toEqual(

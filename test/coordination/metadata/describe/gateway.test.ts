@@ -6,23 +6,16 @@ import {
   withDistinctAddresses,
   withGateway,
 } from '../../../../src/coordination/metadata/describe/gateway.ts'
-import {
-  IMPAIRMENTS_LEVEL,
-  SLUICE_BROKER_MARKER,
-} from '../../../../src/coordination/metadata/feature-support.ts'
 import { applyPlanned } from '../../../../src/coordination/metadata/image/apply.ts'
 import { emptyImage } from '../../../../src/coordination/metadata/image/image.ts'
 
 const CLIENT_IDS = Array.from({ length: 3_000 }, (_, index) => `orders-${index}`)
-const features = [
-  { name: SLUICE_BROKER_MARKER.name, minSupportedVersion: 0, maxSupportedVersion: IMPAIRMENTS_LEVEL },
-]
 
 /** `changes` are by broker id. */
 function imageOf(count: number, changes = {}) {
   let { brokers } = emptyImage
   for (let id = 1; id <= count; id++)
-    brokers = brokers.with(id, { id, epoch: 1n, features, endPoints: [{ name: 'L' }], ...changes[id] })
+    brokers = brokers.with(id, { id, epoch: 1n, endPoints: [{ name: 'L' }], ...changes[id] })
   return { ...emptyImage, brokers }
 }
 

@@ -4,19 +4,18 @@ import {
   addressProblems,
   listenerAddress,
 } from '../../../../src/coordination/metadata/describe/shared-address.ts'
-import { SHARED_ADDRESS_FEATURE } from '../../../../src/coordination/metadata/features.ts'
 
 const NODE = { interBrokerListener: 'INSIDE', sharedListener: null }
 const DECLARED = { ...NODE, sharedListener: { name: 'OUTSIDE', host: 'a', port: 1 } }
 
 /** Broker 1 is last. An address that begins with `!` belongs to a fenced broker. */
-function imageOf(addresses: string[], name = 'OUTSIDE', features = [SHARED_ADDRESS_FEATURE]) {
+function imageOf(addresses: string[], name = 'OUTSIDE') {
   const brokers = addresses.map((address, index) => {
     const [host, port] = address.replace('!', '').split(':')
     const id = addresses.length - index
     return [id, { id, fenced: address.startsWith('!'), endPoints: [{ name, host, port: Number(port) }] }]
   })
-  return { brokers: new Map(brokers), features: new Set(features) }
+  return { brokers: new Map(brokers) }
 }
 
 it.each([
@@ -40,7 +39,6 @@ it('shares a declared listener of one broker, and never the one for replication'
 
 it.each([
   ['they replicate through that listener', imageOf(['a:1', 'a:1'], 'INSIDE')],
-  ['the upgrade is not finalized', imageOf(['a:1', 'a:1'], 'OUTSIDE', [])],
   ['other brokers advertise other addresses', imageOf(['b:1', 'a:1', 'a:1'])],
 ])('reports equal addresses if %s', (reason, image) => {
   expect(addressProblems(image, NODE, true)).toEqual([
