@@ -2,7 +2,9 @@
  * Protocol behaviour observed on Kafka, checked against a single broker process with raw requests of exact
  * versions.
  */
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { RETIRED_FEATURES } from '../../../src/coordination/metadata/features.ts'
 import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
 import { createPartitions } from '../../../src/protocol/messages/create-partitions.ts'
 import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
@@ -110,7 +112,7 @@ describe('API versions', () => {
       (await raw.request(apiVersions, version, { clientSoftwareName: 'a', clientSoftwareVersion: '1' }))
         .supportedFeatures
     const [three, four] = [await of(3), await of(4)]
-    expect(three.map(({ name }) => name)).toEqual(['metadata.version'])
+    expect(three.map(({ name }) => name)).toEqual(['metadata.version', ...RETIRED_FEATURES])
     expect(four.length).toBeGreaterThan(three.length)
   })
 
