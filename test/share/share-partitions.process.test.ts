@@ -1,5 +1,7 @@
 /** What `scenarios.ts` cannot compare with Kafka 4.3.1: dead letters, restarts, limits, metrics and the test clock. */
+
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { Client } from '../../src/client/index.ts'
 import { startCluster } from '../../src/embedded/testing.ts'
 import { alterClientQuotas } from '../../src/protocol/messages/alter-client-quotas.ts'
 import { listOffsets } from '../../src/protocol/messages/list-offsets.ts'
@@ -84,6 +86,14 @@ describe('dead letters', () => {
       '__dlq.errors.group': queue.name,
       '__dlq.errors.delivery.count': count,
       '__dlq.errors.message': message,
+      'sluice.source.topic': queue.name,
+      'sluice.source.partition': '0',
+      'sluice.source.offset': offset,
+      'sluice.source.timestamp': '-1',
+      'sluice.group': queue.name,
+      'sluice.attempts': count,
+      'sluice.error.name': count === '1' ? 'Rejected' : 'Exhausted',
+      'sluice.error.message': message,
     })
     expect(await deadLetters(queue, 'dlq.new')).toEqual([
       letter('0', '1', 'Offset rejected by client.'),
@@ -169,10 +179,16 @@ test('a new session sees a reset, although an old one kept the share partition o
 test('the lag is reported without consumers, and their share partition is closed', async () => {
   const queue = await createQueue()
   await queue.produce([10])
-  const member = await queue.member()
-  await member.fetch()
-  await member.ack([[0, 3, ACCEPT, RELEASE, ACCEPT, REJECT]], { shareSessionEpoch: -1 })
-  expect(await metric('sluice_share_group_lag', queue.name)).toBe(7)
+  // The group's coordinator reports the lag, and does not know a raw member's group.
+  await using client = new Client({ bootstrap: broker.bootstrap })
+  const consumer = client.shareConsumer({ groupId: queue.name, topics: [queue.name] })
+  const records = await consumer.poll()
+  for (const [index, outcome] of ['accept', 'release', 'accept', 'reject'].entries())
+    records[index][outcome]()
+  await consumer.close()
+
+  // The rejected record counts until its dead letter is written.
+  await expect.poll(() => metric('sluice_share_group_lag', queue.name), SOON).toBe(7)
   expect(await metric('sluice_share_group_start_offset', queue.name)).toBe(1)
   await expect.poll(() => metric('sluice_share_partitions'), SOON).toBe(0)
 })
