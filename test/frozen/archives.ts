@@ -25,6 +25,11 @@ export const ARCHIVES: Record<string, string[]> = {
   '0.6.0-unfinalized': [THIRD_RELEASE, SEVENTH_RELEASE],
 }
 
+/** The archives whose release has the journal, and has finalized its level. */
+export const JOURNALED = Object.keys(ARCHIVES).filter(
+  (name) => ![FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE].includes(ARCHIVES[name][0]),
+)
+
 export function archivePath(name: string): string {
   return join(import.meta.dirname, 'data', `${name}.tar.gz`)
 }

@@ -7,15 +7,16 @@
  * killed while a transaction is open.
  */
 import assert from 'node:assert/strict'
-import { writeFileSync } from 'node:fs'
+import { existsSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { Client } from '../../src/client/index.ts'
 import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
+import { JOURNAL_FILE } from '../../src/storage/journal/journal-format.ts'
 import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { executeSync } from '../support/processes.ts'
 import { buildRelease, FIRST_RELEASE } from '../support/releases.ts'
 import { eventually } from '../support/wait.ts'
-import { ARCHIVES, archivePath, MANIFEST, NODES } from './archives.ts'
+import { ARCHIVES, archivePath, JOURNALED, MANIFEST, NODES } from './archives.ts'
 import { COMPACTED_TOPIC, GROUP, PARTITIONS, readContents, readRecords, TOPIC } from './contents.ts'
 
 /** These keep the files few and small, and start compaction early. */
@@ -24,6 +25,8 @@ const SMALL = {
   'log.index.size.max.bytes': '4096',
   'log.cleaner.backoff.ms': '200',
 }
+/** A node creates a journal of this size after its first small append. */
+const SMALL_JOURNAL = { 'log.journal.bytes': '262144' }
 const SECURED = {
   'authorizer.class.name': 'StandardAuthorizer',
   'super.users': 'User:ANONYMOUS',
@@ -88,7 +91,8 @@ async function writeTransaction(client: Client, outcome: 'commit' | 'abort' | 'o
 
 async function freeze(name: string, programs: string[]): Promise<void> {
   const isComplete = ARCHIVES[name][0] !== FIRST_RELEASE
-  const settings = { ...SMALL, ...(isComplete && SECURED) }
+  const hasJournal = JOURNALED.includes(name)
+  const settings = { ...SMALL, ...(isComplete && SECURED), ...(hasJournal && SMALL_JOURNAL) }
   let [program] = programs
   const cluster = await BrokerCluster.start({ settings, programOf: () => program })
   await using cleanup = new AsyncDisposableStack()
@@ -111,6 +115,12 @@ async function freeze(name: string, programs: string[]): Promise<void> {
     const topics = await client.admin.describeTopics(await client.admin.listTopics({ includeInternal: true }))
     return topics.every(({ partitions }) => partitions.every(({ isr }) => isr.length === NODES.length))
   })
+
+  if (hasJournal)
+    await eventually(async () => {
+      await client.admin.alterGroupOffsets('idle', [{ ...PARTITIONS[0], offset: 2 }])
+      return NODES.every((node) => existsSync(join(cluster.dataDirectory(node), JOURNAL_FILE)))
+    })
 
   await cluster.kill(1, 'SIGTERM')
   await client.producer().send(TOPIC, ordersNamed('last'))

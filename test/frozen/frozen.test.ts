@@ -1,5 +1,5 @@
 /** This checkout opens the data directories of every release after a full stop. It runs in virtual time, from the moment of that stop. */
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { Client } from '../../src/client/index.ts'
@@ -12,7 +12,7 @@ import { executeSync } from '../support/processes.ts'
 import { LAST_RELEASE } from '../support/releases.ts'
 import { testDirectory } from '../support/test-directory.ts'
 import { untilIn } from '../support/wait.ts'
-import { ARCHIVES, archivePath, MANIFEST, NODES } from './archives.ts'
+import { ARCHIVES, archivePath, JOURNALED, MANIFEST, NODES } from './archives.ts'
 import { PARTITIONS, readContents, readRecords, TOPIC } from './contents.ts'
 
 const WAIT_MS_MAX = 120_000
@@ -34,9 +34,21 @@ function copyTo(disk: MemoryDisk, from: string, to: string): void {
   disk.syncDirectorySync(to)
 }
 
-function thaw(name: string) {
+/** Cuts each segment in the batch that node 1 lacks. A power cut may do that, because only the journals have synced that batch. */
+function cutLastRecords(directory: string): void {
+  for (const node of [2, 3])
+    for (const { partition } of PARTITIONS) {
+      const path = join(directory, `${node}/${TOPIC}-${partition}/00000000000000000000.log`)
+      const position = readFileSync(path).indexOf('last-')
+      expect(position).toBeGreaterThan(0)
+      truncateSync(path, position)
+    }
+}
+
+function thaw(name: string, alter?: (directory: string) => void) {
   const directory = testDirectory()
   executeSync(['tar', 'xzf', archivePath(name)], { cwd: directory })
+  alter?.(directory)
   const { frozenMs, settings, contents } = JSON.parse(readFileSync(join(directory, MANIFEST), 'utf8'))
   const simulation = new Simulation({ seed: 1, nodes: 3, settings, keepsLines: true, hostTurn: promiseTurn })
   for (const node of simulation.nodes) {
@@ -100,4 +112,10 @@ describe.each(Object.keys(ARCHIVES))('the data of %s', (name) => {
     await simulation.start()
     expect(await run(readRecords(client, PARTITIONS))).toEqual(contents.records)
   })
+})
+
+it.each(JOURNALED)('restores the records that only the journals of %s have', async (name) => {
+  const { simulation, contents, read } = thaw(name, cutLastRecords)
+  await simulation.start()
+  expect(await read()).toEqual(contents)
 })
