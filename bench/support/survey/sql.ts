@@ -8,10 +8,10 @@ const COLUMNS = 'id BIGINT, customer STRING, amount DOUBLE, note STRING'
 const HOUR_MS = 3_600_000
 const START_MS = (Math.floor(Date.now() / HOUR_MS) - 2) * HOUR_MS
 
-/** A key has 500 records at any size, because a set's output grows with the square of its items. All are within one hour. */
-const hotRecords = (count: number) => (id: number) => ({
+/** All are within one hour. */
+const hotRecords = (keyCount: number) => (id: number) => ({
   ...recordOf(id),
-  key: `k${id % (count / 500)}`,
+  key: `k${id % keyCount}`,
   timestampMs: START_MS + 10 * id,
 })
 
@@ -63,12 +63,20 @@ const join = (name: string, kind: 'STREAM' | 'TABLE', within: string): Case => (
   },
 })
 
-const aggregate = (name: string, size: number, call: string, window: string, outputsEach: number): Case => ({
+/** By default a key has 500 records at any size, because a set's output grows with the square of its items. */
+const aggregate = (
+  name: string,
+  size: number,
+  call: string,
+  window: string,
+  outputsEach: number,
+  keyCount?: number,
+): Case => ({
   name,
   baseline: 'A tumbling sum',
   size,
   async prepare(lab, count) {
-    const stream = await source(lab, 'STREAM', count, 1, hotRecords(count))
+    const stream = await source(lab, 'STREAM', count, 1, hotRecords(keyCount ?? count / 500))
     const select = (call: string, window: string) => `SELECT k, ${call} FROM ${stream} ${window} GROUP BY k`
     return {
       run: () => timeQuery(lab, 'TABLE', select(call, window), outputsEach * count),
@@ -142,6 +150,7 @@ export const sqlCases: Case[] = [
     60,
   ),
   aggregate('SQL: COLLECT_SET', 3_000, 'COLLECT_SET(note)', '', 1),
+  aggregate('SQL: COUNT_DISTINCT of one key', 2_000, 'COUNT_DISTINCT(note)', '', 1, 1),
   scan('SQL: scan of a table in 24 partitions', 6_000, ''),
   scan('SQL: scan of a windowed table', 6_000, 'WINDOW TUMBLING (SIZE 1 HOUR)'),
   {

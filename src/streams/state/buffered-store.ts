@@ -3,9 +3,14 @@
  *
  * A commit sends the buffered writes to the changelog as they are, and applies them to the backend only once they have
  * committed. So the backend never needs a rollback, and a key that changes often is written once per commit.
+ *
+ * Such a key can also stay decoded until the commit. An abort or a restore replaces the store, and so drops those rows too.
  */
 import { type Bytes, decodeNumber, encodeNumber, successor } from '../encoding/bytes.ts'
+import type { Codec } from '../encoding/codec.ts'
+import type { Timestamped } from '../record.ts'
 import type { Backend, Checkpoint, Entry, Write } from './backend.ts'
+import { decodeTimestamped, encodeTimestamped } from './codecs.ts'
 import { entrySizeOf } from './entry-size.ts'
 import { EventTime, type Mark } from './event-time.ts'
 import { type KeyRange, SortedMap } from './sorted-map.ts'
@@ -55,8 +60,22 @@ class ReadCache {
 }
 
 interface EntryLimits {
+  readonly mayDeferChecks: boolean
   checkEntry(key: Bytes, value: Bytes): void
 }
+
+/** A row that was written more than once since the last commit. */
+interface HotRow {
+  row: Timestamped<unknown>
+  readonly codec: Codec
+  /** Stands for the memory of the decoded row. */
+  readonly sizeBytes: number
+  writeCount: number
+  /** Whether the buffered write has this row's bytes, and not those of an earlier one. */
+  isEncoded: boolean
+}
+
+const isPowerOfTwo = (count: number): boolean => (count & (count - 1)) === 0
 
 export class BufferedStore {
   readonly #backend: Backend
@@ -67,6 +86,7 @@ export class BufferedStore {
   readonly #times = new Map<string, EventTime>()
   #watermarkMs = Number.POSITIVE_INFINITY
   #writes = new SortedMap<Bytes | null>()
+  readonly #hotRows = new Map<Bytes, HotRow>()
   #bufferedBytes = 0
 
   /** `limits` throws for an entry that the changelog would refuse. */
@@ -82,12 +102,66 @@ export class BufferedStore {
   }
 
   get(key: Bytes): Bytes | null {
+    const hot = this.#hotRowOf(key)
+    if (hot !== undefined) this.#encode(key, hot)
     const buffered = this.#writes.get(key)
     return buffered === undefined ? this.#committed(key) : buffered
   }
 
   put(key: Bytes, value: Bytes | null): void {
     if (value !== null) this.#limits?.checkEntry(key, value)
+    this.#write(key, value)
+    const hot = this.#hotRowOf(key)
+    if (hot === undefined) return
+    this.#hotRows.delete(key)
+    this.#bufferedBytes -= hot.sizeBytes
+  }
+
+  getRow<Value>(key: Bytes, codec: Codec<Value>): Timestamped<Value> | null {
+    const hot = this.#hotRowOf(key)
+    if (hot !== undefined) return hot.row as Timestamped<Value>
+    const stored = this.get(key)
+    return stored === null ? null : decodeTimestamped(codec, stored)
+  }
+
+  /**
+   * For a value that nothing modifies: `getRow` may return this very object. A row is encoded at its first, second, fourth write and
+   * so on, which keeps track of its size, and once more for the commit.
+   *
+   * A row may outgrow its changelog in between. The broker then refuses the commit, and the work is repeated with every write
+   * encoded and checked, so that the right input record fails.
+   */
+  putRow<Value>(key: Bytes, codec: Codec<Value>, row: Timestamped<Value>): void {
+    const hot = this.#hotRowOf(key)
+    if (hot !== undefined && !isPowerOfTwo(hot.writeCount + 1) && this.#limits?.mayDeferChecks !== false) {
+      hot.row = row
+      hot.writeCount++
+      hot.isEncoded = false
+      return
+    }
+
+    const isRepeated = this.#writes.get(key) !== undefined
+    const stored = encodeTimestamped(codec, row.value, row.timestampMs) as Bytes
+    this.put(key, stored)
+    if (!isRepeated) return
+    const sizeBytes = entrySizeOf(key, stored)
+    const writeCount = (hot?.writeCount ?? 1) + 1
+    this.#hotRows.set(key, { row, codec: codec as Codec, sizeBytes, writeCount, isEncoded: true })
+    this.#bufferedBytes += sizeBytes
+  }
+
+  /** Most stores have none, and then need not hash the key. */
+  #hotRowOf(key: Bytes): HotRow | undefined {
+    return this.#hotRows.size === 0 ? undefined : this.#hotRows.get(key)
+  }
+
+  #encode(key: Bytes, hot: HotRow): void {
+    if (hot.isEncoded) return
+    this.#write(key, encodeTimestamped(hot.codec, hot.row.value, hot.row.timestampMs))
+    hot.isEncoded = true
+  }
+
+  #write(key: Bytes, value: Bytes | null): void {
     const replaced = this.#writes.get(key)
     if (replaced !== undefined) this.#bufferedBytes -= entrySizeOf(key, replaced)
     // A key that never committed needs no tombstone. A session would leave one per record, for every later scan to pass.
@@ -105,7 +179,7 @@ export class BufferedStore {
     let rest = { from, to, reverse }
     for (let limit = PAGE_SIZE_MIN; rest.from < rest.to; limit = Math.min(4 * limit, PAGE_SIZE_MAX)) {
       const stored = this.#backend.scan(rest, limit)
-      const buffered = this.#writes.scan(rest, limit)
+      const buffered = this.#scanWrites(rest, limit)
       let storedIndex = 0
       let bufferedIndex = 0
       let lastKey = ''
@@ -123,6 +197,11 @@ export class BufferedStore {
       }
       rest = reverse ? { from, to: lastKey, reverse } : { from: successor(lastKey), to, reverse }
     }
+  }
+
+  #scanWrites(range: KeyRange, limit: number): readonly Write[] {
+    const writes = this.#writes.scan(range, limit)
+    return this.#hotRows.size === 0 ? writes : writes.map(([key]) => [key, this.get(key)])
   }
 
   /**
@@ -164,6 +243,7 @@ export class BufferedStore {
   pendingWrites(): readonly Write[] {
     for (const [key, { value }] of this.#marks)
       if (value !== this.#storedMark(key)) this.put(key, encodeNumber(value + 1))
+    for (const [key, hot] of this.#hotRows) this.#encode(key, hot)
     return [...this.#writes.entries()]
   }
 
@@ -173,6 +253,7 @@ export class BufferedStore {
     if (this.#cache !== null)
       for (const [key, value] of this.#writes.entries()) this.#cache.update(key, value)
     this.#writes = new SortedMap()
+    this.#hotRows.clear()
     this.#bufferedBytes = 0
   }
 

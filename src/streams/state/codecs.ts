@@ -6,6 +6,8 @@ import type { Timestamped } from '../record.ts'
 export interface Codecs<Key = unknown, Value = unknown> {
   readonly key: Codec<Key>
   readonly value: Codec<Value>
+  /** Nothing modifies a value once it is stored, and encoding one cannot fail. So a store may keep it decoded. */
+  readonly isImmutable?: boolean | undefined
 }
 
 export interface Row<Key, Value> extends Timestamped<Value> {

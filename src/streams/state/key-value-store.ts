@@ -46,15 +46,24 @@ export class KeyValueStore<Key, Value> {
 
   /** Like `get`, with the timestamp of the row. */
   getTimestamped(key: Key): Timestamped<Value> | null {
-    this.#expiry?.advance(this.#recordTimeMs())
-    const stored = this.#store.get(keyspace.data + this.#codecs.key.encode(key))
+    const storedKey = keyspace.data + this.#codecs.key.encode(key)
+    if (this.#expiry === null) return this.#store.getRow(storedKey, this.#codecs.value)
+
+    this.#expiry.advance(this.#recordTimeMs())
+    const stored = this.#store.get(storedKey)
     return stored !== null && this.#isLive(stored) ? decodeTimestamped(this.#codecs.value, stored) : null
   }
 
   /** Null deletes the key. The timestamp defaults to that of the current record. */
   put(key: Key, value: Value | null, timestampMs = this.#recordTimeMs()): void {
     const encodedKey = this.#codecs.key.encode(key)
-    const stored = encodeTimestamped(this.#codecs.value, value, checkTimestamp(timestampMs))
+    checkTimestamp(timestampMs)
+    if (this.#codecs.isImmutable && value !== null && this.#expiry === null) {
+      this.#store.putRow(keyspace.data + encodedKey, this.#codecs.value, { value, timestampMs })
+      return
+    }
+
+    const stored = encodeTimestamped(this.#codecs.value, value, timestampMs)
     this.#expiry?.advance(timestampMs)
     const isLive = stored !== null && this.#isLive(stored)
     this.#store.put(keyspace.data + encodedKey, isLive ? stored : null)

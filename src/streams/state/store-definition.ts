@@ -17,6 +17,8 @@ export interface StoreOptions<Key = unknown, Value = unknown> {
   readonly value?: Serializer<Value> | undefined
   /** Default: the application's. */
   readonly storage?: Storage | undefined
+  /** @internal See `Codecs`. */
+  readonly isImmutable?: boolean | undefined
 }
 
 export interface StoreDefinition<Store = unknown> {
@@ -52,7 +54,7 @@ export function defineStore<Store, Key = unknown, Value = unknown>(
   open: (bytes: BufferedStore, codecs: Codecs<Key, Value>, recordTimeMs: () => number) => Store,
   watermark: StoreDefinition['watermark'] = null,
 ): StoreDefinition<Store> {
-  const { key, value, storage } = options as StoreOptions
+  const { key, value, storage, isImmutable } = options as StoreOptions
   if (![undefined, 'rocksdb', 'memory'].includes(storage))
     throw new TopologyError("storage must be 'rocksdb' or 'memory'")
   return {
@@ -63,6 +65,7 @@ export function defineStore<Store, Key = unknown, Value = unknown>(
     codecs: {
       key: codecOf(key, { topic: name, field: 'key' }),
       value: codecOf(value, { topic: name, field: 'value' }),
+      isImmutable,
     },
     open: open as StoreDefinition<Store>['open'],
   }

@@ -47,6 +47,15 @@ export class Timelines {
     return entry?.suffix === suffix ? entry.value : null
   }
 
+  /** The cache has bytes, so with one a row cannot stay decoded. Without one, `storedKeyOf` may be used on the store directly. */
+  get hasCache(): boolean {
+    return Boolean(this.#cache)
+  }
+
+  storedKeyOf(key: Bytes, timeMs: number): Bytes {
+    return this.#headOf(timeMs, key)
+  }
+
   /** Null deletes the entry. The caller has advanced the segments to `timeMs`. */
   put(key: Bytes, timeMs: number, rest: Bytes, value: Bytes | null): void {
     // First, because the store may refuse the entry.

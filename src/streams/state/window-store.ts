@@ -55,8 +55,9 @@ export class WindowStore<Key, Value> {
 
   /** Returns the window that starts exactly at `startMs`, or null if it is absent or has expired. */
   get(key: Key, startMs: number): Timestamped<Value> | null {
-    const stored =
-      startMs < this.#segments.liveFromMs ? null : this.#timelines.get(this.#delimited(key), startMs, '')
+    if (startMs < this.#segments.liveFromMs) return null
+    if (this.#keepsDecoded) return this.#store.getRow(this.#storedKeyOf(key, startMs), this.#codecs.value)
+    const stored = this.#timelines.get(this.#delimited(key), startMs, '')
     return stored === null ? null : decodeTimestamped(this.#codecs.value, stored)
   }
 
@@ -67,10 +68,16 @@ export class WindowStore<Key, Value> {
 
   /** Null deletes the window. Returns false, and stores nothing, if the window has expired. */
   put(key: Key, startMs: number, value: Value | null, timestampMs = startMs): boolean {
-    const stored = encodeTimestamped(this.#codecs.value, value, checkTimestamp(timestampMs))
+    checkTimestamp(timestampMs)
+    if (this.#keepsDecoded && value !== null) {
+      if (!this.#advanceTo(startMs)) return false
+      this.#store.putRow(this.#storedKeyOf(key, startMs), this.#codecs.value, { value, timestampMs })
+      return true
+    }
+
+    const stored = encodeTimestamped(this.#codecs.value, value, timestampMs)
     if (stored === null && this.#sequence !== null) return true
-    this.#segments.advance(checkTimestamp(startMs))
-    if (startMs < this.#segments.liveFromMs) return false
+    if (!this.#advanceTo(startMs)) return false
     const suffix = this.#sequence === null ? '' : encodeNumber(++this.#sequence.value)
     this.#timelines.put(this.#delimited(key), startMs, suffix, stored)
     return true
@@ -98,6 +105,20 @@ export class WindowStore<Key, Value> {
         if (startMs >= Math.max(fromMs, this.#segments.liveFromMs) && startMs <= toMs)
           yield this.#rowOf(this.#codecs.key.decode(key), startMs, stored)
       }
+  }
+
+  get #keepsDecoded(): boolean {
+    return this.#codecs.isImmutable === true && this.#sequence === null && !this.#timelines.hasCache
+  }
+
+  /** Returns false if a window with this start has expired. */
+  #advanceTo(startMs: number): boolean {
+    this.#segments.advance(checkTimestamp(startMs))
+    return startMs >= this.#segments.liveFromMs
+  }
+
+  #storedKeyOf(key: Key, startMs: number): Bytes {
+    return this.#timelines.storedKeyOf(this.#delimited(key), startMs)
   }
 
   #delimited(key: Key): Bytes {

@@ -13,6 +13,7 @@ import { RefusedWriteError } from '../errors.ts'
 import type { StreamsConfig } from '../runtime/options.ts'
 
 type Part = string | Uint8Array | null | undefined
+type LimitsConfig = Pick<StreamsConfig, 'producer' | 'commitIntervalMs' | 'isExactlyOnce'>
 
 /** Long enough to repeat the uncommitted work. Afterwards the broker decides again, because its reason may have gone. */
 const REMEMBER_MS = 60_000
@@ -43,7 +44,7 @@ interface Remembered {
 
 export class TopicLimits {
   readonly #topic: string
-  readonly #config: Pick<StreamsConfig, 'producer' | 'commitIntervalMs'>
+  readonly #config: LimitsConfig
   readonly #clock: Clock
   #messageBytesMax = Number.POSITIVE_INFINITY
   #needsKey = false
@@ -52,10 +53,15 @@ export class TopicLimits {
   #remembered: Remembered[] = []
   #forgetAtMs = 0
 
-  constructor(topic: string, config: Pick<StreamsConfig, 'producer' | 'commitIntervalMs'>, clock: Clock) {
+  constructor(topic: string, config: LimitsConfig, clock: Clock) {
     this.#topic = topic
     this.#config = config
     this.#clock = clock
+  }
+
+  /** Whether an entry may go unchecked: a transaction takes back what was built on a refused one, and the work is repeated with checks. */
+  get mayDeferChecks(): boolean {
+    return this.#config.isExactlyOnce && this.#remembered.length === 0
   }
 
   configure(messageBytesMax: number, needsKey: boolean): void {

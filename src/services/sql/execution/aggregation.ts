@@ -123,6 +123,11 @@ function grouping(step: StepOf<'aggregate'>, environment: Environment): (row: Ro
   }
 }
 
+/** A user's function may modify its state, or an array in a state that it receives as an argument. */
+function storageOf({ functions }: Environment): Pick<TableOptions, 'isImmutable'> {
+  return { isImmutable: !functions.hasUserDefined }
+}
+
 export function aggregateTable(
   step: StepOf<'aggregate'>,
   table: KTable<Key, Row>,
@@ -134,7 +139,7 @@ export function aggregateTable(
   const keyOf = grouping(step, environment)
   const aggregated = table
     .groupBy((_key, row) => [keyOf(row), inputsOf(row)], { name })
-    .aggregate(initial, add, remove, { name, ...options })
+    .aggregate(initial, add, remove, { name, ...options, ...storageOf(environment) })
   return aggregated.mapValues(rowOf) as KTable<Key, Row>
 }
 
@@ -158,7 +163,7 @@ export function aggregateStream(
   const windowed = (step.windows === null
     ? grouped
     : grouped.windowedBy(windowsOf(step.windows))) as unknown as KGroupedStream<Key, Inputs>
-  const aggregated = windowed.aggregate(initial, add, { name, merge, ...options })
+  const aggregated = windowed.aggregate(initial, add, { name, merge, ...options, ...storageOf(environment) })
   return (
     step.emitsFinal ? aggregated.suppress({ until: 'window-closes', name: `${name}-final` }) : aggregated
   ).mapValues(rowOf)

@@ -166,9 +166,9 @@ function counting(
   }
   return {
     initial: () => new Map(),
-    add: (counts, value: SqlValue) => adjust(counts, value, 1),
-    remove: (counts, value: SqlValue) => adjust(counts, value, -1),
-    merge: (a, b) => [...b.values()].reduce((counts, entry) => adjust(counts, ...entry), a),
+    add: (counts, value: SqlValue) => adjust(new Map(counts), value, 1),
+    remove: (counts, value: SqlValue) => adjust(new Map(counts), value, -1),
+    merge: (a, b) => [...b.values()].reduce((counts, entry) => adjust(counts, ...entry), new Map(a)),
     result: (counts) => result([...counts.values()]),
   }
 }

@@ -30,7 +30,10 @@ export interface ScalarOverload {
   create(site: CallSite): Implementation
 }
 
-/** The state is plain data, because it is stored. The functions may modify it, and return it. They throw if they cannot be exact. */
+/**
+ * The state is plain data, because it is stored. The functions throw if they cannot be exact. A user's may modify the state and return
+ * it. A built-in one must not, because the store may still hold that object.
+ */
 export interface Accumulator<State = never> {
   initial(): State
   add(state: State, ...values: never[]): State

@@ -27,6 +27,7 @@ export const BUILT_IN_FUNCTIONS: Readonly<Record<string, readonly SqlFunction[]>
 
 export class FunctionLibrary {
   readonly world: FunctionWorld
+  readonly hasUserDefined: boolean
   readonly #byName = new Map<string, SqlFunction>()
 
   constructor(
@@ -34,6 +35,7 @@ export class FunctionLibrary {
     world: FunctionWorld = { clock: createNodeClock(), random: nodeRandom },
   ) {
     this.world = world
+    this.hasUserDefined = userDefined.length > 0
     for (const definition of [...Object.values(BUILT_IN_FUNCTIONS).flat(), ...userDefined]) {
       const known = this.#byName.get(definition.name)
       if (known !== undefined)
