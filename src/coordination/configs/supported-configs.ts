@@ -131,7 +131,7 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'observability.series.max': 'Most series of topics, partitions or groups that a node exports per metric.',
   'offset.metadata.max.bytes': 'Largest metadata string in an offset commit.',
   'offsets.commit.delay.ms':
-    'Acknowledges commits at once, and [stores them within this time](../build/consumer-groups.md#delayed-commits). A crash can then repeat records.',
+    'Acknowledges commits at once, and [stores them within this time](groups.md#delayed-commits). A crash can then repeat records.',
   'offsets.commit.timeout.ms': 'Time an offset commit waits for replication.',
   'offsets.retention.check.interval.ms': 'Time between checks for expired offsets.',
   'offsets.retention.groups.max':

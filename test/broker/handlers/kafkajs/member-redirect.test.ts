@@ -36,7 +36,7 @@ class TestClock {
 
 describe('the list of absent members', () => {
   /** Broker 1 has loaded a group. Broker 2 is running, and broker 3 is fenced. */
-  function successor({ isr = [1, 2], leader = 1, isEnabled = true } = {}) {
+  function successor({ isr = [1, 2], leader = 1 } = {}) {
     const clock = new TestClock()
     const group = new KafkajsGroup({ t: 2 }).stabilize({ a: [0], b: [1] })
     group.reload()
@@ -63,7 +63,6 @@ describe('the list of absent members', () => {
       world: { clock },
       config: { nodeId: 1, interBrokerListener: 'L' },
       quorum: { image },
-      settings: { boolean: () => isEnabled },
       groups: { at: () => coordinator },
       connectToBroker: async (host) => ({
         request(_api, { members }) {
@@ -120,19 +119,16 @@ describe('the list of absent members', () => {
     expect(list.onList({ brokerId: 2, members, rebalancing: [] })).toEqual(['id', 'host', 'topic', 'absent'])
   })
 
-  it.each([{ isr: [1, 2, 3] }, { leader: 2 }, { isEnabled: false }])(
-    'is not sent with %j',
-    async (options) => {
-      const { clock, list, listed, sent } = successor(options)
-      list.onMetadataChanged()
-      await clock.pass(100)
-      expect({ listed: listed(), sent, timers: clock.timers.size }).toEqual({
-        listed: [],
-        sent: [],
-        timers: 0,
-      })
-    },
-  )
+  it.each([{ isr: [1, 2, 3] }, { leader: 2 }])('is not sent with %j', async (options) => {
+    const { clock, list, listed, sent } = successor(options)
+    list.onMetadataChanged()
+    await clock.pass(100)
+    expect({ listed: listed(), sent, timers: clock.timers.size }).toEqual({
+      listed: [],
+      sent: [],
+      timers: 0,
+    })
+  })
 
   it('does not queue up for a broker that does not respond, and stops with the broker', async () => {
     const { clock, list, sent, peer } = successor()
