@@ -130,6 +130,38 @@ describe('a release before 0.6.0', () => {
     await cluster.settled(cluster.node(3).quorum.whenCaughtUp())
     expect(cluster.up.map(({ quorum }) => quorum.failure)).toEqual([null, null, null])
   })
+
+  it('no longer counts a voter that has been upgraded', async () => {
+    const cluster = new QuorumCluster()
+    const node = cluster.node(1)
+    const refuses = (id: number) =>
+      node.quorum.brokenLinks.some(({ reason }) => reason.startsWith(`node ${id} runs a release before`))
+    const old = await startOldNode(cluster, 3, VERSIONS_0_5_0)
+    await node.start()
+    await cluster.until(() => refuses(3), 'the refusal of node 3')
+    await cluster.settled(old.close())
+    await cluster.node(3).start()
+    await cluster.until(() => cluster.leader() !== null, 'a leader')
+
+    await startOldNode(cluster, 2, VERSIONS_0_5_0)
+    await cluster.until(() => refuses(2) || node.quorum.failure !== null, 'an outcome')
+    expect(node.quorum.failure).toBeNull()
+  })
+
+  it('cannot stop a node by connecting to it under the ids of its voters', async () => {
+    const cluster = new QuorumCluster()
+    await cluster.node(1).start()
+    const { clusterId, listener } = cluster.optionsOf(1, uuid(1))
+    for (const id of [2, 3]) {
+      const { promise, resolve } = Promise.withResolvers()
+      const receiver = { received() {}, closed: resolve }
+      const stream = cluster.network.peersOf('stray').openStream(listener, null, receiver)
+      const sender = { id, directoryId: uuid(id) }
+      stream.send(peerCodec.encodeHello({ clusterId, sender, versions: VERSIONS_0_5_0 }))
+      await cluster.settled(promise)
+    }
+    expect(cluster.node(1).quorum.failure).toBeNull()
+  })
 })
 
 describe('a cluster without the levels of the retired features', () => {
