@@ -45,7 +45,6 @@ interface NodeReport extends CheckNodeResponse {
   readonly aheadMsMax: number
 }
 
-/** Null from a release without the API. */
 async function fetchReport(cluster: Cluster, nodeId: number): Promise<NodeReport> {
   const { clock } = cluster.world
   await cluster.connection(nodeId).catch((error: unknown) => {
