@@ -44,6 +44,11 @@ export class RefusedWriteError extends Error {
   }
 }
 
+/** A store has taken a row unchecked that its changelog refuses. The uncommitted work is repeated with checks, to find the record. */
+export class UncheckedWriteError extends Error {
+  override readonly name = 'UncheckedWriteError'
+}
+
 /** A record's event time is past `maxFutureMs`. It is the `cause` of its `RecordError`. */
 export class FutureTimestampError extends RangeError {
   override readonly name = 'FutureTimestampError'

@@ -11,7 +11,7 @@ import { Admin, type Cluster, Condition, deleteRecords, partitionName } from '..
 import { backoffMs } from '../../common/backoff.ts'
 import { messageOf, reportedElsewhere, toError } from '../../common/errors.ts'
 import { closeQuietly } from '../../common/resources.ts'
-import { StateError } from '../errors.ts'
+import { StateError, UncheckedWriteError } from '../errors.ts'
 import { isInternal } from '../topology/graph.ts'
 import type { Pacer } from '../watermarks/pacer.ts'
 import { TaskError, type TaskServices } from './active-task.ts'
@@ -329,6 +329,7 @@ export class ProcessingLoop {
     if (this.#changed.isClosed) return
     const nowMs = services.clock.monotonicMs()
     const error = thrown instanceof TaskError ? thrown.cause : thrown
+    if (error instanceof UncheckedWriteError) return await this.#repeatUncommitted(error, 0)
     const isCorrupt = error instanceof StateError && nowMs - this.#rebuiltMs >= REBUILD_INTERVAL_MS_MIN
     if (thrown instanceof TaskError && !(error instanceof StateError) && tasks.halts.add(thrown, nowMs)) {
       services.status.check()

@@ -62,6 +62,7 @@ class ReadCache {
 interface EntryLimits {
   readonly mayDeferChecks: boolean
   checkEntry(key: Bytes, value: Bytes): void
+  checkDeferred(key: Bytes, value: Bytes): void
 }
 
 /** A row that was written more than once since the last commit. */
@@ -69,7 +70,7 @@ interface HotRow {
   row: Timestamped<unknown>
   readonly codec: Codec
   /** Stands for the memory of the decoded row. */
-  readonly sizeBytes: number
+  sizeBytes: number
   writeCount: number
   /** Whether the buffered write has this row's bytes, and not those of an earlier one. */
   isEncoded: boolean
@@ -128,15 +129,15 @@ export class BufferedStore {
    * For a value that nothing modifies: `getRow` may return this very object. A row is encoded at its first, second, fourth write and
    * so on, which keeps track of its size, and once more for the commit.
    *
-   * A row may outgrow its changelog in between. The broker then refuses the commit, and the work is repeated with every write
-   * encoded and checked, so that the right input record fails.
+   * A hot row is not checked against its changelog's limit, because an earlier write may be the one that has exceeded it. The broker
+   * refuses the commit, and the work is repeated with every write encoded and checked, so that the right input record fails.
    */
   putRow<Value>(key: Bytes, codec: Codec<Value>, row: Timestamped<Value>): void {
     const hot = this.#hotRowOf(key)
-    if (hot !== undefined && !isPowerOfTwo(hot.writeCount + 1) && this.#limits?.mayDeferChecks !== false) {
+    if (hot !== undefined && this.#limits?.mayDeferChecks !== false) {
       hot.row = row
-      hot.writeCount++
       hot.isEncoded = false
+      if (isPowerOfTwo(++hot.writeCount)) this.#encode(key, hot)
       return
     }
 
@@ -145,9 +146,14 @@ export class BufferedStore {
     this.put(key, stored)
     if (!isRepeated) return
     const sizeBytes = entrySizeOf(key, stored)
-    const writeCount = (hot?.writeCount ?? 1) + 1
-    this.#hotRows.set(key, { row, codec: codec as Codec, sizeBytes, writeCount, isEncoded: true })
+    this.#hotRows.set(key, { row, codec: codec as Codec, sizeBytes, writeCount: 2, isEncoded: true })
     this.#bufferedBytes += sizeBytes
+  }
+
+  /** Call before a record is blamed for a refused write. A hot row may be the cause, and may fit again by the commit. */
+  checkHotRows(): void {
+    if (!this.#limits?.mayDeferChecks) return
+    for (const key of this.#hotRows.keys()) this.#limits.checkDeferred(key, this.get(key) as Bytes)
   }
 
   /** Most stores have none, and then need not hash the key. */
@@ -157,7 +163,11 @@ export class BufferedStore {
 
   #encode(key: Bytes, hot: HotRow): void {
     if (hot.isEncoded) return
-    this.#write(key, encodeTimestamped(hot.codec, hot.row.value, hot.row.timestampMs))
+    const stored = encodeTimestamped(hot.codec, hot.row.value, hot.row.timestampMs)
+    this.#write(key, stored)
+    const sizeBytes = entrySizeOf(key, stored)
+    this.#bufferedBytes += sizeBytes - hot.sizeBytes
+    hot.sizeBytes = sizeBytes
     hot.isEncoded = true
   }
 

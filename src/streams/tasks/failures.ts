@@ -2,7 +2,13 @@
 import type { ConsumerRecord, ProducerRecord } from '../../client/index.ts'
 import { failedRecord } from '../../client/internal.ts'
 import { type Blame, blameOf, blameOfHandler, withBlame } from '../../common/failures.ts'
-import { type FailedStage, RecordError, RefusedWriteError, StateError } from '../errors.ts'
+import {
+  type FailedStage,
+  RecordError,
+  RefusedWriteError,
+  StateError,
+  UncheckedWriteError,
+} from '../errors.ts'
 
 /**
  * `fail` stops the instance, and `halt` only the record's task. `deadLetter` names a topic that receives the input record's bytes,
@@ -37,7 +43,7 @@ export function handleFailure(
   raw: ConsumerRecord,
   cause: unknown,
 ): DeadLetter | null {
-  if (cause instanceof StateError) throw cause
+  if (cause instanceof StateError || cause instanceof UncheckedWriteError) throw cause
   let error = new RecordError(stage, raw, cause)
   const blame = stage === 'decode' ? blameOf(cause, 'record') : blameOfStep(cause)
   if (blame !== 'record') throw withBlame(error, blame)

@@ -409,6 +409,8 @@ export class TaskProcessor {
   /** A punctuation has no record to skip, so its failure always stops the task. */
   #deadLetterOf(stage: FailedStage, raw: ConsumerRecord | null, error: unknown): Output | null {
     if (raw === null) throw error
+    if (error instanceof RefusedWriteError)
+      for (const store of this.#stores.keys()) this.#host.bytesOf(store).checkHotRows()
     const deadLetter = handleFailure(this.#host, stage, raw, error)
     this.#host.counts.failed++
     const copy = this.#reportDrop(

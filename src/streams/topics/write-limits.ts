@@ -5,11 +5,12 @@
  * inputs. So the topics' configs are checked here. A refusal that they did not predict is remembered, and the work is repeated.
  */
 import type { ClientError, ProducerRecord } from '../../client/index.ts'
+import { messageOf } from '../../common/errors.ts'
 import { compress } from '../../protocol/compression/compression.ts'
 import { BATCH_HEADER_BYTES } from '../../protocol/records/batch.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import { type Bytes, toBuffer } from '../encoding/bytes.ts'
-import { RefusedWriteError } from '../errors.ts'
+import { RefusedWriteError, UncheckedWriteError } from '../errors.ts'
 import type { StreamsConfig } from '../runtime/options.ts'
 
 type Part = string | Uint8Array | null | undefined
@@ -51,7 +52,8 @@ export class TopicLimits {
   /** The largest size that is not known to be refused. */
   #sizeMax = Number.POSITIVE_INFINITY
   #remembered: Remembered[] = []
-  #forgetAtMs = 0
+  /** Null unless a write was refused too late, by the broker or by a deferred check. */
+  #forgetAtMs: number | null = null
 
   constructor(topic: string, config: LimitsConfig, clock: Clock) {
     this.#topic = topic
@@ -61,7 +63,7 @@ export class TopicLimits {
 
   /** Whether an entry may go unchecked: a transaction takes back what was built on a refused one, and the work is repeated with checks. */
   get mayDeferChecks(): boolean {
-    return this.#config.isExactlyOnce && this.#remembered.length === 0
+    return this.#config.isExactlyOnce && this.#forgetAtMs === null
   }
 
   configure(messageBytesMax: number, needsKey: boolean): void {
@@ -73,7 +75,7 @@ export class TopicLimits {
 
   /** Throws `RefusedWriteError`. */
   check(record: ProducerRecord): void {
-    if (this.#remembered.length > 0) this.#checkRemembered(record)
+    if (this.#forgetAtMs !== null) this.#checkRemembered(record, this.#forgetAtMs)
     if (this.#needsKey && (record.key ?? null) === null)
       throw new RefusedWriteError(this.#topic, 'INVALID_RECORD', 'it has no key, and the topic is compacted')
 
@@ -98,12 +100,22 @@ export class TopicLimits {
     if (key.length + value.length > this.#sizeMax) this.check({ key: toBuffer(key), value: toBuffer(value) })
   }
 
+  /** For an entry whose check was deferred. Throws `UncheckedWriteError`. */
+  checkDeferred(key: Bytes, value: Bytes): void {
+    try {
+      this.checkEntry(key, value)
+    } catch (cause) {
+      this.#postponeForgetting()
+      throw new UncheckedWriteError(messageOf(cause), { cause })
+    }
+  }
+
   /** Returns false if `check` could not tell the record again. */
   remember(record: ProducerRecord, error: ClientError): boolean {
     const matches = this.#matcherFor(record, error)
     if (matches === null) return false
     this.#remembered.push({ error, matches })
-    this.#forgetAtMs = this.#clock.monotonicMs() + REMEMBER_MS + this.#config.commitIntervalMs
+    this.#postponeForgetting()
     return true
   }
 
@@ -126,14 +138,19 @@ export class TopicLimits {
       sizeOf(record) === size && record.timestampMs === timestampMs && contentOf(record).equals(content)
   }
 
-  #checkRemembered(record: ProducerRecord): void {
-    if (this.#clock.monotonicMs() >= this.#forgetAtMs) this.#forget()
+  #postponeForgetting(): void {
+    this.#forgetAtMs = this.#clock.monotonicMs() + REMEMBER_MS + this.#config.commitIntervalMs
+  }
+
+  #checkRemembered(record: ProducerRecord, forgetAtMs: number): void {
+    if (this.#clock.monotonicMs() >= forgetAtMs) this.#forget()
     const error = this.#remembered.find(({ matches }) => matches(record))?.error
     if (error !== undefined) throw new RefusedWriteError(this.#topic, error.code, error.message)
   }
 
   #forget(): void {
     this.#remembered = []
+    this.#forgetAtMs = null
     this.#sizeMax = this.#messageBytesMax - BATCH_HEADER_BYTES
   }
 
