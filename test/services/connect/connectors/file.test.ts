@@ -286,10 +286,10 @@ it('reads the characters that Windows-1252 adds to Latin-1', async () => {
   expect(await take(source, 1)).toEqual(['€“'])
 })
 
-it('does not guess UTF-16 without a mark', async () => {
-  await using source = await setUp(utf16('first\n')).start()
+it.each(['first\n', 'Привет\nworld\n'])('does not guess UTF-16 without a mark: %j', async (text) => {
+  await using source = await setUp(utf16(text)).start()
   await expect(source.poll()).rejects.toThrow(
-    'line 1 has NUL bytes; save the file as UTF-8, or set file.encoding',
+    'the file has NUL bytes; save it as UTF-8, or set file.encoding',
   )
 })
 

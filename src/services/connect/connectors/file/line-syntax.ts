@@ -16,6 +16,9 @@ export interface LineBounds {
   readonly next: number
 }
 
+/** UTF-16 without a mark, or UTF-32. A log that was truncated under its writer starts with a long run of NUL bytes, and is neither. */
+const WIDE_TEXT = /^(?!\0{4})(?:[^\0]?\0|.{0,1024}(?:[ -~]\0){4})/s
+
 const strictDecoder = (name: string) => new TextDecoder(name, { fatal: true, ignoreBOM: true })
 
 function encodingOf(sample: Buffer, configured: string): string {
@@ -45,9 +48,8 @@ export class LineSyntax {
     this.#return = this.#encode(0x0d)
 
     const head = new TextDecoder(name).decode(sample, { stream: true })
-    // A log that was truncated under its writer starts with a long run of NUL bytes, and is no such case.
-    if (configured === 'auto' && /^(?!\0{4})[^\0]?\0/.test(head))
-      throw new Error('line 1 has NUL bytes; save the file as UTF-8, or set file.encoding, as in utf-16le')
+    if (configured === 'auto' && WIDE_TEXT.test(head))
+      throw new Error('the file has NUL bytes; save it as UTF-8, or set file.encoding, as in utf-16le')
 
     const lineEnd = detectLineEnd(head)
     this.isCertain = lineEnd !== null || sample.length >= SAMPLE_BYTES
