@@ -49,6 +49,7 @@ it.each([
   ['not text in UTF-8', utf16(TEXT).swap16(), { keySeparator: Buffer.from(':') }],
   ['not text in UTF-8', latin1('\xff\xfe\0\0a\0\0\0')],
   ['not text in UTF-8', latin1('f\xfcr'), { file: '-' }],
+  ['starts like UTF-16', latin1('\xff\xfe\x80\x81|'), { file: '-', delimiter: Buffer.from('|') }],
   ['the header has NUL bytes', utf16('a,b\n1,2\n'), { input: 'csv' }],
   ['not valid utf-16le', utf16(`\ufeff${TEXT}`).subarray(0, -1)],
   ['not valid hex', 'abc\n', { valueEncoding: 'hex' }],

@@ -1,6 +1,7 @@
 /** Turns the input of `produce` into records, and warns where the input may not be what it was taken for. */
 
 import type { RecordHeaders } from '../../client/index.ts'
+import { encodingByMark } from '../../common/text-file.ts'
 import { utf8Of } from '../../formats/bytes.ts'
 import { type InputRecord, NotARecordError, parseRecord } from '../../formats/record-json.ts'
 import { detectLineEnd } from '../../formats/text-layout.ts'
@@ -155,6 +156,9 @@ export class RecordInput {
 
   async #split(source: AsyncIterable<Buffer>): Promise<AsyncIterable<Buffer>> {
     const { input, inputEncoding, delimiter, file } = this.#flags
+    const mayBeBinary = delimiter !== undefined && file === '-' && inputEncoding === 'auto'
+    if (mayBeBinary) return piecesOf(decodedInput(await unmarked(source), inputEncoding), delimiter)
+
     const text = decodedInput(
       source,
       input === 'whole' && inputEncoding === 'auto' ? 'binary' : inputEncoding,
@@ -205,6 +209,14 @@ export class RecordInput {
     this.#warnings.add(suspicion)
     this.#onWarning(`${this.unit} ${this.position} ${suspicion}. It is sent as it is.`)
   }
+}
+
+/** Binary records may start with the two bytes of UTF-16's mark, and decoding would change them. */
+async function unmarked(source: AsyncIterable<Buffer>): Promise<AsyncIterable<Buffer>> {
+  const [head, all] = await peek(source)
+  const encoding = encodingByMark(head)
+  if (encoding === 'utf-8') return all
+  throw new Error(`the input starts like UTF-16; use --input-encoding ${encoding}, or binary`)
 }
 
 function withInputHint(error: unknown): never {
