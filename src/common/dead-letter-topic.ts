@@ -4,12 +4,17 @@ export const DEAD_LETTER_TOPIC_PREFIX = 'dlq.'
 /** A broker writes the letters of share groups only to a topic that has this config (KIP-1191). */
 export const DEAD_LETTER_OPT_IN = 'errors.deadletterqueue.group.enable'
 
-/** A letter may be the last copy of its record, so nothing removes it. It is larger than its record, which may have been compressed. */
-export const DEAD_LETTER_TOPIC_CONFIGS: Readonly<Record<string, string>> = {
-  [DEAD_LETTER_OPT_IN]: 'true',
+/** A letter may be the last copy of its record, so nothing removes it. */
+export const DEAD_LETTER_RETENTION: Readonly<Record<string, string>> = {
   'cleanup.policy': 'delete',
   'retention.ms': '-1',
   'retention.bytes': '-1',
+}
+
+/** For a group's topic. A letter is larger than its record, which may have been compressed. */
+export const DEAD_LETTER_TOPIC_CONFIGS: Readonly<Record<string, string>> = {
+  ...DEAD_LETTER_RETENTION,
+  [DEAD_LETTER_OPT_IN]: 'true',
   'max.message.bytes': String(64 * 1024 * 1024),
 }
 

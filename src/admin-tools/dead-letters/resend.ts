@@ -165,13 +165,14 @@ export function describeResend({ targets, sentCount, unaddressedCount }: ResendP
   ]
 }
 
-/** The original bytes and headers, for the original partition if that is where it goes. */
+/** In its source, a record has its own headers and partition. In any other topic it must still name that source, as a retry topic needs. */
 function originalOf({ record, failure }: Letter, target: string, partitionCount: number): ProducerRecord {
-  const partition = failure?.topic === target ? (failure.partition ?? -1) : -1
+  const isSource = failure?.topic === target
+  const partition = isSource ? (failure.partition ?? -1) : -1
   return {
     key: record.key,
     value: record.value,
-    headers: originalHeaders(record.headers),
+    headers: isSource ? originalHeaders(record.headers) : record.headers,
     partition: partition >= 0 && partition < partitionCount ? partition : undefined,
   }
 }

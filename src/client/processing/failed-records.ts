@@ -1,5 +1,7 @@
 /** The records of retry and dead letter topics: the original bytes, with headers that name the source and the error. */
+
 import { FAILURE_HEADERS, failureHeaders } from '../../common/dead-letter-headers.ts'
+import { DEAD_LETTER_RETENTION } from '../../common/dead-letter-topic.ts'
 import { messageOf } from '../../common/errors.ts'
 import { type Blame, blameOf, blameOfHandler } from '../../common/failures.ts'
 import { Admin } from '../admin/admin.ts'
@@ -88,12 +90,14 @@ export function sourceRecord(record: ConsumerRecord): ConsumerRecord {
   }
 }
 
-/** Creates the missing topics with the broker's defaults. Existing ones need no permission to create. */
+/** Creates the missing topics. Existing ones need no permission to create. */
 export async function ensureTopics(
   cluster: Cluster,
-  names: readonly string[],
+  retryTopics: readonly string[],
+  deadLetter: string | undefined,
   signal: AbortSignal,
 ): Promise<void> {
+  const names = deadLetter === undefined ? retryTopics : [...retryTopics, deadLetter]
   const admin = new Admin(cluster)
   try {
     await admin.describeTopics(names, { signal })
@@ -102,7 +106,10 @@ export async function ensureTopics(
     const other = error.failed.find((failure) => failure.error.code !== 'UNKNOWN_TOPIC_OR_PARTITION')
     if (other !== undefined) throw other.error
     await admin.createTopics(
-      error.failed.map(({ item }) => ({ name: item })),
+      error.failed.map(({ item }) => ({
+        name: item,
+        configs: item === deadLetter ? DEAD_LETTER_RETENTION : {},
+      })),
       { ifNotExists: true, signal },
     )
   }

@@ -44,12 +44,7 @@ export class RecordRunner<Key, Value> {
   }
 
   open(signal: AbortSignal): Promise<void> {
-    const { deadLetter } = this.#options
-    return ensureTopics(
-      this.#cluster,
-      [...this.retryTopics, ...(deadLetter === undefined ? [] : [deadLetter])],
-      signal,
-    )
+    return ensureTopics(this.#cluster, this.retryTopics, this.#options.deadLetter, signal)
   }
 
   /** The delay of a retry topic. Undefined for any other topic. */

@@ -137,7 +137,7 @@ export class Transformer<Key, Value> {
     const { deadLetter } = this.#options
     const checks = this.#watch.start(() => this.#cursors.map(nextRecordOf))
     try {
-      await ensureTopics(this.#cluster, deadLetter === undefined ? [] : [deadLetter], signal)
+      await ensureTopics(this.#cluster, [], deadLetter, signal)
       // A predecessor's open transaction would otherwise keep the consumer from reading its offsets.
       await this.#producer.initTransactions({ signal })
       while (!signal.aborted) await this.#transform(await this.#consumer.poll({ signal }))

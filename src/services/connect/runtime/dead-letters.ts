@@ -2,6 +2,7 @@
 
 import type { ConsumerRecord, HeadersInput, Producer } from '../../../client/index.ts'
 import { CONNECT_HEADER_PREFIX, failureHeaders } from '../../../common/dead-letter-headers.ts'
+import { DEAD_LETTER_RETENTION } from '../../../common/dead-letter-topic.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { blameOf } from '../../../common/failures.ts'
 import { replicationFactorMax } from '../../../common/hosts.ts'
@@ -30,6 +31,7 @@ export async function createDeadLetterTopic(env: TaskEnvironment): Promise<void>
   const found = await createIfMissing(admin, {
     name,
     partitions: 1,
+    configs: DEAD_LETTER_RETENTION,
     ...(wanted > 0 && { replicationFactor: possible }),
   })
   env.run.health.note('warning', name, found && describeMissingReplicas(found, possible))
