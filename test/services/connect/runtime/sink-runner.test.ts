@@ -377,7 +377,8 @@ describe('bad records', () => {
       const sink = await startSink({
         properties: { ...tolerant, 'errors.deadletterqueue.topic.replication.factor': wanted },
       })
-      expect(sink.topics).toEqual([{ name: 'dead', partitions: 1, ...expected }])
+      const configs = { 'cleanup.policy': 'delete', 'retention.ms': '-1', 'retention.bytes': '-1' }
+      expect(sink.topics).toEqual([{ name: 'dead', partitions: 1, configs, ...expected }])
     },
   )
 
