@@ -16,9 +16,9 @@ const ISOLATED_TESTS = [
   'test/embedded/{cleanup,fake-timers/*}.test.ts',
   // Other tests register codecs in kafkajs, and this one compares with kafkajs as it is installed.
   'test/kafkajs/producer/compression.test.ts',
-  'test/object-store/{s3,thread}.test.ts',
+  'test/broker/object-store/{s3,thread}.test.ts',
   'test/protocol/{hostile,fuzz/*}.test.ts',
-  'test/{runtime/node,tracing}/**/*.test.ts',
+  'test/runtime/{node,tracing}/**/*.test.ts',
 ]
 /**
  * Simulated disks allocate many buffers, and V8 would collect the whole heap after each 64 MB of them. That is slow in a worker

@@ -10,8 +10,8 @@ import { randomUUID } from 'node:crypto'
 import { parseArgs } from 'node:util'
 import { errorName } from '../../src/protocol/errors.ts'
 import { shareFetch } from '../../src/protocol/messages/share-fetch.ts'
+import { ACCEPT, type Ack, RawQueue } from '../../test/broker/share/raw-queue.ts'
 import { batchOf, produceTo } from '../../test/cluster/support/raw-requests.ts'
-import { ACCEPT, type Ack, RawQueue } from '../../test/share/raw-queue.ts'
 import { type Measurable, otherBroker, startBroker } from '../support/servers.ts'
 
 const { values: options } = parseArgs({

@@ -6,10 +6,10 @@ import { digestReplica, discardCorrupt, verifyReplica } from '../../src/protocol
 import { baseOffset, batchSizeBytes, refreshCrc } from '../../src/protocol/records/batch.ts'
 import { hostTurn } from '../../src/runtime/node/timers/host-turn.ts'
 import { DATA } from '../../src/simulation/simulated-node.ts'
-import { onCluster, onTopic } from '../acls/row.ts'
-import { aclOf } from '../acls/session.ts'
+import { causesOf, explained, run, write } from '../broker/explain/staging.ts'
+import { onCluster, onTopic } from '../broker/security/acls/row.ts'
+import { aclOf } from '../broker/security/acls/session.ts'
 import { addAcls } from '../client/admin-calls.ts'
-import { causesOf, explained, run, write } from '../explain/staging.ts'
 import { sluiceIn } from './simulated-terminal.ts'
 
 const SEGMENT = `${DATA}/orders-0/00000000000000000000.log`

@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest'
 import { assignors } from '../../src/client/group/assignors.ts'
 import { commitOffsets } from '../../src/client/group/offsets.ts'
 import { skipGroupRecords } from '../../src/client/internal.ts'
-import { classicMember } from '../explain/classic-member.ts'
-import { startShop, valuesOf } from '../explain/shop.ts'
+import { classicMember } from '../broker/explain/classic-member.ts'
+import { startShop, valuesOf } from '../broker/explain/shop.ts'
 import { person } from './safeguards/support.ts'
 
 const offsetOf = async (shop, group = 'billing') =>

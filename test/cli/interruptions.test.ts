@@ -3,11 +3,19 @@ import { describe, expect, it } from 'vitest'
 import { emptyResult } from '../../src/admin-tools/connector-verification.ts'
 import { runProgram } from '../../src/cli/program.ts'
 import { STATE_FORMAT_VERSION } from '../../src/streams/state/state-directory.ts'
-import { beforeGets } from '../backup/support/damage.ts'
-import { json, keysIn, RESTORE, send, startShop, successorOf, valuesOf } from '../backup/support/shop.ts'
-import { startStage, URL } from '../backup/support/stage.ts'
-import { fill, snapshotOf, untilWarning } from '../bucket/support.ts'
-import { startArchive } from '../tiering/support/archive.ts'
+import { beforeGets } from '../broker/backup/support/damage.ts'
+import {
+  json,
+  keysIn,
+  RESTORE,
+  send,
+  startShop,
+  successorOf,
+  valuesOf,
+} from '../broker/backup/support/shop.ts'
+import { startStage, URL } from '../broker/backup/support/stage.ts'
+import { fill, snapshotOf, untilWarning } from '../broker/bucket/support.ts'
+import { startArchive } from '../broker/tiering/support/archive.ts'
 import { capturingTerminal, printedCommands, streamOf } from './simulated-terminal.ts'
 
 const numbers = (count: number) => Array.from({ length: count }, (_, index) => String(index + 1))

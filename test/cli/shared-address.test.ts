@@ -10,7 +10,7 @@ import { describeConfigs } from '../../src/protocol/messages/describe-configs.ts
 import { metadata } from '../../src/protocol/messages/metadata.ts'
 import { hostTurn } from '../../src/runtime/node/timers/host-turn.ts'
 import { KafkajsConnection } from '../../src/simulation/workload/kafkajs/connection.ts'
-import { run } from '../explain/staging.ts'
+import { run } from '../broker/explain/staging.ts'
 import { sluiceIn, streamOf } from './simulated-terminal.ts'
 
 /** The listener OUTSIDE is on port 7000 of each node. */

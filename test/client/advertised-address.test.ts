@@ -6,8 +6,8 @@ import { startCluster } from '../../src/embedded/start-cluster.ts'
 import { openSimulation } from '../../src/embedded/virtual/open-simulation.ts'
 import { Kafka } from '../../src/kafkajs/index.ts'
 import { hostTurn } from '../../src/runtime/node/timers/host-turn.ts'
+import { causesOf, explained, run } from '../broker/explain/staging.ts'
 import { sluiceIn, streamOf } from '../cli/simulated-terminal.ts'
-import { causesOf, explained, run } from '../explain/staging.ts'
 
 const UNREACHABLE = 'broker 3 advertises node-3:1, which is unreachable from here'
 

@@ -258,7 +258,7 @@ export const profiles: Readonly<Record<string, Profile>> = {
   },
   DescribeGroups: {},
   ConsumerGroupDescribe: { fields: { 'groupIds[]': groupIds('g', 's') } },
-  // Kafka assigns in the background, so no member joins here. `test/consumer-groups` compares whole conversations.
+  // Kafka assigns in the background, so no member joins here. `test/broker/coordinators/consumer-groups` compares whole conversations.
   ConsumerGroupHeartbeat: { fields: { memberEpoch: oneOf([1, -1], [-2, -3, INT32_MAX]) } },
   ShareGroupDescribe: {
     fields: { 'groupIds[]': groupIds('g', 's') },
@@ -425,7 +425,7 @@ export const profiles: Readonly<Record<string, Profile>> = {
   // Without listeners, no broker tries to reach the new voter.
   AddRaftVoter: { fields: { ...voter, listeners: oneOf([[]]) } },
   RemoveRaftVoter: { fields: voter },
-  // Neither broker has SASL or an authorizer here. `test/acls` compares brokers that do.
+  // Neither broker has SASL or an authorizer here. `test/broker/security/acls` compares brokers that do.
   SaslHandshake: { fields: { mechanism: oneOf(['PLAIN']) } },
   SaslAuthenticate: {},
   DescribeAcls: { fields: aclFields },

@@ -2,9 +2,9 @@
 import { expect, it } from 'vitest'
 import { DATA } from '../../src/simulation/simulated-node.ts'
 import { readSmallFile } from '../../src/storage/atomic-file.ts'
-import { json } from '../backup/support/shop.ts'
-import { startStage } from '../backup/support/stage.ts'
-import { RECORD_BYTES, startEmpty } from '../tiering/support/archive.ts'
+import { json } from '../broker/backup/support/shop.ts'
+import { startStage } from '../broker/backup/support/stage.ts'
+import { RECORD_BYTES, startEmpty } from '../broker/tiering/support/archive.ts'
 import { read } from './pages.ts'
 
 const [CREATE, DELETE, EXPLAIN] = read('docs/operate/erasure.md').match(/^(echo .*)?sluice .*/gm)

@@ -5,7 +5,7 @@
 import { parquetReadObjects } from 'hyparquet'
 import { expect, it, onTestFinished } from 'vitest'
 import { startCluster } from '../../src/embedded/testing.ts'
-import { startMockS3 } from '../object-store/support/mock-s3.ts'
+import { startMockS3 } from '../broker/object-store/support/mock-s3.ts'
 import { golden } from '../security/tls/golden.ts'
 import { workerApi } from '../services/connect/support.ts'
 import { startMariadb } from './connectors/servers.ts'

@@ -1,7 +1,7 @@
 /** One-line bugs that each break one invariant of restore points. */
-const seeds = ['test/backup/seeds.long.test.ts']
-const bucket = ['test/backup/bucket-seeds.long.test.ts']
-const commands = ['test/backup/restores.test.ts']
+const seeds = ['test/broker/backup/seeds.long.test.ts']
+const bucket = ['test/broker/backup/bucket-seeds.long.test.ts']
+const commands = ['test/broker/backup/restores.test.ts']
 
 export const bugs = [
   {
@@ -30,14 +30,14 @@ export const bugs = [
     file: 'src/coordination/backup/upload-plan.ts',
     from: 'return copy.mergeOffset >= log.purgedOffset ? copy.mergeOffset : copy.endOffset',
     to: 'return copy.mergeOffset',
-    tests: ['test/backup/plans.test.ts'],
+    tests: ['test/broker/backup/plans.test.ts'],
   },
   {
     name: 'a restore commits a transaction whose marker is lost',
     file: 'src/storage/backup/log-rebuilder.ts',
     from: "outcome !== 'commit'",
     to: "outcome === 'abort'",
-    tests: ['test/backup/restore/losses.test.ts'],
+    tests: ['test/broker/backup/restore/losses.test.ts'],
   },
   {
     name: 'a restored group keeps the members of the old cluster',

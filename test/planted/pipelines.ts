@@ -1,5 +1,5 @@
 /** One-line bugs that each break one part of the pipelines' invariant: delivered, or reported, or visibly stopped. */
-const tests = ['test/pipelines/faults.long.test.ts']
+const tests = ['test/services/pipelines/faults.long.test.ts']
 
 export const bugs = [
   {

@@ -35,7 +35,7 @@ const PATTERNS: [Suite, string][] = [
   // The only brokers of `npm test`.
   ['unit', 'test/{smoke,simulation/seeds}.test.ts'],
   // These only compute. CI runs them at a low priority beside the others, so they must not depend on real time or on `dist`.
-  ['simulation', 'test/{backup,broker,client,coordination,simulation}/**/*.long.test.ts'],
+  ['simulation', 'test/{broker,client,coordination,simulation}/**/*.long.test.ts'],
   // These searches of random or all histories would be a quarter of `npm test`.
   ['simulation', 'test/broker/quorum/{leader-lost,quorum-chaos,raft-quorum-faults}.test.ts'],
   [

@@ -2,10 +2,10 @@
 import { describe, expect, it } from 'vitest'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { listOffsets } from '../../../src/protocol/messages/list-offsets.ts'
-import { json } from '../../backup/support/shop.ts'
-import { startStage } from '../../backup/support/stage.ts'
-import { range, SEGMENT_BYTES, startEmpty } from '../../tiering/support/archive.ts'
+import { json } from '../backup/support/shop.ts'
+import { startStage } from '../backup/support/stage.ts'
 import { forwardingCluster, TOPIC } from '../forwarding/support.ts'
+import { range, SEGMENT_BYTES, startEmpty } from '../tiering/support/archive.ts'
 
 const DELAY_MS = 30_000
 const DELAYED = { 'delivery.delay.ms': String(DELAY_MS) }

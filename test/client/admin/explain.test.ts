@@ -1,4 +1,4 @@
-/** What `explain` concludes from the brokers' facts. The brokers' side is in `test/explain`. */
+/** What `explain` concludes from the brokers' facts. The brokers' side is in `test/broker/explain`. */
 import { describe, expect, it } from 'vitest'
 import { explainGroup } from '../../../src/client/admin/explain/group.ts'
 import { explainLag } from '../../../src/client/admin/explain/lag.ts'

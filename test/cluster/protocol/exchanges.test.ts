@@ -36,9 +36,9 @@ function skipReason({ api, version, listener, request, response, closed }: Excha
   if (response === undefined && closed !== true)
     return 'its response was recorded raw (basics.test.ts covers it)'
   if (/Acls|Sasl|Scram|Quotas/.test(api))
-    return 'it was recorded on a secured cluster (test/acls compares those)'
+    return 'it was recorded on a secured cluster (test/broker/security/acls compares those)'
   if (/^(Consumer|Share)Group/.test(api) || (api === 'DescribeGroups' && version >= 6))
-    return 'it needs a consumer or share group (test/consumer-groups compares those)'
+    return 'it needs a consumer or share group (test/broker/coordinators/consumer-groups compares those)'
   if (api === 'Fetch' && version === 11 && isBelowLogStart(request))
     return 'kafkajs continues at the log start offset (missed-records.test.ts covers it)'
   return null

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { marksOf } from '../../../src/coordination/balancer/marks.ts'
 import { throttleOf } from '../../../src/coordination/balancer/reassignment-throttles.ts'
-import { startStage } from '../../backup/support/stage.ts'
+import { startStage } from '../../broker/backup/support/stage.ts'
 
 it.each(['partition cancel', 'topic delete t'])(
   'forgets a throttle after %s, with the balancer off',

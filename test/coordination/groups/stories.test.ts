@@ -1,15 +1,15 @@
 /**
- * Runs the scripts in `test/stories/groups`. Each step has commands, a divider, and the expected transcript.
+ * Runs the scripts in `test/coordination/stories/groups`. Each step has commands, a divider, and the expected transcript.
  *
  * `REWRITE_STORIES=1` regenerates the transcripts. Review the diff afterwards.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { retell, withoutComments } from '../../stories/retell.ts'
+import { retell, withoutComments } from '../stories/retell.ts'
 import { Story } from './story-verbs.ts'
 
-const folder = join(import.meta.dirname, '../../stories/groups')
+const folder = join(import.meta.dirname, '../stories/groups')
 const rewrites = process.env.REWRITE_STORIES === '1'
 
 /** Reruns a story, keeping its comments and regenerating each step's transcript. */

@@ -8,7 +8,7 @@ import { fetchOffsets } from '../../../src/coordination/groups/describe/offset-f
 import { compile } from '../../../src/protocol/codec/compile.ts'
 import { Writer } from '../../../src/protocol/codec/writer.ts'
 import { consumerProtocolSubscription } from '../../../src/protocol/consumer-protocol.ts'
-import { StepWords } from '../../stories/step-words.ts'
+import { StepWords } from '../stories/step-words.ts'
 import { StoryHost, storyTopics } from './story-host.ts'
 import {
   durationOf,

@@ -1,5 +1,5 @@
 /**
- * Runs the scripted scenarios in `test/stories/raft/*.txt`. Each block has steps, a divider and the expected
+ * Runs the scripted scenarios in `test/coordination/stories/raft/*.txt`. Each block has steps, a divider and the expected
  * transcript. `== name` starts a new scenario.
  *
  * `REWRITE_STORIES=1` regenerates the transcripts. Review the diff.
@@ -7,10 +7,10 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { retell, withoutComments } from '../../stories/retell.ts'
+import { retell, withoutComments } from '../stories/retell.ts'
 import { Story } from './story-verbs.ts'
 
-const folder = join(import.meta.dirname, '../../stories/raft')
+const folder = join(import.meta.dirname, '../stories/raft')
 const rewrites = process.env.REWRITE_STORIES === '1'
 const SCENARIO = '== '
 

@@ -19,7 +19,7 @@
  */
 import type { RaftTimer } from '../../../src/coordination/raft/event.ts'
 import { UNKNOWN_DIRECTORY, type Voter } from '../../../src/coordination/raft/message.ts'
-import { StepWords } from '../../stories/step-words.ts'
+import { StepWords } from '../stories/step-words.ts'
 import { QUEUES } from './raft-host.ts'
 import { effectText, eventText, hostText, messageText } from './story-text.ts'
 import { type Flight, StoryWorld } from './story-world.ts'

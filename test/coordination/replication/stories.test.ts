@@ -1,14 +1,14 @@
 /**
- * Runs `test/stories/replication/*.txt`: steps, a divider and the expected transcript. `REWRITE_STORIES=1`
+ * Runs `test/coordination/stories/replication/*.txt`: steps, a divider and the expected transcript. `REWRITE_STORIES=1`
  * regenerates the transcripts for review.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { retell, withoutComments } from '../../stories/retell.ts'
+import { retell, withoutComments } from '../stories/retell.ts'
 import { Story } from './story-verbs.ts'
 
-const folder = join(import.meta.dirname, '../../stories/replication')
+const folder = join(import.meta.dirname, '../stories/replication')
 const rewrites = process.env.REWRITE_STORIES === '1'
 
 function retold(text: string): { told: string; problems: string[] } {

@@ -4,7 +4,7 @@
  * equal below the high watermark.
  */
 import type { LeaderEffect, LeaderPartition } from '../../../src/coordination/replication/partition-leader.ts'
-import { StepWords } from '../../stories/step-words.ts'
+import { StepWords } from '../stories/step-words.ts'
 import { codeText, StoryNode, type StoryWorld } from './story-node.ts'
 
 type Proposal = Extract<LeaderEffect, { type: 'propose-isr' }>

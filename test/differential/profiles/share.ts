@@ -1,4 +1,4 @@
-/** The APIs of share partitions and of the share coordinator. `test/share/scenarios.ts` compares whole conversations. */
+/** The APIs of share partitions and of the share coordinator. `test/broker/share/scenarios.ts` compares whole conversations. */
 import type { Profile } from '../profiles.ts'
 
 export const shareProfiles: Readonly<Record<string, Profile>> = {

@@ -6,8 +6,8 @@ import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { streamsGroupHeartbeat } from '../../../src/protocol/messages/streams-group-heartbeat.ts'
 import { KafkajsConnection } from '../../../src/simulation/workload/kafkajs/connection.ts'
+import { classicMember } from '../../broker/explain/classic-member.ts'
 import { streamsJoin, subtopology } from '../../cluster/support/typical/streams-groups.ts'
-import { classicMember } from '../../explain/classic-member.ts'
 import type { Case } from '../follow.ts'
 
 /** Longer than the window in which explain compares appends with commits. */

@@ -1,7 +1,7 @@
 /** Lag, resets, skips and dead letters are the same in the console and the CLI. In virtual time. */
 import { afterAll, expect, it } from 'vitest'
 import { startConsole } from '../../../src/services/console/console.ts'
-import { shopOn, valuesOf } from '../../explain/shop.ts'
+import { shopOn, valuesOf } from '../../broker/explain/shop.ts'
 import { conforming } from '../openapi.ts'
 import { startVirtual } from '../virtual.ts'
 

@@ -1,8 +1,8 @@
 /** Records with month-old timestamps stay for their retention, and no longer, whatever happens to their replicas. */
 import { describe, expect, it } from 'vitest'
-import { json, RESTORE, successorOf } from '../../backup/support/shop.ts'
-import { startStage } from '../../backup/support/stage.ts'
-import { startEmpty } from '../../tiering/support/archive.ts'
+import { json, RESTORE, successorOf } from '../../broker/backup/support/shop.ts'
+import { startStage } from '../../broker/backup/support/stage.ts'
+import { startEmpty } from '../../broker/tiering/support/archive.ts'
 
 const MONTH_MS = 30 * 86_400_000
 const RETENTION_MS = 90_000

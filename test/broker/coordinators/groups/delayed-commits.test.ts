@@ -4,9 +4,9 @@ import { describe, expect, it } from 'vitest'
 import { Client } from '../../../../src/client/client.ts'
 import { commitOffsets, committedOffsets } from '../../../../src/client/group/offsets.ts'
 import { Producer } from '../../../../src/client/producer/producer.ts'
-import { startStage } from '../../../backup/support/stage.ts'
-import { classicMember } from '../../../explain/classic-member.ts'
 import { itIsKnownToFail } from '../../../support/known-failure.ts'
+import { startStage } from '../../backup/support/stage.ts'
+import { classicMember } from '../../explain/classic-member.ts'
 
 const DELAY = 'offsets.commit.delay.ms'
 const ORDERS = { topic: 'orders', partition: 0 }

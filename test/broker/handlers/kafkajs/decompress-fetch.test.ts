@@ -10,8 +10,8 @@ import { KafkajsConnection } from '../../../../src/simulation/workload/kafkajs/c
 import { wholeBatch, withPayload } from '../../../../src/storage/segment/batch-records.ts'
 import { decompressBatch } from '../../../../src/storage/segment/decompress-batch.ts'
 import { PayloadStreams } from '../../../../src/storage/segment/payload-streams.ts'
-import { startEmpty } from '../../../tiering/support/archive.ts'
 import { forwardingCluster, TOPIC } from '../../forwarding/support.ts'
+import { startEmpty } from '../../tiering/support/archive.ts'
 
 const require = createRequire(import.meta.url)
 const decodeFetch = require('kafkajs/src/protocol/requests/fetch/v11/response.js').decode

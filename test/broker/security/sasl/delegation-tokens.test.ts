@@ -3,7 +3,7 @@ import { createHmac } from 'node:crypto'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { Client } from '../../../../src/client/index.ts'
 import { type StartedCluster, startCluster } from '../../../../src/embedded/testing.ts'
-import { startAuthorizingBroker } from '../../../acls/support.ts'
+import { startAuthorizingBroker } from '../acls/support.ts'
 
 const SECRET = 'a-secret-key'
 const HOUR_MS = 3_600_000
