@@ -267,7 +267,7 @@ describe('groups', () => {
     await visit.page.reload()
     await visit.see('member-left')
     await visit.click('Lag')
-    await visit.see('Start a consumer')
+    await visit.see('Start the application')
     await visit.click('Delete group')
     await visit.heading(`Delete group ${groupId}?`).waitFor()
     await visit.submit('Delete', 'Deleted group')

@@ -29,6 +29,8 @@ async function startWorkload(cluster: BrokerCluster, cleanup: (() => unknown)[])
   const admin = kafka.admin()
   await admin.createTopics({ topics: [{ topic: 'orders', numPartitions: 3, replicationFactor: 3 }] })
   await admin.createTopics({ topics: [{ topic: 'orders' }] }) // Its error gives the error metrics a series.
+  // A group without members.
+  await admin.setOffsets({ groupId: 'audit', topic: 'orders', partitions: [{ partition: 0, offset: '0' }] })
   await admin.disconnect()
   const consumer = consumerOf(kafka, 'billing', { maxWaitTimeInMs: 200 })
   const producer = kafka.producer()

@@ -134,10 +134,11 @@ const sql = [
 
 const topic = { topic: '$' }
 const group = { group: '$' }
+const firstRecord = { ...topic, partition: 0, offset: 0 }
 const webConsole = [
   [/\/denials$/, [], { input: { scope: 'cluster' } }],
   [/\/connector\/converters$/, [...ALTER, READ], { input: topic, lists: 'StringConverter' }],
-  [/\/(features|cluster|cluster\/(charts|trouble))$/, []],
+  [/\/(features|cluster|cluster\/(charts|health|trouble))$/, []],
   [/\/cluster\/outage$/, INSPECT, { lists: '"isKnown":true' }],
   [/\/topic\/retention$/, ['DESCRIBE_CONFIGS topic $'], { input: topic, lists: 'cleanupPolicy' }],
   [/\/topics\/retention$/, [DESCRIBE, 'DESCRIBE_CONFIGS topic $'], { lists: '$' }],
@@ -186,11 +187,17 @@ const webConsole = [
   [/\/groups$/, [GROUP], { lists: '$' }],
   [/\/group(\/explanation)?$/, [GROUP], { input: group }],
   [/\/group\/reset-plan$/, [GROUP, DESCRIBE], { input: { ...group, ...topic, to: 'earliest' } }],
-  [/\/group\/reset$/, ['READ group $', READ], { input: { ...group, ...OFFSETS } }],
+  // A group shows only the topics that the user may describe.
   [
-    /\/group\/skip(-plan)?$/,
-    [GROUP, READ],
-    { input: { ...group, ...topic, partition: 0, offset: 9 }, fails: 404 },
+    /\/group\/reset$/,
+    [DESCRIBE, 'READ group $', READ],
+    { input: { ...group, offsets: [{ ...firstRecord, previousOffset: 0 }] } },
+  ],
+  [/\/group\/skip-plan$/, [DESCRIBE, GROUP, READ], { input: { ...group, ...firstRecord } }],
+  [
+    /\/group\/skip$/,
+    [DESCRIBE, GROUP, READ, 'CREATE topic dlq.$', 'WRITE topic dlq.$', 'READ group $'],
+    { input: { ...group, ...firstRecord } },
   ],
   [/\/group\/losses$/, [GROUP], { input: group }],
   [/\/group\/delete$/, ['DELETE group $'], { input: group }],
@@ -209,7 +216,7 @@ const webConsole = [
     { input: { entity: { user: '$' }, values: { producer_byte_rate: 1e9 } } },
   ],
   [/\/transactions$/, []],
-  [/\/transaction\/abort$/, ['WRITE transactionalId $'], { input: { transactionalId: '$' } }],
+  [/\/transaction\/abort$/, ['WRITE transactionalId $'], { input: { transactionalId: '$' }, fails: 404 }],
   [/\/usage/, INSPECT, { input: DAYS }],
   [/\/backup$/, INSPECT],
   [/\/backup\/points$/, INSPECT, { fails: 400 }],
