@@ -22,6 +22,8 @@ export async function consoleClient(url: string, path = '') {
     })
     const lines = linesOf(response.body)
     return {
+      // Node.js cancels a body that is not being read yet when its response is collected.
+      response,
       status: response.status,
       next: async () => JSON.parse((await lines.next()).value ?? 'null'),
       [Symbol.dispose]: () => abort.abort(),
