@@ -2,8 +2,7 @@
  * Lets every broker know which kafkajs members a coordinator is waiting for, because they may fetch from any broker.
  *
  * A member is absent from a rebalance until it rejoins, and from a new coordinator until it finds it. The second kind is listed only
- * while a replica of the coordinator's partition is out of the ISR. Otherwise the former coordinator is running, and responds with
- * NOT_COORDINATOR itself.
+ * while the former coordinator may be down, because a running one responds with NOT_COORDINATOR itself.
  *
  * A fetch names no group, and a needless rejoin can make a consumer repeat records. So each broker responds with the listed members
  * that none of its present members resembles, and a member counts only once all brokers have named it.
@@ -27,7 +26,6 @@ import {
 } from '../../../protocol/extensions/absent-members.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
-import type { Settings } from '../../config/settings.ts'
 import { BrokerChannel, type ChannelServices } from '../../peers/broker-channel.ts'
 import type { Coordinator } from '../runtime/coordinator.ts'
 import type { GroupCoordinators } from './group-coordinators.ts'
@@ -42,7 +40,6 @@ export const FETCH_EXPECTED_MS = 500
 type GroupCoordinator = Coordinator<GroupTypes>
 
 interface Services extends ChannelServices {
-  readonly settings: Pick<Settings, 'boolean'>
   readonly groups: Pick<GroupCoordinators, 'at' | 'of' | 'context'>
 }
 
@@ -167,7 +164,9 @@ export class AbsentMembers {
         ...member,
         isUnique: this.#isUnique(absenceOf(member), running),
       }))
-    const successors = this.#coordinators(({ isr, replicas }) => isr.length < replicas.length)
+    // After a reassignment, as in a drain, the former coordinator is no replica of the partition.
+    const isAnyFenced = running.length < quorum.image.brokers.size
+    const successors = this.#coordinators(({ isr, replicas }) => isAnyFenced || isr.length < replicas.length)
     const request = {
       brokerId: config.nodeId,
       members: listed(successors.flatMap((one) => (one === null ? [] : this.#lostFrom(one)))),

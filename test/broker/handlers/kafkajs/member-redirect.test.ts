@@ -36,7 +36,7 @@ class TestClock {
 
 describe('the list of absent members', () => {
   /** Broker 1 has loaded a group. Broker 2 is running, and broker 3 is fenced. */
-  function successor({ isr = [1, 2], leader = 1 } = {}) {
+  function successor({ isr = [1, 2], replicas = [1, 2, 3], leader = 1, fencedId = 3 } = {}) {
     const clock = new TestClock()
     const group = new KafkajsGroup({ t: 2 }).stabilize({ a: [0], b: [1] })
     group.reload()
@@ -49,13 +49,13 @@ describe('the list of absent members', () => {
     }
     const brokers = [1, 2, 3].map((id) => [
       id,
-      { id, epoch: 1n, fenced: id === 3, endPoints: [{ name: 'L', host: `node${id}`, port: 1 }] },
+      { id, epoch: 1n, fenced: id === fencedId, endPoints: [{ name: 'L', host: `node${id}`, port: 1 }] },
     ])
     const image = {
       ...emptyImage,
       brokers: new Map(brokers),
       topicIds: new Map([['__consumer_offsets', 'id']]),
-      topics: new Map([['id', { partitions: new Map([[0, { leader, isr, replicas: [1, 2, 3] }]]) }]]),
+      topics: new Map([['id', { partitions: new Map([[0, { leader, isr, replicas }]]) }]]),
     }
     const sent = []
     const peer = { response: Promise.resolve(['c-a', 'c-b']), isClosed: false }
@@ -96,6 +96,13 @@ describe('the list of absent members', () => {
     expect(clock.timers.size).toBe(0)
   })
 
+  it('is sent if the former coordinator was drained before it stopped', async () => {
+    const { clock, list, listed } = successor({ replicas: [1, 2] })
+    list.onMetadataChanged()
+    await clock.pass(ABSENT_MEMBERS_INTERVAL_MS)
+    expect(listed()).toEqual(['c-a', 'c-b'])
+  })
+
   it('omits a member for which another broker has a lookalike', async () => {
     const { clock, list, listed, peer } = successor()
     peer.response = Promise.resolve(['c-b'])
@@ -119,7 +126,7 @@ describe('the list of absent members', () => {
     expect(list.onList({ brokerId: 2, members, rebalancing: [] })).toEqual(['id', 'host', 'topic', 'absent'])
   })
 
-  it.each([{ isr: [1, 2, 3] }, { leader: 2 }])('is not sent with %j', async (options) => {
+  it.each([{ isr: [1, 2, 3], fencedId: null }, { leader: 2 }])('is not sent with %j', async (options) => {
     const { clock, list, listed, sent } = successor(options)
     list.onMetadataChanged()
     await clock.pass(100)
