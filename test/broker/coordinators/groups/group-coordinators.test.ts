@@ -59,6 +59,9 @@ it.each([
   groups.follow(image, [])
   expect(groups.of('payments')).toBe(16)
 
+  // The truncation starts once the synced epoch is stored.
+  storage.settle()
+  expect(cuts).toHaveLength(1)
   for (const done of cuts) done()
   storage.settle()
   expect(partition.isLeader).toBe(true)
