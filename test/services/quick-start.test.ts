@@ -17,13 +17,18 @@ async function virtualMsOf({ world: { clock } }, work) {
 
 it.each([
   ['the registry', registryService, 'POST /subjects/s/versions', { schema: '"string"' }],
-  ['a Connect worker', connectService, 'GET /connectors', undefined],
+  [
+    'a Connect worker',
+    connectService,
+    'PUT /connectors/c/config',
+    { 'connector.class': 'FileStreamSink', topics: 't' },
+  ],
 ])('%s starts and restarts within a second', async (_, service, request, body) => {
   await using virtual = await startVirtual(DELAYED)
   for (const _round of ['start', 'restart']) {
     const elapsedMs = await virtualMsOf(virtual, async () => {
       await using started = await virtual.start(service.start)
-      expect((await started.call(request, body)).status).toBe(200)
+      expect((await started.call(request, body)).status).toBeOneOf([200, 201])
     })
     expect(elapsedMs).toBeLessThan(1_000)
   }

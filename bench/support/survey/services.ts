@@ -9,22 +9,26 @@ import { httpClient, spawnService } from '../../../test/services/support.ts'
 import { spawnSluice } from '../../../test/support/sluice.ts'
 import { type Case, type Lab, read, timed, times, waitFor } from './lab.ts'
 
-const restart = (service: string, label: string, request: string): Case => ({
-  name: `${label}: restart until its first answer`,
+/** `request` must need the service's leader. */
+const restart = (service: string, label: string, request: string, body?: object): Case => ({
+  name: `${label}: restart until it has a leader`,
   baseline: "The REST Proxy's",
   size: 10,
   async prepare(lab, size) {
     await lab.client.admin.createTopics(times(size, () => ({ name: lab.newName() })))
-    const restarting = async (name: string, first: string) => {
+    const restarting = async (name: string, first: string, firstBody?: object) => {
       const startMs = performance.now()
       await using started = await spawnService(name, [lab.bootstrap])
-      await waitFor('an answer', async () => (await httpClient(started.url)(first)).status === 200)
+      await waitFor('an answer', async () => (await httpClient(started.url)(first, firstBody)).status === 200)
       const ms = performance.now() - startMs
       await started.kill('SIGTERM')
       return ms
     }
-    await restarting(service, request)
-    return { run: () => restarting(service, request), baseline: () => restarting('rest', 'GET /topics') }
+    await restarting(service, request, body)
+    return {
+      run: () => restarting(service, request, body),
+      baseline: () => restarting('rest', 'GET /topics'),
+    }
   },
 })
 
@@ -103,8 +107,11 @@ export const serviceCases: Case[] = [
       return { run: () => register(subject), baseline: second }
     },
   },
-  restart('registry', 'Registry', 'GET /subjects'),
-  restart('connect', 'Connect', 'GET /connectors'),
+  restart('registry', 'Registry', 'PUT /config', { compatibility: 'FULL' }),
+  restart('connect', 'Connect', 'PUT /connectors/sink/config', {
+    'connector.class': 'FileStreamSink',
+    topics: 'none',
+  }),
   {
     name: 'Connect: rows from MySQL',
     baseline: "MySQL's client prints them, and the client sends as many",
