@@ -129,8 +129,8 @@ export class BufferedStore {
    * For a value that nothing modifies: `getRow` may return this very object. A row is encoded at its first, second, fourth write and
    * so on, which keeps track of its size, and once more for the commit.
    *
-   * A hot row is not checked against its changelog's limit, because an earlier write may be the one that has exceeded it. The broker
-   * refuses the commit, and the work is repeated with every write encoded and checked, so that the right input record fails.
+   * Those encodings skip the changelog's size check, which could blame a later input record than the one that made the row too
+   * large. The broker refuses the commit instead, and the retry encodes and checks every write, so that the right record fails.
    */
   putRow<Value>(key: Bytes, codec: Codec<Value>, row: Timestamped<Value>): void {
     const hot = this.#hotRowOf(key)

@@ -30,7 +30,7 @@ interface CatchUpParts {
   readonly clock: Clock
   readonly applicationId: string
   readonly sourceTopics: readonly string[]
-  /** It grows on a busy server, and a check with it. */
+  /** Longer on a busy server. The tolerated delay is derived from it. */
   commitIntervalMs(): number
   /** A record that it has read may still wait for its turn in event time. */
   readonly holdsInput: boolean
