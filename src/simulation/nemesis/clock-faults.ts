@@ -16,6 +16,8 @@ const DAY_MS = 86_400_000
 const WRONG_DAYS = { min: 8, max: 400 }
 /** Covers a retention check. */
 const WRONG_DATE_MS_MIN = 1_000
+/** Covers a checkpoint of the arrival times. */
+const ARRIVALS_SAVED_MS = 5_000
 /** With fewer nodes, no majority can show that a clock was wrong from the start. */
 const WRONG_START_NODES_MIN = 3
 
@@ -66,6 +68,8 @@ export class ClockFaults {
     await this.#context.pause(WRONG_DATE_MS_MIN)
     if (random.chance(0.5)) return
 
+    // Records without a saved arrival count as new after the restart, so a node that forgot the jump would still keep them.
+    if (random.chance(0.5)) await this.#context.pause(ARRIVALS_SAVED_MS)
     for (const node of nodes) node.losePower()
     await this.#context.restart(nodes)
   }
