@@ -98,13 +98,14 @@ async function expectVoters(id: number, expected: readonly number[]): Promise<vo
   await expect.poll(listed, { ...POLL, interval: 500 }).toEqual(expected.map(controllerOf).sort())
 }
 
+/** Reads only the paths that match, because a running node renames its other files. */
 function fingerprint(directory: string, matches = /./): string[] {
   return readdirSync(directory, { recursive: true, withFileTypes: true })
-    .map((entry) => {
-      const path = join(entry.parentPath, entry.name)
-      return entry.isFile() ? `${path} ${createHash('sha1').update(readFileSync(path)).digest('hex')}` : path
-    })
-    .filter((line) => matches.test(line))
+    .map((entry) => ({ path: join(entry.parentPath, entry.name), isFile: entry.isFile() }))
+    .filter(({ path }) => matches.test(path))
+    .map(({ path, isFile }) =>
+      isFile ? `${path} ${createHash('sha1').update(readFileSync(path)).digest('hex')}` : path,
+    )
     .sort()
 }
 
@@ -239,9 +240,9 @@ describe('after two of three nodes lost their disks and formed a new cluster', (
   })
 
   test('the survivor refuses it, and sluice recover brings the records back to all', async () => {
-    const logs = fingerprint(dataOf(1), /\.log /)
+    const logs = fingerprint(dataOf(1), /\.log$/)
     await expect(start([1])).rejects.toThrow(/does not share its history with voters 2, 3.*sluice recover/s)
-    expect(fingerprint(dataOf(1), /\.log /)).toEqual(logs)
+    expect(fingerprint(dataOf(1), /\.log$/)).toEqual(logs)
 
     const files = fingerprint(dataOf(1))
     const preview = sluice('recover', '--data-dir', dataOf(1), '-o', 'json')
@@ -270,13 +271,13 @@ describe('after two of three nodes lost their disks and formed a new cluster', (
   test('nodes that accepted other records refuse the recovered cluster and keep them', async () => {
     await write(2, ['other'])
     await stop([2, 3])
-    const logs = fingerprint(dataOf(2), /other-0.*\.log /)
+    const logs = fingerprint(dataOf(2), /other-0.*\.log$/)
     expect(sluice('recover', '--data-dir', dataOf(1), '--execute').code).toBe(0)
     await start([1])
     wipe(3)
     await start([3])
     await expect(start([2])).rejects.toThrow(/Node 2 holds about 100 records.*stop node 2, move .* away/s)
-    expect(fingerprint(dataOf(2), /other-0.*\.log /)).toEqual(logs)
+    expect(fingerprint(dataOf(2), /other-0.*\.log$/)).toEqual(logs)
     wipe(2)
     await start([2])
     await expectServed(2, ['orders'], 3)
