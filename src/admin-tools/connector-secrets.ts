@@ -5,6 +5,8 @@ import { isPlaceholder } from '../common/config/config-providers.ts'
 type Properties = Readonly<Record<string, string>>
 
 export const HIDDEN = '[hidden]'
+/** The problem of a value that `restore` has left hidden. */
+export const STILL_HIDDEN = `replace ${HIDDEN} with the password. The stored one is kept only while this value, the class and the addresses are unchanged`
 
 /** For the keys that no definition declares, such as those of clients and converters. */
 const SECRET_NAME =
@@ -16,21 +18,6 @@ const IN_URL =
 const SCRUBBED_LENGTH_MIN = 4
 
 const ADDRESS_NAME = /url|uri|host|port|endpoint|server|region|class$/i
-
-export type RestoreScope = 'any-address' | 'same-address'
-
-/** Fills only the places that `hide` covers again, and only if the edit has kept their number. */
-function restoreInUrl(edited: string, stored: string): string {
-  const secrets = stored.match(IN_URL) ?? []
-  if (edited.match(IN_URL)?.length !== secrets.length) return edited
-  let index = 0
-  const restored = edited.replace(IN_URL, (given) => {
-    const secret = secrets[index++] as string
-    return given === HIDDEN ? secret : given
-  })
-  // A password with a slash is covered in a query, but would show if the edit moved it before the host.
-  return restored.replace(IN_URL, HIDDEN) === edited.replace(IN_URL, HIDDEN) ? restored : edited
-}
 
 export class ConnectorSecrets {
   readonly #declared: ReadonlySet<string>
@@ -52,19 +39,18 @@ export class ConnectorSecrets {
   }
 
   /**
-   * A client that reads a config, edits it and writes it back keeps the passwords that it could not see. A validation leaves no trace, so it
-   * gets them only for the `same-address`. Otherwise it would send them to any host.
+   * A client that reads a config, edits it and writes it back keeps the passwords that it could not see. It loses them if it changes
+   * an address. Otherwise it could read them at a host of its own.
    */
-  restore(submitted: Properties, stored: Properties, scope: RestoreScope = 'any-address'): Properties {
-    if (scope === 'same-address' && this.changesAddress(submitted, stored)) return submitted
+  restore(submitted: Properties, stored: Properties): Properties {
+    if (this.changesAddress(submitted, stored)) return submitted
     const hidden = this.hideAll(stored)
-    const restored = (name: string, text: string): string => {
-      const before = stored[name]
-      if (before === undefined) return text
-      if (hidden[name] === text) return before
-      return scope === 'any-address' && !this.#isSecret(name) ? restoreInUrl(text, before) : text
-    }
-    return Object.fromEntries(Object.entries(submitted).map(([name, text]) => [name, restored(name, text)]))
+    return Object.fromEntries(
+      Object.entries(submitted).map(([name, text]) => [
+        name,
+        hidden[name] === text ? (stored[name] ?? text) : text,
+      ]),
+    )
   }
 
   changesAddress(submitted: Properties, stored: Properties): boolean {

@@ -191,7 +191,7 @@ describe("a connector's password", { timeout: 60_000 }, () => {
     await visit.click('Cancel')
   })
 
-  it('is kept when the URL is edited, and goes to the new one only after saving', async () => {
+  it('must be typed again when the URL is edited', async () => {
     await connect('PUT /connectors/hook/config', {
       'connector.class': 'HttpSink',
       topics: 'hooks',
@@ -204,15 +204,16 @@ describe("a connector's password", { timeout: 60_000 }, () => {
     await visit.goTo('/connectors/hook')
     await visit.click('Edit config')
     await visit.dialog.getByLabel(/^http.api.url/).fill(`http://${sinkHost}/new`)
-    await visit.click('Validate')
-    await visit.see('only when you save it')
+    await visit.click('Save')
+    await visit.see('connection.password: replace [hidden] with the password')
     expect(received).toEqual([])
 
+    await visit.dialog.getByLabel(/^connection.password/).fill('pin-5678')
     await visit.submit('Save', 'Updated connector hook')
     await eventually(async () => {
       await client.producer().send('hooks', { value: 'x' })
       return received
-    }).toContain(`/new Basic ${btoa('u:pin-1234')}`)
+    }).toContain(`/new Basic ${btoa('u:pin-5678')}`)
     for (const problem of visit.takeProblems()) expect(problem).toContain('status of 400')
   })
 })

@@ -417,10 +417,9 @@ describe('a password in a URL', () => {
     expect(shown['connection.url']).toBe('jdbc:postgresql://db/shop?password=[hidden]&ssl=true')
   })
 
-  it('is restored for a validation only while the address is the same', () => {
+  it('is restored only while the address is the same', () => {
     const moved = { ...shown, 'connection.url': 'jdbc:postgresql://elsewhere/shop' }
-    expect(secrets.restore(shown, stored, 'same-address')).toEqual(stored)
-    expect(secrets.restore(moved, stored, 'same-address')).toEqual(moved)
-    expect(secrets.restore(moved, stored)['connection.password']).toBe('secret')
+    expect(secrets.restore(shown, stored)).toEqual(stored)
+    expect(secrets.restore(moved, stored)).toEqual(moved)
   })
 })

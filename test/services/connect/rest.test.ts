@@ -224,12 +224,28 @@ describe('configs', () => {
     const moved = { ...shown, url: 'db://other' }
     const { body } = await call('PUT /connector-plugins/ScriptedSource/config/validate', moved)
     expect(body.configs.flatMap(({ value }) => value.errors)).toEqual([
-      'code: replace [hidden] with the password',
+      expect.stringContaining('code: replace [hidden] with the password'),
     ])
     await worker.create('secret', { ...shown, code: 'changed' })
     expect(seen).toEqual(
       ['hunter22', 'hunter22', 'changed'].map((pin) => `${pin} db://ada:s3cret@host?password=p4ss&a=b`),
     )
+  })
+
+  it('sends a stored password to no new address, in a PUT or a PATCH', async (test) => {
+    const seen = []
+    const validate = (_context, { pin, url }) => void seen.push(`${pin} ${url}`)
+    await create(test, 'moving', { ...SOURCE, pin: 'hunter22', url: 'db://host' }, { validate })
+    const shown = await get('/connectors/moving/config')
+
+    const refusal = 'pin: replace [hidden] with the password'
+    expect(await refusalOf('PUT /connectors/moving/config', { ...shown, url: 'db://other' })).toContain(
+      refusal,
+    )
+    expect(await refusalOf('PATCH /connectors/moving/config', { url: 'db://other' })).toContain(refusal)
+    await call('PATCH /connectors/moving/config', { mode: 'b' })
+    await call('PATCH /connectors/moving/config', { url: 'db://other', pin: 'typed-again' })
+    expect(seen).toEqual(['hunter22 db://host', 'hunter22 db://host', 'typed-again db://other'])
   })
 })
 

@@ -113,13 +113,17 @@ it("hides the passwords that Kafka's worker returns, and keeps them in an edit",
   const expected = { ...stored, added: '1' }
   await ada.post('connector/update', { name: 'db', config: { ...body.config, added: '1' } })
   expect(stored).toEqual(expected)
-  const withUrl = (url, endpoint = 'update') =>
+  const withUrl = (url, endpoint) =>
     ada.post(`connector/${endpoint}`, { name: 'db', config: { ...body.config, url } })
-  expect((await withUrl('db://u:[hidden]@other', 'validate')).body.message).toContain('only when you save it')
-  await withUrl('db://u:[hidden]@other')
-  expect(stored.url).toBe('db://u:in-url@other')
-  for (const revealing of ['db://other/[hidden]', 'db://u:[hidden]@other/[hidden]'])
-    expect((await withUrl(revealing)).body.message).toBe('url: replace [hidden] with the password.')
+  for (const url of ['db://u:[hidden]@other', 'db://other/[hidden]', 'db://other'])
+    for (const endpoint of ['validate', 'update'])
+      expect((await withUrl(url, endpoint)).body.message).toContain('pin: replace [hidden] with the password')
+  const revealing = await ada.post('connector/update', {
+    name: 'db',
+    config: { ...body.config, note: '[hidden]' },
+  })
+  expect(revealing.body.message).toContain('note: replace [hidden] with the password')
+  expect(stored).toEqual(expected)
   expect((await (await (await consoleWith(address))('ada')).get('connectors')).status).toBe(502)
 })
 

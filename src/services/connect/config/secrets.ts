@@ -4,7 +4,7 @@ import { ConnectorSecrets } from '../../../admin-tools/connector-secrets.ts'
 import { keysOf } from '../api/config.ts'
 import type { ConfigDefinition } from '../api/index.ts'
 
-export { HIDDEN, type RestoreScope, scrub } from '../../../admin-tools/connector-secrets.ts'
+export { HIDDEN, STILL_HIDDEN, scrub } from '../../../admin-tools/connector-secrets.ts'
 
 export class Secrets extends ConnectorSecrets {
   /** `definitions` has the prefix of each plugin's keys. */

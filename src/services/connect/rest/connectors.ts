@@ -4,7 +4,6 @@ import { sum } from '../../../admin-tools/partial-results.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { Properties } from '../api/index.ts'
 import { inspectConnector } from '../config/connector-config.ts'
-import type { RestoreScope } from '../config/secrets.ts'
 import { HIDDEN, type Secrets } from '../config/secrets.ts'
 import { secretsOf } from '../runtime/plugin-context.ts'
 import type { WorkerContext } from '../runtime/worker-context.ts'
@@ -104,15 +103,9 @@ export class Connectors {
   }
 
   /** Puts back the stored passwords where `submitted` has them hidden. */
-  async withPasswords(
-    name: string,
-    submitted: Properties,
-    scope: RestoreScope = 'any-address',
-  ): Promise<Properties> {
+  async withPasswords(name: string, submitted: Properties): Promise<Properties> {
     const stored = this.#worker.configs.connectors.get(name)?.properties
-    return stored === undefined
-      ? submitted
-      : (await this.#secretsOf(stored)).restore(submitted, stored, scope)
+    return stored === undefined ? submitted : (await this.#secretsOf(stored)).restore(submitted, stored)
   }
 
   /** Returns the connector and whether it is new. With an `initialState`, it must be new. */

@@ -82,7 +82,7 @@ export function addRecordTrialRoute({ reads }: Router, connectors: Connectors, w
     },
     async ({ params, body }) => {
       const submitted: Properties = { 'connector.class': params.name, ...body.config }
-      const properties = await connectors.withPasswords(submitted.name ?? '', submitted, 'same-address')
+      const properties = await connectors.withPasswords(submitted.name ?? '', submitted)
       return { problems: await tryRecord(worker, properties, decodeRecord(body.record)) }
     },
   )

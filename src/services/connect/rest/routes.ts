@@ -103,7 +103,9 @@ function addConfigRoutes({ reads, writes }: Router, connectors: Connectors): voi
       response: api.connector,
     },
     async ({ params: { name }, body, term }) => {
-      const properties = api.readProperties({ ...connectors.get(name).properties, ...body })
+      // Starts from the hidden config, so that a change of an address cannot take the stored passwords along.
+      const { config } = await connectors.info(connectors.get(name))
+      const properties = api.readProperties({ ...config, ...body })
       return (await connectors.put(term, name, properties)).info
     },
   )
@@ -255,7 +257,7 @@ function addPluginRoutes({ reads }: Router, connectors: Connectors, worker: Work
         throw new HttpError(400, `Included connector type ${type} does not match request type ${name}`)
 
       const submitted: Properties = { 'connector.class': type, ...body }
-      const properties = await connectors.withPasswords(submitted.name ?? '', submitted, 'same-address')
+      const properties = await connectors.withPasswords(submitted.name ?? '', submitted)
       return describeValidation(name, submitted, await validateConnector(worker, properties))
     },
   )

@@ -7,7 +7,7 @@ import { HttpError } from '../../common/http/errors.ts'
 import { keysOf } from '../api/config.ts'
 import { ConfigError, type ConfigKey, type Properties } from '../api/index.ts'
 import { type ConnectorConfig, type Inspection, inspectConnector } from '../config/connector-config.ts'
-import { HIDDEN, scrub } from '../config/secrets.ts'
+import { HIDDEN, STILL_HIDDEN, scrub } from '../config/secrets.ts'
 import { secretsOf, withPluginContext } from '../runtime/plugin-context.ts'
 import type { WorkerContext } from '../runtime/worker-context.ts'
 
@@ -49,7 +49,7 @@ export async function validateConnector(worker: WorkerContext, submitted: Proper
   const resolved =
     hidden === undefined
       ? await worker.providers.resolve(submitted).catch((error: ConfigError) => error)
-      : new ConfigError(hidden, `replace ${HIDDEN} with the password`)
+      : new ConfigError(hidden, STILL_HIDDEN)
   if (resolved instanceof Error) {
     const problems = new Map([[resolved.key, resolved.message.slice(resolved.key.length + 2)]])
     return { ...(await inspectConnector(submitted, worker)), config: null, problems }

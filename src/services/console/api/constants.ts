@@ -7,8 +7,6 @@ export const SUBMISSION_HEADER = 'x-submission-id'
 export const STALE_CSRF_TOKEN = 40_310
 /** The `error_code` of an import that was refused before any of its lines was sent. */
 export const INVALID_LINE = 40_010
-/** The `error_code` of a connector's config that can be saved, but not validated first. */
-export const NOT_VALIDATED = 40_020
 
 /** The pages and the API of an additional cluster are under this path and its name. */
 export const CLUSTERS_PATH = '/clusters'

@@ -10,8 +10,8 @@ import {
   HIDDEN,
   key,
   type ReportedFigures,
-  type RestoreScope,
   Secrets,
+  STILL_HIDDEN,
   scrub,
 } from '../../connect/console-entry.ts'
 import type {
@@ -23,7 +23,7 @@ import type {
   RecordTrial,
   UnitState,
 } from '../api/connect.ts'
-import { NOT_VALIDATED, SELECTS_PLUGIN } from '../api/constants.ts'
+import { SELECTS_PLUGIN } from '../api/constants.ts'
 import { UnreachableServiceError } from '../errors.ts'
 import type { CallConnect } from './connect-client.ts'
 
@@ -220,7 +220,7 @@ export class Connectors {
 
   async validate(name: string, submitted: ConnectorConfig): Promise<ConfigProblem[]> {
     if (NO_PLUGIN.test(pluginOf(submitted))) return [{ key: 'connector.class', message: 'is required' }]
-    const { config, hide } = await this.#withPasswords(name, submitted, 'same-address')
+    const { config, hide } = await this.#withPasswords(name, submitted)
     const { configs } = await this.#call<WireValidation>(
       'PUT',
       pluginPath(pluginOf(config), '/config/validate'),
@@ -238,7 +238,7 @@ export class Connectors {
 
   async tryRecord(name: string, submitted: ConnectorConfig, sample: ConsumerRecord): Promise<RecordTrial> {
     if (NO_PLUGIN.test(pluginOf(submitted))) throw new HttpError(400, 'connector.class: is required.')
-    const { config, hide } = await this.#withPasswords(name, submitted, 'same-address')
+    const { config, hide } = await this.#withPasswords(name, submitted)
     const { topic, partition, offset, timestampMs } = sample
     const encode = (bytes: Buffer | null): string | null => bytes?.toString('base64') ?? null
     const headers = sample.headers.map((header) => ({ key: header.key, value: encode(header.value) }))
@@ -272,7 +272,7 @@ export class Connectors {
   async update(name: string, submitted: ConnectorConfig): Promise<void> {
     // The PUT alone would bring back a connector that was deleted during the edit.
     await this.#call('GET', connectorPath(name))
-    const { config, hide } = await this.#withPasswords(name, submitted, 'any-address')
+    const { config, hide } = await this.#withPasswords(name, submitted)
     await this.#call('PUT', connectorPath(name, '/config'), config).catch(rethrow(hide))
   }
 
@@ -316,32 +316,21 @@ export class Connectors {
   }
 
   /** `hide` removes those passwords from the worker's messages. */
-  async #withPasswords(name: string, submitted: ConnectorConfig, scope: RestoreScope) {
+  async #withPasswords(name: string, submitted: ConnectorConfig) {
     const isHidden = Object.values(submitted).some((value) => value.includes(HIDDEN))
     const stored: ConnectorConfig = isHidden
       ? await this.#call<ConnectorConfig>('GET', connectorPath(name, '/config'))
       : {}
     const secrets = isHidden ? await this.#secretsOf(stored) : new Secrets([])
-    const shown = secrets.hideAll(stored)
-    const edited = Object.keys(submitted).filter(
-      (own) => submitted[own]?.includes(HIDDEN) && submitted[own] !== shown[own],
-    )
     // Sluice's worker hides the passwords itself, and puts them back by the same rule.
-    const standIns = Object.entries(shown).map(([own, value]) => [own, value.replaceAll(HIDDEN, 'password')])
-    const restorable = secrets.restore(submitted, Object.fromEntries(standIns))
-    const lost = edited.find((own) => restorable[own]?.includes(HIDDEN))
-    if (lost !== undefined) throw new HttpError(400, `${lost}: replace ${HIDDEN} with the password.`)
-
-    if (
-      isHidden &&
-      scope === 'same-address' &&
-      (edited.length > 0 || secrets.changesAddress(submitted, stored))
+    const shown = secrets.hideAll(stored)
+    const isMoved = secrets.changesAddress(submitted, stored)
+    const lost = Object.keys(submitted).find(
+      (own) => submitted[own]?.includes(HIDDEN) && (isMoved || submitted[own] !== shown[own]),
     )
-      throw new HttpError(
-        NOT_VALIDATED,
-        'The address has changed, so this config is validated with the stored password only when you save it.',
-      )
-    const config: ConnectorConfig = { ...secrets.restore(submitted, stored, scope), name }
+    if (lost !== undefined) throw new HttpError(400, `${lost}: ${STILL_HIDDEN}.`)
+
+    const config: ConnectorConfig = { ...secrets.restore(submitted, stored), name }
     return { config, hide: (text: string) => scrub(text, secrets.valuesIn(stored)) }
   }
 

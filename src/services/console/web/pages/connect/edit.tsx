@@ -3,9 +3,9 @@
 import { useMutation } from '@tanstack/react-query'
 import { useState } from 'react'
 import type { ConfigProblem, ConnectorConfig, ConnectorView } from '../../../api/connect.ts'
-import { NOT_VALIDATED, versionOf } from '../../../api/constants.ts'
+import { versionOf } from '../../../api/constants.ts'
 import type { InputOf } from '../../../api/endpoints.ts'
-import { ApiError, command, useApi } from '../../lib/api.ts'
+import { command, useApi } from '../../lib/api.ts'
 import { countOf, visible } from '../../lib/format.ts'
 import { navigate, pathOf } from '../../lib/location.ts'
 import { Button, Checkbox, type Option, SelectField, TextField } from '../../ui/controls.tsx'
@@ -21,19 +21,11 @@ interface Check {
   readonly problems: readonly ConfigProblem[]
   /** Of the trial on a record. Absent if the config itself is invalid. */
   readonly summary?: string
-  /** Why nothing was checked. The worker still validates what is saved. */
-  readonly skipped?: string
 }
 
 async function checkConfig(input: InputOf<'connector/validate'>): Promise<Check> {
-  try {
-    const problems = await command('connector/validate', input)
-    return problems.length > 0 ? { problems } : await command('connector/try', input)
-  } catch (error) {
-    if (error instanceof ApiError && error.errorCode === NOT_VALIDATED)
-      return { problems: [], skipped: error.message }
-    throw error
-  }
+  const problems = await command('connector/validate', input)
+  return problems.length > 0 ? { problems } : await command('connector/try', input)
 }
 
 /** The user may store such a config, because the record could be an exception. */
@@ -41,8 +33,7 @@ function failsOnlyOnRecord(check: Check | undefined): boolean {
   return check?.summary !== undefined && check.problems.length > 0
 }
 
-function Verdict({ problems, summary, skipped }: Check) {
-  if (skipped) return <Notice tone="info">{skipped}</Notice>
+function Verdict({ problems, summary }: Check) {
   const isValid = problems.length === 0
   return (
     <Notice
@@ -139,7 +130,9 @@ function ConfigFields({ text, isNew, problems, onChange }: ConfigFieldsProps) {
         <ConverterSuggestion config={config} fillsIn={isNew && !isJson} onChange={change} />
       )}
       {!isNew && (
-        <small className="muted">Saving restarts the tasks. [hidden] keeps the stored secret.</small>
+        <small className="muted">
+          Saving restarts the tasks. [hidden] keeps the stored secret, unless an address changes.
+        </small>
       )}
     </>
   )
