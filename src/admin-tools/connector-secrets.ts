@@ -6,7 +6,7 @@ type Properties = Readonly<Record<string, string>>
 
 export const HIDDEN = '[hidden]'
 /** The problem of a value that `restore` has left hidden. */
-export const STILL_HIDDEN = `replace ${HIDDEN} with the password. The stored one is kept only while this value, the class and the addresses are unchanged`
+export const STILL_HIDDEN = `replace ${HIDDEN} with the password. The stored one is not kept if you change this value, or where or how it is sent`
 
 /** For the keys that no definition declares, such as those of clients and converters. */
 const SECRET_NAME =
@@ -17,7 +17,14 @@ const IN_URL =
 /** Replacing a shorter text would garble messages, and reveal it by where it is missing. */
 const SCRUBBED_LENGTH_MIN = 4
 
-const ADDRESS_NAME = /url|uri|host|port|endpoint|server|region|class$/i
+/**
+ * The keys that decide where or how a secret is sent. The separator splits the HTTP sink's secret headers, so a validation with
+ * another one would confirm a guessed part of them.
+ */
+const ADDRESS_NAME =
+  /url|host|endpoint|server|region|\b(port|uri)|security\.protocol|^connector\.class$|^header\.separator$/i
+/** Lets `dbPort` and `db_port` match, but not `report`. */
+const WORD_BREAK = /_|(?<=[a-z])(?=Port|Uri|URI)/g
 
 export class ConnectorSecrets {
   readonly #declared: ReadonlySet<string>
@@ -56,7 +63,7 @@ export class ConnectorSecrets {
   changesAddress(submitted: Properties, stored: Properties): boolean {
     const hidden = this.hideAll(stored)
     return Object.keys({ ...stored, ...submitted }).some(
-      (name) => ADDRESS_NAME.test(name) && submitted[name] !== hidden[name],
+      (name) => ADDRESS_NAME.test(name.replace(WORD_BREAK, ' ')) && submitted[name] !== hidden[name],
     )
   }
 

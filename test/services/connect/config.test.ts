@@ -327,6 +327,34 @@ describe("a connector's config", () => {
     },
   )
 
+  it.each([
+    [{}, { 'schema.registry.url': 'http://preset', 'basic.auth.user.info': 'u:p' }],
+    [
+      { 'schema.registry.url': 'http://preset' },
+      { 'schema.registry.url': 'http://preset', 'basic.auth.user.info': 'u:p' },
+    ],
+    [{ 'schema.registry.url': 'http://other' }, { 'schema.registry.url': 'http://other' }],
+  ])(
+    "with %j has the login of the worker's converter only for that converter's registry",
+    async (own, expected) => {
+      const prefixed = (properties) =>
+        Object.fromEntries(
+          Object.entries(properties).map(([name, value]) => [`value.converter.${name}`, value]),
+        )
+      const preset = {
+        'schema.registry.url': 'http://preset',
+        'basic.auth.user.info': 'u:p',
+        'use.latest.version': 'true',
+      }
+      const { config } = await inspect(
+        { ...SOURCE, ...prefixed(own) },
+        { ...REGISTRY, 'value.converter': 'Avro', ...prefixed(preset) },
+        true,
+      )
+      expect(config.converters.value.properties).toEqual({ ...expected, 'use.latest.version': 'true' })
+    },
+  )
+
   it('matches whole topic names with topics.regex', () => {
     expect(['log', 'logs', 'blog'].map((topic) => new TopicPattern('(?i)LOG.?').test(topic))).toEqual([
       true,
@@ -421,5 +449,20 @@ describe('a password in a URL', () => {
     const moved = { ...shown, 'connection.url': 'jdbc:postgresql://elsewhere/shop' }
     expect(secrets.restore(shown, stored)).toEqual(stored)
     expect(secrets.restore(moved, stored)).toEqual(moved)
+  })
+
+  it.each([
+    ['database.port', '[hidden]'],
+    ['dbPort', '[hidden]'],
+    ['connection_uri', '[hidden]'],
+    ['jdbcUrl', '[hidden]'],
+    ['connector.class', '[hidden]'],
+    ['elastic.security.protocol', '[hidden]'],
+    ['header.separator', '[hidden]'],
+    ['report.errors.as', 'secret'],
+    ['exactly.once.support', 'secret'],
+    ['format.class', 'secret'],
+  ])('after a change of %s is %s', (name, expected) => {
+    expect(secrets.restore({ ...shown, [name]: 'x' }, stored)['connection.password']).toBe(expected)
   })
 })

@@ -83,6 +83,20 @@ function declares(definition: ConfigDefinition, name: string): boolean {
   )
 }
 
+const REGISTRY_URL = 'schema.registry.url'
+const REGISTRY_KEY = /^(schema\.registry|basic\.auth)\./
+
+/**
+ * Lays a connector's `own` properties over the worker's: its `preset` for this converter, and its `registry` if the preset names none.
+ * The worker's login must not be sent to a registry that the connector chooses.
+ */
+function converterProperties(registry: Properties, preset: Properties, own: Properties): Properties {
+  const inherited = preset[REGISTRY_URL] ? preset : { ...registry, ...preset }
+  const hasOwnRegistry = own[REGISTRY_URL] !== undefined && own[REGISTRY_URL] !== preset[REGISTRY_URL]
+  const kept = Object.entries(inherited).filter(([name]) => !(hasOwnRegistry && REGISTRY_KEY.test(name)))
+  return { ...Object.fromEntries(kept), ...own }
+}
+
 class Inspector {
   readonly problems = new Map<string, string>()
   readonly warnings = new Map<string, string>()
@@ -210,11 +224,11 @@ class Inspector {
     const plugin = await this.#load('converter', key, name || preset.name)
     if (plugin === undefined) return undefined
 
-    const given = { ...(!name && preset.properties), ...withPrefix(this.#properties, `${key}.`) }
-    // The worker's login must not be sent to a registry that the connector chooses.
-    const inherits =
-      Object.hasOwn(plugin.config.keys as object, 'schema.registry.url') && !given['schema.registry.url']
-    const properties = inherits ? { ...this.#worker.registry, ...given } : given
+    const properties = converterProperties(
+      Object.hasOwn(plugin.config.keys as object, REGISTRY_URL) ? this.#worker.registry : {},
+      name ? {} : preset.properties,
+      withPrefix(this.#properties, `${key}.`),
+    )
     // Key and trust stores are files, which only the worker's config may name.
     const isForeign = (own: string): boolean =>
       own === 'plugin.version' ||

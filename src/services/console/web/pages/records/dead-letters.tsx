@@ -55,7 +55,10 @@ export function SendBackDialog({ topic, records }: SendBackProps) {
           </Notice>
         )}
       </Loaded>
-      <p className="muted">Each letter is sent once, without its error headers. It also stays in {topic}.</p>
+      <p className="muted">
+        Each letter is sent once, and also stays in {topic}. It keeps its error headers unless it returns to
+        its source.
+      </p>
     </FormDialog>
   )
 }
