@@ -27,18 +27,23 @@ const TIME_CONFIGS = {
   'connections.max.idle.ms': 20_000,
 }
 
+/** Time alone expires no group, and a year abandons far fewer than the default of 100,000. */
+const GROUP_CONFIGS = { 'offsets.topic.num.partitions': 3, 'offsets.retention.groups.max': 9 }
+
 const CONFIGS = {
   ...TLS_CONFIGS,
   'observability.listener': 'localhost:9404',
-  'offsets.topic.num.partitions': 3,
   'transaction.state.log.num.partitions': 3,
   'log.journal.bytes': 262_144,
   'usage.metering.enable': true,
   'object.store.url': 's3://memory',
   'remote.log.storage.system.enable': true,
   'backup.enable': true,
+  ...GROUP_CONFIGS,
   ...TIME_CONFIGS,
 }
+/** The copy gets only four new groups in a quarter. */
+const COPY_CONFIGS = { ...GROUP_CONFIGS, ...TIME_CONFIGS, 'offsets.retention.groups.max': 3 }
 
 export async function deploy(seed: number) {
   const calendar = new SkippingCalendar()
@@ -77,7 +82,7 @@ export async function deploy(seed: number) {
   }
 
   virtual = await startVirtual({ seed, nodes: 3, configs: CONFIGS }, { hooks, tls, ssl: certificates.ssl })
-  await virtual.addCluster('copy', { seed, configs: TIME_CONFIGS })
+  await virtual.addCluster('copy', { seed, configs: COPY_CONFIGS })
   const directory = temporaryDirectory('sluice-year-')
 
   const registry = await virtual.start(startRegistry, {}, 'registry')

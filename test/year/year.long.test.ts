@@ -18,6 +18,8 @@ const BELOW_THEIR_BOUND = [
   /^entries .* owner: /,
   // Tiered manifests stay cached up to a share of `remote.log.cache.bytes`.
   /^entries .*\.manifest', \{ sizeBytes/,
+  // Arrival marks merge up to a sixteenth of their age. In a log that never deletes its start, they grow with the logarithm of time.
+  /^bytes in .*\/__(consumer_offsets|transaction_state)-N\/arrival-time-checkpoint/,
 ]
 
 it.each(SEEDS)(
