@@ -43,16 +43,21 @@ export class LegacyProducer {
   writeCount = 0
   /** The broker has refused a Metadata request since the client's last Produce request. */
   wasMetadataRefused = false
-  /** Monotonic times of the last Produce request, the last response to one, and the last lookup of a transaction's coordinator. */
+  /** Monotonic times of the last Produce request, and of the last response to one. */
   producedMs = NEVER
   respondedMs = NEVER
-  lookupMs = NEVER
+  /** When the client last looked up a transaction's coordinator, or sent a transaction's request to a coordinator. */
+  transactionMs = NEVER
   /** When a write last got a retriable error, by partition. */
   readonly #failedMs = new Map<string, number>()
 
   constructor(connection: ClientConnection, queue: ForwardQueue) {
     this.connection = connection
     this.queue = queue
+  }
+
+  get isTransactional(): boolean {
+    return this.transactionMs !== NEVER
   }
 
   /** Returns the request's slot in `pending`. */

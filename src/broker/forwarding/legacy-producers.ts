@@ -164,7 +164,7 @@ export class LegacyProducers {
   redirectsLookup(connection: ClientConnection): boolean {
     const producer = mayBeKafkajs(connection) ? this.admit(connection) : null
     if (producer === null) return false
-    producer.lookupMs = this.#services().world.clock.monotonicMs()
+    producer.transactionMs = this.#services().world.clock.monotonicMs()
     return this.#isLeaving && connection.view === 'gateway'
   }
 

@@ -34,8 +34,8 @@ interface StoppingServices extends ChannelServices {
   readonly legacyProducers: LegacyProducers
 }
 
-function mayLookUp({ lookupMs }: LegacyProducer, nowMs: number): boolean {
-  return nowMs - lookupMs < LOOKUP_WAIT_MS
+function mayLookUp({ transactionMs }: LegacyProducer, nowMs: number): boolean {
+  return nowMs - transactionMs < LOOKUP_WAIT_MS
 }
 
 /**
@@ -73,9 +73,11 @@ export async function sendKafkajsAway(
   producers.onLeaving()
   await listeners.stopListening()
 
+  // Another broker may just have named this one as a coordinator, and kafkajs does not retry a commit that crosses the close.
+  // So a transactional producer keeps its connection, also in a pause.
   await until(PAUSE_WAIT_MS, () => {
     for (const producer of open())
-      if (producer.idleMs(clock.monotonicMs()) >= PAUSE_MS && !mayLookUp(producer, clock.monotonicMs()))
+      if (producer.idleMs(clock.monotonicMs()) >= PAUSE_MS && !producer.isTransactional)
         producer.connection.halfClose()
     return open().length === 0
   })

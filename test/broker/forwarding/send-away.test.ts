@@ -124,6 +124,34 @@ describe('a producer that has looked up the coordinator of its transactions here
   })
 })
 
+// kafkajs sends each lookup to a random broker, which names the stopping one until it has learned of the handover.
+describe('a producer that has looked up its coordinator elsewhere', () => {
+  async function whileStopping(idleMs: number) {
+    const cluster = await forwardingCluster()
+    const transaction = await cluster.transactional()
+    await cluster.move([2, 3, 1], 0, '__transaction_state')
+    const connection = cluster.connect(2)
+    await cluster.run(transaction.begin(connection))
+    await cluster.run(cluster.connect(1).send('a', { ...transaction.batch, baseSequence: 0 }))
+    await cluster.simulation.pass(idleMs)
+    return { ...cluster, ...transaction, connection, stopping: cluster.simulation.node(2).stop() }
+  }
+
+  it.each([
+    { idleMs: 0, lateMs: PAUSE_WAIT_MS + 1_000 },
+    { idleMs: LOOKUP_WAIT_MS + 1_000, lateMs: PAUSE_WAIT_MS - 100 },
+  ])(
+    'commits at the old one $lateMs ms into its shutdown, after a pause of $idleMs ms',
+    async ({ idleMs, lateMs }) => {
+      const { run, simulation, read, end, connection, stopping } = await whileStopping(idleMs)
+      await simulation.pass(lateMs)
+      expect(await run(end(true, connection))).toBe('NONE')
+      await run(stopping)
+      expect(await read()).toEqual(['a'])
+    },
+  )
+})
+
 describe('a transactional producer at a shared address', () => {
   async function whileStopping() {
     const cluster = await forwardingCluster({ extraBrokers: 1 })

@@ -29,6 +29,12 @@ export interface SenderKind {
   readonly allowsCreation?: boolean
 }
 
+/** The errors of kafkajs's connections do not name their request. */
+const failedIn = (step: string) => (error: Error) => {
+  error.message += ` (in ${step})`
+  throw error
+}
+
 export class StockSender {
   readonly name: string
   readonly kind: SenderKind
@@ -142,8 +148,8 @@ export class StockSender {
     const sends = Array.from({ length: this.kind.concurrency ?? 1 }, () => this.#send(transaction))
     const numbers = (await Promise.all(sends)).flat()
     const topics = [{ topic: this.#topic, partitions: [{ partition: 0, offset: '0' }] }]
-    await transaction.sendOffsets({ consumerGroupId: this.name, topics })
-    await transaction.commit()
+    await transaction.sendOffsets({ consumerGroupId: this.name, topics }).catch(failedIn('sendOffsets'))
+    await transaction.commit().catch(failedIn('commit'))
     return numbers
   }
 

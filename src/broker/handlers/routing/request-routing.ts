@@ -29,8 +29,11 @@ export function routed(handler: Handler): Handler {
     if (destination === 'named node')
       return isHandshake(handler, request) ? null : toNamedNode(handler, request, call)
     if (destination === 'here' || destination === 'leaders') return null
-    // A fenced broker keeps the connections of the producers that it knows.
-    if (call.connection.view === 'gateway') call.broker.legacyProducers.admit(call.connection)
+    // A fenced broker keeps the connections of the producers that it knows, and a stopping one waits for their transactions.
+    const producer =
+      call.connection.view === 'gateway' ? call.broker.legacyProducers.admit(call.connection) : null
+    if (producer !== null && route.at === 'coordinator' && route.producer !== undefined)
+      producer.transactionMs = call.broker.world.clock.monotonicMs()
     if (route.at === 'log dirs') return serveAtLogDirs(handler, request, call)
     if (route.at === 'coordinator')
       return new CoordinatorRequest(handler, findErrors, call).toEach(route, request)
