@@ -92,11 +92,12 @@ export class Counts {
   }
 
   /** Counts the objects of each class, and the entries of each map, set and array. It takes seconds, so call it once in a quarter. */
-  async addCensus(quarter: number) {
+  async addCensus(quarter: number, { bucket }) {
     const countByPrototype = new Map()
     let entryCount = 0
     for (const object of await liveObjects()) {
-      if (object === this.#indexes || object === countByPrototype) continue
+      // The bucket's objects are counted each day, by their names. One day's count of them varies too much.
+      if (object === this.#indexes || object === countByPrototype || object === bucket.objects) continue
       const prototype = Object.getPrototypeOf(object)
       countByPrototype.set(prototype, (countByPrototype.get(prototype) ?? 0) + 1)
       const size = sizeOf(object, prototype)

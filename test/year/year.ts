@@ -72,7 +72,7 @@ export async function runYear(seed: number): Promise<string[]> {
     const lines = deployment.takeLogLines()
     expect(lines.filter((line) => line.includes(' error: '))).toEqual([])
     await counts.addDay(quarter, deployment, lines)
-    if (day % QUARTER_DAYS === QUARTER_DAYS - 1) await counts.addCensus(quarter)
+    if (day % QUARTER_DAYS === QUARTER_DAYS - 1) await counts.addCensus(quarter, deployment)
   }
 
   // What a service first does a minute after its start would otherwise wait for months.
