@@ -31,6 +31,8 @@ export function startSpark({ properties }, python, directory: string) {
     ...catalog('files', files),
   ]
   const flags = [
+    // Iceberg's vectorized reader needs Netty to use Unsafe, which it no longer does by default on Java 25.
+    '--sun-misc-unsafe-memory-access=allow',
     ...['sun.nio.ch', 'java.nio', 'sun.util.calendar'].map(
       (name) => `--add-opens=java.base/${name}=ALL-UNNAMED`,
     ),
