@@ -328,30 +328,33 @@ describe("a connector's config", () => {
   )
 
   it.each([
-    [{}, { 'schema.registry.url': 'http://preset', 'basic.auth.user.info': 'u:p' }],
-    [
-      { 'schema.registry.url': 'http://preset' },
-      { 'schema.registry.url': 'http://preset', 'basic.auth.user.info': 'u:p' },
-    ],
-    [{ 'schema.registry.url': 'http://other' }, { 'schema.registry.url': 'http://other' }],
+    { presetUrl: 'http://preset', ownUrl: undefined, hasLogin: true },
+    { presetUrl: 'http://preset', ownUrl: 'http://preset', hasLogin: true },
+    { presetUrl: 'http://preset', ownUrl: 'http://other', hasLogin: false },
+    { presetUrl: undefined, ownUrl: 'http://own', hasLogin: true },
+    { presetUrl: undefined, ownUrl: 'http://other', hasLogin: false },
   ])(
-    "with %j has the login of the worker's converter only for that converter's registry",
-    async (own, expected) => {
+    "has the login of the worker's converter only for the worker's registry: %j",
+    async ({ presetUrl, ownUrl, hasLogin }) => {
       const prefixed = (properties) =>
         Object.fromEntries(
-          Object.entries(properties).map(([name, value]) => [`value.converter.${name}`, value]),
+          Object.entries(properties).flatMap(([name, value]) =>
+            value ? [[`value.converter.${name}`, value]] : [],
+          ),
         )
-      const preset = {
-        'schema.registry.url': 'http://preset',
-        'basic.auth.user.info': 'u:p',
-        'use.latest.version': 'true',
-      }
+      const login = { 'basic.auth.user.info': 'u:p', 'schema.registry.ssl.keystore.location': '/k' }
+      const others = { 'use.latest.version': 'true', 'schema.registry.ssl.truststore.location': '/ca' }
+      const preset = prefixed({ 'schema.registry.url': presetUrl, ...login, ...others })
       const { config } = await inspect(
-        { ...SOURCE, ...prefixed(own) },
-        { ...REGISTRY, 'value.converter': 'Avro', ...prefixed(preset) },
+        { ...SOURCE, ...prefixed({ 'schema.registry.url': ownUrl }) },
+        { ...REGISTRY, 'value.converter': 'Avro', ...preset },
         true,
       )
-      expect(config.converters.value.properties).toEqual({ ...expected, 'use.latest.version': 'true' })
+      expect(config.converters.value.properties).toEqual({
+        'schema.registry.url': ownUrl ?? presetUrl,
+        ...(hasLogin && login),
+        ...others,
+      })
     },
   )
 

@@ -84,17 +84,19 @@ function declares(definition: ConfigDefinition, name: string): boolean {
 }
 
 const REGISTRY_URL = 'schema.registry.url'
-const REGISTRY_KEY = /^(schema\.registry|basic\.auth)\./
+/** A password, or a client certificate with its key. */
+const LOGIN_KEY = /^(schema\.registry\.)?(basic\.auth\.|ssl\.key)/
 
 /**
- * Lays a connector's `own` properties over the worker's: its `preset` for this converter, and its `registry` if the preset names none.
+ * Lays a connector's `own` properties over the worker's `preset` for this converter. The worker's `registry` applies if neither names one.
  * The worker's login must not be sent to a registry that the connector chooses.
  */
 function converterProperties(registry: Properties, preset: Properties, own: Properties): Properties {
-  const inherited = preset[REGISTRY_URL] ? preset : { ...registry, ...preset }
-  const hasOwnRegistry = own[REGISTRY_URL] !== undefined && own[REGISTRY_URL] !== preset[REGISTRY_URL]
-  const kept = Object.entries(inherited).filter(([name]) => !(hasOwnRegistry && REGISTRY_KEY.test(name)))
-  return { ...Object.fromEntries(kept), ...own }
+  const workerUrl = preset[REGISTRY_URL] ?? registry[REGISTRY_URL]
+  const isOtherRegistry = (own[REGISTRY_URL] ?? workerUrl) !== workerUrl
+  const kept = Object.entries(preset).filter(([name]) => !(isOtherRegistry && LOGIN_KEY.test(name)))
+  const given = { ...Object.fromEntries(kept), ...own }
+  return given[REGISTRY_URL] ? given : { ...registry, ...given }
 }
 
 class Inspector {
