@@ -6,7 +6,7 @@ import { nightlyTestsOf } from './suites.ts'
 
 const DAY_S = 86_400
 /** A commit on which these tests have passed. Raise it after a day with many changes, which would not fit into CI's time limit. */
-const LAST_PASSED = 'cb978880'
+const LAST_PASSED = '43691016'
 
 /**
  * The uncommitted changes, and those of the day up to the last commit. A nightly run has covered older changes. The day ends
