@@ -85,3 +85,16 @@ it('asks again before it lowers a retention', async () => {
   await visit.submit('Save anyway', 'Changed retention.ms')
   expect(await retention()).toBe('7')
 })
+
+it('does not count the records of a topic again after it has deleted it', async () => {
+  await client.admin.createTopics([{ name: 'scratch' }])
+  await visit.goTo('/topics/scratch')
+  const counts = []
+  visit.page.on('request', (request) => request.url().includes('/api/topic/losses') && counts.push(request))
+
+  await visit.click('Delete topic')
+  await visit.fill({ 'Type its name to confirm': 'scratch' })
+  await visit.submit('Delete', 'Deleted topic scratch')
+  await visit.rows('Topics').first().waitFor()
+  expect(counts).toHaveLength(1)
+})

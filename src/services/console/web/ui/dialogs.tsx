@@ -15,8 +15,11 @@ const current = createStore<ReactNode>(null)
 export const openDialog = current.set
 export const closeDialog = (): void => current.set(null)
 
+/** Each page has its own host. It must not mount the previous page's dialog, which would read the object that it has just deleted. */
 export function DialogHost() {
-  return current.useValue()
+  const dialog = current.useValue()
+  const [previousDialog] = useState(dialog)
+  return dialog === previousDialog ? null : dialog
 }
 
 interface GuardedProps extends ButtonProps {
