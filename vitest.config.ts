@@ -81,6 +81,8 @@ export default defineConfig({
   test: {
     testTimeout: 60_000,
     hookTimeout: 60_000,
+    // The summary of `.ci/run` keeps only the message of a failure, which Chai would shorten to "[ Array(1) ]".
+    chaiConfig: { truncateThreshold: 1000 },
     pool: 'forks',
     // The default leaves one core to the main process, which is nearly idle.
     maxWorkers: availableParallelism(),

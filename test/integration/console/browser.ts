@@ -29,7 +29,9 @@ export class Visit {
     this.page = page
     this.#url = url
     page.setDefaultTimeout(TIMEOUT_MS)
-    page.on('console', (message) => message.type() === 'error' && this.#problems.push(message.text()))
+    page.on('console', (message) => {
+      if (message.type() === 'error') this.#problems.push(`${message.text()} at ${message.location().url}`)
+    })
     page.on('pageerror', (error) => this.#problems.push(String(error.stack)))
     page.on('dialog', (dialog) => this.#problems.push(`a script opened a dialog: ${dialog.message()}`))
     page.on(
