@@ -8,6 +8,8 @@ import { until } from '../../support/wait.ts'
 
 const NAMES = ['chromium', 'chromium-browser', 'google-chrome']
 const TIMEOUT_MS = 20_000
+/** When another test starts a container, Chromium drops the requests that wait for a connection. The console repeats such a read. */
+const NETWORK_CHANGED = 'net::ERR_NETWORK_CHANGED'
 
 export function launchBrowser(): Promise<Browser> {
   const candidates = (process.env.PATH ?? '')
@@ -30,7 +32,8 @@ export class Visit {
     this.#url = url
     page.setDefaultTimeout(TIMEOUT_MS)
     page.on('console', (message) => {
-      if (message.type() === 'error') this.#problems.push(`${message.text()} at ${message.location().url}`)
+      if (message.type() === 'error' && !message.text().includes(NETWORK_CHANGED))
+        this.#problems.push(`${message.text()} at ${message.location().url}`)
     })
     page.on('pageerror', (error) => this.#problems.push(String(error.stack)))
     page.on('dialog', (dialog) => this.#problems.push(`a script opened a dialog: ${dialog.message()}`))
