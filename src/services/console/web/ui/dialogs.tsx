@@ -15,7 +15,10 @@ const current = createStore<ReactNode>(null)
 export const openDialog = current.set
 export const closeDialog = (): void => current.set(null)
 
-/** Each page has its own host. It must not mount the previous page's dialog, which would read the object that it has just deleted. */
+/**
+ * Each page mounts a new host before the previous page's dialog closes. The host hides that dialog, because a dialog that has
+ * just deleted a topic would request that topic's preview again.
+ */
 export function DialogHost() {
   const dialog = current.useValue()
   const [previousDialog] = useState(dialog)
