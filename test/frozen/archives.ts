@@ -1,6 +1,7 @@
 /** The archives in `data`. Each has the data directories `1`, `2` and `3` of a stopped cluster, and a manifest. */
 import { join } from 'node:path'
 import {
+  EIGHTH_RELEASE,
   FIFTH_RELEASE,
   FIRST_RELEASE,
   FOURTH_RELEASE,
@@ -23,6 +24,7 @@ export const ARCHIVES: Record<string, string[]> = {
   '0.5.0': [SIXTH_RELEASE],
   '0.6.0': [SEVENTH_RELEASE],
   '0.6.0-unfinalized': [THIRD_RELEASE, SEVENTH_RELEASE],
+  '0.7.0': [EIGHTH_RELEASE],
 }
 
 /** The archives whose release has the journal, and has finalized its level. */

@@ -16,6 +16,8 @@ export const FIFTH_RELEASE = 'd6dd32f4'
 export const SIXTH_RELEASE = '3cd3e2e8'
 /** 0.6.0, which added shared addresses. */
 export const SEVENTH_RELEASE = 'aac77c68'
+/** 0.7.0, which added start tickets and delayed delivery. */
+export const EIGHTH_RELEASE = 'b9f5c898'
 
 const RELEASES = [
   FIRST_RELEASE,
@@ -25,8 +27,10 @@ const RELEASES = [
   FIFTH_RELEASE,
   SIXTH_RELEASE,
   SEVENTH_RELEASE,
+  EIGHTH_RELEASE,
 ]
 export const LAST_RELEASE = RELEASES.at(-1)
+export const RELEASE_BEFORE_LAST = RELEASES.at(-2)
 
 /** Those of `releases` that the running suite tests: `nightly` has the releases before the last, and `integration` the last. */
 export function releasesOfSuite(...releases: string[]): string[] {
