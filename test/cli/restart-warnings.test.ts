@@ -1,7 +1,6 @@
 /** Topics whose writes stop during a restart: the verdict of `cluster health`, and the warnings of the commands that cause them. */
 import { expect, it } from 'vitest'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
-import { describeHealth } from '../../src/protocol/extensions/describe-health.ts'
 import { sluiceIn, streamOf } from './simulated-terminal.ts'
 
 const WITH_ACLS = { 'authorizer.class.name': 'StandardAuthorizer', 'allow.everyone.if.no.acl.found': true }
@@ -55,17 +54,6 @@ it('only counts the topics that the caller may not describe', async () => {
   await world.kill(3)
   await world.advance('5s')
   expect((await healthOf(world)).unwritableTopics).toEqual([{ topic: 'open', partitionCount: 1 }])
-})
-
-it('serves the older versions of DescribeHealth, in which the topics are unknown', async () => {
-  await using world = await startSimulation({ topics: ['orders'] })
-  for (const versionMax of [0, 1, 2, 3])
-    expect(
-      await world.settled(world.client().request(null, describeHealth, {}, { versionMax })),
-    ).toMatchObject({
-      unwritableTopics: null,
-      nodes: [{ restartObstacle: null, interruptedTopics: null }],
-    })
 })
 
 it('warns when a command leaves a topic without a spare replica', async () => {

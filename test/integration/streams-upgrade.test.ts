@@ -12,10 +12,10 @@ import * as current from '../../src/streams/index.ts'
 import { sqlClient } from '../services/sql/api.ts'
 import {
   buildRelease,
-  LAST_RELEASE,
   releasesOfSuite,
   releasesSince,
   SECOND_RELEASE,
+  SEVENTH_RELEASE,
 } from '../support/releases.ts'
 import { spawnSluice } from '../support/sluice.ts'
 
@@ -265,7 +265,7 @@ it.each(RELEASES)('continues the SQL queries of %s', TEST, async (commit) => {
   await shop.closeWindow()
 })
 
-it.each(releasesOfSuite(LAST_RELEASE))(
+it.each(releasesOfSuite(SEVENTH_RELEASE))(
   'keeps the types and the state of the aggregates of %s',
   TEST,
   async (commit) => {

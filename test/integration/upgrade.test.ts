@@ -7,12 +7,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import kafkajs, { type Admin, type Kafka } from 'kafkajs'
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { Client } from '../../src/client/index.ts'
+import { OLDEST_PEER_RELEASE } from '../../src/coordination/metadata/features.ts'
 import { BrokerCluster, type ClusterOptions } from '../cluster/support/broker-cluster.ts'
 import { startBroker } from '../cluster/support/broker-process.ts'
 import { kafkaOf, startConsumer } from '../cluster/support/kafkajs-client.ts'
 import { readBack, StockSender } from '../faults/support/stock-sender.ts'
 import { tryExecute } from '../support/processes.ts'
-import { buildRelease, LAST_RELEASE } from '../support/releases.ts'
+import { buildRelease, LAST_RELEASE, RELEASE_BEFORE_LAST } from '../support/releases.ts'
 import { sluiceCommand } from '../support/sluice.ts'
 
 const TOPIC = 'orders'
@@ -47,10 +48,6 @@ async function startNodes(
 async function sluice({ bootstrap }: BrokerCluster, words: string) {
   const { code, output } = await tryExecute(sluiceCommand(words, bootstrap))
   return { failed: code !== 0, text: output }
-}
-
-function logsOf(cluster: BrokerCluster): string {
-  return cluster.runningNodes.map((node) => cluster.node(node).errors()).join('')
 }
 
 /** Sends numbered records with acks=all until it is stopped. */
@@ -181,7 +178,7 @@ async function loadedRelease(options: ClusterOptions = {}) {
       offsets: { 0: '5', 1: '6', 2: '7' },
     })
   }
-  return { cluster, kafka, onRelease, restart, expectEverything }
+  return { cluster, kafka, restart, expectEverything }
 }
 
 it(
@@ -217,32 +214,29 @@ it(
 )
 
 it(
-  'stops a node that is upgraded before the feature levels are finalized, and its advice works',
+  'stops a node that is upgraded from the release before the last, which can start with that release again',
   async () => {
-    const { cluster, onRelease, restart, expectEverything } = await loadedRelease()
-    await using client = new Client({ bootstrap: cluster.bootstrap })
-    await client.admin.updateFeatures([{ name: 'sluice.synced.epochs', level: 0, allowDowngrade: true }])
-    await expect(restart(1, 'checkout')).rejects.toThrow(
-      /has not finalized sluice.synced.epochs.* Start this node with 0.6.0 again, run `sluice cluster upgrade`/,
-    )
+    const older = join(buildRelease(RELEASE_BEFORE_LAST, releasesDirectory), 'bin/sluice.js')
+    let isUpgraded = false
+    const cluster = await BrokerCluster.start({ programOf: () => (isUpgraded ? undefined : older) })
+    onTestFinished(() => cluster.close())
+    await cluster.kill(1, 'SIGTERM')
 
-    onRelease.add(1)
+    isUpgraded = true
+    await expect(cluster.startNode(1)).rejects.toThrow(
+      `Voters 2, 3 run a release before ${OLDEST_PEER_RELEASE}`,
+    )
+    isUpgraded = false
     await cluster.startNode(1)
-    expect(await sluice(cluster, 'cluster upgrade')).toMatchObject({ failed: false })
-    await restart(1, 'checkout')
-    await expectEverything([])
   },
   TEST_MS,
 )
 
 it(
-  'loses no record of producers that disallow topic creation on the last release, whose removed configs do no harm',
+  'neither loses nor repeats a record of kafkajs producers during the upgrade',
   async () => {
     const onRelease = new Set([1, 2, 3])
-    const settings = { 'proxied.listeners': 'plaintext', 'produce.forwarding.enable': 'true' }
-    const cluster = await startNodes(onRelease, { settings })
-    const alterAllBrokers = (flags: string) => sluice(cluster, `config alter  -t broker ${flags}`)
-    expect(await alterAllBrokers('--set produce.gateway.mode=always')).toMatchObject({ failed: false })
+    const cluster = await startNodes(onRelease)
     await using client = new Client({ bootstrap: cluster.bootstrap })
     await client.admin.createTopics([{ name: TOPIC, partitions: 6, replicationFactor: 3 }])
 
@@ -275,15 +269,7 @@ it(
     }
     await stopSenders()
     await readBack(client, TOPIC, senders)
-    // A stopping node of the release can repeat a send, also beside nodes of its own release.
-    expect(senders.flatMap((sender) => sender.violations({ mayRepeat: sender.name !== 'web' }))).toEqual([])
-    expect(logsOf(cluster)).not.toContain('Draining producers without broker')
-    expect(logsOf(cluster)).toContain('proxied.listeners is unknown and has no effect')
-
-    const storedConfigs = async () => (await sluice(cluster, 'config describe  -t broker')).text
-    expect(await storedConfigs()).toContain('produce.gateway.mode')
-    expect(await alterAllBrokers('--unset produce.gateway.mode')).toMatchObject({ failed: false })
-    expect(await storedConfigs()).not.toContain('produce.gateway.mode')
+    expect(senders.flatMap((sender) => sender.violations({ mayRepeat: false }))).toEqual([])
   },
   TEST_MS,
 )

@@ -48,7 +48,7 @@ interface Plan<Arguments extends unknown[]> {
 
 export type PasswordPlan = Plan<[password: string]>
 
-/** Apache Kafka and brokers before 0.7.0 report nothing. */
+/** Apache Kafka reports nothing. */
 async function surveyLogins(
   cluster: Cluster,
 ): Promise<{ reports: DescribeLoginsResponse[]; unseen: number[] }> {

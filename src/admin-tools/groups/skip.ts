@@ -92,7 +92,7 @@ async function planPartition(
   const [log] = (await rangesOf(client.admin, { topic, partition })).ranges
   if (log === undefined || unreadOffset === null)
     throw new Refusal(
-      `the group's place in ${name} is unknown. That needs its leader, and Sluice 0.7.0 on every node`,
+      `the group's place in ${name} is unknown. That needs a Sluice broker as its leader`,
       'conflict',
     )
 

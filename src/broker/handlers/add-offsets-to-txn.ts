@@ -46,15 +46,11 @@ async function addOffsets(
   )
 }
 
-export const addOffsetsToTxnHandler = serve(
-  addOffsetsToTxn,
-  access,
-  (request, call) =>
-    continueAfter(call, addOffsets(request, call.broker), (code) =>
-      call.reply({
-        throttleTimeMs: 0,
-        errorCode: codeForVersion(addOffsetsToTxn.key, call.apiVersion, code),
-      }),
-    ),
-  { forwardingDenial: errorResponses.AddOffsetsToTxn },
+export const addOffsetsToTxnHandler = serve(addOffsetsToTxn, access, (request, call) =>
+  continueAfter(call, addOffsets(request, call.broker), (code) =>
+    call.reply({
+      throttleTimeMs: 0,
+      errorCode: codeForVersion(addOffsetsToTxn.key, call.apiVersion, code),
+    }),
+  ),
 )

@@ -86,10 +86,6 @@ const access: AccessTo<typeof addPartitionsToTxn> = dependsOn((_request, _permis
     : producerAccess,
 )
 
-export const addPartitionsToTxnHandler = serve(
-  addPartitionsToTxn,
-  access,
-  (request, call) =>
-    replyAsync(call, (call.apiVersion >= FIRST_BATCHED_VERSION ? addBatched : addSingle)(request, call)),
-  { forwardingDenial: errorResponses.AddPartitionsToTxn },
+export const addPartitionsToTxnHandler = serve(addPartitionsToTxn, access, (request, call) =>
+  replyAsync(call, (call.apiVersion >= FIRST_BATCHED_VERSION ? addBatched : addSingle)(request, call)),
 )

@@ -130,6 +130,4 @@ function respond(request: DeleteRecordsRequest, call: Call<DeleteRecordsResponse
   deletion.poll()
 }
 
-export const deleteRecordsHandler = serve(deleteRecords, access, atLeaders(deleteRecords, respond), {
-  forwardingDenial: errorResponses.DeleteRecords,
-})
+export const deleteRecordsHandler = serve(deleteRecords, access, atLeaders(deleteRecords, respond))

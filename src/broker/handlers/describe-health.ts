@@ -57,8 +57,9 @@ function listing(response: Response, isVisible: (topic: string) => boolean): Res
     partitions: visible.slice(0, limits.healthPartitionsListedMax),
     nodes: (response.nodes ?? []).map((node) => ({
       ...node,
-      interruptedTopics:
-        node.interruptedTopics?.filter(isVisible).slice(0, limits.healthTopicsPerNodeMax) ?? null,
+      interruptedTopics: (node.interruptedTopics ?? [])
+        .filter(isVisible)
+        .slice(0, limits.healthTopicsPerNodeMax),
     })),
     corruptions: (response.corruptions ?? []).filter(({ topic }) => isVisible(topic)),
     impairedPartitions: (response.impairedPartitions ?? []).filter(({ topic }) => isVisible(topic)),

@@ -25,6 +25,4 @@ async function end(
   }
 }
 
-export const endTxnHandler = serve(endTxn, access, (request, call) => replyAsync(call, end(request, call)), {
-  forwardingDenial: errorResponses.EndTxn,
-})
+export const endTxnHandler = serve(endTxn, access, (request, call) => replyAsync(call, end(request, call)))

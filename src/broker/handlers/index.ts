@@ -25,7 +25,6 @@ import { describeProducersHandler } from './describe-producers.ts'
 import { describeQuorumHandler } from './describe-quorum.ts'
 import { describeTopicPartitionsHandler } from './describe-topic-partitions.ts'
 import { describeTransactionsHandler } from './describe-transactions.ts'
-import { drainProducersHandler } from './drain-producers.ts'
 import { electLeadersHandler } from './elect-leaders.ts'
 import { endTxnHandler } from './end-txn.ts'
 import { explainHandler } from './explain.ts'
@@ -130,7 +129,6 @@ export const handlers: readonly Handler[] = [
   backupStepHandler,
   readReplicaHandler,
   replicaPushHandler,
-  drainProducersHandler,
   absentMembersHandler,
   startTicketHandler,
   ...lagHandlers,

@@ -210,7 +210,4 @@ export const listOffsetsHandler = serve(
   listOffsets,
   access,
   redeemingTickets(atLeaders(listOffsets, respond)),
-  {
-    forwardingDenial: errorResponses.ListOffsets,
-  },
 )

@@ -93,5 +93,5 @@ export const txnOffsetCommitHandler = serve(
   txnOffsetCommit,
   access,
   (request, call) => replyAsync(call, commit(request, call)),
-  { versions, forwardingDenial: errorResponses.TxnOffsetCommit },
+  { versions },
 )

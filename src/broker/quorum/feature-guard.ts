@@ -3,12 +3,7 @@
  *
  * The checks of the levels start once this node has caught up. An older image may have a level that was lowered since.
  */
-import {
-  missingRetiredLevels,
-  rangeOf,
-  supportsLevel,
-  unsupportedLevelProblem,
-} from '../../coordination/metadata/feature-support.ts'
+import { rangeOf, unsupportedLevelProblem } from '../../coordination/metadata/feature-support.ts'
 import {
   type FeatureRange,
   OLDEST_PEER_RELEASE,
@@ -17,14 +12,26 @@ import {
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { IncompatibleCluster } from './errors.ts'
 import type { Hello, PeerGate } from './transport/peer-frames.ts'
+import type { NodeVersions } from './transport/peer-versions.ts'
 
 /** The guard's view of its own node. */
 export interface FeatureGuardHost {
   /** Both the stored and the configured voters. */
   voterIds(): readonly number[]
-  /** Null if this node leads, or is not connected to a leader. */
-  leaderFeatures(): readonly FeatureRange[] | null
   leave(reason: IncompatibleCluster): void
+}
+
+function isSupportedPeer({ release, features }: NodeVersions): boolean {
+  // No release up to 0.7.0 announces its number, and only 0.7.0 requires level 1 of the retired features.
+  if (release === '') return RETIRED_FEATURES.every((name) => rangeOf(features, name).min === 1)
+  return compareReleases(release, OLDEST_PEER_RELEASE) >= 0
+}
+
+/** Compares the major and minor numbers. A patch release changes nothing between nodes. */
+function compareReleases(a: string, b: string): number {
+  const [majorA = 0, minorA = 0] = a.split('.').map(Number)
+  const [majorB = 0, minorB = 0] = b.split('.').map(Number)
+  return majorA - majorB || minorA - minorB
 }
 
 export class FeatureGuard {
@@ -46,8 +53,7 @@ export class FeatureGuard {
   /** Makes this node leave the quorum, and returns false, if it cannot run on the image's levels. */
   check(image: MetadataImage): boolean {
     const isChecked = image.features === this.#checked?.features && image.brokers === this.#checked.brokers
-    const problem =
-      (isChecked ? null : unsupportedLevelProblem(image, this.#supported)) ?? this.#unfinalizedProblem(image)
+    const problem = isChecked ? null : unsupportedLevelProblem(image, this.#supported)
     if (problem === null) this.#checked = image
     else this.#host.leave(new IncompatibleCluster(problem))
     return problem === null
@@ -65,23 +71,9 @@ export class FeatureGuard {
     }
   }
 
-  /**
-   * This node always uses the retired features, so it must not serve beside nodes that do not. A controller of this release is about
-   * to finalize the missing levels. One that can run without them waits for the operator.
-   */
-  #unfinalizedProblem(image: MetadataImage): string | null {
-    const missing = missingRetiredLevels(image).map(({ name }) => name)
-    const isNewCluster = image.features.size === 0
-    const leader = missing.length === 0 || isNewCluster ? null : this.#host.leaderFeatures()
-    if (leader === null || missing.every((name) => rangeOf(leader, name).min > 0)) return null
-
-    return `The cluster has not finalized ${missing.join(', ')}, which this version of Sluice needs. No data was changed. Start this node with ${OLDEST_PEER_RELEASE} again, run \`sluice cluster upgrade\`, and then upgrade it.`
-  }
-
   /** A minority of old voters is only refused, so that a forgotten node cannot stop a cluster that has been upgraded. */
   #reviewRelease({ sender, versions }: Hello, isDialled: boolean): string | null {
-    const features = versions?.features ?? []
-    if (RETIRED_FEATURES.every((name) => supportsLevel(features, { name, level: 1 }))) {
+    if (versions !== undefined && isSupportedPeer(versions)) {
       this.#oldPeerIds.delete(sender.id)
       return null
     }
@@ -102,7 +94,7 @@ export class FeatureGuard {
     const problem = [
       `${subject} a release before ${OLDEST_PEER_RELEASE}, which cannot share a cluster with this version of Sluice. No data was changed.`,
       'Stop all nodes, and then start all with this version.',
-      `To avoid that downtime, first upgrade every node to ${OLDEST_PEER_RELEASE}, and run \`sluice cluster upgrade\`.`,
+      `To avoid that downtime, first upgrade every node to ${OLDEST_PEER_RELEASE}.`,
     ]
     this.#host.leave(new IncompatibleCluster(problem.join(' ')))
   }

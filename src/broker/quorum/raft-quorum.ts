@@ -206,7 +206,6 @@ export class RaftQuorum implements ClusterQuorum {
   #featureGuardHost(): FeatureGuardHost {
     return {
       voterIds: () => [...new Set([...this.#voters.current, ...this.#options.voters].map(({ id }) => id))],
-      leaderFeatures: () => this.#links.versionsOf(this.#driver.status.leaderId ?? -1)?.features ?? null,
       leave: (reason) => this.#fail(reason),
     }
   }

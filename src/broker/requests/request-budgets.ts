@@ -43,7 +43,6 @@ const BUDGETS: Readonly<Record<string, DecodeBudget>> = {
   DescribeTopicPartitions: everyPartition,
 
   FindCoordinator: everyId,
-  DrainProducers: everyId,
   JoinGroup: { ...shortLists, copiedBytes: everyPartition.copiedBytes },
   SyncGroup: everyPartition,
   AbsentMembers: everyPartition,

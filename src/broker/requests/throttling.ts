@@ -4,7 +4,6 @@
  */
 
 import { absentMembers } from '../../protocol/extensions/absent-members.ts'
-import { drainProducers } from '../../protocol/extensions/drain-producers.ts'
 import { forwardRequest } from '../../protocol/extensions/forward-request.ts'
 import { readForwardedClient, type Tagged } from '../../protocol/extensions/forwarding-tags.ts'
 import { readBacklog } from '../../protocol/extensions/group-lag.ts'
@@ -13,7 +12,6 @@ import { replicaPush } from '../../protocol/extensions/replica-push.ts'
 import { startTicket } from '../../protocol/extensions/start-ticket.ts'
 import { addPartitionsToTxn } from '../../protocol/messages/add-partitions-to-txn.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
-import { deleteRecords } from '../../protocol/messages/delete-records.ts'
 import { type FetchRequest, type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
 import { listOffsets } from '../../protocol/messages/list-offsets.ts'
 import { offsetForLeaderEpoch } from '../../protocol/messages/offset-for-leader-epoch.ts'
@@ -36,7 +34,7 @@ const CONNECTION_SETUP: ReadonlySet<number> = new Set([
 ])
 /** Their requests have the same limits, and their responses hold records in the same place. */
 const FETCHES: ReadonlySet<number> = new Set([fetch.key, shareFetch.key])
-const FORWARDED: ReadonlySet<number> = new Set([produce.key, fetch.key, listOffsets.key, deleteRecords.key])
+const FORWARDED: ReadonlySet<number> = new Set([produce.key, fetch.key])
 /** Those that a partition's leader calls for each acknowledgement, and to load its state. */
 const SHARE_STATE_APIS: ReadonlySet<number> = new Set([readShareGroupState.key, writeShareGroupState.key])
 /** From this version only brokers send AddPartitionsToTxn (KIP-890). */
@@ -51,7 +49,6 @@ function claimsToBeBroker({ api, apiVersion, request }: RequestContext): boolean
     case listOffsets.key:
     case offsetForLeaderEpoch.key:
       return (request as { readonly replicaId: number }).replicaId >= 0
-    case drainProducers.key:
     case forwardRequest.key:
     case readBacklog.key:
     case readReplica.key:

@@ -7,7 +7,6 @@ import {
   type HealthReport as Health,
   type HealthVerdict,
 } from '../../admin-tools/health.ts'
-import { numberOrNull } from '../../client/internal.ts'
 import { commandLine, commandWords } from '../command-line.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
@@ -126,10 +125,6 @@ export function addHealthCommand(parent: Command, context: CliContext, name = 'h
         warnings,
         stuckGroups: groups.stuck,
         uncheckedGroupCount: groups.uncheckedCount,
-        nodes: health.nodes.map((node) => ({
-          ...node,
-          interruptedTopicCount: numberOrNull(node.interruptedTopicCount),
-        })),
         newestRestorePointAgeMs: ageMs < 0 ? null : ageMs,
       }
       await terminal.write(

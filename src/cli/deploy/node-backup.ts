@@ -48,19 +48,17 @@ export class NodeBackup {
   /** Each node writes an object, which the next one reads and deletes. Throws at the first that cannot. */
   async probe(nodes: readonly DeployedNode[]): Promise<void> {
     const run = this.#task.context.world.random.bytes(4).toString('hex')
-    // The nodes of earlier releases lack the command.
-    const guard = 'sluice backup --help | grep -q "^  probe" || exit 0'
     const [first] = nodes
     let written: string | null = null
     for (const [index, node] of [...nodes, first as DeployedNode].entries()) {
       const own = index < nodes.length ? `${run}-${node.id}` : null
       const flags: string = `${written === null ? '' : ` --take ${written}`}${own === null ? '' : ` --write ${own}`}`
       if (flags === '') return
-      const script = `${guard}; sluice backup probe --from "$SLUICE_OBJECT_STORE_URL"${flags}`
-      const output: string = await this.run(node, 'using the backup', script).catch((error: unknown) => {
+      const script = `sluice backup probe --from "$SLUICE_OBJECT_STORE_URL"${flags}`
+      await this.run(node, 'using the backup', script).catch((error: unknown) => {
         throw new Error(`the cluster runs, but ${describeError(error)}`)
       })
-      if (output !== '') written = own
+      written = own
     }
   }
 }

@@ -7,20 +7,11 @@ export interface FeatureLevel {
   readonly level: number
 }
 
-/** The level of `SLUICE_BROKER_MARKER` from which a broker redeems the start tickets of kafkajs consumers. */
-export const START_TICKETS_LEVEL = 6
-/** The level from which a broker obeys `delivery.delay.ms`. */
-export const DELIVERY_DELAY_LEVEL = 6
-
 /**
- * Brokers add this range to their registration. It is never finalized, and Kafka stores it and ignores it. Release 0.6.0 has
- * level 5, and checks the levels up to that one, so the maximum must never fall.
+ * Brokers add this range to their registration. It is never finalized, and Kafka stores it and ignores it. Release 0.7.0 issues start
+ * tickets and accepts `delivery.delay.ms` only while every broker has a maximum of 6 or more.
  */
-export const SLUICE_BROKER_MARKER: FeatureRange = {
-  name: 'sluice.broker',
-  min: 0,
-  max: START_TICKETS_LEVEL,
-}
+export const SLUICE_BROKER_MARKER: FeatureRange = { name: 'sluice.broker', min: 0, max: 6 }
 
 /** A node supports only level 0 of a feature that it does not list. */
 export function rangeOf(ranges: readonly FeatureRange[], name: string): FeatureRange {
@@ -39,12 +30,6 @@ export function registeredRanges({ features }: BrokerImage): FeatureRange[] {
 /** False for a registration that Kafka has left in the metadata. */
 export function hasSluiceMarker(broker: BrokerImage | undefined): boolean {
   return broker?.features.some(({ name }) => name === SLUICE_BROKER_MARKER.name) === true
-}
-
-export function allBrokersHaveLevel(image: MetadataImage, markerLevel: number): boolean {
-  return [...image.brokers.values()].every(
-    (broker) => rangeOf(registeredRanges(broker), SLUICE_BROKER_MARKER.name).max >= markerLevel,
-  )
 }
 
 /** The highest level of the feature that all of the nodes support. */

@@ -30,7 +30,7 @@ export const TRANSACTION_FEATURE = 'transaction.version'
 
 /**
  * Sluice's own features that are always on. No code checks their levels, and a controller finalizes any that is missing.
- * Nodes still advertise them, because 0.6.0 checks the levels, and admits only nodes that support them.
+ * Nodes still advertise them, because 0.7.0 refuses a peer that lacks one.
  *
  * Kafka refuses a metadata log with a feature that it does not know. So these levels are stored as configs of a private type.
  */
@@ -41,8 +41,8 @@ export const RETIRED_FEATURES: readonly string[] = [
   'sluice.synced.epochs',
 ]
 
-/** The first release that supports all retired features, and so the oldest that can share a cluster with this one. */
-export const OLDEST_PEER_RELEASE = '0.6.0'
+/** The oldest release that can share a cluster with this one. */
+export const OLDEST_PEER_RELEASE = '0.7.0'
 
 /** The quorum stores this level in control records. It is not in the image. */
 export const KRAFT_VERSION = 'kraft.version'

@@ -4,7 +4,6 @@ import { absentMembersError } from '../../broker/handlers/absent-members.ts'
 import { backupError } from '../../broker/handlers/backup.ts'
 import { errorResponses } from '../../broker/handlers/common/error-responses.ts'
 import { describeHealthError } from '../../broker/handlers/describe-health.ts'
-import { drainProducersResponse } from '../../broker/handlers/drain-producers.ts'
 import { explainError } from '../../broker/handlers/explain.ts'
 import { describeLagError, readBacklogError, skipRecordsError } from '../../broker/handlers/groups/lag.ts'
 import { startTicketError } from '../../broker/handlers/kafkajs/start-ticket-requests.ts'
@@ -22,7 +21,6 @@ import { manageBucket } from '../../protocol/extensions/bucket.ts'
 import { checkNode } from '../../protocol/extensions/check-node.ts'
 import { describeHealth } from '../../protocol/extensions/describe-health.ts'
 import { describeLogins } from '../../protocol/extensions/describe-logins.ts'
-import { drainProducers } from '../../protocol/extensions/drain-producers.ts'
 import { explain } from '../../protocol/extensions/explain.ts'
 import { forwardRequest } from '../../protocol/extensions/forward-request.ts'
 import { describeLag, readBacklog, skipRecords } from '../../protocol/extensions/group-lag.ts'
@@ -175,7 +173,6 @@ export const errorResponders = {
   ReplicaPush: responder(replicaPush, replicaPushError),
   ForwardRequest: responder(forwardRequest, forwardRequestError),
   AbsentMembers: responder(absentMembers, absentMembersError),
-  DrainProducers: responder(drainProducers, drainProducersResponse),
   StartTicket: responder(startTicket, startTicketError),
   ReadReplica: responder(readReplica, readReplicaError),
   Explain: responder(explain, explainError),

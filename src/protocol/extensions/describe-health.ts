@@ -7,7 +7,7 @@ import { corruptionFields } from './verification.ts'
 export const describeHealth = api({
   key: 1_002,
   name: 'DescribeHealth',
-  versions: [0, 4],
+  versions: [4, 4],
   flexibleSince: 0,
   listeners: ['broker', 'controller'],
   request: {},
@@ -26,15 +26,15 @@ export const describeHealth = api({
         isCordoned: bool(),
         outOfSyncCount: int32(),
         restartObstacle: string({ nullable: true }),
-        impairments: array(struct({ cause: string(), message: string() }), { since: 1, default: [] }),
+        impairments: array(struct({ cause: string(), message: string() }), { default: [] }),
         /** Null if the node declares no host. */
-        hostId: string({ since: 3, nullable: true, default: null, ignorable: true }),
+        hostId: string({ nullable: true, default: null }),
         /** The node has a new disk, and cannot vote yet. */
-        isRejoining: bool({ since: 3, default: false, ignorable: true }),
-        /** The topics whose writes with acks=all would stop while the node's host is down. Null from an older node. */
-        interruptedTopics: array(string(), { since: 4, nullable: true, default: null, ignorable: true }),
-        /** Includes those that the list omits. -1 from an older node. */
-        interruptedTopicCount: int32({ since: 4, default: -1, ignorable: true }),
+        isRejoining: bool({ default: false }),
+        /** The topics whose writes with acks=all would stop while the node's host is down. */
+        interruptedTopics: array(string(), { default: [] }),
+        /** Includes those that the list omits. */
+        interruptedTopicCount: int32({ default: 0 }),
       }),
       { default: [] },
     ),
@@ -42,7 +42,7 @@ export const describeHealth = api({
     offlineCount: int32({ default: 0 }),
     underMinIsrCount: int32({ default: 0 }),
     underReplicatedCount: int32({ default: 0 }),
-    unwritableCount: int32({ since: 1, default: 0 }),
+    unwritableCount: int32({ default: 0 }),
     partitions: array(
       struct({
         topic: string(),
@@ -54,15 +54,13 @@ export const describeHealth = api({
       { default: [] },
     ),
     /** What needs attention, but does not make the cluster unhealthy. */
-    warnings: array(string(), { since: 1, default: [] }),
+    warnings: array(string(), { default: [] }),
     /** -1 if backups are off, or there is no restore point. */
-    newestRestorePointAgeMs: float64({ since: 2, default: -1, ignorable: true }),
-    /** Each topic's partitions that are below min ISR or unwritable. Null from an older node. */
+    newestRestorePointAgeMs: float64({ default: -1 }),
+    /** Each topic's partitions that are below min ISR or unwritable. Null with an error. */
     unwritableTopics: array(struct({ topic: string(), partitionCount: int32() }), {
-      since: 4,
       nullable: true,
       default: null,
-      ignorable: true,
     }),
     /** The first ranges of each broker with the impairment `log-corrupt`. */
     corruptions: array(struct({ brokerId: int32(), ...corruptionFields }), { tag: 0, default: [] }),

@@ -13,7 +13,6 @@ import { checkNode } from './check-node.ts'
 import { completeReassignment } from './complete-reassignment.ts'
 import { describeHealth } from './describe-health.ts'
 import { describeLogins } from './describe-logins.ts'
-import { drainProducers } from './drain-producers.ts'
 import { explain } from './explain.ts'
 import { forwardRequest } from './forward-request.ts'
 import { describeLag, readBacklog, skipRecords } from './group-lag.ts'
@@ -36,7 +35,6 @@ export const extensionApis = [
   backupStep,
   updateBackup,
   updateTiers,
-  drainProducers,
   readReplica,
   verifyReplica,
   digestReplica,

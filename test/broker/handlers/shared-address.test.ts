@@ -303,7 +303,7 @@ describe('a request for a named node', () => {
       _unknownTaggedFields: writeNamedNode(nodeId),
     }
     const offered = await cluster.run(connection.request(apiVersions, 3, handshake))
-    return { ...cluster, connection, offered, ask: () => connection.request(describeHealth, 0, {}) }
+    return { ...cluster, connection, offered, ask: () => connection.request(describeHealth, 4, {}) }
   }
 
   it.each([

@@ -19,13 +19,10 @@ const FUTURE = 'future.version'
 const ELR = 'eligible.leader.replicas.version'
 const later = { ...ownVersions(), features: [...supportedFeatures, { name: FUTURE, min: 0, max: 1 }] }
 const RETIRED_LEVELS = Object.fromEntries(RETIRED_FEATURES.map((name) => [name, 1]))
+const VERSIONS_0_7_0 = { ...ownVersions(), release: '' }
 const VERSIONS_0_6_0 = {
-  ...ownVersions(),
+  ...VERSIONS_0_7_0,
   features: supportedFeatures.map((range) => (range.name in RETIRED_LEVELS ? { ...range, min: 0 } : range)),
-}
-const VERSIONS_0_5_0 = {
-  ...VERSIONS_0_6_0,
-  features: VERSIONS_0_6_0.features.filter(({ name }) => name !== 'sluice.shared.address'),
 }
 
 function level(name: string, featureLevel: number): MetadataRecord {
@@ -72,6 +69,17 @@ describe('the handshake', () => {
     expect(cluster.node(1).quorum.peerVersions.get(2)).toEqual(versions)
   })
 
+  it.each(['', '0.7.1', '0.10.0', '1.0.0-rc.1'])(
+    'admits a peer that announces the release "%s"',
+    async (release) => {
+      const cluster = new QuorumCluster({ voters: [1, 2] })
+      cluster.node(2).versions = { ...ownVersions(), release }
+      for (const id of [1, 2]) await cluster.node(id).start()
+      await cluster.until(() => cluster.leader() !== null, 'a leader')
+      expect(cluster.node(1).quorum.peerVersions.get(2)?.release).toBe(release)
+    },
+  )
+
   it('keeps out a node without a common protocol version', async () => {
     const cluster = new QuorumCluster()
     cluster.node(3).versions = { ...later, protocol: { min: 2, max: 3 } }
@@ -82,7 +90,7 @@ describe('the handshake', () => {
   })
 })
 
-describe('a release before 0.6.0', () => {
+describe('a release before 0.7.0', () => {
   /** Only greets the nodes that connect. */
   function startOldNode(cluster: QuorumCluster, id: number, versions?: NodeVersions) {
     const { clusterId, listener } = cluster.optionsOf(id, uuid(id))
@@ -100,7 +108,8 @@ describe('a release before 0.6.0', () => {
   }
 
   it.each([
-    ['0.5.0', VERSIONS_0_5_0],
+    ['a release that announces an older number', { ...ownVersions(), release: '0.6.9' }],
+    ['0.6.0', VERSIONS_0_6_0],
     ['0.1.0, which announces nothing', undefined],
   ])('stops a node if the other voters run %s', async (_, versions) => {
     const cluster = new QuorumCluster()
@@ -109,7 +118,7 @@ describe('a release before 0.6.0', () => {
     await node.start()
     await cluster.until(() => node.quorum.failure !== null, 'a failure')
     expect(node.quorum.failure).toBeInstanceOf(IncompatibleCluster)
-    expect(node.quorum.failure.message).toMatch(/^Voters 2, 3 run a release before 0.6.0.* Stop all nodes/)
+    expect(node.quorum.failure.message).toMatch(/^Voters 2, 3 run a release before 0.7.0.* Stop all nodes/)
     expect({ epoch: node.quorum.status.leaderEpoch, applied: node.quorum.appliedOffset }).toEqual({
       epoch: 0,
       applied: 0,
@@ -118,11 +127,11 @@ describe('a release before 0.6.0', () => {
 
   it('is only refused on a minority of the voters, until it is upgraded', async () => {
     const cluster = new QuorumCluster()
-    const old = await startOldNode(cluster, 3, VERSIONS_0_5_0)
+    const old = await startOldNode(cluster, 3, VERSIONS_0_6_0)
     for (const id of [1, 2]) await cluster.node(id).start()
     expect(await finalize(cluster)).toMatchObject(RETIRED_LEVELS)
     expect(cluster.theLeader.quorum.brokenLinks).toMatchObject([
-      { toNodeId: 3, reason: 'node 3 runs a release before 0.6.0; stop it, and start it with this version' },
+      { toNodeId: 3, reason: 'node 3 runs a release before 0.7.0; stop it, and start it with this version' },
     ])
 
     await cluster.settled(old.close())
@@ -136,14 +145,14 @@ describe('a release before 0.6.0', () => {
     const node = cluster.node(1)
     const refuses = (id: number) =>
       node.quorum.brokenLinks.some(({ reason }) => reason.startsWith(`node ${id} runs a release before`))
-    const old = await startOldNode(cluster, 3, VERSIONS_0_5_0)
+    const old = await startOldNode(cluster, 3, VERSIONS_0_6_0)
     await node.start()
     await cluster.until(() => refuses(3), 'the refusal of node 3')
     await cluster.settled(old.close())
     await cluster.node(3).start()
     await cluster.until(() => cluster.leader() !== null, 'a leader')
 
-    await startOldNode(cluster, 2, VERSIONS_0_5_0)
+    await startOldNode(cluster, 2, VERSIONS_0_6_0)
     await cluster.until(() => refuses(2) || node.quorum.failure !== null, 'an outcome')
     expect(node.quorum.failure).toBeNull()
   })
@@ -157,38 +166,17 @@ describe('a release before 0.6.0', () => {
       const receiver = { received() {}, closed: resolve }
       const stream = cluster.network.peersOf('stray').openStream(listener, null, receiver)
       const sender = { id, directoryId: uuid(id) }
-      stream.send(peerCodec.encodeHello({ clusterId, sender, versions: VERSIONS_0_5_0 }))
+      stream.send(peerCodec.encodeHello({ clusterId, sender, versions: VERSIONS_0_6_0 }))
       await cluster.settled(promise)
     }
     expect(cluster.node(1).quorum.failure).toBeNull()
   })
 })
 
-describe('a cluster without the levels of the retired features', () => {
-  async function restartFollower(versions: NodeVersions) {
-    const cluster = new QuorumCluster()
-    for (const id of [1, 2, 3]) await Object.assign(cluster.node(id), { versions }).start()
-    await cluster.until(() => cluster.leader() !== null, 'a leader')
-    await commit(cluster, level('metadata.version', 30), level('sluice.journal', 1), broker('sluice'))
-
-    const node = cluster.otherThan(cluster.theLeader)
-    await node.stop()
-    await Object.assign(node, { versions: ownVersions() }).start()
-    return { cluster, caughtUp: cluster.settled(node.quorum.whenCaughtUp()) }
-  }
-
-  it('stops a node that would follow a controller of 0.6.0', async () => {
-    const { caughtUp } = await restartFollower(VERSIONS_0_6_0)
-    await expect(caughtUp).rejects.toThrow(
-      /has not finalized sluice.gateway, sluice.shared.address, sluice.synced.epochs.* run `sluice cluster upgrade`/,
-    )
-  })
-
-  it('gets them, and no other level, from a controller of this release', async () => {
-    const { cluster, caughtUp } = await restartFollower(ownVersions())
-    await caughtUp
-    expect(await finalize(cluster)).toEqual({ 'metadata.version': 30, ...RETIRED_LEVELS })
-  })
+it('finalizes the missing levels of the retired features, and no other level', async () => {
+  const cluster = await QuorumCluster.started()
+  await commit(cluster, level('metadata.version', 30), level('sluice.journal', 1), broker('sluice'))
+  expect(await finalize(cluster)).toEqual({ 'metadata.version': 30, ...RETIRED_LEVELS })
 })
 
 describe('a new cluster', () => {

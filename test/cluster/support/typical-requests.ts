@@ -13,7 +13,6 @@ import { bucketAction, manageBucket } from '../../../src/protocol/extensions/buc
 import { checkNode } from '../../../src/protocol/extensions/check-node.ts'
 import { describeHealth } from '../../../src/protocol/extensions/describe-health.ts'
 import { describeLogins } from '../../../src/protocol/extensions/describe-logins.ts'
-import { drainProducers } from '../../../src/protocol/extensions/drain-producers.ts'
 import { explain } from '../../../src/protocol/extensions/explain.ts'
 import { forwardRequest } from '../../../src/protocol/extensions/forward-request.ts'
 import { describeLag, readBacklog, skipRecords } from '../../../src/protocol/extensions/group-lag.ts'
@@ -250,7 +249,6 @@ const adminRequests: readonly TypicalRequest[] = [
   typical(describeHealth, () => ({})),
   typical(usage, () => ({ action: usageAction.describe, toMs: 1 })),
   typical(startTicket, () => ({ principal: 'User:ANONYMOUS', clientId: 'app', ticket: 2, partitions: [] })),
-  typical(drainProducers, () => ({ brokerId: 1, producers: [], clientIds: [] })),
   typical(absentMembers, () => ({ brokerId: 1, members: [] })),
   typical(forwardRequest, () => ({
     ...{ principal: 'User:ANONYMOUS', address: '127.0.0.1', softwareName: 'unknown', clientId: null },

@@ -3,7 +3,6 @@
 import type { GroupBody, PartitionBody } from '../../../coordination/groups/describe/offset-fetch.ts'
 import { NO_OFFSET, positionsOf, withoutStart } from '../../../coordination/groups/start-offsets.ts'
 import { committedOffset, type GroupsState } from '../../../coordination/groups/state.ts'
-import { allBrokersHaveLevel, START_TICKETS_LEVEL } from '../../../coordination/metadata/feature-support.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import {
   type StartTicketRequest,
@@ -56,7 +55,6 @@ export function withTicket(
     topics.some(({ partitions = [] }) => partitions.some(lacksOffset)) &&
     permissions.allows('READ', 'Group', groupId) &&
     groups.context().config.hasStartOffsets(groupId) &&
-    allBrokersHaveLevel(quorum.image, START_TICKETS_LEVEL) &&
     startTickets.mayBeMember(connection, call.clientId ?? '', state, groupId)
   if (!isDue) return body
 

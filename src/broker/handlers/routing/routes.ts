@@ -181,7 +181,6 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   // Only brokers send these.
   AbsentMembers: nowhere,
   BackupStep: nowhere,
-  DrainProducers: nowhere,
   ForwardRequest: nowhere,
   ReadBacklog: nowhere,
   ReadReplica: nowhere,

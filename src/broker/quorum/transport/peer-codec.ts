@@ -183,6 +183,7 @@ function clockOf(fields: PeerFields): ClockReading {
 
 function nodeVersionsOf(fields: PeerFields): NodeVersions {
   return {
+    release: fields.text('release'),
     protocol: rangeOf(fields.message('protocol')),
     apis: fields.messages('apis').map((api) => ({ key: api.count('key'), ...rangeOf(api) })),
     features: fields

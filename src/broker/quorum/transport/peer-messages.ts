@@ -92,6 +92,7 @@ const messages = {
       protocol: message('VersionRange', 1),
       apis: { rule: 'repeated', ...message('ApiRange', 2) },
       features: { rule: 'repeated', ...message('FeatureRange', 3) },
+      release: string(4),
     },
   },
   VersionRange: { fields: { min: int32(1), max: int32(2) } },

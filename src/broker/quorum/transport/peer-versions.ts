@@ -1,5 +1,6 @@
-/** The versions that a node announces in its Hello: the quorum protocol, controller APIs and features. */
+/** The versions that a node announces in its Hello: its release, the quorum protocol, controller APIs and features. */
 import { type FeatureRange, runnableFeatures } from '../../../coordination/metadata/features.ts'
+import { SOFTWARE_VERSION } from '../../../protocol/software-version.ts'
 
 export interface VersionRange {
   readonly min: number
@@ -11,6 +12,8 @@ export interface ApiRange extends VersionRange {
 }
 
 export interface NodeVersions {
+  /** Such as `0.8.0`. Empty up to release 0.7.0. */
+  readonly release: string
   readonly protocol: VersionRange
   /** The requests that the node executes as the active controller. */
   readonly apis: readonly ApiRange[]
@@ -24,7 +27,7 @@ export interface NodeVersions {
 const QUORUM_PROTOCOL: VersionRange = { min: 1, max: 1 }
 
 export function ownVersions(apis: readonly ApiRange[] = []): NodeVersions {
-  return { protocol: QUORUM_PROTOCOL, apis, features: runnableFeatures }
+  return { release: SOFTWARE_VERSION, protocol: QUORUM_PROTOCOL, apis, features: runnableFeatures }
 }
 
 /** Null if the ranges do not overlap. */

@@ -90,7 +90,7 @@ export class RollingRestart {
   async #restart(): Promise<Restarted> {
     const { terminal } = this.#context
     const { step, watches, nodes } = await this.#awaitSafeCandidate()
-    const topics = new Set(nodes.flatMap(({ interruptedTopics }) => interruptedTopics ?? []))
+    const topics = new Set(nodes.flatMap(({ interruptedTopics }) => interruptedTopics))
     const count = Math.max(topics.size, ...nodes.map((node) => node.interruptedTopicCount))
     if (count > 0)
       warn(terminal, `Writes to ${listTopics([...topics], count)} stop while node ${step.id} is down`)

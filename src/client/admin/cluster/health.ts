@@ -57,7 +57,7 @@ export function restartVerdict(node: DescribeHealthResponse['nodes'][number]): s
   const { restartObstacle, interruptedTopics, interruptedTopicCount } = node
   const verdict = restartObstacle === null ? 'yes' : `no: ${restartObstacle}`
   if (interruptedTopicCount <= 0) return verdict
-  const writes = `writes to ${listTopics(interruptedTopics ?? [], interruptedTopicCount)}`
+  const writes = `writes to ${listTopics(interruptedTopics, interruptedTopicCount)}`
   return restartObstacle === null ? `${verdict}, but ${writes} stop` : `${verdict}; ${writes} would stop`
 }
 

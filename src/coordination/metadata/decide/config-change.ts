@@ -101,7 +101,7 @@ function resultingConfigsProblem(
       return (
         topicConfigProblem(after) ??
         topicTieringProblem(image, context, resource.name, after) ??
-        topicDelayProblem(image, layers, resource.name, after)
+        topicDelayProblem(layers, resource.name, after)
       )
     case configResourceType.group:
       return groupConfigProblem(after, layers)

@@ -141,7 +141,7 @@ function plannedPartitions(
     valueSizeProblem(topic.configs.map(({ value }) => value)) ??
     topicConfigProblem(topic.configs.map(({ name, value }) => [name, value] as const)) ??
     topicTieringProblem(image, context, topic.name, own) ??
-    topicDelayProblem(image, brokerLayers(image, context), topic.name, own)
+    topicDelayProblem(brokerLayers(image, context), topic.name, own)
   if (badConfig !== undefined) return badConfig
   const replicas =
     topic.assignments.length > 0

@@ -1,10 +1,9 @@
-/** Checks that every broker obeys a topic's `delivery.delay.ms`, and that its records outlive the delay. */
+/** Checks that a topic's records outlive its `delivery.delay.ms`. */
 import { errorCode } from '../../../protocol/errors.ts'
 import { type ConfigDefinition, configResourceType, topicDefinitions } from '../../configs/definition.ts'
 import { type BrokerConfigLayers, type ConfigLookup, resolveTopicConfig } from '../../configs/resolve.ts'
 import { listValue, numberValue, textValue } from '../../configs/typed-value.ts'
 import type { Problem } from '../../problem.ts'
-import { allBrokersHaveLevel, DELIVERY_DELAY_LEVEL } from '../feature-support.ts'
 import { configsOf, type MetadataImage } from '../image/image.ts'
 import { isInternalTopic } from '../topic-name.ts'
 
@@ -12,7 +11,6 @@ const DELAY = 'delivery.delay.ms'
 
 /** Call only with configs whose values are valid. */
 export function topicDelayProblem(
-  image: MetadataImage,
   layers: BrokerConfigLayers,
   topic: string,
   own: ConfigLookup,
@@ -23,8 +21,6 @@ export function topicDelayProblem(
   if (delayMs === 0) return undefined
 
   if (isInternalTopic(topic)) return rejection(`${DELAY} is not supported for internal topics.`)
-  if (!allBrokersHaveLevel(image, DELIVERY_DELAY_LEVEL))
-    return rejection(`${DELAY} needs Sluice 0.7.0 or later on every broker. Finish the upgrade first.`)
 
   const retentionMs = numberValue(of('retention.ms'))
   if (retentionMs < 0 || !listValue(of('cleanup.policy')).includes('delete')) return undefined
@@ -46,8 +42,8 @@ export function inheritedDelayProblem(
 ): Problem | undefined {
   for (const name of image.topicIds.keys()) {
     const own = configsOf(image, { type: configResourceType.topic, name })
-    const problem = topicDelayProblem(image, after, name, own)
-    if (problem !== undefined && topicDelayProblem(image, before, name, own) === undefined) return problem
+    const problem = topicDelayProblem(after, name, own)
+    if (problem !== undefined && topicDelayProblem(before, name, own) === undefined) return problem
   }
   return undefined
 }

@@ -1,12 +1,12 @@
 /** The streams, tables, types and queries, and the commands that change them. Commands are stored, so they hold finished plans. */
 import { SqlError, TOPIC_ADVICE } from '../errors.ts'
-import { type Plan, stepsOf } from '../planner/plan.ts'
+import type { Plan } from '../planner/plan.ts'
 import { quoteName, type SqlType } from '../types/sql-types.ts'
 import { type Lineage, lineageOf, mergeLineages } from './lineage.ts'
 import type { Source } from './source.ts'
 
 /** Raise it when a command or a plan gets a form that this version would misread. */
-const COMMAND_VERSION = 3
+export const COMMAND_VERSION = 3
 
 export interface PersistentQuery {
   readonly id: string
@@ -60,19 +60,6 @@ export const EMPTY_CATALOG: Catalog = {
   types: new Map(),
   queries: new Map(),
   written: new Map(),
-}
-
-/** The lowest version that describes the changes, so that only a statement with a new feature stops the servers of an earlier release. */
-export function versionFor(changes: readonly Change[]): number {
-  const needsVersion2 = ({ keyFormat, valueFormat, timestamp, columns }: Source): boolean =>
-    [keyFormat.name, valueFormat.name].includes('JSON_CONNECT') ||
-    (timestamp?.pattern === null &&
-      columns.some(({ name, type }) => name === timestamp.column && type.kind === 'STRING'))
-  const needsVersion3 = ({ plan, skipped }: PersistentQuery): boolean =>
-    skipped !== undefined ||
-    stepsOf(plan.root).some((step) => step.kind === 'aggregate' && (step.hasWideSums || step.inTimeOrder))
-  if (changes.some(({ of, value }) => of === 'queries' && value !== null && needsVersion3(value))) return 3
-  return changes.some(({ of, value }) => of === 'sources' && value !== null && needsVersion2(value)) ? 2 : 1
 }
 
 /** Returns `catalog` itself if another command came first. */

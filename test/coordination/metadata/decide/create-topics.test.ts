@@ -3,9 +3,7 @@
 import { describe, expect, it } from 'vitest'
 import { decideCreateTopics } from '../../../../src/coordination/metadata/decide/create-topics.ts'
 import { decideFenceBroker } from '../../../../src/coordination/metadata/decide/fence-broker.ts'
-import { DELIVERY_DELAY_LEVEL } from '../../../../src/coordination/metadata/feature-support.ts'
 import { topicByName } from '../../../../src/coordination/metadata/image/image.ts'
-import { withMarker } from '../../health/support.ts'
 import { applied, cluster, creation, node, requestedTopic, uuid, withTopic } from '../support.ts'
 
 type Options = Parameters<typeof requestedTopic>[1]
@@ -215,13 +213,4 @@ describe('CreateTopics', () => {
     expect(reply.topics.map(({ errorCode }) => errorCode)).toEqual([17, 0])
     expect([...applied(image, records).topicIds.keys()]).toEqual(['good'])
   })
-})
-
-it('refuses a delivery delay while a broker of an earlier release would ignore it', () => {
-  const topic = requestedTopic('retry', { configs: { 'delivery.delay.ms': '1000' } })
-  const messageAt = (level: number) =>
-    creation(withMarker(cluster(null), 1, level), [topic]).reply.topics[0].errorMessage
-
-  expect(messageAt(DELIVERY_DELAY_LEVEL - 1)).toMatch(/needs Sluice 0.7.0 or later on every broker/)
-  expect(messageAt(DELIVERY_DELAY_LEVEL)).toBeNull()
 })
