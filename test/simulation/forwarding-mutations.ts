@@ -18,7 +18,7 @@ export const forwardingMutations = [
     name: 'a reused sequence is out of order',
     file: 'src/broker/handlers/produce/legacy-write.ts',
     from: 'if (entry === undefined) return null',
-    to: 'if (entry === undefined || this.mayBeKafkajs) return null',
+    to: 'if (entry === undefined || this.reusesSequences) return null',
     invariant: 'kafkajs producers survive faults',
   },
   {
@@ -47,7 +47,7 @@ export const forwardingMutations = [
   },
   {
     name: 'a member that has lost its coordinator is not redirected',
-    file: 'src/broker/handlers/kafkajs/member-redirect.ts',
+    file: 'src/broker/handlers/consumers/member-redirect.ts',
     from: 'mayBeLost && readsOnlyPartitionsOf(member, request)',
     to: 'mayBeLost && !readsOnlyPartitionsOf(member, request)',
     invariant: 'kafkajs consumers keep running',

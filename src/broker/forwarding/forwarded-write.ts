@@ -46,7 +46,7 @@ export interface ForwardedWrite {
   /** The write has its result, so the memory of its records may have been reused. */
   readonly isSettled: boolean
   readonly sizeBytes: number
-  readonly mayBeKafkajs: boolean
+  readonly reusesSequences: boolean
   /**
    * The client's own retry is the last resort. kafkajs's can repeat records. At a shared address, later writes of the connection would
    * reach the next leader first, and librdkafka would then repeat this one under a new epoch.
@@ -132,7 +132,7 @@ export async function sendWrites(
       _unknownTaggedFields: writeForwardContext({
         topicId: write.topicId,
         waitedMs: nowMs - write.arrivedMs,
-        mayBeKafkajs: write.mayBeKafkajs,
+        reusesSequences: write.reusesSequences,
       }),
     })),
     _unknownTaggedFields: writeForwardedClient('Produce', origin),

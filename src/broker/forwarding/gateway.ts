@@ -1,12 +1,12 @@
 /** This broker's part in the gateway view, which `coordination/metadata/describe/gateway.ts` defines. */
 import {
   chooseGateway,
-  KAFKAJS_METADATA_VERSION,
   NO_GATEWAY,
   withDistinctAddresses,
   withGateway,
 } from '../../coordination/metadata/describe/gateway.ts'
 import type { MetadataRequest, MetadataResponseInput } from '../../protocol/messages/metadata.ts'
+import { requestNeeds } from '../clients/client-profile.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { ChannelServices } from '../peers/broker-channel.ts'
 import type { FetchForwarder } from './fetch-forwarder.ts'
@@ -14,7 +14,7 @@ import type { FetchForwarder } from './fetch-forwarder.ts'
 /** What the gateway needs of a request. */
 export interface GatewayCall {
   readonly clientId: string | null
-  readonly connection: Pick<ClientConnection, 'listenerName' | 'view' | 'isDirect'>
+  readonly connection: Pick<ClientConnection, 'listenerName' | 'view' | 'isDirect' | 'softwareName'>
 }
 
 export class Gateway {
@@ -39,13 +39,13 @@ export class Gateway {
     return view === 'shared' || (view === 'gateway' && this.isForwarding)
   }
 
-  /** Returns `response` unchanged unless the client may be kafkajs. */
+  /** Returns `response` unchanged unless the client needs a single leader. */
   applyView(
     request: MetadataRequest,
     call: GatewayCall & { readonly apiVersion: number },
     response: MetadataResponseInput,
   ): MetadataResponseInput {
-    if (call.apiVersion !== KAFKAJS_METADATA_VERSION || !this.serves(call.connection)) return response
+    if (!requestNeeds('Metadata', call).singleLeader || !this.serves(call.connection)) return response
     const { quorum, config } = this.#services()
     // Monitoring tools request all topics. A producer names its topics before it sends.
     const seesLeaders = call.connection.isDirect || request.topics === null

@@ -1,12 +1,6 @@
 /** A connection that sends Produce v7 or below, and what it has done lately. */
 
 import { SlotSet } from '../../common/collections/slot-set.ts'
-import {
-  BATCH_HEADER_BYTES,
-  hasProducerId,
-  isTransactional,
-  producerEpoch,
-} from '../../protocol/records/batch.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { ForwardQueue } from './forward-queue.ts'
 import type { ForwardedWrite } from './forwarded-write.ts'
@@ -21,20 +15,6 @@ const NEVER = Number.NEGATIVE_INFINITY
 const RESPONSE_DELAY_MS_MAX = 1_000
 
 type Write = Pick<ForwardedWrite, 'topicName' | 'index' | 'arrivedMs'>
-
-/** kafkajs is too old to name its software in ApiVersions. The clients that do name it retry correctly. */
-export function mayBeKafkajs(connection: Pick<ClientConnection, 'softwareName'>): boolean {
-  return connection.softwareName === 'unknown'
-}
-
-/**
- * kafkajs raises its epoch only for transactions. sarama, which does not name its software either, raises it after each
- * failed record, and recovers only if its outdated batches fail faster than it creates new ones.
- */
-export function mayBeKafkajsBatch(records: Buffer): boolean {
-  if (records.length < BATCH_HEADER_BYTES || !hasProducerId(records, 0)) return true
-  return isTransactional(records, 0) || producerEpoch(records, 0) === 0
-}
 
 export class LegacyProducer {
   readonly connection: ClientConnection

@@ -11,12 +11,13 @@ import { limits } from '../../runtime/limits.ts'
 import type { Counter, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
 import type { World } from '../../runtime/world.ts'
+import { connectionNeeds, requestNeeds } from '../clients/client-profile.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import { ForwardQueue } from './forward-queue.ts'
 import type { ForwardedWrite } from './forwarded-write.ts'
 import type { Gateway } from './gateway.ts'
-import { LegacyProducer, mayBeKafkajs } from './legacy-producer.ts'
+import { LegacyProducer } from './legacy-producer.ts'
 import { WriteForwarder, type WriteServices } from './write-forwarder.ts'
 
 export const LAST_LEGACY_PRODUCE_VERSION = 7
@@ -97,7 +98,7 @@ export class LegacyProducers {
     // A later request must not overtake the queue, even if the other brokers have just been removed.
     if (known?.queue.isEmpty === false) return known
     const { world, partitions, gateway } = this.#services()
-    if (!gateway.isForwarding || (this.#isLeaving && !mayBeKafkajs(connection))) return null
+    if (!gateway.isForwarding || (this.#isLeaving && !connectionNeeds(connection).gateway)) return null
     if (known !== undefined) return known
 
     const queue = new ForwardQueue(world.clock, this.writes, () => partitions.appendOrder.pending(connection))
@@ -114,7 +115,7 @@ export class LegacyProducers {
   /** The client gets a retriable error for a write that may not be stored. */
   onGivenUp({ connection, clientId }: LegacyCall, write: ForwardedWrite): void {
     this.#failures.add()
-    if (!mayBeKafkajs(connection)) return
+    if (!connectionNeeds(connection).gateway) return
     this.#failureWarning.warn({
       topic: write.topicName,
       partition: write.index,
@@ -141,9 +142,9 @@ export class LegacyProducers {
   }
 
   /** Returns 0, or an error that kafkajs does not retry if it writes without a gateway. */
-  checkDirect({ apiVersion, connection, clientId }: LegacyCall): number {
-    if (!connection.isDirect || apiVersion !== LAST_LEGACY_PRODUCE_VERSION || !mayBeKafkajs(connection))
-      return 0
+  checkDirect(call: LegacyCall): number {
+    const { connection, clientId } = call
+    if (!connection.isDirect || !requestNeeds('Produce', call).singleLeader) return 0
     this.#directWarning.warn({ clientId, peer: connection.socket.remoteAddress })
     return errorCode.POLICY_VIOLATION
   }
@@ -152,7 +153,7 @@ export class LegacyProducers {
   refuses(connection: ClientConnection): boolean {
     return (
       (this.isRefusing || !connection.canRespond) &&
-      mayBeKafkajs(connection) &&
+      connectionNeeds(connection).gateway &&
       this.#services().gateway.serves(connection)
     )
   }
@@ -162,7 +163,7 @@ export class LegacyProducers {
    * kafkajs sends each lookup to a random broker of its metadata, and a commit can fail if that broker has stopped.
    */
   redirectsLookup(connection: ClientConnection): boolean {
-    const producer = mayBeKafkajs(connection) ? this.admit(connection) : null
+    const producer = this.admit(connection)
     if (producer === null) return false
     producer.transactionMs = this.#services().world.clock.monotonicMs()
     return this.#isLeaving && connection.view === 'gateway'

@@ -8,11 +8,12 @@
 
 import { isActive } from '../../coordination/metadata/partitions/new-partition.ts'
 import { pause } from '../../runtime/scheduling/waiting.ts'
+import { connectionNeeds } from '../clients/client-profile.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { Listeners } from '../network/listeners.ts'
 import type { ChannelServices } from '../peers/broker-channel.ts'
 import type { Gateway } from './gateway.ts'
-import { type LegacyProducer, mayBeKafkajs } from './legacy-producer.ts'
+import type { LegacyProducer } from './legacy-producer.ts'
 import type { LegacyProducers } from './legacy-producers.ts'
 import type { Router } from './router.ts'
 
@@ -57,7 +58,7 @@ export function sendSharedClientsAway(
 }
 
 /** Call when the broker has handed over its partitions, and so is no client's gateway. */
-export async function sendKafkajsAway(
+export async function sendGatewayClientsAway(
   { world: { clock }, quorum, config, router, legacyProducers: producers }: StoppingServices,
   listeners: Pick<Listeners, 'stopListening' | 'connections'>,
 ): Promise<void> {
@@ -68,7 +69,7 @@ export async function sendKafkajsAway(
     while (!isDone() && clock.monotonicMs() < endMs && hasSuccessor()) await pause(clock, POLL_MS)
   }
   const open = (): LegacyProducer[] =>
-    producers.all.filter(({ connection }) => mayBeKafkajs(connection) && connection.canRespond)
+    producers.all.filter(({ connection }) => connectionNeeds(connection).gateway && connection.canRespond)
 
   producers.onLeaving()
   await listeners.stopListening()
@@ -86,7 +87,9 @@ export async function sendKafkajsAway(
   await until(LOOKUP_WAIT_MS, () => !open().some((producer) => mayLookUp(producer, clock.monotonicMs())))
 
   // A connection that has not produced yet may have its first request on the way.
-  const connections: ClientConnection[] = [...listeners.connections].filter(mayBeKafkajs)
+  const connections: ClientConnection[] = [...listeners.connections].filter(
+    (one) => connectionNeeds(one).gateway,
+  )
   for (const connection of connections) connection.halfClose()
   await until(WRITE_WAIT_MS, () => router.isIdle && producers.all.every(({ pending }) => pending.count === 0))
   await until(CLOSE_WAIT_MS, () => connections.every(({ closed, busy }) => closed || busy))

@@ -99,7 +99,7 @@ export class WriteForwarder {
       return false
 
     // After a metadata refresh, a kafkajs batch can overtake its predecessor, which another broker is still forwarding.
-    if (write.errorCode === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && write.mayBeKafkajs) {
+    if (write.errorCode === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && write.reusesSequences) {
       write.outOfOrderSinceMs ??= nowMs
       return nowMs - write.outOfOrderSinceMs < Math.min(router.waitMsMax, FORWARD_SEQUENCE_WAIT_MS)
     }

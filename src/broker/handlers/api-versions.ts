@@ -11,9 +11,10 @@ import { javaHashCode } from '../../coordination/coordinator-partition.ts'
 import { KRAFT_VERSION, supportedFeatures } from '../../coordination/metadata/features.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { readNamedNode, writeIncarnations, writeNamedNode } from '../../protocol/extensions/handshake-tags.ts'
-import { isExtension, SHARED_BROKER_ID, SLUICE_SOFTWARE_NAME } from '../../protocol/extensions/index.ts'
+import { isExtension, SHARED_BROKER_ID } from '../../protocol/extensions/index.ts'
 import { type ApiVersionsResponseInput, apiVersions } from '../../protocol/messages/api-versions.ts'
 import type { UnknownTaggedField } from '../../protocol/schema/field.ts'
+import { connectionNeeds } from '../clients/client-profile.ts'
 import type { SupportedApi } from '../requests/call.ts'
 import { publicAccess } from './common/access.ts'
 import { type Call, serve } from './common/handler.ts'
@@ -31,7 +32,7 @@ function entries(
   connection: Call<never>['connection'],
 ): ApiVersionsResponseInput['apiKeys'] {
   return handlers
-    .filter(({ api }) => !isExtension(api) || connection.softwareName === SLUICE_SOFTWARE_NAME)
+    .filter(({ api }) => !isExtension(api) || connectionNeeds(connection).extensions)
     .map((handler) => ({
       apiKey: handler.api.key,
       minVersion: handler.advertised.min,
@@ -74,6 +75,7 @@ function handshakeTags({ broker, connection: { namedNodeId } }: Call<never>): re
 
 export const apiVersionsHandler = serve(apiVersions, publicAccess(), (request, call) => {
   const { broker, apiVersion, connection } = call
+  connection.handshakeVersion = apiVersion
   if (apiVersion >= FIRST_VERSION_WITH_SOFTWARE_NAME) {
     if (!SOFTWARE.test(request.clientSoftwareName) || !SOFTWARE.test(request.clientSoftwareVersion)) {
       call.reply({ errorCode: errorCode.INVALID_REQUEST, apiKeys: [] })

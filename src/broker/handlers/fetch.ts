@@ -27,6 +27,7 @@ import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { BatchClaim } from '../../storage/log/read/oversized-batches.ts'
 import type { OversizedBatchGate } from '../../storage/log/read/read-outcome.ts'
+import { type ClientNeeds, requestNeeds } from '../clients/client-profile.ts'
 import { fetchResponseTopics } from '../fetch/fetch-response.ts'
 import { CONSUMER, type FetchContext, type FetchSession, type FetchTarget } from '../fetch/fetch-sessions.ts'
 import { type FetchingReplica, FollowerFetch } from '../fetch/follower-fetch.ts'
@@ -48,8 +49,7 @@ import { checkedByHandler, dependsOn, needsCluster, topicDenialCode } from './co
 import { CurrentLeaders } from './common/current-leaders.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, type Call, serve } from './common/handler.ts'
-import { isKafkajsRequest } from './kafkajs/consumer-requests.ts'
-import { decompressFetch, needsDecompression } from './kafkajs/decompress-fetch.ts'
+import { decompressFetch, needsDecompression } from './consumers/decompress-fetch.ts'
 
 /** Minimum interval between reads for a delayed consumer fetch with a large `min_bytes`. */
 const FETCH_RECHECK_MS = 10
@@ -147,7 +147,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
   readonly #allowedBytes: number
   /** The largest batch that exceeded it. The gateway must learn of that at once, to reserve more. */
   #neededBytes = 0
-  readonly #isKafkajs: boolean
+  readonly #needs: ClientNeeds
   readonly #watched = new Map<Partition, WatchedPartition>()
   /** Null until the fetch meets an oversized batch. */
   #claim: BatchClaim | null = null
@@ -174,7 +174,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     this.#isForwarded = readForwardedClient('Fetch', request) !== null
     this.#forwardedRead = readForwardedRead(request)
     this.#allowedBytes = allowedBytesTag.read(request) || Number.POSITIVE_INFINITY
-    this.#isKafkajs = isKafkajsRequest('Fetch', call)
+    this.#needs = requestNeeds('Fetch', call)
     this.#context = context
     this.#targets = context.targets
     this.#minBytes = request.minBytes
@@ -191,7 +191,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
       byTopicId: call.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS,
       acceptsRegions:
         call.connection.sendsRegions &&
-        !this.#isKafkajs &&
+        !this.#needs.plainBatches &&
         !call.broker.settings.boolean('log.read.verify.enable'),
       gate: this,
       atLeastOneBatch: this.#forwardedRead?.atLeastOneBatch,
@@ -234,7 +234,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     const onRead = (stored: FetchOutcome): void => {
       // `min_bytes` counts stored bytes, so that a fetch decompresses only what it is about to send.
       const waitMs = this.#waitMs(stored, reservedBytes)
-      if (waitMs > 0 || !this.#isKafkajs || !needsDecompression(stored)) finish(stored, waitMs)
+      if (waitMs > 0 || !this.#needs.plainBatches || !needsDecompression(stored)) finish(stored, waitMs)
       // The fetch waits after all if it is refused the memory for its first batch.
       else
         void decompressFetch(this.#call, stored, reservedBytes, this).then((outcome) =>
@@ -417,7 +417,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     const { broker, clientId, connection } = this.#call
     const topic = part.partition?.topic ?? part.target.topic
     broker.missedRecords.onMissed(topic, part, clientId ?? '', connection.socket.remoteAddress)
-    return this.#isKafkajs
+    return this.#needs.markerAtLogStart
       ? skipToLogStart(part, broker.world.clock.wallMs())
       : emptyPart(part.target, part.errorCode)
   }

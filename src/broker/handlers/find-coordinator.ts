@@ -21,6 +21,7 @@ import {
   type FindCoordinatorResponseInput,
   findCoordinator,
 } from '../../protocol/messages/find-coordinator.ts'
+import { requestNeeds } from '../clients/client-profile.ts'
 import { TRANSACTIONS_TOPIC } from '../coordinators/transactions/add-partitions.ts'
 import { TRANSACTIONS_DISABLED } from '../coordinators/transactions/transaction-coordinators.ts'
 import type { Permissions } from '../security/authorizer.ts'
@@ -37,7 +38,6 @@ import { type AccessTo, continueAfter, serve } from './common/handler.ts'
 const NO_NODE = -1
 /** kafkajs refreshes its metadata if a response names a broker that it does not know. Other clients connect by the address. */
 const UNKNOWN_NODE_ID = 2 ** 30
-const KAFKAJS_VERSION = 2
 
 function* coordinatorsIn(response: FindCoordinatorResponseInput): Generator<number, void, void> {
   yield response.nodeId ?? NO_NODE
@@ -87,7 +87,7 @@ export const findCoordinatorHandler = serve(findCoordinator, access, (request, c
   const respond = (): void => {
     const isRedirected =
       topic === TRANSACTIONS_TOPIC &&
-      apiVersion === KAFKAJS_VERSION &&
+      requestNeeds('FindCoordinator', call).lookupRedirect &&
       broker.legacyProducers.redirectsLookup(call.connection)
     const response = (): FindCoordinatorResponseInput => {
       const found = find(broker.quorum.image, request, apiVersion, endpointView(call))

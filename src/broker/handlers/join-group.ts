@@ -6,12 +6,12 @@
 import { joinGroupError } from '../../coordination/groups/responses.ts'
 import { startsAtOnceTag } from '../../protocol/extensions/group-tags.ts'
 import { joinGroup } from '../../protocol/messages/join-group.ts'
+import { requestNeeds } from '../clients/client-profile.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { clientOf } from '../requests/call.ts'
 import { needsGroup } from './common/access.ts'
 import { type AccessTo, serve } from './common/handler.ts'
-import { isKafkajsRequest } from './kafkajs/consumer-requests.ts'
-import { onJoined } from './kafkajs/withheld-heartbeat-errors.ts'
+import { onJoined } from './consumers/withheld-heartbeat-errors.ts'
 
 /** Formats a version 4 UUID, the suffix of a member id (KIP-394). */
 function dashedUuid(bytes: Buffer): string {
@@ -27,7 +27,7 @@ const access: AccessTo<typeof joinGroup> = needsGroup('READ', (_request, code, _
 
 export const joinGroupHandler = serve(joinGroup, access, (request, call) => {
   const { broker, apiVersion } = call
-  const mayBeKafkajs = isKafkajsRequest('JoinGroup', call)
+  const needsRejoinHelp = requestNeeds('JoinGroup', call).rejoinHelp
   broker.groups.request(
     request.groupId,
     (token) => ({
@@ -38,12 +38,12 @@ export const joinGroupHandler = serve(joinGroup, access, (request, call) => {
       clientId: call.clientId ?? '',
       clientHost: `/${clientOf(call).address}`,
       newMemberUuid: dashedUuid(broker.world.random.bytes(16)),
-      mayBeKafkajs,
+      needsRejoinHelp,
       startsAtOnce: startsAtOnceTag.read(request) > 0,
     }),
     (reply) => {
       const body = replyBody(reply, 'join-group')
-      if (mayBeKafkajs && body.errorCode === 0) onJoined(call.connection)
+      if (needsRejoinHelp && body.errorCode === 0) onJoined(call.connection)
       call.reply(body)
     },
   )

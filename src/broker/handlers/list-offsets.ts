@@ -23,7 +23,7 @@ import { codeForVersion } from '../requests/legacy-error-codes.ts'
 import { dependsOn, needsEachTopic, publicAccess } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, type Call, serve } from './common/handler.ts'
-import { redeemingTickets } from './kafkajs/start-ticket-requests.ts'
+import { redeemingTickets } from './consumers/start-ticket-requests.ts'
 import { atLeaders } from './routing/leader-requests.ts'
 
 type PartitionRequest = ListOffsetsRequest['topics'][number]['partitions'][number]

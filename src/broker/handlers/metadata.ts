@@ -21,7 +21,7 @@ import {
   metadata,
 } from '../../protocol/messages/metadata.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
-import { isLibrdkafka } from '../requests/call.ts'
+import { connectionNeeds } from '../clients/client-profile.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { checkedByHandler } from './common/access.ts'
 import { createMissingTopics, offsetsTopic, type TopicSpec } from './common/auto-topic-creation.ts'
@@ -29,7 +29,7 @@ import { clientView } from './common/client-view.ts'
 import { type Call, replyAsync, requesterOf, serve } from './common/handler.ts'
 import { authorizeCreation } from './create-topics.ts'
 
-const LIBRDKAFKA_ALIASES = 4
+const BROKER_ALIASES = 4
 
 /** The requested topics that do not exist and may be created automatically. */
 function missingTopics(request: MetadataRequest, call: Call<MetadataResponseInput>): TopicSpec[] {
@@ -61,10 +61,7 @@ function missingTopics(request: MetadataRequest, call: Call<MetadataResponseInpu
  * Only a request that names topics gets aliases, as those of producers and consumers do. A list of groups would have each once per broker.
  */
 function aliasCountFor({ topics }: MetadataRequest, { connection }: Call<never>): number {
-  if (!topics?.length || !isLibrdkafka(connection)) return 0
-  // A binding's version ends with that of librdkafka.
-  const [, major, minor] = /(\d+)\.(\d+)\.\d+[^.]*$/.exec(connection.softwareVersion) ?? []
-  return Number(major) > 2 || (Number(major) === 2 && Number(minor) >= 10) ? LIBRDKAFKA_ALIASES : 0
+  return topics?.length && connectionNeeds(connection).brokerAliases ? BROKER_ALIASES : 0
 }
 
 function describe(

@@ -17,12 +17,11 @@ import {
 import { errorCode } from '../../protocol/errors.ts'
 import { type OffsetFetchResponseInput, offsetFetch } from '../../protocol/messages/offset-fetch.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
-import { isLibrdkafka } from '../requests/call.ts'
+import { connectionNeeds, requestNeeds } from '../clients/client-profile.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { checkedByHandler, denialCode, topicDenialCode } from './common/access.ts'
 import { type Call, serve } from './common/handler.ts'
-import { isKafkajsRequest } from './kafkajs/consumer-requests.ts'
-import { withTicket } from './kafkajs/start-ticket-requests.ts'
+import { withTicket } from './consumers/start-ticket-requests.ts'
 
 type TopicBody = NonNullable<GroupBody['topics']>[number]
 
@@ -42,7 +41,7 @@ function fetchGroup(
   }
   const { state } = coordinator
   // kafkajs sends no heartbeat while it repeats this request, so no other response could make it leave.
-  const isKafkajs = isKafkajsRequest('OffsetFetch', call)
+  const { rejoinHelp } = requestNeeds('OffsetFetch', call)
   coordinator.whenCommitted((code) =>
     done(
       code === 0
@@ -52,7 +51,7 @@ function fetchGroup(
             call,
             permissions,
           )
-        : fetchOffsetsError(requested, isKafkajs ? errorCode.NOT_COORDINATOR : code, call.apiVersion),
+        : fetchOffsetsError(requested, rejoinHelp ? errorCode.NOT_COORDINATOR : code, call.apiVersion),
     ),
   )
 }
@@ -96,7 +95,7 @@ function authorizedTopic(topic: TopicBody, { broker }: Call<never>, permissions:
  */
 function needsDisconnect({ errorCode: code }: GroupBody, requireStable: boolean, call: Call<never>): boolean {
   if (code !== errorCode.NOT_COORDINATOR || !requireStable || call.connection.view === 'shared') return false
-  return isLibrdkafka(call.connection)
+  return connectionNeeds(call.connection).disconnectFromFormerCoordinator
 }
 
 export const offsetFetchHandler = serve(offsetFetch, checkedByHandler(), (request, call, permissions) => {

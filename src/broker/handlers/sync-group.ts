@@ -8,25 +8,25 @@ import { syncGroupError } from '../../coordination/groups/responses.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { usesStartsTag } from '../../protocol/extensions/group-tags.ts'
 import { syncGroup } from '../../protocol/messages/sync-group.ts'
+import { requestNeeds } from '../clients/client-profile.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { needsGroup } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, serve } from './common/handler.ts'
 import { afterStoringStarts } from './groups/assignment-starts.ts'
-import { isKafkajsRequest } from './kafkajs/consumer-requests.ts'
 
 const access: AccessTo<typeof syncGroup> = needsGroup('READ', errorResponses.SyncGroup)
 
 export const syncGroupHandler = serve(syncGroup, access, (request, call, permissions) => {
   const { broker, connection, apiVersion } = call
   const { groupId, memberId } = request
-  const mayBeKafkajs = isKafkajsRequest('SyncGroup', call)
-  if (mayBeKafkajs) broker.startTickets.onMemberRequest(connection, memberId)
+  const needsRejoinHelp = requestNeeds('SyncGroup', call).rejoinHelp
+  if (needsRejoinHelp) broker.startTickets.onMemberRequest(connection, memberId)
 
   const onReply = (reply: GroupReply): void => {
     const body = replyBody(reply, 'sync-group')
     const startsAtEnd = usesStartsTag.read(request) > 0
-    const member = { groupId, memberId, startsAtEnd, usesStarts: mayBeKafkajs || startsAtEnd }
+    const member = { groupId, memberId, startsAtEnd, usesStarts: needsRejoinHelp || startsAtEnd }
     if (body.errorCode !== 0) call.reply(body)
     else
       afterStoringStarts(member, call, permissions, (isStored) =>
@@ -35,7 +35,7 @@ export const syncGroupHandler = serve(syncGroup, access, (request, call, permiss
   }
   broker.groups.request(
     groupId,
-    (token) => ({ type: 'sync-group', token, apiVersion, request, mayBeKafkajs }),
+    (token) => ({ type: 'sync-group', token, apiVersion, request, needsRejoinHelp }),
     onReply,
   )
 })

@@ -12,8 +12,8 @@ import { findCoordinator } from '../../protocol/messages/find-coordinator.ts'
 import { type MetadataRequest, metadata } from '../../protocol/messages/metadata.ts'
 import { type ProduceRequest, produce } from '../../protocol/messages/produce.ts'
 import { txnOffsetCommit } from '../../protocol/messages/txn-offset-commit.ts'
+import { connectionNeeds } from '../clients/client-profile.ts'
 import type { Gateway } from '../forwarding/gateway.ts'
-import { mayBeKafkajs } from '../forwarding/legacy-producer.ts'
 import {
   LAST_LEGACY_PRODUCE_VERSION,
   LAST_LEGACY_TRANSACTION_VERSION,
@@ -89,6 +89,6 @@ export class FencedProducers {
   }
 
   #mayForwardFor(connection: ClientConnection): boolean {
-    return mayBeKafkajs(connection) && this.#services().gateway.isForwarding
+    return connectionNeeds(connection).gateway && this.#services().gateway.isForwarding
   }
 }

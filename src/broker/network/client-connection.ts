@@ -18,6 +18,7 @@ import type { Connection } from '../../runtime/network.ts'
 import type { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
 import { ANONYMOUS } from '../../security/security-protocol.ts'
 import type { OversizedBatches } from '../../storage/log/read/oversized-batches.ts'
+import { connectionNeeds, UNNAMED_SOFTWARE } from '../clients/client-profile.ts'
 import type { SaslSession } from '../security/sasl-session.ts'
 import { Exchange, type ExchangeOwner, type ResponsePart } from './exchange.ts'
 import { FrameReceiver } from './frame-receiver.ts'
@@ -137,8 +138,9 @@ export class ClientConnection implements ExchangeOwner {
   /** Null unless the listener uses SASL. */
   readonly sasl: SaslSession | null
   /** Reported by the client in ApiVersions (KIP-511). */
-  softwareName = 'unknown'
-  softwareVersion = 'unknown'
+  softwareName: string = UNNAMED_SOFTWARE
+  softwareVersion: string = UNNAMED_SOFTWARE
+  handshakeVersion: number | undefined
   /** The text after `;sluice.address=` in the client id. */
   namedAddress: string | null = null
   /** The client id contains `;sluice.direct`. */
@@ -212,13 +214,10 @@ export class ClientConnection implements ExchangeOwner {
     })
   }
 
-  /**
-   * What the client sees: the true cluster, one broker at a shared address, or a gateway that leads every partition. The handshake
-   * settles it. kafkajs is too old to name its software there, and the clients that do name it need no gateway.
-   */
+  /** What the client sees: the true cluster, one broker at a shared address, or a gateway that leads every partition. */
   get view(): 'cluster' | 'gateway' | 'shared' {
     if (this.sharedAddress) return 'shared'
-    return this.softwareName === 'unknown' ? 'gateway' : 'cluster'
+    return connectionNeeds(this).gateway ? 'gateway' : 'cluster'
   }
 
   /** In Kafka's `type:name` form. */

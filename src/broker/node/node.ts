@@ -26,7 +26,7 @@ import type { Endpoint } from '../config/endpoints.ts'
 import { Settings } from '../config/settings.ts'
 import { ClusterCounts } from '../controller/cluster-counts.ts'
 import { ControllerMetrics } from '../controller/controller-metrics.ts'
-import { sendKafkajsAway, sendSharedClientsAway } from '../forwarding/send-away.ts'
+import { sendGatewayClientsAway, sendSharedClientsAway } from '../forwarding/send-away.ts'
 import type { Handler } from '../handlers/common/handler.ts'
 import { handlers } from '../handlers/index.ts'
 import type { ServingBroker } from '../health/node-health.ts'
@@ -485,7 +485,7 @@ export class Node {
       await this.#flushUsage()
       await this.#handOver()
       if (wasReady && this.#parts !== null && this.#listeners !== null)
-        await sendKafkajsAway(this.#parts.services, this.#listeners)
+        await sendGatewayClientsAway(this.#parts.services, this.#listeners)
     }
 
     await this.#resources.close()

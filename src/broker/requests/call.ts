@@ -24,10 +24,6 @@ export function clientOf({
   return forwardedFor ?? { principal, address: socket.remoteAddress, softwareName }
 }
 
-export function isLibrdkafka({ softwareName }: Pick<Client, 'softwareName'>): boolean {
-  return /rdkafka|^confluent-kafka/.test(softwareName)
-}
-
 /** A request in flight. */
 export interface Call<Response, Services = unknown> {
   readonly apiVersion: number

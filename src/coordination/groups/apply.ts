@@ -243,7 +243,7 @@ function storedGroup(groupId: string, value: GroupMetadataValue): ClassicGroup {
       syncing: null,
       hasSynced: true,
       isNew: false,
-      mayBeKafkajs: true,
+      needsRejoinHelp: true,
     }
     group = withMember(group, member)
   }

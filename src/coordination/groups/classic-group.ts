@@ -40,7 +40,7 @@ export interface Member {
   /** True until the member's first JoinGroup completes. */
   readonly isNew: boolean
   /** By its last JoinGroup. True if this coordinator has received none. */
-  readonly mayBeKafkajs: boolean
+  readonly needsRejoinHelp: boolean
   /** It has asked that the group skip the initial delay. */
   readonly startsAtOnce?: boolean
 }

@@ -18,7 +18,7 @@ import {
 } from './decide/timers.ts'
 import { decideTopicsDeleted } from './decide/topics-deleted.ts'
 import type { GroupCommand, GroupsContext, GroupsDecision } from './decision.ts'
-import { decideAbsenceIntervalEnded } from './kafkajs/absent-members.ts'
+import { decideAbsenceIntervalEnded } from './rejoin/absent-members.ts'
 import { decideShareGroupHeartbeat } from './share/heartbeat.ts'
 import {
   decideDeleteShareState,

@@ -51,20 +51,21 @@ export interface JoinGroupCommand extends ClientRequest {
   readonly clientHost: string
   /** A random UUID for the id of a new member. */
   readonly newMemberUuid: string
-  readonly mayBeKafkajs: boolean
+  /** The rules in `rejoin` apply to the member. */
+  readonly needsRejoinHelp: boolean
   readonly startsAtOnce: boolean
 }
 
 export interface SyncGroupCommand extends ClientRequest {
   readonly type: 'sync-group'
   readonly request: SyncGroupRequest
-  readonly mayBeKafkajs: boolean
+  readonly needsRejoinHelp: boolean
 }
 
 export interface HeartbeatCommand extends ClientRequest {
   readonly type: 'heartbeat'
   readonly request: HeartbeatRequest
-  readonly mayBeKafkajs: boolean
+  readonly needsRejoinHelp: boolean
 }
 
 export interface LeaveGroupCommand extends ClientRequest {

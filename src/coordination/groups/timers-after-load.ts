@@ -2,8 +2,8 @@
 
 import { sessionTimer } from './consumer/draft.ts'
 import { type GroupsContext, type TimerChange, timerKey } from './decision.ts'
-import { absenceTimer, storedAbsences } from './kafkajs/absent-members.ts'
 import { rebalanceTimer, sessionTimeout } from './record-draft.ts'
+import { absenceTimer, storedAbsences } from './rejoin/absent-members.ts'
 import { hasUnfinishedChange, resumeTimer } from './share/share-state.ts'
 import { unnoticedSkips } from './skipped-records.ts'
 import type { GroupsState } from './state.ts'

@@ -58,7 +58,7 @@ const forwardContext = message({
   name: 'ForwardContext',
   versions: [0, 0],
   flexibleSince: 0,
-  fields: { topicId: uuid(), waitedMs: float64(), mayBeKafkajs: bool() },
+  fields: { topicId: uuid(), waitedMs: float64(), reusesSequences: bool() },
 })
 
 const appendPosition = message({

@@ -51,7 +51,7 @@ type Log = Pick<PartitionLog, 'read' | 'payloads' | 'abortedRanges'>
 interface ReceivedBatch {
   readonly batch: ProducerBatch
   readonly bytes: Buffer
-  readonly mayBeKafkajs: boolean
+  readonly mayRollBack: boolean
 }
 
 /** The index that the record with this sequence number has in `recent`. Above `offsetDelta` if there is none. */
@@ -116,12 +116,12 @@ export function maySkipSequences(entry: ProducerEntry, batch: ProducerBatch): bo
 }
 
 /** False for a batch that Kafka's rules decide, such as the next unused sequence, a later one, or one of another epoch. */
-export function reusesSequence(entry: ProducerEntry, batch: ProducerBatch, mayBeKafkajs: boolean): boolean {
+export function reusesSequence(entry: ProducerEntry, batch: ProducerBatch, mayRollBack: boolean): boolean {
   if (batch.producerEpoch !== entry.producerEpoch) return false
   if (!isNext(entry, batch))
     return (
       predecessor(entry, batch) !== undefined ||
-      (mayBeKafkajs && isRolledBack(entry, batch) && isFresh(entry, batch))
+      (mayRollBack && isRolledBack(entry, batch) && isFresh(entry, batch))
     )
   return entry.batches.some((recent) => indexIn(recent, batch.baseSequence) <= recent.offsetDelta)
 }
@@ -134,13 +134,13 @@ export async function classifyReusedSequence(
   log: Log,
   entry: ProducerEntry,
   { records: bytes, batches }: InspectedBatches,
-  mayBeKafkajs: boolean,
+  mayRollBack: boolean,
 ): Promise<SequenceReuse> {
   const batch = batches[0] as BatchInfo
   let stored: StoredPrefix | null = null
   let storedCount = 0
   while (storedCount < batch.recordCount) {
-    const overlap = await findOverlap(log, entry, { batch, bytes, mayBeKafkajs }, storedCount)
+    const overlap = await findOverlap(log, entry, { batch, bytes, mayRollBack }, storedCount)
     if (overlap === null) break
     storedCount += overlap.lastOffset - overlap.baseOffset + 1
     stored = join(stored ?? overlap, overlap)
@@ -166,7 +166,7 @@ function join(prefix: StoredPrefix, next: StoredPrefix): StoredPrefix {
 async function findOverlap(
   log: Log,
   entry: ProducerEntry,
-  { batch, bytes, mayBeKafkajs }: ReceivedBatch,
+  { batch, bytes, mayRollBack }: ReceivedBatch,
   first: number,
 ): Promise<StoredPrefix | null> {
   for (const original of entry.batches.toReversed()) {
@@ -194,7 +194,7 @@ async function findOverlap(
           )
     if (!isSame) continue
 
-    const isRetryInKafka = isWhole && !mayBeKafkajs
+    const isRetryInKafka = isWhole && !mayRollBack
     if (batch.isTransactional && !isRetryInKafka && isForLaterTransaction(log, entry, original, ageMs))
       continue
     const baseOffset = original.lastOffset - original.offsetDelta + index

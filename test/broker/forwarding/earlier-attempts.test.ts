@@ -191,7 +191,7 @@ describe('a leader', () => {
     const cluster = await forwardingCluster()
     const [{ topicId }] = await cluster.run(cluster.admin.describeTopics([TOPIC]))
     // The write is older than the leader's last heartbeat.
-    const context = writeForwardContext({ topicId, waitedMs: 1_000, mayBeKafkajs: false })
+    const context = writeForwardContext({ topicId, waitedMs: 1_000, reusesSequences: false })
     /** Plays the forwarding broker. The last attempt is this one. */
     function forward(value: string, attempts, node = 1, producer = null) {
       const records = buildBatch([{ key: null, timestampMs: 1, value: Buffer.from(value) }], {

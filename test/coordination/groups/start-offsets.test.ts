@@ -7,7 +7,7 @@ import { assignmentOf, positionsOf, withoutStart } from '../../../src/coordinati
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { startOffsetTag } from '../../../src/protocol/extensions/group-tags.ts'
 import { idOf } from './consumer/coordinator.ts'
-import { KafkajsGroup } from './kafkajs/kafkajs-group.ts'
+import { KafkajsGroup } from './rejoin/kafkajs-group.ts'
 
 class Reader extends KafkajsGroup {
   constructor(assignment: Record<string, number[]> = { a: [0, 1], b: [2] }) {
@@ -185,7 +185,7 @@ describe('an added partition', () => {
   })
 
   it('causes no rebalance in a group of another client', () => {
-    const group = Object.assign(started(), { mayBeKafkajs: false })
+    const group = Object.assign(started(), { needsRejoinHelp: false })
     expect(group.grow(4).beat('a')).toBe(0)
   })
 })

@@ -44,7 +44,7 @@ import type { BrokerTls } from '../../security/tls/broker-tls.ts'
 import type { ShareLeaders } from '../../share/share-leaders.ts'
 import type { ShareSessions } from '../../share/share-sessions.ts'
 import type { UsageMetering } from '../../usage/usage-metering.ts'
-import type { StartTickets } from '../kafkajs/start-tickets.ts'
+import type { StartTickets } from '../consumers/start-tickets.ts'
 import type { LoopbackHint } from './loopback-hint.ts'
 
 export interface BrokerServices {

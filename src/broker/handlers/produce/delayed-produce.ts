@@ -10,11 +10,12 @@ import { limits } from '../../../runtime/limits.ts'
 import type { RecordError } from '../../../storage/log/append/append-outcome.ts'
 import type { InlineBudget } from '../../../storage/log/append/append-validation.ts'
 import type { BatchInfo } from '../../../storage/segment/batch-info.ts'
+import { requestNeeds } from '../../clients/client-profile.ts'
 import type {
   PendingVerification,
   RequestVerification,
 } from '../../coordinators/transactions/partition-verifier.ts'
-import { type LegacyProducer, mayBeKafkajs, type PendingProduce } from '../../forwarding/legacy-producer.ts'
+import type { LegacyProducer, PendingProduce } from '../../forwarding/legacy-producer.ts'
 import { LAST_LEGACY_PRODUCE_VERSION } from '../../forwarding/legacy-producers.ts'
 import type { Partition } from '../../partitions/partition.ts'
 import { type Call, continueAfter } from '../common/handler.ts'
@@ -184,10 +185,10 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
    * stores nothing of it. Other clients retry only the partitions that failed.
    */
   #needsOfflinePartition(): boolean {
-    const { apiVersion, broker, connection } = this.call
+    const { broker, connection } = this.call
     const { gateway, router } = broker
-    const isKafkajs = apiVersion === LAST_LEGACY_PRODUCE_VERSION && mayBeKafkajs(connection)
-    if (!isKafkajs || !gateway.serves(connection) || router.isMetadataStale) return false
+    const { singleLeader } = requestNeeds('Produce', this.call)
+    if (!singleLeader || !gateway.serves(connection) || router.isMetadataStale) return false
     return this.#request.topicData.some(({ name, partitionData }) => {
       const partitions = topicByName(broker.quorum.image, name)?.partitions
       return partitionData.some(({ index }) => partitions?.get(index)?.leader === NO_LEADER)

@@ -32,9 +32,10 @@ import {
 import type { VerificationGuard } from '../../../storage/producers/transaction-verification.ts'
 import type { BatchInfo } from '../../../storage/segment/batch-info.ts'
 import { wholeBatch } from '../../../storage/segment/batch-records.ts'
+import { reusesSequences } from '../../clients/client-profile.ts'
 import type { PendingVerification } from '../../coordinators/transactions/partition-verifier.ts'
 import type { ForwardedWrite, WriteResult } from '../../forwarding/forwarded-write.ts'
-import { type LegacyProducer, mayBeKafkajs, mayBeKafkajsBatch } from '../../forwarding/legacy-producer.ts'
+import type { LegacyProducer } from '../../forwarding/legacy-producer.ts'
 import { isRetriable } from '../../forwarding/write-forwarder.ts'
 import type { Partition } from '../../partitions/partition.ts'
 import { PartitionWrite, type StoredRange, type TopicData, type WriteRequest } from './partition-write.ts'
@@ -61,7 +62,7 @@ export interface LegacyRequest extends WriteRequest {
 export class LegacyWrite extends PartitionWrite<LegacyRequest> implements ForwardedWrite {
   readonly order: number
   readonly isIdempotent: boolean
-  mayBeKafkajs: boolean
+  reusesSequences: boolean
   position: AppendPosition | null = null
   attempts = NO_ATTEMPTS
   failedSinceMs: number | null = null
@@ -75,13 +76,12 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
     super(origin, topic, index, records)
     this.order = origin.producer === null ? 0 : origin.producer.writeCount++
     this.isIdempotent = records.length >= BATCH_HEADER_BYTES && hasProducerId(records, 0)
-    this.mayBeKafkajs =
-      origin.mayReuseSequences && mayBeKafkajs(origin.call.connection) && mayBeKafkajsBatch(records)
+    this.reusesSequences = origin.mayReuseSequences && reusesSequences(origin.call.connection, records)
     this.arrivedMs = origin.producer?.producedMs ?? Number.POSITIVE_INFINITY
   }
 
   get mustNotFailEarly(): boolean {
-    return this.mayBeKafkajs || this.origin.call.connection.view === 'shared'
+    return this.reusesSequences || this.origin.call.connection.view === 'shared'
   }
 
   /** Takes over what the forwarding broker knows of the write. */
@@ -89,7 +89,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
     const { world, legacyProducers } = this.origin.call.broker
     const context = readForwardContext(this.topic)
     this.topicId = context?.topicId ?? ''
-    this.mayBeKafkajs = context?.mayBeKafkajs === true
+    this.reusesSequences = context?.reusesSequences === true
     this.arrivedMs = world.clock.monotonicMs() - (context?.waitedMs ?? 0)
     this.position = readAppendPosition(data)
 
@@ -148,7 +148,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
   #followsFailure(producer: LegacyProducer): boolean {
     return (
       this.errorCode === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER &&
-      !this.mayBeKafkajs &&
+      !this.reusesSequences &&
       producer.wasSentBeforeFailure(this)
     )
   }
@@ -167,7 +167,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
     this.topicId ||= image.topicIds.get(this.topicName) ?? ''
     if (image.topics.get(this.topicId)?.partitions.has(this.index) !== true) return false
     return this.errorCode === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
-      ? this.mayBeKafkajs
+      ? this.reusesSequences
       : isRetriable(this.errorCode)
   }
 
@@ -331,9 +331,9 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
     if (!this.origin.mayReuseSequences || !batch.hasProducer || batches.length > 1) return null
     const entry = log.producerEntry(batch.producerId)
     if (entry === undefined) return null
-    if (reusesSequence(entry, batch, this.mayBeKafkajs)) return entry
+    if (reusesSequence(entry, batch, this.reusesSequences)) return entry
     const waitedMs = this.origin.call.broker.world.clock.monotonicMs() - this.arrivedMs
-    return this.mayBeKafkajs && waitedMs >= PREDECESSOR_WAIT_MS && maySkipSequences(entry, batch)
+    return this.reusesSequences && waitedMs >= PREDECESSOR_WAIT_MS && maySkipSequences(entry, batch)
       ? entry
       : null
   }
@@ -344,7 +344,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
     validated: InspectedBatches,
   ): Promise<SequenceReuse> {
     await this.#awaitWritten(partition, (entry.batches.at(-1)?.lastOffset ?? -1) + 1)
-    return await classifyReusedSequence(partition.log, entry, validated, this.mayBeKafkajs)
+    return await classifyReusedSequence(partition.log, entry, validated, this.reusesSequences)
   }
 
   /** Appends the records that the log lacks, if any, and acknowledges them together with the stored ones. */

@@ -215,7 +215,7 @@ function downgradedMember(
     syncing: null,
     hasSynced: true,
     isNew: false,
-    mayBeKafkajs: true,
+    needsRejoinHelp: true,
   }
 }
 

@@ -4,10 +4,10 @@ import { errorCode } from '../../../protocol/errors.ts'
 import { classicHeartbeat } from '../consumer/classic-members.ts'
 import type { GroupsContext, GroupsDecision, HeartbeatCommand } from '../decision.ts'
 import { draftOf, renewSession, replyOnly, toDecision } from '../draft.ts'
-import { markPresent } from '../kafkajs/absent-members.ts'
-import { rebalanceIfTopicsGrew } from '../kafkajs/grown-topics.ts'
-import { hasAbandonedSync } from '../kafkajs/leader-rejoin.ts'
 import { memberOf } from '../membership.ts'
+import { markPresent } from '../rejoin/absent-members.ts'
+import { rebalanceIfTopicsGrew } from '../rejoin/grown-topics.ts'
+import { hasAbandonedSync } from '../rejoin/leader-rejoin.ts'
 import { heartbeatResponse } from '../responses.ts'
 import type { GroupsState } from '../state.ts'
 
@@ -33,7 +33,7 @@ export function decideHeartbeat(
   markPresent(draft, member.id)
   // The session is suspended while the member has a parked request.
   if (member.joining === null && member.syncing === null) renewSession(draft, member)
-  if (member.id === group.leaderId && command.mayBeKafkajs) rebalanceIfTopicsGrew(state, draft)
+  if (member.id === group.leaderId && command.needsRejoinHelp) rebalanceIfTopicsGrew(state, draft)
   const mustRejoin = draft.group.phase === 'PreparingRebalance' || hasAbandonedSync(group, member, command)
   const code = mustRejoin ? errorCode.REBALANCE_IN_PROGRESS : 0
   draft.replies.push({ token, api: 'heartbeat', body: heartbeatResponse(code) })

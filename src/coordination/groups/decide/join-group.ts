@@ -40,10 +40,10 @@ import {
   suspendSession,
   toDecision,
 } from '../draft.ts'
-import { absenceTimer, markPresent } from '../kafkajs/absent-members.ts'
-import { rejoinsInPlace } from '../kafkajs/leader-rejoin.ts'
 import { memberOf } from '../membership.ts'
 import { completeJoinIfAllJoined, failParkedRequests, prepareRebalance } from '../rebalance.ts'
+import { absenceTimer, markPresent } from '../rejoin/absent-members.ts'
+import { rejoinsInPlace } from '../rejoin/leader-rejoin.ts'
 import { joinGroupError, joinGroupResponse, memberList } from '../responses.ts'
 import type { GroupsState } from '../state.ts'
 import { streamsGroupTombstones } from '../streams/records.ts'
@@ -89,7 +89,7 @@ export function decideJoinGroup(
   if (code !== 0) return reject(command, code)
 
   markPresent(draft, request.memberId)
-  if (command.mayBeKafkajs && draft.group.absentMembers.size > 0) draft.timers.push(absenceTimer(group.id))
+  if (command.needsRejoinHelp && draft.group.absentMembers.size > 0) draft.timers.push(absenceTimer(group.id))
   return toDecision(draft, existing)
 }
 
@@ -258,7 +258,7 @@ function memberFromRequest(command: JoinGroupCommand) {
     sessionTimeoutMs: request.sessionTimeoutMs,
     rebalanceTimeoutMs: Math.max(timeoutMs, coordinationLimits.rebalanceTimeoutMsMin),
     protocols: request.protocols,
-    mayBeKafkajs: command.mayBeKafkajs === true,
+    needsRejoinHelp: command.needsRejoinHelp === true,
     joining: { token: command.token, apiVersion: command.apiVersion },
   }
 }

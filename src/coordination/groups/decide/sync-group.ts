@@ -19,9 +19,9 @@ import {
   suspendSession,
   toDecision,
 } from '../draft.ts'
-import { changesAssignment, rejoinsInPlace } from '../kafkajs/leader-rejoin.ts'
 import { memberOf } from '../membership.ts'
 import { prepareRebalance } from '../rebalance.ts'
+import { changesAssignment, rejoinsInPlace } from '../rejoin/leader-rejoin.ts'
 import { syncGroupError, syncGroupResponse } from '../responses.ts'
 import type { GroupsState } from '../state.ts'
 

@@ -12,8 +12,6 @@ import { hasImpairment, hasReplicaImpairment, impairmentsOf } from '../../health
 import type { MetadataImage } from '../image/image.ts'
 import { isActive } from '../partitions/new-partition.ts'
 
-/** The newest version that kafkajs sends. */
-export const KAFKAJS_METADATA_VERSION = 6
 export const NO_GATEWAY = -1
 
 export interface GatewayClient {

@@ -1,7 +1,7 @@
 /** The tickets that connect a kafkajs consumer's ListOffsets with its group. */
 import { expect, it } from 'vitest'
-import { issuerOf, StartTickets } from '../../../../src/broker/handlers/kafkajs/start-tickets.ts'
-import { KafkajsGroup } from '../../../coordination/groups/kafkajs/kafkajs-group.ts'
+import { issuerOf, StartTickets } from '../../../../src/broker/handlers/consumers/start-tickets.ts'
+import { KafkajsGroup } from '../../../coordination/groups/rejoin/kafkajs-group.ts'
 
 const imageOf = (...ids: number[]) => ({ brokers: new Map(ids.map((id) => [id, {}])) })
 const image = imageOf(30, 4, 100)

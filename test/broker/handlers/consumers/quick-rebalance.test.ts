@@ -10,7 +10,7 @@ import { heartbeat } from '../../../../src/protocol/messages/heartbeat.ts'
 import { joinGroup } from '../../../../src/protocol/messages/join-group.ts'
 import { offsetCommit } from '../../../../src/protocol/messages/offset-commit.ts'
 import { syncGroup } from '../../../../src/protocol/messages/sync-group.ts'
-import { assignmentOf } from '../../../coordination/groups/kafkajs/kafkajs-group.ts'
+import { assignmentOf } from '../../../coordination/groups/rejoin/kafkajs-group.ts'
 import { forwardingCluster, TOPIC } from '../../forwarding/support.ts'
 
 const REDIRECT = 'NOT_LEADER_OR_FOLLOWER'

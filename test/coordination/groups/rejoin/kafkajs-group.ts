@@ -15,7 +15,7 @@ export function assignmentOf(partitions: Record<string, number[]>): Buffer {
 }
 
 export class KafkajsGroup extends TestCoordinator {
-  mayBeKafkajs = true
+  needsRejoinHelp = true
   topics = ['t']
 
   get classic() {
@@ -32,7 +32,10 @@ export class KafkajsGroup extends TestCoordinator {
       protocolType: 'consumer',
       protocols: [{ name: 'RoundRobinAssigner', metadata: encodeSubscription(this.topics) }],
     }
-    return this.request('join-group', 3, request, { mayBeKafkajs: this.mayBeKafkajs, newMemberUuid: name })
+    return this.request('join-group', 3, request, {
+      needsRejoinHelp: this.needsRejoinHelp,
+      newMemberUuid: name,
+    })
   }
 
   idOf(name: string): string {
@@ -65,7 +68,9 @@ export class KafkajsGroup extends TestCoordinator {
     const { generation } = this.classic
     const member = { memberId: this.idOf(name), groupInstanceId: null }
     const request = { ...member, generationId: generation, generationIdOrMemberEpoch: generation, ...fields }
-    return this.request(type, type === 'leave-group' ? 2 : 3, request, { mayBeKafkajs: this.mayBeKafkajs })
+    return this.request(type, type === 'leave-group' ? 2 : 3, request, {
+      needsRejoinHelp: this.needsRejoinHelp,
+    })
   }
 
   pass(ms: number): void {

@@ -15,12 +15,12 @@ import type { AbsentMember, RebalancingMember } from '../../../protocol/extensio
 import { type FetchRequest, type FetchResponseInput, fetch } from '../../../protocol/messages/fetch.ts'
 import { batchSizeBytes, isControl, lastOffset } from '../../../protocol/records/batch.ts'
 import { limits } from '../../../runtime/limits.ts'
+import { requestNeeds } from '../../clients/client-profile.ts'
 import { absenceOf } from '../../coordinators/groups/absent-members.ts'
 import type { Call } from '../../requests/call.ts'
 import type { RequestContext, RequestInterceptor } from '../../requests/interceptor.ts'
 import { errorResponses } from '../common/error-responses.ts'
 import type { BrokerServices } from '../common/services.ts'
-import { isKafkajsRequest } from './consumer-requests.ts'
 
 /** A shorter time between a fetch response and the next fetch is no back-off. kafkajs backs off for at least 240 ms by default. */
 const MEMBER_REDIRECT_PAUSE_MS_MIN = 100
@@ -43,8 +43,8 @@ interface Fetcher {
   readonly markers: Map<string, Markers>
 }
 
-function isKafkajsFetch(context: RequestContext): boolean {
-  if (context.api.key !== fetch.key || !isKafkajsRequest('Fetch', context)) return false
+function isRedirectable(context: RequestContext): boolean {
+  if (context.api.key !== fetch.key || !requestNeeds('Fetch', context).rejoinHelp) return false
   const { replicaId, sessionEpoch } = context.request as FetchRequest
   return replicaId < 0 && sessionEpoch === NO_SESSION_EPOCH
 }
@@ -130,7 +130,7 @@ export class MemberRedirect implements RequestInterceptor {
   }
 
   onRequest(_request: unknown, call: RequestContext & Call<unknown>): boolean {
-    if (!isKafkajsFetch(call)) return true
+    if (!isRedirectable(call)) return true
     const { connection } = call
     const fetcher = this.#fetchers.get(connection) ?? this.#addFetcher(connection)
 
@@ -146,7 +146,7 @@ export class MemberRedirect implements RequestInterceptor {
   }
 
   onResponse(body: unknown, context: RequestContext): unknown {
-    if (!isKafkajsFetch(context)) return body
+    if (!isRedirectable(context)) return body
     const fetcher = this.#inFlight.get(context)
     this.#inFlight.delete(context)
     const known = this.#fetchers.get(context.connection)

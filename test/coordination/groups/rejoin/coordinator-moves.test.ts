@@ -1,6 +1,6 @@
 /** What a kafkajs group goes through after its coordinator has moved. */
 import { describe, expect, it } from 'vitest'
-import { storedAbsences } from '../../../../src/coordination/groups/kafkajs/absent-members.ts'
+import { storedAbsences } from '../../../../src/coordination/groups/rejoin/absent-members.ts'
 import { errorCode } from '../../../../src/protocol/errors.ts'
 import { assignmentOf, KafkajsGroup, SESSION_MS } from './kafkajs-group.ts'
 
@@ -30,7 +30,7 @@ describe('a leader that rejoins', () => {
   })
 
   it('starts a rebalance at once for another client', () => {
-    const group = Object.assign(movedGroup(), { mayBeKafkajs: false })
+    const group = Object.assign(movedGroup(), { needsRejoinHelp: false })
     group.join('a')
     expect(group.classic.phase).toBe('PreparingRebalance')
   })
@@ -65,7 +65,7 @@ describe('absent members', () => {
   })
 
   it('get a new session with each move for another client', () => {
-    const group = Object.assign(movedGroup(), { mayBeKafkajs: false })
+    const group = Object.assign(movedGroup(), { needsRejoinHelp: false })
     expect(waitThroughMoves(group)).toBe(Number.POSITIVE_INFINITY)
   })
 

@@ -10,7 +10,7 @@ import type { HeartbeatCommand, JoinGroupCommand, SyncGroupCommand } from '../de
 
 export function rejoinsInPlace(member: Member, command: JoinGroupCommand | SyncGroupCommand): boolean {
   // kafkajs has no static members, and a static leader that restarts sends no assignment.
-  return command.mayBeKafkajs && member.instanceId === null
+  return command.needsRejoinHelp && member.instanceId === null
 }
 
 /**
@@ -24,7 +24,7 @@ export function hasAbandonedSync(group: ClassicGroup, member: Member, command: H
   )
   const owesAssignment =
     group.phase === 'CompletingRebalance' && member.id === group.leaderId && member.syncing === null
-  return command.mayBeKafkajs && owesAssignment
+  return command.needsRejoinHelp && owesAssignment
 }
 
 export function changesAssignment(group: ClassicGroup, { request }: SyncGroupCommand): boolean {

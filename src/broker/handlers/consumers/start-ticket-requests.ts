@@ -10,6 +10,7 @@ import {
   startTicket,
 } from '../../../protocol/extensions/start-ticket.ts'
 import type { ListOffsetsRequest, ListOffsetsResponseInput } from '../../../protocol/messages/list-offsets.ts'
+import { requestNeeds } from '../../clients/client-profile.ts'
 import { brokerRequests } from '../../peers/broker-request.ts'
 import { clientOf } from '../../requests/call.ts'
 import type { Permissions } from '../../security/authorizer.ts'
@@ -19,7 +20,6 @@ import { errorResponses } from '../common/error-responses.ts'
 import { type Call, continueAfter, replyAsync, serve } from '../common/handler.ts'
 import type { BrokerServices } from '../common/services.ts'
 import { storeStarts } from '../groups/assignment-starts.ts'
-import { isKafkajsRequest } from './consumer-requests.ts'
 import { issuerOf, type TicketHolder } from './start-tickets.ts'
 
 /** kafkajs takes quadratic time for these entries. It requests the partitions that a response omits again before its next fetch. */
@@ -51,7 +51,7 @@ export function withTicket(
   const { startTickets, quorum, groups, gateway } = broker
   const lacksOffset = (partition: PartitionBody): boolean => (partition.committedOffset ?? NO_OFFSET) < 0n
   const isDue =
-    isKafkajsRequest('OffsetFetch', call) &&
+    requestNeeds('OffsetFetch', call).startTickets &&
     topics.some(({ partitions = [] }) => partitions.some(lacksOffset)) &&
     permissions.allows('READ', 'Group', groupId) &&
     groups.context().config.hasStartOffsets(groupId) &&
@@ -128,7 +128,8 @@ export function redeemingTickets(lookUp: ListOffsetsHandler) {
     call: Call<ListOffsetsResponseInput>,
     permissions: Permissions,
   ): void => {
-    const entries = isKafkajsRequest('ListOffsets', call) && request.replicaId < 0 ? entriesOf(request) : []
+    const entries =
+      requestNeeds('ListOffsets', call).startTickets && request.replicaId < 0 ? entriesOf(request) : []
     const ticket = entries.reduce((max, { count }) => Math.max(max, count), 0)
     if (ticket <= 1) {
       lookUp(request, call)

@@ -5,11 +5,11 @@ import {
   ABSENT_MEMBERS_LEASE_MS,
   AbsentMembers,
 } from '../../../../src/broker/coordinators/groups/absent-members.ts'
-import { MemberRedirect } from '../../../../src/broker/handlers/kafkajs/member-redirect.ts'
+import { MemberRedirect } from '../../../../src/broker/handlers/consumers/member-redirect.ts'
 import { emptyImage } from '../../../../src/coordination/metadata/image/image.ts'
 import { errorCode } from '../../../../src/protocol/errors.ts'
 import { fetch } from '../../../../src/protocol/messages/fetch.ts'
-import { assignmentOf, KafkajsGroup } from '../../../coordination/groups/kafkajs/kafkajs-group.ts'
+import { assignmentOf, KafkajsGroup } from '../../../coordination/groups/rejoin/kafkajs-group.ts'
 
 class TestClock {
   nowMs = 0

@@ -73,7 +73,7 @@ export function rebalancingMembers(
     return [offset, startOffset].find((one) => one >= 0n) ?? 0n
   }
   return [...group.members.values()]
-    .filter(({ joining, mayBeKafkajs }) => joining === null && mayBeKafkajs)
+    .filter(({ joining, needsRejoinHelp }) => joining === null && needsRejoinHelp)
     .map((member) => ({
       ...fetcherOf(member),
       generation: group.generation,
