@@ -2,7 +2,6 @@ FROM node:26-bookworm-slim AS build
 WORKDIR /sluice
 # The dependencies come first, so that a change of the source reuses their layer.
 COPY package.json package-lock.json .npmrc ./
-COPY tools/node ./tools/node
 RUN npm ci --ignore-scripts
 COPY . .
 RUN npm run build
@@ -10,8 +9,7 @@ RUN npm run build
 RUN sdk=@aws-sdk/credential-provider-node \
  && npm pkg set "dependencies.$sdk=*" \
  && npm pkg delete "devDependencies.$sdk" "peerDependencies.$sdk" "peerDependenciesMeta.$sdk"
-# The base image has Node.js, so the checkout's own copy is removed.
-RUN npm prune --omit=dev --ignore-scripts && rm -rf node_modules/node-linux-* node_modules/.bin/node
+RUN npm prune --omit=dev --ignore-scripts
 
 FROM node:26-bookworm-slim
 # tini forwards signals. Health checks in many Compose files call nc.

@@ -1,9 +1,8 @@
 import { isBuiltin } from 'node:module'
-import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'rolldown'
+import { MAJOR, MINOR, OLDEST_NODE } from './bin/node-version.js'
 import { isInstalled, licenses } from './tools/bundled-packages.js'
 
-const FALLBACKS = fileURLToPath(new URL('src/runtime/es2024-fallbacks.ts', import.meta.url))
 /** They share chunks, so that a simulated cluster's errors are instances of the classes that the client exports. */
 const EXPORTS = {
   client: 'src/client/index.ts',
@@ -17,18 +16,17 @@ const EXPORTS = {
 /** Editors read the doc comments from the declarations, so the bundles omit them. */
 const comments = { jsdoc: false }
 
+/**
+ * A library cannot exit, so it throws on an older Node.js. Each chunk checks, because any of them may be the first to run.
+ * Bun and Deno report a version of Node.js that says little about their features.
+ */
+const intro = `if (process.versions.node.split(".", 2).reduce((major, minor) => major * 1000 + +minor) < ${MAJOR * 1000 + MINOR} && !process.versions.bun && !process.versions.deno) throw new Error(\`Sluice needs Node.js ${OLDEST_NODE} or later; this is \${process.version}.\`);`
+
 const shared = {
   platform: 'node',
   logLevel: 'warn',
   external: isInstalled,
-  transform: {
-    target: 'node20.19',
-    inject: {
-      'Map.groupBy': [FALLBACKS, 'mapGroupBy'],
-      'Object.groupBy': [FALLBACKS, 'objectGroupBy'],
-      'Promise.withResolvers': [FALLBACKS, 'promiseWithResolvers'],
-    },
-  },
+  transform: { target: `node${OLDEST_NODE}` },
 }
 
 const esModules = {
@@ -46,6 +44,7 @@ const esModules = {
     dir: 'dist',
     format: 'esm',
     comments,
+    intro,
     chunkFileNames: '[name]-[hash].js',
     cleanDir: true,
   },
@@ -67,6 +66,7 @@ export const commonJs = {
     dir: 'dist',
     format: 'cjs',
     comments,
+    intro,
     strict: true,
     entryFileNames: '[name].cjs',
     chunkFileNames: '[name]-[hash].cjs',

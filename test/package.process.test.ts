@@ -9,10 +9,6 @@ import { testDirectory } from './support/test-directory.ts'
 const ROOT = resolve(import.meta.dirname, '..')
 
 interface LockedPackage {
-  dev?: boolean
-  bin?: Record<string, string>
-  os?: string
-  libc?: string[]
   resolved?: string
 }
 
@@ -20,22 +16,9 @@ describe('the lock file', () => {
   const packages = Object.values<LockedPackage>(
     JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8')).packages,
   )
-  const nodeBinaries = packages.filter(({ bin }) => bin?.node !== undefined)
 
   it('has no registry URLs', () => {
     expect(packages.filter(({ resolved }) => resolved?.includes('://'))).toEqual([])
-  })
-
-  it('installs Node.js for development only', () => {
-    expect(new Set(nodeBinaries.map(({ dev }) => dev))).toEqual(new Set([true]))
-  })
-
-  // The manifests of these packages omit `libc`. Add it to the lock file again after updating them.
-  it('keeps the glibc builds of Node.js off Alpine', () => {
-    expect(nodeBinaries.filter(({ os }) => os === 'linux').map(({ libc }) => libc)).toEqual([
-      ['glibc'],
-      ['glibc'],
-    ])
   })
 })
 
@@ -122,13 +105,13 @@ describe('the launcher', () => {
     return tryExecuteSync([process.execPath, ...options, ...command], { cwd, timeout: 30_000 })
   }
 
-  it.each(['18.20.0', '20.18.3'])('refuses Node.js %s', (version) => {
+  it.each(['20.19.0', '24.24.0', '26.8.2'])('refuses Node.js %s', (version) => {
     const { code, stderr } = start(
       ROOT,
       `Object.defineProperty(process.versions, 'node', { value: '${version}' })`,
     )
     expect(code).toBe(1)
-    expect(stderr).toMatch(/^sluice: Node.js 20.19 or later is required; this is \S+\n$/)
+    expect(stderr).toMatch(/^sluice: Node.js 26.9 or later is required; this is \S+\n$/)
   })
 
   it('explains a missing build', () => {

@@ -167,16 +167,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   'kafkajs/node': ['node:net', 'node:tls'],
   common: ['node:module'],
   runtime: [],
-  protocol: [
-    ...PURE_BUILTINS,
-    'fzstd',
-    '@node-rs/crc32',
-    '@toondepauw/node-zstd',
-    'snappy',
-    'lz4-napi',
-    '@peculiar',
-    're2js',
-  ],
+  protocol: [...PURE_BUILTINS, '@node-rs/crc32', 'snappy', 'lz4-napi', '@peculiar', 're2js'],
   storage: [],
   security: ['node:crypto', '@peculiar', 'jose', 'jks-js', 'node-forge', 're2js'],
   client: ['node:events', 'node:stream', 'node:util'],
@@ -415,11 +406,6 @@ describe('tidy', () => {
         ),
     )
     expect(violations).toEqual([])
-  })
-
-  it('has no `using` in src, which the build for Node.js 20 would turn into an import of a missing helper', () => {
-    const violations = sources.filter(({ text }) => /^\s*(await )?using \w+ =/m.test(codeOf(text)))
-    expect(violations.map(({ name }) => name)).toEqual([])
   })
 
   it.each([

@@ -1,4 +1,5 @@
 /** Bundles src/ into dist/. Unlike rolldown's command line, it prints only warnings and errors. */
+import '../bin/node-version.js'
 import { build } from 'rolldown'
 import configs from '../rolldown.config.js'
 import { buildWasm } from './build-wasm.js'

@@ -27,7 +27,7 @@ function manifestOf(code) {
     type: 'commonjs',
     main: 'index.js',
     types: 'types/index.d.ts',
-    // All are native, and only make it faster or write zstd on Node.js 20.
+    // All are native, and only make it faster.
     optionalDependencies: usedBy(code, { ...sluice.dependencies, ...sluice.optionalDependencies }),
   }
 }

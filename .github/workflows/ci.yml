@@ -32,6 +32,7 @@ jobs:
           node-version: 26
       - if: contains(fromJSON('["integration", "changed", "nightly", "kubernetes", "deployments"]'), matrix.stage)
         uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+      - run: echo "$JAVA_HOME_25_X64/bin" >>"$GITHUB_PATH" && echo "JAVA_HOME=$JAVA_HOME_25_X64" >>"$GITHUB_ENV"
       # The installers of the integration tests need root.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run "$STAGE"
         env:

@@ -2,7 +2,7 @@
 //
 //   node examples/streams/trading.js [rocksdb|memory]
 //
-// It sends eight minutes of ticks, prints the three signals and exits. RocksDB needs Node.js 22.18.
+// It sends eight minutes of ticks, prints the three signals and exits.
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

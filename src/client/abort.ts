@@ -1,16 +1,8 @@
 /** Support for `AbortSignal`. */
-import { setMaxListeners } from 'node:events'
 
 export interface CallOptions {
   /** Rejects the call with the signal's reason. A request that was already sent may still take effect. */
   readonly signal?: AbortSignal | undefined
-}
-
-/** For a signal that many concurrent calls listen to. Node.js 20 would warn of a leak at the eleventh. */
-export function sharedAbortController(): AbortController {
-  const controller = new AbortController()
-  setMaxListeners(0, controller.signal)
-  return controller
 }
 
 /** Settles like `work`, or rejects with the signal's reason if that comes first. */

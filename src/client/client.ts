@@ -4,7 +4,7 @@ import { newFrameName, waitUnlessBlocked } from '../common/await-chain.ts'
 import { reportedElsewhere } from '../common/errors.ts'
 import { rule } from '../common/options.ts'
 import type { Tracer } from '../runtime/tracing/tracer.ts'
-import { abortable, type CallOptions, sharedAbortController } from './abort.ts'
+import { abortable, type CallOptions } from './abort.ts'
 import { Admin } from './admin/admin.ts'
 import { ClientError } from './client-error.ts'
 import type { ClientOptions } from './client-options.ts'
@@ -46,7 +46,7 @@ export class Client implements AsyncDisposable {
   readonly #consumers = new Set<Closable>()
   readonly #producers = new Set<Closable>()
   /** Aborts when a caller of `close` stops waiting. */
-  readonly #abandon = sharedAbortController()
+  readonly #abandon = new AbortController()
   readonly #frameName = newFrameName()
   #tracer: Tracer | undefined
   #closing: Promise<void> | null = null

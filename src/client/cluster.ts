@@ -44,8 +44,6 @@ export interface ClientWorld {
   readonly tls?: Tls
   /** Unset in worlds that control time. They compress on the calling thread. */
   readonly codecPool?: CodecPool
-  /** Compresses where neither Node.js nor an installed package can write zstd. */
-  readonly spareZstdEncoder?: (payload: Buffer) => Promise<Buffer>
   /** Receives events for tracing. `message` is only called if something listens to `event`. */
   readonly publish?: (event: string, message: () => object) => void
   /** For lost input and stopped work, if the application has no callback for them. They must not pass in silence. */

@@ -10,7 +10,7 @@
 
 export { codecOfCode, compress, decompress } from '../protocol/compression/compression.ts'
 export { type ErrorName, errorCode, isRetriable } from '../protocol/errors.ts'
-export { abortable, sharedAbortController } from './abort.ts'
+export { abortable } from './abort.ts'
 export { Admin } from './admin/admin.ts'
 export { existingOnly, mayHaveApplied, numberOrNull, ONCE } from './admin/batch.ts'
 export {

@@ -2,8 +2,7 @@
  * Lets a handler await the call that stops its consumer, although that call waits for the handler.
  *
  * V8's asynchronous stack trace lists the functions that await the current one, and costs nothing until it is read.
- * `AsyncLocalStorage` would slow down every promise of the process before Node.js 24, and would not show whether the
- * handler awaits the call or only starts it.
+ * `AsyncLocalStorage` would not show whether the handler awaits the call or only starts it.
  *
  * The trace ends at a promise with several listeners, and at an `await` that a compiler has turned into a generator.
  */

@@ -14,11 +14,6 @@ export function loadNativeLz4(): typeof import('lz4-napi') | null {
   return optionalPackage('lz4-napi')
 }
 
-/** The zstd codec for Node.js 20, whose `node:zlib` has none. */
-export function loadNativeZstd(): typeof import('@toondepauw/node-zstd') | null {
-  return optionalPackage('@toondepauw/node-zstd')
-}
-
 export function loadRe2(): typeof import('re2js') {
   return requirePackage('re2js')
 }

@@ -8,10 +8,8 @@ export interface EncodeOptions {
 }
 
 export interface CodecPool {
-  /** False if the codec has no native code here. The other methods must not be called with it. */
-  supports(codec: 'gzip' | 'zstd' | 'snappy'): boolean
-  /** False if a zstd frame is decoded or encoded in one piece, so that the caller must limit its size. */
-  readonly streamsZstd: boolean
+  /** False without Snappy's native package. `decode` must then not be called with it. */
+  readonly decodesSnappy: boolean
   /** Decodes a gzip stream, one zstd frame or one raw snappy block. The iteration throws if the input is corrupt. */
   decode(codec: 'gzip' | 'zstd' | 'snappy', bytes: Buffer): AsyncIterable<Buffer>
   encode(codec: 'gzip' | 'zstd', chunks: AsyncIterable<Buffer>, options: EncodeOptions): AsyncIterable<Buffer>

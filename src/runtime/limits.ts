@@ -281,7 +281,7 @@ export const limits = {
   /** Memory for all larger decoders together, and its largest share of a container's memory. */
   decodersBytesMax: 512 * MiB,
   memoryForDecodersShare: 1 / 3,
-  /** Decompressed size of a batch whose codec cannot stream: zstd on Node.js 20, gzip and zstd without a codec pool. */
+  /** Decompressed size of a batch whose codec cannot stream: gzip and zstd without a codec pool. */
   bufferedPayloadBytesMax: 512 * MiB,
   /** Records in one batch. The cleaner keeps a bit for each. */
   recordsPerBatchMax: 2 ** 28,

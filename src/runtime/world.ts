@@ -29,8 +29,8 @@ export interface World {
   /** Unset in worlds that control time. They compress on the calling thread, which is deterministic. */
   readonly codecPool?: CodecPool
   readonly network: Network
-  /** True if this system has `sendfile`, and nothing is installed that could call it. Unset in virtual worlds. */
-  readonly lacksSendfile?: () => boolean
+  /** Returns why `sendfile` cannot be called although this system has it, or else null. Unset in virtual worlds. */
+  readonly findSendfileFailure?: () => string | null
   /** Unset in the simulator. */
   readonly tls?: Tls
   /** Unset in the simulator. */

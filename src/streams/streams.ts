@@ -10,7 +10,6 @@ import type { Problem, StreamsState, Warning, WarningKind } from './runtime/even
 import { Instance, type TaskMetrics } from './runtime/instance.ts'
 import { type StreamsConfig, type StreamsOptions, streamsConfig } from './runtime/options.ts'
 import { Status, type UnitReport } from './runtime/status.ts'
-import { ROCKSDB_NODE_VERSIONS } from './state/rocksdb-support.ts'
 import type { StateDirectory } from './state/state-directory.ts'
 import { emptyCounts, type RecordCounts } from './tasks/task-processor.ts'
 import { type PreparedTopics, prepareTopics } from './topics/internal-topics.ts'
@@ -201,11 +200,6 @@ export class Streams implements AsyncDisposable {
   async #openDirectory(): Promise<StateDirectory | null> {
     const { storage: preset, stateDir, applicationId, onEvent } = this.#config
     const stores = [...this.#topology.graph.stores.values()]
-    if (this.#config.isStorageFallback && stores.some(({ storage }) => storage === undefined))
-      this.#status.warn({
-        kind: 'memory-storage',
-        message: `State is kept in memory and restored from its changelogs at every start, because RocksDB needs ${ROCKSDB_NODE_VERSIONS}. Set storage: 'memory' to accept that.`,
-      })
     if (stores.every(({ storage = preset }) => storage === 'memory')) return null
 
     const { openStateDirectory } = await import('./node/state-directory.ts')

@@ -8,9 +8,7 @@ import { hasPrerequisite } from '../support/prerequisites.ts'
 import { BrokerCluster } from './support/broker-cluster.ts'
 import { kafkaOf, readTopic } from './support/kafkajs-client.ts'
 
-const WITHOUT_KOFFI = `--import=${new URL('../support/without-koffi.js', import.meta.url)}`
-const WITHOUT_FFI = '--no-experimental-ffi'
-const BINDINGS = { 'node:ffi': '', koffi: WITHOUT_FFI, none: `${WITHOUT_FFI} ${WITHOUT_KOFFI}` }
+const BINDINGS = { 'node:ffi': '', none: '--no-experimental-ffi' }
 vi.setConfig({ testTimeout: 180_000 })
 
 const digest = (bytes: Buffer) => createHash('sha256').update(bytes).digest('hex')
@@ -57,9 +55,7 @@ describe.skipIf(!hasPrerequisite('Linux', process.platform === 'linux')).each(Ob
       await client.close()
       expect(digests).toEqual(values.map(digest))
       await vi.waitFor(() => expect(logDigest(cluster, 3)).toBe(logDigest(cluster, 1)), 30_000)
-      // The binding loads when the first region is considered.
-      const libraries = readFileSync(`/proc/${cluster.node(1).process.pid}/maps`, 'utf8')
-      expect(libraries.includes('koffi')).toBe(binding === 'koffi')
+      expect(/node:ffi did not load: \w/.test(cluster.node(1).errors())).toBe(binding === 'none')
     })
   },
 )

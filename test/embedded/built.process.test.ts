@@ -57,28 +57,25 @@ console.log(JSON.stringify({ sent, before, after: process.getActiveResourcesInfo
     expect(told.after).toEqual(told.before)
   })
 
-  it.each(['require', 'await import'])(
-    'loads with %s and neither needs nor adds ES2024 globals',
-    async (load) => {
-      const file = write(
-        'es2023.cjs',
-        `delete Map.groupBy
-delete Object.groupBy
-delete Promise.withResolvers
+  it.each(['require', 'await import'])('loads with %s, and refuses an older Node.js', async (load) => {
+    const file = write(
+      'load.cjs',
+      `if (process.argv[2]) Object.defineProperty(process.versions, 'node', { value: process.argv[2] })
 async function main() {
   const { startCluster } = ${load}('sluice/testing')
   const cluster = await startCluster({ nodes: 3, topics: ['t'], records: { t: ['a'] } })
   await cluster.restart(2)
   await cluster.close()
-  console.log([Map.groupBy, Object.groupBy, Promise.withResolvers].map(String).join())
+  console.log('closed')
 }
-main()
+main().catch((error) => console.log(error.message))
 `,
-      )
-      const stdout = await execute([process.execPath, '--no-experimental-require-module', file])
-      expect(stdout).toBe('undefined,undefined,undefined\n')
-    },
-  )
+    )
+    const run = (...version) =>
+      execute([process.execPath, '--no-experimental-require-module', file, ...version])
+    expect(await run()).toBe('closed\n')
+    expect(await run('26.8.2')).toMatch(/^Sluice needs Node.js 26.9 or later; this is \S+\n$/)
+  })
 
   it('works under node:test', async () => {
     const file = write(

@@ -1,6 +1,6 @@
-/** Follows docs/start/install.md and the README's examples outside the checkout, on the oldest supported Node.js and on 26, and runs a broker on 22. Needs git, MariaDB and the npm registry. */
+/** Follows docs/start/install.md and the README's examples outside the checkout, on the oldest supported Node.js. Needs git, MariaDB and the npm registry. */
 import { cpSync, existsSync, readFileSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { startCluster } from '../../src/embedded/testing.ts'
 import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
@@ -15,11 +15,9 @@ vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 })
 const ROOT = resolve(import.meta.dirname, '../..')
 const README = readFileSync(join(ROOT, 'README.md'), 'utf8')
 const INSTALL_PAGE = readFileSync(join(ROOT, 'docs/start/install.md'), 'utf8')
-/** Includes the optional RocksDB binding and koffi. */
+/** Includes the optional RocksDB binding. */
 const SLUICE_BUDGET = { megabytes: 102, packages: 155 }
 const CLIENT_BUDGET = { megabytes: 8, packages: 12 }
-/** The first version with zstd in `node:zlib`. */
-const NODE_22 = '22.15.0'
 const LISTENING = /^listening on (\S+)\n/m
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
 
@@ -27,7 +25,6 @@ const scratch = temporaryDirectory('sluice-install-')
 const clone = join(scratch.path, 'clone')
 const tools = join(scratch.path, 'tools')
 const oldestNodeBin = join(tools, 'node_modules/oldest-node/bin')
-const currentNodeBin = dirname(process.execPath)
 let cloneInstallOutput: string
 
 class Shell extends BaseShell {
@@ -55,21 +52,13 @@ function testingExample(markdown: string): string {
   )
 }
 
-/** The compiler's output, by file name and source. It does not depend on the version of Node.js, so each is compiled once. */
-const compiled = new Map<string, string>()
-
 /** Writes `program` to each of `files`, and its JavaScript beside it. */
 async function compile(shell: Shell, module: string, files: string[], program: string): Promise<void> {
-  const outputs = files.map((file) => file.replace(/ts$/, 'js'))
-  if (!outputs.every((output) => compiled.has(output + program))) {
-    for (const file of files) shell.write(file, program)
-    const options = `--strict --target es2022 --lib es2022 --skipDefaultLibCheck --typeRoots ${tools}/node_modules/@types --types node`
-    await shell.run(
-      `node ${tools}/node_modules/typescript/bin/tsc ${options} --module ${module} ${files.join(' ')}`,
-    )
-    for (const output of outputs) compiled.set(output + program, shell.read(output))
-  }
-  for (const output of outputs) shell.write(output, compiled.get(output + program))
+  for (const file of files) shell.write(file, program)
+  const options = `--strict --target es2022 --lib es2022 --skipDefaultLibCheck --typeRoots ${tools}/node_modules/@types --types node`
+  await shell.run(
+    `node ${tools}/node_modules/typescript/bin/tsc ${options} --module ${module} ${files.join(' ')}`,
+  )
 }
 
 async function expectWithinBudget(shell: Shell, budget: typeof SLUICE_BUDGET): Promise<void> {
@@ -101,6 +90,16 @@ function writeFirstExample(shell: Shell, markdown: string, bootstrap: string): v
   shell.write('example.mjs', example.replace('localhost:9092', bootstrap))
 }
 
+/** The README's first example, with stock kafkajs. */
+async function expectKafkajsExample(shell: Shell, sluice: string, bootstrap: string): Promise<void> {
+  cpSync(join(ROOT, 'node_modules/kafkajs'), join(shell.cwd, 'node_modules/kafkajs'), { recursive: true })
+  writeFirstExample(shell, README, bootstrap)
+  await shell.run('node example.mjs')
+  expect(await shell.run(`${sluice} consume orders --from-beginning --bootstrap ${bootstrap}`)).toMatch(
+    /^first$/m,
+  )
+}
+
 async function expectClientExample(shell: Shell): Promise<void> {
   await using cluster = await startCluster()
   writeFirstExample(shell, shell.read('node_modules/sluice-client/README.md'), cluster.bootstrap.join())
@@ -108,10 +107,10 @@ async function expectClientExample(shell: Shell): Promise<void> {
 }
 
 beforeAll(async () => {
-  const toolShell = new Shell(tools, currentNodeBin)
+  const toolShell = new Shell(tools)
   toolShell.write('package.json', '{}')
   await toolShell.run(
-    `npm install --ignore-scripts ${OLDEST_NODE_PACKAGE} ${nodePackage('node-22', NODE_22)} jest@30 typescript@5.9 @types/node@20`,
+    `npm install --ignore-scripts ${OLDEST_NODE_PACKAGE} ${nodePackage('too-old-node', '24.24.0')} jest@30 typescript@5.9 @types/node@26`,
   )
 
   // Copies the working tree, so that uncommitted changes are tested too.
@@ -138,9 +137,15 @@ describe(`a checkout on Node.js ${OLDEST_NODE}`, () => {
     expect(cloneInstallOutput).not.toContain('EBADENGINE')
   })
 
-  it("still prints npm's errors", async () => {
-    await expect(new Shell(clone, oldestNodeBin).run('npm run absent')).rejects.toThrow('Missing script')
-  })
+  it.each(['node bin/sluice.js start', 'node tools/prepare.js', 'node tools/build.js'])(
+    'refuses Node.js 24 in one line: %s',
+    async (command) => {
+      const shell = new Shell(clone, join(tools, 'node_modules/too-old-node/bin'))
+      expect(await shell.run(`${command} 2>&1 || echo $?`)).toBe(
+        'sluice: Node.js 26.9 or later is required; this is v24.24.0.\n1',
+      )
+    },
+  )
 
   it('serves a record with npm start, and prints no bundler output', async () => {
     const shell = new Shell(clone, oldestNodeBin)
@@ -149,88 +154,61 @@ describe(`a checkout on Node.js ${OLDEST_NODE}`, () => {
     expect(output()).not.toMatch(/rolldown|chunk|\.js\.map/)
   })
 
-  it('runs tests that need Node.js 26 with npm test', async () => {
+  it('runs tests with npm test', async () => {
     // The flag skips only `pretest`, the same build that `npm start` has run.
     const output = await new Shell(clone, oldestNodeBin).run(
-      'npm test --ignore-scripts -- test/runtime/es2024-fallbacks.test.ts',
+      'npm test --ignore-scripts -- test/protocol/records/zstd.test.ts',
     )
     expect(output).toMatch(/Test Files +1 passed/)
   })
 })
 
-it.each([
-  { version: `v${OLDEST_NODE}`, nodeBin: oldestNodeBin },
-  { version: `v${NODE_22}`, nodeBin: join(tools, 'node_modules/node-22/bin') },
-  { version: process.version, nodeBin: currentNodeBin },
-])('a broker process on Node.js $version stores every codec', async ({ version, nodeBin }) => {
-  const shell = new Shell(join(scratch.path, version, 'codecs'), nodeBin)
-  const sluice = `node ${join(clone, 'bin/sluice.js')}`
-  expect(await shell.run('node -v')).toBe(version)
-  const { bootstrap } = await shell.serve(`${sluice} start`)
-  await expectRoundTrip(shell, sluice, bootstrap, CODECS)
-})
-
-describe.each([
-  { version: `v${OLDEST_NODE}`, nodeBin: oldestNodeBin },
-  { version: process.version, nodeBin: currentNodeBin },
-])('on Node.js $version', ({ version, nodeBin }) => {
+describe(`an installation on Node.js ${OLDEST_NODE}`, () => {
   const sluice = 'node_modules/.bin/sluice'
 
   async function install(name: string, command: string): Promise<Shell> {
-    const shell = new Shell(join(scratch.path, version, name), nodeBin)
+    const shell = new Shell(join(scratch.path, name), oldestNodeBin)
     shell.write('package.json', JSON.stringify({ scripts: { 'node-version': 'node -v' } }))
     await shell.run(command)
     return shell
   }
 
   async function expectWorkingInstall(shell: Shell): Promise<void> {
-    expect(await shell.run('npm run --silent node-version')).toBe(version)
-    expect(existsSync(join(shell.cwd, 'node_modules/.bin/node'))).toBe(false)
+    expect(await shell.run('npm run --silent node-version')).toBe(`v${OLDEST_NODE}`)
     await expectWithinBudget(shell, SLUICE_BUDGET)
     const { bootstrap } = await shell.serve(documented('npx --no -- sluice start'))
     await expectRoundTrip(shell, sluice, bootstrap)
+    await expectKafkajsExample(shell, sluice, bootstrap)
     shell.write('example.mjs', testingExample(README))
     expect(await shell.run('node example.mjs')).toContain('127.0.0.1:')
   }
 
-  // This builds a second checkout, which is slow. The oldest Node.js is the harder case, because the build tools need a newer one.
-  if (nodeBin === oldestNodeBin)
-    it('installs from a git URL', async () => {
-      await expectWorkingInstall(await install('git', documented('npm install --save-dev git+')))
+  it('installs from a git URL', async () => {
+    await expectWorkingInstall(await install('git', documented('npm install --save-dev git+')))
+  })
+
+  describe('with --omit=optional --ignore-scripts', () => {
+    async function installBare(name: string, prefix: string): Promise<Shell> {
+      const shell = await install(name, `${documented(prefix)} --omit=optional --ignore-scripts`)
+      for (const native of ['snappy', 'lz4-napi', '@node-rs/crc32'])
+        expect(existsSync(join(shell.cwd, 'node_modules', native)), native).toBe(false)
+      return shell
+    }
+
+    it('sluice-client runs the example of its README', async () => {
+      await expectClientExample(await installBare('bare-client', 'npm install /'))
     })
 
-  // The oldest Node.js is the harder case here too, because it has no zstd.
-  if (nodeBin === oldestNodeBin)
-    describe('with --omit=optional --ignore-scripts', () => {
-      async function installBare(name: string, prefix: string): Promise<Shell> {
-        const shell = await install(name, `${documented(prefix)} --omit=optional --ignore-scripts`)
-        for (const native of ['snappy', 'lz4-napi', '@node-rs/crc32', '@toondepauw/node-zstd', 'koffi'])
-          expect(existsSync(join(shell.cwd, 'node_modules', native)), native).toBe(false)
-        return shell
-      }
+    it("sluice runs the README's examples", async () => {
+      const shell = await installBare('bare', 'npm install --save-dev /')
+      const { bootstrap } = await shell.serve(documented('npx --no -- sluice start'))
+      await expectRoundTrip(shell, sluice, bootstrap, CODECS)
+      await expectKafkajsExample(shell, sluice, bootstrap)
 
-      it('sluice-client runs the example of its README', async () => {
-        await expectClientExample(await installBare('bare-client', 'npm install /'))
-      })
-
-      it("sluice runs the README's examples", async () => {
-        const shell = await installBare('bare', 'npm install --save-dev /')
-        const { bootstrap } = await shell.serve(documented('npx --no -- sluice start'))
-        await expectRoundTrip(shell, sluice, bootstrap, ['snappy', 'lz4'])
-
-        cpSync(join(ROOT, 'node_modules/kafkajs'), join(shell.cwd, 'node_modules/kafkajs'), {
-          recursive: true,
-        })
-        writeFirstExample(shell, README, bootstrap)
-        await shell.run('node example.mjs')
-        expect(await shell.run(`${sluice} consume orders --from-beginning --bootstrap ${bootstrap}`)).toMatch(
-          /^first$/m,
-        )
-
-        shell.write('example.mjs', testingExample(README))
-        expect(await shell.run('node example.mjs')).toContain('127.0.0.1:')
-      })
+      shell.write('example.mjs', testingExample(README))
+      expect(await shell.run('node example.mjs')).toContain('127.0.0.1:')
     })
+  })
 
   it('installs globally', async () => {
     const shell = await install('global', `${documented('npm install --global')} --prefix prefix`)
@@ -253,12 +231,7 @@ describe.each([
       )
       const client = JSON.parse(shell.read('node_modules/sluice-client/package.json'))
       expect(client.dependencies).toEqual({})
-      expect(Object.keys(client.optionalDependencies)).toEqual([
-        '@node-rs/crc32',
-        '@toondepauw/node-zstd',
-        'lz4-napi',
-        'snappy',
-      ])
+      expect(Object.keys(client.optionalDependencies)).toEqual(['@node-rs/crc32', 'lz4-napi', 'snappy'])
       expect(Object.keys(client.peerDependencies)).toEqual(['@opentelemetry/api'])
       expect(client.peerDependenciesMeta).toEqual({ '@opentelemetry/api': { optional: true } })
       expect({ version, dependencies, optionalDependencies }).toMatchObject({
@@ -360,17 +333,14 @@ describe.each([
       await expectWorkingConsole(`http://${address}`, 'orders')
     })
 
-    it('runs the trading example, on RocksDB if this Node.js supports it', async () => {
+    it('runs the trading example, in memory and on RocksDB', async () => {
       for (const file of ['trading.js', 'trading-topology.js'])
         cpSync(join(ROOT, 'examples/streams', file), join(shell.cwd, 'trading', file))
       shell.write('trading/package.json', '{ "type": "module" }')
       const signals = '14:32 buy ACME at 103\n14:34 sell ACME at 99\n14:36 buy ACME at 102'
       expect(await shell.run('node trading/trading.js memory')).toBe(signals)
       expect(await shell.run('node trading/trading.js')).toBe(signals)
-      const onRocksDb = shell.run('node trading/trading.js rocksdb')
-      if (nodeBin === oldestNodeBin)
-        await expect(onRocksDb).rejects.toThrow(/Node\.js 22\.18.*storage: 'memory'/)
-      else expect(await onRocksDb).toBe(signals)
+      expect(await shell.run('node trading/trading.js rocksdb')).toBe(signals)
     })
 
     it('locks the data directory without relying on the pid file', async () => {

@@ -1,5 +1,5 @@
 /** Tasks that halt or stall alone, and what the instance says about them, in virtual time. */
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { Streams, TestDriver, windows } from '../../src/streams/index.ts'
 import { faultyRegistry, framed, OUTAGE, SETUP_FAULTS } from '../serde/faulty-registry.ts'
 import { clicks, counting, names, ONE_PARTITION, out, simulated, topologyOf } from './support.ts'
@@ -218,17 +218,4 @@ describe('an event time far in the future', () => {
       ['1 record was dropped for a failure in decoding; the last is at offset 1 of clicks-0'],
     ])
   })
-})
-
-it('keeps state in memory by default where Node.js cannot run RocksDB, and says so', async () => {
-  const actual = Object.getOwnPropertyDescriptor(process.versions, 'node')
-  onTestFinished(() => void Object.defineProperty(process.versions, 'node', actual))
-  Object.defineProperty(process.versions, 'node', { ...actual, value: '20.19.0' })
-
-  const { start, send, until } = await simulated(TWO_PARTITIONS)
-  const topology = topologyOf((builder) => builder.stream(clicks).groupByKey().count({ name: 'counts' }))
-  const { streams, eventsOf } = start(topology, { storage: undefined })
-  await send(clicks, at(0, 'a', 1))
-  await until(() => streams.metrics().processed === 1)
-  expect(eventsOf('warning')).toMatchObject([{ kind: 'memory-storage' }])
 })

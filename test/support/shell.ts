@@ -10,7 +10,7 @@ export function nodePackage(name: string, version: string): string {
   return `${name}@npm:node-${PLATFORM === 'darwin-arm64' ? 'bin-' : ''}${PLATFORM}@${version}`
 }
 
-export const OLDEST_NODE = '20.19.0'
+export const OLDEST_NODE = '26.9.0'
 export const OLDEST_NODE_PACKAGE = nodePackage('oldest-node', OLDEST_NODE)
 
 /** A user's shell: its own directory and Node.js, and nothing from the npm script that runs this test. */

@@ -15,7 +15,7 @@ it('lists the installed and the bundled packages in the SBOM, and no development
     const component = components.find((one) => one.name === name)
     return component && (component.properties ? 'bundled' : component.scope)
   }
-  const names = ['pino', 'koffi', 'fzstd', 'react', 'vitest', 'kafkajs']
+  const names = ['pino', 'snappy', 'yaml', 'react', 'vitest', 'kafkajs']
   expect(names.map(kindOf)).toEqual(['required', 'optional', 'bundled', 'bundled', undefined, undefined])
 })
 
@@ -45,14 +45,14 @@ it.each([
   ['>=99', 0],
   ['*', 1],
 ])('audits the bundled versions: an advisory for %s exits with %i', async (vulnerable, exitCode) => {
-  const { version } = bundledPackages().find(({ name }) => name === 'fzstd')
+  const { version } = bundledPackages().find(({ name }) => name === 'yaml')
   let audited = null
   const registry = createServer(async (request, response) => {
     const body = await buffer(request)
     if (request.method === 'POST') audited = JSON.parse(String(gunzipSync(body)))
     const advisory = { id: 1, title: 'An example', severity: 'high', vulnerable_versions: vulnerable }
-    const packument = { name: 'fzstd', versions: { [version]: { name: 'fzstd', version } } }
-    response.end(JSON.stringify(request.method === 'POST' ? { fzstd: [advisory] } : packument))
+    const packument = { name: 'yaml', versions: { [version]: { name: 'yaml', version } } }
+    response.end(JSON.stringify(request.method === 'POST' ? { yaml: [advisory] } : packument))
   }).listen(0, '127.0.0.1')
   onTestFinished(() => void registry.close())
   await once(registry, 'listening')
@@ -70,7 +70,7 @@ it.each([
   )
   expect(code, output).toBe(exitCode)
   expect(output.includes('An example')).toBe(exitCode === 1)
-  expect(audited.fzstd).toEqual([version])
+  expect(audited.yaml).toEqual([version])
   expect(Object.keys(audited).sort()).toEqual(
     [...new Set(sbom('image').components.map(({ name }) => name))].sort(),
   )

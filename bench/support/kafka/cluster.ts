@@ -140,7 +140,16 @@ export async function awaitQuiet(clusters: readonly Cluster[]): Promise<void> {
 export function prefixFor(disk: Disk, directory: string): string[] {
   if (disk === 'local') return []
   const library = join(directory, 'cloud-disk.so')
-  executeSync(['cc', '-O1', '-shared', '-fPIC', '-o', library, join(import.meta.dirname, 'cloud-disk.c')])
+  executeSync([
+    'cc',
+    '-std=gnu23',
+    '-O1',
+    '-shared',
+    '-fPIC',
+    '-o',
+    library,
+    join(import.meta.dirname, 'cloud-disk.c'),
+  ])
   return ['env', `LD_PRELOAD=${library}`]
 }
 

@@ -4,7 +4,6 @@
  */
 
 import { messageOf } from '../../common/errors.ts'
-import { MissingCodecError } from '../../protocol/compression/codec-failure.ts'
 import { type CompressionCodec, codecOfCode } from '../../protocol/compression/compression.ts'
 import {
   BATCH_HEADER_BYTES,
@@ -147,15 +146,12 @@ export class RecordSet {
         this.decodedBytes += isLegacy ? this.#decodeLegacy(records) : this.#decodeBatch(records)
       } catch (cause) {
         records.length = count
-        error =
-          cause instanceof MissingCodecError
-            ? new PartitionError('UNSUPPORTED', this.#source, this.#offset, cause.message)
-            : new PartitionError(
-                'CORRUPT_MESSAGE',
-                this.#source,
-                this.#offset,
-                `unreadable record batch: ${messageOf(cause)}`,
-              )
+        error = new PartitionError(
+          'CORRUPT_MESSAGE',
+          this.#source,
+          this.#offset,
+          `unreadable record batch: ${messageOf(cause)}`,
+        )
         break
       }
       summaries?.push(summarizeBatch(bytes, at, records.length - count))

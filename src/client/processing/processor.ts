@@ -7,7 +7,6 @@
 
 import { nameFrame } from '../../common/await-chain.ts'
 import type { Timer } from '../../runtime/clock.ts'
-import { sharedAbortController } from '../abort.ts'
 import type { ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { Consumer } from '../consumer/consumer.ts'
@@ -29,9 +28,9 @@ const COMMIT_INTERVAL_MS = 1_000
 const CHECK_INTERVAL_MS = 250
 
 class OwnedPartition extends PartitionQueue {
-  readonly lost = sharedAbortController()
+  readonly lost = new AbortController()
   /** Ends the retries of records whose failure is transient. */
-  readonly draining = sharedAbortController()
+  readonly draining = new AbortController()
   committedOffset = -1
   isPaused = false
   /** Runs until the next record of a retry topic is due. */

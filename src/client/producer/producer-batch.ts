@@ -1,7 +1,6 @@
 /** A batch from its first record until it is acknowledged or has failed. */
 
 import { type CompressionCodec, codeOfCodec, compress } from '../../protocol/compression/compression.ts'
-import { hasNativeZstd } from '../../protocol/compression/zstd.ts'
 import { TRANSACTIONAL_BIT } from '../../protocol/records/batch.ts'
 import type { CodecPool } from '../../runtime/codec-pool.ts'
 import type { ClientError } from '../client-error.ts'
@@ -33,14 +32,13 @@ async function compressInPool(
 }
 
 function compressPayload(
-  { codecPool, spareZstdEncoder }: ClientWorld,
+  { codecPool }: ClientWorld,
   codec: CompressionCodec,
   payload: Buffer,
   level: number | null,
 ): Buffer | Promise<Buffer> {
-  if (codec === 'zstd' && spareZstdEncoder !== undefined && !hasNativeZstd()) return spareZstdEncoder(payload)
   const isSlow = (codec === 'gzip' || codec === 'zstd') && payload.length >= POOLED_COMPRESSION_BYTES_MIN
-  if (isSlow && codecPool?.supports(codec)) return compressInPool(codecPool, codec, payload, level)
+  if (isSlow && codecPool !== undefined) return compressInPool(codecPool, codec, payload, level)
   return compress(codec, payload, level ?? undefined)
 }
 

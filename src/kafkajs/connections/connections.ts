@@ -17,7 +17,6 @@ import { type ConnectionEventNames, Emitter, type Role } from '../events.ts'
 import type { Logger } from '../logger.ts'
 import { openSocket, type TlsOptions } from '../node/sockets.ts'
 import { INT32_MAX, integerOption, numberOption } from '../options.ts'
-import { compressWithRegisteredZstd } from '../producer/compression.ts'
 import { type RetryOptions, RetryPolicy } from '../retry.ts'
 import type { KafkaConfig, KafkaContext } from './kafka-context.ts'
 import { NetworkEvents } from './network-events.ts'
@@ -35,11 +34,9 @@ export interface ConnectionsOptions {
 function createWorld({ ssl, socketFactory }: KafkaConfig): ClientWorld {
   const open = socketFactory ?? openSocket
   // The client's own sockets read without a copy.
-  const world =
-    !ssl && !socketFactory
-      ? createNodeClientWorld()
-      : createNodeClientWorld((target) => open({ ...target, ssl: (ssl ?? null) as TlsOptions }))
-  return { ...world, spareZstdEncoder: compressWithRegisteredZstd }
+  return !ssl && !socketFactory
+    ? createNodeClientWorld()
+    : createNodeClientWorld((target) => open({ ...target, ssl: (ssl ?? null) as TlsOptions }))
 }
 
 /** kafkajs ignores spaces before the port, and whatever follows a second colon. */

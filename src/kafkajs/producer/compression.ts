@@ -35,11 +35,6 @@ export const CompressionCodecs: Record<Exclude<CompressionTypes, 0>, () => Codec
   [CompressionTypes.ZSTD]: builtIn('zstd'),
 }
 
-/** Without a registered codec, this fails as the built-in one does. */
-export async function compressWithRegisteredZstd(buffer: Buffer): Promise<Buffer> {
-  return Buffer.from(await CompressionCodecs[CompressionTypes.ZSTD]().compress({ buffer }))
-}
-
 export function codecOf(type: unknown): CodecName {
   const name = codecOfCode(Number(type ?? CompressionTypes.None))
   if (name === null) throw new TypeError(`compression must be one of CompressionTypes, not ${String(type)}`)

@@ -18,14 +18,6 @@ export class CodecError extends Error {
   }
 }
 
-/** A fault of the set-up. The data may well be valid. */
-export class MissingCodecError extends Error {
-  constructor(message: string) {
-    super(message)
-    this.name = 'MissingCodecError'
-  }
-}
-
 /** Runs one of our decoders. Only a `CodecError` is a verdict on the input, so other errors pass. */
 export function catchCodecFailure(decode: () => Buffer): Buffer | CompressionFailure {
   try {

@@ -1,42 +1,28 @@
 /** Runs the native codecs in libuv's thread pool. Backpressure limits a stream to a few chunks and its window. */
 import { pipeline } from 'node:stream'
-import { buffer } from 'node:stream/consumers'
 import zlib from 'node:zlib'
 import { optionalPackage, requirePackage } from '../../common/packages.ts'
 import type { CodecPool, EncodeOptions } from '../codec-pool.ts'
 import { limits } from '../limits.ts'
 
 const SNAPPY_PACKAGE = 'snappy'
-const ZSTD_PACKAGE = '@toondepauw/node-zstd'
 const chunkSize = limits.payloadChunkBytes
 const ZSTD_DEFAULT_LEVEL = 3
 /** 8 MiB, the window of level 19. With their own windows, higher levels need up to 700 MiB. */
 const ZSTD_WINDOW_LOG_MAX = 23
 
 export const nodeCodecPool: CodecPool = {
-  supports(codec) {
-    if (codec === 'snappy') return optionalPackage(SNAPPY_PACKAGE) !== null
-    return codec === 'gzip' || this.streamsZstd || optionalPackage(ZSTD_PACKAGE) !== null
-  },
-
-  get streamsZstd() {
-    return typeof zlib.createZstdDecompress === 'function'
+  get decodesSnappy() {
+    return optionalPackage(SNAPPY_PACKAGE) !== null
   },
 
   async *decode(codec, bytes) {
     if (codec === 'snappy') yield (await snappy().uncompress(bytes)) as Buffer
     else if (codec === 'gzip') yield* zlib.createGunzip({ chunkSize }).end(bytes)
-    else if (this.streamsZstd) yield* zlib.createZstdDecompress({ chunkSize }).end(bytes)
-    else yield await new (zstdFallback().Decoder)().decode(bytes)
+    else yield* zlib.createZstdDecompress({ chunkSize }).end(bytes)
   },
 
   async *encode(codec, chunks, options) {
-    if (codec === 'zstd' && !this.streamsZstd) {
-      yield await new (zstdFallback().Encoder)(options.level ?? ZSTD_DEFAULT_LEVEL).encode(
-        await buffer(chunks),
-      )
-      return
-    }
     const encoder =
       codec === 'gzip'
         ? zlib.createGzip({ chunkSize, level: options.level ?? undefined })
@@ -50,10 +36,6 @@ function zstdOptions({ level, sizeBytes }: EncodeOptions): zlib.ZstdOptions {
   const params = { [zlib.constants.ZSTD_c_compressionLevel]: level ?? ZSTD_DEFAULT_LEVEL }
   if (level !== null && level > 19) params[zlib.constants.ZSTD_c_windowLog] = ZSTD_WINDOW_LOG_MAX
   return { chunkSize, params, ...(sizeBytes === null ? {} : { pledgedSrcSize: sizeBytes }) }
-}
-
-function zstdFallback(): typeof import('@toondepauw/node-zstd') {
-  return requirePackage(ZSTD_PACKAGE)
 }
 
 function snappy(): typeof import('snappy') {

@@ -12,7 +12,7 @@ import { nodeObjectStores } from './objects/stores.ts'
 import { containerLimits, heapBytes } from './process/cgroup.ts'
 import { descriptorsMax } from './process/descriptors.ts'
 import { nodeRandom } from './random.ts'
-import { lacksSendfile } from './sendfile/system-calls.ts'
+import { findSendfileFailure } from './sendfile/system-calls.ts'
 import { createNodeClock } from './timers/clock.ts'
 import { nodeTls } from './tls/tls.ts'
 
@@ -25,7 +25,7 @@ export function createNodeWorld(log: Log, peers: PeerNetwork): World {
     disk: createNodeDisk(log),
     codecPool: nodeCodecPool,
     network: nodeNetwork,
-    lacksSendfile,
+    findSendfileFailure,
     tls: nodeTls,
     peers,
     http: nodeHttpClient,

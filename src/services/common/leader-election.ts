@@ -12,7 +12,6 @@ import {
   isRebalancing,
   type JoinedGroup,
   type JoinProtocol,
-  sharedAbortController,
 } from '../../client/internal.ts'
 import { toError } from '../../common/errors.ts'
 import { closeQuietly } from '../../common/resources.ts'
@@ -155,7 +154,7 @@ export class LeaderElection {
     if (elected === null) return
     const { memberId, url } = elected
     const isSelf = memberId === this.#member.metadata.memberId
-    const end = sharedAbortController()
+    const end = new AbortController()
     this.#current = { leader: { url, isSelf, term: end.signal }, memberId, end }
     this.#log.info(isSelf ? 'This instance is the leader' : `The leader is ${url}`)
   }

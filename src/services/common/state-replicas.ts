@@ -5,12 +5,12 @@
  * that number when more brokers join, and so does Sluice unless it was the default factor.
  */
 
+import { Gauge, type Registry } from '@prometheus-io/client'
 import type { Client, TopicDetails } from '../../client/index.ts'
 import { messageOf } from '../../common/errors.ts'
 import { replicationFactorMax } from '../../common/hosts.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { Log } from '../../runtime/log.ts'
-import { Gauge, type Registry } from '../../runtime/node/metrics/prom-client.ts'
 import { repeat } from '../../runtime/scheduling/waiting.ts'
 
 export interface StateTopic {
@@ -41,7 +41,7 @@ export function watchReplicas(
   const help =
     'Replicas that a topic with the state of this service lacks, although the cluster has brokers for them.'
   const gauge =
-    (metrics.getSingleMetric(METRIC) as Gauge | undefined) ??
+    (metrics.getSingleMetric(METRIC) as Gauge<'topic'> | undefined) ??
     new Gauge({ name: METRIC, help, labelNames: ['topic'], registers: [metrics] })
   const warnings = new Map<string, string | null>()
 

@@ -1,7 +1,6 @@
 /** Assembles a Connect worker. */
 
 import { Client, ClientError } from '../../client/index.ts'
-import { sharedAbortController } from '../../client/internal.ts'
 import { isLoopback } from '../../common/address.ts'
 import { parseProperties } from '../../common/config/properties.ts'
 import { messageOf } from '../../common/errors.ts'
@@ -95,7 +94,7 @@ function readConnectorFile(path: string): Creation {
 
 /** A standalone worker leads for as long as it runs, and has every task. */
 async function runStandalone(context: WorkerContext, worker: Worker, leaderUrl: string): Promise<void> {
-  const { signal: term } = sharedAbortController()
+  const { signal: term } = new AbortController()
   const { configs, config } = context
   configs.onChange = () =>
     void worker.assign({ generation: 0, taskKeys: new Set(configs.taskKeys), leaderUrl, term })

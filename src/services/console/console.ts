@@ -1,8 +1,8 @@
 /** Assembles the web console. It keeps no state in Kafka, and starts also while a cluster is unreachable. */
 
 import { setFlagsFromString } from 'node:v8'
+import { Gauge } from '@prometheus-io/client'
 import { sum } from '../../admin-tools/partial-results.ts'
-import { Gauge } from '../../runtime/node/metrics/prom-client.ts'
 import { acceptJson } from '../common/http/json-body.ts'
 import { createHttpServer, type HttpServer } from '../common/http/server.ts'
 import { SubjectGuard } from '../common/security/subject-guard.ts'

@@ -1,9 +1,9 @@
 /** Assembles the Schema Registry. It serves reads once it has loaded `_schemas`, and writes once there is a leader. */
 
+import { Gauge } from '@prometheus-io/client'
 import { Client } from '../../client/index.ts'
 import { messageOf } from '../../common/errors.ts'
 import { Resources } from '../../common/resources.ts'
-import { Gauge } from '../../runtime/node/metrics/prom-client.ts'
 import { TimeSlicer } from '../../runtime/scheduling/slices.ts'
 import { timeoutSignal } from '../../runtime/scheduling/waiting.ts'
 import { ensureCompactedTopic, whenReachable } from '../common/compacted-topic.ts'

@@ -1,6 +1,5 @@
 /** Assembles the REST Proxy. */
 
-import { sharedAbortController } from '../../client/internal.ts'
 import type { ServiceConfig } from '../common/config.ts'
 import { acceptJson } from '../common/http/json-body.ts'
 import { createHttpServer } from '../common/http/server.ts'
@@ -81,7 +80,7 @@ export function startRestProxy(context: ServiceContext): Promise<RunningService>
       }),
     )
     // Tails and long polls end before the server waits for its requests.
-    const stopping = sharedAbortController()
+    const stopping = new AbortController()
     resources.add({ close: () => stopping.abort() })
 
     const parts = {

@@ -1,10 +1,10 @@
 /** Assembles a SQL server. */
 
+import type { Registry } from '@prometheus-io/client'
 import { Client } from '../../client/index.ts'
 import { messageOf } from '../../common/errors.ts'
 import type { Resources } from '../../common/resources.ts'
 import type { Log } from '../../runtime/log.ts'
-import type { Registry } from '../../runtime/node/metrics/prom-client.ts'
 import { repeat } from '../../runtime/scheduling/waiting.ts'
 import { ASSIGNOR_NAME } from '../../streams/runtime/assignor.ts'
 import { ensureCompactedTopic, whenReachable } from '../common/compacted-topic.ts'

@@ -1,6 +1,5 @@
 /** Runs retention and compaction on one log, and reports disk errors and corruption to that log. */
 
-import { MissingCodecError } from '../../protocol/compression/codec-failure.ts'
 import type { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { isTransient, toDiskError } from '../disk-errors.ts'
@@ -42,7 +41,6 @@ export class LogCleanup {
   readonly #owner: CleanupOwner
   /** The offset of a batch with malformed records, or -1. Compaction is suspended while that batch exists. */
   #malformedOffset = -1
-  #lacksCodec = false
   #pauseCount = 0
   #isRewriting = false
   #purgeableMs: number | null = null
@@ -141,8 +139,7 @@ export class LogCleanup {
     const { state, corruption, lastStableOffset, durableOffset } = this.#log
     if (!state.config.compacts || corruption !== null || state.environment.volume.isStalled) return null
     if (this.#log.integrity.corruptRanges.length > 0) return null
-    if (this.#pauseCount > 0 || this.#lacksCodec || this.#malformedOffset >= state.segments.first.baseOffset)
-      return null
+    if (this.#pauseCount > 0 || this.#malformedOffset >= state.segments.first.baseOffset) return null
     return this.#tryRun(() =>
       planCleaning({
         nowMs,
@@ -186,17 +183,9 @@ export class LogCleanup {
     } catch (error) {
       if (error instanceof CorruptBatchError) this.#log.integrity.suspect(error.segment)
       else if (error instanceof MalformedBatchError) this.#suspendCompaction(error)
-      else if (error instanceof MissingCodecError) this.#suspendForGood(error)
       else this.#onDiskError(toDiskError(error))
       return null
     }
-  }
-
-  /** A missing codec stays missing until a restart. Suspending this log lets compaction of the other logs continue. */
-  #suspendForGood({ message: reason }: MissingCodecError): void {
-    const { topic, partition, environment } = this.#log.state
-    this.#lacksCodec = true
-    environment.logger.error('Suspended compaction: the broker lacks a codec', { topic, partition, reason })
   }
 
   /** Every replica has the same bytes, so marking the log as corrupt would leave no replica to serve it. */

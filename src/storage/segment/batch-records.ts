@@ -63,7 +63,7 @@ export function decompressInline(
   const payload = batch.subarray(BATCH_HEADER_BYTES)
   if (codec !== 'none' && payload.length * EXPECTED_COMPRESSION_RATIO > sizeBytesMax) return 'too-large'
   if (codec === 'zstd') {
-    // Each frame needs a new decoder, and the decoder for Node.js 20 cannot stop at a limit.
+    // Each frame needs a new decoder, and one that stops at the limit has worked in vain.
     const frames = splitZstdFrames(payload) ?? []
     if (frames.length > 1 || (frames[0]?.contentBytesMax ?? 0) > sizeBytesMax) return 'too-large'
   }

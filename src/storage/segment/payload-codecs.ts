@@ -2,8 +2,7 @@
  * Decompresses and compresses a batch's payload as a stream of chunks. Failures are thrown as `CodecError`.
  *
  * gzip, zstd and large snappy blocks go to the codec pool. LZ4 and framed snappy consist of small, cheap blocks, which
- * are processed on the calling thread. A codec that the pool does not support also runs on the calling thread, where gzip and
- * zstd payloads are buffered whole.
+ * are processed on the calling thread. Without a pool, everything runs there, and gzip and zstd payloads are buffered whole.
  */
 import { CodecError } from '../../protocol/compression/codec-failure.ts'
 import { type CompressionCodec, compress, decompress } from '../../protocol/compression/compression.ts'
@@ -32,7 +31,7 @@ export function decoderBytes(
     for (const { windowBytes, contentBytesMax } of splitZstdFrames(payload) ?? []) {
       // The part of a window that is never written takes no memory.
       const usedBytes = Math.min(windowBytes, contentBytesMax)
-      largestBytes = Math.max(largestBytes, usedBytes + (pool?.streamsZstd ? 0 : contentBytesMax))
+      largestBytes = Math.max(largestBytes, usedBytes + (pool === undefined ? contentBytesMax : 0))
     }
   else if (codec === 'snappy')
     try {
@@ -55,11 +54,11 @@ export async function* decodeChunks(
   else if (codec === 'lz4') yield* decodeLz4Blocks(payload)
   else if (codec === 'snappy') {
     for (const block of splitSnappyBlocks(payload)) {
-      if (block.contentBytes <= limits.inlinePayloadBytes || !pool?.supports(codec))
+      if (block.contentBytes <= limits.inlinePayloadBytes || !pool?.decodesSnappy)
         yield decodeSnappyBlock(block)
       else yield* corruptOnError(pool.decode(codec, block.bytes))
     }
-  } else if (!pool?.supports(codec)) {
+  } else if (pool === undefined) {
     const result = decompress(codec, payload, limits.bufferedPayloadBytesMax)
     if (!result.ok) throw new CodecError(result.error)
     yield result.bytes
@@ -70,8 +69,6 @@ export async function* decodeChunks(
 async function* decodeZstd(payload: Buffer, pool: CodecPool): AsyncGenerator<Buffer> {
   const frames = splitZstdFrames(payload)
   if (frames === null) throw new CodecError('corrupt')
-  const contentBytesMax = frames.reduce((sum, frame) => sum + frame.contentBytesMax, 0)
-  if (!pool.streamsZstd && contentBytesMax > limits.bufferedPayloadBytesMax) throw new CodecError('too-large')
   for (const frame of frames) yield* corruptOnError(pool.decode('zstd', frame.bytes))
 }
 
@@ -98,30 +95,23 @@ export async function* encodeChunks(
   } else if (codec === 'snappy') {
     yield SNAPPY_HEADER
     for await (const chunk of chunks) yield* encodeSnappyBlocks(chunk)
-  } else if (!pool?.supports(codec)) {
+  } else if (pool === undefined) {
     yield compress(
       codec,
       await collectChunks(chunks, limits.bufferedPayloadBytesMax),
       options.level ?? undefined,
     )
-  } else {
-    const isBuffered = codec === 'zstd' && !pool.streamsZstd
-    yield* pool.encode(codec, isBuffered ? limited(chunks, limits.bufferedPayloadBytesMax) : chunks, options)
-  }
+  } else yield* pool.encode(codec, chunks, options)
 }
 
 /** Concatenates the chunks, and fails as soon as they exceed the limit. */
 export async function collectChunks(chunks: AsyncIterable<Buffer>, sizeBytesMax: number): Promise<Buffer> {
   const parts: Buffer[] = []
-  for await (const chunk of limited(chunks, sizeBytesMax)) parts.push(chunk)
-  return Buffer.concat(parts)
-}
-
-async function* limited(chunks: AsyncIterable<Buffer>, sizeBytesMax: number): AsyncGenerator<Buffer> {
   let sizeBytes = 0
   for await (const chunk of chunks) {
     sizeBytes += chunk.length
     if (sizeBytes > sizeBytesMax) throw new CodecError('too-large')
-    yield chunk
+    parts.push(chunk)
   }
+  return Buffer.concat(parts)
 }

@@ -8,6 +8,7 @@
 import { createHash } from 'node:crypto'
 import { mkdirSync, rmSync } from 'node:fs'
 import { messageOf } from '../../common/errors.ts'
+import { describeLoadFailure } from '../../common/packages.ts'
 import {
   type Bytes,
   decodeNumber,
@@ -20,11 +21,10 @@ import {
 } from '../encoding/bytes.ts'
 import { StateError } from '../errors.ts'
 import type { Backend, Checkpoint, Entry, Write } from '../state/backend.ts'
-import { ROCKSDB_NODE_VERSIONS, supportsRocksDb } from '../state/rocksdb-support.ts'
 import type { KeyRange } from '../state/sorted-map.ts'
 import { STATE_FORMAT_VERSION } from '../state/state-directory.ts'
 
-/** npm skips this optional package before Node.js 22.18. The build must work there too, so the compiler may not resolve it. */
+/** The package is optional. The build must work without it, so the compiler may not resolve it. */
 const BINDING_PACKAGE: string = '@harperfast/rocksdb-js'
 
 /** The binding does not decode an empty value, but may return its empty buffer. */
@@ -79,11 +79,8 @@ export async function loadRocksDb(): Promise<RocksBinding> {
     RocksDatabase.config({ blockCacheSize: 32 * MiB, writeBufferManagerSize: 64 * MiB })
     return RocksDatabase
   } catch (cause) {
-    const advice = supportsRocksDb()
-      ? 'npm leaves it out under an older Node.js or with --omit=optional, and it needs glibc 2.34 or musl. Install again'
-      : `It needs ${ROCKSDB_NODE_VERSIONS}. Install again with such a version`
     throw new StateError(
-      `Cannot load RocksDB (@harperfast/rocksdb-js) on Node.js ${process.version}. ${advice}, or set storage: 'memory'.`,
+      `Cannot load RocksDB (@harperfast/rocksdb-js): ${describeLoadFailure(cause)}. It needs glibc 2.34 or musl. Install again without --omit=optional, or set storage: 'memory'.`,
       { cause },
     )
   }

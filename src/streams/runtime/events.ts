@@ -21,7 +21,6 @@ export type WarningKind =
   | 'topic-changed'
   | 'future-timestamp'
   | 'durability'
-  | 'memory-storage'
   | 'records-dropped'
   | 'misplaced-key'
 

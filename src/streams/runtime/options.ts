@@ -5,7 +5,6 @@ import { type Cluster, checkOptions, invalidOption, requireOptions } from '../..
 import type { Backoff } from '../../common/backoff.ts'
 import { type OptionRules, rule } from '../../common/options.ts'
 import type { QueryTransport, RawQuery, RawRow } from '../queries/raw-query.ts'
-import { supportsRocksDb } from '../state/rocksdb-support.ts'
 import type { StateDirectory } from '../state/state-directory.ts'
 import { checkedName, type Storage } from '../state/store-definition.ts'
 import type { Drops } from '../tasks/drops.ts'
@@ -145,8 +144,7 @@ export function streamsConfig(options: StreamsOptions, hasWatermarks = false) {
     commitIntervalMs,
     transactionTimeoutMs,
     onTaskError: options.onTaskError ?? (options.onError === 'halt' ? 'halt' : 'fail'),
-    storage: options.storage ?? (supportsRocksDb() ? 'rocksdb' : 'memory'),
-    isStorageFallback: options.storage === undefined && !supportsRocksDb(),
+    storage: options.storage ?? 'rocksdb',
     stateDir: options.stateDir ?? '.sluice-streams',
     cacheBytes: options.cacheBytes ?? 32 * 1024 * 1024,
     standbyReplicas: options.standbyReplicas ?? 0,

@@ -41,7 +41,6 @@ export class Status {
     'topic-changed': 0,
     'future-timestamp': 0,
     durability: 0,
-    'memory-storage': 0,
     'records-dropped': 0,
     'misplaced-key': 0,
   }

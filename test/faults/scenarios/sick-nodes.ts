@@ -188,7 +188,7 @@ export async function runSickNodes(options: SickNodesOptions) {
   const scratch = mkdtempSync(join(tmpdir(), 'sluice-sick-'))
   const library = join(scratch, 'hanging-sync.so')
   const source = join(import.meta.dirname, '../support/hanging-sync.c')
-  executeSync(['cc', '-O1', '-shared', '-fPIC', '-o', library, source])
+  executeSync(['cc', '-std=gnu23', '-O1', '-shared', '-fPIC', '-o', library, source])
   const disks = NODES.map(() => new LoopDisk(options.diskMiB))
   const places = disks.map(({ mountPoint }, index) => ({
     dataDirectory: join(mountPoint, 'data'),

@@ -90,7 +90,7 @@ export class LoopDisk {
 
   #compileCutter(): string {
     const program = join(this.#directory, 'power-cut')
-    executeSync(['cc', '-O1', '-o', program, join(import.meta.dirname, 'power-cut.c')])
+    executeSync(['cc', '-std=gnu23', '-O1', '-o', program, join(import.meta.dirname, 'power-cut.c')])
     return program
   }
 }

@@ -67,12 +67,7 @@ it('says what it is, and needs neither scripts nor dependencies', () => {
   })
   expect(application.read('node_modules/kafkajs/README.md')).toContain("# Sluice's replacement")
   expect(manifest).not.toHaveProperty('dependencies')
-  expect(Object.keys(manifest.optionalDependencies)).toEqual([
-    '@node-rs/crc32',
-    '@toondepauw/node-zstd',
-    'lz4-napi',
-    'snappy',
-  ])
+  expect(Object.keys(manifest.optionalDependencies)).toEqual(['@node-rs/crc32', 'lz4-napi', 'snappy'])
   expect(application.read('package-lock.json')).not.toContain('hasInstallScript')
 })
 

@@ -32,7 +32,7 @@ test.each([
   { args: ['probe.mjs'], usesWasm: true },
   { args: ['probe.cjs'], usesWasm: true },
   { args: ['--jitless', 'probe.mjs'], usesWasm: false },
-  // The memory cannot be reserved, as under `ulimit -v` on Node.js 20.
+  // The memory cannot be reserved, as under `ulimit -v`.
   { args: ['--wasm-max-mem-pages=16', 'probe.mjs'], usesWasm: false },
 ])('node $args', ({ args, usesWasm }) => {
   expect(run(args)).toEqual({ usesWasm, outcomes: [...OUTCOMES, ...OUTCOMES] })

@@ -38,12 +38,6 @@ it.each([
   releaseKernelLock(next)
 })
 
-it('does not load node:sqlite, which Node.js 20 lacks and 22 warns about', () => {
-  const load = vi.spyOn(process, 'getBuiltinModule')
-  releaseKernelLock(lockByKernel(folder.path))
-  expect(load).not.toHaveBeenCalled()
-})
-
 it('falls back to SQLite when the add-on fails', () => {
   vi.spyOn(addon, 'tryLock').mockImplementation(() => {
     throw new Error('unsupported')
@@ -55,11 +49,13 @@ it('falls back to SQLite when the add-on fails', () => {
 
 it('warns and uses the pid file alone on a file system that reports every file as busy', () => {
   vi.spyOn(addon, 'tryLock').mockReturnValue(false)
-  vi.spyOn(process, 'getBuiltinModule').mockReturnValue(undefined)
+  vi.spyOn(DatabaseSync.prototype, 'exec').mockImplementation(() => {
+    throw Object.assign(new Error('database is locked'), { errcode: 5 })
+  })
   const warn = vi.fn()
   const lock = lockDirectory(folder.path, { ...silentLog, warn })
   expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining(`No file lock on ${folder.path}`), {
-    reason: 'the file system does not support locks; this Node.js has no node:sqlite',
+    reason: 'the file system does not support locks',
   })
   expect(readdirSync(folder.path).sort()).toEqual(['.lock', '.lock.db'])
   lock?.release()

@@ -1,7 +1,7 @@
 /** File regions on real sockets. */
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { closeSync, ftruncateSync, openSync, writeFileSync } from 'node:fs'
+import { closeSync, ftruncateSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs'
 import { connect } from 'node:net'
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { DiskError, type DiskFile, type FileRegion } from '../../../src/runtime/disk.ts'
@@ -9,7 +9,7 @@ import type { Connection } from '../../../src/runtime/network.ts'
 import { createNodeDisk } from '../../../src/runtime/node/files/disk.ts'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { nodeNetwork } from '../../../src/runtime/node/network/network.ts'
-import { bindByKoffi, loadSystemCalls, systemCalls } from '../../../src/runtime/node/sendfile/system-calls.ts'
+import { systemCalls } from '../../../src/runtime/node/sendfile/system-calls.ts'
 import { hasPrerequisite } from '../../support/prerequisites.ts'
 
 const MiB = 1024 ** 2
@@ -67,16 +67,9 @@ async function connected() {
   return { connection, peer, events, receive, note: (event: string) => () => void events.push(event) }
 }
 
-it('has no system calls without a binding', () => {
-  const absent = () => {
-    throw new Error('Cannot find module')
-  }
-  expect(loadSystemCalls([absent])).toBeNull()
-})
-
-describe.skipIf(!hasPrerequisite('Linux and koffi', systemCalls() !== null))('with sendfile', () => {
+describe.skipIf(!hasPrerequisite('Linux', systemCalls() !== null))('with sendfile', () => {
   it('tells cached pages from others', () => {
-    const calls = loadSystemCalls([bindByKoffi])
+    const calls = systemCalls()
     const file = openSync(`${directory.path}/sparse`, 'w+')
     onTestFinished(() => closeSync(file))
     writeFileSync(file, CONTENT.subarray(0, MiB))
@@ -84,6 +77,18 @@ describe.skipIf(!hasPrerequisite('Linux and koffi', systemCalls() !== null))('wi
     expect(calls?.isCached(file, 5, MiB - 5)).toBe(true)
     expect(calls?.isCached(file, 5, 32 * MiB)).toBe(false)
     expect(calls?.isCached(-1, 0, 1)).toBe(false)
+  })
+
+  it('sends a region whose position needs more than 32 bits', () => {
+    const position = 2 ** 32 + 5
+    const source = openSync(`${directory.path}/far`, 'w+')
+    const target = openSync(`${directory.path}/target`, 'w')
+    onTestFinished(() => [source, target].forEach(closeSync))
+    writeSync(source, 'first second third', position)
+    expect(systemCalls().isCached(source, position, 18)).toBe(true)
+    expect(systemCalls().sendfile(target, source, position + 6, 6)).toBe(6)
+    expect(systemCalls().sendfile(-1, source, position, 6)).toBe(0)
+    expect(readFileSync(`${directory.path}/target`, 'utf8')).toBe('second')
   })
 
   it('sends most bytes without reading them', async () => {

@@ -23,11 +23,10 @@ function zstdBatch(contentMiB: number, windowLog: number): Buffer {
 
 const WINDOW_OF_16_MIB = zstdBatch(20, 24)
 
-function streamsWith(budgetMiB: number, streamsZstd = true) {
+function streamsWith(budgetMiB: number) {
   const decoders = { running: 0, peak: 0 }
   const pool = {
     ...nodeCodecPool,
-    streamsZstd,
     async *decode(codec: 'zstd', bytes: Buffer) {
       decoders.peak = Math.max(decoders.peak, ++decoders.running)
       yield* nodeCodecPool.decode(codec, bytes)
@@ -41,19 +40,15 @@ function streamsWith(budgetMiB: number, streamsZstd = true) {
 }
 
 it.each([
-  [100, true, 4],
-  [40, true, 2],
-  [40, false, 1],
-  [10, true, 1],
-])(
-  'a budget of %i MiB (streaming zstd: %s) decodes %i stored batches at once',
-  async (budgetMiB, streamsZstd, peak) => {
-    const { streams, decoders } = streamsWith(budgetMiB, streamsZstd)
-    const scans = await Promise.all(Array.from({ length: 6 }, () => streams.scan(WINDOW_OF_16_MIB, visitor)))
-    expect(scans.every(({ ok }) => ok)).toBe(true)
-    expect(decoders.peak).toBe(peak)
-  },
-)
+  [100, 4],
+  [40, 2],
+  [10, 1],
+])('a budget of %i MiB decodes %i stored batches at once', async (budgetMiB, peak) => {
+  const { streams, decoders } = streamsWith(budgetMiB)
+  const scans = await Promise.all(Array.from({ length: 6 }, () => streams.scan(WINDOW_OF_16_MIB, visitor)))
+  expect(scans.every(({ ok }) => ok)).toBe(true)
+  expect(decoders.peak).toBe(peak)
+})
 
 it('an ordinary batch overtakes those that wait for memory', async () => {
   const { streams, decoders } = streamsWith(20)

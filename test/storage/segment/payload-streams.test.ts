@@ -1,12 +1,11 @@
 /** Compaction of batches that are too large to process in one step, with each implementation of the codecs. */
-import { beforeAll, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
 import { readBatchRecords } from '../../../src/protocol/records/record-set.ts'
 import { nodeCodecPool } from '../../../src/runtime/node/codec-pool.ts'
 import { createNodeClock } from '../../../src/runtime/node/timers/clock.ts'
 import { type BatchRetention, filterBatch } from '../../../src/storage/cleanup/compaction-filter.ts'
 import { PayloadStreams } from '../../../src/storage/segment/payload-streams.ts'
-import { hideBuiltInZstd } from '../../protocol/records/hide-zstd.ts'
 
 const records = Array.from({ length: 2_000 }, (_, n) => ({
   key: Buffer.from(String(n)),
@@ -30,8 +29,7 @@ function contents(batch: Buffer): string[] {
   return read.value.map((record) => [...Object.values(record), record.headers[0]?.value].join())
 }
 
-describe.each(['thread pool', 'thread pool of Node.js 20', 'calling thread'])('on the %s', (mode) => {
-  if (mode.endsWith('20')) beforeAll(hideBuiltInZstd)
+describe.each(['thread pool', 'calling thread'])('on the %s', (mode) => {
   const streams = new PayloadStreams(createNodeClock(), mode === 'calling thread' ? undefined : nodeCodecPool)
 
   it.each(['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const)('%s', async (compression) => {

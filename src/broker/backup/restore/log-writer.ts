@@ -51,9 +51,9 @@ function restartLog(log: PartitionLog, offset: number): Promise<void> {
   return new Promise((resolve) => log.truncateFullyAndStartAt(offset, resolve))
 }
 
-/** Left to the collector, the written blocks would cause a full collection every few dozen megabytes. Node 20 cannot free them. */
+/** Left to the collector, the written blocks would cause a full collection every few dozen megabytes. */
 function free({ buffer, length }: Buffer): void {
-  if (buffer instanceof ArrayBuffer && length === buffer.byteLength) buffer.transfer?.(0)
+  if (buffer instanceof ArrayBuffer && length === buffer.byteLength) buffer.transfer(0)
 }
 
 export class LogWriter {

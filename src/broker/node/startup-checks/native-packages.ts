@@ -1,21 +1,22 @@
-/** Reports the native packages that do not load. The node runs without them. */
-import { hasNativeZstd, ZSTD_REQUIREMENT } from '../../../protocol/compression/zstd.ts'
-import { loadNativeCrc32, loadNativeLz4, loadNativeSnappy } from '../../../protocol/lazy-modules.ts'
+/** Reports the native code that does not load, and why. The node runs without it. */
+import { findLoadFailure } from '../../../common/packages.ts'
 import type { World } from '../../../runtime/world.ts'
 
-/** This also loads the codecs, so that no request waits for that. */
-export function reportMissingPackages({ log, lacksSendfile }: Pick<World, 'log' | 'lacksSendfile'>): void {
-  const slower = [
-    loadNativeCrc32() === null && 'checksums (@node-rs/crc32)',
-    loadNativeSnappy() === null && 'Snappy (snappy)',
-    loadNativeLz4() === null && 'writing LZ4 (lz4-napi)',
-    lacksSendfile?.() === true && 'sending history to followers (koffi)',
-  ].filter((work) => work !== false)
-  if (slower.length > 0)
-    log.warn(`Without their optional native packages, these are slower: ${slower.join(', ')}`)
+const WORK_BY_PACKAGE = {
+  '@node-rs/crc32': 'Computing checksums',
+  snappy: 'Snappy',
+  'lz4-napi': 'Writing LZ4',
+}
 
-  if (!hasNativeZstd())
-    log.warn(
-      `This broker serves zstd, but refuses to store it and cannot compact it. That needs ${ZSTD_REQUIREMENT}`,
-    )
+/** This also loads the codecs, so that no request waits for that. */
+export function reportMissingPackages({
+  log,
+  findSendfileFailure,
+}: Pick<World, 'log' | 'findSendfileFailure'>): void {
+  const report = (work: string, name: string, failure: string | null): void => {
+    if (failure !== null) log.warn(`${work} is slower, because ${name} did not load: ${failure}`)
+  }
+
+  for (const [name, work] of Object.entries(WORK_BY_PACKAGE)) report(work, name, findLoadFailure(name))
+  report('Sending history to followers', 'node:ffi', findSendfileFailure?.() ?? null)
 }

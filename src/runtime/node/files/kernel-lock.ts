@@ -3,12 +3,12 @@
  *
  * Node.js has no file locking, so this uses a native add-on. Where the add-on has no build (musl), the directory lock
  * falls back to the fcntl lock of an empty SQLite database. The two kinds of lock exclude each other.
- * The add-on's version is pinned, because 1.6.0 crashes Node.js 20 on load.
  */
 import { randomUUID } from 'node:crypto'
 import fs from 'node:fs'
 import { createRequire } from 'node:module'
 import type { DatabaseSync } from 'node:sqlite'
+import { describeLoadFailure } from '../../../common/packages.ts'
 
 const LOCK_DATABASE = '.lock.db'
 /** SQLite locks in steps, so two processes that start together can briefly block each other. */
@@ -70,9 +70,8 @@ export function lockFile(path: string, flags: 'a' | 'r+' = 'a'): KernelLock {
 }
 
 export function lockDatabase(path: string): KernelLock {
-  // Loaded on demand: Node.js 20 lacks the module, and 22 prints a warning for it.
+  // Loaded on demand, because most nodes never need it.
   const sqlite = process.getBuiltinModule('node:sqlite')
-  if (sqlite === undefined) return unavailable('this Node.js has no node:sqlite')
   let database: DatabaseSync | undefined
   try {
     database = new sqlite.DatabaseSync(path)
@@ -86,5 +85,5 @@ export function lockDatabase(path: string): KernelLock {
 }
 
 function unavailable(cause: unknown): KernelLock {
-  return { status: 'unavailable', reason: String(cause).replace(/\n.*/s, '') }
+  return { status: 'unavailable', reason: describeLoadFailure(cause) }
 }

@@ -1,8 +1,8 @@
-/** Formats metrics in Prometheus's text format with `prom-client`, which also measures the process. */
+/** Formats metrics in Prometheus's text format with Prometheus's client, which also measures the process. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { collectDefaultMetrics, type Metric, Registry } from '@prometheus-io/client'
 import type { MetricFamily } from '../../metrics/metrics.ts'
 import { kafkaProcessMetrics } from './kafka-process-metrics.ts'
-import { collectDefaultMetrics, type Metric, Registry } from './prom-client.ts'
 
 /** Samples that are formatted in one turn of the event loop, at about 2 µs each. */
 const SAMPLES_PER_TURN = 2_000

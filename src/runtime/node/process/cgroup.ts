@@ -95,7 +95,7 @@ export function restartWithHeapFor({ memoryBytes }: ContainerLimits): void {
   if (/--max[-_]old[-_]space[-_]size/.test([...execArgv, env.NODE_OPTIONS].join(' '))) return
 
   const flag = `--max-old-space-size=${Math.floor(memoryBytes / 2 / MiB)}`
-  // Node.js has `execve` from version 22.15.
+  // Windows has no `execve`.
   process.execve?.(execPath, [execPath, flag, ...execArgv, ...argv.slice(1)], env)
 }
 

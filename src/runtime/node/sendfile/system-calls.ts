@@ -1,22 +1,17 @@
 /**
- * Linux system calls that Node.js lacks, through `node:ffi` or else the optional package `koffi`.
+ * Linux system calls that Node.js lacks, through `node:ffi`.
  *
- * Both load on first use. Pointers that the kernel returns travel as 64-bit integers.
+ * It loads on first use. Pointers that the kernel returns travel as 64-bit integers.
  */
 import { createRequire } from 'node:module'
+import { describeLoadFailure } from '../../../common/packages.ts'
 
 type NativeType = 'i32' | 'i64' | 'pointer'
 type NativeArgument = number | bigint | Buffer
 type NativeFunction = (...values: NativeArgument[]) => number | bigint
-/** Looks a function up in the C library. */
-type Binder = (name: string, result: NativeType, parameters: readonly NativeType[]) => NativeFunction
 
 interface NodeFfi {
   dlopen(library: string, signatures: object): { readonly functions: Record<string, NativeFunction> }
-}
-
-interface Koffi {
-  load(library: string): { func(name: string, result: string, parameters: string[]): NativeFunction }
 }
 
 export interface SystemCalls {
@@ -28,7 +23,6 @@ export interface SystemCalls {
 
 /** The loader of musl resolves this name to itself. */
 const C_LIBRARY = 'libc.so.6'
-const KOFFI_TYPES: Record<NativeType, string> = { i32: 'int32_t', i64: 'int64_t', pointer: 'void *' }
 /** `PROT_NONE` would do for Linux, but qemu 7 fails `mincore` on such a mapping. */
 const PROT_READ = 1
 const MAP_SHARED = 1
@@ -45,26 +39,13 @@ function requireFfi(): NodeFfi {
   }
 }
 
-export function bindByNode(): Binder {
+function bindSystemCalls(): SystemCalls {
   const ffi = requireFfi()
-  return (name, result, parameters) =>
+  const bind = (name: string, result: NativeType, parameters: readonly NativeType[]): NativeFunction =>
     ffi.dlopen(C_LIBRARY, { [name]: { arguments: parameters, return: result } }).functions[
       name
     ] as NativeFunction
-}
 
-export function bindByKoffi(): Binder {
-  const koffi: Koffi = createRequire(import.meta.url)('koffi')
-  const library = koffi.load(C_LIBRARY)
-  return (name, result, parameters) =>
-    library.func(
-      name,
-      KOFFI_TYPES[result],
-      parameters.map((type) => KOFFI_TYPES[type]),
-    )
-}
-
-function bindSystemCalls(bind: Binder): SystemCalls {
   const mmap = bind('mmap', 'i64', ['i64', 'i64', 'i32', 'i32', 'i32', 'i64'])
   const mincore = bind('mincore', 'i32', ['i64', 'i64', 'pointer'])
   const munmap = bind('munmap', 'i32', ['i64', 'i64'])
@@ -96,29 +77,27 @@ function bindSystemCalls(bind: Binder): SystemCalls {
   }
 }
 
-/** Returns null if no binder works here. The caller then copies through buffers. */
-export function loadSystemCalls(
-  binders: readonly (() => Binder)[] = [bindByNode, bindByKoffi],
-): SystemCalls | null {
+let binding: { readonly calls: SystemCalls | null; readonly failure: string | null } | undefined
+
+function load(): NonNullable<typeof binding> {
   // The signatures assume 64-bit sizes and little-endian integers.
-  if (process.platform !== 'linux' || !['x64', 'arm64'].includes(process.arch)) return null
-  for (const load of binders) {
-    try {
-      return bindSystemCalls(load())
-    } catch {
-      // The module is absent, or has no build for this platform.
-    }
+  if (process.platform !== 'linux' || !['x64', 'arm64'].includes(process.arch))
+    return { calls: null, failure: null }
+  try {
+    return { calls: bindSystemCalls(), failure: null }
+  } catch (error) {
+    // A flag or the permission model can turn the module off.
+    return { calls: null, failure: describeLoadFailure(error) }
   }
-  return null
 }
 
-let loaded: SystemCalls | null | undefined
-
+/** Null where they are unavailable. The caller then copies through buffers. */
 export function systemCalls(): SystemCalls | null {
-  if (loaded === undefined) loaded = loadSystemCalls()
-  return loaded
+  binding ??= load()
+  return binding.calls
 }
 
-export function lacksSendfile(): boolean {
-  return process.platform === 'linux' && systemCalls() === null
+export function findSendfileFailure(): string | null {
+  binding ??= load()
+  return binding.failure
 }

@@ -1,7 +1,7 @@
 /** The routes that every service has for its operators: health checks, metrics and the OpenAPI description. */
 
+import { collectDefaultMetrics, Histogram, Registry } from '@prometheus-io/client'
 import type { FastifyInstance } from 'fastify'
-import { collectDefaultMetrics, Histogram, Registry } from '../../../runtime/node/metrics/prom-client.ts'
 import { collectOpenApi, UNDOCUMENTED } from './api/openapi.ts'
 import { callerOf } from './caller.ts'
 

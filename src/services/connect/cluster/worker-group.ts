@@ -6,7 +6,6 @@ import {
   type Cluster,
   type Generation,
   type JoinedGroup,
-  sharedAbortController,
 } from '../../../client/internal.ts'
 import { reportedElsewhere } from '../../../common/errors.ts'
 import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
@@ -100,7 +99,7 @@ export class WorkerGroup {
     const taskKeys = new Set(tasks)
     const hasRevoked = [...this.#worker.assignment.taskKeys].some((key) => !taskKeys.has(key))
     if (!isLeader) this.#term?.abort()
-    this.#term = isLeader ? (this.#term ?? sharedAbortController()) : null
+    this.#term = isLeader ? (this.#term ?? new AbortController()) : null
     this.#context.log.info(
       `Joined generation ${generation} with ${tasks.length} tasks; the leader is ${leaderUrl}`,
     )

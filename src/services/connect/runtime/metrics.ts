@@ -1,5 +1,5 @@
 /** The worker's metrics. A task's series disappear when it stops or moves to another worker. */
-import { Counter, Gauge, type Registry } from '../../../runtime/node/metrics/prom-client.ts'
+import { Counter, Gauge, type Registry } from '@prometheus-io/client'
 import type { Properties } from '../api/index.ts'
 import type { Figures } from '../storage/status-state.ts'
 
@@ -23,9 +23,9 @@ export interface TaskMetrics {
 
 export class ConnectMetrics {
   readonly registry: Registry
-  readonly #counters: ReadonlyMap<string, Counter>
+  readonly #counters: ReadonlyMap<string, Counter<string>>
   readonly #readers = new Map<string, (() => [Properties, number][])[]>()
-  readonly #gauges = new Map<string, Gauge>()
+  readonly #gauges = new Map<string, Gauge<string>>()
 
   constructor(registry: Registry) {
     this.registry = registry

@@ -1,13 +1,7 @@
 /** Consumes for a sink task, and commits only the offsets that the task has flushed. A failed record halts only its partition. */
 
 import type { Consumer, ConsumerBatch, ConsumerRecord } from '../../../client/index.ts'
-import {
-  abortable,
-  existingOnly,
-  isMembershipError,
-  partitionName,
-  sharedAbortController,
-} from '../../../client/internal.ts'
+import { abortable, existingOnly, isMembershipError, partitionName } from '../../../client/internal.ts'
 import { messageOf, reportedElsewhere } from '../../../common/errors.ts'
 import { nextTurn } from '../../../runtime/scheduling/waiting.ts'
 import {
@@ -36,7 +30,7 @@ export class SinkRunner {
   readonly #deadLetters: SinkDeadLetters
   readonly #partitions = new SinkPartitions()
   /** The task's signal. It aborts only after the last commit, because the last flush still needs the task's connections. */
-  readonly #ended = sharedAbortController()
+  readonly #ended = new AbortController()
   #task: SinkTask | null = null
   /** A rebalance callback can run while an idle task is called, so all calls to the task queue here. */
   #queue: Promise<unknown> = Promise.resolve()

@@ -1,7 +1,7 @@
 /** Runs one connector or task, and restarts it with back-off after a failure that may pass. */
 
 import { ClientError, type ClientErrorCode } from '../../../client/index.ts'
-import { abortable, sharedAbortController } from '../../../client/internal.ts'
+import { abortable } from '../../../client/internal.ts'
 import { backoffMs } from '../../../common/backoff.ts'
 import type { Clock, Timer } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
@@ -116,8 +116,8 @@ export class Supervisor {
   }
 
   async #attempt(secrets: string[]): Promise<{ error: unknown } | null> {
-    const ending = sharedAbortController()
-    const abandon = sharedAbortController()
+    const ending = new AbortController()
+    const abandon = new AbortController()
     const cutOff = new AbortController()
     const timers: Timer[] = []
     const { shutdownTimeoutMs } = this.#config

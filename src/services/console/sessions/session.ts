@@ -1,7 +1,7 @@
 /** A Kafka connection with one user's rights, and everything that was read through it. Sessions share no data. */
 
 import { Client } from '../../../client/index.ts'
-import { type Cluster, type Remedies, sharedAbortController } from '../../../client/internal.ts'
+import type { Cluster, Remedies } from '../../../client/internal.ts'
 import { closeQuietly } from '../../../common/resources.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
@@ -33,7 +33,7 @@ export class Session {
   readonly client: Client
   readonly rights: Rights
   readonly monitor: Monitor
-  readonly #end = sharedAbortController()
+  readonly #end = new AbortController()
 
   constructor(world: ServiceWorld, connection: KafkaConnection, user: string | null, log: Log) {
     this.user = user

@@ -119,11 +119,7 @@ async function loadModule(path: string): Promise<SqlFunction[]> {
         }) as SqlFunction,
     )
   } catch (error) {
-    const hint =
-      (error as { code?: string }).code === 'ERR_UNKNOWN_FILE_EXTENSION'
-        ? '. TypeScript needs Node 22.18 or later.'
-        : ''
-    throw new Error(`Cannot load the functions of ${path}: ${messageOf(error)}${hint}`)
+    throw new Error(`Cannot load the functions of ${path}: ${messageOf(error)}`)
   }
 }
 

@@ -1,5 +1,4 @@
 /** The server's configs, under ksqlDB's names. */
-import { supportsRocksDb } from '../../../streams/state/rocksdb-support.ts'
 import type { ServiceConfig } from '../../common/config.ts'
 import type { Config } from '../catalog/declared-source.ts'
 import { checkedProperty, PROPERTIES } from '../session.ts'
@@ -33,12 +32,7 @@ export function sqlConfigOf(config: ServiceConfig): SqlConfig {
     const value = config.text(...(name.startsWith('ksql.') ? [name] : [`ksql.streams.${name}`, name]))
     return value === undefined ? [] : [checkedProperty(name, value) as [string, string]]
   })
-  const store = config.choice(
-    ['ksql.streams.default.dsl.store'],
-    ['rocksdb', 'in_memory'],
-    // State in memory is as safe, because it has the same changelogs.
-    supportsRocksDb() ? 'rocksdb' : 'in_memory',
-  )
+  const store = config.choice(['ksql.streams.default.dsl.store'], ['rocksdb', 'in_memory'], 'rocksdb')
 
   return {
     serviceId,

@@ -1,6 +1,6 @@
 /** The queries' metrics. They are read from the queries at each scrape. */
 
-import { Counter, Gauge, type Registry } from '../../../runtime/node/metrics/prom-client.ts'
+import { Counter, Gauge, type Registry } from '@prometheus-io/client'
 import type { PersistentQueries, QueryRun } from './persistent-queries.ts'
 import type { QueryProblem } from './query-health.ts'
 import type { TransientQueries } from './transient-queries.ts'
@@ -16,7 +16,7 @@ export function addMetrics(
     help: string,
     read: (run: QueryRun) => number,
   ): void => {
-    const metric: Counter | Gauge = new (Kind as typeof Counter)({
+    const metric: Counter<'query'> | Gauge<'query'> = new (Kind as typeof Counter)({
       name: `sluice_sql_query_${name}`,
       help,
       labelNames: ['query'],
@@ -68,7 +68,7 @@ export function addMetrics(
     ({ processingLog }) => processingLog.count,
   )
 
-  const warnings: Counter = new Counter({
+  const warnings: Counter<'query' | 'kind'> = new Counter({
     name: 'sluice_sql_query_warnings_total',
     help: 'Warnings that EXPLAIN shows, such as of lost input or an event time far in the future.',
     labelNames: ['query', 'kind'],

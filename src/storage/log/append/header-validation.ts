@@ -7,7 +7,6 @@
 
 import { codecOfCode } from '../../../protocol/compression/compression.ts'
 import { hasLinkedLz4Blocks } from '../../../protocol/compression/lz4.ts'
-import { hasNativeZstd, ZSTD_REQUIREMENT } from '../../../protocol/compression/zstd.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import {
   attributes,
@@ -99,15 +98,6 @@ function validateHeader(records: Buffer, info: BatchInfo, config: LogConfig): Ap
     return appendFailure(
       errorCode.UNSUPPORTED_COMPRESSION_TYPE,
       'Unknown compression type in the record batch.',
-    )
-  }
-  const usesZstd =
-    codecOfCode(compressionCode(records, info.position)) === 'zstd' ||
-    (config.compression === 'zstd' && !info.isControl)
-  if (usesZstd && !hasNativeZstd()) {
-    return appendFailure(
-      errorCode.UNSUPPORTED_COMPRESSION_TYPE,
-      `To store zstd, the broker needs ${ZSTD_REQUIREMENT}.`,
     )
   }
   return null

@@ -1,5 +1,5 @@
 module interop
 
-go 1.26
+go 1.27
 
-require github.com/twmb/franz-go v1.22.3
+require github.com/twmb/franz-go v1.22.6

@@ -40,8 +40,7 @@ export const PROJECTS = [
       ...nest('12.6.3'),
       '@opentelemetry/api': '1.9.1',
       '@opentelemetry/exporter-trace-otlp-http': '0.223.3',
-      // 0.33 needs Node.js 22.
-      '@opentelemetry/instrumentation-kafkajs': '0.32.0',
+      '@opentelemetry/instrumentation-kafkajs': '0.36.0',
       '@opentelemetry/sdk-trace-node': '2.12.2',
       '@sentry/node': '11.27.0',
       'dd-trace': '5.138.0',

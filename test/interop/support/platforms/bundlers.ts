@@ -82,7 +82,6 @@ const buildCases = BUILDS.flatMap(({ name, tool, build, shortEntry }) =>
   ),
 )
 
-/** This Node.js has no zstd, so a bundle can only read it. */
 const oldestNodeCase: PlatformCase = {
   name: `bundlers: esbuild, on Node.js ${OLDEST_NODE}`,
   isShort: false,
@@ -95,9 +94,7 @@ const oldestNodeCase: PlatformCase = {
     const output = workspace.emptyDirectory()
     const file = await esbuild('bundle.cjs')(workspace, join(cwd, 'main.mjs'), output.cwd)
     const run = async (variables) => JSON.parse(await runQuietly([node, file], output, variables))
-    const { runtime } = await checkLibraries(workspace, LIBRARIES, run, {
-      writable: ['none', 'gzip', 'snappy', 'lz4'],
-    })
+    const { runtime } = await checkLibraries(workspace, LIBRARIES, run)
     assert.equal(runtime.node, OLDEST_NODE)
     return workspace.versionOf('esbuild')
   },

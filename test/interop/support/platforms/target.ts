@@ -9,8 +9,6 @@ import { PROGRAM_TIMEOUT_MS, type Workspace } from './workspace.ts'
 export type Library = 'client' | 'replacement' | 'serde'
 
 interface CheckOptions {
-  /** The codecs that the platform can write. It must read all. */
-  readonly writable?: readonly string[]
   /** Kills and restarts the broker during a send of each library. */
   readonly restartsBroker?: boolean
 }
@@ -50,12 +48,9 @@ async function preload(client: Client, library: Library): Promise<void> {
   }
 }
 
-function expectedReport(library: Library, writable: readonly string[]): object {
+function expectedReport(library: Library): object {
   if (library === 'serde') return Object.fromEntries(FORMATS.map((format) => [format, '9007199254740993']))
-  const counts = codecs.map((codec) => [
-    `${library}-${codec}`,
-    (writable.includes(codec) ? 2 : 1) * APPENDED_COUNT,
-  ])
+  const counts = codecs.map((codec) => [`${library}-${codec}`, 2 * APPENDED_COUNT])
   return { 'large-snappy': LARGE_COUNT, ...Object.fromEntries(counts) }
 }
 
@@ -84,7 +79,7 @@ export async function checkLibraries(
   workspace: Workspace,
   libraries: readonly Library[],
   run: (variables: Record<string, string>) => Promise<Record<string, unknown>>,
-  { writable = codecs, restartsBroker = false }: CheckOptions = {},
+  { restartsBroker = false }: CheckOptions = {},
 ): Promise<Record<string, unknown>> {
   const producers = libraries.filter((library) => library !== 'serde')
   const topics = producers.flatMap(topicsOf)
@@ -108,7 +103,6 @@ export async function checkLibraries(
   const report = await run({
     PLATFORM_TARGET: JSON.stringify({
       options,
-      codecs: writable,
       registryUrl: libraries.includes('serde') ? cluster.registryUrl : null,
       preloaded: { ...preloaded, 'large-snappy': LARGE_COUNT },
     }),
@@ -118,7 +112,7 @@ export async function checkLibraries(
   })
   await Promise.all(restarts)
 
-  for (const library of libraries) assert.deepEqual(report[library], expectedReport(library, writable))
+  for (const library of libraries) assert.deepEqual(report[library], expectedReport(library))
   for (const library of producers) await assertCompressed(client, library)
   return report
 }

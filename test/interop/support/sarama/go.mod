@@ -1,5 +1,5 @@
 module interop
 
-go 1.26
+go 1.27
 
-require github.com/IBM/sarama v1.45.2
+require github.com/IBM/sarama v1.63.0

@@ -36,7 +36,7 @@ export function pythonPath(): string {
     'serde-python',
     'confluent_kafka',
     ...PIP_INSTALL,
-    'confluent-kafka[avro,json,protobuf,schemaregistry]==2.16.2',
+    'confluent-kafka[avro,json,protobuf,schemaregistry]==2.17.0',
   )
 }
 

@@ -33,7 +33,7 @@ export class LineSyntax {
   /** False if the file is too short to show its line ends. */
   readonly isCertain: boolean
   /** Null for Latin-1. */
-  #decoder: InstanceType<typeof TextDecoder> | null
+  readonly #decoder: InstanceType<typeof TextDecoder> | null
   readonly #lineFeed: Buffer
   readonly #return: Buffer
   readonly #endsAtReturn: boolean
@@ -89,11 +89,8 @@ export class LineSyntax {
       return text.includes('\uFFFD') && !isUtf8(bytes.subarray(start, end)) ? null : text
     }
     try {
-      // Without `stream`, Node 20 decodes Windows-1252 as Latin-1, and so loses the euro sign.
-      return this.#decoder.decode(bytes.subarray(start, end), { stream: true }) + this.#decoder.decode()
+      return this.#decoder.decode(bytes.subarray(start, end))
     } catch {
-      // A decoder that fails within a stream keeps its state.
-      this.#decoder = strictDecoder(this.encoding)
       return null
     }
   }

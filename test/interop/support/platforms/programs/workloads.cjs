@@ -27,12 +27,12 @@ class Tally {
 }
 
 /** Appends to the topic of each codec, and returns the number of records in every topic to be read. */
-async function appendAll(library, { codecs, preloaded }, send) {
+async function appendAll(library, { preloaded }, send) {
   const totals = { 'large-snappy': preloaded['large-snappy'] }
   for (const codec of Object.keys(CODECS)) {
     const topic = `${library}-${codec}`
     totals[topic] = preloaded[topic]
-    for (const size of codecs.includes(codec) ? BATCH_SIZES : []) {
+    for (const size of BATCH_SIZES) {
       const records = valuesFrom(totals[topic], size).map((value) => ({ value }))
       await send(topic, codec, records)
       totals[topic] += size

@@ -53,7 +53,11 @@ describe('a data file', () => {
         read.map((row) => row[name] ?? null),
         name,
       ).toEqual(values.map((value) => value[name]))
-    expect(read.slice(0, 3).map(({ point }) => point)).toEqual([{ x: null }, values[1].point, undefined])
+    expect(read.slice(0, 3).map(({ point }) => point)).toEqual([
+      { x: null, tags: null },
+      values[1].point,
+      null,
+    ])
     expect(JSON.stringify(read.slice(0, 5).map(({ grid, lookup }) => [grid, lookup]))).toBe(
       '[[[],{}],[[[]],{"0":null,"-1":["a","b"]}],[[null],null],[[[1,null],[],[2,3]],null],[null,null]]',
     )

@@ -9,15 +9,13 @@ const FIELD = { end: 0, compression: 2, unpackedBytes: 3 } as const
 const UNCOMPRESSED = 255
 const EVENT_SIZE_AT = 9
 const MIB = 1024 * 1024
-/** Node.js 20 has no streaming decoder, so it holds the whole transaction. */
-const UNSTREAMED_BYTES_MAX = 256 * MIB
 
 export class PayloadError extends Error {}
 
 const corrupt = (): Error => new PayloadError('a compressed transaction is corrupt')
 
 async function* decompress(bytes: Buffer, size: number): AsyncGenerator<Buffer> {
-  if (size > MIB && typeof zlib.createZstdDecompress === 'function') {
+  if (size > MIB) {
     try {
       return yield* zlib.createZstdDecompress({ chunkSize: MIB }).end(bytes)
     } catch {
@@ -25,11 +23,7 @@ async function* decompress(bytes: Buffer, size: number): AsyncGenerator<Buffer> 
     }
   }
 
-  const whole = size > UNSTREAMED_BYTES_MAX ? 'too-large' : decompressZstd(bytes, UNSTREAMED_BYTES_MAX)
-  if (whole === 'too-large')
-    throw new PayloadError(
-      `a compressed transaction of ${size} bytes is too large for this version of Node.js. With 22.15 or later, the connector continues without a gap`,
-    )
+  const whole = decompressZstd(bytes, size)
   if (typeof whole === 'string') throw corrupt()
   yield whole
 }
