@@ -148,7 +148,9 @@ it('leaves nothing pending for a request that cannot be encoded', async () => {
   const { clock, waiting } = manualClock()
   const connection = await open(wire, clock)
   const topics = [{ topic: 'x'.repeat(40_000), partitions: [] }]
-  await expect(connection.request(fetch, { ...REQUEST, topics })).rejects.toThrow()
+  await expect(connection.request(fetch, { ...REQUEST, topics })).rejects.toThrow(
+    '40000 bytes are too long for a string',
+  )
   for (const callback of waiting) callback()
   expect(connection.isOpen).toBe(true)
 })

@@ -72,10 +72,12 @@ it('warns of mistaken fields in positions and in the items of admin calls', asyn
   )
   await admin.alterGroupOffsets('other', [{ ...position, metdata: 'a' }])
   await admin.describeConfigs([{ type: 'topic', name: 't', configNames: ['retention.ms'] }])
-  await expect(admin.removeGroupMembers('g', [{ groupInstanceId: 'i' }])).rejects.toThrow()
+  await expect(admin.removeGroupMembers('g', [{ groupInstanceId: 'i' }])).rejects.toMatchObject({
+    code: 'UNKNOWN_MEMBER_ID',
+  })
   await expect(
     admin.addVoter({ id: 1, directoryId: 'x', host: 'node-1', port: 1, listeners: [], listner: 'A' }),
-  ).rejects.toThrow()
+  ).rejects.toThrow('x is not a valid uuid')
   expect(names()).toEqual([
     'fromBeginning',
     'leader_epoch',

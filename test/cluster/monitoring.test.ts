@@ -106,7 +106,9 @@ beforeAll(async () => {
   await producer.connect()
   const records = Array.from({ length: 30 }, (_, index) => ({ partition: index % 3, value: 'x'.repeat(100) }))
   await producer.send({ topic: 'orders', messages: records })
-  await expect(producer.send({ topic: 'orders', messages: [{ value: 'x'.repeat(6_000) }] })).rejects.toThrow()
+  await expect(
+    producer.send({ topic: 'orders', messages: [{ value: 'x'.repeat(6_000) }] }),
+  ).rejects.toMatchObject({ type: 'MESSAGE_TOO_LARGE' })
   await producer.disconnect()
   await readTopic(kafka, 'orders', 30)
   await commit('plain', [1n, 2n, 3n])

@@ -242,7 +242,9 @@ test('transfers add up after kills, an outage of the bucket and the loss of ever
   await killAndRestart(1)
   await s3.kill()
   await killAndRestart((await client.admin.describeQuorum()).leaderId)
-  await until(() => expect(sluice('backup', 'status', '--bootstrap', bootstrap)).rejects.toThrow())
+  await until(() =>
+    expect(sluice('backup', 'status', '--bootstrap', bootstrap)).rejects.toThrow('exited with 1:'),
+  )
   await s3.start()
   await progress()
 

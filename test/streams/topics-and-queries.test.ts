@@ -67,10 +67,10 @@ describe('internal topics', () => {
     const reset = () =>
       world.settled(planReset(client, 'app').then((plan) => executeReset(client, 'app', plan)))
     world.fail('DeleteGroups', { code: 'NON_EMPTY_GROUP', times: 1 })
-    await expect(reset()).rejects.toThrow()
+    await expect(reset()).rejects.toMatchObject({ code: 'NON_EMPTY_GROUP' })
     expect(await topics()).toEqual(created)
     world.fail('DeleteTopics', { code: 'TOPIC_AUTHORIZATION_FAILED', topic: 'app-r-repartition', times: 1 })
-    await expect(reset()).rejects.toThrow()
+    await expect(reset()).rejects.toMatchObject({ code: 'TOPIC_AUTHORIZATION_FAILED' })
     expect(await world.settled(planReset(client, 'app'))).toEqual({
       topics: ['app-r-repartition', 'app-topology'],
       hasGroup: false,
@@ -299,7 +299,9 @@ describe('a query', () => {
     await expect(stranger.send(owner.endpoint, { store: 's' })).rejects.toThrow(
       'refused the query: its secret differs',
     )
-    await expect(peer.send(owner.endpoint, { store: 's'.repeat(2 ** 22) })).rejects.toThrow()
+    await expect(peer.send(owner.endpoint, { store: 's'.repeat(2 ** 22) })).rejects.toThrow(
+      'a query has at most 4194304 bytes',
+    )
     owner.close()
     await expect(peer.send(owner.endpoint, { store: 's' })).rejects.toThrow(StoreUnavailableError)
   })

@@ -161,7 +161,7 @@ describe('sluice restore', () => {
     simulation.node(1).wipe()
     await json(shop, `${RESTORE} --execute`)
     await simulation.start()
-    await expect(run(transaction.commit())).rejects.toThrow()
+    await expect(run(transaction.commit())).rejects.toMatchObject({ code: 'INVALID_PRODUCER_ID_MAPPING' })
     const late = await run(client.producer({ transactionalId: 'late' }).beginTransaction())
     await expect(
       run(late.sendOffsets([{ topic: 'orders', partition: 0, offset: 99 }], member)),

@@ -128,7 +128,7 @@ it('a replica that lost its directory waits as long as the other replica is down
     Promise.all(simulation.nodes.filter((node) => node !== other).map((node) => node.start())),
   )
   await simulation.pass(30_000)
-  await expect(endOffset()).rejects.toThrow()
+  await expect(endOffset()).rejects.toMatchObject({ code: 'NOT_LEADER_OR_FOLLOWER' })
   expect(log()).toContain(`t-0 waits without a time limit for node ${other.id}, because it has lost records`)
   await simulation.start()
   expect(await endOffset()).toBe(RECORDS)
@@ -150,7 +150,7 @@ it.each(['its directory', 'half of its segment'])(
     await simulation.settled(victim.stop())
     await simulation.settled(victim.start())
     await simulation.pass(30_000)
-    await expect(endOffset()).rejects.toThrow()
+    await expect(endOffset()).rejects.toMatchObject({ code: 'NOT_LEADER_OR_FOLLOWER' })
     await simulation.start()
     await simulation.pass(3_000)
     expect(await endOffset()).toBe(RECORDS)

@@ -145,7 +145,9 @@ it('stops reading for a report when its client has disconnected', async () => {
     if (++readCount === 3) void client.close()
     this.state.environment.clock.schedule(100, () => read.call(this, offset, options, done))
   })
-  await expect(world.settled(new Admin(client).describeUsage(ALWAYS))).rejects.toThrow()
+  await expect(world.settled(new Admin(client).describeUsage(ALWAYS))).rejects.toMatchObject({
+    code: 'CLOSED',
+  })
   await world.advance('10s')
   expect(readCount).toBe(3)
 })

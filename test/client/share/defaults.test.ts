@@ -30,7 +30,7 @@ it('starts at the earliest job, and skips those of an aborted transaction', asyn
   const producer = client.producer({ transactionalId: 'x' })
   await expect(
     settled(producer.transaction(async (txn) => void (await txn.send(input, { value: 7 })) || fail())),
-  ).rejects.toThrow()
+  ).rejects.toThrow('the database is down')
   await settled(client.producer().send(input, { value: 2 }))
 
   const done = []

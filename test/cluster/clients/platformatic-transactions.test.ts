@@ -33,7 +33,7 @@ test('commits, aborts and is fenced', async () => {
   await (await send('second')).commit()
   const zombie = await send('fenced')
   const successor = await RawProducer.start(raw, 'tx')
-  await expect(zombie.commit()).rejects.toThrow()
+  await expect(zombie.commit()).rejects.toMatchObject({ errors: [{ apiId: 'PRODUCER_FENCED' }] })
   await successor.send('ledger', 'third', 0, 12)
   await successor.end(true, 5)
   const received = await readTopic(kafkaOf(broker), 'ledger', 3)

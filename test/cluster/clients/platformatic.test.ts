@@ -205,7 +205,7 @@ test('topics are created with counts and configs, listed, grown and deleted', as
   expect(metadata.topics.get(topic)?.partitionsCount).toBe(3)
   await admin.deleteTopics({ topics: [topic] })
   expect(await admin.listTopics()).not.toContain(topic)
-  await expect(admin.deleteTopics({ topics: [topic] })).rejects.toThrow()
+  await expect(admin.deleteTopics({ topics: [topic] })).rejects.toThrow('Deleting topics failed')
 })
 
 test('configs are described and altered', async () => {
@@ -252,7 +252,9 @@ test('groups are listed, described and deleted', async () => {
   const described = (await admin.describeGroups({ groups: [groupId] })).get(groupId)
   expect(described).toMatchObject({ state: 'Stable', protocolType: 'consumer' })
   expect(described?.members.size).toBe(1)
-  await expect(admin.deleteGroups({ groups: [groupId] })).rejects.toThrow()
+  await expect(admin.deleteGroups({ groups: [groupId] })).rejects.toMatchObject({
+    errors: [{ errors: [{ apiId: 'NON_EMPTY_GROUP' }] }],
+  })
   await consumer.close(true)
   await admin.deleteGroups({ groups: [groupId] })
   expect((await admin.listGroups()).has(groupId)).toBe(false)

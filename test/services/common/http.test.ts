@@ -154,7 +154,7 @@ it('serves mutual TLS, and forwards with its own certificate', async () => {
   const register = (identity) =>
     statusOf(`${follower.url}/subjects/tls/versions`, { ...options, ...identity }, JSON.stringify(avro()))
   expect(await register({ key: client.key, cert: client.certificate })).toBe(200)
-  await expect(register({})).rejects.toThrow()
+  await expect(register({})).rejects.toMatchObject({ code: 'ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED' })
 })
 
 it('refuses what another website could send through a browser', async () => {

@@ -34,7 +34,7 @@ it('starts the services beside a broker, and stops them with it', async () => {
   sluice.child.kill('SIGTERM')
   const { code, stderr } = await sluice.exited
   expect([code, stderr.match(/"level":[456]0.*/g)]).toEqual([0, null])
-  await expect(call('GET /')).rejects.toThrow()
+  await expect(call('GET /')).rejects.toMatchObject({ cause: { code: 'ECONNREFUSED' } })
 })
 
 it('runs the demo after the services, lists the URLs and next commands, and stops it', async () => {

@@ -79,7 +79,11 @@ async function logsIn(connect, ca, { greeting = '', requestBytes, agreement = ''
     connectTimeoutMs: 30_000,
   }
   const events = { onLost() {}, signal: new AbortController().signal }
-  await expect(connect(address, { mode: 'verify-ca', options: { ca } }, events)).rejects.toThrow()
+  // This server hangs up on a login.
+  await expect(connect(address, { mode: 'verify-ca', options: { ca } }, events)).rejects.toSatisfy(
+    ({ message }) =>
+      (hasLogin ? /Connection (terminated|lost)/ : /unable to get local issuer certificate/).test(message),
+  )
   return hasLogin
 }
 

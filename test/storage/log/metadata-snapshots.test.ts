@@ -71,9 +71,11 @@ describe('snapshots of the metadata log', () => {
     const usedBytes = world.disk.usedBytes()
     world.disk.capacityBytes = usedBytes + 50_000
     const values = Array.from({ length: 3_000 }, (_, i) => Buffer.from(`record ${i}`))
-    await expect(settled(world, snapshots.write(3_000, 1, values, NOW))).rejects.toThrow()
+    await expect(settled(world, snapshots.write(3_000, 1, values, NOW))).rejects.toMatchObject({
+      code: 'ENOSPC',
+    })
     const piece = snapshots.writeFetchedChunk({ endOffset: 3_000, epoch: 1 }, 0, Buffer.alloc(60_000))
-    await expect(settled(world, piece)).rejects.toThrow()
+    await expect(settled(world, piece)).rejects.toMatchObject({ code: 'ENOSPC' })
     expect(world.disk.usedBytes()).toBe(usedBytes)
   })
 

@@ -190,7 +190,9 @@ it('changes the authority in three steps, and refuses to skip one', async () => 
   write('ca.pem', successor.certificate)
   expect([await node.poll(), await node.handshake()]).toEqual([RELOADED, 'User:CN=node'])
   const { certificate: cert, key } = issueCertificate(authority, { name: 'old', nowMs })
-  await expect(node.handshake({ cert, key, ca: successor.certificate })).rejects.toThrow()
+  await expect(node.handshake({ cert, key, ca: successor.certificate })).rejects.toMatchObject({
+    code: 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
+  })
 })
 
 describe('listeners that share a store', () => {
