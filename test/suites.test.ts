@@ -1,12 +1,12 @@
 /** `npm test` stays quick, and every other test has a command that CI runs. */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, vi } from 'vitest'
 import manifest from '../package.json' with { type: 'json' }
-import { recentChanges } from './support/changed-nightly.ts'
 import { executeSync } from './support/processes.ts'
 import { FIRST_RELEASE, LAST_RELEASE, releasesSince } from './support/releases.ts'
-import { filesBySuite, nightlyTestsOf, suiteOf } from './support/suites.ts'
+import { changesSince, selectTests, serversOf, slowTestOf } from './support/selection.ts'
+import { filesBySuite, suiteOf } from './support/suites.ts'
 import { testDirectory } from './support/test-directory.ts'
 
 it.each([
@@ -19,7 +19,7 @@ it.each([
   ['test/cluster/three-brokers.test.ts', 'processes'],
   ['test/simulation/seeds.long.test.ts', 'simulation'],
   ['test/coordination/raft/simulation.test.ts', 'simulation'],
-  ['test/faults/chaos.long.test.ts', 'integration'],
+  ['test/faults/kill-loop.long.test.ts', 'integration'],
   ['test/integration/install.test.ts', 'integration'],
   ['test/integration/upgrade.test.ts', 'integration'],
   ['test/integration/platforms.test.ts', 'nightly'],
@@ -30,7 +30,9 @@ it.each(Object.keys(filesBySuite()))('has a command for the suite %s, which CI r
   const script = suite === 'unit' ? 'test' : `test:${suite}`
   expect(manifest.scripts[script]).toMatch(new RegExp(`vitest run --project '?${suite}`))
   const command = suite === 'unit' ? 'npm test' : `npm run ${script}`
-  expect(readFileSync(new URL('../.ci/run', import.meta.url), 'utf8')).toContain(`${suite}) ${command} ;;`)
+  expect(readFileSync(new URL('../.ci/run', import.meta.url), 'utf8')).toMatch(
+    new RegExp(`^ +${suite}\\) .*${command} `, 'm'),
+  )
 })
 
 it('has every file named *.nightly.test.ts in the nightly suite, and no file that is missing', () => {
@@ -52,36 +54,54 @@ it('upgrades from the last release in CI, and from the earlier ones in the night
   expect(releasesSince(FIRST_RELEASE)).not.toContain(LAST_RELEASE)
 })
 
+const ALWAYS = ['test/faults/kill-loop.long.test.ts', 'test/integration/docker/majority-compose.test.ts']
+
+it('runs kafkajs on Compose after any change, and installs only Docker for it', () => {
+  const always = selectTests(['LICENSE']).filter(slowTestOf)
+  expect({ files: always.toSorted(), servers: serversOf(always) }).toEqual({
+    files: ALWAYS,
+    servers: ['docker-engine'],
+  })
+})
+
 it.each([
-  ['src/broker/node/node.ts', []],
-  ['test/year/calendar.ts', ['test/year/year.long.test.ts']],
-  ['.ci/platforms', ['test/integration/platforms.test.ts']],
+  ['src/cli/deploy/balancer.ts', ['test/integration/balancer.test.ts']],
+  ['test/faults/scenarios/job-queue.ts', ['test/faults/job-queue.long.test.ts']],
   ['test/integration/restore.test.ts', ['test/integration/restore.test.ts']],
-])('selects the nightly tests that %s belongs to', (file, tests) =>
-  expect(nightlyTestsOf([file])).toEqual(tests),
+  ['.ci/prometheus', ['test/integration/monitoring/prometheus.test.ts']],
+  ['test/support/wait.ts', []],
+])('selects the slow tests whose subject is %s', (file, tests) =>
+  expect(new Set(selectTests([file])).difference(new Set(selectTests([])))).toEqual(new Set(tests)),
 )
 
-it('counts a change as recent for a day, unless a release has it', () => {
+it('names only subjects and servers that exist', () => {
+  const { integration } = filesBySuite()
+  const subjects = new Set(integration.flatMap((file) => slowTestOf(file)?.subjects ?? []))
+  const patterns = [...subjects, ...serversOf(integration).map((server) => `.ci/${server}`)]
+  const options = { cwd: join(import.meta.dirname, '..'), exclude: ['**/node_modules'] }
+  expect(patterns.filter((pattern) => globSync(pattern, options).length === 0)).toEqual([])
+})
+
+it('takes the changes since the first base that exists and differs from the checkout', () => {
   const cwd = testDirectory()
-  const git = (words: string, env = {}) =>
+  const git = (words: string) =>
     executeSync(['git', '-c', 'user.name=test', '-c', 'user.email=test@example.com', ...words.split(' ')], {
       cwd,
-      env: { ...process.env, ...env },
     })
-  git('init -q')
-  for (const [name, time] of Object.entries({
-    first: '01T00',
-    old: '02T00',
-    recent: '02T12',
-    last: '03T01',
-  })) {
-    writeFileSync(join(cwd, name), '')
+  const commit = (name: string) => {
+    writeFileSync(join(cwd, name), name)
     git('add .')
-    git(`commit -q -m ${name}`, { GIT_COMMITTER_DATE: `2020-01-${time}:00:00Z` })
+    git(`commit -q -m ${name}`)
   }
-  expect(recentChanges(cwd, 'HEAD~3')).toEqual(['last', 'recent'])
-  expect(recentChanges(cwd, 'HEAD~3', 'HEAD~1')).toEqual(['last'])
+  git('init -q -b main')
+  for (const name of ['released', 'merged', 'later']) commit(name)
+  git('checkout -q -b topic HEAD~1')
+  commit('own')
+  expect(changesSince(cwd, ['main', 'HEAD~2'])).toEqual(['own'])
+  expect(changesSince(cwd, ['0'.repeat(40), 'HEAD', 'HEAD~2'])).toEqual(['merged', 'own'])
+  expect(changesSince(cwd, ['@{upstream}'])).toBeNull()
 
-  for (const name of ['first', 'untracked']) writeFileSync(join(cwd, name), 'changed')
-  expect(recentChanges(cwd, 'HEAD')).toEqual(['first', 'untracked'])
+  git('mv released renamed')
+  writeFileSync(join(cwd, 'untracked'), '')
+  expect(changesSince(cwd, ['HEAD'])).toEqual(['released', 'renamed', 'untracked'])
 })

@@ -1,8 +1,11 @@
 /** How many seeds and inputs the long tests use. */
 import { createHash } from 'node:crypto'
 
-/** `npm run test:full` sets this. The usual counts are those that fit into CI. */
+/** `npm run test:full` sets this. The usual counts are those that fit into the night. */
 export const IS_FULL = process.env.FULL_COUNTS === '1'
+
+/** The night and a release set this. Otherwise a run takes a sample of the simulator's seeds, and only the slow tests that a change affects. */
+export const RUNS_ALL = IS_FULL || process.env.ALL_TESTS === '1'
 
 /** Above all fixed seeds, and small enough for every generator. */
 const DERIVED_SEED_MIN = 10_000_000

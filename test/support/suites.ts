@@ -6,26 +6,22 @@ export type Suite = 'unit' | 'cluster' | 'processes' | 'simulation' | 'integrati
 
 const ROOT = resolve(import.meta.dirname, '../..')
 
-/** The files of `nightly`, each with the other files that belong to it. `.ci/run` runs one if any of these has changed. */
-const NIGHTLY_TESTS: Record<string, string[]> = {
-  'test/faults/leader-moves.long.test.ts': [
-    'src/broker/{forwarding,handlers/produce}/**',
-    'test/faults/scenarios/leader-moves.ts',
-  ],
-  'test/integration/capture/upgrade.nightly.test.ts': ['test/integration/capture/upgrade.ts'],
-  'test/integration/connectors/cdc-mysql.test.ts': [
-    'src/services/connect/connectors/cdc/**',
-    'test/integration/connectors/{captured-extremes,cdc-kills,cdc-mysql-*}.ts',
-  ],
-  'test/integration/connectors/upgrade.nightly.test.ts': ['test/integration/connectors/upgrade.ts'],
-  'test/integration/docker/drop-in.test.ts': ['Dockerfile', '{docker,test/integration/docker/compose}/**'],
-  'test/integration/iceberg/spark.nightly.test.ts': [
-    'test/integration/iceberg/spark.ts',
-    'test/interop/scenarios/iceberg.ts',
-  ],
-  'test/integration/platforms.test.ts': ['.ci/platforms', 'test/interop/support/platforms/**'],
-  'test/year/year.long.test.ts': ['test/year/**'],
-}
+/** The longest tests. They run each night and in each release. */
+const NIGHTLY_TESTS = [
+  'test/cluster/balancer.long.test.ts',
+  'test/cluster/budgets/every-api.long.test.ts',
+  'test/faults/chaos.long.test.ts',
+  'test/faults/leader-moves.long.test.ts',
+  'test/faults/sick-nodes.long.test.ts',
+  'test/integration/capture/upgrade.nightly.test.ts',
+  'test/integration/connectors/cdc-mysql.test.ts',
+  'test/integration/connectors/upgrade.nightly.test.ts',
+  'test/integration/docker/compose-page.test.ts',
+  'test/integration/docker/drop-in.test.ts',
+  'test/integration/iceberg/spark.nightly.test.ts',
+  'test/integration/platforms.test.ts',
+  'test/year/year.long.test.ts',
+]
 
 /** These run in two suites: in `integration` with the last release, and in `nightly` with the earlier ones (`releases.ts`). */
 const UPGRADE_TESTS = ['test/integration/restore.test.ts', 'test/integration/streams-upgrade.test.ts']
@@ -76,18 +72,22 @@ function importsOf(file: string): string[] {
   return importsByFile.get(file)
 }
 
-function importsBroker(file: string): boolean {
+/** Yields the file, and everything that it imports directly or not. */
+export function* importClosure(file: string): Generator<string> {
   const reached = new Set([file])
   for (const importer of reached) {
-    if (BROKER_MODULES.includes(importer)) return true
+    yield importer
     for (const imported of importsOf(importer)) reached.add(imported)
   }
-  return false
+}
+
+function importsBroker(file: string): boolean {
+  return importClosure(file).some((imported) => BROKER_MODULES.includes(imported))
 }
 
 /** `file` is relative to the checkout. */
 export function suiteOf(file: string): Suite {
-  if (file in NIGHTLY_TESTS) return 'nightly'
+  if (NIGHTLY_TESTS.includes(file)) return 'nightly'
   const [suite] = PATTERNS.find(([, pattern]) => matchesGlob(file, pattern)) ?? []
   return suite ?? (importsBroker(file) ? 'cluster' : 'unit')
 }
@@ -96,12 +96,4 @@ export function filesBySuite(): Partial<Record<Suite, string[]>> {
   const files = globSync('{test,examples}/**/*.test.ts', { cwd: ROOT, exclude: ['**/node_modules'] })
   const suites = Object.groupBy(files, suiteOf)
   return { ...suites, nightly: [...suites.nightly, ...UPGRADE_TESTS] }
-}
-
-/** The files of `nightly` to which one of the `changed` files belongs. */
-export function nightlyTestsOf(changed: string[]): string[] {
-  return [...Object.keys(NIGHTLY_TESTS), ...UPGRADE_TESTS].filter((test) => {
-    const patterns = [test, ...(NIGHTLY_TESTS[test] ?? [])]
-    return changed.some((file) => patterns.some((pattern) => matchesGlob(file, pattern)))
-  })
 }

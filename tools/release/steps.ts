@@ -54,9 +54,8 @@ function scenario(command: string, ...uses: Resource[]): Step {
 /** In the order of their start. The longest come first, so that no core idles at the end. */
 export function stepsOf(version: string): Step[] {
   const seed = firstSeedOf(version)
-  const ci = (stages: string): string => `COMMIT_SEED=${version} .ci/run ${stages}`
+  const ci = (stages: string): string => `ALL_TESTS=1 COMMIT_SEED=${version} .ci/run ${stages}`
   return [
-    // The stage `changed` is a part of `nightly`.
     { name: 'ci', command: ci('check unit cluster processes simulation integration'), runs: 'alone' },
     {
       name: 'seeds',
