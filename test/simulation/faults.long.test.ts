@@ -3,12 +3,14 @@ import { expect, it } from 'vitest'
 import { promiseTurn } from '../../src/runtime/node/timers/promise-turn.ts'
 import { FAULTS } from '../../src/simulation/nemesis/nemesis.ts'
 import { runSeed } from '../../src/simulation/run.ts'
+import { sampleOf } from '../support/counts.ts'
 
+const FAULTS_PER_COMMIT = 6
 const FAULT_PHASE_MS = 4_000
 /** A seed may disable the fault or find no target for it. */
 const SEEDS_MAX = 12
 
-it.each(FAULTS)('%s', async (fault) => {
+it.each(sampleOf(FAULTS, FAULTS_PER_COMMIT))('%s', async (fault) => {
   for (let seed = 1; seed <= SEEDS_MAX; seed++) {
     const { faults, violations } = await runSeed({
       seed,

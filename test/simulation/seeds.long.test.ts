@@ -1,7 +1,7 @@
 /** A seed sweep. `npm run simulate` sweeps more seeds. */
 
 import { expect, it } from 'vitest'
-import { derivedSeed, IS_FULL } from '../support/counts.ts'
+import { derivedSeed, IS_FULL, RUNS_ALL, sampleOf, seedsFrom } from '../support/counts.ts'
 import { expectNoViolations } from './support/seed-checks.ts'
 
 /** The sweep must cover every workload. `faults.long.test.ts` covers every fault. */
@@ -40,17 +40,28 @@ const WORKLOADS = [
   'transactional producer',
 ]
 
-it.each(IS_FULL ? [1_000, 7_000] : [1_000])(
-  'keeps every invariant in 100 seeds from %i with all faults',
-  async (from) => {
-    expect(await expectNoViolations(from, 100)).toEqual(WORKLOADS)
-  },
-)
+const DERIVED_SEEDS = RUNS_ALL ? 10 : 6
 
-it(`keeps every invariant in 10 seeds from ${derivedSeed()}`, async () => {
-  await expectNoViolations(derivedSeed(), 10)
+it(`keeps every invariant in ${DERIVED_SEEDS} seeds from ${derivedSeed()}`, async () => {
+  await expectNoViolations(derivedSeed(), DERIVED_SEEDS)
 })
 
-it('keeps every invariant in 20 seeds with tiered topics', async () => {
-  expect(await expectNoViolations(1, 20, true)).toContain('consumer of history')
-})
+if (RUNS_ALL) {
+  it.each(IS_FULL ? [1_000, 7_000] : [1_000])(
+    'keeps every invariant in 100 seeds from %i with all faults',
+    async (from) => {
+      expect(await expectNoViolations(from, 100)).toEqual(WORKLOADS)
+    },
+  )
+
+  it('keeps every invariant in 20 seeds with tiered topics', async () => {
+    expect(await expectNoViolations(1, 20, true)).toContain('consumer of history')
+  })
+} else {
+  it.each(sampleOf(seedsFrom(1, 20), 2))(
+    'keeps every invariant in seed %i with tiered topics',
+    async (seed) => {
+      await expectNoViolations(seed, 1, true)
+    },
+  )
+}

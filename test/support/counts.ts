@@ -21,3 +21,12 @@ export function derivedSeed(): number {
     .digest()
   return DERIVED_SEED_MIN + (hash.readUInt32BE() % DERIVED_SEED_RANGE)
 }
+
+/** All items at night. Otherwise `count` of them, which differ with each commit. */
+export function sampleOf<Item>(items: readonly Item[], count: number): Item[] {
+  return items.filter((_, index) => RUNS_ALL || (derivedSeed() + index) % items.length < count)
+}
+
+export function seedsFrom(first: number, count: number): number[] {
+  return Array.from({ length: count }, (_, index) => first + index)
+}
