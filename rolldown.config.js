@@ -18,9 +18,9 @@ const comments = { jsdoc: false }
 
 /**
  * A library cannot exit, so it throws on an older Node.js. Each chunk checks, because any of them may be the first to run.
- * Bun and Deno report a version of Node.js that says little about their features.
+ * A chunk may declare a `process` of its own. Bun and Deno report a version of Node.js that says little about their features.
  */
-const intro = `if (process.versions.node.split(".", 2).reduce((major, minor) => major * 1000 + +minor) < ${MAJOR * 1000 + MINOR} && !process.versions.bun && !process.versions.deno) throw new Error(\`Sluice needs Node.js ${OLDEST_NODE} or later; this is \${process.version}.\`);`
+const intro = `if (globalThis.process.versions.node.split(".", 2).reduce((major, minor) => major * 1000 + +minor) < ${MAJOR * 1000 + MINOR} && !globalThis.process.versions.bun && !globalThis.process.versions.deno) throw new Error(\`Sluice needs Node.js ${OLDEST_NODE} or later; this is \${globalThis.process.version}.\`);`
 
 const shared = {
   platform: 'node',

@@ -62,6 +62,7 @@ console.log(JSON.stringify({ sent, before, after: process.getActiveResourcesInfo
       'load.cjs',
       `if (process.argv[2]) Object.defineProperty(process.versions, 'node', { value: process.argv[2] })
 async function main() {
+  for (const name of ['client', 'connect', 'kafkajs', 'serde', 'streams']) ${load}('sluice/' + name)
   const { startCluster } = ${load}('sluice/testing')
   const cluster = await startCluster({ nodes: 3, topics: ['t'], records: { t: ['a'] } })
   await cluster.restart(2)
