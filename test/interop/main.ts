@@ -60,7 +60,7 @@ export const interop: Suite = {
       skipsBuild: true,
     },
     platforms: {
-      summary: 'Runs the tarballs on arm64, Windows, Bun and Deno, in bundles and in Jest',
+      summary: 'Runs the tarballs on arm64, Bun and Deno, in bundles and in Jest',
       needs: 'Debian on x64, root or sudo for the first run, the npm registry',
       duration: MINUTES,
     },

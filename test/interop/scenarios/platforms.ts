@@ -1,6 +1,6 @@
 /**
- * `npm run interop -- platforms [--only NAME]...`: runs the packed tarballs on arm64 under qemu, on Windows under Wine, on Bun
- * and Deno, in bundles and in Jest. NAME is the start of a case's name, such as `arm64`, `windows`, `bun`, `deno`, `bundlers` or
+ * `npm run interop -- platforms [--only NAME]...`: runs the packed tarballs on arm64 under qemu, on Bun
+ * and Deno, in bundles and in Jest. NAME is the start of a case's name, such as `arm64`, `bun`, `deno`, `bundlers` or
  * `jest`. `--short` selects the nightly cases. It needs Debian on x64, where .ci/platforms installs what is missing.
  */
 import { resolve } from 'node:path'

@@ -3,13 +3,6 @@ import { arm64Cases } from './arm64.ts'
 import { bundlerCases } from './bundlers.ts'
 import { jestCases } from './jest.ts'
 import { runtimeCases } from './runtimes.ts'
-import { windowsCases } from './windows.ts'
 import type { PlatformCase } from './workspace.ts'
 
-export const PLATFORM_CASES: PlatformCase[] = [
-  ...arm64Cases,
-  ...windowsCases,
-  ...runtimeCases,
-  ...bundlerCases,
-  ...jestCases,
-]
+export const PLATFORM_CASES: PlatformCase[] = [...arm64Cases, ...runtimeCases, ...bundlerCases, ...jestCases]

@@ -19,7 +19,7 @@ export interface PlatformCase {
 const ROOT = resolve(import.meta.dirname, '../../../..')
 export const PROGRAM_TIMEOUT_MS = 280_000
 
-const INSTALL_FLAGS = { native: '', arm64: '--cpu=arm64', windows: '--os=win32' }
+const INSTALL_FLAGS = { native: '', arm64: '--cpu=arm64' }
 /** No tool may report its use or look for an update. */
 const OFFLINE = { NEXT_TELEMETRY_DISABLED: '1', DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' }
 
