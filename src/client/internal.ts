@@ -149,6 +149,7 @@ export {
 export { isMembershipError } from './group/membership.ts'
 export { commitOffsets, committedOffsets } from './group/offsets.ts'
 export { byTopic, partitionName, without } from './group/partitions.ts'
+export { reportPositions } from './group/report-positions.ts'
 export { optionRemedies, type Remedies } from './network/remedies.ts'
 export { createApplicationCluster, createNodeClientWorld } from './node-world.ts'
 export { checkOptions, invalidOption, requireOptions } from './options.ts'

@@ -6,8 +6,8 @@ export interface PlacedRecord {
   readonly label: string
 }
 
-/** With `one node lost`, a healthy cluster has had no other fault. With `majority serves`, other clients have already gone on. */
-export type GroupPhase = 'one node lost' | 'majority serves' | 'any faults'
+/** In `planned`, a healthy cluster has had no fault, and with `one node lost` no other one. With `majority serves`, other clients have already gone on. */
+export type GroupPhase = 'planned' | 'one node lost' | 'majority serves' | 'any faults'
 
 export interface KafkajsCrash {
   readonly member: string
@@ -28,6 +28,10 @@ export interface KafkajsGroup {
   readonly excluded: PlacedRecord[]
   /** In the order of the handlers' calls. */
   readonly delivered: PlacedRecord[]
+  /** Of a group that never commits: what its members have fetched. One that is busy when it stops may drop its last response. */
+  readonly fetched: PlacedRecord[]
+  /** Of such a group: what it got again without a fault, although a fetch had shown that it was handled. */
+  readonly repeated: PlacedRecord[]
   readonly crashes: KafkajsCrash[]
 }
 

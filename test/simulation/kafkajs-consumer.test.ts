@@ -165,7 +165,7 @@ const HISTORIES = [
       await run(simulation.node(GATEWAY).stop())
       await deliver('b', 1)
     },
-    events: ['member 1 has 0,1,2', 'a', 'b'],
+    events: ['member 1 has 0,1,2', 'a', 'member 1 has 0,1,2', 'b'],
   },
   {
     name: 'a leader moves, without a gateway',
@@ -247,9 +247,9 @@ it.each(HISTORIES)('does what the library does when $name', async (history) => {
 
 /**
  * 1. Node 3 is cut off from the other nodes, and the topic grows.
- * 2. The coordinator starts its one rebalance for the new partition.
+ * 2. The coordinator starts a rebalance for the new partition.
  * 3. The consumer requests metadata from node 3, which still has three partitions.
- * 4. Its redirect for the rebalance makes it request metadata once more.
+ * 4. The coordinator starts another rebalance, because the assignment lacks the partition.
  */
 async function growWhileCutOff({ admin, simulation, run, deliver }, waitMs: number) {
   await deliver('a', 0)

@@ -26,13 +26,16 @@ export async function startStockConsumer(kafka: Kafka, options: Options) {
   const consumer = kafka.consumer(config)
   const seen = { values: [] as string[], memberIds: [] as string[], crashes: [] as string[], commits: 0 }
   let hasFetched = false
+  /** By node id. */
+  const fetchCounts = new Map<string, number>()
   consumer.on('consumer.group_join', ({ payload }) => {
     seen.memberIds.push(payload.memberId)
     hasFetched = false
   })
   consumer.on('consumer.crash', ({ payload }) => void seen.crashes.push(payload.error.message))
   consumer.on('consumer.commit_offsets', () => void seen.commits++)
-  consumer.on('consumer.fetch', () => {
+  consumer.on('consumer.fetch', ({ payload: { nodeId } }) => {
+    fetchCounts.set(nodeId, (fetchCounts.get(nodeId) ?? 0) + 1)
     hasFetched = true
   })
 
@@ -50,6 +53,13 @@ export async function startStockConsumer(kafka: Kafka, options: Options) {
   return Object.assign(seen, {
     consumer,
     positioned,
+    /** Resolves when each fetcher has completed `count` more fetches. */
+    fetchedAgain(count = 1) {
+      const before = [...fetchCounts]
+      return until('more fetches', WAIT_MS, () =>
+        before.every(([nodeId, known]) => fetchCounts.get(nodeId) >= known + count),
+      )
+    },
     received: (...values: string[]) =>
       until(`records ${values}`, WAIT_MS, () => values.every((value) => seen.values.includes(value))),
     committed: (count = 1) => until('a commit', WAIT_MS, () => seen.commits >= count),

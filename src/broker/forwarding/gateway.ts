@@ -5,6 +5,7 @@ import {
   withDistinctAddresses,
   withGateway,
 } from '../../coordination/metadata/describe/gateway.ts'
+import { unfencedBrokerIds } from '../../coordination/metadata/image/image.ts'
 import type { MetadataRequest, MetadataResponseInput } from '../../protocol/messages/metadata.ts'
 import { requestNeeds } from '../clients/client-profile.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
@@ -21,11 +22,16 @@ export class Gateway {
   readonly forwarders = new Map<ClientConnection, FetchForwarder>()
   /** A broker that is cut off does not learn that the others have fenced it, and would keep choosing itself. */
   isCutOff = false
-  /** The broker takes no new clients at a shared address. */
+  /** The broker takes no new clients at a shared address, and sends its consumers to other gateways. */
   isStopping = false
-  readonly #services: () => Pick<ChannelServices, 'quorum' | 'config'>
+  /** Fails the waiting fetches of the consumers that have another gateway by now. Returns whether there were any. */
+  sendConsumersAway: () => boolean = () => false
+  /** How often the brokers in Metadata responses have changed, and the monotonic time of the last change. */
+  brokerChanges = { count: 0, lastMs: Number.NEGATIVE_INFINITY }
+  #listedIds = ''
+  readonly #services: () => Pick<ChannelServices, 'quorum' | 'config' | 'world'>
 
-  constructor(services: () => Pick<ChannelServices, 'quorum' | 'config'>) {
+  constructor(services: () => Pick<ChannelServices, 'quorum' | 'config' | 'world'>) {
     this.#services = services
   }
 
@@ -58,6 +64,18 @@ export class Gateway {
   isChosenFor(call: GatewayCall): boolean {
     if (call.connection.view === 'shared') return true
     return this.isForwarding && this.#choose(call) === this.#services().config.nodeId
+  }
+
+  hasSuccessorFor(call: GatewayCall): boolean {
+    return ![NO_GATEWAY, this.#services().config.nodeId].includes(this.#choose(call))
+  }
+
+  onMetadataChanged(): void {
+    const { quorum, world } = this.#services()
+    const listedIds = unfencedBrokerIds(quorum.image).join()
+    if (listedIds === this.#listedIds) return
+    this.#listedIds = listedIds
+    this.brokerChanges = { count: this.brokerChanges.count + 1, lastMs: world.clock.monotonicMs() }
   }
 
   #choose({ clientId, connection: { listenerName } }: GatewayCall): number {

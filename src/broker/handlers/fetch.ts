@@ -417,9 +417,11 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     const { broker, clientId, connection } = this.#call
     const topic = part.partition?.topic ?? part.target.topic
     broker.missedRecords.onMissed(topic, part, clientId ?? '', connection.socket.remoteAddress)
-    return this.#needs.markerAtLogStart
-      ? skipToLogStart(part, broker.world.clock.wallMs())
-      : emptyPart(part.target, part.errorCode)
+    // A marker causes no commit. If no record follows it, the group's offset would stay behind and show a lag.
+    if (this.#needs.markerAtLogStart && part.logStartOffset !== part.highWatermark)
+      return skipToLogStart(part, broker.world.clock.wallMs())
+    broker.clientReads.onMissed(connection, part)
+    return emptyPart(part.target, part.errorCode)
   }
 
   #count(parts: readonly FetchedPartition[]): void {
@@ -429,7 +431,10 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     for (const part of parts) {
       const { partition, target, sizeBytes, errorCode: code } = part
       const topic = partition?.topic ?? target.topic
-      if (sizeBytes > 0) broker.refetches.onDelivered(connection, clientId ?? '', topic, part)
+      if (sizeBytes > 0) {
+        broker.refetches.onDelivered(connection, clientId ?? '', topic, part)
+        broker.clientReads.onDelivered(connection, part)
+      }
       broker.traffic.onFetched(topic, target.topicId, sizeBytes, code !== 0)
       broker.usage.onFetched(topic, connection.principal, sizeBytes)
     }

@@ -7,6 +7,7 @@ import { needsGroup } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, serve } from './common/handler.ts'
 import { withholdsError } from './consumers/withheld-heartbeat-errors.ts'
+import { followMember } from './groups/read-positions.ts'
 
 const access: AccessTo<typeof heartbeat> = needsGroup('READ', errorResponses.Heartbeat)
 
@@ -14,6 +15,7 @@ export const heartbeatHandler = serve(heartbeat, access, (request, call) => {
   const { broker, connection, apiVersion } = call
   const needsRejoinHelp = requestNeeds('Heartbeat', call).rejoinHelp
   if (needsRejoinHelp) broker.startTickets.onMemberRequest(connection, request.memberId)
+  followMember(request, call)
   broker.groups.request(
     request.groupId,
     (token) => ({ type: 'heartbeat', token, apiVersion, request, needsRejoinHelp }),

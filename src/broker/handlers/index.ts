@@ -33,6 +33,7 @@ import { fetchHandler } from './fetch.ts'
 import { findCoordinatorHandler } from './find-coordinator.ts'
 import { groupHandlers } from './groups/index.ts'
 import { lagHandlers } from './groups/lag.ts'
+import { readPositionsHandler, reportPositionsHandler } from './groups/read-positions.ts'
 import { heartbeatHandler } from './heartbeat.ts'
 import { incrementalAlterConfigsHandler } from './incremental-alter-configs.ts'
 import { initProducerIdHandler } from './init-producer-id.ts'
@@ -130,6 +131,8 @@ export const handlers: readonly Handler[] = [
   readReplicaHandler,
   replicaPushHandler,
   absentMembersHandler,
+  readPositionsHandler,
+  reportPositionsHandler,
   startTicketHandler,
   ...lagHandlers,
   forwardRequestHandler,

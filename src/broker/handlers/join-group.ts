@@ -5,13 +5,18 @@
 
 import { joinGroupError } from '../../coordination/groups/responses.ts'
 import { startsAtOnceTag } from '../../protocol/extensions/group-tags.ts'
-import { joinGroup } from '../../protocol/messages/join-group.ts'
+import {
+  type JoinGroupRequest,
+  type JoinGroupResponseInput,
+  joinGroup,
+} from '../../protocol/messages/join-group.ts'
 import { requestNeeds } from '../clients/client-profile.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { clientOf } from '../requests/call.ts'
 import { needsGroup } from './common/access.ts'
-import { type AccessTo, serve } from './common/handler.ts'
+import { type AccessTo, type Call, serve } from './common/handler.ts'
 import { onJoined } from './consumers/withheld-heartbeat-errors.ts'
+import { afterStopping, followMember } from './groups/read-positions.ts'
 
 /** Formats a version 4 UUID, the suffix of a member id (KIP-394). */
 function dashedUuid(bytes: Buffer): string {
@@ -25,7 +30,7 @@ const access: AccessTo<typeof joinGroup> = needsGroup('READ', (_request, code, _
   joinGroupError(code, apiVersion, ''),
 )
 
-export const joinGroupHandler = serve(joinGroup, access, (request, call) => {
+function join(request: JoinGroupRequest, call: Call<JoinGroupResponseInput>): void {
   const { broker, apiVersion } = call
   const needsRejoinHelp = requestNeeds('JoinGroup', call).rejoinHelp
   broker.groups.request(
@@ -44,7 +49,13 @@ export const joinGroupHandler = serve(joinGroup, access, (request, call) => {
     (reply) => {
       const body = replyBody(reply, 'join-group')
       if (needsRejoinHelp && body.errorCode === 0) onJoined(call.connection)
+      if (body.errorCode === 0)
+        followMember({ groupId: request.groupId, memberId: body.memberId ?? '' }, call)
       call.reply(body)
     },
   )
-})
+}
+
+export const joinGroupHandler = serve(joinGroup, access, (request, call) =>
+  afterStopping([request], call, () => join(request, call)),
+)

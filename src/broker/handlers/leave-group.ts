@@ -7,13 +7,21 @@ import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { needsGroup } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, serve } from './common/handler.ts'
+import { afterStopping } from './groups/read-positions.ts'
 
 const access: AccessTo<typeof leaveGroup> = needsGroup('READ', errorResponses.LeaveGroup)
 
 export const leaveGroupHandler = serve(leaveGroup, access, (request, call) => {
-  call.broker.groups.request(
-    request.groupId,
-    (token) => ({ type: 'leave-group', token, apiVersion: call.apiVersion, request }),
-    (reply) => call.reply(replyBody(reply, 'leave-group')),
+  const { groupId, memberId, members } = request
+  const leaving = [memberId, ...members.map((member) => member.memberId)].map((id) => ({
+    groupId,
+    memberId: id,
+  }))
+  afterStopping(leaving, call, () =>
+    call.broker.groups.request(
+      request.groupId,
+      (token) => ({ type: 'leave-group', token, apiVersion: call.apiVersion, request }),
+      (reply) => call.reply(replyBody(reply, 'leave-group')),
+    ),
   )
 })

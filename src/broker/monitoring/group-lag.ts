@@ -14,12 +14,14 @@ import { limits } from '../../runtime/limits.ts'
 import { runInSlices } from '../../runtime/scheduling/slices.ts'
 import { settleWithin } from '../../runtime/scheduling/waiting.ts'
 import type { GroupCoordinators } from '../coordinators/groups/group-coordinators.ts'
+import type { ReadPositions } from '../coordinators/groups/read-positions.ts'
 import type { SharePersister, StateSummary } from '../coordinators/share/persister.ts'
 import { type Backlog, UNKNOWN_BACKLOG } from './backlog.ts'
 import { type BacklogServices, type Backlogs, fetchBacklogs } from './backlog-requests.ts'
 
 export interface LagServices extends BacklogServices {
   readonly groups: Pick<GroupCoordinators, 'context' | 'owners'>
+  readonly readPositions: Pick<ReadPositions, 'provenOffsetsOf'>
   readonly shares: { readonly persister: Pick<SharePersister, 'readSummary'> }
 }
 
@@ -116,7 +118,10 @@ function judge({ groups, world }: LagServices, backlogs: Backlogs) {
       // A share group's members send no Fetch requests.
       refetches: (finishedCount === undefined && refetches.get(nameOf(position))) || [],
     })
-    const lag = Number(endOffset - (offset < 0n ? logStartOffset : offset)) - (finishedCount ?? 0)
+    // Deleted records are no lag, and neither are markers at the end, which a consumer passes without a commit.
+    const fromOffset =
+      backlog.unreadOffset >= endOffset ? endOffset : offset < logStartOffset ? logStartOffset : offset
+    const lag = Number(endOffset - fromOffset) - (finishedCount ?? 0)
     return { ...position, ...verdict, backlog, lag: Math.max(0, lag), deadLetterProblem }
   }
 }
@@ -137,7 +142,15 @@ export async function collectGroupLag(
         const add = (partitions: Position[]): number => groups.push({ listed, state, partitions })
         if (listed.groupType === 'share')
           shareReads.push(sharePositions(services, state, listed.groupId).then(add))
-        else add(groupPositions(state, listed.groupId, context))
+        else
+          add(
+            groupPositions(
+              state,
+              listed.groupId,
+              context,
+              services.readPositions.provenOffsetsOf(listed.groupId),
+            ),
+          )
         yield
       }
   }

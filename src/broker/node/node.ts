@@ -26,7 +26,7 @@ import type { Endpoint } from '../config/endpoints.ts'
 import { Settings } from '../config/settings.ts'
 import { ClusterCounts } from '../controller/cluster-counts.ts'
 import { ControllerMetrics } from '../controller/controller-metrics.ts'
-import { sendGatewayClientsAway, sendSharedClientsAway } from '../forwarding/send-away.ts'
+import { sendConsumersAway, sendGatewayClientsAway, sendSharedClientsAway } from '../forwarding/send-away.ts'
 import type { Handler } from '../handlers/common/handler.ts'
 import { handlers } from '../handlers/index.ts'
 import type { ServingBroker } from '../health/node-health.ts'
@@ -361,7 +361,9 @@ export class Node {
 
     if (this.#mayCoordinate) {
       groups.follow(image)
+      parts.services.gateway.onMetadataChanged()
       parts.services.absentMembers.onMetadataChanged()
+      parts.services.readQueries.follow(parts.services.quorum.image)
       parts.services.transactions.follow(image)
       parts.services.shares.follow(image, delta.topicsDeleted.length > 0)
       parts.services.shareLeaders.follow(image)
@@ -503,8 +505,13 @@ export class Node {
   async #handOver(): Promise<void> {
     // Records appended now could reach other followers before the successor, and those would have to truncate first.
     this.#listeners?.pauseProduce(SHUTDOWN_PRODUCE_DELAY_MS)
-    await this.#lifecycle?.leave(CONTROLLED_SHUTDOWN_MS)
+    const services = this.#parts?.services
+    await this.#lifecycle?.leave(CONTROLLED_SHUTDOWN_MS, services && (() => sendConsumersAway(services)))
     this.#listeners?.resumeProduce()
+    services?.gateway.sendConsumersAway()
+    // A member that is in its handler joins when this broker has stopped, and its coordinator then needs its last fetch.
+    if (services !== undefined)
+      await Promise.all(services.clientReads.handOver().map((one) => services.readQueries.send(one)))
     // Many clients that were just redirected request metadata from this broker.
     await pause(this.#world.clock, SHUTDOWN_LINGER_MS)
   }

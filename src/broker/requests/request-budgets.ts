@@ -47,6 +47,8 @@ const BUDGETS: Readonly<Record<string, DecodeBudget>> = {
   SyncGroup: everyPartition,
   AbsentMembers: everyPartition,
   StartTicket: everyPartition,
+  ReadPositions: everyPartition,
+  ReportPositions: everyPartition,
   ForwardRequest: everyPartition,
   LeaveGroup: everyId,
   OffsetCommit: everyPartition,

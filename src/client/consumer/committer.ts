@@ -6,6 +6,7 @@ import { Condition, isRetriableError } from '../group/condition.ts'
 import { isMembershipError, type Membership } from '../group/membership.ts'
 import { commitOffsets, fetchOffsets } from '../group/offsets.ts'
 import { partitionName } from '../group/partitions.ts'
+import { reportPositions } from '../group/report-positions.ts'
 import type { GroupMetadata, OffsetToCommit } from '../types.ts'
 import type { ConsumerContext } from './consumer-context.ts'
 import type { PartitionState } from './partition-state.ts'
@@ -45,12 +46,18 @@ export class Committer {
     return this.#identity
   }
 
+  /** A member that starts at the end and does not commit by itself continues where it has read. */
+  get reportsPositions(): boolean {
+    const { autoCommit, offsetReset, topics, keepsStarts } = this.#context.config
+    return !autoCommit && offsetReset === 'latest' && topics !== undefined && !keepsStarts
+  }
+
   updateIdentity(): void {
     const current = this.#membership()?.metadata
     if (current !== undefined && current.generation >= 0) this.#identity = current
   }
 
-  /** The loop of automatic commits. */
+  /** The loop of automatic commits or reports. */
   async run(): Promise<void> {
     const { assignment, config, cluster } = this.#context
     const { calendar } = cluster
@@ -99,10 +106,20 @@ export class Committer {
     this.#changed.close()
   }
 
-  /** An automatic commit. A transient failure only means that records may be delivered again. */
+  /** An automatic commit, or without those a report of the positions. A transient failure only means that records may be delivered again. */
   async commitFinished(states: readonly PartitionState[], timeoutMs: number): Promise<void> {
-    const { config, errors } = this.#context
-    if (!config.autoCommit) return
+    const { cluster, config, errors } = this.#context
+    if (!config.autoCommit) {
+      const assigned = states.filter(({ isAssigned }) => isAssigned)
+      if (this.reportsPositions)
+        await bestEffort(
+          this.#changed.race(
+            reportPositions(cluster, this.groupMetadata, assigned),
+            Math.min(timeoutMs, this.#closeTimeoutMs),
+          ),
+        )
+      return
+    }
     // An unchanged offset is not committed again, which would erase its metadata.
     const offsets = () =>
       states

@@ -80,6 +80,8 @@ export interface ConsumerOptions<Key = Buffer, Value = Buffer> {
   readonly onReset?: ((reset: PositionReset) => void) | undefined
   /** @internal Skips the group's initial delay. */
   readonly startsAtOnce?: boolean | undefined
+  /** @internal The application commits every record that it has handled, so the group's start offsets stay until it has. */
+  readonly keepsStarts?: boolean | undefined
 }
 
 const MiB = 1024 * 1024
@@ -150,6 +152,7 @@ export const CONSUMER_RULES: OptionRules<ConsumerOptions<unknown, unknown>> = {
   onDecodeError: rule.function,
   onReset: rule.function,
   startsAtOnce: rule.boolean,
+  keepsStarts: rule.boolean,
 }
 
 /** The names in kafkajs, Java and librdkafka that `checkOptions` would not guess. */

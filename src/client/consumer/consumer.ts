@@ -383,7 +383,7 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
       this.#topics,
       this.#fetcher,
       this.#subscription,
-      config.autoCommit ? this.#committer : null,
+      config.autoCommit || this.#committer?.reportsPositions ? this.#committer : null,
     ])
       part?.run().catch((error: unknown) => errors.reportFatal(error))
   }

@@ -11,7 +11,7 @@ import {
   skipGenerationTag,
   skippedFromTag,
   startOffsetTag,
-  startsAtEndTag,
+  startPolicyTag,
 } from '../../protocol/extensions/group-tags.ts'
 import { OrderedMap } from '../ordered-map.ts'
 import { isProblem, type Problem } from '../problem.ts'
@@ -30,6 +30,7 @@ import {
   type GroupsState,
   type PendingOffset,
   pendingKey,
+  START_POLICIES,
 } from './state.ts'
 import { applyToStreamsGroup, isStreamsGroupRecord, type StreamsGroupRecord } from './streams/records.ts'
 import { newStreamsGroup } from './streams/streams-group.ts'
@@ -124,16 +125,18 @@ const NO_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAA'
 
 function committedOf(value: StoredOffset, logOffset: bigint): CommittedOffset {
   const fromOffset = skippedFromTag.read(value)
+  const startOffset = startOffsetTag.read(value)
   return {
-    offset: value.offset,
+    // 0.7.0 also stored a start offset as the committed one.
+    offset: startOffset < 0n ? value.offset : -1n,
     leaderEpoch: value.leaderEpoch ?? -1,
     metadata: value.metadata,
     commitTimestampMs: Number(value.commitTimestamp),
     expireTimestampMs: Number(value.expireTimestamp ?? -1n),
     topicId: value.topicId ?? NO_TOPIC_ID,
     partitionCount: partitionCountTag.read(value),
-    startOffset: startOffsetTag.read(value),
-    startsAtEnd: startsAtEndTag.read(value) > 0,
+    startOffset,
+    startPolicy: START_POLICIES[startPolicyTag.read(value)] ?? 'unknown',
     skip: fromOffset < 0n ? null : { fromOffset, generation: skipGenerationTag.read(value) },
     reachedMs: Number(value.commitTimestamp),
     logOffset,

@@ -72,6 +72,8 @@ export interface ClassicGroup {
   readonly joiningCount: number
   /** The partitions of the topics that had outgrown the assignment at the leader's last heartbeat. */
   readonly grownPartitionCount: number
+  /** How many rebalances that count has caused. */
+  readonly growthRebalanceCount: number
   /** When the group's state was last persisted, or null if unknown. */
   readonly stateChangedMs: number | null
   /** The group's latest record in the log, if any. */
@@ -96,6 +98,7 @@ export function newGroup(id: string): ClassicGroup {
     absentMembers: OrderedMap.empty(),
     joiningCount: 0,
     grownPartitionCount: 0,
+    growthRebalanceCount: 0,
     stateChangedMs: null,
     stored: null,
   }
@@ -255,4 +258,16 @@ export function isSubscribedTo(group: ClassicGroup, topic: string): boolean {
   if (!usesConsumerProtocolType(group)) return false
   const topics = subscribedTopics(group)
   return topics === null || topics.has(topic)
+}
+
+const EAGER_PROTOCOLS: readonly string[] = ['RoundRobinAssigner', 'range', 'roundrobin', 'sticky']
+
+/** Whether the members give up all partitions in each rebalance. With any other protocol, an owner may keep its position. */
+export function isEager({ stored }: ClassicGroup): boolean {
+  return EAGER_PROTOCOLS.includes(stored?.protocol ?? '')
+}
+
+/** Such an assignor assigns every partition that the group's leader knows. */
+export function hasStockAssignor(group: ClassicGroup): boolean {
+  return isEager(group) || group.stored?.protocol === 'cooperative-sticky'
 }

@@ -8,6 +8,7 @@ import { decideJoinGroup } from './decide/join-group.ts'
 import { decideLeaveGroup } from './decide/leave-group.ts'
 import { decideOffsetCommit, decideTxnOffsetCommit } from './decide/offset-commit.ts'
 import { decideOffsetDelete } from './decide/offset-delete.ts'
+import { decideStartsFound, decideStartsUpdated } from './decide/starts.ts'
 import { decideSyncGroup } from './decide/sync-group.ts'
 import {
   decideInitialDelayEnded,
@@ -27,7 +28,6 @@ import {
   decideShareStateChanged,
 } from './share/share-state.ts'
 import { decideResumeSkips, decideSkipRecords } from './skipped-records.ts'
-import { decideStartsFound, decideStartsUsed } from './start-offsets.ts'
 import type { GroupsState } from './state.ts'
 import { decideStreamsGroupHeartbeat } from './streams/heartbeat.ts'
 
@@ -85,8 +85,8 @@ export function decide(state: GroupsState, command: GroupCommand, context: Group
       return decideEvictGroups(state, command.groupIds, context)
     case 'starts-found':
       return decideStartsFound(state, command, context)
-    case 'starts-used':
-      return decideStartsUsed(state, command, context)
+    case 'starts-updated':
+      return decideStartsUpdated(state, command, context)
     case 'topics-deleted':
       return decideTopicsDeleted(state, command.topics, context)
   }

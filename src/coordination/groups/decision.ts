@@ -34,6 +34,7 @@ import type { Problem } from '../problem.ts'
 import type { ClassicGroup } from './classic-group.ts'
 import type { TopicIdPartition } from './consumer/partitions.ts'
 import type { GroupRecord } from './record.ts'
+import type { StartPolicy } from './state.ts'
 import type { InternalTopic } from './streams/streams-group.ts'
 
 /** A command that a client request waits on. The host assigns the token. */
@@ -174,11 +175,21 @@ export interface StartsFoundEvent {
   readonly startsAtEnd?: boolean
 }
 
-/** A kafkajs member has looked up the end of these partitions, and so does not start at their beginning. */
-export interface StartsUsedEvent {
-  readonly type: 'starts-used'
+export interface StartUpdate {
+  readonly topic: string
+  readonly topicId: string
+  readonly partition: number
+  /** How far the group has read. A start offset never moves back, so -1 keeps it. */
+  readonly offset: bigint
+  /** Undefined keeps the stored one. */
+  readonly policy?: StartPolicy | undefined
+}
+
+/** What the members' requests have shown of partitions in which the group has no commit. */
+export interface StartsUpdatedEvent {
+  readonly type: 'starts-updated'
   readonly groupId: string
-  readonly partitions: readonly { readonly topic: string; readonly partition: number }[]
+  readonly updates: readonly StartUpdate[]
 }
 
 /** Commands from timers and metadata updates. */
@@ -192,6 +203,8 @@ export type GroupEvent =
        * member.
        */
       readonly isRebalanceTimeout?: true
+      /** Set if the member is removed early, because its client has no connection. */
+      readonly isDisconnected?: true
     }
   /** No client joined with an assigned member id. */
   | { readonly type: 'pending-member-expired'; readonly groupId: string; readonly memberId: string }
@@ -208,7 +221,7 @@ export type GroupEvent =
   | { readonly type: 'evict-groups'; readonly groupIds: readonly string[] }
   | { readonly type: 'topics-deleted'; readonly topics: readonly string[] }
   | StartsFoundEvent
-  | StartsUsedEvent
+  | StartsUpdatedEvent
   /** The parts of a `ShareStateChange` that succeeded. */
   | {
       readonly type: 'share-state-changed'

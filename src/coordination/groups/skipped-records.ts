@@ -14,7 +14,7 @@
 import { errorCode } from '../../protocol/errors.ts'
 import type { SkipRecordsRequest } from '../../protocol/extensions/group-lag.ts'
 import type { Problem } from '../problem.ts'
-import type { ClassicGroup } from './classic-group.ts'
+import { type ClassicGroup, isEager } from './classic-group.ts'
 import { assignedPartitions } from './consumer/classic-protocol.ts'
 import { contains } from './consumer/partitions.ts'
 import { removeMembers } from './consumer/remove-members.ts'
@@ -29,11 +29,8 @@ import { draftOf, noChange, replyOnly, toDecision } from './draft.ts'
 import { groupNotFound } from './group-type.ts'
 import { prepareRebalance, rebalanceAfterRemoval, removeMember } from './rebalance.ts'
 import type { OffsetRecord } from './record.ts'
-import { partitionCounts, positionRecord, recordOf, type TopicPartition } from './start-offsets.ts'
+import { findOffsetRecord, partitionCounts, positionRecord, type TopicPartition } from './start-offsets.ts'
 import { exceedsKeyLimit, type GroupsState, hasPendingOffset } from './state.ts'
-
-/** Their members give up all partitions in each rebalance. With any other protocol, the owner may keep its position. */
-const EAGER_PROTOCOLS: readonly string[] = ['RoundRobinAssigner', 'range', 'roundrobin', 'sticky']
 
 export function skipReply(token: number, problem: Problem): GroupReply {
   return { token, api: 'skip-records', body: { throttleTimeMs: 0, ...problem } }
@@ -68,7 +65,7 @@ export function decideSkipRecords(
 
   const { groupId, topic, topicId, fromOffset, toOffset } = request
   const success = skipReply(token, { errorCode: errorCode.NONE, errorMessage: null })
-  const stored = recordOf(state, groupId, request, context.topics)
+  const stored = findOffsetRecord(state, groupId, request, context.topics)
   if (stored !== undefined && stored.offset >= toOffset) return replyOnly(success)
   // The caller has copied only these records. Earlier ones, as after a reset, would be lost.
   if (stored !== undefined && stored.offset >= 0n && stored.offset < fromOffset) {
@@ -93,7 +90,7 @@ export function decideSkipRecords(
 }
 
 /** The last generation whose members may have fetched the group's offsets. */
-function assignedGeneration({ phase, generation }: ClassicGroup): number {
+export function assignedGeneration({ phase, generation }: ClassicGroup): number {
   return phase === 'CompletingRebalance' ? generation - 1 : generation
 }
 
@@ -125,7 +122,7 @@ function revoke(
   if (group === undefined || owners.length === 0) return noChange
 
   const draft = draftOf(group, context)
-  if (!EAGER_PROTOCOLS.includes(group.stored?.protocol ?? '')) {
+  if (!isEager(group)) {
     for (const owner of owners) removeMember(draft, owner, errorCode.UNKNOWN_MEMBER_ID)
     rebalanceAfterRemoval(draft)
   } else if (group.phase === 'Stable') prepareRebalance(draft)
@@ -162,7 +159,7 @@ export function undoesSkip(
   generation: number,
   topics: TopicLookup,
 ): boolean {
-  const stored = recordOf(state, key.group, key, topics)
+  const stored = findOffsetRecord(state, key.group, key, topics)
   if (!stored?.skip || value.offset >= stored.offset) return false
   return value.offset >= stored.skip.fromOffset || (generation > 0 && generation <= stored.skip.generation)
 }

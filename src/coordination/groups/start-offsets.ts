@@ -1,9 +1,9 @@
 /**
- * Fixes where a group starts in a partition when the partition is first assigned. The start holds until the group commits there.
+ * Where a group goes on in a partition: at its commit, or else at its start offset.
  *
  * A consumer that starts at the end looks that end up again after each rebalance and restart, and would skip what has arrived
- * in between. So the coordinator stores the end, in an offset record that has no committed offset. A consumer that starts at the
- * beginning ignores it. Once a kafkajs member has shown that it starts at the end, the start becomes the committed offset.
+ * in between. So the coordinator stores where it began, and then how far it has read, in an offset record that has no committed
+ * offset. A start offset is never a commit: it only replaces the end in such a lookup, so a consumer that starts at the beginning ignores it.
  *
  * Every offset record also has the topic's partition count from when the group began to read it. A partition beyond that count
  * has no records from before the group's time, so the group starts at its beginning.
@@ -13,19 +13,12 @@ import {
   skipGenerationTag,
   skippedFromTag,
   startOffsetTag,
-  startsAtEndTag,
+  startPolicyTag,
 } from '../../protocol/extensions/group-tags.ts'
 import { usesConsumerProtocolType } from './classic-group.ts'
 import { assignedPartitions } from './consumer/classic-protocol.ts'
 import { eachPartition } from './consumer/partitions.ts'
-import type {
-  GroupsContext,
-  GroupsDecision,
-  StartsFoundEvent,
-  StartsUsedEvent,
-  TopicLookup,
-} from './decision.ts'
-import { noChange } from './draft.ts'
+import type { GroupsContext, TopicLookup } from './decision.ts'
 import type { OffsetRecord } from './record.ts'
 import {
   type CommittedOffset,
@@ -33,7 +26,10 @@ import {
   exceedsKeyLimit,
   type GroupsState,
   hasPendingOffset,
+  hasPendingOffsets,
   isOfDeletedTopic,
+  START_POLICIES,
+  type StartPolicy,
 } from './state.ts'
 
 export const NO_OFFSET = -1n
@@ -47,18 +43,18 @@ export interface TopicPartition {
 
 export type StartContext = Pick<GroupsContext, 'topics' | 'config'>
 
-/** Where a group goes on in a partition. */
-export interface Position {
-  readonly offset: bigint
-  readonly leaderEpoch: number
-  readonly metadata: string
-  /** If `offset` is negative: where a consumer goes on that would start at the end. It may be `EARLIEST` or `NO_OFFSET`. */
-  readonly startOffset: bigint
-}
+export type Position =
+  | { readonly kind: 'committed'; readonly offset: bigint }
+  | { readonly kind: 'start'; readonly offset: bigint; readonly policy: StartPolicy }
+  /** The group has committed `EARLIEST`. */
+  | { readonly kind: 'beginning' }
+  /** The client's reset policy decides. */
+  | { readonly kind: 'unknown' }
 
-const NO_POSITION: Position = { offset: NO_OFFSET, leaderEpoch: -1, metadata: '', startOffset: NO_OFFSET }
+const UNKNOWN: Position = { kind: 'unknown' }
+const IN_ADDED_PARTITION: Position = { kind: 'start', offset: 0n, policy: 'any' }
 
-export function recordOf(
+export function findOffsetRecord(
   state: GroupsState,
   groupId: string,
   { topic, partition }: TopicPartition,
@@ -82,20 +78,29 @@ export function storedPartitionCount(
   return count
 }
 
-/** Remembers each topic's result, because finding it visits all of the group's offsets in the topic. */
+/**
+ * Returns a function that finds how many of a topic's partitions are older than the group. `countIfNew` applies to a topic of which the
+ * group has no record. It remembers each result, because finding one visits all of the group's offsets in the topic.
+ */
 export function partitionCounts(
   state: GroupsState,
   groupId: string,
   topics: TopicLookup,
+  countIfNew: (topic: string) => number = (topic) => topics.partitionCount(topic),
 ): (topic: string) => number {
   const counts = new Map<string, number>()
-  return (topic) => {
-    const count =
-      counts.get(topic) ??
-      (storedPartitionCount(state, groupId, topic, topics) || topics.partitionCount(topic))
-    counts.set(topic, count)
-    return count
-  }
+  const find = (topic: string): number =>
+    hasOutlivedTopic(state, groupId, topic, topics)
+      ? 0
+      : storedPartitionCount(state, groupId, topic, topics) || countIfNew(topic)
+  return (topic) => counts.getOrInsertComputed(topic, find)
+}
+
+/** The group has only records of an earlier topic with this name, because no coordinator was serving when that was deleted. */
+function hasOutlivedTopic(state: GroupsState, groupId: string, topic: string, topics: TopicLookup): boolean {
+  const records = state.offsets.get(groupId)?.get(topic)
+  const topicId = topics.idOf(topic)
+  return records !== undefined && [...records.values()].every((stored) => isOfDeletedTopic(stored, topicId))
 }
 
 /** Returns a function that looks up the group's position in a partition. */
@@ -107,14 +112,28 @@ export function positionsOf(
   const hasStarts = config.hasStartOffsets(groupId)
   const firstCountOf = partitionCounts(state, groupId, topics)
   return (id) => {
-    const stored = recordOf(state, groupId, id, topics)
-    if (!hasStarts) return stored?.startOffset === NO_OFFSET ? stored : NO_POSITION
-    if (stored !== undefined)
-      return stored.offset === EARLIEST ? { ...stored, startOffset: EARLIEST } : stored
+    const stored = findOffsetRecord(state, groupId, id, topics)
+    if (stored !== undefined && stored.offset >= 0n) return { kind: 'committed', offset: stored.offset }
+    if (!hasStarts || !topics.hasPartition(id.topic, id.partition)) return UNKNOWN
+    if (stored === undefined) return id.partition >= firstCountOf(id.topic) ? IN_ADDED_PARTITION : UNKNOWN
 
-    const isAdded = id.partition >= firstCountOf(id.topic) && topics.hasPartition(id.topic, id.partition)
-    return isAdded ? { ...NO_POSITION, offset: 0n } : NO_POSITION
+    if (stored.offset === EARLIEST) return { kind: 'beginning' }
+    return stored.startOffset < 0n
+      ? UNKNOWN
+      : { kind: 'start', offset: stored.startOffset, policy: stored.startPolicy }
   }
+}
+
+/** What replaces the end in a consumer's lookup. As in ListOffsets, -1 is the end itself and -2 the beginning. */
+export function offsetInPlaceOfEnd(position: Position): bigint {
+  if (position.kind === 'unknown') return NO_OFFSET
+  return position.kind === 'beginning' ? EARLIEST : position.offset
+}
+
+export function hasCommits(state: GroupsState, groupId: string): boolean {
+  for (const offsets of state.offsets.get(groupId)?.values() ?? [])
+    for (const { offset } of offsets.values()) if (offset >= 0n) return true
+  return hasPendingOffsets(state, groupId)
 }
 
 /** Adds the tagged fields that outlast a commit: the partition count, and a skip that the group has not advanced from. */
@@ -129,7 +148,7 @@ export function withKeptTags(
     const { key, value } = record
     // The record version with an expiry timestamp has no tagged fields.
     if (value.expireTimestamp >= 0n) return record
-    const stored = recordOf(state, groupId, key, topics)
+    const stored = findOffsetRecord(state, groupId, key, topics)
     const partitionCount = stored?.partitionCount || firstCountOf(key.topic)
     const skip = stored?.offset === value.offset ? stored.skip : null
     return { ...record, value: { ...value, _unknownTaggedFields: offsetTags({ partitionCount, skip }) } }
@@ -172,7 +191,7 @@ export function withoutStart<Partition extends TopicPartition>(
   return partitions.filter((id) => {
     // A later record would override the offset of the open transaction.
     if (hasPendingOffset(state, groupId, id.topic, id.partition)) return false
-    const stored = recordOf(state, groupId, id, topics)
+    const stored = findOffsetRecord(state, groupId, id, topics)
     return stored === undefined || (stored.offset === NO_OFFSET && stored.startOffset === NO_OFFSET)
   })
 }
@@ -187,51 +206,8 @@ export function firstOfNewTopics(
   return [...new Map(ofNewTopics.map((id) => [id.topic, id])).values()]
 }
 
-export function decideStartsFound(
-  state: GroupsState,
-  { groupId, starts, startsAtEnd = false }: StartsFoundEvent,
-  context: GroupsContext,
-): GroupsDecision {
-  const { topics, nowMs } = context
-  // The group or a topic may have been deleted while the leaders were responding.
-  if (!state.groups.has(groupId) && !state.consumerGroups.has(groupId)) return noChange
-  const current = starts.filter(({ topic, topicId }) => topics.idOf(topic) === topicId)
-
-  const firstCountOf = partitionCounts(state, groupId, topics)
-  const records = withoutStart(state, groupId, current, context).map((start) => {
-    const { topic, topicId, partition, logStartOffset, endOffset } = start
-    const partitionCount = firstCountOf(topic)
-    const isAdded = partition >= partitionCount && recordOf(state, groupId, start, topics) === undefined
-    const startOffset = isAdded ? logStartOffset : endOffset
-    // If the start is the beginning, it suits every consumer.
-    const offset = startOffset === logStartOffset ? startOffset : NO_OFFSET
-    return positionRecord(
-      groupId,
-      start,
-      { offset, startOffset, startsAtEnd, topicId, partitionCount },
-      nowMs,
-    )
-  })
-  return { ...noChange, records }
-}
-
-/** As committed offsets, the starts hold for every client, and tools count the lag from them. */
-export function decideStartsUsed(
-  state: GroupsState,
-  { groupId, partitions }: StartsUsedEvent,
-  { topics, nowMs }: GroupsContext,
-): GroupsDecision {
-  const records = partitions.flatMap((id) => {
-    const stored = recordOf(state, groupId, id, topics)
-    const isDue = stored?.offset === NO_OFFSET && stored.startOffset >= 0n
-    if (!isDue || hasPendingOffset(state, groupId, id.topic, id.partition)) return []
-    return positionRecord(groupId, id, { ...stored, offset: stored.startOffset }, nowMs)
-  })
-  return { ...noChange, records }
-}
-
 type TaggedFields = Pick<CommittedOffset, 'partitionCount'> &
-  Partial<Pick<CommittedOffset, 'startOffset' | 'startsAtEnd' | 'skip'>>
+  Partial<Pick<CommittedOffset, 'startOffset' | 'startPolicy' | 'skip'>>
 
 /** An offset record that the coordinator writes itself. */
 export function positionRecord(
@@ -253,11 +229,12 @@ export function positionRecord(
 }
 
 export function offsetTags(fields: TaggedFields): OffsetRecord['value']['_unknownTaggedFields'] {
-  const { partitionCount, startOffset = NO_OFFSET, startsAtEnd = false, skip } = fields
+  const { partitionCount, startOffset = NO_OFFSET, startPolicy = 'unknown', skip } = fields
   return [
-    partitionCountTag.write(partitionCount),
+    // 0 would mean that the count is unknown.
+    partitionCountTag.write(Math.max(1, partitionCount)),
     startOffsetTag.write(startOffset),
-    startsAtEndTag.write(Number(startsAtEnd)),
+    startPolicyTag.write(START_POLICIES.indexOf(startPolicy)),
     skippedFromTag.write(skip?.fromOffset ?? NO_OFFSET),
     skipGenerationTag.write(skip?.generation ?? 0),
   ].flatMap((tagged) => tagged._unknownTaggedFields ?? [])

@@ -19,6 +19,16 @@ export interface Skip {
   readonly generation: number
 }
 
+/**
+ * Which of a group's consumers go on at its start offset.
+ *
+ * - `unknown`: those that start at the end. The group's may start at the beginning.
+ * - `end`: the same, and the group's consumers have shown that they start at the end.
+ * - `any`: all, because it is the beginning of a partition that is newer than the group.
+ */
+export const START_POLICIES = ['unknown', 'end', 'any'] as const
+export type StartPolicy = (typeof START_POLICIES)[number]
+
 export interface CommittedOffset {
   readonly offset: bigint
   /** Leader epoch of the last consumed record, or -1 if unknown. */
@@ -30,10 +40,9 @@ export interface CommittedOffset {
   readonly topicId: string
   /** The partitions from this index on were added after the group began to read the topic. 0 if unknown. */
   readonly partitionCount: number
-  /** Set if the coordinator wrote the record when the partition was first assigned. -1 for a client's commit. */
+  /** Where the group goes on without a commit. If it is set, `offset` is -1. */
   readonly startOffset: bigint
-  /** The member that `startOffset` was stored for starts there. Otherwise it may start at the beginning. */
-  readonly startsAtEnd: boolean
+  readonly startPolicy: StartPolicy
   /** Set if an operator has moved the group here, and it has not advanced since. */
   readonly skip: Skip | null
   /** When the group reached this offset. Most clients commit an unchanged offset again. */

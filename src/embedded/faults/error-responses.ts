@@ -7,6 +7,7 @@ import { startTicketError } from '../../broker/handlers/consumers/start-ticket-r
 import { describeHealthError } from '../../broker/handlers/describe-health.ts'
 import { explainError } from '../../broker/handlers/explain.ts'
 import { describeLagError, readBacklogError, skipRecordsError } from '../../broker/handlers/groups/lag.ts'
+import { readPositionsError, reportPositionsError } from '../../broker/handlers/groups/read-positions.ts'
 import { readReplicaError } from '../../broker/handlers/read-replica.ts'
 import { replicaPushError } from '../../broker/handlers/replica-push.ts'
 import { forwardRequestError } from '../../broker/handlers/routing/node-requests.ts'
@@ -24,6 +25,7 @@ import { describeLogins } from '../../protocol/extensions/describe-logins.ts'
 import { explain } from '../../protocol/extensions/explain.ts'
 import { forwardRequest } from '../../protocol/extensions/forward-request.ts'
 import { describeLag, readBacklog, skipRecords } from '../../protocol/extensions/group-lag.ts'
+import { readPositions, reportPositions } from '../../protocol/extensions/read-positions.ts'
 import { readReplica } from '../../protocol/extensions/read-replica.ts'
 import { replicaPush } from '../../protocol/extensions/replica-push.ts'
 import { reserveRestart } from '../../protocol/extensions/reserve-restart.ts'
@@ -178,6 +180,8 @@ export const errorResponders = {
   Explain: responder(explain, explainError),
   DescribeLag: responder(describeLag, describeLagError),
   ReadBacklog: responder(readBacklog, readBacklogError),
+  ReadPositions: responder(readPositions, readPositionsError),
+  ReportPositions: responder(reportPositions, reportPositionsError),
   SkipRecords: responder(skipRecords, skipRecordsError),
   VerifyReplica: responder(verifyReplica, verificationError),
   DigestReplica: responder(digestReplica, verificationError),

@@ -9,6 +9,7 @@ import {
   type PartitionReader,
   type PartitionState,
   type ResetReason,
+  reportPositions,
   type SeekTarget,
 } from '../../client/internal.ts'
 import { assert } from '../../common/assert.ts'
@@ -44,6 +45,7 @@ export class Dispatcher implements BatchHost {
   readonly committer: Committer
   readonly states: readonly PartitionState[]
   readonly #host: DispatcherHost
+  readonly #identity: GroupMetadata
   readonly #partitions: ReadonlyMap<string, OwnedPartition>
   readonly #changed: Condition
   #runningCount = 0
@@ -61,6 +63,7 @@ export class Dispatcher implements BatchHost {
     this.reader = host.reader
     this.controls = host.controls
     this.#host = host
+    this.#identity = identity
     this.#changed = new Condition(context.connections.world.clock)
     this.states = this.reader.assign(assigned)
     this.#partitions = new Map(this.states.map((state) => [state.name, new OwnedPartition(state)]))
@@ -151,6 +154,13 @@ export class Dispatcher implements BatchHost {
     if (this.context.config.autoCommit) await this.#guard(this.committer.commitResolved())
   }
 
+  /** Lets the group continue here in the partitions that start at their end, if the application does not commit. */
+  async reportPositions(): Promise<void> {
+    const { config, topics } = this.context
+    const fromEnd = this.states.filter(({ topic }) => !topics.get(topic))
+    if (!config.autoCommit) await reportPositions(this.#host.cluster, this.#identity, fromEnd)
+  }
+
   /** Waits for the handlers, commits, and gives up the partitions. */
   close(): Promise<void> {
     this.#closing ??= this.#close()
@@ -165,6 +175,7 @@ export class Dispatcher implements BatchHost {
     await this.#awaitPositions((owned) => owned.mustStore)
     if (this.context.config.autoCommit) await this.#guard(this.committer.commitFinal())
     await this.committer.settled
+    await this.reportPositions()
 
     for (const [name, { uncommittedSeek }] of this.#partitions)
       if (uncommittedSeek !== null && !seeks.has(name)) seeks.set(name, uncommittedSeek)

@@ -240,6 +240,7 @@ export class Runner implements DispatcherHost {
   #onHeartbeat(): void {
     if (this.#generation === null) return
     const { dispatcher, identity } = this.#generation
+    if (!dispatcher.isRevoked) void dispatcher.reportPositions()
     // Liveness probes watch this event, which kafkajs does not emit while a handler hangs.
     if (this.#checkHandlers()) this.#reporter.onHeartbeat(identity)
     if (dispatcher.states.every(({ isPaused }) => isPaused))

@@ -2,6 +2,9 @@
 import { array, bool, bytes, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
+/** In a member's positions: the group would resume wherever the member has got to. */
+export const ANY_OFFSET = -1n
+
 const member = {
   memberId: string(),
   // The leader epoch of the group's partition of `__consumer_offsets`.

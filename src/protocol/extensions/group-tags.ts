@@ -4,6 +4,9 @@ import { type CountTag, countTag, type Tagged } from './forwarding-tags.ts'
 /** Of a member in GroupMetadata: how long the member has been absent. */
 export const absentMsTag: CountTag = countTag(10_001)
 
+/** Of a member in GroupMetadata: 1 if its client holds no lease on its partitions, so that it may be removed before its session ends. */
+export const removableTag: CountTag = countTag(10_002)
+
 /** Of an OffsetCommit: the partitions from this index on did not exist when the group began to read the topic. */
 export const partitionCountTag: CountTag = countTag(10_001)
 
@@ -33,8 +36,8 @@ function offsetTag(tag: number): OffsetTag {
 /** Of an OffsetCommit, and of a partition in an OffsetFetch response: the group's start offset. */
 export const startOffsetTag: OffsetTag = offsetTag(10_002)
 
-/** Of an OffsetCommit with a start offset: 1 if the member that it was stored for starts there. */
-export const startsAtEndTag: CountTag = countTag(10_003)
+/** Of an OffsetCommit with a start offset: its index in `START_POLICIES`. */
+export const startPolicyTag: CountTag = countTag(10_003)
 
 /** Of an OffsetCommit that skipped records: the first of them, and the last generation whose members may not know. */
 export const skippedFromTag: OffsetTag = offsetTag(10_004)

@@ -16,6 +16,7 @@ import { describeLogins } from './describe-logins.ts'
 import { explain } from './explain.ts'
 import { forwardRequest } from './forward-request.ts'
 import { describeLag, readBacklog, skipRecords } from './group-lag.ts'
+import { readPositions, reportPositions } from './read-positions.ts'
 import { readReplica } from './read-replica.ts'
 import { replicaPush } from './replica-push.ts'
 import { reportLoad } from './report-load.ts'
@@ -52,6 +53,8 @@ export const extensionApis = [
   describeLag,
   readBacklog,
   skipRecords,
+  readPositions,
+  reportPositions,
 ] as unknown as readonly Api[]
 
 export const SLUICE_SOFTWARE_NAME = 'sluice'

@@ -1,4 +1,4 @@
-/** What an application with kafkajs consumers can rely on. They may repeat records at any time. */
+/** What an application with kafkajs consumers can rely on. A fault may make them repeat records. */
 import type { History } from '../history.ts'
 import type { KafkajsCrash, KafkajsGroup, PlacedRecord } from '../kafkajs-group-history.ts'
 import { KAFKAJS_LEDGER } from '../workload/topics.ts'
@@ -7,11 +7,15 @@ type Sources = Pick<History, 'kafkajs' | 'kafkajsGroups'>
 
 const placeOf = ({ partition, offset }: PlacedRecord): string => `${partition}@${offset}`
 
-function promisedRecordsArrive({ promised, delivered }: KafkajsGroup): string[] {
-  const received = new Set(delivered.map((record) => `${placeOf(record)} ${record.label}`))
+function promisedRecordsArrive({ promised, delivered, fetched }: KafkajsGroup): string[] {
+  const received = new Set([...delivered, ...fetched].map((record) => `${placeOf(record)} ${record.label}`))
   return promised
     .filter((record) => !received.has(`${placeOf(record)} ${record.label}`))
     .map((record) => `never received ${record.label}, which was acknowledged at ${placeOf(record)}`)
+}
+
+function nothingIsRepeated({ repeated }: KafkajsGroup): string[] {
+  return repeated.map((record) => `received ${record.label} at ${placeOf(record)} again`)
 }
 
 function noEarlierRecordsArrive({ excluded, delivered }: KafkajsGroup): string[] {
@@ -55,7 +59,7 @@ function onlyCommittedRecordsArrive({ topic, delivered }: KafkajsGroup, { kafkaj
  * kafkajs does not restart if each broker that it knows fails FindCoordinator, as in an outage of the whole cluster.
  */
 function isPreventable({ reason, restarts, hasPartitions, phase }: KafkajsCrash): boolean {
-  if (restarts) return phase === 'one node lost' && hasPartitions
+  if (restarts) return (phase === 'planned' || phase === 'one node lost') && hasPartitions
   return phase !== 'any faults' || reason !== 'coordinator not found'
 }
 
@@ -78,6 +82,7 @@ function inEachGroup(check: (group: KafkajsGroup, history: Sources) => string[])
 export const kafkajsGroupInvariants = {
   'acknowledged records reach each kafkajs group': inEachGroup(promisedRecordsArrive),
   'kafkajs groups receive no records from before their start': inEachGroup(noEarlierRecordsArrive),
+  'planned changes repeat nothing for a kafkajs group without commits': inEachGroup(nothingIsRepeated),
   'kafkajs groups receive records in order': inEachGroup(recordsArriveInOrder),
   'kafkajs groups receive only committed records': inEachGroup(onlyCommittedRecordsArrive),
   'kafkajs consumers keep running': inEachGroup(consumersKeepRunning),

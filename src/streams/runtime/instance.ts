@@ -293,6 +293,7 @@ export class Instance {
       // A task that is still restoring moves to an instance that joins later with its state.
       startsAtOnce: true,
       autoCommit: false,
+      keepsStarts: true,
       sessionTimeoutMs,
       heartbeatIntervalMs: Math.min(HEARTBEAT_INTERVAL_MS_MAX, Math.ceil(sessionTimeoutMs / 4)),
       maxPollRecords: 2_000,

@@ -63,7 +63,7 @@ export async function forwardingCluster({
       port: 9092,
     })
     /** Unlike `disconnect`, it does not wait for the requests in flight. */
-    const drop = () => socket.end()
+    const drop = () => socket?.end()
     /** Resolves with the base offset, or the name of the error. A value may also be a whole record. */
     async function send(
       values,

@@ -16,6 +16,7 @@ import { describeLogins } from '../../../src/protocol/extensions/describe-logins
 import { explain } from '../../../src/protocol/extensions/explain.ts'
 import { forwardRequest } from '../../../src/protocol/extensions/forward-request.ts'
 import { describeLag, readBacklog, skipRecords } from '../../../src/protocol/extensions/group-lag.ts'
+import { readPositions, reportPositions } from '../../../src/protocol/extensions/read-positions.ts'
 import { readReplica } from '../../../src/protocol/extensions/read-replica.ts'
 import { replicaPush } from '../../../src/protocol/extensions/replica-push.ts'
 import { reserveRestart } from '../../../src/protocol/extensions/reserve-restart.ts'
@@ -238,6 +239,8 @@ const adminRequests: readonly TypicalRequest[] = [
   typical(checkNode, () => ({})),
   typical(describeLag, () => ({ groupId: null })),
   typical(readBacklog, (_version, { topic }) => ({ positions: [{ topic, partition: 0, offset: 0n }] })),
+  typical(readPositions, () => ({ clients: [] })),
+  typical(reportPositions, () => ({ groupId: 'g', memberId: 'm', positions: [] })),
   typical(skipRecords, (_version, { topic }) => ({
     groupId: 'g',
     topic,

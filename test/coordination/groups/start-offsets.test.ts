@@ -2,25 +2,35 @@
 import { describe, expect, it } from 'vitest'
 import { groupRewinds } from '../../../src/coordination/backup/stale-positions.ts'
 import { groupChanges } from '../../../src/coordination/explain/group-changes.ts'
-import { applyTransactionEnd } from '../../../src/coordination/groups/apply.ts'
-import { assignmentOf, positionsOf, withoutStart } from '../../../src/coordination/groups/start-offsets.ts'
+import { applyRecord, applyTransactionEnd } from '../../../src/coordination/groups/apply.ts'
+import { decideExpireOffsets } from '../../../src/coordination/groups/decide/expire-offsets.ts'
+import { fetchOffsets } from '../../../src/coordination/groups/describe/offset-fetch.ts'
+import {
+  assignmentOf,
+  offsetInPlaceOfEnd,
+  positionRecord,
+  positionsOf,
+  withoutStart,
+} from '../../../src/coordination/groups/start-offsets.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { startOffsetTag } from '../../../src/protocol/extensions/group-tags.ts'
 import { idOf } from './consumer/coordinator.ts'
 import { KafkajsGroup } from './rejoin/kafkajs-group.ts'
 
 class Reader extends KafkajsGroup {
-  constructor(assignment: Record<string, number[]> = { a: [0, 1], b: [2] }) {
+  constructor(assignment: Record<string, number[]> = { a: [0, 1], b: [2] }, protocol = 'RoundRobinAssigner') {
     super({ t: 3 })
+    this.protocol = protocol
     this.stabilize(assignment)
   }
 
-  /** Each partition's committed offset, or else its start offset in brackets. */
+  /** Each partition's committed offset, or else its start offset: in square brackets if it suits every consumer. */
   get positions(): string {
     const positionOf = positionsOf(this.state, 'g', this.context)
     return Array.from({ length: this.context.topics.partitionCount('t') }, (_, partition) => {
-      const { offset, startOffset } = positionOf({ topic: 't', partition })
-      return offset >= 0n ? offset : `(${startOffset})`
+      const position = positionOf({ topic: 't', partition })
+      if (position.kind === 'committed') return position.offset
+      return position.policy === 'any' ? `[${position.offset}]` : `(${offsetInPlaceOfEnd(position)})`
     }).join(' ')
   }
 
@@ -57,6 +67,36 @@ class Reader extends KafkajsGroup {
     return this
   }
 
+  read(offsets: Record<number, number>, policy?: string, topicId = this.context.topics.idOf('t')): this {
+    const updates = Object.entries(offsets).map(([index, offset]) => ({
+      topic: 't',
+      topicId,
+      partition: Number(index),
+      offset: BigInt(offset),
+      policy,
+    }))
+    this.execute({ type: 'starts-updated', groupId: 'g', updates })
+    return this
+  }
+
+  policyOf(partition: number): string {
+    return positionsOf(this.state, 'g', this.context)({ topic: 't', partition }).policy
+  }
+
+  /** The committed offsets that a client gets. */
+  fetched(showsBeginnings = false): string {
+    const topics = [{ name: 't', topicId: '', partitionIndexes: [0, 1, 2, 3] }]
+    const body = fetchOffsets(this.state, { groupId: 'g', topics }, false, 5, this.context, showsBeginnings)
+    return body.topics[0].partitions.map(({ committedOffset }) => committedOffset).join(' ')
+  }
+
+  /** With a null count, the topic stays deleted. */
+  recreate(partitionCount: number | null, { isNoticed = true } = {}): this {
+    this.setTopic('t', partitionCount, idOf('successor'))
+    if (isNoticed) this.execute({ type: 'topics-deleted', topics: ['t'] })
+    return this
+  }
+
   grow(partitionCount: number): this {
     this.setTopic('t', partitionCount)
     return this
@@ -66,33 +106,60 @@ class Reader extends KafkajsGroup {
 const started = () => new Reader().find({ 0: [0, 5], 1: [3, 3], 2: [2, 9] })
 
 describe('a start offset', () => {
-  it('is the end at the first assignment, and a commit if that is the beginning too', () => {
+  it('is the end at the first assignment, and never a commit', () => {
     expect(new Reader().missing).toEqual([0, 1, 2])
-    expect(started()).toMatchObject({ positions: '(5) 3 (9)', missing: [] })
+    expect(started()).toMatchObject({ positions: '(5) (3) (9)', missing: [] })
+    expect(started().read({ 0: 7 }, 'end').fetched(true)).toBe('-1 -1 -1 -1')
   })
 
   it('outlasts a later lookup and a move of the coordinator, until the group commits', () => {
     const group = started().find({ 0: [0, 50], 1: [3, 30] })
     group.reload()
-    expect(group.commit({ 2: 12 }).positions).toBe('(5) 3 12')
+    expect(group.commit({ 2: 12 }).positions).toBe('(5) (3) 12')
   })
 
-  it('becomes the committed offset once a member has used it, unless the group has moved on', () => {
+  it('follows the members forward only, and not past a commit, a reset or an open transaction', () => {
+    expect(started().read({ 0: 8, 1: 2, 2: -1 }).positions).toBe('(8) (3) (9)')
+    const moved = started().commit({ 0: 6, 1: -2 }).commit({ 2: 10 }, 'txn-offset-commit')
+    expect(moved.read({ 0: 20, 1: 20, 2: 20 }).positions).toBe('6 (-2) (9)')
+    expect(started().read({ 0: 8 }, undefined, idOf('earlier')).positions).toBe('(5) (3) (9)')
+  })
+
+  it("keeps the members' reset policy until they show another", () => {
+    const group = started()
+    const policies = [
+      group.policyOf(0),
+      group.read({ 0: -1 }, 'end').policyOf(0),
+      group.read({ 0: 8 }).policyOf(0),
+    ]
+    group.reload()
+    expect([...policies, group.policyOf(0), group.read({ 0: -1 }, 'unknown').policyOf(0)]).toEqual([
+      'unknown',
+      'end',
+      'end',
+      'end',
+      'unknown',
+    ])
+  })
+
+  it('is written only when it changes', () => {
+    const group = started().read({ 0: 8 }, 'end')
+    const before = group.state
+    expect(group.read({ 0: 8, 1: 3 }).read({ 0: 7 }, 'end').state.offsets).toBe(before.offsets)
+  })
+
+  it('is no commit either if 0.7.0 has stored it as one', () => {
     const group = new Reader()
-      .find({ 0: [0, 5], 1: [0, 6], 2: [0, 7] })
-      .commit({ 1: 8 })
-      .commit({ 2: 9 }, 'txn-offset-commit')
-    const partitions = [0, 1, 2, 3].map((partition) => ({ topic: 't', partition }))
-    group.execute({ type: 'starts-used', groupId: 'g', partitions })
-    expect(group.positions).toBe('5 8 (7)')
-    group.setGroupConfig('start.offsets.enable', 'false')
-    expect(group.positions).toBe('(-1) 8 (-1)')
+    const stored = { offset: 5n, startOffset: 5n, topicId: idOf('t'), partitionCount: 3 }
+    const record = positionRecord('g', { topic: 't', partition: 0 }, stored, 0)
+    group.state = applyRecord(group.state, record, { offset: 99n, producerId: -1n })
+    expect([group.positions, group.fetched(true)]).toEqual(['(5) (-1) (-1)', '-1 -1 -1 -1'])
   })
 
   it('ends with a reset: the next assignment finds the end again, and the beginning needs no lookup', () => {
     const group = started().commit({ 0: -1, 2: -2 })
-    expect(group).toMatchObject({ positions: '(-1) 3 (-2)', missing: [0] })
-    expect(group.find({ 0: [0, 50], 2: [2, 90] }).positions).toBe('(50) 3 (-2)')
+    expect(group).toMatchObject({ positions: '(-1) (3) (-2)', missing: [0] })
+    expect(group.find({ 0: [0, 50], 2: [2, 90] }).positions).toBe('(50) (3) (-2)')
   })
 
   it('does not override the offset of an open transaction, and outlasts an abort', () => {
@@ -100,7 +167,7 @@ describe('a start offset', () => {
     open.state = applyTransactionEnd(open.state, 9n, true)
     const aborted = started().commit({ 0: 7 }, 'txn-offset-commit')
     aborted.state = applyTransactionEnd(aborted.state, 9n, false)
-    expect([open.positions, aborted.positions]).toEqual(['4 (-1) (-1)', '(5) 3 (9)'])
+    expect([open.positions, aborted.positions]).toEqual(['4 (-1) (-1)', '(5) (3) (9)'])
   })
 
   it('is not stored for a topic that was recreated, or a group that was deleted, during the lookup', () => {
@@ -134,7 +201,7 @@ describe('a start offset', () => {
 
 describe('an added partition', () => {
   it.each([
-    ['start offsets', () => started(), '(5) 3 (9)'],
+    ['start offsets', () => started(), '(5) (3) (9)'],
     ['a commit', () => new Reader().commit({ 1: 4 }), '(-1) 4 (-1)'],
     [
       'the record of a client without start offsets',
@@ -144,11 +211,13 @@ describe('an added partition', () => {
   ])('starts at its beginning in a group with %s', (_, start, positions) => {
     const group = start().grow(4)
     group.reload()
-    expect(group.positions).toBe(`${positions} 0`)
+    expect(group.positions).toBe(`${positions} [0]`)
   })
 
   it('stays added while the group commits in the other partitions', () => {
-    expect(new Reader().commit({ 0: 1 }).grow(5).commit({ 0: 2, 1: 2, 4: 2 }).positions).toBe('2 2 (-1) 0 2')
+    expect(new Reader().commit({ 0: 1 }).grow(5).commit({ 0: 2, 1: 2, 4: 2 }).positions).toBe(
+      '2 2 (-1) [0] 2',
+    )
   })
 
   it('gets its log start offset when it is assigned, unless it was reset', () => {
@@ -157,15 +226,28 @@ describe('an added partition', () => {
         .grow(5)
         .commit({ 4: -1 })
         .find({ 3: [2, 8], 4: [2, 8] }).positions,
-    ).toBe('(5) 3 (9) 2 (8)')
+    ).toBe('(5) (3) (9) [2] (8)')
+  })
+
+  it('is one that has appeared between the assignment and its start offsets', () => {
+    expect(new Reader().grow(4).find({ 0: [0, 5] }).positions).toBe('(5) (-1) (-1) [0]')
+  })
+
+  it('shows its beginning as a commit only to a consumer, and only until it has been read', () => {
+    const group = started().grow(4)
+    expect([group.fetched(), group.fetched(true)]).toEqual(['-1 -1 -1 -1', '-1 -1 -1 0'])
+    expect(group.read({ 3: 0 }).fetched(true)).toBe('-1 -1 -1 0')
+    expect(group.read({ 3: 2 })).toMatchObject({ positions: '(5) (3) (9) (2)' })
+    expect(group.fetched(true)).toBe('-1 -1 -1 -1')
   })
 
   it('is an ordinary one for a group that begins later', () => {
-    expect(new Reader().grow(4).find({ 3: [0, 8] }).positions).toBe('(-1) (-1) (-1) (8)')
+    const group = new Reader({ a: [0, 1], b: [2, 3] }).grow(4)
+    expect(group.find({ 3: [0, 8] }).positions).toBe('(-1) (-1) (-1) (8)')
   })
 
   it("causes one rebalance at a kafkajs leader's heartbeat, also if the assigner leaves it out", () => {
-    const group = started()
+    const group = new Reader(undefined, 'pinned').find({ 0: [0, 5] })
     expect(group.beat('a')).toBe(0)
     expect(group.grow(4).beat('b')).toBe(0)
     const before = group.state
@@ -180,12 +262,67 @@ describe('an added partition', () => {
     expect(group.beat('a')).toBe(0)
   })
 
+  it('causes a few more if a stock assigner leaves it out, because its metadata may be stale', () => {
+    const group = started().grow(4)
+    let count = 0
+    for (; group.beat('a') !== 0; count++) group.stabilize({ a: [0, 1], b: [2] })
+    expect(count).toBe(4)
+  })
+
   it('is not mistaken for one that the assigner has always left out', () => {
-    expect(new Reader({ a: [0], b: [] }).find({ 0: [0, 5] }).beat('a')).toBe(0)
+    expect(new Reader({ a: [0], b: [] }, 'pinned').find({ 0: [0, 5] }).beat('a')).toBe(0)
   })
 
   it('causes no rebalance in a group of another client', () => {
     const group = Object.assign(started(), { needsRejoinHelp: false })
     expect(group.grow(4).beat('a')).toBe(0)
+  })
+})
+
+describe('a recreated topic', () => {
+  const committed = () => started().commit({ 0: 10, 2: 12 })
+
+  it.each([true, false])('starts at its beginning (deletion noticed: %s)', (isNoticed) => {
+    const group = committed().recreate(2, { isNoticed })
+    group.reload()
+    expect([group.positions, group.fetched(), group.fetched(true)]).toEqual([
+      '[0] [0]',
+      '-1 -1 -1 -1',
+      '0 0 -1 -1',
+    ])
+  })
+
+  it('makes the members rejoin, and ignores their commits until then', () => {
+    const group = committed().recreate(3)
+    expect(group.commit({ 0: 11, 1: 4 }).positions).toBe('[0] [0] [0]')
+    expect(group.beat('b')).toBe(errorCode.REBALANCE_IN_PROGRESS)
+    expect(group.stabilize({ a: [0, 1], b: [2] }).commit({ 1: 4 }).positions).toBe('[0] 4 [0]')
+  })
+
+  it('keeps the commits that it already has when the deletion is noticed', () => {
+    const group = committed().recreate(3, { isNoticed: false }).commit({ 0: 2 })
+    group.execute({ type: 'topics-deleted', topics: ['t'] })
+    expect([group.positions, group.beat('a')]).toEqual(['2 [0] [0]', 0])
+  })
+
+  it('interrupts no member that keeps its partitions in a rebalance', () => {
+    const group = new Reader(undefined, 'cooperative-sticky').commit({ 0: 10 }).recreate(3)
+    expect([group.beat('a'), group.commit({ 1: 4 }).positions]).toEqual([0, '[0] 4 [0]'])
+  })
+
+  it.each([
+    [null, false],
+    [3, true],
+  ])('is awaited for the retention time of offsets (%s partitions)', (partitionCount, isKept) => {
+    const group = committed().recreate(partitionCount)
+    const hasRecordAfter = (ms: number): boolean => {
+      const context = { ...group.context, nowMs: group.context.nowMs + ms }
+      return decideExpireOffsets(group.state, context).records.length === 0
+    }
+    const { offsetsRetentionMs } = group.context.config
+    expect([hasRecordAfter(offsetsRetentionMs - 1), hasRecordAfter(offsetsRetentionMs)]).toEqual([
+      true,
+      isKept,
+    ])
   })
 })

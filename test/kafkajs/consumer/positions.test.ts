@@ -390,8 +390,9 @@ describe.concurrent('without fromBeginning, the replacement', () => {
         await append(stage, topic, 1)
         await member.awaitRecords(4)
         expect(member.offsets).toEqual([1, 0, 1, 2])
+        // Either the consumer notices the new topic first, or the coordinator makes it rejoin.
         expect(stage.logs.map(({ log }) => log.message)).toContainEqual(
-          expect.stringContaining('created again'),
+          expect.stringMatching(/created again|for a rebalance/),
         )
       },
       {},

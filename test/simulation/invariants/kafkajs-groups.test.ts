@@ -19,6 +19,8 @@ function violatedBy(group: object) {
     id: 'billing',
     promised,
     excluded: [],
+    fetched: [],
+    repeated: [],
     delivered: promised,
     crashes: [],
     ...group,
@@ -39,6 +41,7 @@ it('allows repeats, a late record that was not promised, and the crashes that th
 it.each([
   ['acknowledged records reach each kafkajs group', { delivered: [record(2)] }],
   ['acknowledged records reach each kafkajs group', { delivered: [record(1, 'other'), record(2)] }],
+  ['planned changes repeat nothing for a kafkajs group without commits', { repeated: [record(1)] }],
   ['kafkajs groups receive no records from before their start', { excluded: [record(1)] }],
   ['kafkajs groups receive records in order', { delivered: [record(2), record(1)] }],
   ['kafkajs groups receive records in order', { delivered: [record(1), record(2), record(2, 'other')] }],

@@ -122,7 +122,7 @@ export class AbsentMembers {
     if (this.#timer === null) this.#announce()
   }
 
-  /** Call when a rebalance of the group begins or ends, and after each commit during it. */
+  /** Call when a rebalance of the group begins or ends, after each commit during it, and when a lost member has returned. */
   onRebalanceChanged(groupId: string): void {
     if (!this.#rebalances.has(groupId))
       this.#rebalances.set(groupId, this.#services().world.clock.monotonicMs())

@@ -95,7 +95,14 @@ export function groupStateMachine(
       if (groupId === null) return
       const isRebalancing = after.groups.get(groupId)?.phase === 'PreparingRebalance'
       const wasRebalancing = before.groups.get(groupId)?.phase === 'PreparingRebalance'
-      if (isRebalancing !== wasRebalancing || (isRebalancing && before.offsets !== after.offsets))
+      const hasReturned =
+        (after.groups.get(groupId)?.absentMembers.size ?? 0) <
+        (before.groups.get(groupId)?.absentMembers.size ?? 0)
+      if (
+        isRebalancing !== wasRebalancing ||
+        hasReturned ||
+        (isRebalancing && before.offsets !== after.offsets)
+      )
         onRebalanceChanged(groupId)
     },
     keepsRecentStates: true,

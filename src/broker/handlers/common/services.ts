@@ -15,11 +15,15 @@ import type { ProducerIdManager } from '../../controller/broker-side/producer-id
 import type { ClusterHealth } from '../../controller/cluster-health.ts'
 import type { Controller } from '../../controller/controller.ts'
 import type { AbsentMembers } from '../../coordinators/groups/absent-members.ts'
+import type { DisconnectedMembers } from '../../coordinators/groups/disconnected-members.ts'
 import type { GroupCoordinators } from '../../coordinators/groups/group-coordinators.ts'
+import type { ReadPositions } from '../../coordinators/groups/read-positions.ts'
+import type { ReadQueries } from '../../coordinators/groups/read-queries.ts'
 import type { ShareCoordinators } from '../../coordinators/share/share-coordinators.ts'
 import type { TransactionCoordinators } from '../../coordinators/transactions/transaction-coordinators.ts'
 import type { FetchSessions } from '../../fetch/fetch-sessions.ts'
 import type { MissedRecords } from '../../fetch/missed-records.ts'
+import type { ClientReads } from '../../fetch/reads/client-reads.ts'
 import type { Refetches } from '../../fetch/refetches.ts'
 import type { Gateway } from '../../forwarding/gateway.ts'
 import type { LateCopies } from '../../forwarding/late-copies.ts'
@@ -76,6 +80,10 @@ export interface BrokerServices {
   readonly repairs: LogRepairs
   readonly groups: GroupCoordinators
   readonly absentMembers: AbsentMembers
+  readonly disconnectedMembers: DisconnectedMembers
+  readonly clientReads: ClientReads
+  readonly readQueries: ReadQueries
+  readonly readPositions: ReadPositions
   readonly startTickets: StartTickets
   readonly transactions: TransactionCoordinators
   readonly shares: ShareCoordinators

@@ -1,6 +1,5 @@
 /**
- * Makes an absent kafkajs member join, by failing its fetch with NOT_LEADER_OR_FOLLOWER. After that error kafkajs looks up its
- * coordinator and joins at once, with the id that it has.
+ * Makes a kafkajs member join, by failing its fetch. It then looks up its coordinator and joins with the id that it has.
  *
  * A fetch names no group. It needs the member's client id and host, and `AbsentMembers` omits a member that another one resembles.
  *
@@ -8,10 +7,20 @@
  *   only its partitions and follows a pause: it backs off, while other consumers fetch again at once.
  * - **A member of a rebalancing group** learns of that from a heartbeat, and then waits for its sleeping fetchers. Its fetch must read
  *   all its partitions, so that no handler is running, and from the group's offsets, so that the rejoin repeats nothing.
+ * - **A member whose gateway is stopping** would lose its connection during a fetch.
+ *
+ * Two errors make it join. After REBALANCE_IN_PROGRESS it waits for its other fetchers, which behind a gateway sleep for up to 5 s,
+ * and emits REBALANCING. After NOT_LEADER_OR_FOLLOWER it refreshes its metadata and joins at once. But if that refresh, or a lost
+ * connection, changes its list of brokers, it replaces its fetchers, and a `disconnect()` meanwhile makes its process spin for ever.
+ * So that error is used only where it saves the wait and the list stays as it is.
  */
 import { assignedPartitions } from '../../../coordination/groups/consumer/classic-protocol.ts'
 import { errorCode } from '../../../protocol/errors.ts'
-import type { AbsentMember, RebalancingMember } from '../../../protocol/extensions/absent-members.ts'
+import {
+  type AbsentMember,
+  ANY_OFFSET,
+  type RebalancingMember,
+} from '../../../protocol/extensions/absent-members.ts'
 import { type FetchRequest, type FetchResponseInput, fetch } from '../../../protocol/messages/fetch.ts'
 import { batchSizeBytes, isControl, lastOffset } from '../../../protocol/records/batch.ts'
 import { limits } from '../../../runtime/limits.ts'
@@ -25,6 +34,13 @@ import type { BrokerServices } from '../common/services.ts'
 /** A shorter time between a fetch response and the next fetch is no back-off. kafkajs backs off for at least 240 ms by default. */
 const MEMBER_REDIRECT_PAUSE_MS_MIN = 100
 const NO_SESSION_EPOCH = -1
+/** The default of `metadataMaxAge`, after which a client has the present list of brokers. */
+const METADATA_AGE_MS_MAX = 300_000
+
+type Services = Pick<
+  BrokerServices,
+  'world' | 'config' | 'quorum' | 'gateway' | 'absentMembers' | 'clientReads'
+>
 
 /** Offsets that hold only transaction markers. kafkajs moves past them without a commit. */
 interface Markers {
@@ -37,8 +53,10 @@ interface Fetcher {
   respondedMs: number
   /** How often it was redirected for each of the absences that its last redirect matched. */
   redirectCounts: ReadonlyMap<string, number>
-  /** The fetch in flight must end with a redirect. */
-  isRedirected: boolean
+  /** The error with which the fetch in flight must end, or 0. */
+  redirectCode: number
+  /** How often the list of brokers had changed at its first fetch. */
+  readonly brokerChangeCount: number
   /** The last markers that it has received of each partition. */
   readonly markers: Map<string, Markers>
 }
@@ -74,6 +92,7 @@ function resumesAt(
     positions.every(({ topic, partition, offset }) => {
       const key = `${topic}-${partition}`
       const fetchOffset = fetchOffsets.get(key)
+      if (offset === ANY_OFFSET) return fetchOffset !== undefined
       const skipped = markers.get(key)
       if (skipped === undefined || skipped.nextOffset !== fetchOffset) return offset === fetchOffset
       return skipped.fromOffset <= offset && offset <= fetchOffset
@@ -115,18 +134,19 @@ function noteMarkers(
     }
 }
 
-function redirectOf({ request, apiVersion }: RequestContext): FetchResponseInput {
-  return errorResponses.Fetch(request as FetchRequest, errorCode.NOT_LEADER_OR_FOLLOWER, '', apiVersion)
+function redirectOf({ request, apiVersion }: RequestContext, code: number): FetchResponseInput {
+  return errorResponses.Fetch(request as FetchRequest, code, '', apiVersion)
 }
 
 export class MemberRedirect implements RequestInterceptor {
-  readonly #services: Pick<BrokerServices, 'world' | 'absentMembers'>
+  readonly #services: Services
   readonly #fetchers = new WeakMap<RequestContext['connection'], Fetcher>()
   readonly #inFlight = new Map<RequestContext, Fetcher>()
 
-  constructor(services: Pick<BrokerServices, 'world' | 'absentMembers'>) {
+  constructor(services: Services) {
     this.#services = services
     services.absentMembers.onListed = () => this.#endWaitingFetches()
+    services.gateway.sendConsumersAway = () => this.#endWaitingFetches()
   }
 
   onRequest(_request: unknown, call: RequestContext & Call<unknown>): boolean {
@@ -137,8 +157,9 @@ export class MemberRedirect implements RequestInterceptor {
     // Behind a shared address, a member does not need to find its coordinator.
     const mayBeLost =
       connection.view !== 'shared' && call.receivedMs - fetcher.respondedMs >= MEMBER_REDIRECT_PAUSE_MS_MIN
-    if (this.#takeRedirect(call, fetcher, mayBeLost)) {
-      call.reply(redirectOf(call))
+    const code = this.#takeRedirect(call, fetcher, mayBeLost)
+    if (code !== 0) {
+      call.reply(redirectOf(call, code))
       return false
     }
     this.#inFlight.set(call, fetcher)
@@ -154,39 +175,65 @@ export class MemberRedirect implements RequestInterceptor {
     if (fetcher === undefined) return body
 
     const response = body as FetchResponseInput
-    if (!fetcher.isRedirected) {
+    const { redirectCode } = fetcher
+    if (redirectCode === 0) {
       noteMarkers(fetcher, context.request as FetchRequest, response)
       return response
     }
-    fetcher.isRedirected = false
-    return { ...response, responses: redirectOf(context).responses }
+    fetcher.redirectCode = 0
+    this.#services.clientReads.onDiscarded(context.connection)
+    return { ...response, responses: redirectOf(context, redirectCode).responses }
   }
 
   #addFetcher(connection: RequestContext['connection']): Fetcher {
     const fetcher: Fetcher = {
       respondedMs: Number.NEGATIVE_INFINITY,
       redirectCounts: new Map(),
-      isRedirected: false,
+      redirectCode: 0,
+      brokerChangeCount: this.#services.gateway.brokerChanges.count,
       markers: new Map(),
     }
     this.#fetchers.set(connection, fetcher)
     return fetcher
   }
 
-  #endWaitingFetches(): void {
+  /** Returns whether it has ended any. */
+  #endWaitingFetches(): boolean {
+    let hasEnded = false
     for (const [call, fetcher] of this.#inFlight) {
       if (call.connection.closed) this.#inFlight.delete(call)
-      else if (!fetcher.isRedirected && this.#takeRedirect(call, fetcher, false)) {
-        fetcher.isRedirected = true
+      else if (fetcher.redirectCode === 0) {
+        fetcher.redirectCode = this.#takeRedirect(call, fetcher, false)
+        if (fetcher.redirectCode === 0) continue
+        hasEnded = true
         call.connection.longPoll?.end()
       }
     }
+    return hasEnded
   }
 
-  /** Returns whether the fetch belongs to an absent member that has a redirect left, and counts that. */
-  #takeRedirect(call: RequestContext, fetcher: Fetcher, mayBeLost: boolean): boolean {
+  /** Returns the error that makes the fetch's member join, or 0. */
+  #takeRedirect(call: RequestContext, fetcher: Fetcher, mayBeLost: boolean): number {
+    const { gateway, quorum, config, world } = this.#services
+    const hasSleepers = call.connection.view === 'gateway' && gateway.isForwarding
+    if (hasSleepers && gateway.isStopping && !call.connection.isDirect && gateway.hasSuccessorFor(call)) {
+      const isListed = quorum.image.brokers.get(config.nodeId)?.fenced === false
+      return isListed ? errorCode.NOT_LEADER_OR_FOLLOWER : errorCode.REBALANCE_IN_PROGRESS
+    }
+
+    const members = this.#takeAbsences(call, fetcher, mayBeLost)
+    if (members.length === 0) return 0
+    const { count, lastMs } = gateway.brokerChanges
+    const knowsBrokers =
+      count === fetcher.brokerChangeCount || world.clock.monotonicMs() - lastMs > METADATA_AGE_MS_MAX
+    const isQuick = hasSleepers && knowsBrokers && members.every((member) => 'positions' in member)
+    return isQuick ? errorCode.NOT_LEADER_OR_FOLLOWER : errorCode.REBALANCE_IN_PROGRESS
+  }
+
+  /** Returns the absent members that the fetch may belong to, if one has a redirect left, and counts that. */
+  #takeAbsences(call: RequestContext, fetcher: Fetcher, mayBeLost: boolean): AbsentMember[] {
     const candidates = this.#services.absentMembers.ofClient(call.clientId ?? '', `/${call.clientAddress}`)
-    if (candidates.length === 0) return false
+    if (candidates.length === 0) return []
 
     const request = call.request as FetchRequest
     const fetchOffsets = fetchOffsetsOf(request)
@@ -198,9 +245,9 @@ export class MemberRedirect implements RequestInterceptor {
     const countOf = (member: AbsentMember): number => fetcher.redirectCounts.get(absenceOf(member)) ?? 0
     // A list may still have a member that has rejoined, so a rebalance redirects it once.
     if (members.every((member) => countOf(member) >= ('positions' in member ? 1 : limits.memberRedirectsMax)))
-      return false
+      return []
 
     fetcher.redirectCounts = new Map(members.map((member) => [absenceOf(member), countOf(member) + 1]))
-    return true
+    return members
   }
 }

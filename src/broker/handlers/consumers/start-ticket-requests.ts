@@ -1,7 +1,12 @@
 /** Writes the tickets of `start-tickets.ts` into OffsetFetch responses, and redeems those in ListOffsets requests. */
 
 import type { GroupBody, PartitionBody } from '../../../coordination/groups/describe/offset-fetch.ts'
-import { NO_OFFSET, positionsOf, withoutStart } from '../../../coordination/groups/start-offsets.ts'
+import {
+  NO_OFFSET,
+  offsetInPlaceOfEnd,
+  positionsOf,
+  withoutStart,
+} from '../../../coordination/groups/start-offsets.ts'
 import { committedOffset, type GroupsState } from '../../../coordination/groups/state.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import {
@@ -20,6 +25,7 @@ import { errorResponses } from '../common/error-responses.ts'
 import { type Call, continueAfter, replyAsync, serve } from '../common/handler.ts'
 import type { BrokerServices } from '../common/services.ts'
 import { storeStarts } from '../groups/assignment-starts.ts'
+import { identityOf } from '../groups/read-positions.ts'
 import { issuerOf, type TicketHolder } from './start-tickets.ts'
 
 /** kafkajs takes quadratic time for these entries. It requests the partitions that a response omits again before its next fetch. */
@@ -61,7 +67,10 @@ export function withTicket(
   const ticket = startTickets.issue(holderOf(call), groupId, quorum.image)
   const seesLeaders = gateway.isForwarding && connection.isDirect
   let entryCount = 0
-  const repeat = (partition: PartitionBody): PartitionBody[] => {
+  const repeat = (topic: string, partition: PartitionBody): PartitionBody[] => {
+    // An assignment may be from before the topic was recreated with fewer partitions. kafkajs would stop for good at their lookup.
+    if (!groups.context().topics.hasPartition(topic, partition.partitionIndex ?? 0))
+      return [{ ...partition, committedOffset: 0n }]
     if (!lacksOffset(partition) || (entryCount >= REPEATED_ENTRIES_WITH_GATEWAY_MAX && !seesLeaders))
       return [partition]
     if (entryCount >= REPEATED_ENTRIES_MAX) return []
@@ -70,7 +79,10 @@ export function withTicket(
   }
   return {
     ...body,
-    topics: topics.map((topic) => ({ ...topic, partitions: topic.partitions?.flatMap(repeat) })),
+    topics: topics.map((topic) => ({
+      ...topic,
+      partitions: topic.partitions?.flatMap((one) => repeat(topic.name ?? '', one)),
+    })),
   }
 }
 
@@ -94,13 +106,19 @@ async function redeemHere(broker: BrokerServices, request: StartTicketRequest): 
 
   const coordinator = groups.of(groupId)
   if (typeof coordinator === 'number' || coordinator.unavailableCode !== 0) return refusal
-  // If this write fails, the start offsets stay as they are. Each of the member's fetchers sends its own request, so the group
-  // may also have committed by now.
-  coordinator.execute({ type: 'starts-used', groupId, partitions })
-  const positions = partitions.map(positionsOf(coordinator.state, groupId, groups.context()))
+  // If this write fails, the group's lag counts from the beginning. Each of the member's fetchers sends its own request, so the
+  // group may also have committed by now.
+  const context = groups.context()
+  const updates = partitions.map((id) => ({
+    ...id,
+    topicId: context.topics.idOf(id.topic) ?? '',
+    offset: NO_OFFSET,
+    policy: 'end' as const,
+  }))
+  coordinator.execute({ type: 'starts-updated', groupId, updates })
   return {
     errorCode: 0,
-    offsets: positions.map(({ offset, startOffset }) => (offset >= 0n ? offset : startOffset)),
+    offsets: partitions.map(positionsOf(coordinator.state, groupId, context)).map(offsetInPlaceOfEnd),
   }
 }
 
@@ -136,7 +154,7 @@ export function redeemingTickets(lookUp: ListOffsetsHandler) {
       return
     }
 
-    // Redeeming commits offsets, so it needs the rights of a commit.
+    // Redeeming writes to the group, so it needs the rights of a commit.
     const atEnd = entries.filter(
       ({ topic, timestamp }) => timestamp === LATEST && permissions.allows('READ', 'Topic', topic),
     )
@@ -153,11 +171,22 @@ export function redeemingTickets(lookUp: ListOffsetsHandler) {
           request,
           call,
           entries,
-          new Map(atEnd.map((entry, index) => [entry, offsets[index] ?? LATEST])),
+          new Map(
+            atEnd.map((entry, index) => [entry, missedLogStart(entry, call) ?? offsets[index] ?? LATEST]),
+          ),
           lookUp,
         )
     })
   }
+}
+
+/** After OFFSET_OUT_OF_RANGE the member has committed -1. The coordinator's end would skip the records that have arrived since. */
+function missedLogStart({ topic, partition }: Entry, call: Call<never>): bigint | null {
+  const { clientReads, quorum } = call.broker
+  return clientReads.missedLogStart(identityOf(call), {
+    topicId: quorum.image.topicIds.get(topic) ?? '',
+    partition,
+  })
 }
 
 interface Entry {

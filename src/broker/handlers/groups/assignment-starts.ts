@@ -12,13 +12,14 @@ import { BOUNDS_WAIT_MS_MAX, fetchBounds } from '../../coordinators/groups/parti
 import type { Permissions } from '../../security/authorizer.ts'
 import { type Call, continueAfter } from '../common/handler.ts'
 import type { BrokerServices } from '../common/services.ts'
+import { followMember } from './read-positions.ts'
 
 const PARTITIONS_LISTED_MAX = 5
 
 export interface AssignedMember {
   readonly groupId: string
   readonly memberId: string
-  /** The client uses start offsets. Other clients apply their own reset policy, except in partitions that are added. */
+  /** The client needs start offsets with its assignment. Those of other clients follow from their first lookups. */
   readonly usesStarts: boolean
   /** The client has declared that it starts at the end. kafkajs shows that only later. */
   readonly startsAtEnd: boolean
@@ -37,6 +38,9 @@ export function afterStoringStarts(
     respond(!usesStarts)
     return
   }
+
+  followMember({ groupId, memberId }, call)
+  broker.readPositions.onAssigned({ groupId, memberId })
 
   // The group has joined once one member has its assignment, and another member may die before it gets its own.
   const { topics } = broker.groups.context()

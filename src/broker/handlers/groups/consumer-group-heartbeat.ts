@@ -15,6 +15,7 @@ import { allOf, needsAllTopics, needsGroup } from '../common/access.ts'
 import { errorResponses } from '../common/error-responses.ts'
 import { type AccessTo, type Call, serve } from '../common/handler.ts'
 import { afterStoringStarts } from './assignment-starts.ts'
+import { afterStopping, followMember } from './read-positions.ts'
 
 const access: AccessTo<typeof consumerGroupHeartbeat> = allOf(
   needsGroup('READ', errorResponses.ConsumerGroupHeartbeat),
@@ -62,19 +63,25 @@ export const consumerGroupHeartbeatHandler = serve(
       call.reply(consumerHeartbeatError({ errorCode: errorCode.UNSUPPORTED_VERSION, errorMessage }))
       return
     }
-    broker.groups.request(
-      request.groupId,
-      (token) => ({
-        type: 'consumer-group-heartbeat',
-        token,
-        apiVersion,
-        request,
-        clientId: call.clientId ?? '',
-        clientHost: `/${call.connection.socket.remoteAddress}`,
-        newMemberId: request.memberId || randomUuid(broker.world.random),
-        mayDescribe: (topic) => permissions.allows('DESCRIBE', 'Topic', topic),
-      }),
-      (reply) => respond(request, replyBody(reply, 'consumer-group-heartbeat'), call, permissions),
-    )
+    const beat = (): void =>
+      broker.groups.request(
+        request.groupId,
+        (token) => ({
+          type: 'consumer-group-heartbeat',
+          token,
+          apiVersion,
+          request,
+          clientId: call.clientId ?? '',
+          clientHost: `/${call.connection.socket.remoteAddress}`,
+          newMemberId: request.memberId || randomUuid(broker.world.random),
+          mayDescribe: (topic) => permissions.allows('DESCRIBE', 'Topic', topic),
+        }),
+        (reply) => respond(request, replyBody(reply, 'consumer-group-heartbeat'), call, permissions),
+      )
+    // A member reports its partitions when they have changed, and has a negative epoch when it leaves.
+    const isStopping =
+      request.memberEpoch < 0 || (request.memberEpoch > 0 && request.topicPartitions !== null)
+    followMember(request, call)
+    afterStopping(isStopping ? [request] : [], call, beat)
   },
 )

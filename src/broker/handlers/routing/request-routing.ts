@@ -4,12 +4,20 @@ import { errorCode } from '../../../protocol/errors.ts'
 import type { Tagged } from '../../../protocol/extensions/forwarding-tags.ts'
 import { readNamedNode } from '../../../protocol/extensions/handshake-tags.ts'
 import { apiVersions } from '../../../protocol/messages/api-versions.ts'
+import { type ProfiledApi, requestNeeds } from '../../clients/client-profile.ts'
 import { type ErrorFinder, errorFinder } from '../../requests/response-errors.ts'
 import { anyErrorResponse } from '../any-error-response.ts'
 import { type Call, continueAfter, type Handler } from '../common/handler.ts'
 import { serveAtLogDirs } from './log-dirs.ts'
 import { type Body, coordinatingPartition, producerNameOf, requestNode } from './node-requests.ts'
-import { type CoordinatorRoute, destinationOf, isForwardable, type ListRoute, ROUTES } from './routes.ts'
+import {
+  type CoordinatorRoute,
+  destinationOf,
+  isForwardable,
+  type ListRoute,
+  ROUTES,
+  type Route,
+} from './routes.ts'
 
 /** The coordinator is moving, or is completing the producer's previous transaction. kafkajs would fail the transaction. */
 const RETRIABLE: ReadonlySet<number> = new Set([
@@ -25,7 +33,7 @@ export function routed(handler: Handler): Handler {
 
   const findErrors = errorFinder(handler.api)
   const forward = (request: Body, call: Call<unknown>): Promise<unknown> | null => {
-    const destination = destinationOf(route, call)
+    const destination = followsMove(handler, route, request, call) ? route.at : destinationOf(route, call)
     if (destination === 'named node')
       return isHandshake(handler, request) ? null : toNamedNode(handler, request, call)
     if (destination === 'here' || destination === 'leaders') return null
@@ -53,6 +61,16 @@ export function routed(handler: Handler): Handler {
       )
   }
   return { ...handler, handle }
+}
+
+function followsMove({ api }: Handler, route: Route, request: Body, call: Call<unknown>): boolean {
+  if (route.at !== 'coordinator' || !route.followsMove || call.forwardedFor !== undefined) return false
+  const { groups, gateway } = call.broker
+  return (
+    requestNeeds(api.name as ProfiledApi, call).rejoinHelp &&
+    gateway.isForwarding &&
+    typeof groups.stateOf(request[route.key] as string) === 'number'
+  )
 }
 
 /** The handshake is never forwarded: it must list the versions that the shared address offers, not all those of the named node. */

@@ -23,6 +23,11 @@ export interface CoordinatorRoute {
   readonly isLongPoll?: boolean
   /** A client may send the request and disconnect at once. */
   readonly outlivesClient?: boolean
+  /**
+   * A former coordinator forwards it for a member that needs help to rejoin. That member does not repeat it at the new one, so the
+   * group would get its handled records again, or wait for its session.
+   */
+  readonly followsMove?: boolean
   /** For a request within a transaction: the fields that name its producer. A late copy of it is refused. */
   readonly producer?: { readonly idKey: string; readonly epochKey: string }
 }
@@ -98,10 +103,11 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   JoinGroup: { ...group, isLongPoll: true },
   SyncGroup: { ...group, isLongPoll: true },
   Heartbeat: group,
-  LeaveGroup: { ...group, outlivesClient: true },
-  OffsetCommit: { ...group, maxVersion: 8 },
+  LeaveGroup: { ...group, outlivesClient: true, followsMove: true },
+  OffsetCommit: { ...group, maxVersion: 8, followsMove: true },
   OffsetFetch: { ...group, maxVersion: 7 },
   OffsetDelete: group,
+  ReportPositions: group,
   DescribeGroups: { ...group, key: 'groups', results: 'groups' },
   DeleteGroups: { ...group, key: 'groupsNames', results: 'results' },
   TxnOffsetCommit: { ...group, ...inTransaction },
@@ -183,6 +189,7 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   BackupStep: nowhere,
   ForwardRequest: nowhere,
   ReadBacklog: nowhere,
+  ReadPositions: nowhere,
   ReadReplica: nowhere,
   ReplicaPush: nowhere,
   StartTicket: nowhere,

@@ -16,11 +16,15 @@ import { LoadReporter } from '../../controller/broker-side/load-reporter.ts'
 import { ProducerIdManager } from '../../controller/broker-side/producer-id-manager.ts'
 import { Controller } from '../../controller/controller.ts'
 import { AbsentMembers } from '../../coordinators/groups/absent-members.ts'
+import { DisconnectedMembers } from '../../coordinators/groups/disconnected-members.ts'
 import { GroupCoordinators } from '../../coordinators/groups/group-coordinators.ts'
+import { ReadPositions } from '../../coordinators/groups/read-positions.ts'
+import { ReadQueries } from '../../coordinators/groups/read-queries.ts'
 import { ShareCoordinators } from '../../coordinators/share/share-coordinators.ts'
 import { TransactionCoordinators } from '../../coordinators/transactions/transaction-coordinators.ts'
 import { FetchSessions } from '../../fetch/fetch-sessions.ts'
 import { MissedRecords } from '../../fetch/missed-records.ts'
+import { ClientReads } from '../../fetch/reads/client-reads.ts'
 import { Refetches } from '../../fetch/refetches.ts'
 import { Gateway } from '../../forwarding/gateway.ts'
 import { LateCopies } from '../../forwarding/late-copies.ts'
@@ -199,9 +203,14 @@ function closeServices({
   transactions,
   groups,
   absentMembers,
+  disconnectedMembers,
+  readPositions,
+  readQueries,
+  clientReads,
   health,
 }: BrokerServices): void {
-  absentMembers.close()
+  for (const part of [absentMembers, disconnectedMembers, readPositions, readQueries, clientReads])
+    part.close()
   for (const part of [router, shareLeaders, shares, transactions, groups, health]) part.close()
 }
 
@@ -234,10 +243,25 @@ function createForwarding(
 function createGroupServices(
   { config, world, metrics }: NodeContext,
   services: () => BrokerServices,
-): Pick<BrokerServices, 'groups' | 'absentMembers' | 'startTickets' | 'missedRecords' | 'refetches'> {
+): Pick<
+  BrokerServices,
+  | 'groups'
+  | 'absentMembers'
+  | 'disconnectedMembers'
+  | 'clientReads'
+  | 'readQueries'
+  | 'readPositions'
+  | 'startTickets'
+  | 'missedRecords'
+  | 'refetches'
+> {
   return {
     groups: new GroupCoordinators(services),
     absentMembers: new AbsentMembers(services),
+    disconnectedMembers: new DisconnectedMembers(services),
+    clientReads: new ClientReads(services, world.clock),
+    readQueries: new ReadQueries(services),
+    readPositions: new ReadPositions(services),
     startTickets: new StartTickets(config.nodeId, world.clock),
     missedRecords: new MissedRecords(world, metrics),
     refetches: new Refetches(world.clock),

@@ -31,7 +31,7 @@ export function createListeners(
   const dispatcher = new Dispatcher(
     services,
     handlers,
-    [admission, guard, throttling, changeAudit(audit), new MemberRedirect(services)],
+    [admission, guard, throttling, changeAudit(audit), services.clientReads, new MemberRedirect(services)],
     anyErrorResponse,
   )
   return new Listeners(

@@ -137,9 +137,11 @@ function checkGroup(state: GroupsState, groupId: string, context: GroupsContext)
   for (const [topic, partitions] of state.offsets.get(groupId) ?? [])
     for (const [partition, committed] of partitions) {
       offsetCount++
-      hasCommitted ||= committed.offset >= 0n && committed.startOffset === NO_OFFSET
+      hasCommitted ||= committed.offset >= 0n
       const sinceMs = usage.retentionStart(topic, committed)
-      if (hasExpired(committed, sinceMs, context) && !hasPendingOffset(state, groupId, topic, partition))
+      const isExpired =
+        hasExpired(committed, sinceMs, context) || isOfLongDeletedTopic(topic, committed, context)
+      if (isExpired && !hasPendingOffset(state, groupId, topic, partition))
         tombstones.push(offsetTombstone(groupId, topic, partition))
       // A record without a position is no reason to keep a group.
       else if (committed.offset !== NO_OFFSET || committed.startOffset !== NO_OFFSET)
@@ -153,6 +155,12 @@ function checkGroup(state: GroupsState, groupId: string, context: GroupsContext)
 
 function isPastRetention(sinceMs: number, { nowMs, config }: GroupsContext): boolean {
   return sinceMs + config.offsetsRetentionMs <= nowMs
+}
+
+/** A deleted topic leaves a start offset for its successor, which may never be created. */
+function isOfLongDeletedTopic(topic: string, stored: CommittedOffset, context: GroupsContext): boolean {
+  const isAbsent = context.topics.idOf(topic) === undefined
+  return isAbsent && stored.offset === NO_OFFSET && isPastRetention(stored.commitTimestampMs, context)
 }
 
 function hasExpired(

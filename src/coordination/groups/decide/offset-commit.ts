@@ -28,6 +28,7 @@ import { withKeptTags } from '../start-offsets.ts'
 import { exceedsKeyLimit, type GroupsState } from '../state.ts'
 import { inputTopicsOf } from '../streams/streams-group.ts'
 import { commitDelayMs } from './delayed-commit.ts'
+import { isBeforeDeletion } from './topics-deleted.ts'
 
 /** First version that supports GROUP_ID_NOT_FOUND. */
 const FIRST_VERSION_WITH_GROUP_NOT_FOUND = 9
@@ -96,7 +97,7 @@ export function decideTxnOffsetCommit(
   }
 }
 
-/** A member's commit that would undo a skip succeeds without a record, because an error would crash some clients. */
+/** A member's commit that would undo a skip, or is of a deleted topic, succeeds without a record, because an error would crash some clients. */
 function recordsToWrite(
   state: GroupsState,
   groupId: string,
@@ -106,7 +107,12 @@ function recordsToWrite(
 ): OffsetRecord[] {
   const all = [...records.values()].flatMap((ofTopic) => [...ofTopic.values()])
   const kept = all.filter(
-    (record) => memberGeneration === null || !undoesSkip(state, record, memberGeneration, topics),
+    (record) =>
+      memberGeneration === null ||
+      !(
+        undoesSkip(state, record, memberGeneration, topics) ||
+        isBeforeDeletion(state, groupId, record.key.topic, memberGeneration)
+      ),
   )
   return withKeptTags(state, groupId, kept, topics)
 }

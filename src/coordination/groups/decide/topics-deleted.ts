@@ -1,13 +1,22 @@
 /**
  * Deletes the committed and pending offsets of deleted topics, so that a new topic with the same name starts without any.
- *
  * The new topic may already exist and have commits, which are kept.
+ *
+ * A group reads such a topic from its beginning. It keeps one record for that: a start offset of 0 in partition 0, with a partition
+ * count of 1 and no topic id. Its members still have their old positions in memory, so the group rebalances, and ignores their
+ * commits for the topic until then.
  */
 
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
+import { isEager } from '../classic-group.ts'
+import { assignedPartitions } from '../consumer/classic-protocol.ts'
 import type { GroupsContext, GroupsDecision } from '../decision.ts'
+import { draftOf, noChange, toDecision } from '../draft.ts'
+import { prepareRebalance } from '../rebalance.ts'
 import type { GroupRecord } from '../record.ts'
 import { forgetDeletedTopics } from '../share/share-state.ts'
+import { assignedGeneration } from '../skipped-records.ts'
+import { NO_OFFSET, positionRecord } from '../start-offsets.ts'
 import { committedOffset, type GroupsState, pendingKey } from '../state.ts'
 import { offsetTombstone } from '../tombstones.ts'
 
@@ -52,5 +61,64 @@ export function decideTopicsDeleted(
       presentId !== undefined && committedOffset(state, groupId, topic, partition)?.topicId === presentId
     if (!isRecommitted) remove(groupId, topic, partition, committed?.topicId)
   }
-  return { records, changes: [], replies: [], timers: [] }
+
+  const restarts = [...state.offsets].flatMap(([groupId, offsets]) => {
+    const read = topics.filter((topic) => {
+      const presentId = context.topics.idOf(topic)
+      const hasNew = [...(offsets.get(topic)?.values() ?? [])].some(({ topicId }) => topicId === presentId)
+      return offsets.has(topic) && !hasNew && !pendingOfNewTopics.has(pendingKey(groupId, topic, 0))
+    })
+    return read.length > 0 && context.config.hasStartOffsets(groupId)
+      ? restartTopics(state, groupId, read, context)
+      : []
+  })
+  return {
+    records: [...records, ...restarts.flatMap((one) => one.records)],
+    changes: restarts.flatMap((one) => one.changes),
+    replies: restarts.flatMap((one) => one.replies),
+    timers: restarts.flatMap((one) => one.timers),
+  }
+}
+
+function restartTopics(
+  state: GroupsState,
+  groupId: string,
+  topics: readonly string[],
+  context: GroupsContext,
+): GroupsDecision {
+  const group = state.groups.get(groupId)
+  const assigned = group?.stored?.members.flatMap(({ assignment }) => [
+    ...assignedPartitions(assignment).keys(),
+  ])
+  // Other members keep their partitions in a rebalance. Their clients notice a deletion themselves.
+  const mustRejoin =
+    group !== undefined && isEager(group) && topics.some((topic) => assigned?.includes(topic))
+  const start = {
+    offset: NO_OFFSET,
+    startOffset: 0n,
+    startPolicy: 'any',
+    partitionCount: 1,
+    topicId: ZERO_UUID,
+    skip: mustRejoin ? { fromOffset: 0n, generation: assignedGeneration(group) } : null,
+  } as const
+  const records = topics.map((topic) =>
+    positionRecord(groupId, { topic, partition: 0 }, start, context.nowMs),
+  )
+  if (!mustRejoin || group.phase !== 'Stable') return { ...noChange, records }
+
+  const draft = draftOf(group, context)
+  prepareRebalance(draft)
+  const rebalance = toDecision(draft, group)
+  return { ...rebalance, records: [...records, ...rebalance.records] }
+}
+
+/** Whether a member of this generation may still have its position in an earlier topic with this name. */
+export function isBeforeDeletion(
+  state: GroupsState,
+  groupId: string,
+  topic: string,
+  generation: number,
+): boolean {
+  const stored = committedOffset(state, groupId, topic, 0)
+  return stored?.offset === NO_OFFSET && generation > 0 && generation <= (stored.skip?.generation ?? 0)
 }

@@ -3,9 +3,9 @@ import { membersOf } from '../../explain/group-changes.ts'
 import type { Consumer } from '../../explain/progress.ts'
 import {
   assignmentOf,
+  findOffsetRecord,
   NO_OFFSET,
   positionsOf,
-  recordOf,
   type StartContext,
   type TopicPartition,
 } from '../start-offsets.ts'
@@ -40,8 +40,16 @@ function ownersOf(state: GroupsState, groupId: string, { topics }: StartContext)
   return owners
 }
 
-/** Not for a share group, whose positions the share coordinators have. */
-export function groupPositions(state: GroupsState, groupId: string, context: StartContext): GroupPosition[] {
+/**
+ * Not for a share group, whose positions the share coordinators have. `readOffsetOf` returns how far a member has read a partition
+ * without a commit.
+ */
+export function groupPositions(
+  state: GroupsState,
+  groupId: string,
+  context: StartContext,
+  readOffsetOf: (id: TopicPartition) => bigint | undefined = () => undefined,
+): GroupPosition[] {
   const { topics } = context
   const owners = ownersOf(state, groupId, context)
   const names = new Set(owners.keys())
@@ -52,15 +60,14 @@ export function groupPositions(state: GroupsState, groupId: string, context: Sta
   return [...names].sort().flatMap((topic) =>
     Array.from({ length: topics.partitionCount(topic) }, (_, partition) => {
       const id = { topic, partition }
-      const { offset, startOffset } = positionOf(id)
-      const stored = recordOf(state, groupId, id, topics)
-      const hasOffset = offset >= 0n
-      const start = stored?.startsAtEnd ? startOffset : NO_OFFSET
+      const position = positionOf(id)
+      const isCommitted = position.kind === 'committed'
+      const start = position.kind === 'start' && position.policy !== 'unknown' ? position.offset : NO_OFFSET
       return {
         ...id,
-        committedOffset: hasOffset && stored !== undefined ? offset : NO_OFFSET,
-        offset: hasOffset ? offset : start,
-        reachedMs: hasOffset && stored?.startOffset === NO_OFFSET ? stored.reachedMs : null,
+        committedOffset: isCommitted ? position.offset : NO_OFFSET,
+        offset: isCommitted ? position.offset : (readOffsetOf(id) ?? start),
+        reachedMs: isCommitted ? (findOffsetRecord(state, groupId, id, topics)?.reachedMs ?? null) : null,
         owner: owners.get(topic)?.get(partition) ?? null,
       }
     }),

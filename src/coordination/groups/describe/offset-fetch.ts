@@ -12,7 +12,13 @@ import type { OffsetFetchRequest, OffsetFetchResponseInput } from '../../../prot
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import { validateOffsetFetch } from '../consumer/offset-validation.ts'
 import type { TopicLookup } from '../decision.ts'
-import { NO_OFFSET, positionsOf, type StartContext } from '../start-offsets.ts'
+import {
+  findOffsetRecord,
+  NO_OFFSET,
+  offsetInPlaceOfEnd,
+  positionsOf,
+  type StartContext,
+} from '../start-offsets.ts'
 import { type GroupsState, hasPendingOffset, isOfDeletedTopic } from '../state.ts'
 
 /** KIP-709. */
@@ -68,12 +74,14 @@ function deduplicate(groups: readonly RequestedGroup[]): RequestedGroup[] {
   })
 }
 
+/** With `showsBeginnings`, a start offset that suits every consumer is reported as the committed offset. */
 export function fetchOffsets(
   state: GroupsState,
   requested: RequestedGroup,
   requireStable: boolean,
   apiVersion: number,
   context: StartContext,
+  showsBeginnings = false,
 ): GroupBody {
   const { groupId } = requested
   const lookup = context.topics
@@ -88,14 +96,17 @@ export function fetchOffsets(
   const offsetOf = (topic: string, partition: number): PartitionBody => {
     if (requireStable && hasPendingOffset(state, groupId, topic, partition))
       return noOffset(partition, errorCode.UNSTABLE_OFFSET_COMMIT)
-    const { offset, leaderEpoch, metadata, startOffset } = positionOf({ topic, partition })
+    const stored = findOffsetRecord(state, groupId, { topic, partition }, lookup)
+    const position = positionOf({ topic, partition })
+    const isShown = showsBeginnings && position.kind === 'start' && position.policy === 'any'
+    const offset = isShown ? position.offset : (stored?.offset ?? NO_OFFSET)
     return {
       partitionIndex: partition,
       committedOffset: offset,
-      committedLeaderEpoch: leaderEpoch,
-      metadata,
+      committedLeaderEpoch: stored?.leaderEpoch ?? -1,
+      metadata: stored?.metadata ?? '',
       errorCode: 0,
-      ...(offset < 0n && startOffsetTag.write(startOffset)),
+      ...(offset < 0n && startOffsetTag.write(offsetInPlaceOfEnd(position))),
     }
   }
 

@@ -8,7 +8,8 @@
  * 3. The next coordinator would wait 30 s more. So the absence of 20 s is stored, and it waits only 10 s.
  */
 import { assert } from '../../../common/assert.ts'
-import { absentMsTag } from '../../../protocol/extensions/group-tags.ts'
+import { ANY_OFFSET } from '../../../protocol/extensions/absent-members.ts'
+import { absentMsTag, removableTag } from '../../../protocol/extensions/group-tags.ts'
 import { coordinationLimits } from '../../limits.ts'
 import { type ClassicGroup, type Member, usesConsumerProtocolType } from '../classic-group.ts'
 import { assignedPartitions } from '../consumer/classic-protocol.ts'
@@ -66,11 +67,12 @@ export function rebalancingMembers(
 
   const positionOf = positionsOf(state, groupId, context)
   const resumeOffset = (id: TopicPartition): bigint => {
+    const position = positionOf(id)
+    // The group's start offset follows the member when it joins.
+    if (position.kind !== 'committed') return ANY_OFFSET
     // A member that does not know of a skip still fetches the record that it fails at, and sends no heartbeat between its attempts.
     const skip = committedOffset(state, groupId, id.topic, id.partition)?.skip
-    if (skip?.generation === group.generation) return skip.fromOffset
-    const { offset, startOffset } = positionOf(id)
-    return [offset, startOffset].find((one) => one >= 0n) ?? 0n
+    return skip?.generation === group.generation ? skip.fromOffset : position.offset
   }
   return [...group.members.values()]
     .filter(({ joining, needsRejoinHelp }) => joining === null && needsRejoinHelp)
@@ -80,6 +82,15 @@ export function rebalancingMembers(
       positions: partitionsOf(member).map((id) => ({ ...id, offset: resumeOffset(id) })),
     }))
     .filter(({ positions }) => positions.length > 0)
+}
+
+/** The members that a rebalance is waiting for, and that may be removed if they have no connection. */
+export function removableMembers(group: ClassicGroup): Member[] {
+  if (group.phase !== 'PreparingRebalance') return []
+  return (group.stored?.members ?? [])
+    .filter((stored) => removableTag.read(stored) > 0)
+    .flatMap(({ memberId }) => group.members.get(memberId) ?? [])
+    .filter(({ joining }) => joining === null)
 }
 
 /**
@@ -139,11 +150,14 @@ export function decideAbsenceIntervalEnded(
   if (group === undefined || group.stored === null) return noChange
 
   const members = group.stored.members.map((stored) => {
-    const { _unknownTaggedFields, ...member } = stored
     // A removed member stays in the record until the rebalance completes.
-    const isAbsent = group.absentMembers.has(member.memberId) || !group.members.has(member.memberId)
+    const isAbsent = group.absentMembers.has(stored.memberId) || !group.members.has(stored.memberId)
     const absentMs = isAbsent ? absentMsTag.read(stored) + coordinationLimits.absenceIntervalMs : 0
-    return { ...member, ...absentMsTag.write(Math.min(absentMs, member.sessionTimeout)) }
+    const tags = [
+      absentMsTag.write(Math.min(absentMs, stored.sessionTimeout)),
+      removableTag.write(removableTag.read(stored)),
+    ]
+    return { ...stored, _unknownTaggedFields: tags.flatMap((tagged) => tagged._unknownTaggedFields ?? []) }
   })
   const before = storedAbsences(group)
   if (members.every((member) => absentMsTag.read(member) === (before.get(member.memberId) ?? 0)))

@@ -1,11 +1,14 @@
 /** Rebalances a kafkajs group whose topic has grown. kafkajs would notice that only when its metadata expires, after five minutes. */
 
-import { usesConsumerProtocolType } from '../classic-group.ts'
+import { hasStockAssignor, usesConsumerProtocolType } from '../classic-group.ts'
 import { assignedPartitions } from '../consumer/classic-protocol.ts'
 import type { GroupDraft } from '../draft.ts'
 import { prepareRebalance } from '../rebalance.ts'
 import { storedPartitionCount } from '../start-offsets.ts'
 import type { GroupsState } from '../state.ts'
+
+/** They outlast the seconds in which a node that is cut off still serves metadata. */
+const REBALANCES_MAX = 4
 
 /** Call with each heartbeat of a kafkajs leader. */
 export function rebalanceIfTopicsGrew(state: GroupsState, draft: GroupDraft): void {
@@ -23,8 +26,11 @@ export function rebalanceIfTopicsGrew(state: GroupsState, draft: GroupDraft): vo
     if (assignedCount < count && count > storedPartitionCount(state, group.id, topic, context.topics))
       grownPartitionCount += count
   }
-  // A custom assigner may leave partitions out, so the same counts cause only one rebalance.
-  if (grownPartitionCount === group.grownPartitionCount) return
-  draft.group = { ...group, grownPartitionCount }
-  if (grownPartitionCount > 0) prepareRebalance(draft)
+  const isNew = grownPartitionCount !== group.grownPartitionCount
+  const rebalanceCount = isNew ? 0 : group.growthRebalanceCount
+  // A custom assignor may leave partitions out. A stock one does so only if its leader has got stale metadata.
+  const isDue = grownPartitionCount > 0 && rebalanceCount < (hasStockAssignor(group) ? REBALANCES_MAX : 1)
+  if (isNew || isDue)
+    draft.group = { ...group, grownPartitionCount, growthRebalanceCount: rebalanceCount + 1 }
+  if (isDue) prepareRebalance(draft)
 }

@@ -47,6 +47,7 @@ export class SinkRunner {
       ...env.config.consumer,
       topics: pattern === '' ? topics : new TopicPattern(pattern),
       autoCommit: false,
+      keepsStarts: true,
       waitForTopics: true,
       retryTimeoutMs: RETRY_REPORT_MS,
       onAssigned: (partitions) => this.#onAssigned(partitions).catch(env.run.fail),

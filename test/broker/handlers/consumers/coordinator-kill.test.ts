@@ -26,8 +26,11 @@ it('leads both members to the new coordinator, without a crash or a rebalance', 
   await eventually(() => first.memberIds.length === 2)
   await send(kafka, 't', ...each('before'))
   await Promise.all([first.committed(3), second.committed(3)])
-  let rebalances = 0
-  for (const { consumer } of [first, second]) consumer.on('consumer.rebalancing', () => void rebalances++)
+  const generations = new Set<number>()
+  for (const { consumer } of [first, second])
+    consumer.on('consumer.commit_offsets', ({ payload }) => void generations.add(payload.groupGenerationId))
+  await send(kafka, 't', 'again0')
+  await eventually(() => generations.size > 0)
   const commits = [first.commits, second.commits]
 
   await cluster.kill(2)
@@ -38,8 +41,8 @@ it('leads both members to the new coordinator, without a crash or a rebalance', 
   expect({
     crashes: [...first.crashes, ...second.crashes],
     memberIds: new Set([...first.memberIds, ...second.memberIds]).size,
-    rebalances,
-  }).toEqual({ crashes: [], memberIds: 2, rebalances: 0 })
+    generations: generations.size,
+  }).toEqual({ crashes: [], memberIds: 2, generations: 1 })
 }, 120_000)
 
 it('does not disturb another group that reads other partitions', async () => {

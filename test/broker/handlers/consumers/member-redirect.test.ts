@@ -197,7 +197,11 @@ describe('a fetch', () => {
     const member = { memberId: 'm', coordinatorEpoch: 1, assignment: assignmentOf({ t: [0, 1] }) }
     const absent = [member]
     const ofClient = (clientId, host) => (clientId === 'c' && host === '/::1' ? absent : [])
-    const interceptor = new MemberRedirect({ world: { clock }, absentMembers: { ofClient } })
+    const interceptor = new MemberRedirect({
+      world: { clock },
+      gateway: { brokerChanges: { count: 0 } },
+      absentMembers: { ofClient },
+    })
     const connection = { softwareName: 'unknown' }
 
     /** Returns the error code of the first partition, or 0 if the fetch reaches its handler. */
@@ -223,7 +227,7 @@ describe('a fetch', () => {
     return { send, absent, member }
   }
 
-  const REDIRECT = errorCode.NOT_LEADER_OR_FOLLOWER
+  const REDIRECT = errorCode.REBALANCE_IN_PROGRESS
 
   it('is redirected three times for each connection and move', () => {
     const { send, member } = broker()

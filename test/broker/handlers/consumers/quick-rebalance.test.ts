@@ -84,7 +84,8 @@ async function withMember({ clientId = 'app', node = 1, settings = {}, ...option
     await simulation.pass(100)
     rebalance()
     const { result, ms } = await cluster.timed(polling)
-    if (result[0] !== REDIRECT)
+    const hasSleepers = clientId !== SHARED_ID && options.nodes !== 1
+    if (result[0] !== (hasSleepers ? REDIRECT : 'REBALANCE_IN_PROGRESS'))
       return ms > WAIT_MS / 2 ? 'waited' : `returned early: ${JSON.stringify(result)}`
     return ms < 20 ? 'redirected' : `redirected after ${ms} ms`
   }
@@ -152,6 +153,21 @@ it("accepts a sleeping fetcher's heartbeat that has waited behind the member's J
   expect(await beat()).toBe('NONE')
   expect(await run(joining)).toMatchObject({ errorCode: 0, generationId: 2 })
   expect(await beat()).toBe('ILLEGAL_GENERATION')
+})
+
+it('ends the fetch wherever the member has read a partition without a commit', async () => {
+  const { poll, outcomeOf, run, connect } = await withMember()
+  await run(connect(1).send('<b>', { partition: 1 }))
+  expect(await outcomeOf(poll({ 0: 1, 1: 1 }))).toBe('redirected')
+})
+
+it('lets a member wait for its fetchers if a refresh of its metadata could change its list of brokers', async () => {
+  const { poll, rebalance, simulation, run } = await withMember({ extraBrokers: 1 })
+  await run(poll())
+  await run(simulation.node(4).stop())
+  const polling = poll()
+  rebalance()
+  expect((await run(polling))[0]).toBe('REBALANCE_IN_PROGRESS')
 })
 
 describe('leaves a fetch waiting', () => {

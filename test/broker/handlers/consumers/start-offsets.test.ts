@@ -1,8 +1,10 @@
 /** A stock kafkajs consumer that starts at the end gets every record from its group's first join on, and no older one. */
 
 import kafkajs from 'kafkajs'
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
+import { committedOffsets } from '../../../../src/client/group/offsets.ts'
 import { Client } from '../../../../src/client/index.ts'
+import { createApplicationCluster } from '../../../../src/client/internal.ts'
 import { startCluster } from '../../../../src/embedded/testing.ts'
 import { Kafka } from '../../../../src/kafkajs/index.ts'
 import {
@@ -38,7 +40,7 @@ it('gets every record through the kill of its coordinator, and no older ones', {
   await using reader = await startStockConsumer(kafka, { ...options, groupId })
   await send(kafka, 't', 'first0')
   await reader.committed()
-  expect(await offsetsOf(kafka, groupId)).toBe('1 0 0 1')
+  expect(await offsetsOf(kafka, groupId)).toBe('1 -1 -1 -1')
 
   await cluster.kill(2)
   await send(kafka, 't', 'after1', 'after2', 'after3')
@@ -56,7 +58,7 @@ it.each([
   { nodes: 3, fromBeginning: false, clientId: 'app;sluice.direct' },
   { nodes: 3, fromBeginning: false, clientId: 'app;sluice.address=ADDRESS' },
 ])(
-  'continues from its first join until it commits: %j',
+  'continues where it has read, without a commit: %j',
   { timeout: TIMEOUT_MS },
   async ({ nodes, fromBeginning, clientId }) => {
     await using cluster = await startCluster({ nodes, topics, configs })
@@ -72,7 +74,8 @@ it.each([
     const first = await start()
     await send(kafka, 't', 'running0')
     await first.received('running0')
-    expect(await offsetsOf(app)).toBe(fromBeginning ? '-1 -1 -1 0' : '1 1 1 0')
+    await first.fetchedAgain()
+    expect(await offsetsOf(app)).toBe('-1 -1 -1 -1')
     await first.consumer.disconnect()
 
     await grow(kafka, 5)
@@ -80,9 +83,9 @@ it.each([
     await send(kafka, 't', ...away)
     await using second = await start()
     await second.received(...away)
-    const older = fromBeginning ? ['old0', 'old1', 'old2'] : []
+    const older = fromBeginning ? ['old0', 'old1', 'old2', 'running0'] : []
     expect({ values: second.values.sort(), errors }).toEqual({
-      values: [...away, ...older, 'running0'],
+      values: [...away, ...older],
       errors: [],
     })
   },
@@ -208,7 +211,9 @@ it.each(['classic', 'consumer'])(
   async (protocol) => {
     await using cluster = await startCluster({ topics, configs })
     const kafka = stockKafka(cluster.bootstrap)
-    await using client = new Client({ bootstrap: cluster.bootstrap })
+    const connections = createApplicationCluster({ bootstrap: cluster.bootstrap })
+    onTestFinished(() => connections.close())
+    await using client = new Client(connections)
     // With this policy the client requests no start offsets, like a Java or librdkafka consumer.
     await using consumer = client.consumer({
       groupId: 'g',
@@ -222,10 +227,17 @@ it.each(['classic', 'consumer'])(
     )
     await grow(kafka, 5)
     expect({
+      consumer: (
+        await committedOffsets(connections, 'g', [
+          { topic: 't', partition: 3 },
+          { topic: 't', partition: 4 },
+        ])
+      ).map(({ offset }) => offset),
       named: await offsetsOf(kafka),
       all: await withAdmin(kafka, (admin) => admin.fetchOffsets({ groupId: 'g' })),
     }).toEqual({
-      named: '-1 -1 -1 -1 0',
+      consumer: [-1, 0],
+      named: '-1 -1 -1 -1 -1',
       all: [],
     })
   },
@@ -278,14 +290,14 @@ it('stores no offsets for the partitions that its assigner leaves out', { timeou
   await first.committed(2)
   await first.consumer.disconnect()
   const [{ partitions: stored }] = await withAdmin(kafka, (admin) => admin.fetchOffsets({ groupId: 'g' }))
-  expect(stored.map(({ partition }) => partition)).toEqual([0, 1])
+  expect(stored.map(({ partition }) => partition)).toEqual([0])
 
   for (const partition of [5, 4]) {
     await using reader = await start(partition)
     await reader.committed()
     expect(reader.values).toEqual([`added${partition}`])
   }
-  expect(await offsetsOf(kafka)).toBe('2 0 -1 -1 1 1')
+  expect(await offsetsOf(kafka)).toBe('2 -1 -1 -1 1 1')
 })
 
 it('starts at the end again after resetOffsets and after deleteGroups', { timeout: TIMEOUT_MS }, async () => {
@@ -331,7 +343,7 @@ it('keeps the end that a seek has found through a restart', { timeout: TIMEOUT_M
   first.consumer.pause([{ topic: 't' }])
   await send(kafka, 't', 'skipped0')
   first.consumer.seek({ topic: 't', partition: 0, offset: '-1' })
-  await expect.poll(() => offsetsOf(kafka), { timeout: 30_000 }).toBe('1 0 0 0')
+  await first.fetchedAgain(3)
   await first.consumer.disconnect()
 
   await send(kafka, 't', 'away0')
@@ -353,8 +365,8 @@ it('gives no ticket to a client that may not commit for the group', { timeout: T
     await startStockConsumer(owner, { ...options, fromBeginning: true, autoCommit: false })
   ).consumer.disconnect()
   fault.end()
-  await expect.poll(() => offsetsOf(owner)).toBe('-1 -1 0 0 0')
-  expect(await offsetsOf(viewer)).toBe('-1 0 0 0')
+  await expect.poll(() => offsetsOf(owner)).toBe(Array(8).fill(-1).join(' '))
+  expect(await offsetsOf(viewer)).toBe('-1 -1 -1 -1')
 })
 
 it('starts at the end each time once the group config is off', { timeout: TIMEOUT_MS }, async () => {

@@ -44,13 +44,14 @@ export class TestCoordinator {
     return groupsContext({ world, settings: this.#settings, quorum: { image: this.#image } }, this.#patterns)
   }
 
-  setTopic(name: string, count: number) {
+  /** A null count deletes the topic. */
+  setTopic(name: string, count: number | null, id = idOf(name)) {
     const { topics, topicIds } = this.#image
     const partitions = OrderedMap.of(Array.from({ length: count }, (_, index) => [index, {}]))
     this.#image = {
       ...this.#image,
-      topics: topics.with(idOf(name), { name, partitions }),
-      topicIds: topicIds.with(name, idOf(name)),
+      topics: topics.with(id, { name, partitions }),
+      topicIds: count === null ? topicIds.without(name) : topicIds.with(name, id),
     }
   }
 

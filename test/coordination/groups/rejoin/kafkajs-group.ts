@@ -17,6 +17,7 @@ export function assignmentOf(partitions: Record<string, number[]>): Buffer {
 export class KafkajsGroup extends TestCoordinator {
   needsRejoinHelp = true
   topics = ['t']
+  protocol = 'RoundRobinAssigner'
 
   get classic() {
     return this.state.groups.get('g')
@@ -30,7 +31,7 @@ export class KafkajsGroup extends TestCoordinator {
       sessionTimeoutMs: SESSION_MS,
       rebalanceTimeoutMs: 60_000,
       protocolType: 'consumer',
-      protocols: [{ name: 'RoundRobinAssigner', metadata: encodeSubscription(this.topics) }],
+      protocols: [{ name: this.protocol, metadata: encodeSubscription(this.topics) }],
     }
     return this.request('join-group', 3, request, {
       needsRejoinHelp: this.needsRejoinHelp,

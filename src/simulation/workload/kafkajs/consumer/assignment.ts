@@ -11,6 +11,8 @@ export interface AssignmentOptions {
   readonly groupId: string
   readonly topic: string
   readonly fromBeginning: boolean
+  /** True if omitted. */
+  readonly autoCommit?: boolean
   readonly onCommitted?: (offsets: Offsets) => void
 }
 
@@ -81,7 +83,7 @@ export class Assignment {
     const changed = new Map(
       [...this.#positions].filter(([partition, offset]) => offset !== this.#committed.get(partition)),
     )
-    if (changed.size === 0) return
+    if (changed.size === 0 || this.#options.autoCommit === false) return
     try {
       await this.#send(changed)
     } catch (error) {

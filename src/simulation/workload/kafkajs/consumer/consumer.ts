@@ -1,5 +1,5 @@
 /**
- * A consumer of one topic that behaves like that of kafkajs 2.2 with `eachMessage` and automatic commits:
+ * A consumer of one topic that behaves like that of kafkajs 2.2 with `eachMessage`, and with automatic commits or none:
  * 1. Each broker in the cached metadata has a fetcher, which waits until one shared worker has handled its batches. A fetcher
  *    without partitions sleeps for `maxWaitMs` and sends a heartbeat.
  * 2. A failure stops all fetchers. Failures are counted until a heartbeat or commit calls for a rejoin, however far apart they are.

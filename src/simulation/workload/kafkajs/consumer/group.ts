@@ -17,6 +17,8 @@ export interface GroupOptions {
   readonly topic: string
   readonly balancer?: Balancer | null
   readonly fromBeginning: boolean
+  /** True if omitted. */
+  readonly autoCommit?: boolean
   /** A member is about to forget its positions. */
   readonly onJoining?: () => void
 }
@@ -59,8 +61,8 @@ export class Group {
   readonly #names: readonly string[]
   readonly #consumers = new Map<string, KafkajsConsumer>()
   readonly #joinedNames = new Set<string>()
-  /** The highest acknowledged commit of each partition. */
-  readonly #committed = new Map<number, number>()
+  /** The highest acknowledged commit of each partition, or without commits the highest offset that was fetched from. */
+  readonly #passedOffsets = new Map<number, number>()
   #hasBegunToJoin = false
   #hasJoined = false
   #isStopped = false
@@ -68,7 +70,16 @@ export class Group {
   constructor(simulation: Simulation, options: GroupOptions) {
     const { id, topic } = options
     const random = simulation.random.stream(id)
-    this.history = { id, topic, promised: [], excluded: [], delivered: [], crashes: [] }
+    this.history = {
+      id,
+      topic,
+      promised: [],
+      excluded: [],
+      delivered: [],
+      fetched: [],
+      repeated: [],
+      crashes: [],
+    }
     this.#simulation = simulation
     this.#options = options
     this.#random = random
@@ -78,6 +89,7 @@ export class Group {
       groupId: id,
       topic,
       fromBeginning: options.fromBeginning,
+      autoCommit: options.autoCommit ?? true,
       hasGateway: random.chance(GATEWAY_SHARE),
       retry: random.pick(RETRIES),
       ...random.pick(TIMES),
@@ -99,8 +111,8 @@ export class Group {
     return this.#joinedNames.size === this.#names.length
   }
 
-  hasCommitted({ partition, offset }: PlacedRecord): boolean {
-    return (this.#committed.get(partition) ?? -1) > offset
+  hasPassed({ partition, offset }: PlacedRecord): boolean {
+    return (this.#passedOffsets.get(partition) ?? -1) > offset
   }
 
   /** Resolves after `stopAfter`. */
@@ -112,7 +124,9 @@ export class Group {
 
   /** Stops one process gracefully, as a deployment does. */
   restartMember(): void {
-    this.#consumers.get(this.#random.pick(this.#names))?.stop()
+    const name = this.#random.pick(this.#names)
+    this.#consumers.get(name)?.stop()
+    this.#joinedNames.delete(name)
   }
 
   /** Stops the members once they have reached these records, or skipped them. */
@@ -145,6 +159,9 @@ export class Group {
         countPartitions: () => this.#countPartitions(),
         eachMessage: async (message) => {
           this.history.delivered.push(message)
+          // Without a gateway, one of a member's fetchers can go on while another rejoins.
+          const mustBeNew = this.phase === 'planned' && !this.#config.autoCommit && this.#config.hasGateway
+          if (mustBeNew && this.hasPassed(message)) this.history.repeated.push(message)
           if (this.#handlerMsMax > 0) await pause(world.clock, this.#random.between(0, this.#handlerMsMax))
         },
       })
@@ -152,6 +169,11 @@ export class Group {
       await consumer.run()
       if (!this.#isStopped) await pause(world.clock, this.#random.between(0, SUPERVISOR_MS))
     }
+  }
+
+  #onPassed(offsets: Offsets): void {
+    for (const [partition, offset] of offsets)
+      this.#passedOffsets.set(partition, Math.max(offset, this.#passedOffsets.get(partition) ?? 0))
   }
 
   #countPartitions(): number {
@@ -180,8 +202,12 @@ export class Group {
       },
       onCommitted: (offsets: Offsets) => {
         note(`committed ${[...offsets].map((entry) => entry.join('@')).join(' ')}`)
-        for (const [partition, offset] of offsets)
-          this.#committed.set(partition, Math.max(offset, this.#committed.get(partition) ?? 0))
+        this.#onPassed(offsets)
+      },
+      onFetched: (offsets, batches) => {
+        if (this.#config.autoCommit) return
+        this.#onPassed(offsets)
+        this.history.fetched.push(...batches.flatMap(({ messages }) => messages))
       },
       onFailure: ({ message }) => note(`stopped its fetchers: ${message}`),
       onCrash: ({ message: reason, restartMs }) => {

@@ -27,6 +27,8 @@ const WRITE_MS_MAX = 500
 const CHANGE_MS_MAX = 12_000
 const POLL_MS = 200
 const FROM_BEGINNING_SHARE = 0.5
+/** Of the seeds that also have a group that starts at the end and never commits. */
+const FEED_SHARE = 0.5
 const COORDINATOR_LOSS_SHARE = 0.4
 /** A smaller cluster cannot spare a node. */
 const NODES_MIN = 3
@@ -54,9 +56,13 @@ export class KafkajsGroups implements Workload {
     this.#producer = new Producer(balancer?.client('writer', CLIENT) ?? this.#cluster)
     const onJoining = (): void => this.#beginPartition()
     const fromBeginning = this.#random.chance(FROM_BEGINNING_SHARE)
-    this.#groups = this.#random
+    const options = { topic: TOPIC, balancer, onJoining }
+    const groups = this.#random
       .pick(GROUP_IDS)
-      .map((id) => new Group(simulation, { id, topic: TOPIC, fromBeginning, balancer, onJoining }))
+      .map((id) => new Group(simulation, { ...options, id, fromBeginning }))
+    if (this.#random.chance(FEED_SHARE))
+      groups.push(new Group(simulation, { ...options, id: 'feed', fromBeginning: false, autoCommit: false }))
+    this.#groups = groups
     history.groups.push(...this.#groups.map((group) => group.history))
   }
 
@@ -72,6 +78,7 @@ export class KafkajsGroups implements Workload {
       () => this.#arePromisedRecords && this.#groups.every(({ haveAllJoined }) => haveAllJoined),
     )
     await awaitHealthy()
+    await this.#during('planned', () => this.#deploy())
     await this.#loseCoordinator()
     await awaitHealthy()
   }
@@ -94,7 +101,7 @@ export class KafkajsGroups implements Workload {
     await this.#consuming
   }
 
-  /** Resolves when each group has committed a new record of every partition. */
+  /** Resolves when each group has passed a new record of every partition. */
   awaitProgress(): Promise<void> {
     return this.#during('majority serves', () => this.#awaitCommits())
   }
@@ -108,7 +115,7 @@ export class KafkajsGroups implements Workload {
   async #awaitCommits(): Promise<void> {
     await this.#until(() => this.#arePromisedRecords)
     const records = await this.#sendToAll()
-    await this.#until(() => this.#groups.every((group) => records.every((one) => group.hasCommitted(one))))
+    await this.#until(() => this.#groups.every((group) => records.every((one) => group.hasPassed(one))))
   }
 
   get #arePromisedRecords(): boolean {
@@ -120,6 +127,13 @@ export class KafkajsGroups implements Workload {
     this.#writing ??= this.#write()
   }
 
+  async #deploy(): Promise<void> {
+    await this.#awaitCommits()
+    for (const group of this.#groups) group.restartMember()
+    await this.#awaitCommits()
+    await this.#until(() => this.#groups.every(({ haveAllJoined }) => haveAllJoined))
+  }
+
   async #loseCoordinator(): Promise<void> {
     const { nodes, transcript } = this.#simulation
     const index = coordinatorPartition(this.#random.pick(this.#groups).history.id, OFFSETS.partitions)
@@ -127,7 +141,7 @@ export class KafkajsGroups implements Workload {
     const isKilled = this.#random.chance(0.5)
     transcript.note(TOPIC, `${isKilled ? 'kills' : 'stops'} the coordinator ${node.host}`)
 
-    await this.#during('one node lost', async () => {
+    await this.#during(isKilled ? 'one node lost' : 'planned', async () => {
       if (isKilled) node.kill()
       else await node.stop()
       await this.#awaitCommits()

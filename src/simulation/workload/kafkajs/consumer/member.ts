@@ -13,7 +13,7 @@ import { leaveGroup } from '../../../../protocol/messages/leave-group.ts'
 import { syncGroup } from '../../../../protocol/messages/sync-group.ts'
 import type { Clock } from '../../../../runtime/clock.ts'
 import { pause } from '../../../../runtime/scheduling/waiting.ts'
-import { Assignment, type AssignmentOptions, READ_COMMITTED } from './assignment.ts'
+import { Assignment, type AssignmentOptions, type Offsets, READ_COMMITTED } from './assignment.ts'
 import { type Batch, toBatch } from './batch.ts'
 import { type Broker, type BrokerPool, ConnectionClosed } from './broker-pool.ts'
 import {
@@ -35,6 +35,7 @@ export interface MemberOptions extends AssignmentOptions {
   readonly maxBytesPerPartition: number
   readonly maxWaitMs: number
   readonly onJoining?: () => void
+  readonly onFetched?: (offsets: Offsets, batches: readonly Batch[]) => void
   /** `partitionCount` is that of the cached metadata. The member does not fetch the partitions beyond it. */
   readonly onJoined?: (memberId: string, partitions: readonly number[], partitionCount: number) => void
 }
@@ -162,7 +163,9 @@ export class Member {
       return []
     }
     throwFirstError('Fetch', results)
-    return results.map((result) => toBatch(result, offsets.get(result.partitionIndex) ?? 0))
+    const batches = results.map((result) => toBatch(result, offsets.get(result.partitionIndex) ?? 0))
+    this.#options.onFetched?.(offsets, batches)
+    return batches
   }
 
   async #heartbeat(): Promise<void> {

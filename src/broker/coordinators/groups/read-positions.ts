@@ -1,0 +1,338 @@
+/**
+ * Moves a group's start offsets along with its members, in the partitions where it has no commit.
+ *
+ * When a member gives up its partitions, the start offsets move to where it has read. So a rebalance or a clean stop repeats nothing.
+ * While it runs, they follow it at a distance of minutes. After a crash the group gets those again, because the member may have been
+ * about to commit them.
+ */
+import { membersOf } from '../../../coordination/explain/group-changes.ts'
+import type { StartUpdate } from '../../../coordination/groups/decision.ts'
+import {
+  candidateReads,
+  nextStartOffset,
+  provenOffset,
+  shownStart,
+} from '../../../coordination/groups/read-positions.ts'
+import {
+  assignmentOf,
+  hasCommits,
+  NO_OFFSET,
+  positionsOf,
+  type TopicPartition,
+} from '../../../coordination/groups/start-offsets.ts'
+import type { GroupsState } from '../../../coordination/groups/state.ts'
+import type {
+  ClientIdentity,
+  PartitionRead,
+  ReportedPosition,
+} from '../../../protocol/extensions/read-positions.ts'
+import type { Clock, Timer } from '../../../runtime/clock.ts'
+import type { GroupCoordinators } from './group-coordinators.ts'
+import type { ReadQueries } from './read-queries.ts'
+
+export const SAMPLE_INTERVAL_MS = 5_000
+const CHECKPOINT_INTERVAL_MS = 60_000
+/** The default of `max.poll.interval.ms`: a consumer that commits at all is expected to do so within this time. */
+export const CHECKPOINT_DELAY_MS = 300_000
+
+interface Services {
+  readonly world: { readonly clock: Clock; readonly calendar: Clock }
+  readonly groups: Pick<GroupCoordinators, 'of' | 'stateOf' | 'context'>
+  readonly readQueries: Pick<ReadQueries, 'send'>
+}
+
+export interface MemberId {
+  readonly groupId: string
+  readonly memberId: string
+}
+
+interface MemberClient {
+  readonly client: ClientIdentity
+  readonly reportsPositions: boolean
+}
+
+interface ReadPartition extends TopicPartition {
+  readonly topicId: string
+  /** When the member requested the group's offset. An older fetch is not its own, or is from before it had this partition. */
+  readonly sinceMs: number
+}
+
+interface Member extends MemberId {
+  readonly client: ClientIdentity
+  /** Its latest reports, by `nameOf`. Null if its positions are inferred from fetches. */
+  readonly reported: Map<string, ReportedPosition> | null
+  /** It is the same until the group moves to another coordinator. */
+  readonly coordinator: unknown
+  /** The partitions that it may have fetched, by `nameOf`. */
+  readonly partitions: Map<string, ReadPartition>
+  /** The partitions of its latest assignment whose offsets it has yet to request. */
+  unrequested: Set<string>
+  /** How far it has read for certain, as of the last sample. */
+  provenOffsets: ReadonlyMap<string, bigint>
+  /** Oldest first, by the calendar. */
+  checkpoints: { readonly atMs: number; readonly updates: readonly StartUpdate[] }[]
+}
+
+interface Sample {
+  /** Where the member began, which holds however it ends. */
+  readonly starts: StartUpdate[]
+  readonly positions: StartUpdate[]
+  readonly provenOffsets: Map<string, bigint>
+}
+
+function nameOf({ topic, partition }: TopicPartition): string {
+  return `${partition} ${topic}`
+}
+
+export class ReadPositions {
+  readonly #services: () => Services
+  /** By group id, and then by member id. */
+  readonly #groups = new Map<string, Map<string, Member>>()
+  #timer: Timer | null = null
+  #isClosed = false
+
+  constructor(services: () => Services) {
+    this.#services = services
+  }
+
+  /** Call for each of a member's requests. One that this coordinator has taken over may be reading its partitions already. */
+  onMemberRequest({ groupId, memberId }: MemberId, describe: () => MemberClient): void {
+    const { groups, world } = this.#services()
+    const state = groups.stateOf(groupId)
+    if (this.#find({ groupId, memberId }) !== undefined || typeof state === 'number') return
+    if (this.#isClosed || !membersOf(state, groupId).has(memberId)) return
+
+    const { client, reportsPositions } = describe()
+    const member: Member = {
+      groupId,
+      memberId,
+      client,
+      reported: reportsPositions ? new Map() : null,
+      coordinator: groups.of(groupId),
+      partitions: new Map(),
+      unrequested: new Set(),
+      provenOffsets: new Map(),
+      checkpoints: [],
+    }
+    for (const id of this.#assignmentOf(state, member))
+      this.#addPartition(member, id, Number.NEGATIVE_INFINITY)
+    this.#groups.getOrInsertComputed(groupId, () => new Map()).set(memberId, member)
+    this.#timer ??= world.clock.schedule(SAMPLE_INTERVAL_MS, () => void this.#sampleAll())
+  }
+
+  /** Call when the member gets an assignment. */
+  onAssigned(id: MemberId): void {
+    const member = this.#find(id)
+    const state = this.#services().groups.stateOf(id.groupId)
+    if (member !== undefined && typeof state !== 'number')
+      member.unrequested = new Set(this.#assignmentOf(state, member).map(nameOf))
+  }
+
+  /**
+   * Call when a client requests a group's offsets. If it is a member that is about to look up partitions without a commit, and
+   * `announces` is set, this returns a promise that resolves when the brokers expect those lookups.
+   */
+  onOffsetsRequested(
+    groupId: string,
+    client: ClientIdentity,
+    requested: readonly TopicPartition[],
+    announces: boolean,
+  ): Promise<unknown> | null {
+    const { groups, world, readQueries } = this.#services()
+    const state = groups.stateOf(groupId)
+    if (typeof state === 'number') return null
+
+    const positionOf = positionsOf(state, groupId, groups.context())
+    const starts = []
+    for (const member of this.#groups.get(groupId)?.values() ?? []) {
+      if (member.unrequested.size === 0 || !isSameClient(member.client, client)) continue
+      for (const id of requested.filter((one) => member.unrequested.delete(nameOf(one)))) {
+        const { topicId } = this.#addPartition(member, id, world.clock.monotonicMs())
+        const position = positionOf(id)
+        const startsThere = position.kind === 'start' && position.policy === 'end'
+        if (position.kind !== 'committed')
+          starts.push({
+            groupId,
+            topicId,
+            partition: id.partition,
+            offset: startsThere ? position.offset : NO_OFFSET,
+          })
+      }
+    }
+    const isDue = announces && starts.length > 0 && groups.context().config.hasStartOffsets(groupId)
+    return isDue ? readQueries.send({ ...client, starts }) : null
+  }
+
+  onReported(id: MemberId, positions: readonly ReportedPosition[]): void {
+    const member = this.#find(id)
+    const { topics } = this.#services().groups.context()
+    for (const position of positions) {
+      const name = nameOf({ topic: topics.nameOf(position.topicId) ?? '', partition: position.partition })
+      if (member?.partitions.has(name)) member.reported?.set(name, position)
+    }
+  }
+
+  /** Call before a request with which the member gives up partitions. If it returns a promise, the request must wait for it. */
+  onStopping(id: MemberId): Promise<void> | null {
+    const member = this.#find(id)
+    const partitions = member === undefined ? [] : this.#uncommitted(member)
+    if (member === undefined || partitions.length === 0) return null
+
+    return this.#sample(member, partitions, true).then(({ starts, positions }) => {
+      this.#store(member, starts)
+      this.#store(member, positions)
+      member.checkpoints = []
+      // A cooperative member gives up a partition only after the assignment that omits it.
+      const state = this.#services().groups.stateOf(member.groupId)
+      const assigned = new Set(typeof state === 'number' ? [] : this.#assignmentOf(state, member).map(nameOf))
+      for (const name of member.partitions.keys())
+        if (!assigned.has(name)) {
+          member.partitions.delete(name)
+          member.reported?.delete(name)
+        }
+    })
+  }
+
+  /** How far the group's members had read a partition without a commit, a few seconds ago. */
+  provenOffsetsOf(groupId: string): (id: TopicPartition) => bigint | undefined {
+    const members = [...(this.#groups.get(groupId)?.values() ?? [])]
+    const offsets = new Map(members.flatMap(({ provenOffsets }) => [...provenOffsets]))
+    return (id) => offsets.get(nameOf(id))
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#timer?.cancel()
+  }
+
+  #find({ groupId, memberId }: MemberId): Member | undefined {
+    const member = this.#groups.get(groupId)?.get(memberId)
+    return member?.coordinator === this.#services().groups.of(groupId) ? member : undefined
+  }
+
+  #assignmentOf(state: GroupsState, { groupId, memberId }: MemberId): TopicPartition[] {
+    return assignmentOf(state, groupId, memberId, this.#services().groups.context().topics)
+  }
+
+  #addPartition(member: Member, { topic, partition }: TopicPartition, sinceMs: number): ReadPartition {
+    const topicId = this.#services().groups.context().topics.idOf(topic) ?? ''
+    const added = { topic, partition, topicId, sinceMs }
+    member.partitions.set(nameOf(added), added)
+    member.reported?.delete(nameOf(added))
+    return added
+  }
+
+  /** The member's partitions in which the group may have a start offset. */
+  #uncommitted({ groupId, partitions }: Member): ReadPartition[] {
+    const { groups } = this.#services()
+    const state = groups.stateOf(groupId)
+    const context = groups.context()
+    if (typeof state === 'number' || !context.config.hasStartOffsets(groupId)) return []
+    const positionOf = positionsOf(state, groupId, context)
+    return [...partitions.values()].filter(
+      (one) => context.topics.idOf(one.topic) === one.topicId && positionOf(one).kind !== 'committed',
+    )
+  }
+
+  async #sample(member: Member, partitions: readonly ReadPartition[], isStopping: boolean): Promise<Sample> {
+    const sample =
+      member.reported === null
+        ? await this.#infer(member, partitions, isStopping)
+        : fromReports(member.reported, partitions)
+    member.provenOffsets = isStopping ? new Map() : sample.provenOffsets
+    return sample
+  }
+
+  async #infer(member: Member, partitions: readonly ReadPartition[], isStopping: boolean): Promise<Sample> {
+    const { groups, world, readQueries } = this.#services()
+    const { groupId } = member
+    const queried = partitions.map(({ topicId, partition }) => ({ topicId, partition }))
+    const reports = await readQueries.send({ ...member.client, queried })
+    const reads = Map.groupBy(
+      reports.flatMap((report): readonly PartitionRead[] => report?.reads ?? []),
+      ({ topicId, partition }) => `${partition} ${topicId}`,
+    )
+
+    const sample: Sample = { starts: [], positions: [], provenOffsets: new Map() }
+    const state = groups.stateOf(groupId)
+    if (typeof state === 'number') return sample
+    const positionOf = positionsOf(state, groupId, groups.context())
+    const facts = { hasCommits: hasCommits(state, groupId), isStopping }
+    for (const { sinceMs, ...id } of partitions) {
+      const elapsedMs = world.clock.monotonicMs() - sinceMs
+      const candidates = candidateReads(reads.get(`${id.partition} ${id.topicId}`) ?? [], elapsedMs)
+      const proven = provenOffset(candidates)
+      if (proven !== null) sample.provenOffsets.set(nameOf(id), proven)
+
+      const shown = shownStart(candidates, elapsedMs)
+      if (shown !== null) sample.starts.push({ ...id, ...shown })
+      const position = positionOf(id)
+      const stored = position.kind === 'start' ? position.offset : NO_OFFSET
+      const startOffset = shown !== null && shown.offset > stored ? shown.offset : stored
+      if (startOffset >= 0n)
+        sample.positions.push({ ...id, offset: nextStartOffset(candidates, { ...facts, startOffset }) })
+    }
+    return sample
+  }
+
+  /** If the write fails, the start offsets stay behind. That repeats records and loses none. */
+  #store(member: Member, updates: readonly StartUpdate[]): void {
+    const coordinator = this.#services().groups.of(member.groupId)
+    if (updates.length > 0 && typeof coordinator !== 'number' && this.#find(member) === member)
+      coordinator.execute({ type: 'starts-updated', groupId: member.groupId, updates })
+  }
+
+  async #sampleAll(): Promise<void> {
+    const { groups, world } = this.#services()
+    const samples: Promise<void>[] = []
+    for (const [groupId, members] of this.#groups) {
+      const state = groups.stateOf(groupId)
+      for (const member of members.values())
+        if (
+          typeof state === 'number' ||
+          this.#find(member) === undefined ||
+          !membersOf(state, groupId).has(member.memberId)
+        )
+          members.delete(member.memberId)
+        else samples.push(this.#follow(member))
+      if (members.size === 0) this.#groups.delete(groupId)
+    }
+    await Promise.all(samples)
+
+    const isIdle = this.#isClosed || this.#groups.size === 0
+    this.#timer = isIdle ? null : world.clock.schedule(SAMPLE_INTERVAL_MS, () => void this.#sampleAll())
+  }
+
+  async #follow(member: Member): Promise<void> {
+    const partitions = this.#uncommitted(member)
+    if (partitions.length === 0) {
+      member.provenOffsets = new Map()
+      member.checkpoints = []
+      return
+    }
+    const { starts, positions } = await this.#sample(member, partitions, false)
+    this.#store(member, starts)
+
+    const nowMs = this.#services().world.calendar.wallMs()
+    const due = member.checkpoints.findLast(({ atMs }) => nowMs - atMs >= CHECKPOINT_DELAY_MS)
+    if (due !== undefined) this.#store(member, due.updates)
+    member.checkpoints = member.checkpoints.filter(({ atMs }) => nowMs - atMs < CHECKPOINT_DELAY_MS)
+    const lastMs = member.checkpoints.at(-1)?.atMs ?? Number.NEGATIVE_INFINITY
+    if (nowMs - lastMs >= CHECKPOINT_INTERVAL_MS) member.checkpoints.push({ atMs: nowMs, updates: positions })
+  }
+}
+
+function fromReports(
+  reported: ReadonlyMap<string, ReportedPosition>,
+  partitions: readonly ReadPartition[],
+): Sample {
+  const positions = partitions.flatMap((id) => {
+    const report = reported.get(nameOf(id))
+    return report?.topicId === id.topicId ? { ...id, offset: report.offset } : []
+  })
+  return { starts: [], positions, provenOffsets: new Map(positions.map((one) => [nameOf(one), one.offset])) }
+}
+
+function isSameClient(a: ClientIdentity, b: ClientIdentity): boolean {
+  return a.principal === b.principal && a.clientId === b.clientId && a.clientHost === b.clientHost
+}

@@ -1,0 +1,180 @@
+/** A consumer like Java's or librdkafka's, which starts at the end, continues where it has read. Its other lookups stay true. */
+import { describe, expect, it } from 'vitest'
+import { CHECKPOINT_DELAY_MS } from '../../../../src/broker/coordinators/groups/read-positions.ts'
+import { TOPIC } from '../../forwarding/support.ts'
+import { groupCluster, SESSION_MS } from './raw-member.ts'
+
+/** The group has started at offset 3, and has left. The partition now ends at 5. */
+async function stoppedGroup() {
+  const cluster = await groupCluster()
+  await cluster.send(3)
+  const first = await cluster.member()
+  expect(await first.start()).toBe(3)
+  await first.leave()
+  await cluster.send(2)
+  return cluster
+}
+
+describe('a group without a commit', () => {
+  it('continues at its start after a restart, and still has no commit', async () => {
+    const second = await (await stoppedGroup()).member()
+    expect({
+      start: await second.start(),
+      committed: await second.committed(),
+      end: await second.lookUp('latest'),
+    }).toEqual({ start: 3, committed: -1, end: 5 })
+  })
+
+  it('continues where it has read after a rebalance, and after a move of its coordinator', async () => {
+    const { member, send, moveCoordinator } = await stoppedGroup()
+    const reader = await member()
+    await reader.start()
+    await reader.fetch(5)
+    await send(1)
+    expect(await reader.start()).toBe(5)
+
+    await reader.fetch(6)
+    await moveCoordinator([3, 1, 2])
+    await moveCoordinator([2, 3, 1])
+    await send(1)
+    expect(await reader.start()).toBe(6)
+  })
+
+  it('gets its last minutes again after a crash, and no more', async () => {
+    const { member, send, simulation } = await stoppedGroup()
+    const reader = await member()
+    await reader.start()
+    await reader.fetch(5)
+    await reader.runFor(CHECKPOINT_DELAY_MS - 60_000)
+    await send(2)
+    await reader.fetch(7)
+    await reader.runFor(140_000)
+    reader.crash()
+    await simulation.pass(SESSION_MS)
+    expect(await (await member()).start()).toBe(5)
+  })
+
+  it('keeps its start if it crashes at once', async () => {
+    const { member, send, simulation } = await groupCluster()
+    const first = await member()
+    await first.start()
+    first.crash()
+    await send(2)
+    await simulation.pass(SESSION_MS)
+    expect(await (await member()).start()).toBe(0)
+  })
+
+  it('finds its last fetch at a node that has stopped since', async () => {
+    const { member, send, simulation, run, move } = await stoppedGroup()
+    const reader = await member()
+    await reader.start()
+    await reader.fetch(5)
+    await run(simulation.node(1).stop())
+    await reader.leave()
+    await simulation.start()
+    await simulation.pass(3_000)
+    await move([1, 2, 3])
+    await send(1)
+    expect(await (await member()).start()).toBe(5)
+  })
+
+  it('starts at the beginning once its policy says so, and then sees the true end', async () => {
+    const { member } = await stoppedGroup()
+    const loader = await member()
+    expect(await loader.start('earliest')).toBe(0)
+    await loader.join()
+    await loader.committed()
+    expect(await loader.lookUp('latest')).toBe(5)
+  })
+})
+
+it('keeps the start of a partition whose records were only prefetched, in a group that commits', async () => {
+  const { member } = await stoppedGroup()
+  const reader = await member()
+  await reader.start()
+  await reader.commit(0, 1)
+  await reader.fetch(5)
+  await reader.leave()
+  expect(await (await member()).start()).toBe(3)
+})
+
+describe('the end is true', () => {
+  it('for a member that has not requested its offset, as in a seek to the end', async () => {
+    const reader = await (await stoppedGroup()).member()
+    await reader.join()
+    expect(await reader.lookUp('latest')).toBe(5)
+  })
+
+  it('for a running member that compares its commit with the end', async () => {
+    const reader = await (await stoppedGroup()).member()
+    await reader.start()
+    await reader.committed()
+    expect(await reader.lookUp('latest')).toBe(5)
+  })
+
+  it('in a query of both watermarks, and for another client', async () => {
+    const { member } = await stoppedGroup()
+    const [reader, other] = [await member(), await member({ clientId: 'monitor' })]
+    await reader.join()
+    await reader.committed()
+    expect([
+      await other.lookUp('latest'),
+      await reader.lookUp('earliest'),
+      await reader.lookUp('latest'),
+    ]).toEqual([5, 0, 5])
+  })
+
+  it('for two groups with one client id that start at the same time', async () => {
+    const { member } = await stoppedGroup()
+    const members = [await member(), await member({ groupId: 'new' })]
+    for (const one of members) await one.join()
+    for (const one of members) await one.committed()
+    expect([await members[1].lookUp('latest'), await members[0].lookUp('latest')]).toEqual([5, 5])
+  })
+
+  it('for a consumer that starts at the beginning of an empty partition, and queries its end', async () => {
+    const { member, send } = await groupCluster()
+    const first = await member()
+    await first.join()
+    await first.committed()
+    await first.lookUp('earliest')
+    await first.fetch(await first.lookUp('latest'))
+    await first.leave()
+    await send(2)
+    const second = await member()
+    await second.join()
+    await second.committed()
+    expect(await second.lookUp('latest')).toBe(2)
+  })
+})
+
+describe('a consumer behind the log start offset', () => {
+  async function behind() {
+    const cluster = await groupCluster()
+    await cluster.send(5)
+    await cluster.run(cluster.admin.deleteRecords([{ topic: TOPIC, partition: 0, offset: 2 }]))
+    const reader = await cluster.member()
+    expect(await reader.fetch(1)).toBe('OFFSET_OUT_OF_RANGE')
+    return { ...cluster, reader }
+  }
+
+  it('gets its error, and then resets to the records that are left', async () => {
+    const { reader, member } = await behind()
+    const other = await member()
+    expect([
+      await other.lookUp('latest'),
+      await reader.lookUp('latest'),
+      await reader.lookUp('latest'),
+    ]).toEqual([5, 2, 5])
+  })
+
+  it.each([
+    ['it has looked up the beginning', ({ reader }) => reader.lookUp('earliest')],
+    ['it has fetched elsewhere', ({ reader }) => reader.fetch(4)],
+    ['it has not reset for a while', ({ simulation }) => simulation.pass(6_000)],
+  ])('sees the true end once %s', async (_when, step) => {
+    const cluster = await behind()
+    await step(cluster)
+    expect(await cluster.reader.lookUp('latest')).toBe(5)
+  })
+})
