@@ -5,7 +5,7 @@ import {
   withDistinctAddresses,
   withGateway,
 } from '../../coordination/metadata/describe/gateway.ts'
-import { unfencedBrokerIds } from '../../coordination/metadata/image/image.ts'
+import { isActive } from '../../coordination/metadata/partitions/new-partition.ts'
 import type { MetadataRequest, MetadataResponseInput } from '../../protocol/messages/metadata.ts'
 import { requestNeeds } from '../clients/client-profile.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
@@ -24,8 +24,8 @@ export class Gateway {
   isCutOff = false
   /** The broker takes no new clients at a shared address, and sends its consumers to other gateways. */
   isStopping = false
-  /** Fails the waiting fetches of the consumers that have another gateway by now. Returns whether there were any. */
-  sendConsumersAway: () => boolean = () => false
+  /** Fails the waiting fetches of the consumers that have another gateway by now. */
+  sendConsumersAway: () => void = () => {}
   /** How often the brokers in Metadata responses have changed, and the monotonic time of the last change. */
   brokerChanges = { count: 0, lastMs: Number.NEGATIVE_INFINITY }
   #listedIds = ''
@@ -72,7 +72,10 @@ export class Gateway {
 
   onMetadataChanged(): void {
     const { quorum, world } = this.#services()
-    const listedIds = unfencedBrokerIds(quorum.image).join()
+    const listedIds = [...quorum.image.brokers.values()]
+      .filter(isActive)
+      .map(({ id }) => id)
+      .join()
     if (listedIds === this.#listedIds) return
     this.#listedIds = listedIds
     this.brokerChanges = { count: this.brokerChanges.count + 1, lastMs: world.clock.monotonicMs() }

@@ -18,8 +18,6 @@ import type { LegacyProducers } from './legacy-producers.ts'
 import type { Router } from './router.ts'
 
 const POLL_MS = 5
-/** A consumer refreshes its metadata and rejoins within this time of a failed fetch. */
-const REJOIN_WAIT_MS = 300
 /** A producer that has sends queued makes its next request within this time. */
 const PAUSE_MS = 10
 /** How long the broker waits for such a pause. */
@@ -57,22 +55,6 @@ export function sendSharedClientsAway(
     const isInTransaction = producer !== undefined && mayLookUp(producer, world.clock.monotonicMs())
     if (connection.view === 'shared' && !isInTransaction) connection.halfClose()
   }
-}
-
-/**
- * Call when the controller has moved this broker's partitions, and before it fences the broker. The consumers then refresh their
- * metadata while it still lists this broker (`handlers/consumers/member-redirect.ts`).
- */
-export async function sendConsumersAway({
-  world: { clock },
-  quorum,
-  config,
-  gateway,
-}: StoppingServices): Promise<void> {
-  const isLeaving = (): boolean => quorum.image.brokers.get(config.nodeId)?.inControlledShutdown !== false
-  const endMs = clock.monotonicMs() + REJOIN_WAIT_MS
-  while (!isLeaving() && clock.monotonicMs() < endMs) await pause(clock, POLL_MS)
-  if (gateway.sendConsumersAway()) await pause(clock, REJOIN_WAIT_MS)
 }
 
 /** Call when the broker has handed over its partitions, and so is no client's gateway. */

@@ -21,7 +21,7 @@ import {
   metadata,
 } from '../../protocol/messages/metadata.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
-import { connectionNeeds, requestNeeds } from '../clients/client-profile.ts'
+import { connectionNeeds } from '../clients/client-profile.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { checkedByHandler } from './common/access.ts'
 import { createMissingTopics, offsetsTopic, type TopicSpec } from './common/auto-topic-creation.ts'
@@ -70,12 +70,7 @@ function describe(
   permissions: Permissions,
 ): MetadataResponseInput {
   const view = clientView(call, permissions, requestsAllTopics(request, call.apiVersion))
-  // A consumer that a stopping gateway sends away must keep its list of brokers (`consumers/member-redirect.ts`).
-  const listsStopping = requestNeeds('Metadata', call).rejoinHelp && Boolean(request.topics?.length)
-  const response = describeMetadata(call.broker.quorum.image, request, call.apiVersion, {
-    ...view,
-    listsStopping,
-  })
+  const response = describeMetadata(call.broker.quorum.image, request, call.apiVersion, view)
   const { sharedAddress, namedNodeId } = call.connection
   if (sharedAddress)
     return namedNodeId === null

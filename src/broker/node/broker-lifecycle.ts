@@ -69,7 +69,6 @@ export class BrokerLifecycle {
   /** The controller has unfenced the broker in its current epoch. */
   #hasJoined = false
   #phase: 'running' | 'shutting-down' | 'stopped' = 'running'
-  #beforeFencing: (() => Promise<void>) | null = null
   #timer: Timer | null = null
   #wakeUp: (() => void) | null = null
   #unfenced: (() => void)[] = []
@@ -103,11 +102,9 @@ export class BrokerLifecycle {
 
   /**
    * Runs a controlled shutdown. Resolves when the controller allows the broker to stop, or after `withinMs`.
-   * `beforeFencing` runs once the controller has moved the broker's partitions, if it led any.
    */
-  async leave(withinMs: number, beforeFencing: (() => Promise<void>) | null = null): Promise<void> {
+  async leave(withinMs: number): Promise<void> {
     if (this.#phase !== 'running') return
-    this.#beforeFencing = beforeFencing
     this.#phase = this.#epoch === -1n || this.#fenced ? 'stopped' : 'shutting-down'
     const { clock } = this.#options.world
     const deadline = clock.schedule(withinMs, () => this.end())
@@ -131,7 +128,6 @@ export class BrokerLifecycle {
     const { clock } = this.#options.world
     while (this.#phase !== 'stopped') {
       const sentMs = clock.monotonicMs()
-      const wantsShutDown = this.#phase === 'shutting-down'
       const reply = await this.#sendHeartbeat(sentMs)
       this.#backoff.onResponse(reply.errorCode)
       const isUnregistered = this.#isUnregistered(reply.errorCode)
@@ -140,11 +136,7 @@ export class BrokerLifecycle {
         reply.shouldShutDown === true || isUnregistered || reply.errorCode === errorCode.REQUEST_TIMED_OUT
       if (mayShutDown && this.#phase === 'shutting-down') this.#phase = 'stopped'
       else if (isUnregistered) await this.#register()
-      else if (wantsShutDown && reply.errorCode === 0 && this.#beforeFencing !== null) {
-        await this.#beforeFencing()
-        this.#beforeFencing = null
-        await this.#pause(this.#backoff.delayMs(FAST_HEARTBEAT_MS))
-      } else if (this.#needsFastHeartbeats()) await this.#pause(this.#backoff.delayMs(FAST_HEARTBEAT_MS))
+      else if (this.#needsFastHeartbeats()) await this.#pause(this.#backoff.delayMs(FAST_HEARTBEAT_MS))
       // A response waits for earlier commits. On slow disks, a full interval after it would let the session expire.
       else await this.#pause(Math.max(0, sentMs + this.#options.heartbeatIntervalMs() - clock.monotonicMs()))
     }

@@ -26,7 +26,7 @@ import type { Endpoint } from '../config/endpoints.ts'
 import { Settings } from '../config/settings.ts'
 import { ClusterCounts } from '../controller/cluster-counts.ts'
 import { ControllerMetrics } from '../controller/controller-metrics.ts'
-import { sendConsumersAway, sendGatewayClientsAway, sendSharedClientsAway } from '../forwarding/send-away.ts'
+import { sendGatewayClientsAway, sendSharedClientsAway } from '../forwarding/send-away.ts'
 import type { Handler } from '../handlers/common/handler.ts'
 import { handlers } from '../handlers/index.ts'
 import type { ServingBroker } from '../health/node-health.ts'
@@ -488,6 +488,7 @@ export class Node {
       await this.#handOver()
       if (wasReady && this.#parts !== null && this.#listeners !== null)
         await sendGatewayClientsAway(this.#parts.services, this.#listeners)
+      await this.#handOverReads()
     }
 
     await this.#resources.close()
@@ -505,15 +506,19 @@ export class Node {
   async #handOver(): Promise<void> {
     // Records appended now could reach other followers before the successor, and those would have to truncate first.
     this.#listeners?.pauseProduce(SHUTDOWN_PRODUCE_DELAY_MS)
-    const services = this.#parts?.services
-    await this.#lifecycle?.leave(CONTROLLED_SHUTDOWN_MS, services && (() => sendConsumersAway(services)))
+    await this.#lifecycle?.leave(CONTROLLED_SHUTDOWN_MS)
     this.#listeners?.resumeProduce()
-    services?.gateway.sendConsumersAway()
-    // A member that is in its handler joins when this broker has stopped, and its coordinator then needs its last fetch.
-    if (services !== undefined)
-      await Promise.all(services.clientReads.handOver().map((one) => services.readQueries.send(one)))
+    this.#parts?.services.gateway.sendConsumersAway()
+    await this.#handOverReads()
     // Many clients that were just redirected request metadata from this broker.
     await pause(this.#world.clock, SHUTDOWN_LINGER_MS)
+  }
+
+  /** A coordinator queries no fenced broker, and needs the last fetches of the members that rejoin now or later. */
+  async #handOverReads(): Promise<void> {
+    if (this.#parts === null) return
+    const { clientReads, readQueries } = this.#parts.services
+    await Promise.all(clientReads.handOver().map((client) => readQueries.send(client)))
   }
 
   /** The broker may never return to send its spool file. A shutdown does not create the topic, though. */

@@ -20,6 +20,7 @@ const read = struct({
   ...partition,
   // The node that has served it. -1 at a shared address, where a client may use any node.
   nodeId: int32(),
+  connectionId: int32(),
   isOpen: bool(),
   // The client fetches only when its application has handled the previous records.
   isOnDemand: bool(),

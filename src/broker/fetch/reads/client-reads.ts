@@ -46,12 +46,13 @@ interface Services {
 interface Reader {
   readonly clientId: string
   readonly clientHost: string
-  readonly connection: Pick<Connection, 'principal' | 'closed' | 'view'>
+  readonly connection: Pick<Connection, 'id' | 'principal' | 'closed' | 'view'>
   readonly reads: ConnectionReads
 }
 
-/** The reads that another broker had served when it stopped. */
-interface Handover extends ClientIdentity {
+/** The reads that another broker had served on one connection when it stopped. */
+interface Handover {
+  readonly principal: string
   readonly receivedMs: number
   readonly reads: readonly PartitionRead[]
 }
@@ -74,7 +75,8 @@ export class ClientReads implements RequestInterceptor {
   readonly #clients = new Map<string, Set<Reader>>()
   /** When each closed connection closed, oldest first. */
   readonly #closed = new Map<Reader, number>()
-  readonly #handovers = new Map<string, Handover[]>()
+  /** By client id and host, and then by node and connection. */
+  readonly #handovers = new Map<string, Map<string, Handover>>()
   #sweepTimer: Timer | null = null
   #isClosed = false
 
@@ -135,12 +137,13 @@ export class ClientReads implements RequestInterceptor {
   /** Serves one client of a ReadPositions request. */
   onQuery(query: ClientQuery): ClientReport {
     const nowMs = this.#clock.monotonicMs()
-    const { principal, clientId, clientHost, queried, handedOver } = query
+    const { principal, queried, handedOver } = query
     this.#expected.expect(query, nowMs)
-    if (handedOver.length > 0)
+    const [first] = handedOver
+    if (first !== undefined)
       this.#handovers
-        .getOrInsert(keyOf(query), [])
-        .push({ principal, clientId, clientHost, receivedMs: nowMs, reads: handedOver })
+        .getOrInsert(keyOf(query), new Map())
+        .set(`${first.nodeId} ${first.connectionId}`, { principal, receivedMs: nowMs, reads: handedOver })
     this.#scheduleSweep()
 
     const readers = this.#readersOf(query)
@@ -196,8 +199,8 @@ export class ClientReads implements RequestInterceptor {
     }
 
     // The copy does not keep the connection's buffers alive.
-    const { principal, view } = reader.connection
-    const closed = { ...reader, connection: { principal, view, closed: true } }
+    const { id, principal, view } = reader.connection
+    const closed = { ...reader, connection: { id, principal, view, closed: true } }
     this.#clients.getOrInsertComputed(keyOf(closed), () => new Set()).add(closed)
     this.#closed.set(closed, this.#clock.monotonicMs())
     const [oldest] = this.#closed.keys()
@@ -291,15 +294,15 @@ export class ClientReads implements RequestInterceptor {
     const nodeId = connection.view === 'shared' ? ANY_NODE : this.#services().config.nodeId
     return ids.flatMap((id) => {
       const read = reads.report(id, nowMs)
-      return read === null ? [] : { ...read, nodeId, isOpen: !connection.closed }
+      return read === null ? [] : { ...read, nodeId, connectionId: connection.id, isOpen: !connection.closed }
     })
   }
 
   #handedOverReads(query: ClientQuery, nowMs: number): PartitionRead[] {
-    const handovers = this.#handovers
-      .get(keyOf(query))
-      ?.filter(({ principal }) => principal === query.principal)
-    if (handovers === undefined) return []
+    const handovers = [...(this.#handovers.get(keyOf(query))?.values() ?? [])].filter(
+      ({ principal }) => principal === query.principal,
+    )
+    if (handovers.length === 0) return []
     const queried = new Set(query.queried.map(({ topicId, partition }) => `${topicId}/${partition}`))
     return handovers.flatMap(({ reads, receivedMs }) =>
       reads
@@ -327,7 +330,7 @@ export class ClientReads implements RequestInterceptor {
     for (const [reader, closedMs] of this.#closed)
       if (nowMs - closedMs >= CLOSED_RETENTION_MS) this.#remove(reader)
     for (const [key, handovers] of this.#handovers)
-      if (handovers.every(({ receivedMs }) => nowMs - receivedMs >= CLOSED_RETENTION_MS))
+      if (handovers.values().every(({ receivedMs }) => nowMs - receivedMs >= CLOSED_RETENTION_MS))
         this.#handovers.delete(key)
 
     let hasReads = this.#handovers.size > 0

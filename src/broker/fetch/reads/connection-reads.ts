@@ -113,7 +113,7 @@ export class ConnectionReads {
   }
 
   /** Null unless the connection has fetched the partition. */
-  report(id: PartitionId, nowMs: number): Omit<PartitionRead, 'nodeId' | 'isOpen'> | null {
+  report(id: PartitionId, nowMs: number): Omit<PartitionRead, 'nodeId' | 'connectionId' | 'isOpen'> | null {
     const state = this.find(id)
     if (state === undefined || state.fetchedMs === NEVER) return null
 

@@ -37,10 +37,7 @@ const NO_SESSION_EPOCH = -1
 /** The default of `metadataMaxAge`, after which a client has the present list of brokers. */
 const METADATA_AGE_MS_MAX = 300_000
 
-type Services = Pick<
-  BrokerServices,
-  'world' | 'config' | 'quorum' | 'gateway' | 'absentMembers' | 'clientReads'
->
+type Services = Pick<BrokerServices, 'world' | 'gateway' | 'absentMembers' | 'clientReads'>
 
 /** Offsets that hold only transaction markers. kafkajs moves past them without a commit. */
 interface Markers {
@@ -197,29 +194,22 @@ export class MemberRedirect implements RequestInterceptor {
     return fetcher
   }
 
-  /** Returns whether it has ended any. */
-  #endWaitingFetches(): boolean {
-    let hasEnded = false
+  #endWaitingFetches(): void {
     for (const [call, fetcher] of this.#inFlight) {
       if (call.connection.closed) this.#inFlight.delete(call)
       else if (fetcher.redirectCode === 0) {
         fetcher.redirectCode = this.#takeRedirect(call, fetcher, false)
-        if (fetcher.redirectCode === 0) continue
-        hasEnded = true
-        call.connection.longPoll?.end()
+        if (fetcher.redirectCode !== 0) call.connection.longPoll?.end()
       }
     }
-    return hasEnded
   }
 
   /** Returns the error that makes the fetch's member join, or 0. */
   #takeRedirect(call: RequestContext, fetcher: Fetcher, mayBeLost: boolean): number {
-    const { gateway, quorum, config, world } = this.#services
+    const { gateway, world } = this.#services
     const hasSleepers = call.connection.view === 'gateway' && gateway.isForwarding
-    if (hasSleepers && gateway.isStopping && !call.connection.isDirect && gateway.hasSuccessorFor(call)) {
-      const isListed = quorum.image.brokers.get(config.nodeId)?.fenced === false
-      return isListed ? errorCode.NOT_LEADER_OR_FOLLOWER : errorCode.REBALANCE_IN_PROGRESS
-    }
+    if (hasSleepers && gateway.isStopping && !call.connection.isDirect && gateway.hasSuccessorFor(call))
+      return errorCode.REBALANCE_IN_PROGRESS
 
     const members = this.#takeAbsences(call, fetcher, mayBeLost)
     if (members.length === 0) return 0

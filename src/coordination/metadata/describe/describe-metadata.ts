@@ -25,8 +25,6 @@ export interface MetadataView extends EndpointView {
   /** Bit sets of the client's authorized operations. */
   readonly topicOperations: (topic: string) => number
   readonly clusterOperations: number
-  /** As in Kafka, a broker in controlled shutdown stays in the list of brokers until it is fenced. */
-  readonly listsStopping?: boolean
 }
 
 const FIRST_VERSION_BY_ID = 12
@@ -67,12 +65,11 @@ export function describeMetadata(
   }
 }
 
-/** The brokers that serve clients and have the listener. */
-function brokerBodies(image: MetadataImage, view: MetadataView): MetadataResponseInput['brokers'] {
+/** Active brokers that have the listener. */
+function brokerBodies(image: MetadataImage, view: EndpointView): MetadataResponseInput['brokers'] {
   const bodies: NonNullable<MetadataResponseInput['brokers']>[number][] = []
   for (const broker of image.brokers.values()) {
-    const isListed = view.listsStopping ? !broker.fenced : isActive(broker)
-    const endpoint = isListed ? clientEndpoint(broker, view) : undefined
+    const endpoint = isActive(broker) ? clientEndpoint(broker, view) : undefined
     if (endpoint !== undefined) bodies.push({ nodeId: broker.id, ...endpoint, rack: broker.rack })
   }
   return bodies

@@ -1,7 +1,5 @@
 /** What a kafkajs member meets when its coordinator moves, its gateway stops, or another member has vanished. */
 import { expect, it } from 'vitest'
-import { metadata } from '../../../../src/protocol/messages/metadata.ts'
-import { TOPIC } from '../../forwarding/support.ts'
 import { groupCluster, SESSION_MS } from './raw-member.ts'
 
 const KAFKAJS = { software: null }
@@ -22,16 +20,12 @@ it.each([
   }).toEqual({ commit: code, heartbeat: 'NOT_COORDINATOR', leave: code, committed: offset })
 })
 
-it('a stopping gateway moves its consumer while the list of brokers is unchanged', async () => {
+it('a stopping gateway ends a fetch with the error after which kafkajs can still disconnect', async () => {
   const { member, simulation, run } = await groupCluster()
-  const { leader, coordinator } = await member(KAFKAJS)
-  const refreshed = leader.poll({ 0: 0 }).then(async (result) => {
-    const { brokers, topics } = await coordinator.request(metadata, 6, { topics: [{ name: TOPIC }] })
-    return { error: result[0], brokerCount: brokers.length, isMoved: topics[0].partitions[0].leaderId !== 1 }
-  })
+  const polling = (await member(KAFKAJS)).leader.poll({ 0: 0 })
   await simulation.pass(100)
   await run(simulation.node(1).stop())
-  expect(await run(refreshed)).toEqual({ error: 'NOT_LEADER_OR_FOLLOWER', brokerCount: 3, isMoved: true })
+  expect(await run(polling)).toEqual({ 0: 'REBALANCE_IN_PROGRESS' })
 })
 
 it.each([
