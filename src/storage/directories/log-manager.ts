@@ -17,6 +17,7 @@ import { DEFAULT_PRODUCER_LIMITS, ProducerBudget, type ProducerLimits } from '..
 import type { ProducerState } from '../producers/producer-state.ts'
 import { createLog, type LogCheckpoints, openLog, reopenLog } from '../recovery/log-open.ts'
 import { BufferPool } from '../segment/buffer-pool.ts'
+import { BatchDecompressor } from '../segment/decompress-batch.ts'
 import { OpenFiles } from '../segment/open-files.ts'
 import { PayloadStreams } from '../segment/payload-streams.ts'
 import { isForeignDirectory } from './directory-inspection.ts'
@@ -96,6 +97,7 @@ export class LogManager {
   readonly strays: StrayLogs
   readonly producerBudget: ProducerBudget
   readonly payloads: PayloadStreams
+  readonly decompressor: BatchDecompressor
   readonly #world: StorageWorld
   readonly #options: LogManagerOptions
   readonly #directories: LogDirectory[]
@@ -123,6 +125,7 @@ export class LogManager {
       () => this.#producerStates(),
     )
     this.payloads = new PayloadStreams(world.clock, world.codecPool, world.container)
+    this.decompressor = new BatchDecompressor(this.payloads, world.container)
     const shared = {
       producerBudget: this.producerBudget,
       files: new OpenFiles(world.disk, options.openFilesMax),

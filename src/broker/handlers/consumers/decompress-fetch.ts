@@ -1,8 +1,9 @@
 /**
  * Decompresses the Snappy, LZ4 and zstd batches of a fetch. kafkajs has only gzip, and one such batch stops its consumer for good.
  *
- * The broker that responds does this, so batches cross the cluster as they are stored. The result follows the rules of an
- * uncompressed log: each partition ends before the first batch that exceeds a limit, except for the response's first batch (KIP-74).
+ * The broker that responds does this, so batches cross the cluster as they are stored. The size limits count the decompressed bytes,
+ * but must not starve a batch that fits them as stored. So a partition's first batch ignores the partition's limit. One such batch may
+ * also exceed the response's limit, wherever it is in the response: KIP-74 allows that only for the very first.
  */
 import { assert } from '../../../common/assert.ts'
 import { codeOfCodec } from '../../../protocol/compression/compression.ts'
@@ -10,7 +11,7 @@ import { baseOffset, compressionCode, lastOffset } from '../../../protocol/recor
 import { limits } from '../../../runtime/limits.ts'
 import type { OversizedBatchGate } from '../../../storage/log/read/read-outcome.ts'
 import { wholeBatch } from '../../../storage/segment/batch-records.ts'
-import { decompressBatch } from '../../../storage/segment/decompress-batch.ts'
+import type { DecompressionLimits } from '../../../storage/segment/decompress-batch.ts'
 import type { FetchedPartition, FetchOutcome } from '../../fetch/partition-fetch.ts'
 import type { Call } from '../common/handler.ts'
 
@@ -38,7 +39,7 @@ export function needsDecompression({ parts }: FetchOutcome): boolean {
   return false
 }
 
-/** Releases `stored`. The result is empty if `gate` refuses the memory for the first batch. */
+/** Releases `stored`. The result lacks a batch for which `gate` refuses the memory. */
 export async function decompressFetch(
   call: FetchCall,
   stored: FetchOutcome,
@@ -51,21 +52,34 @@ export async function decompressFetch(
   let sizeBytes = 0
   // The size of a batch shows only as it is decompressed, so the work for batches that do not fit needs its own bound.
   let wastedBytes = 0
+  let mayExceed = true
 
   for (const part of stored.parts) {
     const batches: Buffer[] = []
     let partBytes = 0
     let nextOffset = part.sizeBytes > 0 ? Number(part.target.fetchOffset) : part.nextOffset
     for (const batch of batchesOf(part)) {
-      const isFirst = sizeBytes === 0
-      const freeBytes = isFirst
-        ? reservedBytes
-        : Math.min(reservedBytes - sizeBytes, part.target.partitionMaxBytes - partBytes)
-      if (connection.closed || wastedBytes > reservedBytes || (!isFirst && batch.length > freeBytes)) break
+      const { partitionMaxBytes } = part.target
+      const isFirst = partBytes === 0
+      const leftBytes = reservedBytes - sizeBytes
+      const freeBytes = isFirst ? leftBytes : Math.min(leftBytes, partitionMaxBytes - partBytes)
+      const isCandidate: boolean = isFirst && mayExceed
+      if (connection.closed || wastedBytes > reservedBytes || (!isCandidate && batch.length > freeBytes))
+        break
 
-      const readable = await readableBatch(call, part, batch, freeBytes, isFirst ? gate : null)
+      let readable = await readableBatch(call, part, batch, {
+        sizeBytesMax: freeBytes,
+        measures: isCandidate,
+      })
+      // A batch of ordinary size fits into a later response, because the client varies the order of its partitions.
+      if (typeof readable === 'number' && isCandidate && (sizeBytes === 0 || readable > partitionMaxBytes)) {
+        mayExceed = false
+        // A batch that is sent as stored has its memory already.
+        if (needsCodec(batch) && !gate.admitsOversized(batch.length + readable)) break
+        readable = await readableBatch(call, part, batch, { sizeBytesMax: readable, measures: true })
+      }
       if (typeof readable === 'number') {
-        wastedBytes += readable
+        wastedBytes += Math.min(readable, reservedBytes)
         break
       }
       batches.push(readable)
@@ -89,8 +103,7 @@ export async function decompressFetch(
 }
 
 /**
- * Returns a copy that kafkajs can read, or the number of bytes decompressed and then discarded. Only the response's first batch has a
- * `gate`, and may exceed `freeBytes`.
+ * Returns a copy that the client can read, or its size if that exceeds the limit.
  *
  * A batch that cannot be decompressed is returned as stored. The consumer then reads it with a codec of its own or crashes, but skips nothing.
  */
@@ -98,21 +111,13 @@ async function readableBatch(
   { broker, clientId }: FetchCall,
   { target }: FetchedPartition,
   batch: Buffer,
-  freeBytes: number,
-  gate: OversizedBatchGate | null,
+  bounds: DecompressionLimits,
 ): Promise<Buffer | number> {
-  if (!needsCodec(batch)) return Buffer.from(batch)
-  const { payloads } = broker.logs
-  const measuredBytesMax = gate === null ? freeBytes : limits.decompressedBatchBytesMax
-  let result = await decompressBatch(payloads, batch, freeBytes, measuredBytesMax)
-  if (
-    typeof result === 'number' &&
-    result <= measuredBytesMax &&
-    gate?.admitsOversized(batch.length + result)
-  )
-    result = await decompressBatch(payloads, batch, result, result)
+  if (!needsCodec(batch)) return batch.length > bounds.sizeBytesMax ? batch.length : Buffer.from(batch)
+  const result = await broker.logs.decompressor.decompress(`${target.topic}-${target.index}`, batch, bounds)
   if (Buffer.isBuffer(result)) return result
-  if (typeof result === 'number' && (gate === null || result <= measuredBytesMax)) return result
+  if (typeof result === 'number' && (!bounds.measures || result <= limits.decompressedBatchBytesMax))
+    return result
 
   broker.world.log.warn('Sent a compressed batch to kafkajs, which needs a codec plug-in to read it', {
     topic: target.topic,
@@ -120,7 +125,9 @@ async function readableBatch(
     offset: baseOffset(batch, 0),
     clientId,
     reason:
-      typeof result === 'number' ? `It decompresses to more than ${measuredBytesMax} bytes` : result.message,
+      typeof result === 'number'
+        ? `It decompresses to more than ${limits.decompressedBatchBytesMax} bytes`
+        : result.message,
   })
   return Buffer.from(batch)
 }

@@ -1,14 +1,16 @@
 /** kafkajs receives no batch in a codec that it lacks, on any path of a fetch, and within the fetch's limits. */
 import { createRequire } from 'node:module'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { encodeToBuffer } from '../../../../src/protocol/codec/compile.ts'
 import { fetch } from '../../../../src/protocol/messages/fetch.ts'
 import { compressionCode, isCrcValid } from '../../../../src/protocol/records/batch.ts'
 import { buildBatch } from '../../../../src/protocol/records/builder.ts'
 import { limits } from '../../../../src/runtime/limits.ts'
+import { nodeCodecPool } from '../../../../src/runtime/node/codec-pool.ts'
+import { createNodeClock } from '../../../../src/runtime/node/timers/clock.ts'
 import { KafkajsConnection } from '../../../../src/simulation/workload/kafkajs/connection.ts'
 import { wholeBatch, withPayload } from '../../../../src/storage/segment/batch-records.ts'
-import { decompressBatch } from '../../../../src/storage/segment/decompress-batch.ts'
+import { BatchDecompressor } from '../../../../src/storage/segment/decompress-batch.ts'
 import { PayloadStreams } from '../../../../src/storage/segment/payload-streams.ts'
 import { forwardingCluster, TOPIC } from '../../forwarding/support.ts'
 import { startEmpty } from '../../tiering/support/archive.ts'
@@ -117,6 +119,64 @@ it('counts the decompressed size against the limits of the partition and of the 
   expect(await run(connection.poll({ 0: 0, 1: 0 }, { maxBytes: 1 }))).toEqual({ 0: ['a'], 1: [] })
 })
 
+it.each([
+  ['its partition', 1.5 * MIB],
+  ['the response', 12 * MIB],
+])('serves a batch above the limit of %s behind a busy partition', async (_, sizeBytes) => {
+  const { connect, run } = await forwardingCluster({ nodes: 1, replicas: [[1], [1]] })
+  const connection = connect(1)
+  await run(connection.send('<click>'))
+  for (const label of 'ab')
+    await run(connection.send(padded(label, sizeBytes), { partition: 1, compression: 'zstd' }))
+  expect(await run(connection.poll({ 0: 0, 1: 0 }))).toEqual({ 0: ['click'], 1: ['a'] })
+})
+
+it("exceeds the response's limit by one batch at most", async () => {
+  const { connect, run } = await forwardingCluster({ nodes: 1, replicas: [[1], [1], [1]] })
+  const connection = connect(1)
+  await run(connection.send('<click>'))
+  for (const partition of [1, 2])
+    await run(connection.send(padded('a', 12 * MIB), { partition, compression: 'zstd' }))
+  expect(await run(connection.poll({ 0: 0, 1: 0, 2: 0 }))).toEqual({ 0: ['click'], 1: ['a'], 2: [] })
+})
+
+it('measures a large batch once, however many fetches wait for its memory', async () => {
+  const { connect, run } = await forwardingCluster({ nodes: 1 })
+  await run(
+    connect(1).send(padded('large', limits.oversizedBatchesBytesMax / 2 + MIB), { compression: 'lz4' }),
+  )
+  using streams = vi.spyOn(PayloadStreams.prototype, 'forEachChunk')
+  const consumers = Array.from({ length: 4 }, () => connect(1))
+  const responses = await run(Promise.all(consumers.map((one) => one.poll({ 0: 0 }, { maxWaitMs: 20_000 }))))
+  expect(responses).toEqual(Array(4).fill({ 0: ['large'] }))
+  expect(streams).toHaveBeenCalledTimes(1 + consumers.length)
+})
+
+it("validates a produced batch ahead of the readers' queue", async () => {
+  const readersMayEnd = Promise.withResolvers<void>()
+  const batchOf = (compression) =>
+    buildBatch([{ key: null, value: Buffer.alloc(2 * MIB), timestampMs: 0 }], { compression })
+  const pool = {
+    ...nodeCodecPool,
+    async *decode(codec, bytes) {
+      if (codec === 'zstd') await readersMayEnd.promise
+      yield* nodeCodecPool.decode(codec, bytes)
+    },
+  }
+  const streams = new PayloadStreams(createNodeClock(), pool)
+  const decompressor = new BatchDecompressor(streams)
+  using queued = vi.spyOn(streams, 'forEachChunk')
+  const stored = batchOf('zstd')
+  const reads = Array.from({ length: 10 }, (_, index) =>
+    decompressor.decompress(`t-${index}`, stored, { sizeBytesMax: 4 * MIB, measures: true }),
+  )
+  await vi.waitUntil(() => queued.mock.calls.length >= limits.payloadStreamsMax - 1, 30_000)
+
+  expect(await streams.scan(batchOf('gzip'), { onRecord: () => true })).toMatchObject({ ok: true })
+  readersMayEnd.resolve()
+  expect((await Promise.all(reads)).every(Buffer.isBuffer)).toBe(true)
+})
+
 it('serves batches that exceed the memory budget in turn', async () => {
   const { connect, run } = await forwardingCluster({ nodes: 1 })
   const value = padded('large', limits.oversizedBatchesBytesMax / 2 + MIB)
@@ -142,13 +202,16 @@ it('delivers what precedes a batch that expands beyond the limit, and then that 
 
 it('reads a batch that compaction has emptied, and does not give a corrupt one a new checksum', async () => {
   const { simulation } = await forwardingCluster({ nodes: 1 })
-  const payloads = new PayloadStreams(simulation.client('reader').world.clock, undefined)
+  const decompressor = new BatchDecompressor(
+    new PayloadStreams(simulation.client('reader').world.clock, undefined),
+  )
+  const decompress = (bytes) => decompressor.decompress('t-0', bytes, { sizeBytesMax: MIB, measures: false })
   const batch = buildBatch([{ key: null, value: Buffer.from('a'), timestampMs: 0 }], {
     compression: 'snappy',
   })
   const emptied = withPayload(batch, 'snappy', Buffer.alloc(0))
-  expect(compressionCode(await decompressBatch(payloads, emptied, MIB, MIB), 0)).toBe(0)
+  expect(compressionCode(await decompress(emptied), 0)).toBe(0)
 
   batch[batch.length - 2] ^= 1
-  expect(await decompressBatch(payloads, batch, MIB, MIB)).toEqual(new Error('Its checksum is wrong'))
+  expect(await decompress(batch)).toEqual(new Error('Its checksum is wrong'))
 })
