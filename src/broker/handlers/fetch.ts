@@ -22,7 +22,7 @@ import {
   readForwardedRead,
 } from '../../protocol/extensions/forwarding-tags.ts'
 import { type FetchRequest, type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
-import { BATCH_HEADER_BYTES, recordCount } from '../../protocol/records/batch.ts'
+import { BATCH_HEADER_BYTES } from '../../protocol/records/batch.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { BatchClaim } from '../../storage/log/read/oversized-batches.ts'
@@ -32,7 +32,7 @@ import { fetchResponseTopics } from '../fetch/fetch-response.ts'
 import { CONSUMER, type FetchContext, type FetchSession, type FetchTarget } from '../fetch/fetch-sessions.ts'
 import { type FetchingReplica, FollowerFetch } from '../fetch/follower-fetch.ts'
 import { FollowerSession, followerSessions } from '../fetch/follower-session.ts'
-import { isBelowLogStart, skipToLogStart } from '../fetch/missed-records.ts'
+import { isBelowLogStart, skipEmptyBatches, skipToLogStart } from '../fetch/missed-records.ts'
 import {
   emptyPart,
   type FetchedPartition,
@@ -96,18 +96,6 @@ function topicAuthorizer(
       last = { target, image, code: topicDenialCode(permissions, 'READ', { name, topicId }, image) }
     return last.code
   }
-}
-
-/** kafkajs does not advance over empty batches at the end of a log, and would fetch them again at once. */
-function hasOnlyEmptyBatches({ sizeBytes, parts }: FetchOutcome): boolean {
-  // Checking the first batch is enough, because a read skips empty batches if records follow.
-  return (
-    sizeBytes > 0 &&
-    parts.every(
-      ({ records: [first] }) =>
-        first === undefined || (Buffer.isBuffer(first) && recordCount(first, 0) === 0),
-    )
-  )
 }
 
 /** Whether the response is empty only because tiered or repaired records have not arrived yet. */
@@ -251,7 +239,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     const nowMs = this.#call.broker.world.clock.monotonicMs()
     const hasMinBytes =
       outcome.parts.some(({ remote, sizeBytes }) => remote === 'read' && sizeBytes > 0) ||
-      (outcome.sizeBytes >= this.#minBytes && !isLoading(outcome) && !hasOnlyEmptyBatches(outcome)) ||
+      (outcome.sizeBytes >= this.#minBytes && !isLoading(outcome)) ||
       (outcome.sizeBytes > 0 && reservedBytes < this.#minBytes)
     // A fetch that was refused memory for an oversized batch parks even if it has `min_bytes`. Only parked fetches
     // queue for that memory, so a busy partition would otherwise starve the batch.
@@ -380,7 +368,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     this.#forwarder?.onResponded(outcome)
     const { session } = this.#context
     const all = withRemoteFailures(outcome).map((part) =>
-      isBelowLogStart(part) ? this.#afterMissing(part) : part,
+      isBelowLogStart(part) ? this.#afterMissing(part) : this.#afterEmptyBatches(part),
     )
     const parts = session === null ? all : this.#partsForSession(session, all)
     this.#count(parts)
@@ -409,6 +397,12 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
             claim.release()
           },
     )
+  }
+
+  #afterEmptyBatches(part: FetchedPartition): FetchedPartition {
+    return this.#needs.markerAtLogStart
+      ? skipEmptyBatches(part, this.#call.broker.world.clock.wallMs())
+      : part
   }
 
   #afterMissing(part: FetchedPartition): FetchedPartition {

@@ -10,6 +10,7 @@ import { Producer } from '../../../src/client/producer/producer.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { verifyReplica } from '../../../src/protocol/extensions/verification.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
+import { lastOffset } from '../../../src/protocol/records/batch.ts'
 import { currentAssignment } from '../../../src/simulation/nemesis/partition-copies.ts'
 import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
 import { CLIENT_PORT } from '../../../src/simulation/simulated-node.ts'
@@ -315,7 +316,7 @@ it('does not delete the records of a first segment that the leader misses', asyn
   expect(await consumeUpTo(cluster, 'later')).toEqual([...VALUES, 'later'])
 })
 
-it('holds a fetch that finds only the empty batch of a discarded tail', async () => {
+it('moves a consumer over the empty batch of a discarded tail', async () => {
   const cluster = await filledCluster({ nodes: 1, replicas: [1] })
   const { simulation, client } = cluster
   await stopAll(cluster)
@@ -325,13 +326,9 @@ it('holds a fetch that finds only the empty batch of a discarded tail', async ()
     discardCorruptRecords(client, { topic: 't', partition: 0 }, { execute: true, ignoresUnreachable: false }),
   )
 
-  const startMs = simulation.queue.nowMs
   const topics = [{ topic: 't', partitions: [{ partition: 0, fetchOffset: 59n, partitionMaxBytes: 1e6 }] }]
   const { responses } = await simulation.settled(
     client.request(1, atMostVersion(fetch, 11), { maxWaitMs: 400, minBytes: 1, topics }),
   )
-  expect([responses[0].partitions[0].records.length, simulation.queue.nowMs - startMs >= 400]).toEqual([
-    61,
-    true,
-  ])
+  expect(lastOffset(responses[0].partitions[0].records, 0)).toBe(59)
 })
