@@ -18,6 +18,8 @@ x-node: &node
     SLUICE_CONTROLLER_QUORUM_VOTERS: 1@sluice-1:9192,2@sluice-2:9192,3@sluice-3:9192
     SLUICE_LISTENER_SECURITY_PROTOCOL_MAP: INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT
     SLUICE_INTER_BROKER_LISTENER_NAME: INSIDE
+    # A node that hangs for this long is killed, and Docker restarts it.
+    SLUICE_WATCHDOG_TIMEOUT_MS: '10000'
     # For `docker compose exec sluice-1 sluice ...`.
     SLUICE_BOOTSTRAP: localhost:29092
     SLUICE_REGISTRY: http://registry:8081

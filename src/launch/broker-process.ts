@@ -17,6 +17,7 @@ import { readHostFile, realHostPath } from '../runtime/node/files/host-files.ts'
 import { createNodeLog } from '../runtime/node/log.ts'
 import { containerLimits } from '../runtime/node/process/cgroup.ts'
 import { spaceOutFullCollections } from '../runtime/node/process/heap.ts'
+import { Watchdog } from '../runtime/node/process/watchdog.ts'
 import { createNodeWorld } from '../runtime/node/world.ts'
 import { noPeers, type PeerNetwork } from '../runtime/peers.ts'
 import { onSupervisorExit } from '../runtime/processes.ts'
@@ -99,6 +100,8 @@ export async function startBrokerProcess(
   const logThreshold = { level: logLevel(terminal, config.statics.get('log.level')) }
   const log = await createNodeLog(logThreshold, terminal.errorIsTerminal, { nodeId: config.nodeId })
   logConfig(log, loaded)
+  const watchdog = new Watchdog(config.logDirectories[0] as string, log)
+  watchdog.reportLastRun()
 
   spaceOutFullCollections()
   const world = createNodeWorld(log, hasPeers(config) ? await connectPeers() : noPeers)
@@ -114,6 +117,7 @@ export async function startBrokerProcess(
       return
     }
     stoppingSinceMs = nowMs
+    watchdog.stop()
     log.info('Shutting down', { signal })
     services
       .stop()
@@ -161,4 +165,7 @@ export async function startBrokerProcess(
   if (await services.start(first.map(connectable), isSecured))
     await terminal.write(brokerGreeting(config, broker.endpoints) + services.greeting)
   else stop('failed service', 1)
+
+  // Recovering logs and loading services have no deadline, so the watchdog starts only now.
+  if (stoppingSinceMs === null) watchdog.start(Number(config.statics.get('watchdog.timeout.ms') ?? 0))
 }

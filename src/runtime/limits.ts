@@ -18,6 +18,8 @@ export const limits = {
   autoBrokerMemoryBytes: 1024 * MiB,
   /** Failed starts of such a broker in a row. */
   brokerFailedStartsMax: 5,
+  /** `watchdog.timeout.ms` where Sluice also arranges the restart of a node that has peers. */
+  supervisedWatchdogMs: 10_000,
   /** The smallest memory limit of a container in which a node or a service starts. */
   nodeMemoryBytesMin: 256 * MiB,
   serviceMemoryBytesMin: 128 * MiB,

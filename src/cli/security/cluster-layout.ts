@@ -1,5 +1,7 @@
 /** Where the nodes of a new secure cluster run: on this machine, in Compose, or one on each of several hosts. */
+
 import { formatAddress } from '../../common/address.ts'
+import { limits } from '../../runtime/limits.ts'
 
 export interface Address {
   readonly host: string
@@ -42,6 +44,11 @@ export const containerPorts = {
 export const LOOPBACK = ['localhost', '127.0.0.1', '::1']
 const PROTOCOLS = 'CLIENT:SASL_SSL,REPLICATION:SSL,CONTROLLER:SSL'
 
+/** Docker or systemd restarts a killed node. Its clients gain from that only if another node can serve them meanwhile. */
+function watchdogFor(voters: readonly string[]): Record<string, string> {
+  return voters.length > 1 ? { 'watchdog.timeout.ms': String(limits.supervisedWatchdogMs) } : {}
+}
+
 function nodeIds(count: number): number[] {
   return Array.from({ length: count }, (_, index) => index + 1)
 }
@@ -74,6 +81,7 @@ export function composeLayout(count: number, port: number, host = 'localhost'): 
     const configs = {
       'node.id': String(id),
       'controller.quorum.voters': voters.join(','),
+      ...watchdogFor(voters),
       listeners: listeners('0.0.0.0', '0.0.0.0'),
       'advertised.listeners': listeners(host, `sluice-${id}`),
       'listener.security.protocol.map': `INSIDE:SASL_SSL,${PROTOCOLS}`,
@@ -100,6 +108,7 @@ export function hostsLayout(hosts: readonly string[], port: number, shared?: Add
     const configs = {
       'node.id': String(index + 1),
       'controller.quorum.voters': voters.join(','),
+      ...watchdogFor(voters),
       listeners: own,
       'advertised.listeners': listeners(host),
       'listener.security.protocol.map': PROTOCOLS,

@@ -240,6 +240,7 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'security.downgrade.enable': { type: 'BOOLEAN', default: 'false', update: 'read-only' },
   'usage.flush.interval.ms': { type: 'INT', default: '60000', valid: '[1000,...,3600000]' },
   'usage.metering.enable': { type: 'BOOLEAN', default: 'false' },
+  'watchdog.timeout.ms': { type: 'INT', default: '0', valid: '[0,...]', update: 'read-only' },
 }
 
 /** Includes the dynamic-only configs. */

@@ -196,6 +196,8 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'usage.flush.interval.ms': 'Time between writes of the metered usage, and thus what a crash can lose.',
   'usage.metering.enable':
     'Meters traffic and storage. It may be off in an [upgraded](../operate/upgrades.md) or migrated cluster.',
+  'watchdog.timeout.ms':
+    'Time for which the event loop of a serving node may stand still before [the kernel kills it](../operate/operations.md#a-node-that-hangs); 0 means never.',
   ...shareConfigs,
   ...streamsConfigs,
   ...tlsConfigs,

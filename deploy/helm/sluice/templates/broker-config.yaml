@@ -60,6 +60,9 @@ data:
     {{- if .Values.tiering.enabled }}
     remote.log.storage.system.enable=true
     {{- end }}
+    {{- if and (gt (int .Values.voters) 1) (not (hasKey .Values.config "watchdog.timeout.ms")) }}
+    watchdog.timeout.ms=10000
+    {{- end }}
     {{- range $key, $value := $security.enabled | ternary (omit .Values.config "super.users") .Values.config }}
     {{ $key }}={{ include "sluice.configValue" $value | replace "\\" "\\\\" }}
     {{- end }}

@@ -4,6 +4,7 @@
  * The first broker is that node, with its id, ports, directories and vote, so N can be raised on existing data. A broker's
  * values depend only on its position, and not on N.
  */
+
 import { formatAddress } from '../../../common/address.ts'
 import { BROKER_ID_STEP } from '../../../common/hosts.ts'
 import { joinPath } from '../../../runtime/disk.ts'
@@ -55,6 +56,9 @@ export function planHost(config: BrokerConfig, count: number, stored: HostLayout
   const quorum = localQuorum(config)
   const common: Config[] = [['broker.host.id', hostId]]
   if (quorum !== null) common.push(['controller.quorum.voters', quorum.voters])
+  // The supervisor restarts a broker that the watchdog has killed.
+  if (!config.statics.has('watchdog.timeout.ms'))
+    common.push(['watchdog.timeout.ms', String(limits.supervisedWatchdogMs)])
 
   const firstConfigs = [...common]
   if (quorum !== null && isWildcardHost(config.listeners[0]?.host ?? ''))

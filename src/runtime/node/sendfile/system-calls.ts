@@ -1,18 +1,6 @@
-/**
- * Linux system calls that Node.js lacks, through `node:ffi`.
- *
- * It loads on first use. Pointers that the kernel returns travel as 64-bit integers.
- */
-import { createRequire } from 'node:module'
+/** The system calls of zero-copy fetches. They load on first use. Pointers that the kernel returns travel as 64-bit integers. */
 import { describeLoadFailure } from '../../../common/packages.ts'
-
-type NativeType = 'i32' | 'i64' | 'pointer'
-type NativeArgument = number | bigint | Buffer
-type NativeFunction = (...values: NativeArgument[]) => number | bigint
-
-interface NodeFfi {
-  dlopen(library: string, signatures: object): { readonly functions: Record<string, NativeFunction> }
-}
+import { bind, hasCLibrary } from '../c-library.ts'
 
 export interface SystemCalls {
   /** Whether the whole range is in the page cache. False if that is unknown. */
@@ -21,31 +9,12 @@ export interface SystemCalls {
   sendfile(socket: number, file: number, position: number, length: number): number
 }
 
-/** The loader of musl resolves this name to itself. */
-const C_LIBRARY = 'libc.so.6'
 /** `PROT_NONE` would do for Linux, but qemu 7 fails `mincore` on such a mapping. */
 const PROT_READ = 1
 const MAP_SHARED = 1
 const MAP_FAILED = -1n
 
-/** Loading it prints an ExperimentalWarning, on which an operator cannot act. A failure only costs speed. */
-function requireFfi(): NodeFfi {
-  const { emitWarning } = process
-  process.emitWarning = () => {}
-  try {
-    return createRequire(import.meta.url)('node:ffi')
-  } finally {
-    process.emitWarning = emitWarning
-  }
-}
-
 function bindSystemCalls(): SystemCalls {
-  const ffi = requireFfi()
-  const bind = (name: string, result: NativeType, parameters: readonly NativeType[]): NativeFunction =>
-    ffi.dlopen(C_LIBRARY, { [name]: { arguments: parameters, return: result } }).functions[
-      name
-    ] as NativeFunction
-
   const mmap = bind('mmap', 'i64', ['i64', 'i64', 'i32', 'i32', 'i32', 'i64'])
   const mincore = bind('mincore', 'i32', ['i64', 'i64', 'pointer'])
   const munmap = bind('munmap', 'i32', ['i64', 'i64'])
@@ -80,13 +49,10 @@ function bindSystemCalls(): SystemCalls {
 let binding: { readonly calls: SystemCalls | null; readonly failure: string | null } | undefined
 
 function load(): NonNullable<typeof binding> {
-  // The signatures assume 64-bit sizes and little-endian integers.
-  if (process.platform !== 'linux' || !['x64', 'arm64'].includes(process.arch))
-    return { calls: null, failure: null }
+  if (!hasCLibrary()) return { calls: null, failure: null }
   try {
     return { calls: bindSystemCalls(), failure: null }
   } catch (error) {
-    // A flag or the permission model can turn the module off.
     return { calls: null, failure: describeLoadFailure(error) }
   }
 }
