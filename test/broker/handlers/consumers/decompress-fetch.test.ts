@@ -131,6 +131,21 @@ it.each([
   expect(await run(connection.poll({ 0: 0, 1: 0 }))).toEqual({ 0: ['click'], 1: ['a'] })
 })
 
+it.each([3, 4])('serves one large batch in each fetch at the gateway %i, without a wait', async (node) => {
+  const { connect, run, simulation } = await forwardingCluster({ extraBrokers: 1 })
+  for (const label of 'abc') {
+    await run(connect(1).send('<click>'))
+    await run(connect(2).send(padded(label, 1.5 * MIB), { partition: 1, compression: 'zstd' }))
+  }
+
+  const connection = connect(node, 'shop')
+  const startMs = simulation.queue.nowMs
+  const values: string[] = []
+  for (const offset of [0, 1, 2]) values.push(...(await run(connection.poll({ 0: offset, 1: offset })))[1])
+  expect(values).toEqual(['a', 'b', 'c'])
+  expect(simulation.queue.nowMs - startMs).toBeLessThan(1_000)
+})
+
 it("exceeds the response's limit by one batch at most", async () => {
   const { connect, run } = await forwardingCluster({ nodes: 1, replicas: [[1], [1], [1]] })
   const connection = connect(1)
