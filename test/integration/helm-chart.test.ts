@@ -139,6 +139,7 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
     const overrides = [['node.id', '0'], ...(shared ? [['advertised.listeners', shared]] : [])]
     const loaded = loadConfig({ files: ['server'], environment: {}, overrides, readFile })
     expect(loaded).toMatchObject({ ok: true, warnings: [] })
+    expect(loaded.config.statics.get('watchdog.timeout.ms')).toBe(name === 'single' ? undefined : '10000')
     expect(loaded.config.sharedListener?.host).toBe(COMBINATIONS[name].shared?.host)
   })
 

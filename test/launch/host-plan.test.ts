@@ -24,6 +24,12 @@ const layoutOf = (...ids: number[]) => ({
   brokers: ids.map((id) => ({ id })),
 })
 
+it('gives each broker a watchdog, unless the config sets one', () => {
+  const timeouts = (configs) => brokersOf(configs, 2).map(({ statics }) => statics.get('watchdog.timeout.ms'))
+  expect(timeouts({})).toEqual(['10000', '10000'])
+  expect(timeouts({ 'watchdog.timeout.ms': '0' })).toEqual(['0', '0'])
+})
+
 it('keeps the node as the first broker and only voter', () => {
   const voters = [{ id: 1, host: '127.0.0.1', port: 10092 }]
   const derived = (id: number, port: number) => ({

@@ -28,6 +28,7 @@ it('gives each host the backups, the retention, the keys and the shipped unit, i
   expect(configsIn(`${root}/prod/node-3/server.properties`)).toMatchObject({
     'log.dirs': '/var/lib/sluice',
     'log.retention.ms': '30d',
+    'watchdog.timeout.ms': '10000',
     'observability.listener': ':9644',
     'object.store.url': 's3://acme/prod',
     'object.store.region': 'eu-west-1',
