@@ -27,7 +27,7 @@ const NO_NEEDS = {
   startTickets: false,
   /** The client has no codec but gzip. */
   plainBatches: false,
-  /** After OFFSET_OUT_OF_RANGE, the client overwrites the group's offset. */
+  /** After OFFSET_OUT_OF_RANGE, the client overwrites the group's offset. It also stalls on empty batches. A marker moves it past both. */
   markerAtLogStart: false,
   /** The client fetches a partition again only when its application has handled the previous records. */
   fetchesOnDemand: false,
