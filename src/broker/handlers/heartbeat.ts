@@ -5,8 +5,8 @@ import { requestNeeds } from '../clients/client-profile.ts'
 import { replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { needsGroup } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
-import { type AccessTo, serve } from './common/handler.ts'
-import { withholdsError } from './consumers/withheld-heartbeat-errors.ts'
+import { type AccessTo, continueAfter, serve } from './common/handler.ts'
+import { withholdsError, withholdsErrorInBatch } from './consumers/withheld-heartbeat-errors.ts'
 import { followMember } from './groups/read-positions.ts'
 
 const access: AccessTo<typeof heartbeat> = needsGroup('READ', errorResponses.Heartbeat)
@@ -21,9 +21,14 @@ export const heartbeatHandler = serve(heartbeat, access, (request, call) => {
     (token) => ({ type: 'heartbeat', token, apiVersion, request, needsRejoinHelp }),
     (reply) => {
       const body = replyBody(reply, 'heartbeat')
-      call.reply(
-        needsRejoinHelp && withholdsError(body.errorCode, request, call) ? { ...body, errorCode: 0 } : body,
-      )
+      const respond = (isWithheld: boolean): void => call.reply(isWithheld ? { ...body, errorCode: 0 } : body)
+      if (!needsRejoinHelp || body.errorCode === 0) respond(false)
+      else if (withholdsError(body.errorCode, request, call)) respond(true)
+      else {
+        const withholding = withholdsErrorInBatch(body.errorCode, request, call)
+        if (withholding === null) respond(false)
+        else continueAfter(call, withholding, respond)
+      }
     },
   )
 })

@@ -26,7 +26,9 @@ const read = struct({
   isOnDemand: bool(),
   offset: int64(),
   ageMs: float64(),
-  // The end of the records that the application is probably handling, or -1.
+  // Such a client has got records, and has not fetched since.
+  isHandling: bool(),
+  // The end of those records if the application is probably handling them, or -1.
   handlingUntil: int64(),
   // How long ago the connection looked up an offset from which it then fetched, or -1.
   lookupAgeMs: float64(),

@@ -131,10 +131,16 @@ export class AbsentMembers {
 
   /** Whether the member's rebalance has only just begun, so that its next fetch may yet make it rejoin. */
   expectsFetch(groupId: string, memberId: string): boolean {
-    const ageMs =
-      this.#services().world.clock.monotonicMs() - (this.#rebalances.get(groupId) ?? Number.NEGATIVE_INFINITY)
     return (
-      ageMs < FETCH_EXPECTED_MS && this.#rebalancingIn(groupId).some((member) => member.memberId === memberId)
+      this.rebalanceAgeMs(groupId) < FETCH_EXPECTED_MS &&
+      this.#rebalancingIn(groupId).some((member) => member.memberId === memberId)
+    )
+  }
+
+  /** Infinite unless the group's rebalance is waiting for a member that can be redirected. */
+  rebalanceAgeMs(groupId: string): number {
+    return (
+      this.#services().world.clock.monotonicMs() - (this.#rebalances.get(groupId) ?? Number.NEGATIVE_INFINITY)
     )
   }
 

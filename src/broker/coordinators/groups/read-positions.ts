@@ -73,6 +73,13 @@ interface Member extends MemberId {
   checkpoints: { readonly atMs: number; readonly updates: readonly StartUpdate[] }[]
 }
 
+interface PartitionReads {
+  readonly id: Omit<ReadPartition, 'sinceMs'>
+  /** Since the member requested the group's offset. */
+  readonly elapsedMs: number
+  readonly candidates: readonly PartitionRead[]
+}
+
 interface Sample {
   /** Where the member began, which holds however it ends. */
   readonly starts: StartUpdate[]
@@ -193,6 +200,27 @@ export class ReadPositions {
     })
   }
 
+  /**
+   * Whether the member is in the middle of records that only its next fetch can confirm, because its group starts at the end and has
+   * no commit. Null if that cannot be.
+   */
+  isHandling(id: MemberId): Promise<boolean> | null {
+    const { groups } = this.#services()
+    const member = this.#find(id)
+    const state = groups.stateOf(id.groupId)
+    if (member === undefined || typeof state === 'number' || hasCommits(state, id.groupId)) return null
+
+    const positionOf = positionsOf(state, id.groupId, groups.context())
+    const partitions = this.#uncommitted(member).filter((one) => {
+      const position = positionOf(one)
+      return position.kind === 'start' && position.policy === 'end'
+    })
+    if (partitions.length === 0) return null
+    return this.#queryReads(member, partitions).then((found) =>
+      found.some(({ candidates }) => candidates.some(({ isHandling }) => isHandling)),
+    )
+  }
+
   /** How far the group's members had read a partition without a commit, a few seconds ago. */
   provenOffsetsOf(groupId: string): (id: TopicPartition) => bigint | undefined {
     const members = [...(this.#groups.get(groupId)?.values() ?? [])]
@@ -243,24 +271,35 @@ export class ReadPositions {
     return sample
   }
 
-  async #infer(member: Member, partitions: readonly ReadPartition[], isStopping: boolean): Promise<Sample> {
-    const { groups, world, readQueries } = this.#services()
-    const { groupId } = member
+  async #queryReads(member: Member, partitions: readonly ReadPartition[]): Promise<PartitionReads[]> {
+    const { world, readQueries } = this.#services()
     const queried = partitions.map(({ topicId, partition }) => ({ topicId, partition }))
     const reports = await readQueries.send({ ...member.client, queried })
     const reads = Map.groupBy(
       reports.flatMap((report): readonly PartitionRead[] => report?.reads ?? []),
       ({ topicId, partition }) => `${partition} ${topicId}`,
     )
+    return partitions.map(({ sinceMs, ...id }) => {
+      const elapsedMs = world.clock.monotonicMs() - sinceMs
+      return {
+        id,
+        elapsedMs,
+        candidates: candidateReads(reads.get(`${id.partition} ${id.topicId}`) ?? [], elapsedMs),
+      }
+    })
+  }
+
+  async #infer(member: Member, partitions: readonly ReadPartition[], isStopping: boolean): Promise<Sample> {
+    const { groups } = this.#services()
+    const { groupId } = member
+    const found = await this.#queryReads(member, partitions)
 
     const sample: Sample = { starts: [], positions: [], provenOffsets: new Map() }
     const state = groups.stateOf(groupId)
     if (typeof state === 'number') return sample
     const positionOf = positionsOf(state, groupId, groups.context())
     const facts = { hasCommits: hasCommits(state, groupId), isStopping }
-    for (const { sinceMs, ...id } of partitions) {
-      const elapsedMs = world.clock.monotonicMs() - sinceMs
-      const candidates = candidateReads(reads.get(`${id.partition} ${id.topicId}`) ?? [], elapsedMs)
+    for (const { id, elapsedMs, candidates } of found) {
       const proven = provenOffset(candidates)
       if (proven !== null) sample.provenOffsets.set(nameOf(id), proven)
 

@@ -4,9 +4,11 @@ import { errorCode } from '../../../protocol/errors.ts'
 import type { Tagged } from '../../../protocol/extensions/forwarding-tags.ts'
 import { readNamedNode } from '../../../protocol/extensions/handshake-tags.ts'
 import { apiVersions } from '../../../protocol/messages/api-versions.ts'
+import { limits } from '../../../runtime/limits.ts'
 import { type ProfiledApi, requestNeeds } from '../../clients/client-profile.ts'
 import { type ErrorFinder, errorFinder } from '../../requests/response-errors.ts'
 import { anyErrorResponse } from '../any-error-response.ts'
+import { withOverrides } from '../common/call-overrides.ts'
 import { type Call, continueAfter, type Handler } from '../common/handler.ts'
 import { serveAtLogDirs } from './log-dirs.ts'
 import { type Body, coordinatingPartition, producerNameOf, requestNode } from './node-requests.ts'
@@ -33,7 +35,7 @@ export function routed(handler: Handler): Handler {
 
   const findErrors = errorFinder(handler.api)
   const forward = (request: Body, call: Call<unknown>): Promise<unknown> | null => {
-    const destination = followsMove(handler, route, request, call) ? route.at : destinationOf(route, call)
+    const destination = destinationOf(route, call)
     if (destination === 'named node')
       return isHandshake(handler, request) ? null : toNamedNode(handler, request, call)
     if (destination === 'here' || destination === 'leaders') return null
@@ -54,7 +56,8 @@ export function routed(handler: Handler): Handler {
     if (producerName !== null) call.broker.lateCopies.onClientRequest(producerName)
 
     const pending = forward(request as Body, call)
-    if (pending === null) handler.handle(request, call)
+    if (pending === null)
+      handler.handle(request, followingMove(handler, findErrors, route, request as Body, call))
     else
       continueAfter(call, pending, (response) =>
         response === null ? call.disconnect('the named node has not responded') : call.reply(response),
@@ -63,14 +66,34 @@ export function routed(handler: Handler): Handler {
   return { ...handler, handle }
 }
 
-function followsMove({ api }: Handler, route: Route, request: Body, call: Call<unknown>): boolean {
-  if (route.at !== 'coordinator' || !route.followsMove || call.forwardedFor !== undefined) return false
-  const { groups, gateway } = call.broker
-  return (
-    requestNeeds(api.name as ProfiledApi, call).rejoinHelp &&
-    gateway.isForwarding &&
-    typeof groups.stateOf(request[route.key] as string) === 'number'
-  )
+/** Returns a call whose response, if it is NOT_COORDINATOR, is replaced by that of the group's new coordinator. */
+function followingMove(
+  handler: Handler,
+  findErrors: ErrorFinder | null,
+  route: Route,
+  request: Body,
+  call: Call<unknown>,
+): Call<unknown> {
+  if (route.at !== 'coordinator' || !route.followsMove || call.forwardedFor !== undefined) return call
+  const { gateway, router } = call.broker
+  if (!requestNeeds(handler.api.name as ProfiledApi, call).rejoinHelp || !gateway.isForwarding) return call
+
+  const reply = (refusal: unknown): void => {
+    let hasMoved = false
+    findErrors?.(refusal, (code) => {
+      hasMoved ||= code === errorCode.NOT_COORDINATOR
+    })
+    if (!hasMoved || router.isMetadataStale) {
+      call.reply(refusal)
+      return
+    }
+    // If the new coordinator fails too, only NOT_COORDINATOR makes the member look for it.
+    const forwarded = new CoordinatorRequest(handler, findErrors, call, limits.forwardWaitMsShort)
+    continueAfter(call, forwarded.toEach(route, request), (response) =>
+      call.reply(forwarded.hasGivenUp ? refusal : response),
+    )
+  }
+  return withOverrides(call, { reply })
 }
 
 /** The handshake is never forwarded: it must list the versions that the shared address offers, not all those of the named node. */
@@ -94,13 +117,19 @@ class CoordinatorRequest {
   readonly #handler: Handler
   readonly #findErrors: ErrorFinder | null
   readonly #call: Call<unknown>
+  readonly #waitMs: number | undefined
   /** The ids of a request share the wait, so those after one that has used it up get a single attempt. */
   #hasGivenUp = false
 
-  constructor(handler: Handler, findErrors: ErrorFinder | null, call: Call<unknown>) {
+  constructor(handler: Handler, findErrors: ErrorFinder | null, call: Call<unknown>, waitMs?: number) {
+    this.#waitMs = waitMs
     this.#handler = handler
     this.#findErrors = findErrors
     this.#call = call
+  }
+
+  get hasGivenUp(): boolean {
+    return this.#hasGivenUp
   }
 
   async toEach(route: CoordinatorRoute, request: Body): Promise<unknown> {
@@ -171,7 +200,7 @@ class CoordinatorRequest {
         const result = await attempt(count)
         return { result, isFinal: this.#hasGivenUp || this.#isFinal(result) }
       },
-      { isLongPoll },
+      { isLongPoll, waitMs: this.#waitMs },
     )
     this.#hasGivenUp ||= !this.#isFinal(response)
     return (

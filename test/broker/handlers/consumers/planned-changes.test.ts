@@ -20,6 +20,23 @@ it.each([
   }).toEqual({ commit: code, heartbeat: 'NOT_COORDINATOR', leave: code, committed: offset })
 })
 
+it('a commit that is waiting for its replicas follows the move too', async () => {
+  const { member, simulation, moveCoordinator, admin, run } = await groupCluster()
+  const reader = await member(KAFKAJS)
+  await reader.join()
+  await run(admin.alterReassignments([{ topic: '__consumer_offsets', partition: 0, replicas: [3, 1, 2] }]))
+  const codes = new Set<string>()
+  let isMoving = true
+  const committing = (async () => {
+    for (let offset = 0; isMoving; offset++) codes.add(await reader.requestCommit(offset))
+  })()
+  await simulation.pass(20)
+  await moveCoordinator([3, 1, 2])
+  isMoving = false
+  await run(committing)
+  expect([...codes]).toEqual(['NONE'])
+})
+
 it('a stopping gateway ends a fetch with the error after which kafkajs can still disconnect', async () => {
   const { member, simulation, run } = await groupCluster()
   const polling = (await member(KAFKAJS)).leader.poll({ 0: 0 })

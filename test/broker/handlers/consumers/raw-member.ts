@@ -81,11 +81,14 @@ export async function groupCluster(options = {}) {
         await it.fetch(offset)
         return offset
       },
-      async commit(offset: number, partitionIndex = 0): Promise<string> {
+      commit: (offset: number, partitionIndex = 0) => run(it.requestCommit(offset, partitionIndex)),
+      async requestCommit(offset: number, partitionIndex = 0): Promise<string> {
         const topics = [{ name: TOPIC, partitions: [{ partitionIndex, committedOffset: BigInt(offset) }] }]
-        const response = await run(
-          coordinator.request(offsetCommit, 5, { ...id, generationIdOrMemberEpoch: id.generationId, topics }),
-        )
+        const response = await coordinator.request(offsetCommit, 5, {
+          ...id,
+          generationIdOrMemberEpoch: id.generationId,
+          topics,
+        })
         return errorName(response.topics[0].partitions[0].errorCode)
       },
       beat: async () => errorName((await run(coordinator.request(heartbeat, 3, id))).errorCode),

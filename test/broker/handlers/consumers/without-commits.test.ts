@@ -1,4 +1,5 @@
 /** Applications whose group has no commit, or one that no longer exists, with stock kafkajs and Sluice's own clients. */
+import { setTimeout } from 'node:timers/promises'
 import { expect, it } from 'vitest'
 import { Client } from '../../../../src/client/index.ts'
 import { createApplicationCluster, describeGroup } from '../../../../src/client/internal.ts'
@@ -203,3 +204,31 @@ it.each(['running', 'busy', 'stopped'])(
     })
   },
 )
+
+it('a rebalance lets a slow feed finish its first batch', slow, async () => {
+  await using cluster = await startCluster({ topics: ['t'], configs })
+  const kafka = stockKafka(cluster.bootstrap)
+  const [isHandling, isRebalancing] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const onMessage = async ({ heartbeat }) => {
+    isHandling.resolve()
+    await isRebalancing.promise
+    await setTimeout(SHORT_WAITS.heartbeatInterval)
+    await heartbeat()
+  }
+  await using first = await startStockConsumer(kafka, { ...feed, onMessage })
+  const producer = kafka.producer()
+  await producer.connect()
+  await producer.send({ topic: 't', messages: ['a', 'b', 'c'].map((value) => ({ value })) })
+  await producer.disconnect()
+  await isHandling.promise
+
+  const joining = startStockConsumer(stockKafka(cluster.bootstrap), feed)
+  const stateOf = async () => (await withAdmin(kafka, (admin) => admin.describeGroups(['g']))).groups[0].state
+  await expect.poll(stateOf, { timeout: 30_000 }).toBe('PreparingRebalance')
+  isRebalancing.resolve()
+  await using second = await joining
+  expect(first.values).toEqual(['a', 'b', 'c'])
+  await send(kafka, 't', 'd0')
+  await until('the last record', 60_000, () => [...first.values, ...second.values].includes('d0'))
+  expect([...first.values, ...second.values]).toEqual(['a', 'b', 'c', 'd0'])
+})
