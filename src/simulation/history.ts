@@ -22,6 +22,8 @@ export interface SentRecords {
   readonly topic: string
   readonly partition: number
   readonly acks: 0 | 1 | -1
+  /** The leader may acknowledge acks=1 alone: the topic sets `leader.acks.enable`, or has two replicas. */
+  readonly hasLeaderAcks?: boolean
   /** The producer is idempotent and retries for longer than any fault lasts. */
   readonly isRetrying: boolean
   /** In send order. */
@@ -454,7 +456,7 @@ export interface ReplicaLoss {
 /** The topic configs that the invariants depend on. */
 export interface TopicRules {
   /**
-   * How many disks must hold a record acknowledged with acks=all. 0 for topics whose replicas may be removed.
+   * How many disks must hold a record that was acknowledged as durable. 0 for topics whose replicas may be removed.
    */
   readonly disksMin: number
   /** Retention deletes records during the run, at different times on each replica. */
@@ -468,7 +470,10 @@ export interface TopicRules {
 
 /** Creates the history entry for a send. The producer fills in the outcome later. */
 export function pendingSend(
-  send: Pick<SentRecords, 'writer' | 'topic' | 'partition' | 'acks' | 'isRetrying' | 'labels' | 'invokedMs'>,
+  send: Pick<
+    SentRecords,
+    'writer' | 'topic' | 'partition' | 'acks' | 'hasLeaderAcks' | 'isRetrying' | 'labels' | 'invokedMs'
+  >,
 ): SentRecords {
   const endedMs = Number.POSITIVE_INFINITY
   return { ...send, outcome: 'pending', endedMs, baseOffset: -1, error: null }
@@ -528,4 +533,9 @@ export class History {
   readonly metadataSnapshots: ObservedSnapshot[] = []
   /** The final metadata log of each node, after the batches that its snapshots have replaced. */
   readonly metadataLogs = new Map<number, readonly ObservedBatch[]>()
+}
+
+/** Whether the send was acknowledged with the promise that no fault loses it. */
+export function isDurable({ acks, hasLeaderAcks = false, outcome }: SentRecords): boolean {
+  return outcome === 'acknowledged' && (acks === -1 || (acks === 1 && !hasLeaderAcks))
 }

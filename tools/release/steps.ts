@@ -40,7 +40,7 @@ cd "$PACKAGES" && sha256sum -- *.tgz chart/*.tgz *.cdx.json >SHA256SUMS`
 
 const INSTALL = `
 git ls-files -z docs | xargs -0 cat >manual.txt
-npm run faults -- end-to-end --mode nodes --acks all --file manual.txt --packages "$PACKAGES"`
+npm run faults -- end-to-end --mode nodes --file manual.txt --packages "$PACKAGES"`
 
 /** From the version and not the commit, so that a fix meets the seeds that have failed. */
 export function firstSeedOf(version: string): number {

@@ -180,6 +180,7 @@ export class Settings {
       retentionBasis: textValue(of('retention.basis')) === 'timestamp' ? 'timestamp' : 'arrival',
       retentionBytes: numberValue(of('retention.bytes')),
       deliveryDelayMs,
+      hasLeaderAcks: booleanValue(of('leader.acks.enable')),
       deleteRetentionMs: numberValue(of('delete.retention.ms')),
       minCompactionLagMs: numberValue(of('min.compaction.lag.ms')),
       maxCompactionLagMs: numberValue(of('max.compaction.lag.ms')),

@@ -133,6 +133,7 @@ export async function sendWrites(
         topicId: write.topicId,
         waitedMs: nowMs - write.arrivedMs,
         reusesSequences: write.reusesSequences,
+        isUnacknowledged: origin.acks === 0,
       }),
     })),
     _unknownTaggedFields: writeForwardedClient('Produce', origin),

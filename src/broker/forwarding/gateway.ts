@@ -4,6 +4,7 @@ import {
   NO_GATEWAY,
   withDistinctAddresses,
   withGateway,
+  withoutPartitionErrors,
 } from '../../coordination/metadata/describe/gateway.ts'
 import { isActive } from '../../coordination/metadata/partitions/new-partition.ts'
 import type { MetadataRequest, MetadataResponseInput } from '../../protocol/messages/metadata.ts'
@@ -51,11 +52,15 @@ export class Gateway {
     call: GatewayCall & { readonly apiVersion: number },
     response: MetadataResponseInput,
   ): MetadataResponseInput {
-    if (!requestNeeds('Metadata', call).singleLeader || !this.serves(call.connection)) return response
+    if (!requestNeeds('Metadata', call).singleLeader) return response
+    // Applications request all topics to find the controller or to match a pattern. A topic that they do not use must not stop them.
+    const isForAllTopics = request.topics === null
+    const usable = isForAllTopics ? withoutPartitionErrors(response) : response
+    if (!this.serves(call.connection)) return usable
+
     const { quorum, config } = this.#services()
-    // Monitoring tools request all topics. A producer names its topics before it sends.
-    const seesLeaders = call.connection.isDirect || request.topics === null
-    const view = seesLeaders ? response : withGateway(response, this.#choose(call))
+    // Monitoring tools request all topics too. A producer names its topics before it sends.
+    const view = call.connection.isDirect || isForAllTopics ? usable : withGateway(usable, this.#choose(call))
     // An idempotent producer first requests all topics, and keeps the connections that it makes from that response.
     return withDistinctAddresses(view, quorum.image, config.nodeId)
   }

@@ -1,9 +1,9 @@
 /**
  * Produce (0), versions 3–13. Advertised from version 0, because librdkafka requires that (KAFKA-18659).
  *
- * acks=0 gets no response, acks=1 waits for the leader's log, and acks=all waits for the high watermark. A request's
- * batches for one partition are appended together. This file authorizes the request, and rejects invalid acks and
- * transactional records without a transactional id.
+ * acks=0 gets no response, and acks=all waits for the high watermark. acks=1 also waits for the ISR, unless the topic sets
+ * `leader.acks.enable`, because it is the default of several clients. A request's batches for one partition are appended together.
+ * This file authorizes the request, and rejects invalid acks and transactional records without a transactional id.
  */
 
 import { errorCode } from '../../protocol/errors.ts'
@@ -109,7 +109,8 @@ export const produceHandler = serve(
       rejectTransaction(request, call)
       return
     }
-    const refusal = call.broker.legacyProducers.checkDirect(call)
+    // Without a response there is no retry that could drop records.
+    const refusal = request.acks === ACKS_NONE ? 0 : call.broker.legacyProducers.checkDirect(call)
     new DelayedProduce(call, request).start((topic) => authorizeTopic(topic, call, permissions) || refusal)
   },
   { advertised: { min: 0, max: produce.versions.max }, forwardingDenial: errorResponses.Produce },

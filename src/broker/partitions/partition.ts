@@ -195,6 +195,14 @@ export class Partition implements LogListener {
   }
 
   /**
+   * Like `acksAllError`, for acks=1. Kafka accepts those at any size of the ISR, so one missing replica must not stop them, even in a
+   * topic that has none to spare. With the defaults, an ISR that lacks one replica still has its minimum.
+   */
+  get acksOneError(): number {
+    return this.#leader?.lacksOneReplicaAtMost === true ? 0 : this.acksAllError
+  }
+
+  /**
    * True while the high watermark may be below what earlier leaders committed, so the latest offset is
    * unknown.
    */
@@ -256,7 +264,7 @@ export class Partition implements LogListener {
   }
 
   /**
-   * acks=1 succeeds below this offset. A write is enough, with two exceptions:
+   * Under `leader.acks.enable`, acks=1 succeeds below this offset. A write is enough, with two exceptions:
    * - `flush.messages` demands a sync.
    * - The leader is alone in the ISR. Kafka's clients then expect to read their record at once, so the high watermark
    *   must cover it.
@@ -267,7 +275,7 @@ export class Partition implements LogListener {
     return mustPersist ? log.persistedOffset : log.writtenOffset
   }
 
-  /** Settles when the leader has stored everything below `endOffset` (acks=1). */
+  /** Settles when the leader has stored everything below `endOffset`. */
   whenWritten(ack: PendingAck): void {
     if (this.#leader === null) ack.settle(errorCode.NOT_LEADER_OR_FOLLOWER)
     else if (this.#leaderAckOffset >= ack.endOffset) ack.settle(0)
@@ -281,6 +289,16 @@ export class Partition implements LogListener {
     // Fail at once, like the acks that were pending when the ISR shrank. It may stay too small for days.
     else if (this.acksAllError !== 0) ack.settle(errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND)
     else this.#committedAcks.add(ack)
+  }
+
+  /** Like `whenCommitted`, but also succeeds when every member of an ISR that `acksOneError` accepts has the records (acks=1). */
+  whenReplicated({ endOffset, settle }: PendingAck): void {
+    const onIsrReached = (code: number): void =>
+      settle(code === errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND && this.acksOneError === 0 ? 0 : code)
+    const ack = { endOffset, settle: onIsrReached }
+    const isAhead = this.#leader !== null && endOffset > this.#leader.isrEndOffset
+    if (isAhead && this.acksOneError === 0) this.#committedAcks.add(ack)
+    else this.whenCommitted(ack)
   }
 
   /** Applies a committed partition change. A new leader epoch fails the pending acks. */

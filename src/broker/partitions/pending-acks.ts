@@ -1,5 +1,5 @@
 /**
- * Produce requests that wait for an offset: the written offset for acks=1, the high watermark for acks=all.
+ * Produce requests that wait for an offset: the leader's written offset, or the high watermark.
  *
  * Acks complete in offset order. A rollback fails those above its offset, and a new leader epoch fails all of
  * them. The request owns the timeout.

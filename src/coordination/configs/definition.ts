@@ -164,6 +164,7 @@ const schemaConfigs = {
 /** Kafka does not have them, so they are hidden unless set. */
 const ownTopicConfigs = {
   'delivery.delay.ms': { type: 'LONG', default: '0', valid: '[0,...,31536000000]', internal: true },
+  'leader.acks.enable': { type: 'BOOLEAN', default: 'false', internal: true },
   'retention.basis': { type: 'STRING', default: 'arrival', valid: '[arrival, timestamp]', internal: true },
 }
 

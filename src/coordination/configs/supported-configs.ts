@@ -225,6 +225,8 @@ export const supportedTopicConfigs: Readonly<Record<string, string>> = {
   'flush.ms': 'Time between syncs; setting an interval gives up the sync before each acknowledgement.',
   'follower.replication.throttled.replicas': 'Replicas that the follower throttle applies to.',
   'index.interval.bytes': 'Log bytes between two index entries.',
+  'leader.acks.enable':
+    'Acknowledges `acks=1` without waiting for followers, as Kafka does. A leader change can then lose records.',
   'leader.replication.throttled.replicas': 'Replicas that the leader throttle applies to.',
   'local.retention.bytes': 'Size above which uploaded segments leave the disks; -2 means `retention.bytes`.',
   'local.retention.ms': 'Age at which uploaded segments leave the disks; -2 means `retention.ms`.',
@@ -235,7 +237,8 @@ export const supportedTopicConfigs: Readonly<Record<string, string>> = {
   'message.timestamp.type': 'Whether the producer or the broker assigns timestamps.',
   'min.cleanable.dirty.ratio': 'Uncompacted share of a log at which compaction starts.',
   'min.compaction.lag.ms': 'Age below which a record is never compacted.',
-  'min.insync.replicas': 'Smallest ISR that accepts writes with `acks=all`.',
+  'min.insync.replicas':
+    'Smallest ISR that accepts writes with `acks=all`. `acks=1` also accepts one that lacks only one replica.',
   'remote.log.copy.disable': 'Stops the uploads, and keeps what is uploaded.',
   'remote.log.delete.on.disable': 'Allows `remote.storage.enable=false`, which deletes what is uploaded.',
   'remote.storage.enable': 'Uploads closed segments to tiered storage.',

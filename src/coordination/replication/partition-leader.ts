@@ -127,6 +127,7 @@ export class PartitionLeader {
   #settings: LeaderSettings
   #endOffset: number
   #highWatermark: number
+  #isrEndOffset = 0
   #epochStartOffset: number
   #hasEnded = false
   #followers = new Map<number, FollowerProgress>()
@@ -238,6 +239,19 @@ export class PartitionLeader {
     return this.#hasMinIsr() ? 0 : errorCode.NOT_ENOUGH_REPLICAS
   }
 
+  /** Replicas that a reassignment adds do not count. */
+  get lacksOneReplicaAtMost(): boolean {
+    const { replicas, isr, addingReplicas = [] } = this.#partition
+    return (
+      replicas.filter((replica) => !isr.includes(replica) && !addingReplicas.includes(replica)).length <= 1
+    )
+  }
+
+  /** Every member of the ISR has the records below this offset. It exceeds the high watermark while the ISR is too small. */
+  get isrEndOffset(): number {
+    return Math.max(this.#highWatermark, this.#isrEndOffset)
+  }
+
   receive(event: LeaderEvent): readonly LeaderEffect[] {
     switch (event.type) {
       case 'persisted':
@@ -278,6 +292,7 @@ export class PartitionLeader {
   #onRolledBack(endOffset: number): void {
     this.#epochStartOffset = Math.min(this.#epochStartOffset, endOffset)
     this.#highWatermark = Math.min(this.#highWatermark, endOffset)
+    this.#isrEndOffset = Math.min(this.#isrEndOffset, endOffset)
     this.#endOffset = Math.min(this.#endOffset, endOffset)
   }
 
@@ -302,6 +317,7 @@ export class PartitionLeader {
     // A leader commits the records of earlier epochs all at once, when every member has synced this epoch (`log-position.ts`).
     if (lowest <= this.#highWatermark || lowest < this.#epochStartOffset) return this.#maybeRemoveSilent()
     if (!this.#hasMinIsr()) {
+      this.#isrEndOffset = lowest
       // Consumers must not see records that the eligible leader replicas may lack (KIP-966). Producers get an
       // error.
       return [

@@ -58,7 +58,13 @@ const forwardContext = message({
   name: 'ForwardContext',
   versions: [0, 0],
   flexibleSince: 0,
-  fields: { topicId: uuid(), waitedMs: float64(), reusesSequences: bool() },
+  fields: {
+    topicId: uuid(),
+    waitedMs: float64(),
+    reusesSequences: bool(),
+    // The client used acks=0, so the forwarded write waits for no follower.
+    isUnacknowledged: bool({ tag: 0, default: false }),
+  },
 })
 
 const appendPosition = message({

@@ -1,6 +1,6 @@
-/** The offsets that clients knew to be committed over time, from acks=all responses, reads and ListOffsets. */
+/** The offsets that clients knew to be committed over time, from durable acknowledgements, reads and ListOffsets. */
 import { binarySearch } from '../../common/collections/binary-search.ts'
-import type { History } from '../history.ts'
+import { type History, isDurable } from '../history.ts'
 
 export interface Committed {
   readonly atMs: number
@@ -21,9 +21,8 @@ export function committedByPartition(
     known.set(`${topic}-${partition}`, list)
     list.push({ atMs, endOffset })
   }
-  for (const { topic, partition, acks, outcome, endedMs, baseOffset, labels } of sends)
-    if (acks === -1 && outcome === 'acknowledged' && baseOffset >= 0)
-      add(topic, partition, endedMs, baseOffset + labels.length)
+  for (const { topic, partition, endedMs, baseOffset, labels } of sends.filter(isDurable))
+    if (baseOffset >= 0) add(topic, partition, endedMs, baseOffset + labels.length)
   for (const { topic, partition, records, baseOffset, endedMs } of keyedSends)
     if (baseOffset >= 0) add(topic, partition, endedMs, baseOffset + records.length)
   for (const { topic, partition, atMs, offset } of reads) add(topic, partition, atMs, offset + 1)

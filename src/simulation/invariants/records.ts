@@ -1,6 +1,6 @@
 /** What producers and consumers are promised about their records. */
 
-import type { History } from '../history.ts'
+import { type History, isDurable } from '../history.ts'
 
 /** The log, every consumer and the producer agree on the record at each offset (Jepsen's `inconsistent-offsets`). */
 export function consistentOffsets({ sends, reads, finalLogs }: History): string[] {
@@ -16,8 +16,8 @@ export function consistentOffsets({ sends, reads, finalLogs }: History): string[
     for (const { offset, label } of records) check(`${topic}-${partition}@${offset}`, label, 'the log')
   for (const { reader, topic, partition, offset, label } of reads)
     check(`${topic}-${partition}@${offset}`, label, reader)
-  for (const { writer, topic, partition, acks, outcome, baseOffset, labels } of sends) {
-    if (acks !== -1 || outcome !== 'acknowledged' || baseOffset < 0) continue
+  for (const { writer, topic, partition, baseOffset, labels } of sends.filter(isDurable)) {
+    if (baseOffset < 0) continue
     for (const [index, label] of labels.entries())
       check(`${topic}-${partition}@${baseOffset + index}`, label, writer)
   }
@@ -90,7 +90,7 @@ export function noDuplicate({ finalLogs }: History): string[] {
   })
 }
 
-/** Every record acknowledged with acks=all is in the final log (Jepsen's `lost-write`). */
+/** Every record acknowledged as durable is in the final log (Jepsen's `lost-write`). */
 export function noLostWrites({ sends, finalLogs }: History): string[] {
   const logs = new Map(finalLogs.map((log) => [`${log.topic}-${log.partition}`, log]))
   const kept = new Set(
@@ -99,7 +99,7 @@ export function noLostWrites({ sends, finalLogs }: History): string[] {
     ),
   )
   return sends
-    .filter(({ acks, outcome }) => acks === -1 && outcome === 'acknowledged')
+    .filter(isDurable)
     .flatMap(({ topic, partition, labels, baseOffset }) => {
       const startOffset = logs.get(`${topic}-${partition}`)?.startOffset ?? 0
       // The response to a duplicate may have no offset, so the record could be in the deleted range.

@@ -14,6 +14,7 @@ export interface NumberedProducerOptions {
   readonly topic: string
   readonly partition: number
   readonly acks: 0 | 1 | -1
+  readonly hasLeaderAcks?: boolean
   readonly idempotent: boolean
   /** How long the client retries: never, for less than some faults last, or for longer than any fault. */
   readonly retries: 'none' | 'some' | 'enough'
@@ -69,12 +70,21 @@ export class NumberedProducer {
   }
 
   async #sendOnce(producer: Producer): Promise<SentRecords['outcome']> {
-    const { name, topic, partition, acks, idempotent, retries } = this.#options
+    const { name, topic, partition, acks, hasLeaderAcks = false, idempotent, retries } = this.#options
     const count = 1 + this.#random.below(RECORDS_MAX)
     const labels = Array.from({ length: count }, () => `${name}:${this.#next++}`)
     const isRetrying = idempotent && retries === 'enough'
     const invokedMs = this.#nowMs()
-    const sent = pendingSend({ writer: name, topic, partition, acks, isRetrying, labels, invokedMs })
+    const sent = pendingSend({
+      writer: name,
+      topic,
+      partition,
+      acks,
+      hasLeaderAcks,
+      isRetrying,
+      labels,
+      invokedMs,
+    })
     this.#history.sends.push(sent)
     const padding = 'x'.repeat(this.#random.below(PADDING_BYTES_MAX))
     // Timestamps are out of order, as they are with several real producers.

@@ -36,6 +36,9 @@ const COMPACTION = {
   'min.cleanable.dirty.ratio': '0.01',
 }
 
+/** Producers with acks=1 then run ahead of the followers, so that logs diverge under retention and compaction. */
+const LEADER_ACKS = { 'leader.acks.enable': 'true' }
+
 // Segments roll often, so that files are created and deleted during faults.
 const PLAIN: SimulatedTopic = {
   name: TOPIC,
@@ -49,9 +52,9 @@ const OTHERS: readonly SimulatedTopic[] = [
     name: 'news',
     policy: 'short-retention',
     partitions: 1,
-    configs: { 'segment.ms': '500' },
+    configs: { 'segment.ms': '500', ...LEADER_ACKS },
   },
-  { name: 'latest', policy: 'compacted', partitions: 1, configs: COMPACTION },
+  { name: 'latest', policy: 'compacted', partitions: 1, configs: { ...COMPACTION, ...LEADER_ACKS } },
 ]
 
 const DELAYED_SHARE = 0.2

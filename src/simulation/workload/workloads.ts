@@ -60,7 +60,6 @@ const GROUP_READERS = ['r0', 'r1', 'r2']
 const TIMEOUTS = { requestTimeoutMs: 2_000, connectTimeoutMs: 1_000 }
 const RETRY_MS = { none: 0, some: 1_500, enough: 60_000 } as const
 const RETRYING = { acks: -1, idempotent: true, retries: 'enough' } as const
-/** This producer's acknowledged records may be lost with the leader. */
 const ACKS_ONE = { acks: 1, idempotent: false, retries: 'none' } as const
 /**
  * Busy and idle partitions expose different bugs. Busy seeds cost three times as much and have found fewer,
@@ -104,7 +103,8 @@ class WorkloadFactory {
 
   writer(name: string, options: Omit<NumberedProducerOptions, 'name' | 'pauseMsMax'>): Workload {
     const client = this.#client(name, options.retries)
-    const settings = { name, pauseMsMax: this.#pauseMsMax, ...options }
+    const hasLeaderAcks = this.#simulation.nodes.length === 2
+    const settings = { name, pauseMsMax: this.#pauseMsMax, hasLeaderAcks, ...options }
     const writer = new NumberedProducer(client, this.#history, this.#random(name), settings)
     return named(`producer with acks=${options.acks}${options.idempotent ? ', idempotent' : ''}`, writer)
   }
@@ -326,7 +326,7 @@ function workloadsOn(topic: SimulatedTopic, loads: WorkloadFactory): readonly Wo
     case 'short-retention':
       return [
         loads.writer('wn', { topic: name, partition: 0, ...RETRYING }),
-        loads.writer('wo', { topic: name, partition: 0, ...ACKS_ONE }),
+        loads.writer('wo', { topic: name, partition: 0, ...ACKS_ONE, hasLeaderAcks: true }),
         ...loads.readers(topic),
         loads.recordDeleter(name),
       ]

@@ -46,6 +46,8 @@ export interface LogConfig {
   readonly retentionBytes: number
   /** `delivery.delay.ms`: how long after its arrival a record is due. */
   readonly deliveryDelayMs: number
+  /** `leader.acks.enable`: acks=1 waits for no follower, as in Kafka. */
+  readonly hasLeaderAcks: boolean
   /** `delete.retention.ms`: how long a tombstone is retained after its first compaction. */
   readonly deleteRetentionMs: number
   /** `min.compaction.lag.ms` */
@@ -93,6 +95,7 @@ export const defaultLogConfig: LogConfig = {
   retentionBasis: 'arrival',
   retentionBytes: -1,
   deliveryDelayMs: 0,
+  hasLeaderAcks: false,
   deleteRetentionMs: DAY_MS,
   minCompactionLagMs: 0,
   maxCompactionLagMs: Number.POSITIVE_INFINITY,

@@ -10,7 +10,7 @@ import { apply } from '../../../src/coordination/metadata/image/apply.ts'
 import { snapshotRecords } from '../../../src/coordination/metadata/image/snapshot.ts'
 import { encodeAtLevel } from '../../../src/coordination/metadata/record-versions.ts'
 import { MetadataSnapshots } from '../../../src/storage/log/metadata-snapshots.ts'
-import { operatorOf } from './support/operator.ts'
+import { LEADER_ACKS, operatorOf } from './support/operator.ts'
 import { json, keysIn, RESTORE, send, startShop, successorOf, valuesOf, warningsOf } from './support/shop.ts'
 import { createStage, startStage } from './support/stage.ts'
 
@@ -19,7 +19,7 @@ const ordersOf = async (stage) => valuesOf(await stage.read('orders'))[0]
 
 /** Three nodes, with a record that is newer than their restore point. */
 async function startAfterPoint() {
-  const shop = await startShop({ nodes: 3 })
+  const shop = await startShop({ nodes: 3, configs: LEADER_ACKS })
   await shop.simulation.pass(1_000)
   await send(shop, 'orders', ['newer'])
   return Object.assign(shop, { operator: operatorOf(shop) })
@@ -27,7 +27,7 @@ async function startAfterPoint() {
 
 /** New machines, of which node 1 has the restored data and runs. */
 async function startRestoredNode(options = {}) {
-  using shop = await startShop({ nodes: 3 })
+  using shop = await startShop({ nodes: 3, configs: LEADER_ACKS })
   const next = successorOf(shop, { nodes: 3, ...options })
   const operator = operatorOf(next)
   await operator.restore(1)

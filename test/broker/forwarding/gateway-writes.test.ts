@@ -24,6 +24,19 @@ describe('the view', () => {
     },
   )
 
+  it('has no error for an offline partition in a response for all topics, which kafkajs would discard', async () => {
+    const { connect, run, simulation } = await forwardingCluster({ replicas: [[1], [2], [3]] })
+    await run(simulation.node(3).stop())
+    await simulation.pass(3_000)
+    for (const clientId of ['app', 'app;sluice.direct'])
+      expect(await run(connect(1, clientId).leaders({ topics: null }))).toEqual([1, 2, -1])
+    expect(await run(connect(1).leaders({ topics: null, version: 7 }))).toEqual([
+      1,
+      2,
+      'LEADER_NOT_AVAILABLE',
+    ])
+  })
+
   it('does not name a broker that is cut off, also in its own response', async () => {
     const { connect, run, simulation } = await forwardingCluster()
     for (const other of ['node-2', 'node-3']) {
@@ -53,11 +66,14 @@ describe('a client id with ;sluice.direct', () => {
     expect(log(1)).toMatch(/Refused the records of a kafkajs producer .*sluice.direct.* clientId=app-client/)
   })
 
-  it('loses its connection if it produces with acks=0', async () => {
-    const { connect, run, read } = await forwardingCluster()
-    const sending = connect(1, 'app;sluice.direct').send('a', { request: { acks: 0 } })
-    expect(await run(sending.catch(({ kind }) => kind))).toBe('closed')
-    expect(await read()).toEqual([])
+  it.each([1, 3])('can produce with acks=0 on %i nodes, because such a send has no retry', async (nodes) => {
+    const { connect, simulation, read } = await forwardingCluster({ nodes })
+    // No response comes.
+    connect(1, 'app;sluice.direct')
+      .send('a', { request: { acks: 0 } })
+      .catch(() => {})
+    await simulation.pass(500)
+    expect(await read()).toEqual(['a'])
   })
 
   it('can produce with other clients', async () => {

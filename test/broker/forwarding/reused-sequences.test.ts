@@ -170,6 +170,24 @@ it('continues after a delayed request, and after a rollback of several batches',
   expect(await read()).toEqual([...'abcdef'])
 })
 
+// kafkajs rolls back after the lost response for `b`, so a queued send takes its number and the retry gets a new one. Kafka 4.3 also
+// stores `b` twice, and acknowledges that queued send without storing it.
+it.each(WRITE_PATHS)(
+  'loses none of four overlapping sends after a lost response, %s',
+  async (_name, options, node) => {
+    const { send, read } = await start(options, node)
+    for (const [sequence, value] of [
+      [0, 'a'],
+      [1, 'b'],
+      [1, 'c'],
+      [2, 'd'],
+      [3, 'b'],
+    ])
+      await send(sequence, value, { producerEpoch: 0 })
+    expect(await read()).toEqual([...'abcdb'])
+  },
+)
+
 describe.each(WRITE_PATHS)('a kafkajs sequence before the recent batches, %s', (_name, options, node) => {
   async function afterSix() {
     const cluster = await start(options, node)

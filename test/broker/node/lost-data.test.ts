@@ -311,7 +311,8 @@ it('a recovery counts the brokers on the host of a lost voter as lost', async ()
 })
 
 it('a recovery reports a replica that was out of sync, and serves what it has', async () => {
-  const { simulation, client, replicas, write, killAll, endOffset } = await clusterWithRecords(3, 3)
+  const configs = { 'leader.acks.enable': 'true' }
+  const { simulation, client, replicas, write, killAll, endOffset } = await clusterWithRecords(3, 3, configs)
   const [leader, second, survivor] = replicas
   // The survivor still follows the metadata log, so it learns that it has left the ISR.
   survivor.disk.fault = (operation, path) => (operation === 'write' && path.startsWith(LOG) ? 'ENOSPC' : null)

@@ -20,7 +20,11 @@ const RACK_AWARE = 'org.apache.kafka.common.replica.RackAwareReplicaSelector'
 
 /** A cluster in which the test sends one follower's fetches in place of its fetcher. */
 async function withManualFollower(): Promise<ReplicaCluster> {
-  const made = await startReplicas({ assignments: [[1, 2]], racks: [null, null] })
+  const made = await startReplicas({
+    assignments: [[1, 2]],
+    racks: [null, null],
+    logConfig: { hasLeaderAcks: true },
+  })
   made.network.partition('host-1', 'host-2')
   await made.run(10)
   return made
@@ -152,6 +156,7 @@ describe('producers', () => {
   it('below min ISR, get error 19 before the append and 20 after it', async () => {
     const made = await startReplicas({
       settings: { 'min.insync.replicas': '2', 'replica.lag.time.max.ms': '2000' },
+      logConfig: { hasLeaderAcks: true },
     })
     const client = await made.connect(1)
     made.network.partition('host-1', 'host-2')

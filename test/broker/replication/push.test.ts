@@ -24,7 +24,12 @@ async function start(settings = {}, logConfig = undefined) {
     [1, 2],
     [1, 2],
   ]
-  const made = await startReplicas({ assignments, racks: [null, null], settings, logConfig })
+  const made = await startReplicas({
+    assignments,
+    racks: [null, null],
+    settings,
+    logConfig: { hasLeaderAcks: true, ...logConfig },
+  })
   const client = await made.connect(1)
   await made.run(200)
   const requests = () => made.node(2).metric('kafka_server_fetcherstats_requests_total')

@@ -222,8 +222,7 @@ test('configs are described and altered', async () => {
 
 test('offsets are listed and records deleted', async () => {
   const topic = await newTopic()
-  // Only records below the high watermark can be deleted, and this client defaults to acks=1.
-  await producer.send({ acks: -1, messages: ['a', 'b', 'c'].map((value) => ({ topic, value })) })
+  await producer.send({ messages: ['a', 'b', 'c'].map((value) => ({ topic, value })) })
   const deleted = await admin.deleteRecords({
     topics: [{ name: topic, partitions: [{ partition: 0, offset: 2n }] }],
   })

@@ -6,7 +6,6 @@
  *   npm run faults -- end-to-end --mode nodes --file FILE [--port FIRST_PORT] [--packages DIR]
  *
  * With `--packages`, the nodes come from the tarballs in DIR, installed in an empty project. The replacement for kafkajs then sends too.
- * `--acks all` overrides the default of @platformatic/kafka, acks=1, with which a killed leader can lose records.
  */
 import assert from 'node:assert/strict'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -112,10 +111,8 @@ function installPackages(directory: string, project: string): void {
 }
 
 const mode = wordArgument('mode', ['compose', 'nodes'])
-const acksAll = wordArgument('acks', ['default', 'all']) === 'all'
 const path = textArgument('file')
-if (mode === null || !path)
-  throw new Error('usage: --mode compose|nodes --file FILE [--port FIRST_PORT] [--acks all]')
+if (mode === null || !path) throw new Error('usage: --mode compose|nodes --file FILE [--port FIRST_PORT]')
 const file = readFileSync(path)
 if (file.length < FILE_BYTES_MIN) throw new Error(`${path} must have at least ${FILE_BYTES_MIN} bytes`)
 const port = mode === 'nodes' ? numberArgument('port', DEFAULT_PORT) : DEFAULT_PORT
@@ -130,7 +127,7 @@ const aborted = new Promise<never>((_, reject) => {
 })
 const brokers = NODES.map((node) => `localhost:${port + node - 1}`)
 const connect = async (): Promise<Client[]> => {
-  const clients = [await kafkajsClient(brokers), platformaticClient(brokers, acksAll)]
+  const clients = [await kafkajsClient(brokers), platformaticClient(brokers)]
   if (!packages) return clients
   const installed = createRequire(join(clone, 'package.json'))
   assert.equal(typeof installed('sluice-client').Client, 'function')

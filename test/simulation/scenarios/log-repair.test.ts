@@ -182,7 +182,10 @@ it.each(['a shutdown', 'a crash before the checkpoint'])(
 )
 
 it('a leader resigns over a corrupt batch that no follower has', async () => {
-  const cluster = await filledCluster({ nodes: 5, configs: { 'min.insync.replicas': '2' } })
+  const cluster = await filledCluster({
+    nodes: 5,
+    configs: { 'min.insync.replicas': '2', 'leader.acks.enable': 'true' },
+  })
   const { simulation, client } = cluster
   const producer = new Producer(client, { acks: 1, idempotent: false })
   const send = (value: string) => simulation.settled(producer.send('t', { value }))

@@ -13,7 +13,9 @@ const LOG = '/data/t-0'
 const SEGMENT = `${LOG}/${'0'.repeat(20)}.log`
 
 async function start(nodes = 7, options = {}) {
-  const cluster = await replicaCluster({ nodes, replicas: [1, 2, 3], ...options })
+  // The tests use acks=1 to write records that no follower gets.
+  const configs = { 'leader.acks.enable': 'true', ...options.configs }
+  const cluster = await replicaCluster({ nodes, replicas: [1, 2, 3], ...options, configs })
   const { simulation, client, until, partition } = cluster
   const each = (ids: number[]) => ids.map((id) => simulation.node(id))
   let writers = 0

@@ -5,7 +5,7 @@
  * fault begins. The other two are interchangeable.
  */
 import { commitOffsets } from '../../../src/client/group/offsets.ts'
-import { Producer } from '../../../src/client/internal.ts'
+import { Admin, Producer } from '../../../src/client/internal.ts'
 import { topicByName } from '../../../src/coordination/metadata/image/image.ts'
 import { CLIENT_PORT, CONTROLLER_PORT } from '../../../src/simulation/simulated-node.ts'
 import { PARTITIONS, sickCluster, TOPIC } from './sick-cluster.ts'
@@ -114,6 +114,9 @@ export async function tryLinkState(
 
   await run(work())
   if (onset === 'restart') {
+    await run(
+      new Admin(client).alterConfigs([{ type: 'topic', name: TOPIC, set: { 'leader.acks.enable': 'true' } }]),
+    )
     await run(nodes[2].stop())
     await run(nodes[1].stop())
     // Node 0 returns with the longest logs, so the others would hand over to it.

@@ -23,8 +23,9 @@ import { type LegacyRequest, LegacyWrite } from './legacy-write.ts'
 import { ACKS_ALL, ACKS_NONE, PartitionWrite, type TopicData } from './partition-write.ts'
 import { produceResponse } from './response.ts'
 
-/** The timeout of a forwarded write with acks=0 or acks=1, if its request names a shorter one. */
-const FORWARD_TIMEOUT_MS_MIN = 1_000
+/** Kafka ignores the timeout unless acks=all, so other producers may name one that is too short for forwarding or replication. */
+const ACKS_NONE_TIMEOUT_MS_MIN = 1_000
+const ACKS_ONE_TIMEOUT_MS_MIN = 10_000
 /** From this version a write adds its partition to the transaction (KIP-890). */
 const FIRST_VERSION_THAT_ADDS_PARTITIONS = 12
 const NO_RECORDS = Buffer.alloc(0)
@@ -81,6 +82,12 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
   get hasOtherGateway(): boolean {
     const { gateway } = this.call.broker
     return gateway.isForwarding && !gateway.isChosenFor(this.call)
+  }
+
+  get #timeoutMs(): number {
+    const { timeoutMs } = this.#request
+    if (this.acks === ACKS_ALL || this.#isForwarded) return timeoutMs
+    return Math.max(timeoutMs, this.acks === ACKS_NONE ? ACKS_NONE_TIMEOUT_MS_MIN : ACKS_ONE_TIMEOUT_MS_MIN)
   }
 
   get address(): string {
@@ -171,9 +178,7 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
     const nowMs = broker.world.clock.monotonicMs()
     this.retainFrame()
     this.#pendingSlot = producer.onProduce(this, nowMs)
-    // Kafka ignores the timeout unless acks=all, so other producers may send one too short for forwarding.
-    const { timeoutMs } = this.#request
-    this.deadlineMs = nowMs + Math.max(timeoutMs, this.acks === ACKS_ALL ? 0 : FORWARD_TIMEOUT_MS_MIN)
+    this.deadlineMs = nowMs + this.#timeoutMs
 
     this.#isRefused =
       this.acks !== ACKS_NONE &&
@@ -218,11 +223,9 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
    */
   #maybeStartTimer(): void {
     if (this.#timer !== null || this.#unsettled === 0) return
-    if (!this.#wasQueued && (this.acks !== ACKS_ALL || this.#deferredAppends > 0)) return
+    if (!this.#wasQueued && (this.acks === ACKS_NONE || this.#deferredAppends > 0)) return
     const { clock } = this.call.broker.world
-    const timeoutMs = this.#wasQueued
-      ? Math.ceil(this.deadlineMs - clock.monotonicMs())
-      : this.#request.timeoutMs
+    const timeoutMs = this.#wasQueued ? Math.ceil(this.deadlineMs - clock.monotonicMs()) : this.#timeoutMs
     this.#timer = clock.schedule(Math.max(0, timeoutMs), () => this.#expire())
   }
 

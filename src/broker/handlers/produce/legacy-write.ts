@@ -90,6 +90,7 @@ export class LegacyWrite extends PartitionWrite<LegacyRequest> implements Forwar
     const context = readForwardContext(this.topic)
     this.topicId = context?.topicId ?? ''
     this.reusesSequences = context?.reusesSequences === true
+    this.isUnacknowledged = context?.isUnacknowledged === true
     this.arrivedMs = world.clock.monotonicMs() - (context?.waitedMs ?? 0)
     this.position = readAppendPosition(data)
 

@@ -87,6 +87,8 @@ export class PartitionWrite<Origin extends WriteRequest = WriteRequest> {
   protected isRetry = false
   /** The log may have patched the batch headers in `records` during an append. */
   protected isPatched = false
+  /** The client sent the records with acks=0 to the broker that has forwarded them. */
+  protected isUnacknowledged = false
   /** Set while the records wait for this broker's log or its followers. */
   #ack: PendingAck | null = null
 
@@ -175,7 +177,14 @@ export class PartitionWrite<Origin extends WriteRequest = WriteRequest> {
   }
 
   protected writeError(partition: Partition): number {
-    return partition.leaderError(-1) || (this.origin.acks === ACKS_ALL ? partition.acksAllError : 0)
+    const code = partition.leaderError(-1)
+    if (code !== 0 || !this.#awaitsFollowers(partition)) return code
+    return this.origin.acks === ACKS_ALL ? partition.acksAllError : partition.acksOneError
+  }
+
+  #awaitsFollowers({ log }: Partition): boolean {
+    const { acks } = this.origin
+    return acks === ACKS_ALL || (acks !== ACKS_NONE && !this.isUnacknowledged && !log.config.hasLeaderAcks)
   }
 
   /** Whether the log must be read before the append. */
@@ -371,6 +380,7 @@ export class PartitionWrite<Origin extends WriteRequest = WriteRequest> {
 
     this.#ack = ack
     if (acks === ACKS_ALL) partition.whenCommitted(ack)
+    else if (this.#awaitsFollowers(partition)) partition.whenReplicated(ack)
     else partition.whenWritten(ack)
   }
 }

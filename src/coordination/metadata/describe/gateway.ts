@@ -49,18 +49,25 @@ export function chooseGateway(
   return best ?? NO_GATEWAY
 }
 
-/** A partition without a leader has no error either, because kafkajs would discard the whole response. */
-export function withGateway(response: MetadataResponseInput, gatewayId: number): MetadataResponseInput {
-  if (gatewayId === NO_GATEWAY) return response
+/** kafkajs discards a whole response in which one partition has an error. `leaderId` replaces every leader, unless it is `NO_GATEWAY`. */
+export function withoutPartitionErrors(
+  response: MetadataResponseInput,
+  leaderId = NO_GATEWAY,
+): MetadataResponseInput {
+  const leader = leaderId === NO_GATEWAY ? {} : { leaderId }
   const topics = response.topics.map((topic) => ({
     ...topic,
     partitions: topic.partitions?.map((partition) => ({
       ...partition,
       errorCode: errorCode.NONE,
-      leaderId: gatewayId,
+      ...leader,
     })),
   }))
   return { ...response, topics }
+}
+
+export function withGateway(response: MetadataResponseInput, gatewayId: number): MetadataResponseInput {
+  return gatewayId === NO_GATEWAY ? response : withoutPartitionErrors(response, gatewayId)
 }
 
 /**

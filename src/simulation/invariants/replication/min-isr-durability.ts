@@ -1,5 +1,5 @@
 /**
- * A record acknowledged with acks=all stays on at least `min.insync.replicas` disks.
+ * A record acknowledged as durable stays on at least `min.insync.replicas` disks.
  *
  * A replica whose disk was replaced, or which a fault shortened, counts as holding the record until it rejoins the ISR. A
  * record that was dropped after its upload counts too.

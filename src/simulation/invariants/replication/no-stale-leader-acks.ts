@@ -2,7 +2,7 @@
  * After a leader has acknowledged a write, no leader of an earlier epoch acknowledges a write that was sent
  * later.
  */
-import type { History } from '../../history.ts'
+import { type History, isDurable } from '../../history.ts'
 import { batchAt } from '../lookups.ts'
 
 interface Acknowledged {
@@ -16,7 +16,7 @@ export function noStaleLeaderAcks({ sends, finalLogs }: History): string[] {
   return finalLogs.flatMap(({ topic, partition, batches }) => {
     const acknowledged: Acknowledged[] = sends
       .filter((sent) => sent.topic === topic && sent.partition === partition)
-      .filter(({ acks, outcome, baseOffset }) => acks === -1 && outcome === 'acknowledged' && baseOffset >= 0)
+      .filter((sent) => isDurable(sent) && sent.baseOffset >= 0)
       .flatMap(({ baseOffset, invokedMs, endedMs }) => {
         const epoch = batchAt(batches, baseOffset)?.leaderEpoch
         return epoch === undefined

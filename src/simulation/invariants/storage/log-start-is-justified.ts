@@ -1,12 +1,12 @@
 /**
- * A record acknowledged with acks=all falls below the log start offset only after it has expired, or after a DeleteRecords
+ * A record acknowledged as durable falls below the log start offset only after it has expired, or after a DeleteRecords
  * request that covers it. It expires by the later of its timestamp and its arrival, which is not before it was sent.
  * The invariants on lost writes and dirty reads do not look below that offset.
  *
  * Each log start offset is judged when it is first seen, because a short retention has expired everything by the end.
  */
 
-import type { FinalLog, History } from '../../history.ts'
+import { type FinalLog, type History, isDurable } from '../../history.ts'
 import { EPOCH_MS } from '../../virtual-clock.ts'
 import { clockErrorsBy } from '../clock-errors.ts'
 
@@ -22,7 +22,7 @@ export function logStartIsJustified(history: History): string[] {
     const isSame = (one: { readonly topic: string; readonly partition: number }): boolean =>
       one.topic === topic && one.partition === partition
     const retentionMs = topics.get(topic)?.retentionMs ?? Number.POSITIVE_INFINITY
-    const acknowledged = sends.filter((sent) => isSame(sent) && sent.acks === -1 && sent.baseOffset >= 0)
+    const acknowledged = sends.filter((sent) => isSame(sent) && isDurable(sent) && sent.baseOffset >= 0)
 
     for (const { startOffset, atMs } of logStartsOf(history, log)) {
       const requested = deletionRequests.filter((one) => isSame(one) && one.invokedMs <= atMs)

@@ -20,6 +20,9 @@ function* filesIn(disk, path: string): Generator<Buffer> {
     else if (name.endsWith('.log') || name === 'sluice-journal') yield contentOf(disk, `${path}/${name}`)
 }
 
+/** With these topic configs, `write` shows what one node accepts, whatever its followers do. */
+export const LEADER_ACKS = { 'leader.acks.enable': 'true' }
+
 export function operatorOf(stage) {
   const { simulation, cluster, clock, run } = stage
   const nodeOf = (id: number) => simulation.node(id)

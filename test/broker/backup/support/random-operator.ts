@@ -1,6 +1,6 @@
 /** An operator who restores, recovers, empties, stops and starts nodes in random order, while a producer writes to each of them. */
 import { expect } from 'vitest'
-import { operatorOf } from './operator.ts'
+import { LEADER_ACKS, operatorOf } from './operator.ts'
 import { json, send } from './shop.ts'
 import { startStage } from './stage.ts'
 
@@ -16,7 +16,9 @@ export async function operateRandomly(seed: number): Promise<number> {
   const random = simulation.random.stream('operator')
   const ids = simulation.nodes.map(({ id }) => id)
   await stage.run(
-    stage.admin.createTopics([{ name: 'orders', partitions: 1, replicationFactor: random.pick([1, 3, 3]) }]),
+    stage.admin.createTopics([
+      { name: 'orders', partitions: 1, replicationFactor: random.pick([1, 3, 3]), configs: LEADER_ACKS },
+    ]),
   )
   await send(stage, 'orders', ['saved'])
   const { id: pointId } = await json(stage, 'backup create')

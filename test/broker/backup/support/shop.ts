@@ -27,11 +27,11 @@ export async function send(stage, topic: string, values: readonly string[], part
 }
 
 /** A cluster with the topic `orders`, and a point that has it. */
-export async function startShop({ nodes = 1, settings = {} } = {}) {
+export async function startShop({ nodes = 1, settings = {}, configs = {} } = {}) {
   const stage = await startStage({ nodes, settings })
   await stage.run(
     stage.admin.createTopics([
-      { name: 'orders', partitions: 2, configs: { 'max.message.bytes': '2000000' } },
+      { name: 'orders', partitions: 2, configs: { 'max.message.bytes': '2000000', ...configs } },
     ]),
   )
   await send(stage, 'orders', ['first', 'second', 'third'])

@@ -1,5 +1,5 @@
 /** kafkajs and @platformatic/kafka with their default retries and timeouts. */
-import { Consumer, ProduceAcks, Producer } from '@platformatic/kafka'
+import { Consumer, Producer } from '@platformatic/kafka'
 import kafkajs from 'kafkajs'
 
 export interface KeyValue {
@@ -37,17 +37,14 @@ export async function kafkajsClient(brokers: string[], name = 'kafkajs', library
   }
 }
 
-/** Unlike kafkajs, this client defaults to acks=1, which does not survive the loss of a leader. */
-export function platformaticClient(bootstrapBrokers: string[], acksAll: boolean): Client {
+/** Unlike kafkajs, this client defaults to acks=1. */
+export function platformaticClient(bootstrapBrokers: string[]): Client {
   const name = 'platformatic'
-  // Passed to each send, because the client ignores `acks` in its constructor.
-  const acks = acksAll ? { acks: ProduceAcks.ALL } : {}
   const producer = new Producer({ clientId: name, bootstrapBrokers, autocreateTopics: true })
   const consumer = new Consumer({ clientId: name, bootstrapBrokers, groupId: name })
   return {
     name,
-    send: (records) =>
-      producer.send({ ...acks, messages: records.map((record) => ({ topic: name, ...record })) }),
+    send: (records) => producer.send({ messages: records.map((record) => ({ topic: name, ...record })) }),
     async consume(onRecord) {
       const stream = await consumer.consume({ topics: [name], mode: 'earliest' })
       stream.on('data', ({ key, value }) => onRecord(String(key), value))
