@@ -12,6 +12,8 @@ import * as current from '../../src/streams/index.ts'
 import { sqlClient } from '../services/sql/api.ts'
 import {
   buildRelease,
+  EIGHTH_RELEASE,
+  isBefore,
   releasesOfSuite,
   releasesSince,
   SECOND_RELEASE,
@@ -210,26 +212,29 @@ it.each(RELEASES)('keeps the closed windows and the joined aggregates of %s', TE
 
   const old = await import(pathToFileURL(join(directory.path, commit, 'src/streams/index.ts')).href)
   await run(old, [1, 2, 5 * HOUR_MS], () => results.joined.length === 3)
-  // The first hour has closed without a grace period. The fifth now takes a record after its end.
+  // Up to 0.6.0, the first hour has closed without a grace period. The fifth now takes a record after its end.
+  const late = isBefore(commit, EIGHTH_RELEASE) ? [] : ['0h: 3']
   await run(current, [3, 7 * HOUR_MS, 5 * HOUR_MS + 1], () => results.joined.length === 6)
   expect(results).toEqual({
-    windows: ['0h: 1', '0h: 2', '5h: 1', '7h: 1', '5h: 2'],
+    windows: ['0h: 1', '0h: 2', '5h: 1', ...late, '7h: 1', '5h: 2'],
     joined: [1, 2, 3, 4, 5, 6],
   })
 })
 
-const SQL = `
+const sqlWith = (grace: string): string => `
   CREATE STREAM orders (id STRING KEY, shop STRING) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');
   CREATE STREAM payments (order_id STRING KEY, shop STRING) WITH (KAFKA_TOPIC='payments', VALUE_FORMAT='JSON');
   CREATE TABLE counts WITH (KAFKA_TOPIC='counts') AS SELECT shop, COUNT(*) AS n FROM orders GROUP BY shop;
   CREATE TABLE hourly WITH (KAFKA_TOPIC='hourly') AS SELECT shop, COUNT(*) AS n FROM orders WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY shop;
   CREATE STREAM paid WITH (KAFKA_TOPIC='paid') AS SELECT id, o.shop FROM orders o JOIN payments WITHIN 1 HOUR ON id = order_id;
   CREATE STREAM by_shop AS SELECT * FROM orders WHERE shop <> 'none' PARTITION BY shop;
-  CREATE TABLE finals WITH (KAFKA_TOPIC='finals') AS SELECT shop, COUNT(*) AS n FROM by_shop WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY shop EMIT FINAL;`
+  CREATE TABLE finals WITH (KAFKA_TOPIC='finals') AS SELECT shop, COUNT(*) AS n FROM by_shop WINDOW TUMBLING (SIZE 1 HOUR${grace}) GROUP BY shop EMIT FINAL;`
 
 it.each(RELEASES)('continues the SQL queries of %s', TEST, async (commit) => {
   const release = join(directory.path, commit)
   const shop = await startShop()
+  // Since 0.7.0, EMIT FINAL needs a grace period.
+  const sql = sqlWith(isBefore(commit, EIGHTH_RELEASE) ? '' : ', GRACE PERIOD 0 SECONDS')
   let api: ReturnType<typeof sqlClient>
   const queries = async () => (await api.execute('SHOW QUERIES EXTENDED;'))[0].queryDescriptions
   const start = async (version, state) => {
@@ -247,7 +252,7 @@ it.each(RELEASES)('continues the SQL queries of %s', TEST, async (commit) => {
     const server = spawnSluice(words, {}, version === 'old' ? join(release, 'bin/sluice.js') : undefined)
     onTestFinished(() => server[Symbol.asyncDispose]())
     api = sqlClient(`http://${(await server.line(/^listening on (.+)/))[1]}`)
-    if (version === 'old') await api.execute(SQL)
+    if (version === 'old') await api.execute(sql)
     return {
       complaints: async () => (await queries()).flatMap((query) => [...query.queryErrors, ...query.warnings]),
       async stop() {
@@ -259,8 +264,8 @@ it.each(RELEASES)('continues the SQL queries of %s', TEST, async (commit) => {
   await upgrade(shop, start, async () => (await queries()).map(({ consumerGroupId }) => consumerGroupId))
 
   await start('new', 'first')
-  // A new statement would need a grace period for EMIT FINAL, and would get another one by default.
-  const tables = SQL.split('\n').filter((line) => line.includes('CREATE TABLE'))
+  // The statements keep their grace periods, also those of a release with another default.
+  const tables = sql.split('\n').filter((line) => line.includes('CREATE TABLE'))
   await api.execute(tables.join('\n').replaceAll('CREATE TABLE', 'CREATE OR REPLACE TABLE'))
   await shop.closeWindow()
 })

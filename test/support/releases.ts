@@ -32,6 +32,10 @@ const RELEASES = [
 export const LAST_RELEASE = RELEASES.at(-1)
 export const RELEASE_BEFORE_LAST = RELEASES.at(-2)
 
+export function isBefore(release: string, later: string): boolean {
+  return RELEASES.indexOf(release) < RELEASES.indexOf(later)
+}
+
 /** Those of `releases` that the running suite tests: `nightly` has the releases before the last, and `integration` the last. */
 export function releasesOfSuite(...releases: string[]): string[] {
   const isNightly = process.env.TEST_SUITE === 'nightly'
