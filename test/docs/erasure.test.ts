@@ -7,7 +7,7 @@ import { startStage } from '../broker/backup/support/stage.ts'
 import { RECORD_BYTES, startEmpty } from '../broker/tiering/support/archive.ts'
 import { read } from './pages.ts'
 
-const [CREATE, DELETE, EXPLAIN] = read('docs/operate/erasure.md').match(/^(echo .*)?sluice .*/gm)
+const [CREATE, DELETE, EXPLAIN, FOLLOW_UP] = read('docs/operate/erasure.md').match(/^(echo .*)?sluice .*/gm)
 const [KEY, VALUE] = ['ada@example.com', '12 Analytical Row']
 
 const LAG_MS = 30_000
@@ -78,14 +78,15 @@ it('leaves neither the value nor the key of a quiet topic anywhere after their d
   expect(placesOf(stage, VALUE)).toEqual(['bucket', 'journal', 'replica'])
 
   await follow(DELETE)
+  await follow(FOLLOW_UP)
   const deletedMs = clock.monotonicMs()
   const passUntil = (ms: number) => simulation.pass(deletedMs + ms - clock.monotonicMs())
   const values = async () =>
     (await stage.read('people')).flatMap(({ records }) => records.map(({ value }) => value))
-  expect(await follow(EXPLAIN)).toMatch(/Offsets 0 to 2 are not compacted yet.* compacted within \d+ s/s)
+  expect(await follow(EXPLAIN)).toMatch(/Offsets 0 to 3 are not compacted yet.* compacted within \d+ s/s)
 
   await passUntil(SERVED_MS)
-  expect(await values()).toEqual(['stays', null])
+  expect(await values()).toEqual(['stays', null, null])
   const explained = await follow(EXPLAIN)
   expect(explained).toMatch(/Tombstones still have the keys/)
   expect(explained).not.toMatch(/compact,delete|not compacted yet/)
@@ -94,7 +95,7 @@ it('leaves neither the value nor the key of a quiet topic anywhere after their d
 
   await passUntil(KEY_MS)
   expect(placesOf(stage, KEY)).not.toContain('replica')
-  expect(await follow(EXPLAIN)).not.toMatch(/compaction-|Tombstones still/)
+  expect(await follow(EXPLAIN)).not.toMatch(/compaction-(pending|overdue)|Tombstones still/)
   await passUntil(VALUE_MS + BACKUP_MS)
   expect(placesOf(stage, VALUE)).not.toContain('bucket')
   await passUntil(Math.max(KEY_MS + BACKUP_MS, JOURNAL_MS))
@@ -104,13 +105,13 @@ it('leaves neither the value nor the key of a quiet topic anywhere after their d
   await stage.run(stage.client.producer().send('people', { key: 'eve', value: 'later' }))
   for (const node of simulation.nodes) node.losePower()
   await simulation.start()
-  await stage.until(async () => expect(await values()).toEqual(['stays', 'later']))
+  await stage.until(async () => expect(await values()).toEqual(['stays', null, 'later']))
   await stage.until(() => json(stage, 'backup verify'))
   await json(stage, 'topic restore people --as copy')
   expect((await stage.read('copy'))[0].records[0]).toMatchObject({ key: 'bob', value: 'stays' })
 })
 
-it('purges a tombstone that was compacted before a restart, although its timestamp is in the future', async () => {
+it('purges a tombstone that was compacted before a restart, although its timestamp is in the future, and the last one once a record follows', async () => {
   using stage = await startStage({ nodes: 1, settings: { 'backup.enable': 'false' } })
   const configs = {
     'cleanup.policy': 'compact',
@@ -122,17 +123,29 @@ it('purges a tombstone that was compacted before a restart, although its timesta
   await stage.run(
     stage.client.producer().send(
       'people',
-      [VALUE, null].map((value) => ({ key: KEY, value, timestampMs })),
+      [
+        [KEY, VALUE],
+        [KEY, null],
+        ['last', null],
+      ].map(([key, value]) => ({ key, value, timestampMs })),
     ),
   )
   const records = async () => (await stage.read('people'))[0].records
 
   await stage.simulation.pass(LAG_MS + 16_000)
-  expect(await records()).toEqual([{ offset: 1, key: KEY, value: null }])
+  expect(await records()).toEqual([
+    { offset: 1, key: KEY, value: null },
+    { offset: 2, key: 'last', value: null },
+  ])
   await stage.run(stage.simulation.node(1).stop())
   await stage.simulation.start()
   await stage.simulation.pass(60_000 + LAG_MS + 16_000)
-  expect(await records()).toEqual([])
+  expect(await records()).toEqual([{ offset: 2, key: 'last', value: null }])
+  expect((await stage.sluice('explain topic people')).output).toMatch(/The last record is a tombstone/)
+
+  await stage.run(stage.client.producer().send('people', { key: 'eve', value: 'later' }))
+  await stage.simulation.pass(LAG_MS + 16_000)
+  expect(await records()).toEqual([{ offset: 3, key: 'eve', value: 'later' }])
 })
 
 it('deletes the tiered copy of a record after its retention', async () => {

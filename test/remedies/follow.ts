@@ -34,7 +34,7 @@ export interface Case {
 }
 
 /** These describe a healthy topic. */
-const HARMLESS = /^(history|compaction-pending|retention-(not|within|compact|unlimited|active|local))/
+const HARMLESS = /^(history|compaction-(pending|last)|retention-(not|within|compact|unlimited|active|local))/
 
 function parseDoctor(output: string): Printed[] {
   assert.match(output, /eady for production/)

@@ -28,7 +28,7 @@ const NO_NEEDS = {
   /** The client has no codec but gzip. */
   plainBatches: false,
   /** After OFFSET_OUT_OF_RANGE, the client overwrites the group's offset. It also stalls on empty batches. A marker moves it past both. */
-  markerAtLogStart: false,
+  skipMarkers: false,
   /** The client fetches a partition again only when its application has handled the previous records. */
   fetchesOnDemand: false,
   /** After NOT_COORDINATOR in OffsetFetch, the consumer stays in its group and never reads its partitions. */
@@ -49,7 +49,7 @@ const KAFKAJS: ClientNeeds = {
   rejoinHelp: true,
   startTickets: true,
   plainBatches: true,
-  markerAtLogStart: true,
+  skipMarkers: true,
   fetchesOnDemand: true,
 }
 const OLD_LIBRDKAFKA: ClientNeeds = { ...NO_NEEDS, disconnectFromFormerCoordinator: true }
@@ -109,7 +109,7 @@ export function requestNeeds(
   const isKafkajs =
     needs === UNNAMED &&
     apiVersion === KAFKAJS_VERSIONS[api] &&
-    handshakeVersion === KAFKAJS_VERSIONS.ApiVersions
+    handshakeVersion >= KAFKAJS_VERSIONS.ApiVersions
   return isKafkajs ? KAFKAJS : needs
 }
 

@@ -19,6 +19,7 @@ export interface CompactionFacts {
   readonly lastStableOffset: number
   /** See `LogCleanup.purgeableMs`. */
   readonly purgeableMs: number | null
+  readonly endsWithTombstone: boolean
   /** `log.cleaner.backoff.ms` */
   readonly backoffMs: number
 }
@@ -61,6 +62,13 @@ function explainTombstones({ nowMs, config, purgeableMs, backoffMs }: Compaction
   return [{ cause, message: `Tombstones still have the keys of deleted records. The oldest ${when}` }]
 }
 
+function explainLastTombstone({ endsWithTombstone, logEndOffset }: CompactionFacts): Finding[] {
+  const message = `The last record is a tombstone, at offset ${logEndOffset - 1}. It keeps its key until another record follows it`
+  return endsWithTombstone ? [{ cause: 'compaction-last-tombstone', message }] : []
+}
+
 export function explainCompaction(facts: CompactionFacts): Finding[] {
-  return facts.config.compacts ? [...explainDirty(facts), ...explainTombstones(facts)] : []
+  return facts.config.compacts
+    ? [...explainDirty(facts), ...explainTombstones(facts), ...explainLastTombstone(facts)]
+    : []
 }

@@ -81,6 +81,7 @@ function explainCleaner({ logs, settings }: BrokerServices, { topic, index }: Pa
     logEndOffset,
     lastStableOffset,
     purgeableMs: log.cleanup.purgeableMs,
+    endsWithTombstone: log.cleanup.endsWithTombstone,
     backoffMs: settings.number('log.cleaner.backoff.ms'),
   })
 }

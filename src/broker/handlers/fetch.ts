@@ -400,9 +400,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
   }
 
   #afterEmptyBatches(part: FetchedPartition): FetchedPartition {
-    return this.#needs.markerAtLogStart
-      ? skipEmptyBatches(part, this.#call.broker.world.clock.wallMs())
-      : part
+    return this.#needs.skipMarkers ? skipEmptyBatches(part, this.#call.broker.world.clock.wallMs()) : part
   }
 
   #afterMissing(part: FetchedPartition): FetchedPartition {
@@ -412,7 +410,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     const topic = part.partition?.topic ?? part.target.topic
     broker.missedRecords.onMissed(topic, part, clientId ?? '', connection.socket.remoteAddress)
     // A marker causes no commit. If no record follows it, the group's offset would stay behind and show a lag.
-    if (this.#needs.markerAtLogStart && part.logStartOffset !== part.highWatermark)
+    if (this.#needs.skipMarkers && part.logStartOffset !== part.highWatermark)
       return skipToLogStart(part, broker.world.clock.wallMs())
     broker.clientReads.onMissed(connection, part)
     return emptyPart(part.target, part.errorCode)

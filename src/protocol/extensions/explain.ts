@@ -162,7 +162,8 @@ export type RetentionCause =
   | 'retention-local'
   | 'retention-tiered-due'
 
-export type CompactionCause = 'compaction-no-deadline' | 'compaction-pending' | 'compaction-overdue'
+export type CompactionCause =
+  'compaction-no-deadline' | 'compaction-pending' | 'compaction-overdue' | 'compaction-last-tombstone'
 
 export type DelayCause = 'delivery-delayed'
 

@@ -36,6 +36,8 @@ export interface CompactionResult {
   readonly recordsDropped: number
   /** The earliest delete horizon of the tombstones that were kept, or infinity. */
   readonly nextHorizonMs: number
+  /** The offset of a tombstone that was kept as the log's last record, or -1. `nextHorizonMs` ignores it. */
+  readonly lastTombstoneOffset: number
 }
 
 /** Limits which tombstones and markers a compaction purges. */
@@ -86,6 +88,7 @@ export class Compaction {
   /** The base offset of the segment that follows the current group. */
   #groupEndOffset = -1
   #nextHorizonMs = Number.POSITIVE_INFINITY
+  #lastTombstoneOffset = -1
   #recordsDropped = 0
   #bytesBefore = 0
   #bytesAfter = 0
@@ -150,6 +153,7 @@ export class Compaction {
       bytesAfter: this.#bytesAfter,
       recordsDropped: this.#recordsDropped,
       nextHorizonMs: this.#nextHorizonMs,
+      lastTombstoneOffset: this.#lastTombstoneOffset,
     }
   }
 
@@ -265,11 +269,14 @@ export class Compaction {
       keepsRecord: ({ index, offset, hasValue }, key) => {
         if (offset >= dirtyKeys.endOffset) return true
         if (key === null || dirtyKeys.isSuperseded(key, offset, segment, recordsBefore + index)) return false
-        if (!hasValue && !mayPurge)
-          this.#nextHorizonMs = Math.min(this.#nextHorizonMs, horizonMs ?? this.#newHorizonMs)
-        if (hasValue || !mayPurge) return true
-        this.#purgedOffset = lastOffset + 1
-        return false
+        if (hasValue) return true
+
+        // Applications load a topic until they get the record before its end. On Kafka that record stays, in the active segment.
+        const isLast = offset + 1 === this.#state.logEndOffset
+        if (isLast) this.#lastTombstoneOffset = offset
+        else if (mayPurge) this.#purgedOffset = lastOffset + 1
+        else this.#nextHorizonMs = Math.min(this.#nextHorizonMs, horizonMs ?? this.#newHorizonMs)
+        return isLast || !mayPurge
       },
     }
   }

@@ -41,6 +41,7 @@ export class LogCleanup {
   readonly #owner: CleanupOwner
   /** The offset of a batch with malformed records, or -1. Compaction is suspended while that batch exists. */
   #malformedOffset = -1
+  #lastTombstoneOffset = -1
   #pauseCount = 0
   #isRewriting = false
   #purgeableMs: number | null = null
@@ -118,6 +119,11 @@ export class LogCleanup {
     return this.#purgeableMs
   }
 
+  /** Whether compaction has kept a tombstone only because no record follows it. */
+  get endsWithTombstone(): boolean {
+    return this.#lastTombstoneOffset >= 0 && this.#lastTombstoneOffset + 1 === this.#log.state.logEndOffset
+  }
+
   /** The active segment is never compacted. Without this, a log that gets no more writes would keep it for ever. */
   rollIfOverdue(nowMs: number): void {
     const { state, corruption, isTruncating } = this.#log
@@ -177,8 +183,10 @@ export class LogCleanup {
         new Compaction(state, syncer, mayContinue, plan, bounds).run(mapBytes),
       )
       // A slow follower can keep a tombstone past its horizon. That must not make the log due again at once.
-      if (result !== null && result.cleanedOffset !== null)
+      if (result !== null && result.cleanedOffset !== null) {
         this.#purgeableMs = Math.max(result.nextHorizonMs, bounds.nowMs)
+        this.#lastTombstoneOffset = result.lastTombstoneOffset
+      }
       return result
     } catch (error) {
       if (error instanceof CorruptBatchError) this.#log.integrity.suspect(error.segment)

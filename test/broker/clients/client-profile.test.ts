@@ -32,7 +32,7 @@ describe('the client profile', () => {
       true,
     ],
   ])('judges a fetch %s', (_case, call, isKafkajs) => {
-    expect(requestNeeds('Fetch', call).markerAtLogStart).toBe(isKafkajs)
+    expect(requestNeeds('Fetch', call).skipMarkers).toBe(isKafkajs)
   })
 
   it.each([

@@ -115,10 +115,14 @@ it('process does not commit the offset of an old record that is still running', 
   const client = new Client(cluster)
   const { promise: released, resolve } = Promise.withResolvers()
   const started = []
-  const done = client.process({ ...GROUP, commitIntervalMs: 20_000 }, async ({ value }) => {
-    started.push(String(value))
-    if (String(value) !== 'old 0') await released
-  })
+  // A classic group would rebalance, and so wait for the handler.
+  const done = client.process(
+    { ...GROUP, consumer: { ...GROUP.consumer, protocol: 'consumer' }, commitIntervalMs: 20_000 },
+    async ({ value }) => {
+      started.push(String(value))
+      if (String(value) !== 'old 0') await released
+    },
+  )
   await world.advance('5s')
   // A consumer that sees no topic at all would give up the partition, and wait for the handler.
   const release = holdTopicMetadata(cluster)

@@ -76,6 +76,19 @@ export const retentionCases: Record<string, Case> = {
     remedy: /^Set (max.compaction.lag.ms) on/,
     follow: (stage, [name]) => stage.alter(`--set ${name}=1s`),
   },
+  'a tombstone at the end': {
+    covers: ['<compaction-last-tombstone>'],
+    on: ['simulated'],
+    async cause(stage) {
+      await stage.createTopic('-c cleanup.policy=compact -c max.compaction.lag.ms=1s')
+      await stage.write(1, { key: 'key', value: null })
+      await stage.pass(240_000)
+    },
+    report: 'topic',
+    finding: /^compaction-last-tombstone.* offset 0\b/,
+    remedy: /write a tombstone for an unused key/,
+    follow: (stage) => stage.write(1, { key: 'unused', value: null }),
+  },
   'no retention': retained(
     'retention-unlimited',
     '-c retention.ms=-1',

@@ -136,6 +136,7 @@ export const REMEDIES: Readonly<Record<Cause, string | null>> = {
   'compaction-no-deadline':
     'Set max.compaction.lag.ms on the topic if deleted values must be gone by a deadline.',
   'compaction-pending': null,
+  'compaction-last-tombstone': 'To erase that key, write a tombstone for an unused key to this partition.',
   'compaction-overdue': null,
   'delivery-delayed': null,
 
