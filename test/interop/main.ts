@@ -11,6 +11,11 @@ export const interop: Suite = {
   command: 'interop',
   directory: import.meta.dirname,
   scenarios: {
+    applications: {
+      summary: 'Compares what generated applications see on Sluice and on Kafka',
+      needs: 'Java, Maven and Python, except for the kafkajs programs',
+      duration: MINUTES,
+    },
     cdc: {
       summary: "Compares the capture of PostgreSQL with Debezium's",
       needs: 'Java, Maven, the connector servers',

@@ -1,0 +1,78 @@
+/**
+ * Runs generated applications on Sluice, and compares what they see with their recorded outcomes on Kafka.
+ *
+ * Arguments: programs (`kafkajs-17`) or clients (`kafkajs`, `librdkafka`, `java`). The default is all of them.
+ *   --record         runs them on Kafka instead, and rewrites the recordings
+ *   --kafka          runs them on Kafka instead, which shows whether its outcomes repeat
+ *   --program FILE   runs another build of Sluice, given its bin/sluice.js
+ *   --concurrency N  programs at once (24)
+ *   --verbose        prints both outcomes of each program with a difference
+ *   --trace          prints each step and each report of a member
+ */
+import { parseArgs } from 'node:util'
+import { generate } from '../../applications/generate.ts'
+import { judge } from '../../applications/judge.ts'
+import { CLIENTS, type Client, type Outcome, type Program, range } from '../../applications/program.ts'
+import { readRecording, writeRecording } from '../../applications/recordings.ts'
+import { runAll, sluiceStarter, startKafka } from '../../applications/run-all.ts'
+
+const SEED_COUNTS: Record<Client, number> = { kafkajs: 200, librdkafka: 30, java: 30 }
+
+function select(word: string): Program[] {
+  const [, client, seed] = new RegExp(`^(${CLIENTS.join('|')})(?:-(\\d+))?$`).exec(word) ?? []
+  if (client === undefined) throw new Error(`Expected a client or a program such as kafkajs-17, but got ${word}`)
+  const seeds = seed === undefined ? range(SEED_COUNTS[client]).map((index) => index + 1) : [Number(seed)]
+  return seeds.map((one) => generate(client as Client, one))
+}
+
+function printOutcomes({ steps, ...settings }: Program, kafka: Outcome, actual: Outcome): void {
+  console.log(JSON.stringify(settings))
+  for (const [index, step] of steps.entries()) {
+    const [recorded, seen] = [kafka, actual].map((outcome) => JSON.stringify(outcome[index]))
+    const sides = recorded === seen ? [`both     ${seen}`] : [`recorded ${recorded}`, `this run ${seen}`]
+    console.log([`  ${index} ${Object.values(step).join(' ')}`, ...sides].join('\n      '))
+  }
+}
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    record: { type: 'boolean' },
+    kafka: { type: 'boolean' },
+    program: { type: 'string' },
+    concurrency: { type: 'string', default: '24' },
+    verbose: { type: 'boolean' },
+    trace: { type: 'boolean' },
+  },
+})
+const programs = (positionals.length > 0 ? positionals : CLIENTS).flatMap(select)
+const recordings = values.record ? [] : programs.map(readRecording)
+
+const startSluice = sluiceStarter({ 'group.initial.rebalance.delay.ms': '3000' }, values.program)
+const outcomes = await runAll(programs, values.record || values.kafka ? startKafka : startSluice, {
+  concurrency: Number(values.concurrency),
+  trace: values.trace ? (line) => console.log(performance.now().toFixed().padStart(6), line) : undefined,
+})
+
+if (values.record) {
+  for (const program of programs) {
+    const outcome = outcomes.get(program.name)
+    writeRecording(program, outcome)
+    const { failure } = outcome.at(-1)
+    if (failure) console.log(`${program.name} ends at step ${outcome.length - 1} on Kafka: ${failure}`)
+  }
+  process.exit()
+}
+
+let failedCount = 0
+for (const [index, program] of programs.entries()) {
+  const outcome = outcomes.get(program.name)
+  const differences = judge(program, recordings[index], outcome)
+  if (differences.length === 0) continue
+  failedCount++
+  for (const { step, kind, detail } of differences)
+    console.log(`${program.name}, step ${step} (${program.steps[step].do}): ${kind}: ${detail}`)
+  if (values.verbose) printOutcomes(program, recordings[index], outcome)
+}
+console.log(`${failedCount} of ${programs.length} programs differ`)
+process.exit(failedCount === 0 ? 0 : 1)
