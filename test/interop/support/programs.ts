@@ -23,8 +23,9 @@ export function java(name: string, profile = name): string[] {
 
 export function librdkafka(script = 'librdkafka.py'): string[] {
   const directory = join(CACHE, 'python')
+  // In the checkout, `.python-version` selects the interpreter that will run the script.
   if (!existsSync(join(directory, 'confluent_kafka')))
-    run(directory, 'python3', '-m', 'pip', 'install', '-q', '--target', '.', 'confluent-kafka')
+    run(HERE, 'python3', '-m', 'pip', 'install', '-q', '--target', directory, 'confluent-kafka')
   return ['env', `PYTHONPATH=${directory}`, 'python3', join(HERE, script)]
 }
 
