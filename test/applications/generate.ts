@@ -49,10 +49,20 @@ function episodes(settings: Settings, from: Reset, isCompacted: boolean, pick: P
     ...(isCompacted ? [] : [[stop, purge, start]]),
   ]
   // The broker sets this protocol's session timeout, so a crash would take 45 s.
-  if (application.protocol === 'consumer') return all.filter((steps) => !steps.some((one) => one.do === 'crash'))
+  if (application.protocol === 'consumer')
+    return all.filter((steps) => !steps.some((one) => one.do === 'crash'))
   if (client !== 'kafkajs') {
     const gaps = isCompacted ? [WRITE] : [WRITE, purge]
-    return [...all, ...gaps.flatMap((gap) => [[stop, gap, start], [stop, gap, { do: 'start', from: 'none' }]] as Step[][])]
+    return [
+      ...all,
+      ...gaps.flatMap(
+        (gap) =>
+          [
+            [stop, gap, start],
+            [stop, gap, { do: 'start', from: 'none' }],
+          ] as Step[][],
+      ),
+    ]
   }
 
   return [
@@ -62,7 +72,9 @@ function episodes(settings: Settings, from: Reset, isCompacted: boolean, pick: P
     [{ do: 'write', poison: true }],
     [{ do: 'pause', meanwhile: pick(undefined, 'skip', isCompacted ? 'skip' : 'purge') }],
     pick([recreate], [stop, recreate, start]),
-    ...(groupId === 'fixed' ? [[stop, WRITE, { do: pick('resetOffsets', 'deleteGroup') }, start] as Step[]] : []),
+    ...(groupId === 'fixed'
+      ? [[stop, WRITE, { do: pick('resetOffsets', 'deleteGroup') }, start] as Step[]]
+      : []),
   ]
 }
 
@@ -82,13 +94,22 @@ export function generate(client: Client, seed: number): Program {
   const settings = generateSettings(client, seed, pick)
   const { commit, timing } = settings.application
   const from = pick('earliest', 'latest', 'latest')
-  const history = pick<Step[]>([], [WRITE], [WRITE], [WRITE], [{ do: 'compact' }], [{ do: 'purge', keep: pick(0, 2) }])
+  const history = pick<Step[]>(
+    [],
+    [WRITE],
+    [WRITE],
+    [WRITE],
+    [{ do: 'compact' }],
+    [{ do: 'purge', keep: pick(0, 2) }],
+  )
   const isCompacted = history[0]?.do === 'compact'
 
   // Sluice may deliver records that Kafka skips. A write after each episode gives both the same commits again.
-  const work = (): Step[] => (commit === 'late' && client === 'kafkajs' ? pick([WRITE], [WRITE, { do: 'commit' }, WRITE]) : [WRITE])
+  const work = (): Step[] =>
+    commit === 'late' && client === 'kafkajs' ? pick([WRITE], [WRITE, { do: 'commit' }, WRITE]) : [WRITE]
   // A developer who saw nothing at the end of the topic tries again from its beginning.
-  const trial: Step[] = from === 'earliest' ? pick([], [], [{ do: 'start', from: 'latest' }, { do: 'stop' }]) : []
+  const trial: Step[] =
+    from === 'earliest' ? pick([], [], [{ do: 'start', from: 'latest' }, { do: 'stop' }]) : []
   const isIdle = trial.length === 0 && pick(true, false, false)
   const steps: Step[] = [...history, ...trial, { do: 'start', from }, ...(isIdle ? [] : work())]
 

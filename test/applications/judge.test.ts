@@ -25,7 +25,10 @@ const CRASH: Step = { do: 'crash' }
 
 describe('the judge of applications', () => {
   it.each<[string, Row[]]>([
-    ['records that Kafka skips in a deploy', [...FIRST_RUN, [STOP], [WRITE], [START, {}, got('e00 e01 e02')]]],
+    [
+      'records that Kafka skips in a deploy',
+      [...FIRST_RUN, [STOP], [WRITE], [START, {}, got('e00 e01 e02')]],
+    ],
     ['their commit', [...FIRST_RUN, [STOP], [WRITE], [START, {}, { ...got('e00 e01 e02'), committed: [9] }]]],
     ['repeats after a crash without a commit', [...FIRST_RUN, [CRASH], [START, {}, got('c00 c01 c02')]]],
     ['a program that fails only on Kafka', [[START, { failure: 'stuck: records' }, {}]]],

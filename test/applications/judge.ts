@@ -69,16 +69,21 @@ function* compareRecords(comparison: Comparison, group: number): Generator<Findi
   for (const [kind, ids] of verdicts) if (kind !== null) yield [kind, ids.join(' ')]
 
   // A cache would keep an erased value for good.
-  const revived = actual.filter((id) => isRemovable(id) && id.endsWith('0') && !actual.includes(`${id.slice(0, -1)}2`))
+  const revived = actual.filter(
+    (id) => isRemovable(id) && id.endsWith('0') && !actual.includes(`${id.slice(0, -1)}2`),
+  )
   if (revived.length > 0) yield ['without tombstone', revived.join(' ')]
 
-  const orderOf = (ids: string[], others: string[]) => [...new Set(ids)].filter((id) => others.includes(id)).join(' ')
+  const orderOf = (ids: string[], others: string[]) =>
+    [...new Set(ids)].filter((id) => others.includes(id)).join(' ')
   if (orderOf(actual, expected) !== orderOf(expected, actual)) yield ['order', actual.join(' ')]
 }
 
 function* compareOffsets({ kafka, sluice, situation }: Comparison): Generator<Finding> {
-  if (String(kafka.ends) !== String(sluice.ends)) yield ['end offsets', `${sluice.ends} instead of ${kafka.ends}`]
-  if (kafka.watermarks !== sluice.watermarks) yield ['watermarks', `${sluice.watermarks} instead of ${kafka.watermarks}`]
+  if (String(kafka.ends) !== String(sluice.ends))
+    yield ['end offsets', `${sluice.ends} instead of ${kafka.ends}`]
+  if (kafka.watermarks !== sluice.watermarks)
+    yield ['watermarks', `${sluice.watermarks} instead of ${kafka.watermarks}`]
 
   const group = situation.owed.length - 1
   const extra = recordsOf(sluice, group).filter((id) => !recordsOf(kafka, group).includes(id))
@@ -88,9 +93,14 @@ function* compareOffsets({ kafka, sluice, situation }: Comparison): Generator<Fi
     const coversExtra = actual === end && extra.some((id) => partitionOf(id) === partition)
     const lagOf = (committed: number) => (committed < 0 ? 0 : end - committed)
     if (actual !== expected && !coversExtra)
-      yield [lagOf(actual) > lagOf(expected) ? 'lag' : 'commit', `partition ${partition} at ${actual} instead of ${expected}, of ${end}`]
+      yield [
+        lagOf(actual) > lagOf(expected) ? 'lag' : 'commit',
+        `partition ${partition} at ${actual} instead of ${expected}, of ${end}`,
+      ]
 
-    const [kafkaReach, sluiceReach] = [kafka, sluice].map(({ reached }) => REACHED.indexOf(reached?.[partition]))
+    const [kafkaReach, sluiceReach] = [kafka, sluice].map(({ reached }) =>
+      REACHED.indexOf(reached?.[partition]),
+    )
     if (sluiceReach < kafkaReach)
       yield ['end not reached', `partition ${partition}${sluiceReach > 0 ? ', by the handler' : ''}`]
   }
@@ -128,7 +138,8 @@ export function judge(program: Program, kafka: Outcome, sluice: Outcome): Differ
   for (let index = 0; index < Math.min(kafka.length, sluice.length); index++) {
     const before = sluice.slice(0, index)
     const lastCrash = program.steps.findLastIndex(
-      (step, at) => at <= index && (step.do === 'crash' || (step.do === 'restart' && step.signal === 'SIGKILL')),
+      (step, at) =>
+        at <= index && (step.do === 'crash' || (step.do === 'restart' && step.signal === 'SIGKILL')),
     )
     const mayRepeat = (group: number, id: string) => {
       const lastDelivery = before.findLastIndex((observation) => recordsOf(observation, group).includes(id))
@@ -146,7 +157,8 @@ export function judge(program: Program, kafka: Outcome, sluice: Outcome): Differ
         mayRepeat,
       }),
     ]
-    for (const [kind, detail] of findings) if (!differences.has(kind)) differences.set(kind, { step: index, kind, detail })
+    for (const [kind, detail] of findings)
+      if (!differences.has(kind)) differences.set(kind, { step: index, kind, detail })
   }
   return [...differences.values()]
 }

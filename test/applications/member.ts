@@ -17,7 +17,12 @@ const COMPILE_CACHE = join(import.meta.dirname, '../../node_modules/.cache/node'
 
 const COMMANDS: Record<Client, () => Command> = {
   // The optimizing compiler would cost more CPU time than it saves.
-  kafkajs: () => [process.execPath, '--no-opt', '--no-maglev', join(import.meta.dirname, 'members/kafkajs.ts')],
+  kafkajs: () => [
+    process.execPath,
+    '--no-opt',
+    '--no-maglev',
+    join(import.meta.dirname, 'members/kafkajs.ts'),
+  ],
   librdkafka: () => librdkafka('librdkafka-application.py'),
   java: () => java('Application', 'Client'),
 }
@@ -35,7 +40,9 @@ export class ProcessPool implements AsyncDisposable {
   take(client: Client): Launched {
     const idle = this.#idle.get(client).pop()
     if (idle?.isRunning()) return idle
-    const launched = launch(this.#commands.get(client), { env: { NODE_COMPILE_CACHE: COMPILE_CACHE, ...process.env } })
+    const launched = launch(this.#commands.get(client), {
+      env: { NODE_COMPILE_CACHE: COMPILE_CACHE, ...process.env },
+    })
     // A member whose process has exited reports that as its failure.
     launched.child.stdin.on('error', () => {})
     return launched
@@ -58,7 +65,8 @@ export class Member {
   readonly #process: Launched
   readonly #lines: ReturnType<Launched['lines']>
   #pendingCommands = 0
-  #lastOutputMs = performance.now()
+  /** A process that is still starting is not frozen. */
+  #lastOutputMs = Number.POSITIVE_INFINITY
   #crash: string | null = null
 
   constructor(launched: Launched, group: number, onReport: (words: string[]) => void) {
@@ -81,7 +89,8 @@ export class Member {
 
   get failure(): string | null {
     if (this.#crash !== null) return `crashed: ${this.#crash}`
-    if (!this.#process.isRunning()) return `crashed: ${/\w*Error\b.*/.exec(this.#process.stderr())?.[0] ?? 'exit'}`
+    if (!this.#process.isRunning())
+      return `crashed: ${/\w*Error\b.*/.exec(this.#process.stderr())?.[0] ?? 'exit'}`
     return performance.now() - this.#lastOutputMs > FROZEN_MS ? 'frozen' : null
   }
 

@@ -16,13 +16,18 @@ function digestOf(program: Program): string {
 
 function readLines(client: Client): Line[] {
   const text = existsSync(fileOf(client)) ? readFileSync(fileOf(client), 'utf8') : ''
-  return text.split('\n').filter(Boolean).map((line) => JSON.parse(line))
+  return text
+    .split('\n')
+    .filter(Boolean)
+    .map((line) => JSON.parse(line))
 }
 
 export function readRecording(program: Program): Outcome {
   const [, digest, outcome] = readLines(program.client).find(([name]) => name === program.name) ?? []
   if (digest !== digestOf(program))
-    throw new Error(`${program.name} is not recorded, or has changed. Run: npm run interop -- applications --record ${program.name}`)
+    throw new Error(
+      `${program.name} is not recorded, or has changed. Run: npm run interop -- applications --record ${program.name}`,
+    )
   return outcome
 }
 

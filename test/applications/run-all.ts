@@ -3,10 +3,10 @@ import { metadata } from '../../src/protocol/messages/metadata.ts'
 import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { RawConnection } from '../cluster/support/raw-connection.ts'
 import { KafkaCluster } from '../faults/support/kafka-cluster.ts'
-import { until } from '../support/wait.ts'
 import { ProcessPool } from './member.ts'
 import { type Outcome, type Program, range, type Signal } from './program.ts'
 import { type Environment, run } from './run.ts'
+import { retry } from './topic.ts'
 
 type Cluster = BrokerCluster | KafkaCluster
 export type StartCluster = (nodes: number) => Promise<Cluster>
@@ -30,7 +30,8 @@ export const startKafka: StartCluster = (nodes) =>
 
 /** `program` is the entry point of another build. */
 export function sluiceStarter(settings: Record<string, string>, program?: string): StartCluster {
-  return (nodes) => BrokerCluster.start({ nodes, settings: { ...SETTINGS, ...settings }, programOf: () => program })
+  return (nodes) =>
+    BrokerCluster.start({ nodes, settings: { ...SETTINGS, ...settings }, programOf: () => program })
 }
 
 /** Waits until each node lists all brokers, and every replica is in the ISR. */
@@ -38,11 +39,16 @@ async function awaitHealthy(cluster: Cluster, nodes: number): Promise<void> {
   for (const index of range(nodes)) {
     const isHealthy = async () => {
       const connection = await RawConnection.open(cluster.portOf(index + 1))
-      const { brokers, topics } = await connection.request(metadata, 12, { topics: null }).finally(() => connection.close())
+      const { brokers, topics } = await connection
+        .request(metadata, 12, { topics: null })
+        .finally(() => connection.close())
       const partitions = topics.flatMap((topic) => topic.partitions)
-      return brokers.length === nodes && partitions.every((one) => one.leaderId > 0 && one.isrNodes.length === one.replicaNodes.length)
+      return (
+        brokers.length === nodes &&
+        partitions.every((one) => one.leaderId > 0 && one.isrNodes.length === one.replicaNodes.length)
+      )
     }
-    await until(`node ${index + 1} is healthy`, 180_000, isHealthy, 250)
+    await retry(`node ${index + 1} is healthy`, isHealthy)
   }
 }
 
@@ -52,7 +58,12 @@ function signalOf({ steps }: Program): Signal | undefined {
   return steps.find((step) => step.do === 'restart')?.signal
 }
 
-async function restartNodes(cluster: Cluster, nodes: number, signal: Signal, listeners: OnDown[]): Promise<void> {
+async function restartNodes(
+  cluster: Cluster,
+  nodes: number,
+  signal: Signal,
+  listeners: OnDown[],
+): Promise<void> {
   for (let node = 1; node <= nodes; node++) {
     await cluster.kill(node, signal)
     for (const onDown of listeners) onDown(node)
@@ -89,7 +100,10 @@ async function runOn(
   }
 
   const isSlow = ({ application }: Program) => Number(application.timing === 'default')
-  const pending = programs.filter((program) => !signalOf(program)).sort((a, b) => isSlow(b) - isSlow(a)).values()
+  const pending = programs
+    .filter((program) => !signalOf(program))
+    .sort((a, b) => isSlow(b) - isSlow(a))
+    .values()
   const work = async () => {
     for (const program of pending) await runOne(program)
   }
@@ -97,7 +111,11 @@ async function runOn(
 }
 
 /** Returns the outcomes by the programs' names. */
-export async function runAll(all: readonly Program[], start: StartCluster, { concurrency, trace }: Options): Promise<Map<string, Outcome>> {
+export async function runAll(
+  all: readonly Program[],
+  start: StartCluster,
+  { concurrency, trace }: Options,
+): Promise<Map<string, Outcome>> {
   const outcomes = new Map<string, Outcome>()
   await using pool = new ProcessPool(all.map(({ client }) => client))
   for (const [nodes, programs] of Map.groupBy(all, (program) => program.nodes)) {

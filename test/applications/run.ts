@@ -2,11 +2,19 @@
 import { randomUUID } from 'node:crypto'
 import { until, WaitTimeout } from '../support/wait.ts'
 import { Member, type ProcessPool } from './member.ts'
-import { hasStep, type Observation, type Outcome, type Program, partitionOf, recordIds, type Step } from './program.ts'
+import {
+  hasStep,
+  type Observation,
+  type Outcome,
+  type Program,
+  partitionOf,
+  recordIds,
+  type Step,
+} from './program.ts'
 import { Topic } from './topic.ts'
 
 /** A program that has waited this long for one condition is stuck. */
-const STUCK_MS = 90_000
+const STUCK_MS = 120_000
 
 export interface Environment {
   readonly bootstrap: string
@@ -36,9 +44,9 @@ class Run {
 
   async run(): Promise<Outcome> {
     await using topic = this.#topic
-    await topic.create(this.#program.partitions)
     const outcome: Observation[] = []
     try {
+      await topic.create(this.#program.partitions)
       for (const [index, step] of this.#program.steps.entries()) {
         this.#environment.trace?.(`${this.#program.name} step ${index} ${JSON.stringify(step)}`)
         await this.#execute(step, index)

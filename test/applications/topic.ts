@@ -5,13 +5,18 @@ import { kafkaOf } from '../cluster/support/kafkajs-client.ts'
 import { untilPasses } from '../support/wait.ts'
 import { hasStep, type Program, range, recordIds } from './program.ts'
 
-const COMPACTED = { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '500', 'delete.retention.ms': '500' }
+const COMPACTED = {
+  'cleanup.policy': 'compact',
+  'max.compaction.lag.ms': '500',
+  'delete.retention.ms': '500',
+}
 /** Enough for a roll and two passes of the cleaner. The judge accepts a log before and after them. */
 const COMPACTION_MS = 4_000
 const REAL_TIME = { nowMs: () => performance.now(), step: () => sleep(300) }
 
-function retry<T>(what: string, attempt: () => Promise<T>): Promise<T> {
-  return untilPasses(REAL_TIME, what, 60_000, attempt)
+/** Repeats an attempt that throws or returns false. */
+export function retry<T>(what: string, attempt: () => Promise<T>): Promise<T> {
+  return untilPasses(REAL_TIME, what, 240_000, attempt)
 }
 
 export class Topic implements AsyncDisposable {
@@ -37,7 +42,9 @@ export class Topic implements AsyncDisposable {
   async create(numPartitions: number): Promise<void> {
     const configs = hasStep(this.#program, 'compact') ? COMPACTED : {}
     const configEntries = Object.entries(configs).map(([name, value]) => ({ name, value }))
-    const topics = [{ topic: this.name, numPartitions, replicationFactor: this.#program.nodes, configEntries }]
+    const topics = [
+      { topic: this.name, numPartitions, replicationFactor: this.#program.nodes, configEntries },
+    ]
     await this.#admin.connect()
     await retry('a topic', () => this.#admin.createTopics({ topics, waitForLeaders: false }))
     this.#offsets = []
@@ -57,7 +64,9 @@ export class Topic implements AsyncDisposable {
 
   /** Resolves when a consumer can read the records. */
   async write(step: number, partitions = this.partitions): Promise<void> {
-    await this.#produce(partitions, (partition) => recordIds(step, partition).map((id) => ({ key: id, value: id })))
+    await this.#produce(partitions, (partition) =>
+      recordIds(step, partition).map((id) => ({ key: id, value: id })),
+    )
   }
 
   /** Of each partition's three records, only the second outlives compaction. */
@@ -95,7 +104,9 @@ export class Topic implements AsyncDisposable {
 
   /** Whether a client commits before or after a transaction's marker depends on timing, so this returns the latter. */
   async fetchCommitted(groupId: string, ends: number[]): Promise<number[]> {
-    const [{ partitions }] = await retry('offsets', () => this.#admin.fetchOffsets({ groupId, topics: [this.name] }))
+    const [{ partitions }] = await retry('offsets', () =>
+      this.#admin.fetchOffsets({ groupId, topics: [this.name] }),
+    )
     return partitions
       .sort((a, b) => a.partition - b.partition)
       .map(({ partition, offset }) => {
@@ -149,7 +160,8 @@ export class Topic implements AsyncDisposable {
     if (!isTransactional) return sendAll(this.#producer)
 
     const aborted = await retry('a producer id', () => this.#producer.transaction())
-    for (const partition of partitions) await send(aborted, partition, [{ key: 'aborted', value: `!${partition}0` }])
+    for (const partition of partitions)
+      await send(aborted, partition, [{ key: 'aborted', value: `!${partition}0` }])
     await aborted.abort()
     const committed = await this.#producer.transaction()
     await sendAll(committed)

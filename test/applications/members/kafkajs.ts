@@ -72,7 +72,11 @@ class Application {
   }
 
   async commit(): Promise<void> {
-    const offsets = [...this.#uncommitted].map(([partition, offset]) => ({ topic: this.#topic, partition, offset }))
+    const offsets = [...this.#uncommitted].map(([partition, offset]) => ({
+      topic: this.#topic,
+      partition,
+      offset,
+    }))
     this.#uncommitted.clear()
     await this.#consumer.commitOffsets(offsets)
   }
@@ -86,7 +90,8 @@ class Application {
   }
 
   seek(...offsets: string[]): void {
-    for (const [partition, offset] of offsets.entries()) this.#consumer.seek({ topic: this.#topic, partition, offset })
+    for (const [partition, offset] of offsets.entries())
+      this.#consumer.seek({ topic: this.#topic, partition, offset })
   }
 
   poison(id: string): void {
@@ -134,8 +139,12 @@ class Application {
       console.log(payload.restart ? 'event CRASH' : `crashed ${payload.error.name}`)
     })
     on(events.START_BATCH_PROCESS, () => this.#onActivity())
-    on(events.END_BATCH_PROCESS, ({ payload }) => console.log('position', payload.partition, Number(payload.lastOffset) + 1))
-    on(events.FETCH_START, ({ payload: { nodeId } }) => this.#idleFetches.set(nodeId, (this.#idleFetches.get(nodeId) ?? 0) + 1))
+    on(events.END_BATCH_PROCESS, ({ payload }) =>
+      console.log('position', payload.partition, Number(payload.lastOffset) + 1),
+    )
+    on(events.FETCH_START, ({ payload: { nodeId } }) =>
+      this.#idleFetches.set(nodeId, (this.#idleFetches.get(nodeId) ?? 0) + 1),
+    )
     on(events.HEARTBEAT, () => (this.#hasIdleHeartbeat = true))
     on(events.REQUEST, ({ payload }) => IDLE_REQUESTS.includes(payload.apiName) || this.#onActivity())
   }
@@ -145,7 +154,8 @@ setInterval(() => console.log('alive'), 1_000).unref()
 let application: Application
 for await (const line of createInterface(process.stdin)) {
   const [command, ...args] = line.split(' ')
-  if (command === 'start') application = new Application(Object.fromEntries(args.map((pair) => pair.split('='))))
+  if (command === 'start')
+    application = new Application(Object.fromEntries(args.map((pair) => pair.split('='))))
   try {
     await application[command](...args)
     console.log('done')

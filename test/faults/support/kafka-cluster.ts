@@ -39,10 +39,16 @@ export class KafkaCluster {
     this.#nodeIds = ports.slice(ports.length / 2).map((_, index) => index + 1)
   }
 
-  static async start({ nodes = 3, places = [], settings }: Pick<ClusterOptions, 'nodes' | 'places' | 'settings'>): Promise<KafkaCluster> {
+  static async start({
+    nodes = 3,
+    places = [],
+    settings,
+  }: Pick<ClusterOptions, 'nodes' | 'places' | 'settings'>): Promise<KafkaCluster> {
     const cluster = new KafkaCluster(await Promise.all(Array.from({ length: nodes * 2 }, freePort)))
     const configs = { ...(nodes === 1 ? SINGLE_NODE : SEVERAL_NODES), ...settings }
-    await Promise.all(cluster.#nodeIds.map((node) => cluster.#format(node, configs, places[node - 1]?.dataDirectory)))
+    await Promise.all(
+      cluster.#nodeIds.map((node) => cluster.#format(node, configs, places[node - 1]?.dataDirectory)),
+    )
     await Promise.all(cluster.#nodeIds.map((node) => cluster.startNode(node)))
     return cluster
   }
@@ -84,7 +90,11 @@ export class KafkaCluster {
     return join(this.#directory.path, `${node}.properties`)
   }
 
-  async #format(node: number, configs: Record<string, string>, dataDirectory = join(this.#directory.path, `data-${node}`)): Promise<void> {
+  async #format(
+    node: number,
+    configs: Record<string, string>,
+    dataDirectory = join(this.#directory.path, `data-${node}`),
+  ): Promise<void> {
     const controllerOf = (id: number): string => `${HOST}:${this.#ports[this.#nodeIds.length + id - 1]}`
     const properties = [
       'process.roles=broker,controller',

@@ -20,7 +20,8 @@ const SEED_COUNTS: Record<Client, number> = { kafkajs: 200, librdkafka: 30, java
 
 function select(word: string): Program[] {
   const [, client, seed] = new RegExp(`^(${CLIENTS.join('|')})(?:-(\\d+))?$`).exec(word) ?? []
-  if (client === undefined) throw new Error(`Expected a client or a program such as kafkajs-17, but got ${word}`)
+  if (client === undefined)
+    throw new Error(`Expected a client or a program such as kafkajs-17, but got ${word}`)
   const seeds = seed === undefined ? range(SEED_COUNTS[client]).map((index) => index + 1) : [Number(seed)]
   return seeds.map((one) => generate(client as Client, one))
 }
