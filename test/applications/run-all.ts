@@ -15,6 +15,7 @@ export interface Options {
   /** How many programs without a restart run at once. */
   readonly concurrency: number
   trace?(line: string): void
+  onOutcome?(program: Program, outcome: Outcome): void
 }
 
 /** These only save time: in a pass of the cleaner, and in a node's start. */
@@ -114,14 +115,16 @@ async function runOn(
 export async function runAll(
   all: readonly Program[],
   start: StartCluster,
-  { concurrency, trace }: Options,
+  { concurrency, trace, onOutcome }: Options,
 ): Promise<Map<string, Outcome>> {
   const outcomes = new Map<string, Outcome>()
   await using pool = new ProcessPool(all.map(({ client }) => client))
   for (const [nodes, programs] of Map.groupBy(all, (program) => program.nodes)) {
     const cluster = await start(nodes)
     await runOn(cluster, programs, concurrency, async (program, restart) => {
-      outcomes.set(program.name, await run(program, { bootstrap: cluster.bootstrap, pool, restart, trace }))
+      const outcome = await run(program, { bootstrap: cluster.bootstrap, pool, restart, trace })
+      outcomes.set(program.name, outcome)
+      onOutcome?.(program, outcome)
     }).finally(() => cluster.close())
   }
   return outcomes

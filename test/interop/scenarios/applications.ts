@@ -3,7 +3,6 @@
  *
  * Arguments: programs (`kafkajs-17`) or clients (`kafkajs`, `librdkafka`, `java`). The default is all of them.
  *   --record         runs them on Kafka instead, and rewrites the recordings
- *   --kafka          runs them on Kafka instead, which shows whether its outcomes repeat
  *   --program FILE   runs another build of Sluice, given its bin/sluice.js
  *   --concurrency N  programs at once (24)
  *   --verbose        prints both outcomes of each program with a difference
@@ -39,7 +38,6 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     record: { type: 'boolean' },
-    kafka: { type: 'boolean' },
     program: { type: 'string' },
     concurrency: { type: 'string', default: '24' },
     verbose: { type: 'boolean' },
@@ -47,33 +45,29 @@ const { values, positionals } = parseArgs({
   },
 })
 const programs = (positionals.length > 0 ? positionals : CLIENTS).flatMap(select)
-const recordings = values.record ? [] : programs.map(readRecording)
+const recordings = new Map(values.record ? [] : programs.map((program) => [program, readRecording(program)]))
+let failedCount = 0
 
-const startSluice = sluiceStarter({ 'group.initial.rebalance.delay.ms': '3000' }, values.program)
-const outcomes = await runAll(programs, values.record || values.kafka ? startKafka : startSluice, {
-  concurrency: Number(values.concurrency),
-  trace: values.trace ? (line) => console.log(performance.now().toFixed().padStart(6), line) : undefined,
-})
-
-if (values.record) {
-  for (const program of programs) {
-    const outcome = outcomes.get(program.name)
-    writeRecording(program, outcome)
-    const { failure } = outcome.at(-1)
-    if (failure) console.log(`${program.name} ends at step ${outcome.length - 1} on Kafka: ${failure}`)
-  }
-  process.exit()
+function record(program: Program, outcome: Outcome): void {
+  writeRecording(program, outcome)
+  const { failure } = outcome.at(-1)
+  if (failure) console.log(`${program.name} ends at step ${outcome.length - 1} on Kafka: ${failure}`)
 }
 
-let failedCount = 0
-for (const [index, program] of programs.entries()) {
-  const outcome = outcomes.get(program.name)
-  const differences = judge(program, recordings[index], outcome)
-  if (differences.length === 0) continue
+function compare(program: Program, outcome: Outcome): void {
+  const differences = judge(program, recordings.get(program), outcome)
+  if (differences.length === 0) return
   failedCount++
   for (const { step, kind, detail } of differences)
     console.log(`${program.name}, step ${step} (${program.steps[step].do}): ${kind}: ${detail}`)
-  if (values.verbose) printOutcomes(program, recordings[index], outcome)
+  if (values.verbose) printOutcomes(program, recordings.get(program), outcome)
 }
-console.log(`${failedCount} of ${programs.length} programs differ`)
+
+const startSluice = sluiceStarter({ 'group.initial.rebalance.delay.ms': '3000' }, values.program)
+await runAll(programs, values.record ? startKafka : startSluice, {
+  concurrency: Number(values.concurrency),
+  trace: values.trace ? (line) => console.log(performance.now().toFixed().padStart(6), line) : undefined,
+  onOutcome: values.record ? record : compare,
+})
+if (!values.record) console.log(`${failedCount} of ${programs.length} programs differ`)
 process.exit(failedCount === 0 ? 0 : 1)
