@@ -22,13 +22,10 @@ function readLines(client: Client): Line[] {
     .map((line) => JSON.parse(line))
 }
 
-export function readRecording(program: Program): Outcome {
+/** Returns null if the program was never recorded, or has changed since. */
+export function readRecording(program: Program): Outcome | null {
   const [, digest, outcome] = readLines(program.client).find(([name]) => name === program.name) ?? []
-  if (digest !== digestOf(program))
-    throw new Error(
-      `${program.name} is not recorded, or has changed. Run: npm run interop -- applications --record ${program.name}`,
-    )
-  return outcome
+  return digest === digestOf(program) ? outcome : null
 }
 
 export function writeRecording(program: Program, outcome: Outcome): void {

@@ -3,6 +3,7 @@
  *
  * Arguments: programs (`kafkajs-17`) or clients (`kafkajs`, `librdkafka`, `java`). The default is all of them.
  *   --record         runs them on Kafka instead, and rewrites the recordings
+ *   --missing        with --record, runs only the programs without a current recording
  *   --program FILE   runs another build of Sluice, given its bin/sluice.js
  *   --concurrency N  programs at once (24)
  *   --verbose        prints both outcomes of each program with a difference
@@ -38,14 +39,19 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     record: { type: 'boolean' },
+    missing: { type: 'boolean' },
     program: { type: 'string' },
     concurrency: { type: 'string', default: '24' },
     verbose: { type: 'boolean' },
     trace: { type: 'boolean' },
   },
 })
-const programs = (positionals.length > 0 ? positionals : CLIENTS).flatMap(select)
-const recordings = new Map(values.record ? [] : programs.map((program) => [program, readRecording(program)]))
+const selected = (positionals.length > 0 ? positionals : CLIENTS).flatMap(select)
+const recordings = new Map(selected.map((program) => [program, readRecording(program)]))
+const { recorded = [], unrecorded = [] } = Object.groupBy(selected, (program) =>
+  recordings.get(program) === null ? 'unrecorded' : 'recorded',
+)
+const programs = !values.record ? recorded : values.missing ? unrecorded : selected
 let failedCount = 0
 
 function record(program: Program, outcome: Outcome): void {
@@ -69,5 +75,8 @@ await runAll(programs, values.record ? startKafka : startSluice, {
   trace: values.trace ? (line) => console.log(performance.now().toFixed().padStart(6), line) : undefined,
   onOutcome: values.record ? record : compare,
 })
-if (!values.record) console.log(`${failedCount} of ${programs.length} programs differ`)
-process.exit(failedCount === 0 ? 0 : 1)
+if (values.record) process.exit()
+console.log(`${failedCount} of ${programs.length} programs differ`)
+if (unrecorded.length > 0)
+  console.log(`${unrecorded.length} more did not run, for lack of a recording. Use --record --missing.`)
+process.exit(failedCount + unrecorded.length === 0 ? 0 : 1)
