@@ -129,6 +129,8 @@ class Run {
       trace?.(`${this.#program.name}   member ${launched.child.pid}: ${words.join(' ')}`)
       this.#reports.push({ group, words })
     })
+    // With this protocol, librdkafka does not report an empty first assignment.
+    if (application.protocol === 'consumer' && this.#topic.partitions.length === 1) member.assigned = []
     this.#members.push(member)
     const pairs = Object.entries(options).filter(([, value]) => value)
     await this.#command(`start ${pairs.map((pair) => pair.join('=')).join(' ')}`, [member])
