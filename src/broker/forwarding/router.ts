@@ -162,7 +162,10 @@ export class Router {
   async repeat<Result>(
     client: ClientConnection,
     attempt: (count: number) => Promise<Attempt<Result>>,
-    { isLongPoll = false, waitMs = this.waitMsMax }: { isLongPoll?: boolean; waitMs?: number | undefined } = {},
+    {
+      isLongPoll = false,
+      waitMs = this.waitMsMax,
+    }: { isLongPoll?: boolean; waitMs?: number | undefined } = {},
   ): Promise<Result> {
     const { clock } = this.#services().world
     let failedMs: number | null = null
