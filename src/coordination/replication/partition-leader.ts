@@ -130,6 +130,8 @@ export class PartitionLeader {
   #isrEndOffset = 0
   #epochStartOffset: number
   #hasEnded = false
+  /** As of the last fetch. */
+  #isLogCorrupt = false
   #followers = new Map<number, FollowerProgress>()
   #proposed: ReadonlySet<number> | null = null
   /** A follower outside the ISR that the high watermark waits for. See `#maybeAwaitJoin`. */
@@ -247,7 +249,7 @@ export class PartitionLeader {
     )
   }
 
-  /** Every member of the ISR has the records below this offset. It exceeds the high watermark while the ISR is too small. */
+  /** Every member of the ISR has the records below this offset. It exceeds the high watermark if too small an ISR accepts acks=1. */
   get isrEndOffset(): number {
     return Math.max(this.#highWatermark, this.#isrEndOffset)
   }
@@ -317,7 +319,7 @@ export class PartitionLeader {
     // A leader commits the records of earlier epochs all at once, when every member has synced this epoch (`log-position.ts`).
     if (lowest <= this.#highWatermark || lowest < this.#epochStartOffset) return this.#maybeRemoveSilent()
     if (!this.#hasMinIsr()) {
-      this.#isrEndOffset = lowest
+      if (this.lacksOneReplicaAtMost) this.#isrEndOffset = Math.max(this.#isrEndOffset, lowest)
       // Consumers must not see records that the eligible leader replicas may lack (KIP-966). Producers get an
       // error.
       return [
@@ -359,12 +361,13 @@ export class PartitionLeader {
     const after = applyFetch(before, event, this.#endOffset)
     this.#followers.set(event.replica, after)
     this.#silent.delete(event.replica)
+    this.#isLogCorrupt = event.isLogCorrupt === true
     if (!this.#endOverdueJoin(event.nowMs) && after.caughtUpMs > before.caughtUpMs)
       this.#maybeAwaitJoin(event.replica, after)
 
     const { fetchOffset, logEndOffset = fetchOffset } = event
     // A follower that fetches again during a sync repeats its persisted offset.
-    const isWaiting = event.isLogCorrupt === true || fetchOffset < logEndOffset
+    const isWaiting = this.#isLogCorrupt || fetchOffset < logEndOffset
     const isStalled = !isWaiting && before.endOffset !== null && fetchOffset <= before.endOffset
     const lost = this.#maybeRemoveForLoss(event.replica, logEndOffset, isStalled)
     return [...lost, ...this.#maybeExpandIsr(event.replica), ...this.#maybeAdvanceHighWatermark()]
@@ -372,14 +375,14 @@ export class PartitionLeader {
 
   /**
    * Removes an electable follower that has lost committed records. While the ISR is below its minimum, the
-   * committed offset is unknown. An eligible replica that stalls below the epoch's start may then have lost
+   * committed offset is unknown. An eligible replica that stalls before it may join the ISR may then have lost
    * records too, and waits for this removal.
    */
   #maybeRemoveForLoss(replica: number, logEndOffset: number, isStalled: boolean): readonly LeaderEffect[] {
     if (this.#proposed !== null || !mayBeElected(this.#partition, replica)) return NO_EFFECTS
     const mayHaveLostRecords = isStalled && !this.#hasMinIsr() && !this.#partition.isr.includes(replica)
     const requiredOffset = mayHaveLostRecords
-      ? Math.max(this.#highWatermark, this.#epochStartOffset)
+      ? Math.max(this.#joinOffset, this.#epochStartOffset)
       : this.#requiredEndOffset(replica)
     if (logEndOffset >= requiredOffset) return NO_EFFECTS
     return this.#propose(
@@ -390,7 +393,7 @@ export class PartitionLeader {
   }
 
   /**
-   * Adds followers that have reached both the high watermark and the epoch's start. The candidates are the
+   * Adds followers that have reached both the join offset and the epoch's start. The candidates are the
    * follower that is fetching now and those at the log end, whose next fetch may be far off.
    */
   #maybeExpandIsr(fetching: number | null = null): readonly LeaderEffect[] {
@@ -426,10 +429,18 @@ export class PartitionLeader {
     return this.#proposed === null && !this.#wasRejected && !this.#hasEnded && this.isUnderReplicated
   }
 
+  /**
+   * A new member needs what the whole ISR has, because an ISR below its minimum acknowledges acks=1 beyond the high watermark.
+   * A corrupt leader may be unable to send those records, and needs a successor in the ISR.
+   */
+  get #joinOffset(): number {
+    return this.#isLogCorrupt ? this.#highWatermark : this.isrEndOffset
+  }
+
   #mayJoinIsr(
     replica: number,
     { endOffset, brokerEpoch }: FollowerProgress,
-    requiredOffset = this.#highWatermark,
+    requiredOffset = this.#joinOffset,
   ): boolean {
     if (endOffset === null || this.#partition.isr.includes(replica)) return false
     if (endOffset < Math.max(requiredOffset, this.#epochStartOffset)) return false

@@ -124,6 +124,27 @@ describe('min.insync.replicas', () => {
     expect(machine.appendError).toBe(0)
   })
 
+  it('below the minimum, admits only a follower that has the records acknowledged with acks=1', () => {
+    const machine = leader({ replicas: [1, 2], isr: [1] })
+    machine.receive(persisted(10))
+    expect(machine.receive(fetches(2, 9))).not.toContainEqual(
+      expect.objectContaining({ type: 'propose-isr' }),
+    )
+    expect(machine.receive(fetches(2, 10))).toContainEqual(expect.objectContaining({ type: 'propose-isr' }))
+  })
+
+  it('below the minimum, admits a follower at the high watermark if the leader is corrupt', () => {
+    const machine = leader({ replicas: [1, 2], isr: [1] })
+    machine.receive(persisted(10))
+    expect(machine.receive({ ...fetches(2, 0), isLogCorrupt: true })).toMatchObject([{ type: 'propose-isr' }])
+  })
+
+  it('below the minimum, admits a follower at the high watermark if nothing beyond it was acknowledged', () => {
+    const machine = leader({ isr: [1] })
+    machine.receive(persisted(10))
+    expect(machine.receive(fetches(2, 0))).toContainEqual(expect.objectContaining({ type: 'propose-isr' }))
+  })
+
   it('is capped at the number of replicas', () => {
     expect(leader({ replicas: [1], isr: [1] }, 0, 5).appendError).toBe(0)
     expect(leader({ replicas: [1, 2], isr: [1] }, 0, 5).appendError).toBe(19)
