@@ -131,6 +131,14 @@ describe('sluice restore', () => {
     expect(names.filter((name) => name.endsWith('.deleted') && !isTailMark(name))).toEqual([])
   })
 
+  it('accepts a directory in which `rm -r *` has left the hidden files of a killed node', async () => {
+    using shop = await startShop()
+    using next = successorOf(shop)
+    const { disk } = next.simulation.node(1)
+    for (const name of ['.lock', '.watchdog']) disk.makeDirectory(`${DATA}/${name}`)
+    expect((await json(next, `${RESTORE} --execute`)).point.id).toBe(shop.point.id)
+  })
+
   it('refuses a directory with data', async () => {
     using shop = await startShop()
     await shop.run(shop.simulation.node(1).stop())

@@ -44,8 +44,8 @@ import { votersRecords } from '../../quorum/voters/voter-records.ts'
 import { METADATA_TOPIC_ID, metadataLogConfig, updateProperties } from '../broker-storage.ts'
 import { RESTORE_MARKER_FILE } from '../startup-checks/directory-check.ts'
 
-/** What a new file system or an earlier lock leaves in a directory that has no data. */
-const IGNORED_NAME = /^(lost\+found$|\.lock|\.reserved-inode\.|restore-in-progress)/
+/** What a new file system or an earlier process leaves in a directory that has no data. */
+const IGNORED_NAME = /^(lost\+found$|\.lock|\.watchdog$|\.reserved-inode\.|restore-in-progress)/
 const OPEN_FILES_MAX = 256
 const CHECKPOINT_INTERVAL_MS = 60_000
 /** They are a part of one config value. */

@@ -192,6 +192,30 @@ it("validates a produced batch ahead of the readers' queue", async () => {
   expect((await Promise.all(reads)).every(Buffer.isBuffer)).toBe(true)
 })
 
+it('streams no small batch, and remembers the sizes of only the last large ones', async () => {
+  const streams = new PayloadStreams(createNodeClock(), nodeCodecPool)
+  const decompressor = new BatchDecompressor(streams)
+  using streamed = vi.spyOn(streams, 'forEachChunk').mockImplementation(async (_batch, onChunk) => {
+    onChunk(Buffer.alloc(2_000))
+    return null
+  })
+  const [small, large] = [100, 2 * MIB].map((size) =>
+    buildBatch([{ key: null, value: Buffer.alloc(size), timestampMs: 0 }], { compression: 'zstd' }),
+  )
+  const streamCountOf = async (log, batch) => {
+    streamed.mockClear()
+    await decompressor.decompress(log, batch, { sizeBytesMax: 1_000, measures: true })
+    return streamed.mock.calls.length
+  }
+  for (let index = 0; index <= 1_024; index++) await streamCountOf(`t-${index}`, large)
+
+  expect({
+    small: await streamCountOf('s-0', small),
+    recent: await streamCountOf('t-1', large),
+    oldest: await streamCountOf('t-0', large),
+  }).toEqual({ small: 0, recent: 0, oldest: 1 })
+})
+
 it('serves batches that exceed the memory budget in turn', async () => {
   const { connect, run } = await forwardingCluster({ nodes: 1 })
   const value = padded('large', limits.oversizedBatchesBytesMax / 2 + MIB)
