@@ -30,7 +30,10 @@ interface SlowTest {
 const CONNECT = 'src/services/connect'
 const CONSOLE = 'src/services/console/**'
 const SQL = 'src/services/sql/**'
-const BACKUP = 'src/{broker,storage}/{backup,bucket,object-store,tiering}/**'
+const BACKUP = [
+  'src/{broker,storage}/{backup,bucket,object-store,tiering}/**',
+  'src/{broker/node/offline,cli/backup,runtime/node/objects}/**',
+]
 const IMAGE = '{Dockerfile,.dockerignore,docker/**}'
 const PACKAGE = '{package.json,package-lock.json,rolldown.config.js,tools/*.js}'
 
@@ -46,8 +49,10 @@ const SLOW_TESTS: Record<string, SlowTest> = {
   'faults/hostile.long': { subjects: ['src/broker/{network,quotas,requests}/**'] },
   'faults/job-queue.long': { subjects: ['src/{broker,client,coordination}/share/**'] },
   'faults/node-changes.long': { subjects: ['src/{broker/quorum,coordination/raft}/**'] },
-  'faults/transfers.long': { subjects: ['src/{coordination/transactions,storage/producers}/**'] },
-  'integration/{backup,restore}': { subjects: [BACKUP, 'src/cli/backup/**'], servers: ['connector-servers'] },
+  'faults/transfers.long': {
+    subjects: ['src/{broker/coordinators/transactions,coordination/transactions,storage/producers}/**'],
+  },
+  'integration/{backup,restore}': { subjects: BACKUP, servers: ['connector-servers'] },
   'integration/balancer': { subjects: ['src/cli/deploy/balancer.ts'], servers: ['haproxy'] },
   'integration/capture/seeds': {
     subjects: [`${CONNECT}/connectors/cdc/**`],
@@ -56,7 +61,7 @@ const SLOW_TESTS: Record<string, SlowTest> = {
   'integration/client': { subjects: ['src/client/**'], servers: ['maven'] },
   'integration/client-docs': { subjects: ['src/client/*.ts', 'docs/build/{client.md,client/**}'] },
   'integration/connectors/connectors': {
-    subjects: [`${CONNECT}/connectors/{cdc,common,elasticsearch,jdbc,s3}/**`],
+    subjects: [`${CONNECT}/connectors/{cdc,common,elasticsearch,jdbc,s3}/**`, 'package-lock.json'],
     servers: ['connector-servers', 'mariadb'],
   },
   'integration/connectors/http': { subjects: [`${CONNECT}/connectors/http/**`] },
@@ -86,14 +91,14 @@ const SLOW_TESTS: Record<string, SlowTest> = {
     subjects: [PACKAGE, 'bin/**', 'README.md', 'docs/start/install.md'],
     servers: ['chromium', 'mariadb'],
   },
-  'integration/kafkajs/package': { subjects: [PACKAGE, 'tools/kafkajs-package/**'] },
+  'integration/kafkajs/package': { subjects: [PACKAGE, 'src/kafkajs/**', 'tools/kafkajs-package/**'] },
   'integration/mirror': { subjects: [`${CONNECT}/mirror/**`, 'docs/start/migration.md'], servers: ['maven'] },
   'integration/monitoring/prometheus': {
     subjects: ['monitoring/**', 'src/broker/monitoring/**'],
     servers: ['prometheus'],
   },
   'integration/openapi': { subjects: ['src/services/**/{routes.ts,routes/**}'] },
-  'integration/services': { subjects: ['src/services/{registry,rest}/**'], servers: ['maven'] },
+  'integration/services': { subjects: ['src/services/{common,registry,rest}/**'], servers: ['maven'] },
   'integration/sql-edges': { subjects: [SQL], servers: ['connector-servers'] },
   'integration/sql-failover': { subjects: ['src/services/sql/server/**'] },
   'integration/sql-oracle/seeds': {
@@ -105,7 +110,8 @@ const SLOW_TESTS: Record<string, SlowTest> = {
   },
   'integration/upgrade': {
     subjects: [
-      'src/broker/{forwarding,quorum}/**',
+      'src/{broker/forwarding,broker/quorum,cli/cluster/restart}/**',
+      'src/coordination/{metadata/feature*.ts,quorum.proto}',
       'src/protocol/{extensions,stored}/**',
       'test/support/releases.ts',
     ],
