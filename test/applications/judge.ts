@@ -3,7 +3,7 @@
  *
  * - A group gets, once, the records that Kafka skips although they were written after the group first joined.
  * - After a crash, a group without a commit may get its records again.
- * - Behind a gateway, kafkajs emits no REBALANCING event.
+ * - Behind a gateway, kafkajs emits no REBALANCING event. When a topic grows, the group's leader emits one too.
  */
 import { historyOf, type Situation } from './history.ts'
 import { type Observation, type Outcome, type Program, partitionOf, type Step } from './program.ts'
@@ -113,7 +113,7 @@ function* compareEvents({ program, step, kafka, sluice }: Comparison): Generator
 
   const [onKafka, onSluice] = [expected, actual].map((events) => events.includes('REBALANCING'))
   const hasGateway = program.nodes > 1
-  if (onSluice && !onKafka) yield ['extra event', 'REBALANCING']
+  if (onSluice && !onKafka && step.do !== 'grow') yield ['extra event', 'REBALANCING']
   if (onKafka && !onSluice && !hasGateway) yield ['missing event', 'REBALANCING']
 }
 
