@@ -410,12 +410,14 @@ export class PartitionLeader {
 
   /**
    * Under steady load, a follower that is a little slower than the ISR never reaches the high watermark. So the high watermark
-   * waits for it, as in Kafka, but only briefly and only for a follower that is close behind.
+   * waits for it, as in Kafka, but only briefly and only for a follower that is close behind. An ISR below its minimum waits longer,
+   * because consumers get nothing until the follower has joined.
    */
   #maybeAwaitJoin(replica: number, follower: FollowerProgress): void {
     if (!this.#mayExpandIsr() || !this.#mayJoinIsr(replica, follower, 0)) return
-    if (follower.lastFetchMs - follower.caughtUpMs <= replicationLimits.joinWaitMs)
-      this.#joining ??= { replica, untilMs: follower.lastFetchMs + replicationLimits.joinWaitMs }
+    const waitMs = this.#hasMinIsr() ? replicationLimits.joinWaitMs : replicationLimits.neededJoinWaitMs
+    if (follower.lastFetchMs - follower.caughtUpMs <= waitMs)
+      this.#joining ??= { replica, untilMs: follower.lastFetchMs + waitMs }
   }
 
   /** Returns whether a wait has ended. */

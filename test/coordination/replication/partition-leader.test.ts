@@ -145,6 +145,15 @@ describe('min.insync.replicas', () => {
     expect(machine.receive(fetches(2, 0))).toContainEqual(expect.objectContaining({ type: 'propose-isr' }))
   })
 
+  it('below the minimum, admits a distant follower under steady load', () => {
+    const machine = leader({ replicas: [1, 2], isr: [1] })
+    const effects = [1, 2, 3, 4].flatMap((round) => [
+      ...machine.receive(persisted(10 * round)),
+      ...machine.receive(fetches(2, 10 * (round - 1), 400 * round)),
+    ])
+    expect(effects).toContainEqual(expect.objectContaining({ type: 'propose-isr', reason: 'caught-up' }))
+  })
+
   it('is capped at the number of replicas', () => {
     expect(leader({ replicas: [1], isr: [1] }, 0, 5).appendError).toBe(0)
     expect(leader({ replicas: [1, 2], isr: [1] }, 0, 5).appendError).toBe(19)
