@@ -13,7 +13,7 @@ const access: AccessTo<typeof leaveGroup> = needsGroup('READ', errorResponses.Le
 
 export const leaveGroupHandler = serve(leaveGroup, access, (request, call) => {
   const { groupId, memberId, members } = request
-  const leaving = [memberId, ...members.map((member) => member.memberId)].map((id) => ({
+  const leaving = [...new Set([memberId, ...members.map((member) => member.memberId)])].map((id) => ({
     groupId,
     memberId: id,
   }))

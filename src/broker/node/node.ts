@@ -481,6 +481,7 @@ export class Node {
     if (this.#openingStorage !== null) await reportedElsewhere(this.#openingStorage)
     // Opening the quorum blocks for as long as the disk is full, so bound the wait.
     await settleWithin(this.#world.clock, STOP_GRACE_MS, this.#openingQuorum)
+    await this.#parts?.services.readPositions.storeAll()
     await this.#parts?.services.groups.prepareShutdown(STOP_GRACE_MS)
 
     if (this.#hasOtherLiveBroker() && this.#quorum?.failure === null) {

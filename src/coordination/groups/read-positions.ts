@@ -2,7 +2,7 @@
  * Infers from fetches how far a member has read a partition in which its group has no commit.
  *
  * A fetch names no group. A broker reports the reads of every connection with the member's principal, client id and host, and a
- * consumer of another group may have the same. The member's own read is one of them, so a conclusion must hold for each.
+ * consumer of another group may have the same. A conclusion must hold for each read that may be the member's own.
  */
 import type { PartitionRead } from '../../protocol/extensions/read-positions.ts'
 import type { StartPolicy } from './state.ts'
@@ -15,13 +15,26 @@ function highestOf(offsets: readonly bigint[]): bigint {
   return offsets.reduce((a, b) => (b > a ? b : a))
 }
 
-/** The reads that may be the member's present one. It requested the partition's offset `sinceMs` ago. */
-export function candidateReads(reads: readonly PartitionRead[], sinceMs: number): PartitionRead[] {
-  const recent = reads.filter(({ ageMs }) => ageMs <= sinceMs).sort((a, b) => a.ageMs - b.ageMs)
+/**
+ * The reads that may be the member's present one. It requested the partition's offset `sinceMs` ago, and `groupCount` groups, including
+ * its own, have given the partition to such a client.
+ *
+ * With fewer reads than groups, the member's own may be missing: it has paused the partition, or its handler hangs and the node that
+ * served it has crashed. The others would then take it past records that it has not handled, so none counts.
+ */
+export function candidateReads(
+  reads: readonly PartitionRead[],
+  sinceMs: number,
+  groupCount: number,
+): readonly PartitionRead[] {
+  const recent = reads.filter(({ ageMs }) => ageMs <= sinceMs)
+  if (recent.length === 0) return []
+
   // Clients with one id fetch a partition from one node, so the reads at another node are from before a move.
-  const atNode = recent.filter(({ nodeId }) => nodeId === recent[0]?.nodeId)
+  const newest = recent.reduce((a, b) => (b.ageMs < a.ageMs ? b : a))
+  const atNode = recent.filter(({ nodeId }) => nodeId === newest.nodeId)
   const open = atNode.filter(({ isOpen }) => isOpen)
-  return open.length > 0 ? open : atNode
+  return [open, atNode, recent, reads].find(({ length }) => length >= groupCount) ?? []
 }
 
 /**

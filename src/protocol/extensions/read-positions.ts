@@ -62,7 +62,14 @@ export const readPositions = api({
   response: {
     errorCode: int16(),
     // In the order of the request.
-    clients: array(struct({ isConnected: bool(), reads: array(read) })),
+    clients: array(
+      struct({
+        isConnected: bool(),
+        reads: array(read),
+        // How many of the groups that this broker coordinates have assigned a queried partition to the client.
+        groupCounts: array(struct({ ...partition, count: int32() })),
+      }),
+    ),
   },
 })
 

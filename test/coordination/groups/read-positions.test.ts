@@ -27,14 +27,28 @@ it.each([
   ['at the node that its clients have left', [read(1, { nodeId: 2, ageMs: 50 }), read(2)]],
   ['of a closed connection beside an open one', [read(1, { isOpen: false }), read(2, { ageMs: 50 })]],
 ])('takes no read for that of the member that is %s', (_which, reads) => {
-  expect(candidateReads(reads, 100).map(({ offset }) => offset)).toEqual([2n])
+  expect(candidateReads(reads, 100, 1).map(({ offset }) => offset)).toEqual([2n])
 })
 
 it('takes the read of a closed connection if there is no other', () => {
-  expect(candidateReads([read(2, { isOpen: false })], 100)).toHaveLength(1)
+  expect(candidateReads([read(2, { isOpen: false })], 100, 1)).toHaveLength(1)
 })
 
 it.each([
+  ['none if one is missing', [read(8)], []],
+  ['one at a node that has stopped', [read(5, { nodeId: 2, isOpen: false, ageMs: 50 }), read(8)], [5n, 8n]],
+  ['one from before a pause', [read(5, { ageMs: 101 }), read(8)], [5n, 8n]],
+  ['no old one beside two present ones', [read(5, { ageMs: 101 }), read(7), read(8)], [7n, 8n]],
+])('takes of the reads of two groups %s', (_which, reads, offsets) => {
+  expect(candidateReads(reads, 100, 2).map(({ offset }) => offset)).toEqual(offsets)
+})
+
+it.each([
+  [
+    'a lookup in the same instant',
+    [read(5, { lookupAgeMs: 0, lookedUpEnd: 5n })],
+    { policy: 'end', offset: 5n },
+  ],
   ['no lookup', [read(5)], null],
   ['a lookup from before its request', [read(5, { lookupAgeMs: 101, lookedUpEnd: 5n })], null],
   ['the end', [read(7), read(9, { lookupAgeMs: 50, lookedUpEnd: 5n })], { policy: 'end', offset: 5n }],

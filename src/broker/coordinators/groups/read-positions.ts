@@ -23,14 +23,18 @@ import {
 import type { GroupsState } from '../../../coordination/groups/state.ts'
 import type {
   ClientIdentity,
+  ClientQuery,
+  ClientReport,
   PartitionRead,
   ReportedPosition,
 } from '../../../protocol/extensions/read-positions.ts'
 import type { Clock, Timer } from '../../../runtime/clock.ts'
 import type { GroupCoordinators } from './group-coordinators.ts'
-import type { ReadQueries } from './read-queries.ts'
+import { clientKey, partitionKey, type ReadQueries } from './read-queries.ts'
 
-export const SAMPLE_INTERVAL_MS = 5_000
+const SAMPLE_INTERVAL_MS = 5_000
+/** Members with one client take turns, because each sample weighs the reads of all of them. */
+const SAMPLES_PER_CLIENT_MAX = 32
 const CHECKPOINT_INTERVAL_MS = 60_000
 /** The default of `max.poll.interval.ms`: a consumer that commits at all is expected to do so within this time. */
 export const CHECKPOINT_DELAY_MS = 300_000
@@ -38,7 +42,7 @@ export const CHECKPOINT_DELAY_MS = 300_000
 interface Services {
   readonly world: { readonly clock: Clock; readonly calendar: Clock }
   readonly groups: Pick<GroupCoordinators, 'of' | 'stateOf' | 'context'>
-  readonly readQueries: Pick<ReadQueries, 'send'>
+  readonly readQueries: Pick<ReadQueries, 'send' | 'findReads'>
 }
 
 export interface MemberId {
@@ -65,7 +69,9 @@ interface Member extends MemberId {
   readonly coordinator: unknown
   /** The partitions that it may have fetched, by `nameOf`. */
   readonly partitions: Map<string, ReadPartition>
-  /** The partitions of its latest assignment whose offsets it has yet to request. */
+  /** Its latest assignment, by `nameOf`. */
+  assigned: ReadonlySet<string>
+  /** The partitions of that assignment whose offsets it has yet to request. */
   unrequested: Set<string>
   /** How far it has read for certain, as of the last sample. */
   provenOffsets: ReadonlyMap<string, bigint>
@@ -95,6 +101,8 @@ export class ReadPositions {
   readonly #services: () => Services
   /** By group id, and then by member id. */
   readonly #groups = new Map<string, Map<string, Member>>()
+  /** The same members by `clientKey`, in the order of their next samples. */
+  readonly #clients = new Map<string, Set<Member>>()
   #timer: Timer | null = null
   #isClosed = false
 
@@ -110,6 +118,7 @@ export class ReadPositions {
     if (this.#isClosed || !membersOf(state, groupId).has(memberId)) return
 
     const { client, reportsPositions } = describe()
+    const assignment = this.#assignmentOf(state, { groupId, memberId })
     const member: Member = {
       groupId,
       memberId,
@@ -117,13 +126,14 @@ export class ReadPositions {
       reported: reportsPositions ? new Map() : null,
       coordinator: groups.of(groupId),
       partitions: new Map(),
+      assigned: new Set(assignment.map(nameOf)),
       unrequested: new Set(),
       provenOffsets: new Map(),
       checkpoints: [],
     }
-    for (const id of this.#assignmentOf(state, member))
-      this.#addPartition(member, id, Number.NEGATIVE_INFINITY)
+    for (const id of assignment) this.#addPartition(member, id, Number.NEGATIVE_INFINITY)
     this.#groups.getOrInsertComputed(groupId, () => new Map()).set(memberId, member)
+    this.#clients.getOrInsertComputed(clientKey(client), () => new Set()).add(member)
     this.#timer ??= world.clock.schedule(SAMPLE_INTERVAL_MS, () => void this.#sampleAll())
   }
 
@@ -131,8 +141,9 @@ export class ReadPositions {
   onAssigned(id: MemberId): void {
     const member = this.#find(id)
     const state = this.#services().groups.stateOf(id.groupId)
-    if (member !== undefined && typeof state !== 'number')
-      member.unrequested = new Set(this.#assignmentOf(state, member).map(nameOf))
+    if (member === undefined || typeof state === 'number') return
+    member.assigned = new Set(this.#assignmentOf(state, member).map(nameOf))
+    member.unrequested = new Set(member.assigned)
   }
 
   /**
@@ -228,6 +239,38 @@ export class ReadPositions {
     return (id) => offsets.get(nameOf(id))
   }
 
+  /** How many groups have assigned each queried partition to a member with this client, whose fetches the brokers follow. */
+  countGroups(query: ClientQuery): ClientReport['groupCounts'] {
+    if (query.queried.length === 0) return []
+    const groupIds = new Map<string, Set<string>>()
+    for (const member of this.#clients.get(clientKey(query)) ?? [])
+      if (member.reported === null && this.#isCurrent(member))
+        for (const name of member.assigned)
+          groupIds.getOrInsertComputed(name, () => new Set()).add(member.groupId)
+
+    const { topics } = this.#services().groups.context()
+    return query.queried.flatMap((id) => {
+      const count = groupIds.get(
+        nameOf({ topic: topics.nameOf(id.topicId) ?? '', partition: id.partition }),
+      )?.size
+      return count === undefined ? [] : { ...id, count }
+    })
+  }
+
+  /** Call before a graceful stop. Members may lose their positions while this broker is away, and no other may have their reads. */
+  async storeAll(): Promise<void> {
+    const members = [...this.#groups.values()].flatMap((group) => [...group.values()])
+    await Promise.all(
+      members.map(async (member) => {
+        const partitions = this.#uncommitted(member)
+        if (partitions.length === 0) return
+        const { starts, positions } = await this.#sample(member, partitions, false)
+        this.#store(member, starts)
+        this.#store(member, positions)
+      }),
+    )
+  }
+
   close(): void {
     this.#isClosed = true
     this.#timer?.cancel()
@@ -236,6 +279,12 @@ export class ReadPositions {
   #find({ groupId, memberId }: MemberId): Member | undefined {
     const member = this.#groups.get(groupId)?.get(memberId)
     return member?.coordinator === this.#services().groups.of(groupId) ? member : undefined
+  }
+
+  #isCurrent(member: Member): boolean {
+    const state = this.#services().groups.stateOf(member.groupId)
+    if (typeof state === 'number' || this.#find(member) !== member) return false
+    return membersOf(state, member.groupId).has(member.memberId)
   }
 
   #assignmentOf(state: GroupsState, { groupId, memberId }: MemberId): TopicPartition[] {
@@ -273,19 +322,21 @@ export class ReadPositions {
 
   async #queryReads(member: Member, partitions: readonly ReadPartition[]): Promise<PartitionReads[]> {
     const { world, readQueries } = this.#services()
-    const queried = partitions.map(({ topicId, partition }) => ({ topicId, partition }))
-    const reports = await readQueries.send({ ...member.client, queried })
-    const reads = Map.groupBy(
-      reports.flatMap((report): readonly PartitionRead[] => report?.reads ?? []),
-      ({ topicId, partition }) => `${partition} ${topicId}`,
-    )
+    const found = await readQueries.findReads(member.client, partitions)
+    const peers = this.#groups.get(member.groupId)
     return partitions.map(({ sinceMs, ...id }) => {
+      const { reads = [], groupCount = 0 } = found.get(partitionKey(id)) ?? {}
+      // A cooperative member still reads a partition that its assignment omits.
+      const hasPartition = ({ client, assigned }: Member): boolean =>
+        assigned.has(nameOf(id)) && isSameClient(client, member.client)
+      const isCounted = hasPartition(member) || peers?.values().some(hasPartition)
       const elapsedMs = world.clock.monotonicMs() - sinceMs
-      return {
-        id,
+      const candidates = candidateReads(
+        reads,
         elapsedMs,
-        candidates: candidateReads(reads.get(`${id.partition} ${id.topicId}`) ?? [], elapsedMs),
-      }
+        Math.max(1, isCounted ? groupCount : groupCount + 1),
+      )
+      return { id, elapsedMs, candidates }
     })
   }
 
@@ -322,24 +373,30 @@ export class ReadPositions {
   }
 
   async #sampleAll(): Promise<void> {
-    const { groups, world } = this.#services()
+    const { world } = this.#services()
     const samples: Promise<void>[] = []
-    for (const [groupId, members] of this.#groups) {
-      const state = groups.stateOf(groupId)
-      for (const member of members.values())
-        if (
-          typeof state === 'number' ||
-          this.#find(member) === undefined ||
-          !membersOf(state, groupId).has(member.memberId)
-        )
-          members.delete(member.memberId)
-        else samples.push(this.#follow(member))
-      if (members.size === 0) this.#groups.delete(groupId)
+    for (const [key, members] of this.#clients) {
+      for (const member of members) if (!this.#isCurrent(member)) this.#remove(member, members)
+      if (members.size === 0) this.#clients.delete(key)
+
+      for (const member of [...members.values().take(SAMPLES_PER_CLIENT_MAX)]) {
+        members.delete(member)
+        members.add(member)
+        samples.push(this.#follow(member))
+      }
     }
     await Promise.all(samples)
 
     const isIdle = this.#isClosed || this.#groups.size === 0
     this.#timer = isIdle ? null : world.clock.schedule(SAMPLE_INTERVAL_MS, () => void this.#sampleAll())
+  }
+
+  /** A new entry may have replaced the member, if its group has moved away and back. */
+  #remove(member: Member, ofClient: Set<Member>): void {
+    const group = this.#groups.get(member.groupId)
+    ofClient.delete(member)
+    if (group?.get(member.memberId) === member) group.delete(member.memberId)
+    if (group?.size === 0) this.#groups.delete(member.groupId)
   }
 
   async #follow(member: Member): Promise<void> {

@@ -135,7 +135,7 @@ export class ClientReads implements RequestInterceptor {
   }
 
   /** Serves one client of a ReadPositions request. */
-  onQuery(query: ClientQuery): ClientReport {
+  onQuery(query: ClientQuery): Omit<ClientReport, 'groupCounts'> {
     const nowMs = this.#clock.monotonicMs()
     const { principal, queried, handedOver } = query
     this.#expected.expect(query, nowMs)
@@ -238,7 +238,6 @@ export class ClientReads implements RequestInterceptor {
     const { topics } = this.#services().quorum.image
     reads.isOnDemand = requestNeeds('Fetch', context).fetchesOnDemand
     reads.onFetch(this.#clock.monotonicMs())
-    this.#expected.onFetch(reads)
     for (const { topic, topicId: requestedId, partitions } of request.topics) {
       const topicId = this.#topicIdOf(topic, requestedId)
       const count = topics.get(topicId)?.partitions.size ?? 0
@@ -280,7 +279,7 @@ export class ClientReads implements RequestInterceptor {
           return found
         }
 
-        const start = logStartOffset ?? this.#expected.onEndLookedUp(identityOf(reader), id, reads, atMs)
+        const start = logStartOffset ?? this.#expected.take(identityOf(reader), id, reads, atMs)
         state.end = { offset: start !== null && start < offset ? start : offset, atMs }
         return state.end.offset === offset ? found : { ...found, offset: state.end.offset, leaderEpoch: -1 }
       })

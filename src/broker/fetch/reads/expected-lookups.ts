@@ -1,8 +1,8 @@
 /**
  * The lookups that this broker expects of group members, because their coordinator has just told them that they have no commit.
  *
- * ListOffsets names no group, and applications also use it to query a partition's end. So a start offset replaces the end only for the
- * member's client, between its OffsetFetch and its first fetch. Times are monotonic.
+ * ListOffsets names no group, and applications also use it to query a partition's end. So a start offset replaces the end only in the
+ * next lookup of the member's client. Times are monotonic.
  */
 import type { ClientIdentity, ClientQuery } from '../../../protocol/extensions/read-positions.ts'
 import type { ConnectionReads, PartitionId } from './connection-reads.ts'
@@ -11,9 +11,9 @@ import type { ConnectionReads, PartitionId } from './connection-reads.ts'
 const LIFETIME_MS = 10_000
 
 interface Expectation {
+  readonly groupId: string
+  readonly offset: bigint
   readonly sinceMs: number
-  /** By group id. Members of several groups may have the same client. */
-  readonly offsets: Map<string, bigint>
 }
 
 function keyOf(
@@ -24,55 +24,43 @@ function keyOf(
 }
 
 export class ExpectedLookups {
-  /** Oldest first. */
-  readonly #expected = new Map<string, Expectation>()
-  /** The keys of the expectations that each connection has met since its last fetch. */
-  readonly #met = new WeakMap<ConnectionReads, Map<string, Expectation>>()
+  /** Members of several groups may have the same client. Keys are in the order of their newest entry, and lists oldest first. */
+  readonly #expected = new Map<string, Expectation[]>()
 
   expect(client: ClientQuery, nowMs: number): void {
     this.removeExpired(nowMs)
-    for (const start of client.starts) {
-      const key = keyOf(client, start)
-      const offsets = this.#expected.get(key)?.offsets ?? new Map<string, bigint>()
+    for (const { groupId, offset, ...id } of client.starts) {
+      const key = keyOf(client, id)
+      const others = this.#current(key, nowMs).filter((other) => other.groupId !== groupId)
       this.#expected.delete(key)
-      this.#expected.set(key, { sinceMs: nowMs, offsets: offsets.set(start.groupId, start.offset) })
+      this.#expected.set(key, [...others, { groupId, offset, sinceMs: nowMs }])
     }
   }
 
-  /** Returns the offset that replaces the end in this connection's lookup, or null. */
-  onEndLookedUp(
-    client: ClientIdentity,
-    id: PartitionId,
-    reads: ConnectionReads,
-    nowMs: number,
-  ): bigint | null {
+  /** Call for a connection's lookup of the end. Returns the offset that replaces it, or null. */
+  take(client: ClientIdentity, id: PartitionId, reads: ConnectionReads, nowMs: number): bigint | null {
     if (this.#expected.size === 0) return null
     const key = keyOf(client, id)
-    const expectation = this.#expected.get(key)
-    if (expectation === undefined || nowMs - expectation.sinceMs >= LIFETIME_MS) return null
+    const [oldest, ...others] = this.#current(key, nowMs)
+    // The lookups of several groups cannot be told apart, so they get the true end unless they all have one start.
+    if (oldest === undefined || others.some(({ offset }) => offset !== oldest.offset)) return null
 
     // A connection that is reading the partition, or has looked up its beginning, is querying the watermarks.
     const state = reads.find(id)
-    if (Math.max(state?.fetchedMs ?? -1, state?.beginning?.atMs ?? -1) >= expectation.sinceMs) return null
+    if (Math.max(state?.fetchedMs ?? -1, state?.beginning?.atMs ?? -1) >= oldest.sinceMs) return null
 
-    const [offset = -1n, ...others] = new Set(expectation.offsets.values())
-    // The lookups of several groups cannot be told apart, so their expectation stays until it expires.
-    if (expectation.offsets.size === 1)
-      this.#met.getOrInsertComputed(reads, () => new Map()).set(key, expectation)
-    return offset >= 0n && others.length === 0 ? offset : null
-  }
-
-  onFetch(reads: ConnectionReads): void {
-    if (this.#expected.size === 0) return
-    for (const [key, expectation] of this.#met.get(reads) ?? [])
-      if (this.#expected.get(key) === expectation) this.#expected.delete(key)
-    this.#met.delete(reads)
+    this.#expected.set(key, others)
+    return oldest.offset >= 0n ? oldest.offset : null
   }
 
   removeExpired(nowMs: number): void {
-    for (const [key, { sinceMs }] of this.#expected) {
-      if (nowMs - sinceMs < LIFETIME_MS) return
+    for (const key of this.#expected.keys()) {
+      if (this.#current(key, nowMs).length > 0) return
       this.#expected.delete(key)
     }
+  }
+
+  #current(key: string, nowMs: number): Expectation[] {
+    return this.#expected.get(key)?.filter(({ sinceMs }) => nowMs - sinceMs < LIFETIME_MS) ?? []
   }
 }

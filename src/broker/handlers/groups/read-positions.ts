@@ -20,7 +20,7 @@ export const readPositionsHandler = serve(
   readPositions,
   needsCluster('CLUSTER_ACTION', readPositionsError),
   ({ clients }, call) =>
-    call.reply({ errorCode: 0, clients: clients.map((client) => call.broker.clientReads.onQuery(client)) }),
+    call.reply({ errorCode: 0, clients: clients.map((client) => call.broker.readQueries.serve(client)) }),
 )
 
 export function reportPositionsError(_request: unknown, errorCode: number): ReportPositionsResponse {

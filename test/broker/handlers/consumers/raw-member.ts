@@ -108,6 +108,7 @@ export async function groupCluster(options = {}) {
       crash() {
         for (const connection of [coordinator, leader]) connection.drop()
       },
+      id,
       coordinator,
       leader,
     }

@@ -1,6 +1,8 @@
 /** A consumer like Java's or librdkafka's, which starts at the end, continues where it has read. Its other lookups stay true. */
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { CHECKPOINT_DELAY_MS } from '../../../../src/broker/coordinators/groups/read-positions.ts'
+import { ReadQueries } from '../../../../src/broker/coordinators/groups/read-queries.ts'
+import { leaveGroup } from '../../../../src/protocol/messages/leave-group.ts'
 import { TOPIC } from '../../forwarding/support.ts'
 import { groupCluster, SESSION_MS } from './raw-member.ts'
 
@@ -78,6 +80,34 @@ describe('a group without a commit', () => {
     expect(await (await member()).start()).toBe(5)
   })
 
+  it('continues where it has read after a graceful stop of all nodes', async () => {
+    const { member, send, simulation, run, move, moveCoordinator } = await stoppedGroup()
+    const reader = await member()
+    await reader.start()
+    await reader.fetch(5)
+    for (const node of [2, 1, 3]) await run(simulation.node(node).stop())
+    await simulation.start()
+    await simulation.pass(SESSION_MS + 5_000)
+    await move([1, 2, 3])
+    await moveCoordinator([2, 3, 1])
+    await send(1)
+    expect(await (await member()).start()).toBe(5)
+  })
+
+  it('stays at its start while it is paused and another group with its client id reads on', async () => {
+    const { member, simulation } = await stoppedGroup()
+    const other = await member({ groupId: 'other' })
+    await other.start()
+    await simulation.pass(10_000)
+    const paused = await member()
+    await paused.join()
+    await paused.committed()
+    await other.fetch(5)
+    await paused.leave()
+    await other.leave()
+    expect(await (await member()).start()).toBe(3)
+  })
+
   it('starts at the beginning once its policy says so, and then sees the true end', async () => {
     const { member } = await stoppedGroup()
     const loader = await member()
@@ -98,6 +128,28 @@ it('keeps the start of a partition whose records were only prefetched, in a grou
   expect(await (await member()).start()).toBe(3)
 })
 
+it('queries the reads of members with one client together, and samples a limited number of them', async () => {
+  const { member, simulation } = await groupCluster()
+  for (let index = 0; index < 40; index++) await (await member({ groupId: `g${index}` })).start()
+  using queries = vi.spyOn(ReadQueries.prototype, 'send')
+  using samples = vi.spyOn(ReadQueries.prototype, 'findReads')
+  await simulation.pass(5_000)
+  expect({ queries: queries.mock.calls.length, samples: samples.mock.calls.length }).toEqual({
+    queries: 1,
+    samples: 32,
+  })
+})
+
+it('samples a member once if a LeaveGroup repeats it', async () => {
+  const { member, run } = await stoppedGroup()
+  const reader = await member()
+  await reader.start()
+  using samples = vi.spyOn(ReadQueries.prototype, 'findReads')
+  const members = Array(100).fill({ memberId: reader.id.memberId })
+  await run(reader.coordinator.request(leaveGroup, 3, { groupId: 'g', members }))
+  expect(samples).toHaveBeenCalledOnce()
+})
+
 describe('the end is true', () => {
   it('for a member that has not requested its offset, as in a seek to the end', async () => {
     const reader = await (await stoppedGroup()).member()
@@ -110,6 +162,18 @@ describe('the end is true', () => {
     await reader.start()
     await reader.committed()
     expect(await reader.lookUp('latest')).toBe(5)
+  })
+
+  it('once a paused member has looked up its start, also for other connections with its client id', async () => {
+    const { member } = await stoppedGroup()
+    const [reader, admin] = [await member(), await member()]
+    await reader.join()
+    await reader.committed()
+    expect([
+      await reader.lookUp('latest'),
+      await admin.lookUp('latest'),
+      await reader.lookUp('latest'),
+    ]).toEqual([3, 5, 5])
   })
 
   it('in a query of both watermarks, and for another client', async () => {
