@@ -222,7 +222,7 @@ it.each([
   },
 )
 
-it("looks up the rows of a capture in Connect's default JSON, and needs a later command version only for what is new", async () => {
+it("looks up the rows of a capture in Connect's default JSON, and stores its commands in the version that 0.7.0 reads", async () => {
   await using own = await startSqlCluster()
   const api = await own.start()
   const envelope = (field: string, type: string, value: unknown) =>
@@ -246,5 +246,5 @@ it("looks up the rows of a capture in Connect's default JSON, and needs a later 
     expect(await api.rows('SELECT * FROM copy WHERE id IN (1, 2, 3, 4);')).toEqual(rows),
   )
   const commands = await readRecords(own.virtual, own.client, (await own.topicsWith('--commands'))[0])
-  expect(commands.flatMap(({ value }) => /^\{"version":(\d)/.exec(value)?.[1] ?? [])).toEqual(['1', '2'])
+  expect(commands.flatMap(({ value }) => /^\{"version":(\d)/.exec(value)?.[1] ?? [])).toEqual(['3', '3'])
 })

@@ -95,7 +95,7 @@ function withKafkasDefaults(
     configs: result.configs
       .filter(
         ({ name }) =>
-          !/^(backup|balancer|clock|disk|(group.)?share.delivery.backoff|log.journal|log.read|log.verification|object.store|observability|offsets.commit.delay|offsets.retention.groups|produce|producer.retry|producer.state|proxied|remote.log.cache|replica.push|restarted.leader|sasl.plain|security.downgrade|shared|usage)\./.test(
+          !/^(backup|balancer|clock|disk|(group.)?share.delivery.backoff|log.journal|log.read|log.verification|object.store|observability|offsets.commit.delay|offsets.retention.groups|produce|producer.retry|producer.state|proxied|remote.log.cache|replica.push|restarted.leader|sasl.plain|security.downgrade|shared|usage|watchdog)\./.test(
             name,
           ),
       )
