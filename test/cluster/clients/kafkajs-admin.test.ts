@@ -283,7 +283,7 @@ test('listGroups and describeGroups: list members, and report an unknown group a
   expect((await admin.describeGroups([groupId])).groups[0]?.state).toBe('Empty')
 })
 
-test('fetchOffsets: returns committed offsets, and the beginning of an empty partition', async () => {
+test('fetchOffsets: returns committed offsets, and -1 for a partition without one', async () => {
   const topic = await newTopic(2)
   await write(topic, [{ partition: 0, value: 'x' }])
   const groupId = unique('offsets')
@@ -293,7 +293,7 @@ test('fetchOffsets: returns committed offsets, and the beginning of an empty par
   const [told] = await admin.fetchOffsets({ groupId, topics: [topic] })
   expect(told?.partitions.map(({ partition, offset }) => [partition, offset]).sort()).toEqual([
     [0, '1'],
-    [1, '0'],
+    [1, '-1'],
   ])
   const [none] = await admin.fetchOffsets({ groupId: unique('offsets'), topics: [topic] })
   expect(none?.partitions.map(({ offset }) => offset)).toEqual(['-1', '-1'])

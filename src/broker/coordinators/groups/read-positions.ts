@@ -193,12 +193,10 @@ export class ReadPositions {
   /** Call before a request with which the member gives up partitions. If it returns a promise, the request must wait for it. */
   onStopping(id: MemberId): Promise<void> | null {
     const member = this.#find(id)
-    const partitions = member === undefined ? [] : this.#uncommitted(member)
-    if (member === undefined || partitions.length === 0) return null
+    const stored = member === undefined ? null : this.#storePositions(member, true)
+    if (member === undefined || stored === null) return null
 
-    return this.#sample(member, partitions, true).then(({ starts, positions }) => {
-      this.#store(member, starts)
-      this.#store(member, positions)
+    return stored.then(() => {
       member.checkpoints = []
       // A cooperative member gives up a partition only after the assignment that omits it.
       const state = this.#services().groups.stateOf(member.groupId)
@@ -260,15 +258,7 @@ export class ReadPositions {
   /** Call before a graceful stop. Members may lose their positions while this broker is away, and no other may have their reads. */
   async storeAll(): Promise<void> {
     const members = [...this.#groups.values()].flatMap((group) => [...group.values()])
-    await Promise.all(
-      members.map(async (member) => {
-        const partitions = this.#uncommitted(member)
-        if (partitions.length === 0) return
-        const { starts, positions } = await this.#sample(member, partitions, false)
-        this.#store(member, starts)
-        this.#store(member, positions)
-      }),
-    )
+    await Promise.all(members.map((member) => this.#storePositions(member, false)))
   }
 
   close(): void {
@@ -309,6 +299,16 @@ export class ReadPositions {
     return [...partitions.values()].filter(
       (one) => context.topics.idOf(one.topic) === one.topicId && positionOf(one).kind !== 'committed',
     )
+  }
+
+  /** Moves the start offsets to where the member has read. Null if it has no partition without a commit. */
+  #storePositions(member: Member, isStopping: boolean): Promise<void> | null {
+    const partitions = this.#uncommitted(member)
+    if (partitions.length === 0) return null
+    return this.#sample(member, partitions, isStopping).then(({ starts, positions }) => {
+      this.#store(member, starts)
+      this.#store(member, positions)
+    })
   }
 
   async #sample(member: Member, partitions: readonly ReadPartition[], isStopping: boolean): Promise<Sample> {
