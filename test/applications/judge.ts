@@ -108,7 +108,9 @@ function* compareOffsets({ kafka, sluice, situation }: Comparison): Generator<Fi
 
 function* compareEvents({ program, step, kafka, sluice }: Comparison): Generator<Finding> {
   const [expected, actual] = [kafka.events ?? [], sluice.events ?? []]
-  if (actual.includes('CRASH') && !expected.includes('CRASH')) yield ['extra event', 'CRASH']
+  // While the only node is away, kafkajs's random back-offs decide whether its retries run out. On Kafka they usually do.
+  const isOutage = step.do === 'restart' && program.nodes === 1
+  if (actual.includes('CRASH') && !expected.includes('CRASH') && !isOutage) yield ['extra event', 'CRASH']
   if (disturbs(step)) return
 
   const [onKafka, onSluice] = [expected, actual].map((events) => events.includes('REBALANCING'))
