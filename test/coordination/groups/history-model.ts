@@ -66,7 +66,9 @@ export class GroupModel {
     const known = new Map<string, bigint>()
     for (const [group, topics] of this.#host.state.offsets)
       for (const [topic, partitions] of topics)
-        for (const [partition, { offset }] of partitions) known.set(`${group}/${topic}/${partition}`, offset)
+        for (const [partition, { offset }] of partitions)
+          // A deleted topic leaves a record without a commit, for its successor.
+          if (offset !== -1n) known.set(`${group}/${topic}/${partition}`, offset)
     for (const [key, { offset }] of this.#offsets) {
       if ((known.get(key) ?? null) !== offset) return `${key} is at ${known.get(key)}, and not at ${offset}`
       known.delete(key)
