@@ -8,8 +8,8 @@ import { kafkaProcessMetrics } from './kafka-process-metrics.ts'
 const SAMPLES_PER_TURN = 2_000
 /** Only the first part of a large metric keeps these lines. */
 const HELP_AND_TYPE = /^# HELP .*\n# TYPE .*\n/
-/** These duplicate `nodejs_active_resources`, or are gauges with a counter's suffix, which `promtool` rejects. */
-const OMITTED = /^nodejs_active_(handles|requests|resources_total)/
+/** These duplicate `nodejs_active_resources`, or have a suffix that `promtool` rejects. */
+const OMITTED = /^nodejs_(active_(handles|requests|resources_total)|eventloop_utilization_)/
 
 /** Shared by the nodes of a process, because the library's observers cannot be stopped. */
 let processRegistry: Registry | undefined
