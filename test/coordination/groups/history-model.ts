@@ -65,9 +65,9 @@ export class GroupModel {
     this.#compared = this.#host.state.offsets
     const known = new Map<string, bigint>()
     for (const [group, topics] of this.#host.state.offsets)
+      // A deleted topic leaves a record without a commit, for its successor.
       for (const [topic, partitions] of topics)
         for (const [partition, { offset }] of partitions)
-          // A deleted topic leaves a record without a commit, for its successor.
           if (offset !== -1n) known.set(`${group}/${topic}/${partition}`, offset)
     for (const [key, { offset }] of this.#offsets) {
       if ((known.get(key) ?? null) !== offset) return `${key} is at ${known.get(key)}, and not at ${offset}`
