@@ -6,7 +6,7 @@
  * - Behind a gateway, kafkajs emits no REBALANCING event. When a topic grows, the group's leader emits one too.
  */
 import { historyOf, type Situation } from './history.ts'
-import { type Observation, type Outcome, type Program, partitionOf, type Step } from './program.ts'
+import { type Observation, type Outcome, type Program, partitionOf, recordIds, type Step } from './program.ts'
 
 export interface Difference {
   readonly step: number
@@ -20,6 +20,8 @@ interface Comparison {
   readonly situation: Situation
   readonly kafka: Observation
   readonly sluice: Observation
+  /** The group's offsets on Sluice before this step. */
+  readonly committedBefore: readonly number[]
   /** What the group got on Sluice before this step. */
   earlier(group: number): string[]
   /** Whether the record's last delivery preceded a crash, and its partition had no commit before this step. */
@@ -61,7 +63,9 @@ function* compareRecords(comparison: Comparison, group: number): Generator<Findi
     }
     // The record that outlives compaction shows whether Kafka's consumer read this part of the log.
     const allowed = isRemovable(id) ? count(expected, `${id.slice(0, -1)}1`) : onKafka
-    if (onSluice <= allowed || comparison.mayRepeat(group, id)) return null
+    // A member that gets the record again in each rejoin does so for each of its nodes that restarts, wherever they happen to be.
+    const isReplayed = step.do === 'restart' && onKafka > 0
+    if (onSluice <= allowed || isReplayed || comparison.mayRepeat(group, id)) return null
     if (allowed === 0 && isNew && !owed.includes(id)) return 'unwanted'
     return isNew && onSluice === 1 ? null : 'repeated'
   }
@@ -79,16 +83,28 @@ function* compareRecords(comparison: Comparison, group: number): Generator<Findi
   if (orderOf(actual, expected) !== orderOf(expected, actual)) yield ['order', actual.join(' ')]
 }
 
-function* compareOffsets({ kafka, sluice, situation }: Comparison): Generator<Finding> {
+function* compareOffsets({
+  step,
+  kafka,
+  sluice,
+  situation,
+  committedBefore,
+}: Comparison): Generator<Finding> {
   if (String(kafka.ends) !== String(sluice.ends))
     yield ['end offsets', `${sluice.ends} instead of ${kafka.ends}`]
   if (kafka.watermarks !== sluice.watermarks)
     yield ['watermarks', `${sluice.watermarks} instead of ${kafka.watermarks}`]
 
   const group = situation.owed.length - 1
-  const extra = recordsOf(sluice, group).filter((id) => !recordsOf(kafka, group).includes(id))
+  // On Kafka, a rejoin for a recreated topic can drop the commit of records that it has delivered.
+  const extra = recordsOf(sluice, group).filter(
+    (id) => step.do === 'recreate' || !recordsOf(kafka, group).includes(id),
+  )
   for (const [partition, end] of (sluice.ends ?? []).entries()) {
-    const [expected, actual] = [kafka, sluice].map(({ committed }) => committed?.[partition] ?? -1)
+    // After OFFSET_OUT_OF_RANGE, kafkajs commits -2. That is no position either.
+    const [expected, actual] = [kafka, sluice].map(({ committed }) =>
+      Math.max(-1, committed?.[partition] ?? -1),
+    )
     // The application itself commits the records that only Sluice has delivered.
     const coversExtra = actual === end && extra.some((id) => partitionOf(id) === partition)
     const lagOf = (committed: number) => (committed < 0 ? 0 : end - committed)
@@ -101,7 +117,8 @@ function* compareOffsets({ kafka, sluice, situation }: Comparison): Generator<Fi
     const [kafkaReach, sluiceReach] = [kafka, sluice].map(({ reached }) =>
       REACHED.indexOf(reached?.[partition]),
     )
-    if (sluiceReach < kafkaReach)
+    // A member that starts at the end has nothing to reach.
+    if (sluiceReach < kafkaReach && !(committedBefore[partition] === end && kafkaReach === 1))
       yield ['end not reached', `partition ${partition}${sluiceReach > 0 ? ', by the handler' : ''}`]
   }
 }
@@ -146,7 +163,13 @@ export function judge(program: Program, kafka: Outcome, sluice: Outcome): Differ
     const mayRepeat = (group: number, id: string) => {
       const lastDelivery = before.findLastIndex((observation) => recordsOf(observation, group).includes(id))
       const hasCommit = (before.at(-1)?.committed?.[partitionOf(id)] ?? -1) >= 0
-      return lastDelivery >= 0 && lastDelivery < lastCrash && !hasCommit
+      // A seek has passed these records, and the crash has undone it too.
+      const skippedAt = program.steps.findIndex(
+        (step, at) =>
+          step.do === 'pause' && step.meanwhile === 'skip' && recordIds(at, partitionOf(id)).includes(id),
+      )
+      const passedAt = Math.max(lastDelivery, skippedAt)
+      return passedAt >= 0 && passedAt < lastCrash && !hasCommit
     }
     const findings = [
       ...compare({
@@ -155,6 +178,7 @@ export function judge(program: Program, kafka: Outcome, sluice: Outcome): Differ
         situation: history[index],
         kafka: kafka[index],
         sluice: sluice[index],
+        committedBefore: before.at(-1)?.committed ?? [],
         earlier: (group) => before.flatMap((observation) => recordsOf(observation, group)),
         mayRepeat,
       }),

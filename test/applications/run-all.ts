@@ -18,16 +18,16 @@ export interface Options {
   onOutcome?(program: Program, outcome: Outcome): void
 }
 
-/** These only save time: in a pass of the cleaner, and in a node's start. */
 const SETTINGS = {
+  // A coordinator would return some time after a restart, and cause a rejoin in whichever step a program then is.
+  'leader.imbalance.check.interval.seconds': '3600',
+  // These only save time: in a pass of the cleaner, and in a node's start.
   'log.cleaner.backoff.ms': '500',
   'offsets.topic.num.partitions': '3',
   'transaction.state.log.num.partitions': '3',
 }
 
-/** Kafka would otherwise move leaders five minutes after a restart, in whichever step a program then is. */
-export const startKafka: StartCluster = (nodes) =>
-  KafkaCluster.start({ nodes, settings: { ...SETTINGS, 'auto.leader.rebalance.enable': 'false' } })
+export const startKafka: StartCluster = (nodes) => KafkaCluster.start({ nodes, settings: SETTINGS })
 
 /** `program` is the entry point of another build. */
 export function sluiceStarter(settings: Record<string, string>, program?: string): StartCluster {
