@@ -3,7 +3,13 @@ import { until } from '../../../test/support/wait.ts'
 import { holdMemory } from '../held-memory.ts'
 import type { Cluster, Disk } from './cluster.ts'
 import { startReplicatedWrites } from './floor.ts'
-import { type Application, connectApplication, type Library, loadClient } from './kafkajs-load.ts'
+import {
+  type Application,
+  type ApplicationShape,
+  connectApplication,
+  type Library,
+  loadClient,
+} from './kafkajs-load.ts'
 import { LARGE_RECORDS, prime, produceAll } from './loads.ts'
 import {
   BURST_MS,
@@ -16,12 +22,23 @@ import {
   timed,
   type Variant,
 } from './scenario.ts'
-import { awaitInSync, createTopic, delayCommits, deleteTopic, electPreferredLeaders } from './topic.ts'
+import {
+  awaitInSync,
+  createPlainTopic,
+  createTopic,
+  delayCommits,
+  deleteTopic,
+  electPreferredLeaders,
+  findLeaders,
+} from './topic.ts'
 
 /** Those of a producer. */
 export const KAFKAJS_PATHS: readonly Variant[] = ['gateway', 'shared address']
 
 const PARTITIONS = 24
+/** It covers the time in which the balancer brings a topic's leaders to its writers. */
+const STEADY_WARM_UP_MS = 25_000
+const KEYED = { recordsPerSend: 20, callers: 4, valueBytes: 280 }
 const COMMIT_DELAY_MS = 100
 const AFTER_RESTART_MS = 10_000
 const BULK = {
@@ -35,8 +52,16 @@ const BULK = {
 const BACKLOG = { partitions: 12, batches: 3_840, readMsMax: 60_000 }
 
 /** Single sends at a steady rate, which a group reads and commits. */
-export function singleRecords(library: Library, disk: Disk, variants: readonly Variant[]): Scenario {
-  const name = `${library}, single records, ${disk} disk`
+export function singleRecords(
+  library: Library,
+  disk: Disk,
+  variants: readonly Variant[],
+  {
+    name = `${library}, single records, ${disk} disk`,
+    partitions = PARTITIONS,
+    ...shape
+  }: ApplicationShape & { name?: string; partitions?: number } = {},
+): Scenario {
   async function burst(processes: Pick<Cluster, 'cpuSeconds'>, { send }: Application) {
     const { cpuSeconds, result } = await timed(processes, () => send(BURST_MS))
     const count = result.latenciesMs.length
@@ -63,12 +88,12 @@ export function singleRecords(library: Library, disk: Disk, variants: readonly V
       { name: `${name}, end-to-end p99`, unit: 'ms' },
     ],
     variants,
-    warmUpMs: { sluice: 8_000, kafka: 40_000 },
+    warmUpMs: { sluice: STEADY_WARM_UP_MS, kafka: 40_000 },
     measureMs: 90_000,
     async open(cluster, variant) {
-      const topic = await createTopic(cluster, PARTITIONS, 'default')
-      if (variant === 'delayed commits') await delayCommits(cluster, topic.name, COMMIT_DELAY_MS)
-      const connected = await connectApplication(cluster, library, topic.name, variant)
+      const topic = await createPlainTopic(cluster, partitions)
+      if (variant === 'delayed commits') await delayCommits(cluster, topic, COMMIT_DELAY_MS)
+      const connected = await connectApplication(cluster, library, topic, variant, shape)
       let records = 0
       return {
         async burst() {
@@ -76,11 +101,80 @@ export function singleRecords(library: Library, disk: Disk, variants: readonly V
           records += count
           return samples
         },
-        close: () => connected.close().then(() => finish(cluster, topic, records)),
+        async close() {
+          await connected.close()
+          await finish(cluster, await findLeaders(cluster, topic), records)
+        },
       }
     },
     openFloor,
   }
+}
+
+/** Two services with their own client ids. Both sizes of the topic get one rate, which kafkajs can sustain with the larger. */
+export function twoServices(partitions: number): Scenario {
+  const shape = {
+    name: `kafkajs, two services, ${partitions} partitions`,
+    partitions,
+    sendsPerSecond: 80,
+    hasOwnIds: true,
+  }
+  return {
+    ...singleRecords('kafkajs', 'local', ['gateway'], shape),
+    warmUpMs: { sluice: STEADY_WARM_UP_MS, kafka: 15_000 },
+    measureMs: 25_000,
+    openFloor: undefined,
+  }
+}
+
+/** Each caller sends its next keyed records as soon as the last have been acknowledged. */
+export const keyedSends: Scenario = {
+  nodes: 3,
+  rows: [
+    { name: 'kafkajs, keyed sends, rate', unit: 'sends/s' },
+    { name: 'kafkajs, keyed sends, broker CPU', unit: 'CPU ms' },
+    { name: 'kafkajs, keyed sends, acknowledgement p50', unit: 'ms' },
+    { name: 'kafkajs, keyed sends, acknowledgement p99', unit: 'ms' },
+  ],
+  variants: ['gateway'],
+  warmUpMs: { sluice: STEADY_WARM_UP_MS, kafka: 30_000 },
+  measureMs: 30_000,
+  async open(cluster, variant) {
+    const topic = await createPlainTopic(cluster, PARTITIONS)
+    const producer = (await loadClient(cluster, 'kafkajs', topic, variant)).producer()
+    const value = Buffer.alloc(KEYED.valueBytes)
+    let records = 0
+    await producer.connect()
+    return {
+      async burst() {
+        const untilMs = performance.now() + BURST_MS
+        const acksMs: number[] = []
+        async function call(): Promise<void> {
+          for (let startMs = performance.now(); startMs < untilMs; startMs = performance.now()) {
+            const messages = Array.from({ length: KEYED.recordsPerSend }, () => ({
+              key: String(records++),
+              value,
+            }))
+            await producer.send({ topic, messages })
+            acksMs.push(performance.now() - startMs)
+          }
+        }
+        const { seconds, cpuSeconds } = await timed(cluster, () =>
+          Promise.all(Array.from({ length: KEYED.callers }, call)),
+        )
+        const count = acksMs.length
+        return [
+          { amount: count, per: seconds },
+          { amount: cpuSeconds * 1_000, per: count },
+          ...percentiles(acksMs),
+        ]
+      },
+      async close() {
+        await producer.disconnect()
+        await finish(cluster, await findLeaders(cluster, topic), records)
+      },
+    }
+  },
 }
 
 /** Each burst has a topic of its own, so that no earlier burst is written back meanwhile. */

@@ -97,7 +97,7 @@ function propertiesOf(
     // A deleted topic must not be written back, or removed, during a later burst.
     'log.segment.delete.delay.ms': 0,
     // The restart scenario decides when leadership returns.
-    'auto.leader.rebalance.enable': false,
+    'leader.imbalance.check.interval.seconds': 3_600,
     ...(hasTls && { 'ssl.keystore.type': 'PEM', 'ssl.keystore.location': join(directory, 'node.pem') }),
   }
   return Object.entries(properties)

@@ -14,6 +14,12 @@ export interface Application {
   close(): Promise<unknown>
 }
 
+export interface ApplicationShape {
+  readonly sendsPerSecond?: number
+  /** The producer and the consumer have different client ids, as two services do. */
+  readonly hasOwnIds?: boolean
+}
+
 const SENDS_PER_SECOND = 300
 /** A broker that is still compiling would otherwise fall behind until the sends time out. */
 const SENDS_IN_FLIGHT_MAX = 300
@@ -23,10 +29,11 @@ const VALUE_BYTES = 200
 export async function sendSteadily(
   forMs: number,
   send: (dueMs: number) => Promise<unknown>,
+  sendsPerSecond = SENDS_PER_SECOND,
 ): Promise<number> {
   const sends: Promise<unknown>[] = []
   const startMs = performance.now()
-  for (let dueMs = startMs; dueMs < startMs + forMs; dueMs += 1_000 / SENDS_PER_SECOND) {
+  for (let dueMs = startMs; dueMs < startMs + forMs; dueMs += 1_000 / sendsPerSecond) {
     while (performance.now() < dueMs) await sleep(Math.max(0, dueMs - performance.now()))
     await sends.at(-SENDS_IN_FLIGHT_MAX)
     sends.push(send(dueMs))
@@ -41,7 +48,13 @@ export async function sendSteadily(
  * Only a consumer can do without a gateway. At a shared address, the client is on another node than its group's
  * coordinator, as two of three clients are.
  */
-export async function loadClient(cluster: Cluster, library: Library, groupId: string, variant: Variant) {
+export async function loadClient(
+  cluster: Cluster,
+  library: Library,
+  groupId: string,
+  variant: Variant,
+  hasOwnIds = false,
+) {
   const { nodes, shared, product } = cluster
   const replacement = join(product.program ?? SLUICE.program, '../../dist/kafkajs.js')
   const { Kafka, logLevel, Partitioners } = (await import(library === 'kafkajs' ? library : replacement))
@@ -50,9 +63,10 @@ export async function loadClient(cluster: Cluster, library: Library, groupId: st
   const endpoints = variant === 'shared address' ? [shared[(coordinator + 1) % nodes.length]] : nodes
   const brokers = endpoints.map(({ port }) => `127.0.0.1:${port}`)
   const kafkaOf = (clientId: string) => new Kafka({ clientId, brokers, logLevel: logLevel.NOTHING })
-  const consumerId = variant === 'direct' ? 'kafkajs;sluice.direct' : 'kafkajs'
+  const [producerId, readerId] = hasOwnIds ? ['api', 'billing'] : ['kafkajs', 'kafkajs']
+  const consumerId = variant === 'direct' ? `${readerId};sluice.direct` : readerId
   return {
-    producer: () => kafkaOf('kafkajs').producer({ createPartitioner: Partitioners.DefaultPartitioner }),
+    producer: () => kafkaOf(producerId).producer({ createPartitioner: Partitioners.DefaultPartitioner }),
     consumer: (options = {}) => kafkaOf(consumerId).consumer({ groupId, ...options }),
   }
 }
@@ -62,8 +76,9 @@ export async function connectApplication(
   library: Library,
   topic: string,
   variant: Variant,
+  { sendsPerSecond, hasOwnIds }: ApplicationShape = {},
 ): Promise<Application> {
-  const client = await loadClient(cluster, library, topic, variant)
+  const client = await loadClient(cluster, library, topic, variant, hasOwnIds)
   const producer = client.producer()
   const consumer = client.consumer()
   let latenciesMs: number[] = []
@@ -79,11 +94,12 @@ export async function connectApplication(
     async send(forMs) {
       latenciesMs = []
       const acksMs: number[] = []
-      const count = await sendSteadily(forMs, async (dueMs) => {
+      const send = async (dueMs: number): Promise<void> => {
         const message = { key: String(sentCount++), value: String(dueMs).padEnd(VALUE_BYTES) }
         await producer.send({ topic, messages: [message] })
         acksMs.push(performance.now() - dueMs)
-      })
+      }
+      const count = await sendSteadily(forMs, send, sendsPerSecond)
       await until('the group has read every record', 120_000, () => latenciesMs.length >= count, 10)
       return { acksMs, latenciesMs }
     },

@@ -1,6 +1,14 @@
 /** What is measured, in order. */
 
-import { backlog, bulkWrites, KAFKAJS_PATHS, restart, singleRecords } from './applications.ts'
+import {
+  backlog,
+  bulkWrites,
+  KAFKAJS_PATHS,
+  keyedSends,
+  restart,
+  singleRecords,
+  twoServices,
+} from './applications.ts'
 import { fastClient, history, smallBatches, steadyStream, throughput } from './bulk.ts'
 import { capacity, commits } from './capacity.ts'
 import { footprint, gracefulShutdown, metadataOfAll } from './footprint.ts'
@@ -20,6 +28,9 @@ export const MANUAL_SCENARIOS: readonly Scenario[] = [
     measureMs: 25_000,
     openFloor: undefined,
   },
+  twoServices(24),
+  twoServices(240),
+  keyedSends,
   rebalance,
   bulkWrites,
   backlog,

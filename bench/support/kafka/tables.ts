@@ -11,6 +11,8 @@ type Columns = Readonly<Record<string, (find: Find) => string>>
 
 const KAFKAJS = 'kafkajs, single records, local disk'
 const KAFKAJS_CLOUD = 'kafkajs, single records, cloud disk'
+const TWO_SERVICES = 'kafkajs, two services'
+const KEYED_SENDS = 'kafkajs, keyed sends'
 const REPLACEMENT = 'replacement, single records, local disk'
 const CAPACITY = 'Capacity for single sends, local disk'
 const CAPACITY_CLOUD = 'Capacity for single sends, cloud disk'
@@ -158,6 +160,17 @@ export const SECTIONS: Readonly<Record<string, Readonly<Record<string, (run: Run
           'end-to-end p99',
         ]),
       }),
+    'two-services': (run) =>
+      table(run, BESIDE_KAFKA, {
+        ...labelsOf(`${TWO_SERVICES}, 24 partitions`, '24 partitions', ['broker CPU', ...LATENCIES]),
+        ...labelsOf(`${TWO_SERVICES}, 240 partitions`, '240 partitions', ['broker CPU', ...LATENCIES]),
+      }),
+    'keyed-sends': (run) =>
+      table(
+        run,
+        BESIDE_KAFKA,
+        labelsOf(KEYED_SENDS, 'Sends of 20 records', [...BULK, 'acknowledgement p50', 'acknowledgement p99']),
+      ),
     rebalance: (run) =>
       table(run, WITHOUT_RATIO, labelsOf(REBALANCE, 'Rebalance', ['a member joins', 'a member leaves'])),
     capacity: (run) =>

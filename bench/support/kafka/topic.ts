@@ -1,4 +1,4 @@
-/** The topic of a load. Partition `p` is led by node `p % nodes + 1`, and has a replica on every node. */
+/** The topic of a load. Each partition has a replica on every node. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { configResourceType } from '../../../src/coordination/configs/definition.ts'
 import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
@@ -47,7 +47,38 @@ export async function withLink<Result>(
 const requestPreferredLeaders = (endpoint: Endpoint) =>
   withLink(endpoint, (link) => link.request(electLeaders, 2, { topicPartitions: null }))
 
-/** Resolves once every leader serves its partitions. */
+/** The cluster places its leaders, and may move them. Resolves with its name. */
+export async function createPlainTopic(cluster: Cluster, numPartitions: number): Promise<string> {
+  const { nodes } = cluster
+  const name = `bench-${created++}`
+  const configs = [{ name: 'min.insync.replicas', value: '2' }]
+  const topics = [{ name, numPartitions, replicationFactor: nodes.length, assignments: [], configs }]
+  const response = await withLink(nodes[0], (link) =>
+    link.request(createTopics, 7, { topics, timeoutMs: TIMEOUT_MS }),
+  )
+  check(response.topics[0].errorCode, 'CreateTopics')
+  await findLeaders(cluster, name)
+  return name
+}
+
+/** Resolves with the topic's present leaders, once each serves its partitions. */
+export function findLeaders({ nodes }: Cluster, name: string): Promise<Topic> {
+  return until(`the leaders of ${name}`, TIMEOUT_MS, async () => {
+    const { topics } = await withLink(nodes[0], (link) =>
+      link.request(metadata, 12, { topics: [{ name }], allowAutoTopicCreation: false }),
+    )
+    const { partitions } = topics[0]
+    if (partitions.length === 0 || partitions.some(({ leaderId }) => leaderId < 0)) return null
+    const leaders = [...Map.groupBy(partitions, ({ leaderId }) => leaderId)].map(([id, led]) => ({
+      endpoint: nodes[id - 1],
+      partitions: led.map(({ partitionIndex }) => partitionIndex),
+    }))
+    const ends = await Promise.all(leaders.map((leader) => endOffsets(name, leader)))
+    return ends.includes(null) ? null : { name, leaders }
+  })
+}
+
+/** Partition `p` is led by node `p % nodes + 1`. Resolves once every leader serves its partitions. */
 export async function createTopic({ nodes }: Cluster, count: number, durability: Durability): Promise<Topic> {
   const name = `bench-${created++}`
   const indexes = Array.from({ length: count }, (_, index) => index)
