@@ -44,6 +44,8 @@ export interface World {
   readonly log: Log
   /** Unset where the log's level is not the node's to change. */
   readonly logThreshold?: LogThreshold
+  /** For how long the event loop has not been idle, in all. Unset in worlds that share a process. */
+  readonly busyMs?: () => number
   /** Limit on open files and sockets combined. */
   readonly descriptorsMax: number
   /** Unset in worlds that share a process. */

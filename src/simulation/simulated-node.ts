@@ -90,6 +90,8 @@ export function hostOf(nodeId: number): string {
 }
 
 export class SimulatedNode {
+  /** What the broker takes for the busy share of its event loop. Virtual work takes no time. */
+  busyShare = 0
   readonly id: number
   readonly host: string
   readonly #options: NodeOptions
@@ -168,6 +170,7 @@ export class SimulatedNode {
       peers: hooks.tapPeers?.(peers.of(endpoint)) ?? peers.of(endpoint),
       random: this.#random.stream(`life-${this.#incarnations}`),
       log: logOf(this.host),
+      busyMs: this.#countBusyTime(machine),
       descriptorsMax: DESCRIPTORS,
       ...(hooks.objects && { objects: hooks.objects(clocks.clock) }),
     }
@@ -333,6 +336,16 @@ export class SimulatedNode {
     incarnation.source.end()
     incarnation.clocks.end()
     return true
+  }
+
+  #countBusyTime(clock: VirtualClock): () => number {
+    let busyMs = 0
+    let lastMs = clock.monotonicMs()
+    return () => {
+      busyMs += this.busyShare * (clock.monotonicMs() - lastMs)
+      lastMs = clock.monotonicMs()
+      return busyMs
+    }
   }
 
   #config() {

@@ -31,6 +31,8 @@ const NO_NEEDS = {
   skipMarkers: false,
   /** The client fetches a partition again only when its application has handled the previous records. */
   fetchesOnDemand: false,
+  /** The client has no fetch sessions, and accepts a response without the partitions that have no records. */
+  sparseFetches: false,
   /** After NOT_COORDINATOR in OffsetFetch, the consumer stays in its group and never reads its partitions. */
   disconnectFromFormerCoordinator: false,
   /** The client discards its brokers when all are down, and a transaction that commits offsets then hangs. */
@@ -51,6 +53,7 @@ const KAFKAJS: ClientNeeds = {
   plainBatches: true,
   skipMarkers: true,
   fetchesOnDemand: true,
+  sparseFetches: true,
 }
 const OLD_LIBRDKAFKA: ClientNeeds = { ...NO_NEEDS, disconnectFromFormerCoordinator: true }
 const LIBRDKAFKA: ClientNeeds = { ...OLD_LIBRDKAFKA, brokerAliases: true }

@@ -104,6 +104,24 @@ function targetsOf(request: FetchRequest): FetchTarget[] {
   return targets
 }
 
+function byKey(targets: readonly FetchTarget[]): Map<string, FetchTarget> {
+  return new Map(targets.map((target) => [keyOf(target.topic, target.topicId, target.index), target]))
+}
+
+/**
+ * As in Kafka, a duplicate partition is read once. Otherwise a small request could keep the event loop busy. Every fetch without a
+ * session comes here, so the check builds no key for each partition.
+ */
+function withoutDuplicates(targets: FetchTarget[]): FetchTarget[] {
+  const indexesByTopic = new Map<string, Set<number>>()
+  for (const { topic, topicId, index } of targets) {
+    const indexes = indexesByTopic.getOrInsertComputed(topic || topicId, () => new Set())
+    if (indexes.has(index)) return [...byKey(targets).values()]
+    indexes.add(index)
+  }
+  return targets
+}
+
 export class FetchSessions {
   readonly #sessions = new Map<number, FetchSession>()
   readonly #random: Random
@@ -137,14 +155,11 @@ export class FetchSessions {
     const session = known?.replicaId === replicaId && known.principal === principal ? known : undefined
     if (sessionEpoch === FINAL_EPOCH || sessionEpoch === INITIAL_EPOCH) {
       if (session !== undefined) this.end(sessionId, replicaId)
-      // As in Kafka, a duplicate partition is read once. Otherwise a small request could keep the event loop
-      // busy.
-      const byKey = new Map(
-        targetsOf(request).map((target) => [keyOf(target.topic, target.topicId, target.index), target]),
-      )
-      const targets = [...byKey.values()]
+      const targets = withoutDuplicates(targetsOf(request))
       const wantsSession = sessionEpoch === INITIAL_EPOCH && targets.length > 0
-      const created = wantsSession ? this.#create(byKey, apiVersion, nowMs, replicaId, principal) : null
+      const created = wantsSession
+        ? this.#create(byKey(targets), apiVersion, nowMs, replicaId, principal)
+        : null
       return { kind: 'full', session: created, targets }
     }
 

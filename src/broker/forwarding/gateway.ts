@@ -1,17 +1,29 @@
 /** This broker's part in the gateway view, which `coordination/metadata/describe/gateway.ts` defines. */
 import {
   chooseGateway,
+  gatewayCandidates,
   NO_GATEWAY,
+  placedTopics,
   withDistinctAddresses,
   withGateway,
   withoutPartitionErrors,
 } from '../../coordination/metadata/describe/gateway.ts'
 import { isActive } from '../../coordination/metadata/partitions/new-partition.ts'
 import type { MetadataRequest, MetadataResponseInput } from '../../protocol/messages/metadata.ts'
-import { requestNeeds } from '../clients/client-profile.ts'
+import { type ProfiledApi, requestNeeds } from '../clients/client-profile.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { ChannelServices } from '../peers/broker-channel.ts'
 import type { FetchForwarder } from './fetch-forwarder.ts'
+
+/**
+ * A new client keeps its first gateway for this long, although each further topic could give it another. A send that is still
+ * connecting to that gateway would otherwise be overtaken, and no broker could know of it.
+ */
+export const FIRST_GATEWAY_MS = 2_000
+
+export function topicsOf({ topics }: MetadataRequest): string[] {
+  return topics?.flatMap(({ name }) => name ?? []) ?? []
+}
 
 /** What the gateway needs of a request. */
 export interface GatewayCall {
@@ -30,6 +42,11 @@ export class Gateway {
   /** How often the brokers in Metadata responses have changed, and the monotonic time of the last change. */
   brokerChanges = { count: 0, lastMs: Number.NEGATIVE_INFINITY }
   #listedIds = ''
+  /** The gateway that each connection was last given for topics that the balancer places, and when it was first given one. */
+  readonly #named = new WeakMap<
+    GatewayCall['connection'],
+    { readonly id: number; readonly firstMs: number }
+  >()
   readonly #services: () => Pick<ChannelServices, 'quorum' | 'config' | 'world'>
 
   constructor(services: () => Pick<ChannelServices, 'quorum' | 'config' | 'world'>) {
@@ -46,11 +63,12 @@ export class Gateway {
     return view === 'shared' || (view === 'gateway' && this.isForwarding)
   }
 
-  /** Returns `response` unchanged unless the client needs a single leader. */
+  /** Returns `response` unchanged unless the client needs a single leader. `usedIds` are the brokers at which it must stay. */
   applyView(
     request: MetadataRequest,
     call: GatewayCall & { readonly apiVersion: number },
     response: MetadataResponseInput,
+    usedIds: readonly number[],
   ): MetadataResponseInput {
     if (!requestNeeds('Metadata', call).singleLeader) return response
     // Applications request all topics to find the controller or to match a pattern. A topic that they do not use must not stop them.
@@ -60,15 +78,60 @@ export class Gateway {
 
     const { quorum, config } = this.#services()
     // Monitoring tools request all topics too. A producer names its topics before it sends.
-    const view = call.connection.isDirect || isForAllTopics ? usable : withGateway(usable, this.#choose(call))
+    const view =
+      call.connection.isDirect || isForAllTopics
+        ? usable
+        : withGateway(usable, this.#nameGateway(call, topicsOf(request), usedIds))
     // An idempotent producer first requests all topics, and keeps the connections that it makes from that response.
     return withDistinctAddresses(view, quorum.image, config.nodeId)
   }
 
-  /** Whether the client would be sent here again if it refreshed its metadata. */
-  isChosenFor(call: GatewayCall): boolean {
+  /** Whether the client sends all its requests to this broker, whichever brokers lead. */
+  hidesLeadersFrom(api: ProfiledApi, call: GatewayCall & { readonly apiVersion: number }): boolean {
+    const { connection } = call
+    if (connection.view === 'shared') return true
+    return this.serves(connection) && !connection.isDirect && requestNeeds(api, call).singleLeader
+  }
+
+  /**
+   * The brokers that may be the client's gateway now, and those of them that it should leave. Null if its id alone decides.
+   *
+   * Only the balancer makes a running client move. It stays at a broker that is the gateway of any of its topics.
+   */
+  findMove(
+    request: MetadataRequest,
+    call: GatewayCall & { readonly apiVersion: number },
+  ): { readonly brokerIds: number[]; readonly leavingIds: number[] } | null {
+    if (call.connection.view !== 'gateway' || !this.hidesLeadersFrom('Metadata', call)) return null
+    const topics = topicsOf(request)
+    const placed = placedTopics(this.#services().quorum.image, topics)
+    if (placed.length === 0) return null
+
+    const brokerIds = this.#candidatesFor(call)
+    const chosen = this.#choose(call, topics)
+    const marks = placed.flatMap(({ mark }) => mark ?? [])
+    const isSpread = marks.some(({ kind }) => kind === 'spread')
+    const isRight = (id: number): boolean =>
+      id === chosen || (!isSpread && marks.some((mark) => mark.kind === 'broker' && mark.id === id))
+    // Any connection at another broker then belongs to another client with this id.
+    const hasArrived = isRight(this.#named.get(call.connection)?.id ?? NO_GATEWAY)
+    return {
+      brokerIds,
+      leavingIds: marks.length === 0 || hasArrived ? [] : brokerIds.filter((id) => !isRight(id)),
+    }
+  }
+
+  /**
+   * Whether a client that uses the topic would be sent here again if it refreshed its metadata. If the balancer places that topic,
+   * a running client stays at any broker that can be a gateway.
+   */
+  isChosenFor(call: GatewayCall, topic: string | undefined): boolean {
     if (call.connection.view === 'shared') return true
-    return this.isForwarding && this.#choose(call) === this.#services().config.nodeId
+    if (!this.isForwarding) return false
+    const { quorum, config } = this.#services()
+    if (placedTopics(quorum.image, topic === undefined ? [] : [topic]).length === 0)
+      return this.#choose(call) === config.nodeId
+    return this.#candidatesFor(call).includes(config.nodeId)
   }
 
   hasSuccessorFor(call: GatewayCall): boolean {
@@ -86,8 +149,30 @@ export class Gateway {
     this.brokerChanges = { count: this.brokerChanges.count + 1, lastMs: world.clock.monotonicMs() }
   }
 
-  #choose({ clientId, connection: { listenerName } }: GatewayCall): number {
-    const { quorum, config } = this.#services()
-    return chooseGateway(quorum.image, { clientId, listenerName }, this.isCutOff ? config.nodeId : NO_GATEWAY)
+  #candidatesFor({ connection }: GatewayCall): number[] {
+    return gatewayCandidates(this.#services().quorum.image, connection.listenerName, this.#avoidedId)
+  }
+
+  /** Of the brokers that the client may be using, it prefers the one that this connection was given last. */
+  #nameGateway(call: GatewayCall, topics: readonly string[], usedIds: readonly number[]): number {
+    const { quorum, world } = this.#services()
+    const chosen = this.#choose(call, topics)
+    if (placedTopics(quorum.image, topics).length === 0) return chosen
+
+    const nowMs = world.clock.monotonicMs()
+    const { id: lastId = NO_GATEWAY, firstMs = nowMs } = this.#named.get(call.connection) ?? {}
+    const kept = nowMs - firstMs < FIRST_GATEWAY_MS ? [lastId, ...usedIds] : usedIds
+    const usable = kept.filter((id) => this.#candidatesFor(call).includes(id))
+    const id = [lastId, chosen].find((one) => usable.includes(one)) ?? usable[0] ?? chosen
+    this.#named.set(call.connection, { id, firstMs })
+    return id
+  }
+
+  get #avoidedId(): number {
+    return this.isCutOff ? this.#services().config.nodeId : NO_GATEWAY
+  }
+
+  #choose({ clientId, connection: { listenerName } }: GatewayCall, topics: readonly string[] = []): number {
+    return chooseGateway(this.#services().quorum.image, { clientId, listenerName, topics }, this.#avoidedId)
   }
 }

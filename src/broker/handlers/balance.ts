@@ -47,7 +47,7 @@ export const balanceCommand: ControllerCommand<
         ? null
         : await quorum.submit((image) => decideAction(image, request))
     if (problem !== null) return { throttleTimeMs: 0, ...problem }
-    const { image, plan, obstacles, loads } = await balancer.propose()
+    const { image, plan, obstacles, loads, work } = await balancer.propose()
     return {
       throttleTimeMs: 0,
       errorCode: errorCode.NONE,
@@ -55,7 +55,7 @@ export const balanceCommand: ControllerCommand<
       isEnabled: balancer.isEnabled,
       isRequested: hasFlag(quorum.image, 'requested'),
       obstacles,
-      ...describeBalance(image, plan, loads),
+      ...describeBalance(image, plan, loads, work),
     }
   },
 }

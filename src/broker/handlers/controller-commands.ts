@@ -1,6 +1,7 @@
 /** The commands that the active controller executes for other nodes. Only these can be forwarded. */
 
 import { reportLoadCommand } from '../controller/broker-side/load-reporter.ts'
+import { reportWorkCommand } from '../controller/broker-side/work-reporter.ts'
 import { alterPartitionCommand } from '../controller/commands/alter-partition-command.ts'
 import {
   allocateProducerIdsCommand,
@@ -56,6 +57,7 @@ export const controllerCommands: readonly ControllerCommand[] = [
   untyped(assignReplicasToDirsCommand),
   untyped(describeHealthCommand),
   untyped(reportLoadCommand),
+  untyped(reportWorkCommand),
   untyped(balanceCommand),
   untyped(reserveRestartCommand),
   untyped(updateBackupCommand),

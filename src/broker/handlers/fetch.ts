@@ -41,6 +41,7 @@ import {
   fetchPartitions,
 } from '../fetch/partition-fetch.ts'
 import { preferredReplicaFor } from '../fetch/preferred-replica.ts'
+import { type QuietPartitions, quietPartitionsOf } from '../fetch/quiet-partitions.ts'
 import { type FetchForwarder, fetchForwarderFor, type WaitingFetch } from '../forwarding/fetch-forwarder.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionWatcher } from '../partitions/partition-watchers.ts'
@@ -136,6 +137,8 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
   /** The largest batch that exceeded it. The gateway must learn of that at once, to reserve more. */
   #neededBytes = 0
   readonly #needs: ClientNeeds
+  /** Null if every read must have all partitions. */
+  readonly #quiet: QuietPartitions | null
   readonly #watched = new Map<Partition, WatchedPartition>()
   /** Null until the fetch meets an oversized batch. */
   #claim: BatchClaim | null = null
@@ -163,6 +166,8 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     this.#forwardedRead = readForwardedRead(request)
     this.#allowedBytes = allowedBytesTag.read(request) || Number.POSITIVE_INFINITY
     this.#needs = requestNeeds('Fetch', call)
+    const isSparse = this.#needs.sparseFetches && context.session === null && !call.connection.closed
+    this.#quiet = isSparse ? quietPartitionsOf(call.connection) : null
     this.#context = context
     this.#targets = context.targets
     this.#minBytes = request.minBytes
@@ -213,13 +218,16 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     const { connection, broker } = this.#call
     const reservedBytes = connection.reserveMemory(this.#maxBytes)
     this.#bounds.maxBytes = reservedBytes
+    const targets = this.#selectTargets()
     const finish = (outcome: FetchOutcome, waitMs: number): void => {
       this.#isReading = false
       connection.releaseMemory(reservedBytes)
       if (waitMs > 0) this.#park(outcome, waitMs)
-      else this.#respond(outcome)
+      else if (outcome.sizeBytes > 0 || targets.length === this.#targets.length) this.#respond(outcome)
+      else this.#readAllInstead(outcome)
     }
     const onRead = (stored: FetchOutcome): void => {
+      this.#quiet?.onRead(stored.parts)
       // `min_bytes` counts stored bytes, so that a fetch decompresses only what it is about to send.
       const waitMs = this.#waitMs(stored, reservedBytes)
       if (waitMs > 0 || !this.#needs.plainBatches || !needsDecompression(stored)) finish(stored, waitMs)
@@ -229,8 +237,29 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
           finish(outcome, this.#waitMs(stored, reservedBytes)),
         )
     }
-    if (this.#forwarder === null) fetchPartitions(broker.partitions, this.#targets, this.#bounds, onRead)
-    else this.#forwarder.read(this, this.#targets, this.#bounds, onRead)
+    if (this.#forwarder === null) fetchPartitions(broker.partitions, targets, this.#bounds, onRead)
+    else this.#forwarder.read(this, targets, this.#bounds, onRead)
+  }
+
+  #selectTargets(): readonly FetchTarget[] {
+    if (this.#quiet === null) return this.#targets
+    const { broker, connection } = this.#call
+    const { readCommitted, includesDelayed = false } = this.#bounds
+    const conditions = {
+      image: broker.quorum.image,
+      principal: connection.principal,
+      rackId: this.request.rackId,
+      readCommitted,
+      includesDelayed,
+    }
+    return this.#quiet.select(this.#targets, conditions, broker.world.clock.monotonicMs(), () => this.wake())
+  }
+
+  /** A response without records has every partition, because an error is judged by the state of the others. */
+  #readAllInstead(partial: FetchOutcome): void {
+    partial.release()
+    this.#quiet?.clear()
+    this.read()
   }
 
   /** How much longer the fetch may wait for a better outcome. */
@@ -314,7 +343,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
       this.wake()
     })
 
-    let hasAdvanced = false
+    let hasAdvanced = this.#quiet?.hasAdvanced === true
     for (const part of outcome.parts) {
       if (part.partition === null) continue
       if (typeof part.remote === 'object') void part.remote.retry?.then(() => this.wake())
@@ -420,16 +449,20 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     const { broker, connection, clientId } = this.#call
     // The gateway counts what it delivers.
     if (connection.closed || this.#isForwarded) return
+    const readBytes = new Map<string, number>()
     for (const part of parts) {
       const { partition, target, sizeBytes, errorCode: code } = part
       const topic = partition?.topic ?? target.topic
       if (sizeBytes > 0) {
+        readBytes.set(topic, (readBytes.get(topic) ?? 0) + sizeBytes)
         broker.refetches.onDelivered(connection, clientId ?? '', topic, part)
         broker.clientReads.onDelivered(connection, part)
       }
       broker.traffic.onFetched(topic, target.topicId, sizeBytes, code !== 0)
       broker.usage.onFetched(topic, connection.principal, sizeBytes)
     }
+    const kind = broker.gateway.hidesLeadersFrom('Fetch', this.#call) ? 'gatewayReads' : 'directReads'
+    for (const [topic, sizeBytes] of readBytes) broker.work.count(kind, topic, '', sizeBytes)
   }
 
   /** An incremental response includes only the partitions that changed. */

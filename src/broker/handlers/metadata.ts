@@ -22,12 +22,14 @@ import {
 } from '../../protocol/messages/metadata.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
 import { connectionNeeds } from '../clients/client-profile.ts'
+import { topicsOf } from '../forwarding/gateway.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { checkedByHandler } from './common/access.ts'
 import { createMissingTopics, offsetsTopic, type TopicSpec } from './common/auto-topic-creation.ts'
 import { clientView } from './common/client-view.ts'
-import { type Call, replyAsync, requesterOf, serve } from './common/handler.ts'
+import { type Call, continueAfter, replyAsync, requesterOf, serve } from './common/handler.ts'
 import { authorizeCreation } from './create-topics.ts'
+import { identityOf } from './groups/read-positions.ts'
 
 const BROKER_ALIASES = 4
 
@@ -68,6 +70,7 @@ function describe(
   request: MetadataRequest,
   call: Call<MetadataResponseInput>,
   permissions: Permissions,
+  usedIds: readonly number[],
 ): MetadataResponseInput {
   const view = clientView(call, permissions, requestsAllTopics(request, call.apiVersion))
   const response = describeMetadata(call.broker.quorum.image, request, call.apiVersion, view)
@@ -76,7 +79,7 @@ function describe(
     return namedNodeId === null
       ? withSingleBroker(response, sharedAddress, aliasCountFor(request, call))
       : response
-  return call.broker.gateway.applyView(request, call, response)
+  return call.broker.gateway.applyView(request, call, response, usedIds)
 }
 
 function* leadersIn({ topics }: MetadataResponseInput): Generator<number, void, void> {
@@ -84,10 +87,10 @@ function* leadersIn({ topics }: MetadataResponseInput): Generator<number, void, 
 }
 
 async function createAndDescribe(
-  request: MetadataRequest,
   missing: readonly TopicSpec[],
   call: Call<MetadataResponseInput>,
   permissions: Permissions,
+  describeAll: () => MetadataResponseInput,
 ): Promise<MetadataResponseInput> {
   const failures = new Map<string, number>()
   for (const { name } of missing)
@@ -96,7 +99,7 @@ async function createAndDescribe(
   if (creatable.length > 0)
     for (const [name, code] of await createMissingTopics(call.broker, creatable, requesterOf(call)))
       failures.set(name, code)
-  const body = describe(request, call, permissions)
+  const body = describeAll()
   if (failures.size === 0) return body
   // Too few brokers becomes a retriable error, because more may register before the next request.
   const topics = body.topics.map((topic) =>
@@ -115,14 +118,30 @@ async function createAndDescribe(
   return { ...body, topics }
 }
 
-export const metadataHandler = serve(metadata, checkedByHandler(), (request, call, permissions) => {
-  if (call.connection.view !== 'shared') call.broker.loopbackHint.onMetadataRequest(call.connection)
+function respond(
+  request: MetadataRequest,
+  call: Call<MetadataResponseInput>,
+  permissions: Permissions,
+  usedIds: readonly number[],
+): void {
   const missing = missingTopics(request, call).filter(({ name }) =>
     permissions.allows('DESCRIBE', 'Topic', name),
   )
-  if (missing.length > 0) {
-    replyAsync(call, createAndDescribe(request, missing, call, permissions))
+  const body = (): MetadataResponseInput => describe(request, call, permissions, usedIds)
+  if (missing.length > 0) replyAsync(call, createAndDescribe(missing, call, permissions, body))
+  else call.broker.suspectedLeaders.reply(call, body, leadersIn)
+}
+
+export const metadataHandler = serve(metadata, checkedByHandler(), (request, call, permissions) => {
+  const { gateway, gatewayChanges, loopbackHint } = call.broker
+  if (call.connection.view !== 'shared') loopbackHint.onMetadataRequest(call.connection)
+  const move = gateway.findMove(request, call)
+  if (move === null) {
+    respond(request, call, permissions, [])
     return
   }
-  call.broker.suspectedLeaders.reply(call, () => describe(request, call, permissions), leadersIn)
+
+  const client = { ...identityOf(call), topics: topicsOf(request) }
+  const finding = gatewayChanges.findUsed(client, move.brokerIds, move.leavingIds)
+  continueAfter(call, finding, (usedIds) => respond(request, call, permissions, usedIds))
 })

@@ -4,7 +4,7 @@
  */
 
 import { absentMembers } from '../../protocol/extensions/absent-members.ts'
-import { forwardRequest } from '../../protocol/extensions/forward-request.ts'
+import { forwardRequest, releaseClients } from '../../protocol/extensions/forward-request.ts'
 import { readForwardedClient, type Tagged } from '../../protocol/extensions/forwarding-tags.ts'
 import { readBacklog } from '../../protocol/extensions/group-lag.ts'
 import { readPositions } from '../../protocol/extensions/read-positions.ts'
@@ -54,6 +54,7 @@ function claimsToBeBroker({ api, apiVersion, request }: RequestContext): boolean
     case readBacklog.key:
     case readReplica.key:
     case absentMembers.key:
+    case releaseClients.key:
     case readPositions.key:
     case startTicket.key:
     case replicaPush.key:

@@ -18,7 +18,7 @@ import type { LogManager } from '../../storage/directories/log-manager.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import type { BrokerConnection, ChannelServices } from '../peers/broker-channel.ts'
-import { connectTo } from '../peers/broker-request.ts'
+import { ReusedConnections } from '../peers/reused-connections.ts'
 import { scrubLimits } from './limits.ts'
 import { digestLog, mayBeCompacted } from './log-digest.ts'
 
@@ -31,12 +31,18 @@ export interface ComparisonServices extends ChannelServices {
 export type Pace = (sizeBytes: number) => Promise<boolean>
 
 export class LeaderComparison {
+  readonly #connections: ReusedConnections
   readonly #services: () => ComparisonServices
   /** The offsets that were compared when a partition was found to differ. */
   readonly #differing = new Map<Partition, OffsetRange>()
 
   constructor(services: () => ComparisonServices) {
     this.#services = services
+    this.#connections = new ReusedConnections(services, 'comparison', scrubLimits.comparisonTimeoutMs)
+  }
+
+  close(): void {
+    this.#connections.close()
   }
 
   get differing(): ImpairedPartition[] {
@@ -80,16 +86,14 @@ export class LeaderComparison {
     const { leader, isr } = partition.assigned
     if (leader < 0 || leader === services.config.nodeId || !isr.includes(services.config.nodeId)) return null
 
-    let connection: BrokerConnection | null = null
     try {
-      connection = await connectTo(services, leader, 'comparison', scrubLimits.comparisonTimeoutMs)
-      return await this.#compareWith(connection, leader, partition, range, pace)
+      return await this.#connections.use(leader, (connection) =>
+        this.#compareWith(connection, leader, partition, range, pace),
+      )
     } catch (error) {
       const fields = { topic: partition.topic, partition: partition.index, reason: messageOf(error) }
       services.world.log.debug('Cannot compare a replica with its leader', fields)
       return null
-    } finally {
-      connection?.close()
     }
   }
 

@@ -2,6 +2,7 @@
 
 import { type Command, Option } from 'commander'
 import { Admin, type Cluster, callBalancer, ONCE } from '../../client/internal.ts'
+import { describePlaces } from '../../common/reports/topic-places.ts'
 import type { BalanceResponse } from '../../protocol/extensions/balance.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
@@ -31,11 +32,12 @@ function statusText(status: BalanceResponse): string {
   const { brokers, moves, obstacles, manualTopics } = status
   const change = (before: unknown, after: unknown): string =>
     before === after ? `${before}` : `${before} -> ${after}`
-  const brokerRows = brokers.map(({ brokerId, before, after }) => ({
+  const brokerRows = brokers.map(({ brokerId, before, after, busyShare }) => ({
     broker: brokerId,
     replicas: change(before.replicas, after.replicas),
     leaders: change(before.leaders, after.leaders),
     size: change(sizeText(before.bytes), sizeText(after.bytes)),
+    busy: busyShare < 0 ? '-' : `${Math.round(100 * busyShare)} %`,
   }))
 
   const moveRows = moves.map(({ topic, partition, before, after, reason, sizeBytes }) => ({
@@ -52,13 +54,14 @@ function statusText(status: BalanceResponse): string {
   const notes = [
     `The balancer is ${status.isEnabled ? 'on' : 'off'}. ${summary}`.trim(),
     ...obstacles,
+    ...describePlaces(status),
     ...(manualTopics.length > 0
       ? [`Manual assignments stay until --release: ${manualTopics.join(', ')}`]
       : []),
   ]
 
   return [
-    table(brokerRows, ['broker', 'replicas', 'leaders', 'size']),
+    table(brokerRows, ['broker', 'replicas', 'leaders', 'size', 'busy']),
     ...(moves.length > 0
       ? [table(moveRows, ['topic', 'partition', 'before', 'after', 'reason', 'copy'])]
       : []),

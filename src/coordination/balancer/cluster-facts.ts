@@ -8,7 +8,7 @@ import type { MetadataImage, PartitionImage } from '../metadata/image/image.ts'
 import { NO_LEADER } from '../metadata/partitions/partition-change.ts'
 import { isCordoned } from '../metadata/partitions/placement.ts'
 import { isReassigning, targetReplicas } from '../metadata/partitions/reassignment.ts'
-import { type Mark, markOf, marksOf } from './marks.ts'
+import { gatheredOn, type Mark, markOf, marksOf } from './marks.ts'
 import type { BrokerFacts, PartitionFacts } from './model.ts'
 
 export interface PartitionLoad {
@@ -84,6 +84,7 @@ export function* clusterFacts(
   const partitions: PartitionFacts[] = []
   for (const { id: topicId, partitions: all } of image.topics.values()) {
     const marks = marksOf(image, topicId)
+    const isGathered = gatheredOn(image, topicId) !== null
     for (const [index, partition] of all) {
       const key = partitionKey({ topicId, partition: index })
       const { sizeBytes, bytesInPerSecond } = loads.get(key) ?? { sizeBytes: 0, bytesInPerSecond: 0 }
@@ -95,6 +96,7 @@ export function* clusterFacts(
         sizeBytes,
         bytesInPerSecond,
         mobility,
+        isGathered,
       })
       for (const id of partition.addingReplicas) pendingBytes.set(id, (pendingBytes.get(id) ?? 0) + sizeBytes)
       for (const id of partition.removingReplicas)

@@ -6,25 +6,29 @@ import { coordinationLimits } from '../limits.ts'
 import type { MetadataImage } from '../metadata/image/image.ts'
 import { isReassigning, targetReplicas } from '../metadata/partitions/reassignment.ts'
 import type { PartitionLoad } from './cluster-facts.ts'
-import { allMarks } from './marks.ts'
+import { allMarks, gatewayMarkOf, gatheredTopics } from './marks.ts'
 import type { BrokerShare, Plan } from './plan.ts'
+import type { BrokerWork } from './work-history.ts'
 
 type Description = Pick<
   BalanceResponseInput,
-  'manualTopics' | 'runningCount' | 'plannedCount' | 'remainingBytes' | 'moves' | 'brokers'
+  'manualTopics' | 'runningCount' | 'plannedCount' | 'remainingBytes' | 'moves' | 'brokers' | 'spreadTopics'
 >
 
 export function describeBalance(
   image: MetadataImage,
   plan: Plan,
   loads: ReadonlyMap<string, PartitionLoad>,
+  work: ReadonlyMap<number, BrokerWork>,
 ): Description {
   const manualTopics = new Set<string>()
+  const spreadTopics = new Set<string>()
   const running = []
   for (const { topicId, key, mark } of allMarks(image)) {
     const topic = image.topics.get(topicId)
     const partition = topic?.partitions.get(Number(key))
     if (topic !== undefined && mark === 'manual') manualTopics.add(topic.name)
+    if (topic !== undefined && gatewayMarkOf(image, topicId)?.kind === 'spread') spreadTopics.add(topic.name)
     if (mark !== 'moving' || partition === undefined || !isReassigning(partition)) continue
     const { replicas, addingReplicas } = partition
     running.push({
@@ -40,8 +44,10 @@ export function describeBalance(
   }
   const moves = [...running, ...plan.moves]
   const withInt64 = (share: BrokerShare) => ({ ...share, bytes: BigInt(share.bytes) })
+  const gathered = Map.groupBy(gatheredTopics(image), ([, brokerId]) => brokerId)
   return {
     manualTopics: [...manualTopics].sort(),
+    spreadTopics: [...spreadTopics].sort(),
     runningCount: running.length,
     plannedCount: plan.moves.length,
     remainingBytes: BigInt(moves.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)),
@@ -57,6 +63,8 @@ export function describeBalance(
       brokerId: id,
       before: withInt64(before),
       after: withInt64(after),
+      busyShare: work.get(id)?.busyShare ?? -1,
+      gatheredTopics: (gathered.get(id) ?? []).map(([{ name }]) => name).sort(),
     })),
   }
 }

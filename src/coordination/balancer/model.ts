@@ -24,6 +24,8 @@ export interface PartitionFacts {
   readonly bytesInPerSecond: number
   /** `repair`: only replicas on lost or full brokers may move. `essential`: not for bytes or traffic, as after a recent move. */
   readonly mobility: 'none' | 'repair' | 'essential' | 'any'
+  /** Its topic's leaders follow its writers (`gathering.ts`). */
+  readonly isGathered?: boolean
 }
 
 export type MoveReason =

@@ -128,6 +128,17 @@ class Step {
   }
 }
 
+/** For moves that copy nothing. It leaves out those that cannot start now. */
+export function leaderMoveRecords(
+  image: MetadataImage,
+  moves: readonly Move[],
+  facts: StepFacts,
+): MetadataRecord[] {
+  const step = new Step(image, facts)
+  for (const move of moves) step.start(move)
+  return step.records
+}
+
 export function decideBalancerStep(
   image: MetadataImage,
   moves: readonly Move[],

@@ -9,6 +9,7 @@ import { explainError } from '../../broker/handlers/explain.ts'
 import { describeLagError, readBacklogError, skipRecordsError } from '../../broker/handlers/groups/lag.ts'
 import { readPositionsError, reportPositionsError } from '../../broker/handlers/groups/read-positions.ts'
 import { readReplicaError } from '../../broker/handlers/read-replica.ts'
+import { releaseClientsError } from '../../broker/handlers/release-clients.ts'
 import { replicaPushError } from '../../broker/handlers/replica-push.ts'
 import { forwardRequestError } from '../../broker/handlers/routing/node-requests.ts'
 import { usageError } from '../../broker/handlers/usage.ts'
@@ -23,7 +24,7 @@ import { checkNode } from '../../protocol/extensions/check-node.ts'
 import { describeHealth } from '../../protocol/extensions/describe-health.ts'
 import { describeLogins } from '../../protocol/extensions/describe-logins.ts'
 import { explain } from '../../protocol/extensions/explain.ts'
-import { forwardRequest } from '../../protocol/extensions/forward-request.ts'
+import { forwardRequest, releaseClients } from '../../protocol/extensions/forward-request.ts'
 import { describeLag, readBacklog, skipRecords } from '../../protocol/extensions/group-lag.ts'
 import { readPositions, reportPositions } from '../../protocol/extensions/read-positions.ts'
 import { readReplica } from '../../protocol/extensions/read-replica.ts'
@@ -180,6 +181,7 @@ export const errorResponders = {
   Explain: responder(explain, explainError),
   DescribeLag: responder(describeLag, describeLagError),
   ReadBacklog: responder(readBacklog, readBacklogError),
+  ReleaseClients: responder(releaseClients, releaseClientsError),
   ReadPositions: responder(readPositions, readPositionsError),
   ReportPositions: responder(reportPositions, reportPositionsError),
   SkipRecords: responder(skipRecords, skipRecordsError),

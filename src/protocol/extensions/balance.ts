@@ -2,6 +2,7 @@
 import {
   array,
   bool,
+  float64,
   type Input,
   int8,
   int16,
@@ -24,7 +25,7 @@ const share = struct({ replicas: int32(), leaders: int32(), bytes: int64() })
 export const balance = api({
   key: 1_001,
   name: 'Balance',
-  versions: [0, 0],
+  versions: [0, 1],
   flexibleSince: 0,
   listeners: ['broker'],
   request: { action: int8(), topics: array(string()) },
@@ -53,7 +54,20 @@ export const balance = api({
       }),
       { default: [] },
     ),
-    brokers: array(struct({ brokerId: int32(), before: share, after: share }), { default: [] }),
+    brokers: array(
+      struct({
+        brokerId: int32(),
+        before: share,
+        after: share,
+        // The share of its time in which the broker was working, or -1 if it has not reported that.
+        busyShare: float64({ since: 1, ignorable: true, default: -1 }),
+        // The topics whose leaders are on this broker because most of their writes arrive there.
+        gatheredTopics: array(string(), { since: 1, ignorable: true, default: [] }),
+      }),
+      { default: [] },
+    ),
+    // The topics whose clients use all brokers, because they were too much for one.
+    spreadTopics: array(string(), { since: 1, ignorable: true, default: [] }),
   },
 })
 

@@ -14,12 +14,12 @@ import { completeReassignment } from './complete-reassignment.ts'
 import { describeHealth } from './describe-health.ts'
 import { describeLogins } from './describe-logins.ts'
 import { explain } from './explain.ts'
-import { forwardRequest } from './forward-request.ts'
+import { forwardRequest, releaseClients } from './forward-request.ts'
 import { describeLag, readBacklog, skipRecords } from './group-lag.ts'
 import { readPositions, reportPositions } from './read-positions.ts'
 import { readReplica } from './read-replica.ts'
 import { replicaPush } from './replica-push.ts'
-import { reportLoad } from './report-load.ts'
+import { reportLoad, reportWork } from './report-load.ts'
 import { reserveRestart } from './reserve-restart.ts'
 import { startTicket } from './start-ticket.ts'
 import { updateTiers } from './tier.ts'
@@ -55,6 +55,8 @@ export const extensionApis = [
   skipRecords,
   readPositions,
   reportPositions,
+  reportWork,
+  releaseClients,
 ] as unknown as readonly Api[]
 
 export const SLUICE_SOFTWARE_NAME = 'sluice'

@@ -33,6 +33,7 @@ export function createNodeWorld(log: Log, peers: PeerNetwork): World {
     metricsExporter: nodeMetricsExporter,
     random: nodeRandom,
     log,
+    busyMs: () => performance.eventLoopUtilization().active,
     descriptorsMax: descriptorsMax(),
     container: containerLimits(),
     heapBytes: heapBytes(),

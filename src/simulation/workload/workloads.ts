@@ -11,6 +11,7 @@ import { JOBS } from '../share-history.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedTiering } from '../tiered-storage.ts'
 import { Balancer } from './balancer.ts'
+import { BusyBrokers } from './busy-brokers.ts'
 import { CommittingGroup } from './committing-group.ts'
 import { DelayedCommitter } from './delayed-committer.ts'
 import { ErraticMember } from './erratic-member.ts'
@@ -284,6 +285,7 @@ export function workloadsOf(
       : []),
     ...(hasLedgerGroup ? [new KafkajsLedgerGroup(simulation, history.kafkajsGroups)] : []),
     ...(topics.includes(KAFKAJS) ? [new KafkajsWorkload(simulation, history.kafkajs, balancer)] : []),
+    ...(hasKafkajsGroups || topics.includes(KAFKAJS) ? [new BusyBrokers(simulation)] : []),
     ...(hasJobQueue ? [shareWorkload(simulation, history.share)] : []),
     ...(tiering === null ? [] : tieringWorkloads(tiering, topics, hasJobQueue, loads)),
   ]

@@ -116,7 +116,10 @@ async function play(history, nodeId: number, leaderOf: (partition: number) => nu
     await run(fetching)
     if (step === 'deadline') expect(simulation.queue.nowMs).toBeCloseTo(deadlineMs, -2)
 
-    const received = (await fetching).responses.flatMap((topic) => topic.partitions.map(describePartition))
+    // A leader omits the partitions that are still empty.
+    const received = (await fetching).responses
+      .flatMap((topic) => topic.partitions.map(describePartition))
+      .filter(({ error, batches }) => error !== 'NONE' || batches.length > 0)
     for (const { partition, error, batches } of received)
       offsets[partition] = error === 'NONE' ? (batches.at(-1)?.[1] ?? offsets[partition] - 1) + 1 : 0
     responses.push({ step, received })

@@ -151,6 +151,8 @@ export class ReplicaNode {
       rejectedBatches: { warn() {} },
       producerAdmission: { admit: () => null },
       usage: { onProduced() {}, onFetched() {} },
+      work: { count() {} },
+      gateway: { serves: () => false, hidesLeadersFrom: () => false },
       quorum: {
         clusterId: 'cluster',
         get image() {

@@ -14,7 +14,7 @@ import { checkNode } from '../../../src/protocol/extensions/check-node.ts'
 import { describeHealth } from '../../../src/protocol/extensions/describe-health.ts'
 import { describeLogins } from '../../../src/protocol/extensions/describe-logins.ts'
 import { explain } from '../../../src/protocol/extensions/explain.ts'
-import { forwardRequest } from '../../../src/protocol/extensions/forward-request.ts'
+import { forwardRequest, releaseClients } from '../../../src/protocol/extensions/forward-request.ts'
 import { describeLag, readBacklog, skipRecords } from '../../../src/protocol/extensions/group-lag.ts'
 import { readPositions, reportPositions } from '../../../src/protocol/extensions/read-positions.ts'
 import { readReplica } from '../../../src/protocol/extensions/read-replica.ts'
@@ -239,6 +239,7 @@ const adminRequests: readonly TypicalRequest[] = [
   typical(checkNode, () => ({})),
   typical(describeLag, () => ({ groupId: null })),
   typical(readBacklog, (_version, { topic }) => ({ positions: [{ topic, partition: 0, offset: 0n }] })),
+  typical(releaseClients, () => ({ clients: [] })),
   typical(readPositions, () => ({ clients: [] })),
   typical(reportPositions, () => ({ groupId: 'g', memberId: 'm', positions: [] })),
   typical(skipRecords, (_version, { topic }) => ({

@@ -12,9 +12,10 @@ import { flagRecords, hasFlag } from '../../../coordination/balancer/marks.ts'
 import { type Move, type Plan, planBalance } from '../../../coordination/balancer/plan.ts'
 import { decideBalancerStep } from '../../../coordination/balancer/step.ts'
 import { ClusterWatch } from '../../../coordination/balancer/watch.ts'
+import type { BrokerWork } from '../../../coordination/balancer/work-history.ts'
 import { coordinationLimits } from '../../../coordination/limits.ts'
 import type { NodeFacts } from '../../../coordination/metadata/config-layers.ts'
-import type { ReportLoadRequest } from '../../../protocol/extensions/report-load.ts'
+import type { ReportLoadRequest, ReportWorkRequest } from '../../../protocol/extensions/report-load.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
 import { runInSlices } from '../../../runtime/scheduling/slices.ts'
@@ -22,6 +23,7 @@ import type { World } from '../../../runtime/world.ts'
 import type { Settings } from '../../config/settings.ts'
 import { NotController } from '../../quorum/errors.ts'
 import type { ClusterQuorum } from '../../quorum/metadata-quorum.ts'
+import { Gatherer } from './gatherer.ts'
 
 /** Time between plans while an operator waits for the balancer. */
 const BALANCER_REQUESTED_PLAN_MS = 2_000
@@ -32,11 +34,13 @@ export interface Proposal {
   /** What the plan is based on. */
   readonly image: ClusterQuorum['image']
   readonly loads: ClusterFacts['loads']
+  readonly work: ReadonlyMap<number, BrokerWork>
 }
 
 /** The state of one term as the active controller. */
 interface Term {
   readonly watch: ClusterWatch
+  readonly gatherer: Gatherer
   /** The part of the current plan that has not started. */
   moves: readonly Move[]
   plannedMs: number
@@ -77,6 +81,10 @@ export class Balancer {
     this.#term?.watch.onReport(report)
   }
 
+  onWorkReport(report: ReportWorkRequest): void {
+    this.#term?.gatherer.history.onReport(report, this.#world.clock.monotonicMs())
+  }
+
   /** Plans from the current state. Callers share a plan that is being computed. */
   propose(): Promise<Proposal> {
     const term = this.#term
@@ -109,7 +117,11 @@ export class Balancer {
     })
     // A new plan may stop short of the one that is being executed, because it only starts above the tolerance.
     const moves = term.moves.length > 0 ? term.moves : plan.moves
-    return { plan: { ...plan, moves }, obstacles, image, loads: facts.loads }
+    const work = term.gatherer.history.current(
+      this.#world.clock.monotonicMs(),
+      this.#settings.number('balancer.interval.ms'),
+    )
+    return { plan: { ...plan, moves }, obstacles, image, loads: facts.loads, work }
   }
 
   #observe(watch: ClusterWatch): Observations {
@@ -122,6 +134,7 @@ export class Balancer {
     const nowMs = this.#world.clock.monotonicMs()
     this.#term = {
       watch: new ClusterWatch(nowMs),
+      gatherer: new Gatherer(this.#quorum, this.#world),
       moves: [],
       plannedMs: nowMs,
       steppedMs: Number.NEGATIVE_INFINITY,
@@ -171,6 +184,21 @@ export class Balancer {
     }
     const isIdle = !mayPlan && term.moves.length === 0 && term.runningCount === 0
     if (!isIdle || nowMs - term.steppedMs >= intervalMs) await this.#step(term, isRequested && isBalanced)
+    if (term === this.#term) await this.#maybeGather(term)
+  }
+
+  async #maybeGather({ watch, gatherer }: Term): Promise<void> {
+    if (!this.#settings.boolean('auto.leader.rebalance.enable')) return await gatherer.spreadByClient()
+    if (!this.isEnabled) return
+    const { lostBrokers } = this.#observe(watch)
+    if (watch.obstacles(this.#quorum.image, lostBrokers).length > 0) return
+    await gatherer.run({
+      node: this.#node,
+      lostBrokers,
+      movesLeaders: true,
+      intervalMs: this.#settings.number('balancer.interval.ms'),
+      brokersChangedMs: watch.changedMs,
+    })
   }
 
   async #step(term: Term, endsRequest: boolean): Promise<void> {

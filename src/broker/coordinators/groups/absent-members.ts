@@ -188,7 +188,10 @@ export class AbsentMembers {
 
     this.#timer?.cancel()
     const isDone = !isListing && !successors.includes(null)
-    this.#timer = isDone ? null : world.clock.schedule(ABSENT_MEMBERS_INTERVAL_MS, () => this.#announce())
+    // Every broker works through each list. The longest one is repeated twice within its lease.
+    const lengthShare = request.members.length / limits.absentMembersListedMax
+    const intervalMs = Math.max(ABSENT_MEMBERS_INTERVAL_MS, (lengthShare * ABSENT_MEMBERS_LEASE_MS) / 2)
+    this.#timer = isDone ? null : world.clock.schedule(intervalMs, () => this.#announce())
   }
 
   /** The coordinators that the metadata assigns to this broker. Null for one that is not serving yet. */

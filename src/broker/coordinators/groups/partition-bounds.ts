@@ -6,11 +6,11 @@ import { listOffsets } from '../../../protocol/messages/list-offsets.ts'
 import { pause } from '../../../runtime/scheduling/waiting.ts'
 import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
 import type { BrokerConnection, ChannelServices } from '../../peers/broker-channel.ts'
-import { connectTo } from '../../peers/broker-request.ts'
+import type { ReusedConnections } from '../../peers/reused-connections.ts'
 
 /** It covers an election. */
 export const BOUNDS_WAIT_MS_MAX = 3_000
-const BOUNDS_TIMEOUT_MS = 1_000
+export const BOUNDS_TIMEOUT_MS = 1_000
 const BOUNDS_RETRY_MS = 100
 
 const LATEST = -1n
@@ -20,6 +20,7 @@ const READ_COMMITTED = 1
 
 interface Services extends ChannelServices {
   readonly partitions: Pick<PartitionRegistry, 'byName'>
+  readonly boundsConnections: Pick<ReusedConnections, 'use'>
 }
 
 export interface BoundsLookup {
@@ -84,19 +85,17 @@ async function requestFrom(
   leader: number,
   led: readonly TopicPartition[],
 ): Promise<[Offsets, Offsets]> {
-  const { config, world } = services
-  let connection: BrokerConnection | undefined
+  const { config, world, boundsConnections } = services
   try {
-    connection = await connectTo(services, leader, 'start-offsets', BOUNDS_TIMEOUT_MS)
-    return [
-      await requestOffsets(connection, config.nodeId, led, EARLIEST),
-      await requestOffsets(connection, config.nodeId, led, LATEST),
-    ]
+    return await boundsConnections.use(leader, (connection) =>
+      Promise.all([
+        requestOffsets(connection, config.nodeId, led, EARLIEST),
+        requestOffsets(connection, config.nodeId, led, LATEST),
+      ]),
+    )
   } catch (error) {
     world.log.debug('Failed to list the offsets of partitions', { broker: leader, reason: String(error) })
     return [new Map(), new Map()]
-  } finally {
-    connection?.close()
   }
 }
 

@@ -134,6 +134,14 @@ export class ClientReads implements RequestInterceptor {
     return null
   }
 
+  /** The client's open connections. */
+  connectionsOf(client: ClientIdentity): { connection: Connection; reads: ConnectionReads }[] {
+    // Only the reader of a closed connection has a copy of it.
+    return this.#readersOf(client).flatMap(({ connection, reads }) =>
+      connection.closed ? [] : { connection: connection as Connection, reads },
+    )
+  }
+
   /** Serves one client of a ReadPositions request. */
   onQuery(query: ClientQuery): Omit<ClientReport, 'groupCounts'> {
     const nowMs = this.#clock.monotonicMs()

@@ -5,6 +5,9 @@ const NEVER = Number.NEGATIVE_INFINITY
 /** A client resets its position within this time of OFFSET_OUT_OF_RANGE. librdkafka backs off for up to a second. */
 const RESET_WAIT_MS = 5_000
 
+/** With each response, an earlier handler's time counts this much less. */
+const HANDLING_DECAY = 0.99
+
 export interface PartitionId {
   readonly topicId: string
   readonly partition: number
@@ -37,6 +40,8 @@ export interface ReadBudget {
 
 export class ConnectionReads {
   isOnDemand = false
+  /** The longest recent time from a response with records to the next fetch. Infinity before the first. */
+  longestHandlingMs = Number.POSITIVE_INFINITY
   readonly #budget: ReadBudget
   readonly #topics = new Map<string, Map<number, PartitionState>>()
   #fetchedMs = NEVER
@@ -54,6 +59,19 @@ export class ConnectionReads {
 
   get isEmpty(): boolean {
     return this.#topics.size === 0
+  }
+
+  get fetchedMs(): number {
+    return this.#fetchedMs
+  }
+
+  /** When the connection got records, if it has not fetched since. */
+  get handlingSinceMs(): number {
+    return this.#respondedMs >= this.#fetchedMs ? this.#respondedMs : NEVER
+  }
+
+  hasTopic(topicId: string): boolean {
+    return this.#topics.has(topicId)
   }
 
   find({ topicId, partition }: PartitionId): PartitionState | undefined {
@@ -78,6 +96,10 @@ export class ConnectionReads {
 
   /** Call `onPartitionFetched` next, for each partition of the request. */
   onFetch(nowMs: number): void {
+    if (this.handlingSinceMs !== NEVER) {
+      const earlierMs = Number.isFinite(this.longestHandlingMs) ? this.longestHandlingMs : 0
+      this.longestHandlingMs = Math.max(HANDLING_DECAY * earlierMs, nowMs - this.#respondedMs)
+    }
     this.#fetchedMs = nowMs
   }
 

@@ -12,6 +12,7 @@ import type { Settings } from '../../config/settings.ts'
 import type { ControllerLease } from '../../controller/broker-side/controller-lease.ts'
 import type { IsrChangeLog } from '../../controller/broker-side/isr-change-log.ts'
 import type { ProducerIdManager } from '../../controller/broker-side/producer-id-manager.ts'
+import type { WorkReporter } from '../../controller/broker-side/work-reporter.ts'
 import type { ClusterHealth } from '../../controller/cluster-health.ts'
 import type { Controller } from '../../controller/controller.ts'
 import type { AbsentMembers } from '../../coordinators/groups/absent-members.ts'
@@ -26,6 +27,7 @@ import type { MissedRecords } from '../../fetch/missed-records.ts'
 import type { ClientReads } from '../../fetch/reads/client-reads.ts'
 import type { Refetches } from '../../fetch/refetches.ts'
 import type { Gateway } from '../../forwarding/gateway.ts'
+import type { GatewayChanges } from '../../forwarding/gateway-change.ts'
 import type { LateCopies } from '../../forwarding/late-copies.ts'
 import type { LegacyProducers } from '../../forwarding/legacy-producers.ts'
 import type { Router } from '../../forwarding/router.ts'
@@ -34,6 +36,7 @@ import type { LogDirectoryMoves } from '../../partitions/log-directory-moves.ts'
 import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
 import type { ProducerAdmission } from '../../partitions/producer-admission.ts'
 import type { ChannelServices } from '../../peers/broker-channel.ts'
+import type { ReusedConnections } from '../../peers/reused-connections.ts'
 import type { ClusterClock } from '../../quorum/cluster-clock.ts'
 import type { MetadataQuorum } from '../../quorum/metadata-quorum.ts'
 import type { LogRepairs } from '../../repair/log-repairs.ts'
@@ -81,6 +84,9 @@ export interface BrokerServices {
   readonly groups: GroupCoordinators
   readonly absentMembers: AbsentMembers
   readonly disconnectedMembers: DisconnectedMembers
+  readonly gatewayChanges: GatewayChanges
+  readonly work: WorkReporter
+  readonly boundsConnections: ReusedConnections
   readonly clientReads: ClientReads
   readonly readQueries: ReadQueries
   readonly readPositions: ReadPositions

@@ -81,7 +81,7 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
 
   get hasOtherGateway(): boolean {
     const { gateway } = this.call.broker
-    return gateway.isForwarding && !gateway.isChosenFor(this.call)
+    return gateway.isForwarding && !gateway.isChosenFor(this.call, this.#request.topicData[0]?.name)
   }
 
   get #timeoutMs(): number {
@@ -99,6 +99,7 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
     try {
       for (const topic of this.#request.topicData) {
         const code = authorize(topic) || (this.#isRefused ? errorCode.NOT_LEADER_OR_FOLLOWER : 0)
+        if (code === 0 && !this.#isForwarded) this.#countWork(topic)
         for (const data of topic.partitionData) this.#startWrite(topic, data, code)
       }
     } catch (error) {
@@ -178,6 +179,7 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
     const nowMs = broker.world.clock.monotonicMs()
     this.retainFrame()
     this.#pendingSlot = producer.onProduce(this, nowMs)
+    producer.lastTopic = this.#request.topicData[0]?.name ?? ''
     this.deadlineMs = nowMs + this.#timeoutMs
 
     this.#isRefused =
@@ -198,6 +200,13 @@ export class DelayedProduce implements LegacyRequest, PendingProduce {
       const partitions = topicByName(broker.quorum.image, name)?.partitions
       return partitionData.some(({ index }) => partitions?.get(index)?.leader === NO_LEADER)
     })
+  }
+
+  #countWork({ name, topicId, partitionData }: TopicData): void {
+    const { gateway, work } = this.call.broker
+    const sizeBytes = partitionData.reduce((sum, { records }) => sum + (records?.length ?? 0), 0)
+    const kind = gateway.hidesLeadersFrom('Produce', this.call) ? 'gatewayWrites' : 'directWrites'
+    work.count(kind, name, topicId, sizeBytes)
   }
 
   #startWrite(topic: TopicData, data: TopicData['partitionData'][number], code: number): void {

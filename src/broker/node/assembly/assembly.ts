@@ -14,10 +14,12 @@ import { ControllerLease, ownControllerLeaseMs } from '../../controller/broker-s
 import { IsrChangeLog } from '../../controller/broker-side/isr-change-log.ts'
 import { LoadReporter } from '../../controller/broker-side/load-reporter.ts'
 import { ProducerIdManager } from '../../controller/broker-side/producer-id-manager.ts'
+import { WorkReporter } from '../../controller/broker-side/work-reporter.ts'
 import { Controller } from '../../controller/controller.ts'
 import { AbsentMembers } from '../../coordinators/groups/absent-members.ts'
 import { DisconnectedMembers } from '../../coordinators/groups/disconnected-members.ts'
 import { GroupCoordinators } from '../../coordinators/groups/group-coordinators.ts'
+import { BOUNDS_TIMEOUT_MS } from '../../coordinators/groups/partition-bounds.ts'
 import { ReadPositions } from '../../coordinators/groups/read-positions.ts'
 import { ReadQueries } from '../../coordinators/groups/read-queries.ts'
 import { ShareCoordinators } from '../../coordinators/share/share-coordinators.ts'
@@ -27,6 +29,7 @@ import { MissedRecords } from '../../fetch/missed-records.ts'
 import { ClientReads } from '../../fetch/reads/client-reads.ts'
 import { Refetches } from '../../fetch/refetches.ts'
 import { Gateway } from '../../forwarding/gateway.ts'
+import { GatewayChanges } from '../../forwarding/gateway-change.ts'
 import { LateCopies } from '../../forwarding/late-copies.ts'
 import { LegacyProducers } from '../../forwarding/legacy-producers.ts'
 import { Router } from '../../forwarding/router.ts'
@@ -46,6 +49,7 @@ import { LogDirectoryMoves } from '../../partitions/log-directory-moves.ts'
 import { PartitionRegistry, type PartitionReplication } from '../../partitions/partition-registry.ts'
 import { ProducerAdmission } from '../../partitions/producer-admission.ts'
 import { PeerConnection } from '../../peers/peer-connection.ts'
+import { ReusedConnections } from '../../peers/reused-connections.ts'
 import type { ClusterQuorum } from '../../quorum/metadata-quorum.ts'
 import { MajorityContact } from '../../quorum/voters/majority-contact.ts'
 import { MutationQuotas } from '../../quotas/mutation-quotas.ts'
@@ -127,6 +131,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     comparison,
     verificationSlots: new Semaphore(scrubLimits.requestsAtOnce),
     traffic: new TopicTraffic(metrics, () => quorum.image),
+    work: new WorkReporter(context, controller),
     loopbackHint: new LoopbackHint(config, world),
     rejectedBatches: new RateLimitedWarning(world.clock, world.log, 'Rejected a record batch'),
   }
@@ -138,7 +143,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     health: health.node,
     close() {
       closeServices(services)
-      for (const part of [services.repairs, services.producerAdmission, reporter, proposals]) part.close()
+      for (const part of [reporter, proposals]) part.close()
       health.node.stop()
       fetchers.stop()
       partitions.stop()
@@ -196,22 +201,27 @@ function createPartitions(
   return partitions
 }
 
-function closeServices({
-  router,
-  shareLeaders,
-  shares,
-  transactions,
-  groups,
-  absentMembers,
-  disconnectedMembers,
-  readPositions,
-  readQueries,
-  clientReads,
-  health,
-}: BrokerServices): void {
-  for (const part of [absentMembers, disconnectedMembers, readPositions, readQueries, clientReads])
-    part.close()
-  for (const part of [router, shareLeaders, shares, transactions, groups, health]) part.close()
+function closeServices(services: BrokerServices): void {
+  const parts = [
+    services.absentMembers,
+    services.disconnectedMembers,
+    services.readPositions,
+    services.readQueries,
+    services.clientReads,
+    services.router,
+    services.gatewayChanges,
+    services.work,
+    services.shareLeaders,
+    services.shares,
+    services.transactions,
+    services.groups,
+    services.health,
+    services.repairs,
+    services.producerAdmission,
+    services.boundsConnections,
+    services.comparison,
+  ]
+  for (const part of parts) part.close()
 }
 
 /** Connects to other brokers. The connections share their receive buffers. */
@@ -231,11 +241,12 @@ function peerConnector(
 function createForwarding(
   { world, metrics }: NodeContext,
   services: () => BrokerServices,
-): Pick<BrokerServices, 'router' | 'lateCopies' | 'gateway' | 'legacyProducers'> {
+): Pick<BrokerServices, 'router' | 'lateCopies' | 'gateway' | 'gatewayChanges' | 'legacyProducers'> {
   return {
     router: new Router(services),
     lateCopies: new LateCopies(world.clock),
     gateway: new Gateway(services),
+    gatewayChanges: new GatewayChanges(services),
     legacyProducers: new LegacyProducers(services, world, metrics),
   }
 }
@@ -248,6 +259,7 @@ function createGroupServices(
   | 'groups'
   | 'absentMembers'
   | 'disconnectedMembers'
+  | 'boundsConnections'
   | 'clientReads'
   | 'readQueries'
   | 'readPositions'
@@ -259,6 +271,7 @@ function createGroupServices(
     groups: new GroupCoordinators(services),
     absentMembers: new AbsentMembers(services),
     disconnectedMembers: new DisconnectedMembers(services),
+    boundsConnections: new ReusedConnections(services, 'start-offsets', BOUNDS_TIMEOUT_MS),
     clientReads: new ClientReads(services, world.clock),
     readQueries: new ReadQueries(services),
     readPositions: new ReadPositions(services),

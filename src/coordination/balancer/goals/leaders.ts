@@ -2,7 +2,7 @@
  * The goal that evens out preferred leaders, which copies nothing: first within each topic, then over all of them.
  *
  * In a busy cluster a leader counts by its traffic. A topic with a busy partition is left to the totals, because its
- * leader counts say little about its load.
+ * leader counts say little about its load. A gathered topic does not count, because its broker's work decides where it is.
  */
 import { type ClusterModel, type ModelBroker, type ModelPartition, TOLERANCE } from '../model.ts'
 import { level } from './level.ts'
@@ -13,6 +13,8 @@ const TRAFFIC_WEIGHT = 3
 const BUSY_WEIGHT = 2
 
 const leaderOf = ({ replicas }: ModelPartition): number => replicas[0] as number
+
+const isMovable = ({ facts }: ModelPartition): boolean => facts.mobility === 'any' && !facts.isGathered
 
 function add(sums: Map<number, number> | undefined, id: number, change: number): void {
   sums?.set(id, (sums.get(id) ?? 0) + change)
@@ -26,7 +28,8 @@ class Leaderships {
   readonly #loads = new Map<number, number>()
 
   constructor(model: ClusterModel) {
-    const { partitions, limits } = model
+    const { limits } = model
+    const partitions = model.partitions.filter(({ facts }) => !facts.isGathered)
     const traffic = partitions.reduce((sum, { facts }) => sum + facts.bytesInPerSecond, 0)
     this.#model = model
     this.#weightPerByte =
@@ -35,6 +38,7 @@ class Leaderships {
 
   *load(): Generator<void, void> {
     for (const [topicId, partitions] of this.#model.topics) {
+      if (partitions[0]?.facts.isGathered) continue
       if (partitions.length > 1 && partitions.every((partition) => this.weightOf(partition) < BUSY_WEIGHT))
         this.topicCounts.set(topicId, new Map())
       for (const partition of partitions) this.#count(partition, 1)
@@ -133,7 +137,7 @@ function* evenTotals(model: ClusterModel, leaderships: Leaderships): Generator<v
 }
 
 function ledBy({ facts }: ModelBroker, partitions: readonly ModelPartition[]): ModelPartition[] {
-  return partitions.filter((one) => leaderOf(one) === facts.id && one.facts.mobility === 'any')
+  return partitions.filter((one) => leaderOf(one) === facts.id && isMovable(one))
 }
 
 /** By broker id, one of `partitions` that the broker leads and can pass on to `to`. */
@@ -145,7 +149,7 @@ function passableTo(
   const passable = new Map<number, ModelPartition>()
   for (const partition of partitions) {
     const isAvailable = model.broker(leaderOf(partition)).facts.state === 'available'
-    if (isAvailable && partition.facts.mobility === 'any' && partition.replicas.indexOf(to.facts.id) > 0)
+    if (isAvailable && isMovable(partition) && partition.replicas.indexOf(to.facts.id) > 0)
       passable.set(leaderOf(partition), partition)
   }
   return passable

@@ -194,6 +194,7 @@ export const balancerView = s.object({
   isEnabled: s.boolean,
   isRequested: s.boolean,
   obstacles: strings,
+  places: s.described('Why the leaders are not spread evenly.', strings),
   runningCount: s.integer,
   plannedCount: s.integer,
   remainingBytes: s.integer,
@@ -207,7 +208,9 @@ export const balancerView = s.object({
       isRunning: s.boolean,
     }),
   ),
-  brokers: s.array(s.object({ id: s.integer, before: brokerShare, after: brokerShare })),
+  brokers: s.array(
+    s.object({ id: s.integer, before: brokerShare, after: brokerShare, busyPercent: integerOrNull }),
+  ),
 })
 export type BalancerView = s.Infer<typeof balancerView>
 

@@ -6,6 +6,7 @@ import { sum } from '../../../admin-tools/partial-results.ts'
 import type { QuorumReplica } from '../../../client/index.ts'
 import { type Cluster, callBalancer, healthProblems } from '../../../client/internal.ts'
 import { resolveUnit, withoutUnits } from '../../../common/config/units.ts'
+import { describePlaces } from '../../../common/reports/topic-places.ts'
 import { backup } from '../../../protocol/extensions/backup.ts'
 import { type BalanceResponse, balance } from '../../../protocol/extensions/balance.ts'
 import { describeHealth } from '../../../protocol/extensions/describe-health.ts'
@@ -137,6 +138,7 @@ function balancerView(response: BalanceResponse): BalancerView {
     isEnabled,
     isRequested,
     obstacles,
+    places: describePlaces(response),
     runningCount,
     plannedCount,
     remainingBytes: Number(response.remainingBytes),
@@ -145,6 +147,7 @@ function balancerView(response: BalanceResponse): BalancerView {
       id: one.brokerId,
       before: shareOf(one.before),
       after: shareOf(one.after),
+      busyPercent: one.busyShare < 0 ? null : Math.round(100 * one.busyShare),
     })),
   }
 }

@@ -4,7 +4,7 @@
  * 2. A retry partitions the records without keys again.
  * 3. After an error the sequence numbers are taken back, even if the batch was stored.
  *
- * It refreshes its metadata only after an error. An idempotent or transactional one has one request in flight per broker.
+ * It refreshes its metadata after an error, and when its workload says so. An idempotent or transactional one has one request in flight per broker.
  */
 import { initProducerId } from '../../../protocol/messages/init-producer-id.ts'
 import { produce } from '../../../protocol/messages/produce.ts'

@@ -5,7 +5,7 @@
  * own, before the first fault.
  */
 import { AdminError } from '../../../client/index.ts'
-import { Admin, type Cluster } from '../../../client/internal.ts'
+import { Admin, type Cluster, callBalancer } from '../../../client/internal.ts'
 import type { SeededRandom } from '../../../runtime/seeded-random.ts'
 import { awaitFullIsr } from '../../final-state.ts'
 import type { KafkajsHistory } from '../../kafkajs-history.ts'
@@ -14,12 +14,17 @@ import type { Balancer } from '../balancer.ts'
 import { KAFKAJS, KAFKAJS_LEDGER, TRANSACTION_STATE } from '../topics.ts'
 import type { Workload } from '../workload.ts'
 import { KafkajsApplication } from './application.ts'
+import { ignoreKafkajsError } from './producer-cluster.ts'
 
-const MOVES = ['restart', 'restart', 'election', 'election', 'refresh'] as const
+const MOVES = ['restart', 'restart', 'election', 'election', 'refresh', 'gathering'] as const
 const MOVES_PER_RUN = 3
 const BETWEEN_MOVES_MS_MAX = 150
 const PLANNED_PAUSE_MS_MAX = [0, 30, 100, 2_000] as const
 const FAULT_PAUSE_MS_MAX = 400
+/** The balancer needs three reports of steady writes. */
+const GATHERING_MS = 4_500
+/** Stands in for `metadataMaxAge`, after which a producer follows its topic to another gateway. */
+const REFRESH_MS_MAX = 6_000
 /** Two of each, so that a restart is likely to hit a gateway. */
 const KINDS = [
   { name: 'kafkajs', idempotent: false, mayUseBalancer: true },
@@ -81,7 +86,13 @@ export class KafkajsWorkload implements Workload {
       await application.send('recovered')
       application.producer.disconnect()
     }
-    await Promise.all(this.#applications.map(run))
+    const refresh = async ({ producer }: KafkajsApplication): Promise<void> => {
+      while (!isOver()) {
+        await producer.refresh().catch(ignoreKafkajsError)
+        await this.#operator.pause(this.#random.between(0, REFRESH_MS_MAX))
+      }
+    }
+    await Promise.all([...this.#applications.map(run), ...this.#applications.map(refresh)])
   }
 
   async #move(kind: (typeof MOVES)[number]): Promise<void> {
@@ -91,6 +102,7 @@ export class KafkajsWorkload implements Workload {
       await node.stop()
       await node.start()
     } else if (kind === 'refresh') for (const { producer } of this.#applications) await producer.refresh()
+    else if (kind === 'gathering') await this.#operator.pause(GATHERING_MS)
     else await this.#rotateLeaders()
   }
 
@@ -109,5 +121,6 @@ export class KafkajsWorkload implements Workload {
       // A preferred leader may just have left the ISR.
       if (!(error instanceof AdminError)) throw error
     })
+    await callBalancer(this.#operator, 'release', [KAFKAJS.name])
   }
 }

@@ -16,7 +16,7 @@ interface Log {
 
 /** Broker 1 looks up topic `t`. Broker 3 refuses connections, and `onPause` runs between the attempts. */
 async function lookUp(logs: Log[], onPause = () => {}) {
-  const seen = { waitedMs: 0, openConnections: 0 }
+  const seen = { waitedMs: 0 }
   const clock = {
     monotonicMs: () => seen.waitedMs,
     schedule(delayMs: number, callback: () => void) {
@@ -50,16 +50,16 @@ async function lookUp(logs: Log[], onPause = () => {}) {
         }
       },
     },
-    async connectToBroker(host: string) {
-      if (host !== 'node2') throw new Error('refused')
-      seen.openConnections++
-      return {
-        request: async (_api, { topics }, take) =>
-          take({
-            topics: topics.map(({ name, partitions }) => ({ name, partitions: partitions.map(listed) })),
-          }),
-        close: () => seen.openConnections--,
-      }
+    boundsConnections: {
+      async use(brokerId: number, work) {
+        if (brokerId !== 2) throw new Error('refused')
+        return await work({
+          request: async (_api, { topics }, take) =>
+            take({
+              topics: topics.map(({ name, partitions }) => ({ name, partitions: partitions.map(listed) })),
+            }),
+        })
+      },
     },
   }
   const { found, unknown } = await fetchBounds(
@@ -82,7 +82,6 @@ it.each([1, 2])('finds the bounds of the partitions of broker %i', async (leader
     bounds: ['0: 0-0', '1: 3-7'],
     unknown: [],
     waitedMs: 0,
-    openConnections: 0,
   })
 })
 
@@ -107,6 +106,5 @@ it.each([
     bounds: ['1: 0-0'],
     unknown: [0],
     waitedMs: BOUNDS_WAIT_MS_MAX,
-    openConnections: 0,
   })
 })

@@ -309,6 +309,7 @@ describe('bootstrapRecords', () => {
       'FeatureLevelRecord',
       'FeatureLevelRecord',
       'ConfigRecord',
+      'ConfigRecord',
       'EndTransactionRecord',
     ])
     expect(more[1]?.value).toMatchObject({ name: 'metadata.version' })

@@ -18,6 +18,8 @@ export interface PoolOptions {
   readonly clientId: string
   readonly topic: string
   readonly bootstrap: readonly Address[]
+  /** `metadataMaxAge` */
+  readonly metadataAgeMsMax?: number
   /** The topic's true partition count, if a response with fewer partitions is to expire early. */
   readonly countPartitions?: () => number
 }
@@ -235,7 +237,8 @@ export class BrokerPool {
     )
 
     const ageMsMax = partitions.length < trueCount ? OUTDATED_AGE_MS_MAX : METADATA_AGE_MS_MAX
-    this.#expiresMs = this.#world.clock.monotonicMs() + ageMsMax
+    this.#expiresMs =
+      this.#world.clock.monotonicMs() + Math.min(ageMsMax, this.#options.metadataAgeMsMax ?? ageMsMax)
     this.leaders = partitions
       .sort((a, b) => a.partitionIndex - b.partitionIndex)
       .map(({ leaderId }) => leaderId)

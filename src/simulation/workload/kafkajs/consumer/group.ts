@@ -25,6 +25,8 @@ export interface GroupOptions {
 
 const MEMBER_COUNTS = [1, 1, 2, 2, 3, 4] as const
 const GATEWAY_SHARE = 0.7
+/** With the short one, a member follows its topic to another gateway within a run. */
+const METADATA_AGES_MS = [300_000, 4_000] as const
 /** Of the groups whose first member restarts before it has fetched. */
 const EARLY_STOP_SHARE = 0.3
 /** The defaults of kafkajs make a run long, so most groups have shorter times. */
@@ -92,6 +94,7 @@ export class Group {
       autoCommit: options.autoCommit ?? true,
       hasGateway: random.chance(GATEWAY_SHARE),
       retry: random.pick(RETRIES),
+      metadataAgeMsMax: random.pick(METADATA_AGES_MS),
       ...random.pick(TIMES),
       ...random.pick(SIZES),
     }

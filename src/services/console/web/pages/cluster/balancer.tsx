@@ -54,6 +54,12 @@ function shareColumns({ brokers }: BalancerView): Column<BalancerView['brokers']
     column('Replicas', 'replicas', count),
     column('Preferred leaders', 'leaders', count),
     column('Data', 'bytes', bytes),
+    {
+      title: 'Busy',
+      kind: 'number',
+      cell: ({ busyPercent }) =>
+        busyPercent === null ? 'Unknown' : <Meter share={busyPercent / 100}>{busyPercent} %</Meter>,
+    },
   ]
 }
 
@@ -111,10 +117,10 @@ export function BalancerCard() {
       <Loaded query={query}>
         {(balancer) => (
           <>
-            {balancer.obstacles.length > 0 && (
+            {balancer.obstacles.length + balancer.places.length > 0 && (
               <Notice tone="info">
-                {balancer.obstacles.map((obstacle) => (
-                  <p key={obstacle}>{obstacle}</p>
+                {[...balancer.obstacles, ...balancer.places].map((note) => (
+                  <p key={note}>{note}</p>
                 ))}
               </Notice>
             )}

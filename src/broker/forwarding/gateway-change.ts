@@ -1,0 +1,179 @@
+/**
+ * Keeps a running client at its gateway, unless that broker can tell that a change is safe. These would go wrong:
+ *
+ * 1. A producer has sends in flight or queued for broker 1. Its refresh names broker 2, where later sends overtake them.
+ * 2. A consumer is fetching or handling records of broker 1. Its refresh names broker 2, which returns the same records.
+ *
+ * A Metadata request does not show the client's gateway, so the responder queries the others for connections with its id, host and
+ * topics. kafkajs starts no request during a refresh. So a client that is to move goes quiet, and its gateway then releases it.
+ */
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
+import { type ReleasedClient, releaseClients } from '../../protocol/extensions/forward-request.ts'
+import { pause, settleWithin } from '../../runtime/scheduling/waiting.ts'
+import type { ClientReads } from '../fetch/reads/client-reads.ts'
+import type { ConnectionReads } from '../fetch/reads/connection-reads.ts'
+import type { ClientConnection } from '../network/client-connection.ts'
+import { BrokerChannel, type ChannelServices } from '../peers/broker-channel.ts'
+import type { LegacyProducer } from './legacy-producer.ts'
+import type { LegacyProducers } from './legacy-producers.ts'
+
+/** A client with work left for this broker would have sent a request within this time. */
+export const QUIET_MS = 250
+/** A handler is taken to have returned after this many times its longest recent run. */
+const HANDLER_MARGIN = 5
+const RELEASE_WAIT_MS = 750
+/** A broker that has not responded by then counts as dead. */
+const RESPONSE_WAIT_MS = 1_000
+/** After a failed release, a connection is left alone for most of kafkajs's time between refreshes. */
+export const RELEASE_INTERVAL_MS = 240_000
+/** A producer that has paused for this long has nothing queued, and a consumer is no longer in a handler. */
+const ACTIVE_MS = { producer: 5_000, consumer: 300_000 }
+const POLL_MS = 5
+
+interface Services extends ChannelServices {
+  readonly clientReads: Pick<ClientReads, 'connectionsOf'>
+  readonly legacyProducers: Pick<LegacyProducers, 'find'>
+}
+
+/** A connection on which a client writes or fetches. */
+interface Use {
+  readonly connection: ClientConnection
+  /** When its last request arrived. */
+  requestedMs(): number
+  /** When it may be released if no further request arrives. Infinity while one is in flight, and null if that cannot be known. */
+  quietMs(nowMs: number): number | null
+  /** Whether a further request may come from a queue of the client that is waiting for its metadata. */
+  readonly hasQueue: boolean
+}
+
+function producing(producer: LegacyProducer): Use {
+  return {
+    connection: producer.connection,
+    requestedMs: () => producer.producedMs,
+    quietMs(nowMs) {
+      const idleMs = producer.idleMs(nowMs)
+      return idleMs > 0 ? nowMs - idleMs + QUIET_MS : Number.POSITIVE_INFINITY
+    },
+    hasQueue: true,
+  }
+}
+
+/**
+ * A consumer does not fetch here again once it has its new gateway, so no request shows that its handler has returned. Null unless the
+ * handler has always been quick, and has not taken longer this time.
+ */
+function handlerEndMs({ handlingSinceMs, longestHandlingMs }: ConnectionReads, nowMs: number): number | null {
+  if (!Number.isFinite(handlingSinceMs)) return nowMs
+  const durationMs = Math.max(QUIET_MS, HANDLER_MARGIN * longestHandlingMs)
+  const endMs = handlingSinceMs + durationMs
+  return durationMs < RELEASE_WAIT_MS && endMs >= nowMs ? endMs : null
+}
+
+function fetching(connection: ClientConnection, reads: ConnectionReads, sinceMs: number): Use {
+  return {
+    connection,
+    requestedMs: () => reads.fetchedMs,
+    quietMs() {
+      if (connection.longPoll !== null) return Number.POSITIVE_INFINITY
+      const endMs = handlerEndMs(reads, sinceMs)
+      return endMs === null ? null : Math.max(endMs, sinceMs + QUIET_MS)
+    },
+    hasQueue: false,
+  }
+}
+
+export class GatewayChanges {
+  readonly #services: () => Services
+  readonly #channel: BrokerChannel<ReleasedClient, boolean>
+  /** When each connection was last released, or last failed to go quiet. */
+  readonly #releasedMs = new WeakMap<ClientConnection, number>()
+  readonly #failedMs = new WeakMap<ClientConnection, number>()
+
+  constructor(services: () => Services) {
+    this.#services = services
+    this.#channel = new BrokerChannel(
+      services,
+      'release-clients',
+      // A node of the previous release lacks the API.
+      async (connection, clients) =>
+        connection.versionOf(releaseClients) === null
+          ? []
+          : await connection.request(releaseClients, { clients }, ({ results }) =>
+              results.map(({ isStaying }) => isStaying),
+            ),
+      ({ topics }) => 1 + topics.length,
+    )
+  }
+
+  /** Resolves with those of the brokers at which the client stays. `leavingIds` try to release it. */
+  async findUsed(
+    client: Omit<ReleasedClient, 'mayLeave'>,
+    brokerIds: readonly number[],
+    leavingIds: readonly number[],
+  ): Promise<number[]> {
+    const { config, world } = this.#services()
+    const used = new Set<number>()
+    const queries = brokerIds.map(async (id) => {
+      const query = { ...client, mayLeave: leavingIds.includes(id) }
+      if (await (id === config.nodeId ? this.isStaying(query) : this.#channel.send(id, query))) used.add(id)
+    })
+    await settleWithin(world.clock, RESPONSE_WAIT_MS, Promise.all(queries))
+    return brokerIds.filter((id) => used.has(id))
+  }
+
+  /** Whether the client uses this broker, and must go on doing so. */
+  async isStaying(client: ReleasedClient): Promise<boolean> {
+    const { clock } = this.#services().world
+    const startMs = clock.monotonicMs()
+    const uses = this.#usesOf(client, startMs)
+    if (uses.length === 0) return false
+    const hasFailed = ({ connection }: Use): boolean =>
+      startMs - (this.#failedMs.get(connection) ?? Number.NEGATIVE_INFINITY) < RELEASE_INTERVAL_MS
+    if (!client.mayLeave || uses.some(hasFailed)) return true
+
+    const isQuiet = await this.#awaitQuiet(uses, startMs)
+    for (const { connection } of uses)
+      (isQuiet ? this.#releasedMs : this.#failedMs).set(connection, clock.monotonicMs())
+    return !isQuiet
+  }
+
+  follow(image: MetadataImage): void {
+    this.#channel.follow(image)
+  }
+
+  close(): void {
+    this.#channel.close()
+  }
+
+  #usesOf(client: ReleasedClient, nowMs: number): Use[] {
+    const { clientReads, legacyProducers, quorum } = this.#services()
+    const topicIds = client.topics.flatMap((name) => quorum.image.topicIds.get(name) ?? [])
+    const uses = clientReads.connectionsOf(client).flatMap(({ connection, reads }): Use | [] => {
+      if (connection.view !== 'gateway' || connection.isDirect) return []
+      const producer = legacyProducers.find(connection)
+      if (producer !== undefined && client.topics.includes(producer.lastTopic))
+        return producer.idleMs(nowMs) < ACTIVE_MS.producer ? producing(producer) : []
+      const isReading = reads.isOnDemand && nowMs - reads.fetchedMs < ACTIVE_MS.consumer
+      return isReading && topicIds.some((id) => reads.hasTopic(id)) ? fetching(connection, reads, nowMs) : []
+    })
+    return uses.filter(
+      (use) => use.requestedMs() > (this.#releasedMs.get(use.connection) ?? Number.NEGATIVE_INFINITY),
+    )
+  }
+
+  async #awaitQuiet(uses: readonly Use[], startMs: number): Promise<boolean> {
+    const { clock } = this.#services().world
+    const endMs = startMs + RELEASE_WAIT_MS
+    for (const { connection } of uses) connection.longPoll?.end()
+
+    for (let nowMs = startMs; nowMs < endMs; nowMs = clock.monotonicMs()) {
+      // A consumer that fetches again is not the client that waits for its metadata.
+      if (uses.some((use) => !use.hasQueue && use.requestedMs() > startMs)) return false
+      const quietTimes = uses.map((use) => use.quietMs(nowMs))
+      if (quietTimes.includes(null)) return false
+      if (quietTimes.every((quietMs) => quietMs !== null && quietMs <= nowMs)) return true
+      await pause(clock, POLL_MS)
+    }
+    return false
+  }
+}
