@@ -141,6 +141,7 @@ export const SECTIONS: Readonly<Record<string, Readonly<Record<string, (run: Run
         [IDLE_MEMORY]: 'Idle memory',
         [`${KAFKAJS}, broker CPU`]: 'A single kafkajs send and its commit, on three nodes',
         [`${KAFKAJS}, acknowledgement p50`]: 'Time until that send is acknowledged, p50',
+        [`${KEYED_SENDS}, rate`]: 'kafkajs sends of 20 keyed records, on three nodes',
         [`${REBALANCE}, a member joins`]: 'A kafkajs group takes in a new member',
         [`${CAPACITY}, rate`]: 'Capacity of three nodes for single sends',
         [`${SMALL_BATCHES}, rate`]: 'Small batches to 100 partitions of one node',
