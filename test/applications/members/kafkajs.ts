@@ -8,6 +8,9 @@ import { until } from '../../support/wait.ts'
 /** An idle consumer sends only these. */
 const IDLE_REQUESTS = ['Fetch', 'Heartbeat', 'Metadata', 'ApiVersions']
 
+/** Several times the longest fetch. */
+const FETCHER_SILENCE_MS = 20_000
+
 class Application {
   readonly #options: Record<string, string>
   readonly #topic: string
@@ -18,6 +21,7 @@ class Application {
   #poison: string | null = null
   /** By broker, the fetches that have started since the consumer last did anything else. */
   readonly #idleFetches = new Map<number, number>()
+  readonly #fetchedMs = new Map<number, number>()
   #hasIdleHeartbeat = false
 
   constructor(options: Record<string, string>) {
@@ -67,7 +71,10 @@ class Application {
   /** A fetcher starts its second fetch only when the handlers have had all that the first one returned. */
   async settle(): Promise<void> {
     this.#onActivity()
-    const isIdle = () => this.#hasIdleHeartbeat && Math.min(...this.#idleFetches.values()) >= 2
+    const isIdle = () => {
+      const counts = [...this.#idleFetches].filter(([node]) => !this.#isGone(node)).map(([, count]) => count)
+      return this.#hasIdleHeartbeat && counts.length > 0 && Math.min(...counts) >= 2
+    }
     await until('the consumer is idle', Number.POSITIVE_INFINITY, isIdle)
   }
 
@@ -120,6 +127,11 @@ class Application {
     return watermarks
   }
 
+  /** A broker that was down at the last metadata refresh has no fetcher any more. */
+  #isGone(node: number): boolean {
+    return performance.now() - this.#fetchedMs.get(node) > FETCHER_SILENCE_MS
+  }
+
   #onActivity(): void {
     this.#hasIdleHeartbeat = false
     for (const node of this.#idleFetches.keys()) this.#idleFetches.set(node, 0)
@@ -142,9 +154,10 @@ class Application {
     on(events.END_BATCH_PROCESS, ({ payload }) =>
       console.log('position', payload.partition, Number(payload.lastOffset) + 1),
     )
-    on(events.FETCH_START, ({ payload: { nodeId } }) =>
-      this.#idleFetches.set(nodeId, (this.#idleFetches.get(nodeId) ?? 0) + 1),
-    )
+    on(events.FETCH_START, ({ payload: { nodeId } }) => {
+      this.#idleFetches.set(nodeId, (this.#idleFetches.get(nodeId) ?? 0) + 1)
+      this.#fetchedMs.set(nodeId, performance.now())
+    })
     on(events.HEARTBEAT, () => (this.#hasIdleHeartbeat = true))
     on(events.REQUEST, ({ payload }) => IDLE_REQUESTS.includes(payload.apiName) || this.#onActivity())
   }
