@@ -49,7 +49,8 @@ export function decideOffsetCommit(
   const group = state.groups.get(request.groupId)
   const groupError =
     (validateConsumerCommit(state, request, command.apiVersion, context) ?? validateCommit(group, command)) ||
-    validateSize(state, request)
+    validateSize(state, request) ||
+    validateReset(state, request)
 
   const records: OffsetRecords = new Map()
   const topics = request.topics.map((topic) => committedTopic(topic, groupError, command, context, records))
@@ -115,6 +116,19 @@ function recordsToWrite(
       ),
   )
   return withKeptTags(state, groupId, kept, topics)
+}
+
+/**
+ * kafkajs commits a negative offset when its position is out of range, and then starts again. In a recreated topic it must rejoin
+ * first, or it would get the new records once before that and once after.
+ */
+function validateReset(state: GroupsState, request: OffsetCommitRequest): number {
+  const resetsTooEarly = request.topics.some(
+    ({ name, partitions }) =>
+      partitions.some(({ committedOffset }) => committedOffset < 0n) &&
+      isBeforeDeletion(state, request.groupId, name, request.generationIdOrMemberEpoch),
+  )
+  return resetsTooEarly ? errorCode.REBALANCE_IN_PROGRESS : 0
 }
 
 function validateSize(

@@ -150,6 +150,20 @@ it('samples a member once if a LeaveGroup repeats it', async () => {
   expect(samples).toHaveBeenCalledOnce()
 })
 
+it('makes a member rejoin before it resets its position in a recreated topic', async () => {
+  const { member, run, admin, createTopic } = await stoppedGroup()
+  const reader = await member()
+  await reader.start()
+  await run(admin.deleteTopics([TOPIC]))
+  await createTopic()
+  const before = [await reader.commit(5), await reader.commit(-2)]
+  await reader.join()
+  expect({ before, after: await reader.commit(-2) }).toEqual({
+    before: ['NONE', 'REBALANCE_IN_PROGRESS'],
+    after: 'NONE',
+  })
+})
+
 describe('the end is true', () => {
   it('for a member that has not requested its offset, as in a seek to the end', async () => {
     const reader = await (await stoppedGroup()).member()
