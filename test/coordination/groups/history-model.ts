@@ -64,8 +64,8 @@ export class GroupModel {
     if (this.#host.state.offsets === this.#compared) return null
     this.#compared = this.#host.state.offsets
     const known = new Map<string, bigint>()
+    // A deleted topic leaves a record without a commit, for its successor.
     for (const [group, topics] of this.#host.state.offsets)
-      // A deleted topic leaves a record without a commit, for its successor.
       for (const [topic, partitions] of topics)
         for (const [partition, { offset }] of partitions)
           if (offset !== -1n) known.set(`${group}/${topic}/${partition}`, offset)
