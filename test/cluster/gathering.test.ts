@@ -74,12 +74,15 @@ it('forwards under a tenth of the records of three instances and two groups, and
   }
   const fetchedFromBefore = await until('the first fetch', 30_000, () => groups[0].fetchedFrom)
 
-  const leader = await until('the leaders and the groups are at one broker', 90_000, async () => {
+  const leader = await until('the leaders have gathered', 60_000, async () => {
     await sendRound()
     const [{ partitions }] = (await admin.fetchTopicMetadata({ topics: ['orders'] })).topics
-    const addresses = partitions.map(({ leader }) => `127.0.0.1:${cluster.portOf(leader)}`)
-    return new Set([...addresses, ...groups.map(({ fetchedFrom }) => fetchedFrom)]).size === 1 && addresses[0]
+    const leaders = new Set(partitions.map(({ leader }) => leader))
+    return leaders.size === 1 && `127.0.0.1:${cluster.portOf(partitions[0].leader)}`
   })
+  // On a busy machine the handlers are slow, and a consumer moves only between them.
+  const haveFollowed = () => sendRound().then(() => groups.every(({ fetchedFrom }) => fetchedFrom === leader))
+  await until('the groups have followed', 60_000, haveFollowed, 700)
   const forwardedBefore = await countForwarded()
   for (let round = 0; round < 50; round++) await sendRound()
   const forwardedShare = ((await countForwarded()) - forwardedBefore) / (50 * INSTANCES.length * PARTITIONS)

@@ -24,8 +24,8 @@ const HANDLER_MARGIN = 5
 const RELEASE_WAIT_MS = 750
 /** A broker that has not responded by then counts as dead. */
 const RESPONSE_WAIT_MS = 1_000
-/** After a failed release, a connection is left alone for most of kafkajs's time between refreshes. */
-export const RELEASE_INTERVAL_MS = 240_000
+/** After a release that has kept its client waiting in vain, a connection is left alone for most of kafkajs's time between refreshes. */
+const RELEASE_INTERVAL_MS = 240_000
 /** A producer that has paused for this long has nothing queued, and a consumer is no longer in a handler. */
 const ACTIVE_MS = { producer: 5_000, consumer: 300_000 }
 const POLL_MS = 5
@@ -132,8 +132,11 @@ export class GatewayChanges {
     if (!client.mayLeave || uses.some(hasFailed)) return true
 
     const isQuiet = await this.#awaitQuiet(uses, startMs)
-    for (const { connection } of uses)
-      (isQuiet ? this.#releasedMs : this.#failedMs).set(connection, clock.monotonicMs())
+    const endMs = clock.monotonicMs()
+    for (const { connection } of uses) {
+      if (isQuiet) this.#releasedMs.set(connection, endMs)
+      else if (endMs - startMs >= QUIET_MS) this.#failedMs.set(connection, endMs)
+    }
     return !isQuiet
   }
 

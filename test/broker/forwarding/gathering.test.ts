@@ -252,13 +252,15 @@ describe('a running client', () => {
     expect(await refresh()).toEqual(expected)
   })
 
-  it('stays in a handler that takes longer than the earlier ones', async () => {
-    const { simulation, run, connection, refresh } = await elsewhere()
+  it('stays in a handler that takes longer than the earlier ones, and moves after it', async () => {
+    const { simulation, run, connection, refresh, endOffset } = await elsewhere()
     for (const ms of [20, 1_000]) {
       await run(connection.poll({ 0: 0 }))
       await simulation.pass(ms)
     }
     expect(await refresh()).toEqual({ gateway: 3, waits: false })
+    await run(connection.poll({ 0: endOffset }, { maxWaitMs: 0 }))
+    expect(await refresh()).toEqual({ gateway: 2, waits: true })
   })
 
   it('keeps the gateway that it was given, beside a client with its id at another', async () => {
