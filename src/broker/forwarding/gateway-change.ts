@@ -24,7 +24,7 @@ const HANDLER_MARGIN = 5
 const RELEASE_WAIT_MS = 750
 /** A broker that has not responded by then counts as dead. */
 const RESPONSE_WAIT_MS = 1_000
-/** After a release that has kept its client waiting in vain, a connection is left alone for most of kafkajs's time between refreshes. */
+/** The back-off after a failed release that has delayed a Metadata response. It is a little below kafkajs's `metadataMaxAge`. */
 const RELEASE_INTERVAL_MS = 240_000
 /** A producer that has paused for this long has nothing queued, and a consumer is no longer in a handler. */
 const ACTIVE_MS = { producer: 5_000, consumer: 300_000 }

@@ -162,7 +162,8 @@ export class Gateway {
     const nowMs = world.clock.monotonicMs()
     const { id: lastId = NO_GATEWAY, firstMs = nowMs } = this.#named.get(call.connection) ?? {}
     const kept = nowMs - firstMs < FIRST_GATEWAY_MS ? [lastId, ...usedIds] : usedIds
-    const usable = kept.filter((id) => this.#candidatesFor(call).includes(id))
+    const candidates = this.#candidatesFor(call)
+    const usable = kept.filter((id) => candidates.includes(id))
     const id = [lastId, chosen].find((one) => usable.includes(one)) ?? usable[0] ?? chosen
     this.#named.set(call.connection, { id, firstMs })
     return id

@@ -20,7 +20,7 @@ import {
   isCreatedManually,
 } from './marks.ts'
 import type { Move } from './plan.ts'
-import { type BrokerWork, NO_WORK } from './work-history.ts'
+import { type BrokerWork, NO_WORK, totalOf } from './work-history.ts'
 
 /** Below this many requests a second, forwarding costs nothing worth a move. */
 const WRITES_PER_SECOND_MIN = 2
@@ -29,7 +29,7 @@ const TAKEOVER_FACTOR = 1.5
 /** While its clients are spread, a topic's leaders gather only on a broker with this share of its work. */
 const MAJORITY_SHARE = 2 / 3
 /** From this share of its time on, a broker has no room. */
-export const BUSY_SHARE = 0.9
+const BUSY_SHARE = 0.9
 /** Work moves only to a broker that is less busy by this much. */
 const BUSY_DIFFERENCE_MIN = 0.3
 /** A topic that takes less of its broker's time is no relief. */
@@ -50,10 +50,6 @@ export type GatheringChange = { readonly topicId: string } & (
   | { readonly kind: 'leaders'; readonly brokerId: number | null }
   | { readonly kind: 'relief' | 'return'; readonly gateway: GatewayMark }
 )
-
-function totalOf(work: TopicWork): number {
-  return work.gatewayWrites + work.gatewayReads + work.directWrites + work.directReads
-}
 
 function sumOver({ work }: GatheringFacts, rateOf: (broker: BrokerWork) => number): number {
   return work.values().reduce((sum, broker) => sum + rateOf(broker), 0)

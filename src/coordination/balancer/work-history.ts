@@ -8,6 +8,10 @@ const STEADY_REPORTS = 3
 
 export const NO_WORK: TopicWork = { gatewayWrites: 0, gatewayReads: 0, directWrites: 0, directReads: 0 }
 
+export function totalOf(work: TopicWork): number {
+  return work.gatewayWrites + work.gatewayReads + work.directWrites + work.directReads
+}
+
 export function workReportIntervalMs(balancerIntervalMs: number): number {
   return Math.max(REPORT_INTERVAL_MS_MIN, balancerIntervalMs / REPORTS_PER_INTERVAL)
 }

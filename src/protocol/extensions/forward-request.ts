@@ -12,6 +12,7 @@ import {
   type Value,
 } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
+import { clientIdentity } from './read-positions.ts'
 
 export const forwardRequest = api({
   key: 1_021,
@@ -56,10 +57,7 @@ export const releaseClients = api({
   request: {
     clients: array(
       struct({
-        principal: string(),
-        clientId: string(),
-        // In DescribeGroups format: `/127.0.0.1`.
-        clientHost: string(),
+        ...clientIdentity,
         topics: array(string()),
         // The client belongs elsewhere, so the broker waits a moment for it to go quiet.
         mayLeave: bool(),

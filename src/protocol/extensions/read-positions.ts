@@ -13,6 +13,15 @@ import {
 } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
+/** What a broker can tell of a client whose request names no group. */
+export const clientIdentity = {
+  // Empty for any.
+  principal: string(),
+  clientId: string(),
+  // In DescribeGroups format: `/127.0.0.1`.
+  clientHost: string(),
+}
+
 const partition = { topicId: uuid(), partition: int32() }
 
 /** One connection's last fetch of a partition. */
@@ -45,11 +54,7 @@ export const readPositions = api({
   request: {
     clients: array(
       struct({
-        // Empty for any.
-        principal: string(),
-        clientId: string(),
-        // In DescribeGroups format: `/127.0.0.1`.
-        clientHost: string(),
+        ...clientIdentity,
         // The partitions whose reads the response should have.
         queried: array(struct(partition)),
         // A member is about to look up these partitions. `offset` replaces the end, unless it is -1.

@@ -24,6 +24,7 @@ import type { Settings } from '../../config/settings.ts'
 import { NotController } from '../../quorum/errors.ts'
 import type { ClusterQuorum } from '../../quorum/metadata-quorum.ts'
 import { Gatherer } from './gatherer.ts'
+import { submitChanges } from './submit-changes.ts'
 
 /** Time between plans while an operator waits for the balancer. */
 const BALANCER_REQUESTED_PLAN_MS = 2_000
@@ -218,10 +219,7 @@ export class Balancer {
         reply,
       }
     }
-    // Most steps have nothing to write, and need not queue behind other commands.
-    const preview = decide(this.#quorum.image)
-    const { started, waiting, finishedCount, runningCount } =
-      preview.records.length === 0 ? preview.reply : await this.#quorum.submit(decide)
+    const { started, waiting, finishedCount, runningCount } = await submitChanges(this.#quorum, decide)
     const nowMs = this.#world.clock.monotonicMs()
     term.steppedMs = nowMs
     term.moves = waiting

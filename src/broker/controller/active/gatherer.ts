@@ -9,10 +9,9 @@ import {
 import { flagRecords, gatheredTopics } from '../../../coordination/balancer/marks.ts'
 import { leaderMoveRecords, type StepFacts } from '../../../coordination/balancer/step.ts'
 import { WorkHistory, workReportIntervalMs } from '../../../coordination/balancer/work-history.ts'
-import type { MetadataDecision } from '../../../coordination/metadata/decision.ts'
-import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import type { World } from '../../../runtime/world.ts'
 import type { ClusterQuorum } from '../../quorum/metadata-quorum.ts'
+import { submitChanges } from './submit-changes.ts'
 
 /** In balancer intervals. With the default that is six minutes, a little more than the time between a kafkajs client's metadata refreshes. */
 const SETTLING_INTERVALS = 12
@@ -71,7 +70,7 @@ export class Gatherer {
       mayRelieve: isSettledSince(this.#relievedMs),
     }
 
-    const changes = await this.#submit((current) => {
+    const changes = await submitChanges(this.#quorum, (current) => {
       const found = findChanges(current, facts)
       const records = found.flatMap((change) => changeRecords(current, change))
       return { records: [...flagRecords(current, 'topic-gateways', true), ...records], reply: found }
@@ -83,7 +82,7 @@ export class Gatherer {
     }
 
     // This also brings added partitions, and those that had a replica out of sync.
-    await this.#submit((current) => {
+    await submitChanges(this.#quorum, (current) => {
       const moves = [...gatheredTopics(current)].flatMap(([topic, brokerId]) =>
         gatheringMoves(current, topic, brokerId),
       )
@@ -93,12 +92,9 @@ export class Gatherer {
 
   /** Call instead of `run` if leaders never move. A shared gateway would then only limit a topic to one broker. */
   async spreadByClient(): Promise<void> {
-    await this.#submit((image) => ({ records: flagRecords(image, 'topic-gateways', false), reply: null }))
-  }
-
-  /** Most rounds have nothing to write, and need not queue behind other commands. */
-  async #submit<Reply>(decide: (image: MetadataImage) => MetadataDecision<Reply>): Promise<Reply> {
-    const preview = decide(this.#quorum.image)
-    return preview.records.length === 0 ? preview.reply : await this.#quorum.submit(decide)
+    await submitChanges(this.#quorum, (image) => ({
+      records: flagRecords(image, 'topic-gateways', false),
+      reply: null,
+    }))
   }
 }

@@ -1,5 +1,5 @@
 /** Counts the work that each topic's clients bring to this broker, and reports it to the controller. */
-import { NO_WORK, workReportIntervalMs } from '../../../coordination/balancer/work-history.ts'
+import { NO_WORK, totalOf, workReportIntervalMs } from '../../../coordination/balancer/work-history.ts'
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import {
   type ReportWorkRequest,
@@ -85,7 +85,6 @@ export class WorkReporter {
     this.#last = this.#sample()
     const elapsedMs = this.#last.atMs - before.atMs
     const perSecond = (count: number): number => (1_000 * count) / elapsedMs
-    const totalOf = (counts: Counts): number => Object.values(counts).reduce((sum, count) => sum + count)
 
     const topics = [...this.#counts]
       .sort(([, a], [, b]) => totalOf(b) - totalOf(a))

@@ -148,7 +148,7 @@ export class ConnectionReads {
       isOnDemand: this.isOnDemand,
       offset: state.offset,
       ageMs: nowMs - state.fetchedMs,
-      isHandling: state.deliveredOffset >= 0 && this.#respondedMs >= this.#fetchedMs,
+      isHandling: state.deliveredOffset >= 0 && this.handlingSinceMs !== NEVER,
       handlingUntil: isBusy ? BigInt(state.deliveredOffset) : -1n,
       lookupAgeMs: state.usedLookup === null ? -1 : nowMs - state.usedLookup.atMs,
       lookedUpEnd: state.usedLookup?.offset ?? -1n,
