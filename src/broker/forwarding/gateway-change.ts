@@ -3,6 +3,8 @@
  *
  * 1. A producer has sends in flight or queued for broker 1. Its refresh names broker 2, where later sends overtake them.
  * 2. A consumer is fetching or handling records of broker 1. Its refresh names broker 2, which returns the same records.
+ * 3. A consumer's fetcher for broker 1 refreshes and then joins. Its fetcher for broker 2 handles records meanwhile, and cannot commit them.
+ * 4. Of two clients with one id and host, one moves to broker 2. No broker can tell which of them sends the next refresh.
  *
  * A Metadata request does not show the client's gateway, so the responder queries the others for connections with its id, host and
  * topics. kafkajs starts no request during a refresh. So a client that is to move goes quiet, and its gateway then releases it.
@@ -74,6 +76,7 @@ function fetching(connection: ClientConnection, reads: ConnectionReads, sinceMs:
     connection,
     requestedMs: () => reads.fetchedMs,
     quietMs() {
+      if (reads.isRedirected) return null
       if (connection.longPoll !== null) return Number.POSITIVE_INFINITY
       const endMs = handlerEndMs(reads, sinceMs)
       return endMs === null ? null : Math.max(endMs, sinceMs + QUIET_MS)
@@ -125,18 +128,15 @@ export class GatewayChanges {
   async isStaying(client: ReleasedClient): Promise<boolean> {
     const { clock } = this.#services().world
     const startMs = clock.monotonicMs()
-    const uses = this.#usesOf(client, startMs)
-    if (uses.length === 0) return false
-    const hasFailed = ({ connection }: Use): boolean =>
-      startMs - (this.#failedMs.get(connection) ?? Number.NEGATIVE_INFINITY) < RELEASE_INTERVAL_MS
-    if (!client.mayLeave || uses.some(hasFailed)) return true
+    const [use, ...others] = this.#usesOf(client, startMs)
+    if (use === undefined) return false
+    const failedMs = this.#failedMs.get(use.connection) ?? Number.NEGATIVE_INFINITY
+    if (!client.mayLeave || others.length > 0 || startMs - failedMs < RELEASE_INTERVAL_MS) return true
 
-    const isQuiet = await this.#awaitQuiet(uses, startMs)
+    const isQuiet = await this.#awaitQuiet(use, startMs)
     const endMs = clock.monotonicMs()
-    for (const { connection } of uses) {
-      if (isQuiet) this.#releasedMs.set(connection, endMs)
-      else if (endMs - startMs >= QUIET_MS) this.#failedMs.set(connection, endMs)
-    }
+    if (isQuiet) this.#releasedMs.set(use.connection, endMs)
+    else if (endMs - startMs >= QUIET_MS) this.#failedMs.set(use.connection, endMs)
     return !isQuiet
   }
 
@@ -164,17 +164,17 @@ export class GatewayChanges {
     )
   }
 
-  async #awaitQuiet(uses: readonly Use[], startMs: number): Promise<boolean> {
+  async #awaitQuiet(use: Use, startMs: number): Promise<boolean> {
     const { clock } = this.#services().world
     const endMs = startMs + RELEASE_WAIT_MS
-    for (const { connection } of uses) connection.longPoll?.end()
+    use.connection.longPoll?.end()
 
     for (let nowMs = startMs; nowMs < endMs; nowMs = clock.monotonicMs()) {
       // A consumer that fetches again is not the client that waits for its metadata.
-      if (uses.some((use) => !use.hasQueue && use.requestedMs() > startMs)) return false
-      const quietTimes = uses.map((use) => use.quietMs(nowMs))
-      if (quietTimes.includes(null)) return false
-      if (quietTimes.every((quietMs) => quietMs !== null && quietMs <= nowMs)) return true
+      if (!use.hasQueue && use.requestedMs() > startMs) return false
+      const quietMs = use.quietMs(nowMs)
+      if (quietMs === null) return false
+      if (quietMs <= nowMs) return true
       await pause(clock, POLL_MS)
     }
     return false

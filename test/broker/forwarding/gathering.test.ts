@@ -6,6 +6,11 @@ import { QUIET_MS } from '../../../src/broker/forwarding/gateway-change.ts'
 import { clusterHealth, healthProblems } from '../../../src/client/admin/cluster/health.ts'
 import { callBalancer } from '../../../src/client/internal.ts'
 import { describePlaces } from '../../../src/common/reports/topic-places.ts'
+import { encodeSubscription } from '../../../src/coordination/groups/consumer/classic-protocol.ts'
+import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
+import { joinGroup } from '../../../src/protocol/messages/join-group.ts'
+import { syncGroup } from '../../../src/protocol/messages/sync-group.ts'
+import { assignmentOf } from '../../coordination/groups/rejoin/kafkajs-group.ts'
 import { forwardingCluster, TOPIC } from './support.ts'
 
 /** Brokers report every second, and a change has settled after 72 s. */
@@ -236,6 +241,38 @@ describe('a running client', () => {
     void connection.poll({ 0: endOffset }).then(() => connection.poll({ 0: endOffset }))
     await simulation.pass(100)
     expect(await refresh()).toEqual({ gateway: 3, waits: false })
+  })
+
+  it('stays beside a quiet client with its id, because only one of them would move', async () => {
+    const { run, connect, connection, refresh, endOffset } = await elsewhere()
+    for (const one of [connection, connect(3, 'old')]) await run(one.poll({ 0: endOffset }, { maxWaitMs: 0 }))
+    expect(await refresh()).toEqual({ gateway: 3, waits: false })
+  })
+
+  it('stays while it joins after a failed fetch, because its other fetchers run on', async () => {
+    const { simulation, run, connect, connection, refresh, endOffset } = await elsewhere()
+    const groupId = 'g'
+    const { nodeId } = await run(connect(1).request(findCoordinator, 2, { key: groupId }))
+    await simulation.pass(200)
+    const protocols = [{ name: 'RoundRobinAssigner', metadata: encodeSubscription([TOPIC]) }]
+    const request = { groupId, protocolType: 'consumer', protocols, sessionTimeoutMs: 30_000 }
+    async function join(member) {
+      const { memberId } = await member.request(joinGroup, 5, { ...request, memberId: '' })
+      return member.request(joinGroup, 5, { ...request, memberId })
+    }
+    const member = connect(nodeId, 'old')
+    const { memberId, generationId } = await run(join(member))
+    const assignments = [{ memberId, assignment: assignmentOf({ [TOPIC]: [0] }) }]
+    await run(member.request(syncGroup, 3, { groupId, memberId, generationId, assignments }))
+
+    const fetch = connection.poll({ 0: endOffset })
+    void join(connect(nodeId, 'newcomer')).catch(({ kind }) => kind)
+    expect([await run(fetch), await refresh()]).toEqual([
+      { 0: 'NOT_LEADER_OR_FOLLOWER' },
+      { gateway: 3, waits: false },
+    ])
+    await run(connection.poll({ 0: endOffset }, { maxWaitMs: 0 }))
+    expect(await refresh()).toEqual({ gateway: 2, waits: true })
   })
 
   it.each([

@@ -112,9 +112,9 @@ export class ClientReads implements RequestInterceptor {
     if (state !== undefined) reads?.onDelivered(state, part.nextOffset, this.#clock.monotonicMs())
   }
 
-  /** The client gets an error in place of the records of its last fetch. */
-  onDiscarded(connection: Connection): void {
-    this.#readers.get(connection)?.reads.onDiscarded()
+  /** The client gets an error that makes it join, in place of the records of its last fetch. */
+  onRedirected(connection: Connection): void {
+    this.#readers.get(connection)?.reads.onRedirected()
   }
 
   /** Call when the client gets OFFSET_OUT_OF_RANGE for a fetch below the log start offset. */

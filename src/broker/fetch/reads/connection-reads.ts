@@ -40,6 +40,8 @@ export interface ReadBudget {
 
 export class ConnectionReads {
   isOnDemand = false
+  /** Its last fetch got an error that makes the member join. */
+  isRedirected = false
   /** The longest recent time from a response with records to the next fetch. Infinity before the first. */
   longestHandlingMs = Number.POSITIVE_INFINITY
   readonly #budget: ReadBudget
@@ -101,6 +103,7 @@ export class ConnectionReads {
       this.longestHandlingMs = Math.max(HANDLING_DECAY * earlierMs, nowMs - this.#respondedMs)
     }
     this.#fetchedMs = nowMs
+    this.isRedirected = false
   }
 
   onPartitionFetched(state: PartitionState, offset: bigint): void {
@@ -123,9 +126,9 @@ export class ConnectionReads {
     this.#respondedMs = nowMs
   }
 
-  /** The client gets an error in place of the last response. */
-  onDiscarded(): void {
+  onRedirected(): void {
     this.#handledMs = 0
+    this.isRedirected = true
   }
 
   /** The log start offset, if the connection has just fetched below it. */

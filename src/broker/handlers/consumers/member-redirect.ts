@@ -156,6 +156,7 @@ export class MemberRedirect implements RequestInterceptor {
       connection.view !== 'shared' && call.receivedMs - fetcher.respondedMs >= MEMBER_REDIRECT_PAUSE_MS_MIN
     const code = this.#takeRedirect(call, fetcher, mayBeLost)
     if (code !== 0) {
+      this.#services.clientReads.onRedirected(connection)
       call.reply(redirectOf(call, code))
       return false
     }
@@ -178,7 +179,7 @@ export class MemberRedirect implements RequestInterceptor {
       return response
     }
     fetcher.redirectCode = 0
-    this.#services.clientReads.onDiscarded(context.connection)
+    this.#services.clientReads.onRedirected(context.connection)
     return { ...response, responses: redirectOf(context, redirectCode).responses }
   }
 
