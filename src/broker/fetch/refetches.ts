@@ -5,6 +5,8 @@ import type { FetchedPartition } from './partition-fetch.ts'
 /** A rebalance or a pause makes a consumer fetch its records a second time. */
 const DELIVERIES_MIN = 3
 const REFETCHES_MAX = 1_000
+/** `sluice group skip` renews it while it waits. */
+const ISOLATION_MS = 5_000
 const CLIENT_ID_LENGTH_MAX = 1_000
 
 /** What one connection has received of one partition. */
@@ -13,12 +15,15 @@ interface Deliveries {
   /** Where the consumer last went back to, and how often it has received the records there. */
   offset: number
   count: number
+  /** The lowest `nextOffset` from which it went back there. */
+  endOffset: number
 }
 
 interface Refetch {
   readonly topic: string
   readonly partition: number
   readonly offset: number
+  endOffset: number
   readonly clientId: string
   readonly clientHost: string
   readonly firstMs: number
@@ -43,6 +48,10 @@ function clientKeyOf({ socket }: Connection, clientId: string): string {
   return `${socket.remoteAddress} ${clientId.slice(0, CLIENT_ID_LENGTH_MAX)}`
 }
 
+function partitionKeyOf({ topic, partition }: Pick<Place, 'topic' | 'partition'>): string {
+  return `${partition} ${topic}`
+}
+
 export class Refetches {
   readonly #clock: Clock
   readonly #deliveries = new WeakMap<Connection, ConnectionDeliveries>()
@@ -50,6 +59,8 @@ export class Refetches {
   readonly #byClient = new Map<string, Set<ConnectionDeliveries>>()
   /** In the order of their latest delivery. A restarted consumer continues its entry. */
   readonly #refetches = new Map<string, Refetch>()
+  /** Until when each partition's failing consumers get single records, by `partitionKeyOf`. */
+  readonly #isolatedUntilMs = new Map<string, number>()
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -60,11 +71,13 @@ export class Refetches {
     const { index: partition, fetchOffset } = part.target
     const deliveries = this.#deliveriesOf(connection, clientId, topic, partition)
     const offset = Number(fetchOffset)
-    const wentBack = offset < deliveries.nextOffset
+    const reachedOffset = deliveries.nextOffset
     deliveries.nextOffset = part.nextOffset
-    if (!wentBack) return
+    if (offset >= reachedOffset) return
 
-    deliveries.count = offset === deliveries.offset ? deliveries.count + 1 : 2
+    const isAgain = offset === deliveries.offset
+    deliveries.count = isAgain ? deliveries.count + 1 : 2
+    deliveries.endOffset = isAgain ? Math.min(deliveries.endOffset, reachedOffset) : reachedOffset
     deliveries.offset = offset
     if (deliveries.count < DELIVERIES_MIN || clientId.length > CLIENT_ID_LENGTH_MAX) return
     const namesakes = this.#byClient.get(clientKeyOf(connection, clientId)) ?? []
@@ -75,8 +88,30 @@ export class Refetches {
     this.#add(
       { topic, partition, offset, clientId, clientHost: `/${connection.socket.remoteAddress}` },
       deliveries.count === DELIVERIES_MIN ? DELIVERIES_MIN : 1,
-      isAmbiguous,
+      { isAmbiguous, endOffset: deliveries.endOffset },
     )
+  }
+
+  isolate(id: Pick<Place, 'topic' | 'partition'>): void {
+    if (this.#refetches.values().some((one) => partitionKeyOf(one) === partitionKeyOf(id)))
+      this.#isolatedUntilMs.set(partitionKeyOf(id), this.#clock.monotonicMs() + ISOLATION_MS)
+  }
+
+  /** Whether the client must get only the partition's next record, because that may be the one at which it keeps failing. */
+  isIsolated(connection: Connection, clientId: string, topic: string, part: FetchedPartition): boolean {
+    if (this.#isolatedUntilMs.size === 0) return false
+    const nowMs = this.#clock.monotonicMs()
+    for (const [key, untilMs] of this.#isolatedUntilMs) if (untilMs <= nowMs) this.#isolatedUntilMs.delete(key)
+
+    const { index: partition, fetchOffset } = part.target
+    const key = partitionKeyOf({ topic, partition })
+    const isSuspect = (one: Refetch): boolean =>
+      partitionKeyOf(one) === key &&
+      one.clientId === clientId &&
+      one.clientHost === `/${connection.socket.remoteAddress}` &&
+      one.offset <= fetchOffset &&
+      fetchOffset < one.endOffset
+    return this.#isolatedUntilMs.has(key) && this.#refetches.values().some(isSuspect)
   }
 
   list(): (Omit<Refetch, 'firstMs' | 'lastMs'> & {
@@ -97,7 +132,7 @@ export class Refetches {
     const known = partitions.get(partition)
     if (known !== undefined) return known
 
-    const created = { nextOffset: -1, offset: -1, count: 0 }
+    const created = { nextOffset: -1, offset: -1, count: 0, endOffset: -1 }
     topics.set(topic, partitions.set(partition, created))
     return created
   }
@@ -115,7 +150,7 @@ export class Refetches {
     return topics
   }
 
-  #add(where: Place, count: number, isAmbiguous: boolean): void {
+  #add(where: Place, count: number, { isAmbiguous, endOffset }: Pick<Refetch, 'isAmbiguous' | 'endOffset'>): void {
     const key = JSON.stringify(where)
     const nowMs = this.#clock.wallMs()
     const refetch = this.#refetches.get(key) ?? {
@@ -123,10 +158,12 @@ export class Refetches {
       firstMs: nowMs,
       lastMs: nowMs,
       count: 0,
+      endOffset,
       isAmbiguous,
     }
     refetch.lastMs = nowMs
     refetch.count += count
+    refetch.endOffset = Math.min(refetch.endOffset, endOffset)
     refetch.isAmbiguous ||= isAmbiguous
     this.#refetches.delete(key)
     this.#refetches.set(key, refetch)

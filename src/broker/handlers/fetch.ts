@@ -29,6 +29,7 @@ import type { BatchClaim } from '../../storage/log/read/oversized-batches.ts'
 import type { OversizedBatchGate } from '../../storage/log/read/read-outcome.ts'
 import { type ClientNeeds, requestNeeds } from '../clients/client-profile.ts'
 import { fetchResponseTopics } from '../fetch/fetch-response.ts'
+import { withFirstRecord } from '../fetch/first-record.ts'
 import { CONSUMER, type FetchContext, type FetchSession, type FetchTarget } from '../fetch/fetch-sessions.ts'
 import { type FetchingReplica, FollowerFetch } from '../fetch/follower-fetch.ts'
 import { FollowerSession, followerSessions } from '../fetch/follower-session.ts'
@@ -397,7 +398,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
     this.#forwarder?.onResponded(outcome)
     const { session } = this.#context
     const all = withRemoteFailures(outcome).map((part) =>
-      isBelowLogStart(part) ? this.#afterMissing(part) : this.#afterEmptyBatches(part),
+      isBelowLogStart(part) ? this.#afterMissing(part) : this.#afterEmptyBatches(this.#isolated(part)),
     )
     const parts = session === null ? all : this.#partsForSession(session, all)
     this.#count(parts)
@@ -426,6 +427,14 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
             claim.release()
           },
     )
+  }
+
+  /** Only a client that fetches on demand shows by its next fetch whether it has handled a record. */
+  #isolated(part: FetchedPartition): FetchedPartition {
+    const { broker, connection, clientId } = this.#call
+    if (!this.#needs.fetchesOnDemand || this.#isForwarded || part.sizeBytes === 0) return part
+    const topic = part.partition?.topic ?? part.target.topic
+    return broker.refetches.isIsolated(connection, clientId ?? '', topic, part) ? withFirstRecord(part) : part
   }
 
   #afterEmptyBatches(part: FetchedPartition): FetchedPartition {

@@ -32,6 +32,7 @@ import { explainHandler } from './explain.ts'
 import { fetchHandler } from './fetch.ts'
 import { findCoordinatorHandler } from './find-coordinator.ts'
 import { groupHandlers } from './groups/index.ts'
+import { holdHandlers } from './groups/holds.ts'
 import { lagHandlers } from './groups/lag.ts'
 import { readPositionsHandler, reportPositionsHandler } from './groups/read-positions.ts'
 import { heartbeatHandler } from './heartbeat.ts'
@@ -137,6 +138,7 @@ export const handlers: readonly Handler[] = [
   reportPositionsHandler,
   startTicketHandler,
   ...lagHandlers,
+  ...holdHandlers,
   forwardRequestHandler,
   ...saslHandlers,
   ...verificationHandlers,

@@ -1,7 +1,7 @@
 /** Collects backlogs from the partitions' leaders. Nothing is cached, because a stale end offset would hide a backlog. */
 
 import { topicByName, unfencedBrokerIds } from '../../coordination/metadata/image/image.ts'
-import { type ReadBacklogResponse, readBacklog } from '../../protocol/extensions/group-lag.ts'
+import { type ReadBacklogRequest, type ReadBacklogResponse, readBacklog } from '../../protocol/extensions/group-lag.ts'
 import { limits } from '../../runtime/limits.ts'
 import { TimeSlicer } from '../../runtime/scheduling/slices.ts'
 import type { World } from '../../runtime/world.ts'
@@ -17,7 +17,7 @@ const POSITIONS_PER_REQUEST_MAX = 1_000
 export interface BacklogServices extends ChannelServices {
   readonly world: ChannelServices['world'] & Pick<World, 'calendar'>
   readonly partitions: Pick<PartitionRegistry, 'byName'>
-  readonly refetches: Pick<Refetches, 'list'>
+  readonly refetches: Pick<Refetches, 'list' | 'isolate'>
   readonly shareLeaders: { deadLetterProblems(): ReadBacklogResponse['deadLetterProblems'] }
 }
 
@@ -37,8 +37,9 @@ export interface Backlogs extends Observations {
 
 export async function readOwnBacklogs(
   { world, partitions, refetches, shareLeaders }: BacklogServices,
-  positions: readonly Position[],
+  { positions, isolated }: ReadBacklogRequest,
 ): Promise<ReadBacklogResponse> {
+  for (const id of isolated) refetches.isolate(id)
   const backlogs: Backlog[] = []
   const slicer = new TimeSlicer(world.clock)
   for (const { topic, partition, offset } of positions) {
@@ -53,6 +54,7 @@ export async function readOwnBacklogs(
     refetches: refetches.list().map((one) => ({
       ...one,
       offset: BigInt(one.offset),
+      endOffset: BigInt(one.endOffset),
       firstAgeMs: BigInt(Math.floor(one.firstAgeMs)),
       lastAgeMs: BigInt(Math.floor(one.lastAgeMs)),
     })),
@@ -64,9 +66,9 @@ export async function readOwnBacklogs(
 async function requestBacklogs(
   services: BacklogServices,
   brokerId: number,
-  positions: readonly Position[],
+  { positions, isolated }: ReadBacklogRequest,
 ): Promise<Omit<ReadBacklogResponse, 'errorCode'>> {
-  if (brokerId === services.config.nodeId) return readOwnBacklogs(services, positions)
+  if (brokerId === services.config.nodeId) return readOwnBacklogs(services, { positions, isolated })
   const backlogs: Backlog[] = []
   let observations: Observations = { refetches: [], deadLetterProblems: [] }
   try {
@@ -74,7 +76,7 @@ async function requestBacklogs(
     try {
       do {
         const next = positions.slice(backlogs.length, backlogs.length + POSITIONS_PER_REQUEST_MAX)
-        const response = await connection.request(readBacklog, { positions: next }, (body) => body)
+        const response = await connection.request(readBacklog, { positions: next, isolated }, (body) => body)
         if (response.backlogs.length !== next.length) break
         backlogs.push(...response.backlogs)
         observations = response
@@ -111,7 +113,7 @@ export async function fetchBacklogs(
   const found = new Map<string, Backlog | undefined>()
   const requests = (distinct.size === 0 ? [] : unfencedBrokerIds(image)).map(async (brokerId) => {
     const led = byLeader.get(brokerId) ?? []
-    const { backlogs, ...observations } = await requestBacklogs(services, brokerId, led)
+    const { backlogs, ...observations } = await requestBacklogs(services, brokerId, { positions: led, isolated: [] })
     for (const [index, position] of led.entries()) found.set(keyOf(position), backlogs[index])
     return observations
   })
@@ -121,4 +123,13 @@ export async function fetchBacklogs(
     refetches: reports.flatMap(({ refetches }) => refetches),
     deadLetterProblems: reports.flatMap(({ deadLetterProblems }) => deadLetterProblems),
   }
+}
+
+/** Makes every running broker serve the partition's failing consumers one record per fetch. */
+export async function isolateEverywhere(
+  services: BacklogServices,
+  { topic, partition }: Omit<Position, 'offset'>,
+): Promise<void> {
+  const request = { positions: [], isolated: [{ topic, partition }] }
+  await Promise.all(unfencedBrokerIds(services.quorum.image).map((id) => requestBacklogs(services, id, request)))
 }

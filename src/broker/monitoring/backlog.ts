@@ -76,10 +76,13 @@ function retentionPercentOf({ log, records: { state } }: Partition, offset: numb
   const { deletes, retentionMs, retentionBytes } = log.config
   if (!deletes) return 0
 
-  // Retention deletes whole segments, so the records before the offset in its segment count too.
-  const sizeBytesFrom = (from: number): number =>
-    log.closedSegmentSizes(from).reduce((sum, size) => sum + size, 0)
-  const localBytes = log.sizeBytes - sizeBytesFrom(log.logStartOffset) + sizeBytesFrom(offset)
+  // Retention deletes a segment once the later ones hold `retention.bytes`.
+  const sumOf = (sizes: readonly number[]): number => sizes.reduce((sum, size) => sum + size, 0)
+  const activeBytes = log.sizeBytes - sumOf(log.closedSegmentSizes(log.logStartOffset))
+  const closedSizes = log.closedSegmentSizes(offset)
+  const isLocal = offset >= log.logStartOffset
+  const laterBytes = closedSizes.length === 0 ? 0 : activeBytes + sumOf(closedSizes.slice(1))
+  const localBytes = isLocal ? laterBytes : log.sizeBytes
   const remoteShare =
     state === null ? 0 : (log.logStartOffset - offset) / (state.endOffset - state.startOffset || 1)
   const sizeBytes = localBytes + Math.max(0, remoteShare) * (state?.sizeBytes ?? 0)

@@ -36,6 +36,10 @@ const RETENTION = gauge(
   'sluice_group_retention_used_ratio',
   "How much of the topic's retention, in time or size, the group's oldest unread record has used.",
 )
+const PAUSED = gauge(
+  'sluice_group_paused_since_seconds',
+  'When the principal paused the group for this topic, in Unix time. Absent unless it is paused.',
+)
 const IDLE = gauge('sluice_group_idle_seconds', 'How long the group has had neither a member nor a commit.')
 
 function sumOf(values: readonly (number | bigint | null)[]): number {
@@ -50,8 +54,8 @@ function maxOf(values: readonly number[]): number {
  * A group that has no member for the partition and has already missed records is abandoned, and would be at the limit for ever.
  * So would one whose client may have started at the end.
  */
-function mayExpire({ offset, owner, backlog }: PartitionLag): boolean {
-  return offset >= 0n && (owner !== null || offset >= backlog.logStartOffset)
+function mayExpire({ offset, owner, progress, backlog }: PartitionLag): boolean {
+  return offset >= 0n && (owner !== null || progress === 'paused' || offset >= backlog.logStartOffset)
 }
 
 function addOffsets(
@@ -85,7 +89,8 @@ function addShareOffsets(
   }
 }
 
-function addGroup(scrape: Scrape, { listed, memberCount, idleMs, partitions }: GroupLag): void {
+function addGroup(scrape: Scrape, group: GroupLag): void {
+  const { listed, memberCount, idleMs, partitions, pauses, isDiscarded } = group
   const consumergroup = listed.groupId
   scrape.add(MEMBERS, { consumergroup }, memberCount)
   if (memberCount === 0 && idleMs !== null) scrape.add(IDLE, { consumergroup }, idleMs / 1_000)
@@ -95,7 +100,10 @@ function addGroup(scrape: Scrape, { listed, memberCount, idleMs, partitions }: G
     const addPositions = listed.groupType === 'share' ? addShareOffsets : addOffsets
     addPositions(scrape, consumergroup, topic, ofTopic)
     scrape.add(FAILING, labels, ofTopic.filter(({ failure }) => failure !== null).length)
-    if (ofTopic.some(({ lag }) => lag === null)) continue
+    const pause = pauses.find((one) => (one.topic ?? topic) === topic)
+    if (pause !== undefined) scrape.add(PAUSED, { ...labels, principal: pause.principal }, Number(pause.sinceMs) / 1_000)
+    // No record waits for a group that will not return.
+    if (isDiscarded || ofTopic.some(({ lag }) => lag === null)) continue
 
     scrape.add(WAIT, labels, maxOf(ofTopic.map(({ backlog }) => Number(backlog.waitMs))) / 1_000)
     scrape.add(

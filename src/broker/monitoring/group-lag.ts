@@ -10,6 +10,11 @@ import {
 import { type ListedGroup, listGroups } from '../../coordination/groups/describe/list-groups.ts'
 import { NO_OFFSET, type TopicPartition } from '../../coordination/groups/start-offsets.ts'
 import type { GroupsState } from '../../coordination/groups/state.ts'
+import { isDiscarded } from '../../coordination/explain/discarded-groups.ts'
+import type { TopicLookup } from '../../coordination/groups/decision.ts'
+import { ownedPartitions } from '../../coordination/groups/holds/enforce.ts'
+import { holdsOf, isPaused } from '../../coordination/groups/holds/holds.ts'
+import type { Pause } from '../../protocol/stored/groups/holds.ts'
 import { limits } from '../../runtime/limits.ts'
 import { runInSlices } from '../../runtime/scheduling/slices.ts'
 import { settleWithin } from '../../runtime/scheduling/waiting.ts'
@@ -47,6 +52,8 @@ export interface GroupLag extends Group<PartitionLag> {
   readonly memberCount: number
   /** Null if it is unknown. */
   readonly idleMs: number | null
+  readonly pauses: readonly Pause[]
+  readonly isDiscarded: boolean
 }
 
 const NO_FILTERS = { statesFilter: [], typesFilter: [] }
@@ -91,6 +98,7 @@ function judge({ groups, world }: LagServices, backlogs: Backlogs) {
       ofPartition.map((one) => ({
         ...one,
         offset: Number(one.offset),
+        endOffset: Number(one.endOffset),
         firstAgeMs: Number(one.firstAgeMs),
         lastAgeMs: Number(one.lastAgeMs),
       })),
@@ -124,6 +132,21 @@ function judge({ groups, world }: LagServices, backlogs: Backlogs) {
     const lag = Number(endOffset - fromOffset) - (finishedCount ?? 0)
     return { ...position, ...verdict, backlog, lag: Math.max(0, lag), deadLetterProblem }
   }
+}
+
+/** Whatever a paused group did before, it is not stuck now. */
+function withPauses(
+  { state, listed: { groupId } }: Group<Position>,
+  partitions: readonly PartitionLag[],
+  topics: TopicLookup,
+): readonly PartitionLag[] {
+  const holds = holdsOf(state, groupId)
+  if (holds.pauses.length === 0) return partitions
+  const owned = new Set(ownedPartitions(state, groupId, topics).map(nameOf))
+  return partitions.map((one) => {
+    if (!isPaused(holds, one.topic)) return one
+    return { ...one, progress: owned.has(nameOf(one)) ? 'pausing' : 'paused', standstillMs: 0, failure: null }
+  })
 }
 
 /** The states are immutable and older than the end offsets, so no commit can overtake those. */
@@ -174,7 +197,9 @@ export async function collectGroupLag(
       const usedMs = lastUsedMs(state, groupId, context.nowMs)
       found.push({
         ...group,
-        partitions: group.partitions.map((position) => lagOf(group, position)),
+        partitions: withPauses(group, group.partitions.map((position) => lagOf(group, position)), context.topics),
+        pauses: holdsOf(state, groupId).pauses,
+        isDiscarded: isDiscarded(state, groupId),
         memberCount: membersOf(state, groupId).size,
         idleMs: usedMs === null ? null : Math.max(0, context.nowMs - usedMs),
       })

@@ -90,9 +90,6 @@ function explainRemoval(command: GroupCommand, member: AnyMember): Explanation {
       const timeout = timeoutMs === undefined ? '' : ` of ${durationText(timeoutMs)}`
       return ['session-timeout', `was removed: it sent no heartbeat within its session timeout${timeout}`]
     }
-    case 'skip-records':
-    case 'resume-skips':
-      return ['records-skipped', 'was removed, so that it reads the offset after the skipped records']
     case 'sync-phase-ended':
       return late('send SyncGroup')
     case 'join-group':
@@ -192,11 +189,29 @@ export function groupIdOf(command: GroupCommand): string | null {
   return 'groupId' in command ? command.groupId : null
 }
 
+/** Null unless the command has changed the group's pauses or moved it. */
+function operatorChange(before: GroupsState, after: GroupsState, command: GroupCommand): GroupChangeEvent | null {
+  const event = (groupId: string, cause: GroupCause, message: string) => ({ groupId, cause, memberId: '', message })
+  if (command.type === 'move-group' && before.offsets !== after.offsets)
+    return event(command.request.groupId, 'offsets-moved', "An operator changed the group's offsets")
+  if (command.type === 'pause-group' && before.holds !== after.holds) {
+    const { groupId, topics, isPaused } = command.request
+    const what = topics.length === 0 ? 'the group' : `${topics.length} topic(s)`
+    const message = `${quoted(command.principal)} ${isPaused ? 'paused' : 'resumed'} ${what}`
+    return event(groupId, isPaused ? 'group-paused' : 'group-resumed', message)
+  }
+  if (command.type !== 'check-holds') return null
+  const countIn = (state: GroupsState): number => state.holds.get(command.groupId)?.pauses.length ?? 0
+  return countIn(after) < countIn(before) ? event(command.groupId, 'group-resumed', 'The time of a pause ran out') : null
+}
+
 export function groupChanges(
   before: GroupsState,
   after: GroupsState,
   command: GroupCommand,
 ): GroupChangeEvent[] {
+  const operated = operatorChange(before, after, command)
+  if (operated !== null) return [operated]
   if (GROUP_MAPS.every((map) => before[map] === after[map])) return []
   const groupId = groupIdOf(command)
   if (groupId === null) return []
@@ -210,8 +225,6 @@ export function groupChanges(
     const updated = to.get(command.request.memberId)
     if (old && updated) changes.push([updated, explainUpdate(old, updated, command)])
   }
-  if (changes.length === 0 && command.type === 'skip-records')
-    return [{ groupId, cause: 'records-skipped', memberId: '', message: 'An operator skipped records' }]
   return changes.map(([member, [cause, text]]) => ({
     groupId,
     cause,

@@ -32,6 +32,8 @@ export interface Departure extends Consumer {
 /** A consumer of any group that has received the records at `offset` several times. */
 export interface Refetch extends Consumer {
   readonly offset: number
+  /** The end of the shortest run of records after which it went back. -1 if that is unknown. */
+  readonly endOffset: number
   readonly count: number
   /** Another consumer with the same client id and host may read the partition too. */
   readonly isAmbiguous: boolean
@@ -61,6 +63,8 @@ export interface Verdict {
   readonly standstillMs: number
   readonly failure: {
     readonly offset: number
+    /** The record that fails is below this offset. A handler of batches may fail at any of them. */
+    readonly endOffset: number
     readonly attemptCount: number
     readonly lastAgeMs: number
   } | null
@@ -107,8 +111,10 @@ export function judgeProgress(facts: ProgressFacts): Verdict {
   const refetch = ownRefetch(facts, standstillMs)
   const keepsRestarting = departures.length >= DEPARTURES_MIN && lastDepartureAgeMs <= ATTEMPT_AGE_MS_MAX
   if (refetch !== undefined || (keepsRestarting && !facts.isUnstable)) {
+    const offset = Math.max(unreadOffset, refetch?.offset ?? 0)
     const failure = {
-      offset: Math.max(unreadOffset, refetch?.offset ?? 0),
+      offset,
+      endOffset: refetch !== undefined && refetch.endOffset > offset ? refetch.endOffset : endOffset,
       attemptCount: Math.max(refetch?.count ?? 0, departures.length),
       lastAgeMs: Math.min(refetch?.lastAgeMs ?? Number.POSITIVE_INFINITY, lastDepartureAgeMs),
     }

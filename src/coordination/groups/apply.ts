@@ -8,7 +8,6 @@
 
 import {
   partitionCountTag,
-  skipGenerationTag,
   skippedFromTag,
   startOffsetTag,
   startPolicyTag,
@@ -21,6 +20,7 @@ import { newConsumerGroup } from './consumer/consumer-group.ts'
 import { type ConsumerGroupRecord, isConsumerGroupRecord } from './consumer/records.ts'
 import type { GroupsDecision } from './decision.ts'
 import { groupTypeOf } from './group-type.ts'
+import { storedHolds } from './holds/holds.ts'
 import type { GroupMetadataValue, GroupRecord, OffsetCommitValue } from './record.ts'
 import { applyToShareGroup, isShareGroupRecord, type ShareGroupRecord } from './share/records.ts'
 import { newShareGroup } from './share/share-group.ts'
@@ -46,6 +46,11 @@ export function applyRecord(state: GroupsState, record: GroupRecord, position: R
   if (isShareGroupRecord(record)) return withShareRecord(state, record)
   if (isStreamsGroupRecord(record)) return withStreamsRecord(state, record)
   if (record.type === 'GroupMetadata') return withStoredGroup(state, record.key.group, record.value)
+  if (record.type === 'GroupHolds') {
+    const { key, value } = record
+    const holds = value === null ? state.holds.without(key.groupId) : state.holds.with(key.groupId, storedHolds(value))
+    return { ...state, holds }
+  }
   const { group: groupId, topic, partition } = record.key
   const committed = record.value === null ? null : committedOf(record.value, position.offset)
   const write: PendingOffset = { groupId, topic, partition, committed }
@@ -124,7 +129,6 @@ type StoredOffset = Pick<OffsetCommitValue, 'offset' | 'metadata' | 'commitTimes
 const NO_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAA'
 
 function committedOf(value: StoredOffset, logOffset: bigint): CommittedOffset {
-  const fromOffset = skippedFromTag.read(value)
   const startOffset = startOffsetTag.read(value)
   return {
     // 0.7.0 also stored a start offset as the committed one.
@@ -137,7 +141,7 @@ function committedOf(value: StoredOffset, logOffset: bigint): CommittedOffset {
     partitionCount: partitionCountTag.read(value),
     startOffset,
     startPolicy: START_POLICIES[startPolicyTag.read(value)] ?? 'unknown',
-    skip: fromOffset < 0n ? null : { fromOffset, generation: skipGenerationTag.read(value) },
+    skippedFrom: skippedFromTag.read(value),
     reachedMs: Number(value.commitTimestamp),
     logOffset,
   }

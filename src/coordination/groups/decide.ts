@@ -27,7 +27,8 @@ import {
   decideResumeShareState,
   decideShareStateChanged,
 } from './share/share-state.ts'
-import { decideResumeSkips, decideSkipRecords } from './skipped-records.ts'
+import { decideMoveGroup } from './holds/move.ts'
+import { decideCheckHolds, decidePauseGroup } from './holds/pause.ts'
 import type { GroupsState } from './state.ts'
 import { decideStreamsGroupHeartbeat } from './streams/heartbeat.ts'
 
@@ -61,10 +62,12 @@ export function decide(state: GroupsState, command: GroupCommand, context: Group
       return decideTxnOffsetCommit(state, command, context)
     case 'offset-delete':
       return decideOffsetDelete(state, command, context)
-    case 'skip-records':
-      return decideSkipRecords(state, command, context)
-    case 'resume-skips':
-      return decideResumeSkips(state, command.groupId, context)
+    case 'move-group':
+      return decideMoveGroup(state, command, context)
+    case 'pause-group':
+      return decidePauseGroup(state, command, context)
+    case 'check-holds':
+      return decideCheckHolds(state, command.groupId, context)
     case 'delete-groups':
       return decideDeleteGroups(state, command)
     case 'session-expired':

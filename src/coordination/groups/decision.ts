@@ -6,7 +6,7 @@
  * complete any parked request. When a timer expires, the host passes the timer's command to `decide`.
  */
 
-import type { SkipRecordsRequest, SkipRecordsResponse } from '../../protocol/extensions/group-lag.ts'
+import type { HoldResponse, MoveGroupRequest, PauseGroupRequest } from '../../protocol/extensions/group-holds.ts'
 import type {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponseInput,
@@ -145,10 +145,18 @@ export interface OffsetDeleteCommand extends ClientRequest {
   readonly request: OffsetDeleteRequest
 }
 
-export interface SkipRecordsCommand {
-  readonly type: 'skip-records'
+export interface MoveGroupCommand {
+  readonly type: 'move-group'
   readonly token: number
-  readonly request: SkipRecordsRequest
+  readonly request: MoveGroupRequest
+}
+
+export interface PauseGroupCommand {
+  readonly type: 'pause-group'
+  readonly token: number
+  readonly request: PauseGroupRequest
+  readonly principal: string
+  readonly clientHost: string
 }
 
 /** Lists only this coordinator's groups. The handler merges the results of several coordinators. */
@@ -233,7 +241,7 @@ export type GroupEvent =
       readonly stateEpoch: number
     }
   | { readonly type: 'resume-share-state'; readonly groupId: string }
-  | { readonly type: 'resume-skips'; readonly groupId: string }
+  | { readonly type: 'check-holds'; readonly groupId: string }
 
 export type GroupCommand =
   | JoinGroupCommand
@@ -248,7 +256,8 @@ export type GroupCommand =
   | OffsetCommitCommand
   | TxnOffsetCommitCommand
   | OffsetDeleteCommand
-  | SkipRecordsCommand
+  | MoveGroupCommand
+  | PauseGroupCommand
   | DeleteGroupsCommand
   | GroupEvent
 
@@ -279,7 +288,7 @@ export type GroupReply =
   | { readonly token: number; readonly api: 'offset-commit'; readonly body: OffsetCommitResponseInput }
   | { readonly token: number; readonly api: 'txn-offset-commit'; readonly body: TxnOffsetCommitResponseInput }
   | { readonly token: number; readonly api: 'offset-delete'; readonly body: OffsetDeleteResponseInput }
-  | { readonly token: number; readonly api: 'skip-records'; readonly body: SkipRecordsResponse }
+  | { readonly token: number; readonly api: 'hold'; readonly body: HoldResponse }
   | { readonly token: number; readonly api: 'delete-groups'; readonly body: DeleteGroupsResponseInput }
 
 export interface ExpiryPosition {
@@ -412,6 +421,6 @@ export const timerKey = {
   sync: (groupId: string) => `sync/${groupId}`,
   absence: (groupId: string) => `absence/${groupId}`,
   shareState: (groupId: string) => `share-state/${groupId}`,
-  skips: (groupId: string) => `skips/${groupId}`,
+  holds: (groupId: string) => `holds/${groupId}`,
   expiry: 'expiry',
 } as const

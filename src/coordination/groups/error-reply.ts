@@ -8,7 +8,7 @@ import { offsetCommitError } from './decide/offset-commit.ts'
 import type { GroupCommand, GroupReply } from './decision.ts'
 import { joinGroupError, syncGroupError } from './responses.ts'
 import { shareHeartbeatError } from './share/heartbeat.ts'
-import { skipReply } from './skipped-records.ts'
+import { holdReply } from './holds/enforce.ts'
 import { streamsHeartbeatError } from './streams/heartbeat.ts'
 
 type RequestCommand = Extract<GroupCommand, { readonly token: number }>
@@ -46,8 +46,9 @@ export function errorReply(command: RequestCommand, code: number): GroupReply {
       return { token, api: 'txn-offset-commit', body: offsetCommitError(command.request, code) }
     case 'offset-delete':
       return { token, api: 'offset-delete', body: { throttleTimeMs: 0, errorCode: code, topics: [] } }
-    case 'skip-records':
-      return skipReply(token, problem)
+    case 'move-group':
+    case 'pause-group':
+      return holdReply(token, problem)
     case 'delete-groups': {
       const results = command.groupIds.map((groupId) => ({ groupId, errorCode: code }))
       return { token, api: 'delete-groups', body: { throttleTimeMs: 0, results } }

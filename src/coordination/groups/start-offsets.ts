@@ -10,7 +10,6 @@
  */
 import {
   partitionCountTag,
-  skipGenerationTag,
   skippedFromTag,
   startOffsetTag,
   startPolicyTag,
@@ -19,6 +18,7 @@ import { usesConsumerProtocolType } from './classic-group.ts'
 import { assignedPartitions } from './consumer/classic-protocol.ts'
 import { eachPartition } from './consumer/partitions.ts'
 import type { GroupsContext, TopicLookup } from './decision.ts'
+import { holdsOf, isMoved, isPaused } from './holds/holds.ts'
 import type { OffsetRecord } from './record.ts'
 import {
   type CommittedOffset,
@@ -136,7 +136,7 @@ export function hasCommits(state: GroupsState, groupId: string): boolean {
   return hasPendingOffsets(state, groupId)
 }
 
-/** Adds the tagged fields that outlast a commit: the partition count, and a skip that the group has not advanced from. */
+/** Adds the tagged fields that outlast a commit: the partition count, and a skip that the members may not know or have not advanced from. */
 export function withKeptTags(
   state: GroupsState,
   groupId: string,
@@ -144,14 +144,16 @@ export function withKeptTags(
   topics: TopicLookup,
 ): OffsetRecord[] {
   const firstCountOf = partitionCounts(state, groupId, topics)
+  const holds = holdsOf(state, groupId)
   return records.map((record) => {
     const { key, value } = record
     // The record version with an expiry timestamp has no tagged fields.
     if (value.expireTimestamp >= 0n) return record
     const stored = findOffsetRecord(state, groupId, key, topics)
     const partitionCount = stored?.partitionCount || firstCountOf(key.topic)
-    const skip = stored?.offset === value.offset ? stored.skip : null
-    return { ...record, value: { ...value, _unknownTaggedFields: offsetTags({ partitionCount, skip }) } }
+    const isKept = stored?.offset === value.offset || isMoved(holds, key)
+    const skippedFrom = isKept && stored !== undefined ? stored.skippedFrom : NO_OFFSET
+    return { ...record, value: { ...value, _unknownTaggedFields: offsetTags({ partitionCount, skippedFrom }) } }
   })
 }
 
@@ -170,13 +172,14 @@ export function assignmentOf(
       .flatMap(([topic, partitions]) => [...partitions].map((partition) => ({ topic, partition })))
       .filter(({ topic, partition }) => topics.hasPartition(topic, partition))
 
+  const holds = holdsOf(state, groupId)
   const targets = state.consumerGroups.get(groupId)?.targets
   const sets = memberId === null ? [...(targets?.values() ?? [])] : [targets?.get(memberId) ?? new Map()]
   return sets
     .flatMap((set) => [...eachPartition(set)])
     .flatMap(({ topicId, partition }) => {
       const topic = topics.nameOf(topicId)
-      return topic === undefined ? [] : { topic, partition }
+      return topic === undefined || isPaused(holds, topic) ? [] : { topic, partition }
     })
 }
 
@@ -207,7 +210,7 @@ export function firstOfNewTopics(
 }
 
 type TaggedFields = Pick<CommittedOffset, 'partitionCount'> &
-  Partial<Pick<CommittedOffset, 'startOffset' | 'startPolicy' | 'skip'>>
+  Partial<Pick<CommittedOffset, 'startOffset' | 'startPolicy' | 'skippedFrom'>>
 
 /** An offset record that the coordinator writes itself. */
 export function positionRecord(
@@ -229,13 +232,12 @@ export function positionRecord(
 }
 
 export function offsetTags(fields: TaggedFields): OffsetRecord['value']['_unknownTaggedFields'] {
-  const { partitionCount, startOffset = NO_OFFSET, startPolicy = 'unknown', skip } = fields
+  const { partitionCount, startOffset = NO_OFFSET, startPolicy = 'unknown', skippedFrom = NO_OFFSET } = fields
   return [
     // 0 would mean that the count is unknown.
     partitionCountTag.write(Math.max(1, partitionCount)),
     startOffsetTag.write(startOffset),
     startPolicyTag.write(START_POLICIES.indexOf(startPolicy)),
-    skippedFromTag.write(skip?.fromOffset ?? NO_OFFSET),
-    skipGenerationTag.write(skip?.generation ?? 0),
+    skippedFromTag.write(skippedFrom),
   ].flatMap((tagged) => tagged._unknownTaggedFields ?? [])
 }

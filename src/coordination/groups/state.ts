@@ -10,14 +10,9 @@ import { ZERO_UUID } from '../../protocol/uuid.ts'
 import { OrderedMap } from '../ordered-map.ts'
 import type { ClassicGroup } from './classic-group.ts'
 import type { ConsumerGroup } from './consumer/consumer-group.ts'
+import type { Holds } from './holds/holds.ts'
 import type { ShareGroup } from './share/share-group.ts'
 import type { StreamsGroup } from './streams/streams-group.ts'
-
-export interface Skip {
-  readonly fromOffset: bigint
-  /** The members of a classic group may have an older position up to this generation. 0 if none has. */
-  readonly generation: number
-}
 
 /**
  * Which of a group's consumers go on at its start offset.
@@ -43,8 +38,8 @@ export interface CommittedOffset {
   /** Where the group goes on without a commit. If it is set, `offset` is -1. */
   readonly startOffset: bigint
   readonly startPolicy: StartPolicy
-  /** Set if an operator has moved the group here, and it has not advanced since. */
-  readonly skip: Skip | null
+  /** Where an operator has moved the group forward from, if it has not advanced since. Otherwise -1. */
+  readonly skippedFrom: bigint
   /** When the group reached this offset. Most clients commit an unchanged offset again. */
   readonly reachedMs: number
   /** Offset of the commit record in `__consumer_offsets`. It orders commits for the same partition. */
@@ -69,6 +64,8 @@ export interface GroupsState {
   readonly shareGroups: OrderedMap<string, ShareGroup>
   readonly streamsGroups: OrderedMap<string, StreamsGroup>
   readonly offsets: OrderedMap<string, GroupOffsets>
+  /** By group id. Most groups have none. */
+  readonly holds: OrderedMap<string, Holds>
   /** The pending offsets of open transactions, by producer id and then by `pendingKey`. */
   readonly transactions: OrderedMap<string, OrderedMap<string, PendingOffset>>
   /** The producer ids in `transactions` that have each `pendingKey`. */
@@ -81,6 +78,7 @@ export const emptyGroups: GroupsState = {
   shareGroups: OrderedMap.empty(),
   streamsGroups: OrderedMap.empty(),
   offsets: OrderedMap.empty(),
+  holds: OrderedMap.empty(),
   transactions: OrderedMap.empty(),
   pendingProducers: OrderedMap.empty(),
 }

@@ -5,7 +5,7 @@ import { type GroupsContext, type TimerChange, timerKey } from './decision.ts'
 import { rebalanceTimer, sessionTimeout } from './record-draft.ts'
 import { absenceTimer, storedAbsences } from './rejoin/absent-members.ts'
 import { hasUnfinishedChange, resumeTimer } from './share/share-state.ts'
-import { unnoticedSkips } from './skipped-records.ts'
+import { holdsTimer } from './holds/holds.ts'
 import type { GroupsState } from './state.ts'
 
 /**
@@ -13,14 +13,10 @@ import type { GroupsState } from './state.ts'
  * which earlier coordinators have waited for a member is deducted.
  */
 export function timersAfterLoad(state: GroupsState, context: GroupsContext): TimerChange[] {
-  const timers: TimerChange[] = []
+  const timers = Array.from(state.holds.keys(), (groupId) => holdsTimer(groupId, 0))
   for (const group of state.groups.values()) {
     const absences = storedAbsences(group)
     if (absences.size > 0) timers.push(absenceTimer(group.id))
-    if (unnoticedSkips(state, group).length > 0) {
-      const command = { type: 'resume-skips', groupId: group.id } as const
-      timers.push({ type: 'set', key: timerKey.skips(group.id), delayMs: 0, command })
-    }
     for (const member of group.members.values()) {
       timers.push({
         type: 'set',

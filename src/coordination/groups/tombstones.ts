@@ -1,6 +1,7 @@
 /** Builds the tombstones that delete offsets and groups from the log. */
 
 import { consumerGroupTombstones } from './consumer/records.ts'
+import { holdsRecord, noHolds } from './holds/holds.ts'
 import type { GroupRecord } from './record.ts'
 import { shareGroupTombstones } from './share/records.ts'
 import type { GroupsState } from './state.ts'
@@ -22,6 +23,7 @@ export function* tombstonesOf(state: GroupsState, groupId: string): Generator<Gr
   for (const [topic, partitions] of state.offsets.get(groupId) ?? []) {
     for (const partition of partitions.keys()) yield offsetTombstone(groupId, topic, partition)
   }
+  if (state.holds.has(groupId)) yield holdsRecord(groupId, noHolds)
   const consumerGroup = state.consumerGroups.get(groupId)
   if (consumerGroup !== undefined) yield* consumerGroupTombstones(consumerGroup)
   else if (state.shareGroups.has(groupId)) yield* shareGroupTombstones(groupId)

@@ -6,7 +6,7 @@ import { errorResponses } from '../../broker/handlers/common/error-responses.ts'
 import { startTicketError } from '../../broker/handlers/consumers/start-ticket-requests.ts'
 import { describeHealthError } from '../../broker/handlers/describe-health.ts'
 import { explainError } from '../../broker/handlers/explain.ts'
-import { describeLagError, readBacklogError, skipRecordsError } from '../../broker/handlers/groups/lag.ts'
+import { describeLagError, readBacklogError } from '../../broker/handlers/groups/lag.ts'
 import { readPositionsError, reportPositionsError } from '../../broker/handlers/groups/read-positions.ts'
 import { readReplicaError } from '../../broker/handlers/read-replica.ts'
 import { releaseClientsError } from '../../broker/handlers/release-clients.ts'
@@ -25,7 +25,9 @@ import { describeHealth } from '../../protocol/extensions/describe-health.ts'
 import { describeLogins } from '../../protocol/extensions/describe-logins.ts'
 import { explain } from '../../protocol/extensions/explain.ts'
 import { forwardRequest, releaseClients } from '../../protocol/extensions/forward-request.ts'
-import { describeLag, readBacklog, skipRecords } from '../../protocol/extensions/group-lag.ts'
+import { isolateRecord, moveGroup, pauseGroup } from '../../protocol/extensions/group-holds.ts'
+import { holdError } from '../../broker/handlers/groups/holds.ts'
+import { describeLag, readBacklog } from '../../protocol/extensions/group-lag.ts'
 import { readPositions, reportPositions } from '../../protocol/extensions/read-positions.ts'
 import { readReplica } from '../../protocol/extensions/read-replica.ts'
 import { replicaPush } from '../../protocol/extensions/replica-push.ts'
@@ -184,7 +186,9 @@ export const errorResponders = {
   ReleaseClients: responder(releaseClients, releaseClientsError),
   ReadPositions: responder(readPositions, readPositionsError),
   ReportPositions: responder(reportPositions, reportPositionsError),
-  SkipRecords: responder(skipRecords, skipRecordsError),
+  MoveGroup: responder(moveGroup, holdError),
+  PauseGroup: responder(pauseGroup, holdError),
+  IsolateRecord: responder(isolateRecord, holdError),
   VerifyReplica: responder(verifyReplica, verificationError),
   DigestReplica: responder(digestReplica, verificationError),
   DiscardCorrupt: responder(discardCorrupt, verificationError),

@@ -124,7 +124,9 @@ export type GroupCause =
   | 'group-full'
   | 'subscription-changed'
   | 'topics-changed'
-  | 'records-skipped'
+  | 'offsets-moved'
+  | 'group-paused'
+  | 'group-resumed'
   | 'rebalance-completed'
 
 export type ReplicationCause =

@@ -1,6 +1,7 @@
-/** The APIs behind `sluice group list`, `describe` and `skip`. */
+/** The APIs behind `sluice group list` and `describe`. */
 import { array, bool, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
+import { pause } from '../stored/groups/holds.ts'
 
 /**
  * What a group does about its oldest unread record in a partition.
@@ -9,9 +10,10 @@ import { api } from '../schema/message.ts'
  * - `timing-out`: so they do, and the coordinator keeps removing them because they do not respond in time.
  * - `stalled`: a member has the partition, and has committed nothing for minutes. There is no sign of a retry.
  * - `unassigned`: no member has the partition.
+ * - `pausing`: an operator has paused the topic, and a member has yet to give the partition up. It is then `paused`.
  */
 export type Progress =
-  'unknown' | 'caught-up' | 'reading' | 'failing' | 'timing-out' | 'stalled' | 'unassigned'
+  'unknown' | 'caught-up' | 'reading' | 'failing' | 'timing-out' | 'stalled' | 'unassigned' | 'pausing' | 'paused'
 
 /** DescribeLag (1024): how far the groups of one broker's coordinators are behind. A number that is unknown is -1. */
 export const describeLag = api({
@@ -36,6 +38,11 @@ export const describeLag = api({
         memberCount: int32(),
         /** For how long the group has had neither a member nor a commit. */
         idleMs: int64(),
+        pauses: array(pause, { tag: 0 }),
+        /** One process has used the group and left, and no other is expected. */
+        isDiscarded: bool({ tag: 1 }),
+        /** The group's topics that `partitions` and `pauses` omit, because the client may not describe them. */
+        hiddenTopicCount: int32({ tag: 2 }),
         partitions: array(
           struct({
             topic: string(),
@@ -54,6 +61,8 @@ export const describeLag = api({
             failingOffset: int64(),
             attemptCount: int32(),
             lastAttemptAgeMs: int64(),
+            /** The record at which it fails is below this offset. */
+            suspectEndOffset: int64({ tag: 0, default: -1n }),
             /** For a share group: why the records that it has given up cannot leave the queue. */
             deadLetterProblem: string({ nullable: true }),
           }),
@@ -75,6 +84,8 @@ export const readBacklog = api({
   listeners: ['broker'],
   request: {
     positions: array(struct({ topic: string(), partition: int32(), offset: int64() })),
+    /** As in IsolateRecord. */
+    isolated: array(struct({ topic: string(), partition: int32() }), { tag: 0 }),
   },
   response: {
     errorCode: int16(),
@@ -99,6 +110,8 @@ export const readBacklog = api({
         offset: int64(),
         clientId: string(),
         clientHost: string(),
+        /** The end of the shortest run of records after which the consumer went back to `offset`. */
+        endOffset: int64({ tag: 0, default: -1n }),
         count: int32(),
         /** Another connection with this client id and host may read the partition too. */
         isAmbiguous: bool(),
@@ -113,27 +126,5 @@ export const readBacklog = api({
   },
 })
 
+export type ReadBacklogRequest = Value<typeof readBacklog.request>
 export type ReadBacklogResponse = Value<typeof readBacklog.response>
-
-/** SkipRecords (1026): moves a group from `fromOffset` to `toOffset`, also while it has members. */
-export const skipRecords = api({
-  key: 1_026,
-  name: 'SkipRecords',
-  versions: [0, 0],
-  flexibleSince: 0,
-  listeners: ['broker'],
-  request: {
-    groupId: string(),
-    topic: string(),
-    /** The id of the topic that the records were copied from. */
-    topicId: string(),
-    partition: int32(),
-    /** The group's committed offset, or without one the log start offset. */
-    fromOffset: int64(),
-    toOffset: int64(),
-  },
-  response: { throttleTimeMs: int32(), errorCode: int16(), errorMessage: string({ nullable: true }) },
-})
-
-export type SkipRecordsRequest = Value<typeof skipRecords.request>
-export type SkipRecordsResponse = Value<typeof skipRecords.response>

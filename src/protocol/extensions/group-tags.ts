@@ -39,9 +39,8 @@ export const startOffsetTag: OffsetTag = offsetTag(10_002)
 /** Of an OffsetCommit with a start offset: its index in `START_POLICIES`. */
 export const startPolicyTag: CountTag = countTag(10_003)
 
-/** Of an OffsetCommit that skipped records: the first of them, and the last generation whose members may not know. */
+/** Of an OffsetCommit that skipped records: the first of them. Tag 10005 is retired. */
 export const skippedFromTag: OffsetTag = offsetTag(10_004)
-export const skipGenerationTag: CountTag = countTag(10_005)
 
 /** Of SyncGroup and ConsumerGroupHeartbeat: 1 if the member starts at the end of partitions, and so needs the group's start offsets. */
 export const usesStartsTag: CountTag = countTag(10_002)

@@ -1,6 +1,6 @@
 /**
  * Sluice's own APIs, with keys from 1000. ApiVersions lists them only to Sluice's client, because some clients guess
- * the broker's version from the list. Key 1009 is retired, and must not be reused.
+ * the broker's version from the list. Keys 1009 and 1026 are retired, and must not be reused.
  */
 
 import type { UnknownTaggedField } from '../schema/field.ts'
@@ -15,7 +15,8 @@ import { describeHealth } from './describe-health.ts'
 import { describeLogins } from './describe-logins.ts'
 import { explain } from './explain.ts'
 import { forwardRequest, releaseClients } from './forward-request.ts'
-import { describeLag, readBacklog, skipRecords } from './group-lag.ts'
+import { isolateRecord, moveGroup, pauseGroup } from './group-holds.ts'
+import { describeLag, readBacklog } from './group-lag.ts'
 import { readPositions, reportPositions } from './read-positions.ts'
 import { readReplica } from './read-replica.ts'
 import { replicaPush } from './replica-push.ts'
@@ -52,11 +53,13 @@ export const extensionApis = [
   describeLogins,
   describeLag,
   readBacklog,
-  skipRecords,
   readPositions,
   reportPositions,
   reportWork,
   releaseClients,
+  moveGroup,
+  pauseGroup,
+  isolateRecord,
 ] as unknown as readonly Api[]
 
 export const SLUICE_SOFTWARE_NAME = 'sluice'

@@ -28,6 +28,7 @@ import {
   consumerGroupTargetAssignmentMetadataKey,
   consumerGroupTargetAssignmentMetadataValue,
 } from './groups/consumer-group.ts'
+import { groupHoldsKey, groupHoldsValue } from './groups/holds.ts'
 import {
   shareGroupCurrentMemberAssignmentKey,
   shareGroupCurrentMemberAssignmentValue,
@@ -147,6 +148,7 @@ export const groupRecordKinds = {
     value: streamsGroupCurrentMemberAssignmentValue,
   },
   StreamsGroupTopology: { id: 23, key: streamsGroupTopologyKey, value: streamsGroupTopologyValue },
+  GroupHolds: { id: 10_001, key: groupHoldsKey, value: groupHoldsValue },
 }
 
 export type GroupRecord = RecordOf<typeof groupRecordKinds>

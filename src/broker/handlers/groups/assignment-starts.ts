@@ -8,6 +8,7 @@ import {
   type TopicPartition,
   withoutStart,
 } from '../../../coordination/groups/start-offsets.ts'
+import { pausedPartitions } from '../../../coordination/groups/holds/pause.ts'
 import { BOUNDS_WAIT_MS_MAX, fetchBounds } from '../../coordinators/groups/partition-bounds.ts'
 import type { Permissions } from '../../security/authorizer.ts'
 import { type Call, continueAfter } from '../common/handler.ts'
@@ -47,9 +48,11 @@ export function afterStoringStarts(
   const assigned = assignmentOf(state, groupId, usesStarts ? null : memberId, topics)
   const readable = (partitions: readonly TopicPartition[]): TopicPartition[] =>
     partitions.filter(({ topic }) => permissions.allows('READ', 'Topic', topic))
+  // No lookup shows the reset policy for a paused topic, and the group must get what arrives meanwhile.
+  const paused = readable(withoutStart(state, groupId, pausedPartitions(state, groupId, topics), broker.groups.context()))
   if (usesStarts) {
     const missing = readable(withoutStart(state, groupId, assigned, broker.groups.context()))
-    continueAfter(call, storeStarts(broker, groupId, missing, startsAtEnd), respond)
+    continueAfter(call, storeStarts(broker, groupId, [...missing, ...paused], startsAtEnd), respond)
     return
   }
 
@@ -62,7 +65,8 @@ export function afterStoringStarts(
   const coordinator = broker.groups.of(groupId)
   if (starts.length > 0 && typeof coordinator !== 'number')
     coordinator.execute({ type: 'starts-found', groupId, starts })
-  respond(true)
+  if (paused.length > 0) continueAfter(call, storeStarts(broker, groupId, paused, true), respond)
+  else respond(true)
 }
 
 /** Resolves with whether the start offsets of all `partitions` have committed. */

@@ -1,4 +1,4 @@
-/** DescribeLag (1024), ReadBacklog (1025) and SkipRecords (1026): Sluice's APIs for groups that fall behind. */
+/** DescribeLag (1024) and ReadBacklog (1025): Sluice's APIs for groups that fall behind. */
 import type { GroupsState } from '../../../coordination/groups/state.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import {
@@ -7,14 +7,11 @@ import {
   describeLag,
   type ReadBacklogResponse,
   readBacklog,
-  type SkipRecordsResponse,
-  skipRecords,
 } from '../../../protocol/extensions/group-lag.ts'
-import { replyBody } from '../../coordinators/groups/group-coordinators.ts'
 import { readOwnBacklogs } from '../../monitoring/backlog-requests.ts'
 import { collectGroupLag, type GroupLag, type PartitionLag } from '../../monitoring/group-lag.ts'
 import type { Permissions } from '../../security/authorizer.ts'
-import { allOf, denialCode, needs, needsAllTopics, needsCluster, needsGroup } from '../common/access.ts'
+import { denialCode, needs, needsCluster } from '../common/access.ts'
 import { type AccessTo, type Handler, replyAsync, serve } from '../common/handler.ts'
 import type { BrokerServices } from '../common/services.ts'
 
@@ -26,14 +23,6 @@ export function describeLagError(_request: unknown, code: number): DescribeLagRe
 
 export function readBacklogError(_request: unknown, code: number): ReadBacklogResponse {
   return { errorCode: code, backlogs: [], refetches: [], deadLetterProblems: [] }
-}
-
-export function skipRecordsError(
-  _request: unknown,
-  code: number,
-  errorMessage: string | null,
-): SkipRecordsResponse {
-  return { throttleTimeMs: 0, errorCode: code, errorMessage }
 }
 
 function int64(value: number | null | undefined): bigint {
@@ -53,6 +42,7 @@ function toWirePartition(found: PartitionLag): WireGroup['partitions'][number] {
     progress,
     standstillMs: int64(found.standstillMs),
     failingOffset: int64(failure?.offset),
+    suspectEndOffset: int64(failure?.endOffset),
     attemptCount: failure?.attemptCount ?? 0,
     lastAttemptAgeMs: int64(failure?.lastAgeMs),
     deadLetterProblem: found.deadLetterProblem,
@@ -60,10 +50,12 @@ function toWirePartition(found: PartitionLag): WireGroup['partitions'][number] {
 }
 
 function toWireGroup(
-  { listed, memberCount, idleMs, partitions }: GroupLag,
+  { listed, memberCount, idleMs, partitions, pauses, isDiscarded }: GroupLag,
   permissions: Permissions,
 ): WireGroup {
   const { groupId, groupType = '', groupState = '', protocolType } = listed
+  const isVisible = (topic: string): boolean => permissions.allows('DESCRIBE', 'Topic', topic)
+  const topics = new Set(partitions.map(({ topic }) => topic))
   return {
     groupId,
     type: groupType,
@@ -71,8 +63,11 @@ function toWireGroup(
     state: groupState,
     memberCount,
     idleMs: int64(idleMs),
+    pauses: pauses.filter(({ topic }) => topic === null || isVisible(topic)),
+    isDiscarded,
+    hiddenTopicCount: [...topics].filter((topic) => !isVisible(topic)).length,
     partitions: partitions
-      .filter(({ topic }) => permissions.allows('DESCRIBE', 'Topic', topic))
+      .filter(({ topic }) => isVisible(topic))
       .map(toWirePartition),
   }
 }
@@ -113,21 +108,7 @@ const describeLagHandler = serve(describeLag, describeAccess, (request, call, pe
 const readBacklogHandler = serve(
   readBacklog,
   needsCluster('CLUSTER_ACTION', readBacklogError),
-  ({ positions }, call) => replyAsync(call, readOwnBacklogs(call.broker, positions)),
+  (request, call) => replyAsync(call, readOwnBacklogs(call.broker, request)),
 )
 
-/** The rights of a commit. */
-const skipAccess: AccessTo<typeof skipRecords> = allOf(
-  needsGroup('READ', skipRecordsError),
-  needsAllTopics('READ', ({ topic }) => [topic], skipRecordsError),
-)
-
-const skipRecordsHandler = serve(skipRecords, skipAccess, (request, call) => {
-  call.broker.groups.request(
-    request.groupId,
-    (token) => ({ type: 'skip-records', token, request }),
-    (reply) => call.reply(replyBody(reply, 'skip-records')),
-  )
-})
-
-export const lagHandlers: readonly Handler[] = [describeLagHandler, readBacklogHandler, skipRecordsHandler]
+export const lagHandlers: readonly Handler[] = [describeLagHandler, readBacklogHandler]

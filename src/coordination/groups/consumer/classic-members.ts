@@ -16,6 +16,7 @@ import type {
   SyncGroupCommand,
 } from '../decision.ts'
 import { replyOnly } from '../draft.ts'
+import type { Holds } from '../holds/holds.ts'
 import { cancelRebalanceTimer, finish, rebalanceTimer } from '../record-draft.ts'
 import { heartbeatResponse, joinGroupError, syncGroupError } from '../responses.ts'
 import { byTopicId, decodeSubscription, encodeAssignment } from './classic-protocol.ts'
@@ -44,6 +45,7 @@ export function acceptsProtocols(
 export function classicJoin(
   group: ConsumerGroup,
   command: JoinGroupCommand,
+  holds: Holds,
   context: GroupsContext,
 ): GroupsDecision {
   const { request, token, apiVersion } = command
@@ -91,6 +93,7 @@ export function classicJoin(
     // An eager member reports no owned partitions, because it revokes them all before it joins.
     owned: byTopicId(subscription.ownedPartitions, context.topics),
     mayDescribe: () => false,
+    holds,
   })
 
   renewSession(draft, member)

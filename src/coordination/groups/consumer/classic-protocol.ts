@@ -64,6 +64,24 @@ export function assignedPartitions(bytes: Buffer): ReadonlyMap<string, ReadonlyS
   return new Map(topics.map(({ topic, partitions }) => [topic, new Set(partitions)]))
 }
 
+/** Keeps the version and the assignor's data. Returns `bytes` itself if nothing is left out. */
+export function withoutPartitions(
+  bytes: Buffer,
+  isOmitted: (id: { readonly topic: string; readonly partition: number }) => boolean,
+): Buffer {
+  if (bytes.length < VERSION_BYTES) return bytes
+  const decoded = compile(consumerProtocolAssignment, 0).decode(bytes, VERSION_BYTES)
+  if (!decoded.ok) return bytes
+  const all = decoded.value.assignedPartitions
+  if (!all.some(({ topic, partitions }) => partitions.some((partition) => isOmitted({ topic, partition })))) return bytes
+
+  const assignedPartitions = all
+    .map(({ topic, partitions }) => ({ topic, partitions: partitions.filter((partition) => !isOmitted({ topic, partition })) }))
+    .filter(({ partitions }) => partitions.length > 0)
+  const body = encodeToBuffer(consumerProtocolAssignment, 0, { ...decoded.value, assignedPartitions })
+  return withVersion(bytes.readInt16BE(0), body)
+}
+
 /** All versions have the same fields, and every client reads version 0. */
 export function encodeAssignment(assigned: PartitionSet, topics: TopicLookup): Buffer {
   const assignedPartitions = toList(assigned).flatMap(({ topicId, partitions }) => {

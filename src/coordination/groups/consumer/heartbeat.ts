@@ -16,6 +16,7 @@ import { andThen } from '../apply.ts'
 import type { ConsumerGroupHeartbeatCommand, GroupReply, GroupsContext, GroupsDecision } from '../decision.ts'
 import { replyOnly } from '../draft.ts'
 import { fencedEpoch, groupFull, groupNotFound, groupTypeOf } from '../group-type.ts'
+import { type Holds, holdsOf } from '../holds/holds.ts'
 import { cancelRebalanceTimer, finish, heartbeatIntervalMs, rebalanceTimer, write } from '../record-draft.ts'
 import type { GroupsState } from '../state.ts'
 import {
@@ -68,18 +69,19 @@ export function decideConsumerGroupHeartbeat(
 function route(state: GroupsState, command: Command, context: GroupsContext): GroupsDecision | Problem {
   const { groupId, memberEpoch } = command.request
   const group = state.consumerGroups.get(groupId)
+  const holds = holdsOf(state, groupId)
   if (group !== undefined)
-    return memberEpoch < JOIN_EPOCH ? leave(group, command, context) : heartbeat(group, command, context)
+    return memberEpoch < JOIN_EPOCH ? leave(group, command, context) : heartbeat(group, command, holds, context)
   const classic = state.groups.get(groupId)
   if (memberEpoch !== JOIN_EPOCH || (classic === undefined && groupTypeOf(state, groupId) !== undefined))
     return groupNotFound(state, groupId, 'consumer', memberEpoch < JOIN_EPOCH ? 'Group' : 'Consumer group')
-  if (classic === undefined) return heartbeat(newConsumerGroup(groupId), command, context)
+  if (classic === undefined) return heartbeat(newConsumerGroup(groupId), command, holds, context)
   const upgraded = upgrade(classic, context)
   // If the join is refused, the group stays classic.
   return isProblem(upgraded) ? upgraded : andThen(state, upgraded, (next) => route(next, command, context))
 }
 
-function heartbeat(group: ConsumerGroup, command: Command, context: GroupsContext): GroupsDecision | Problem {
+function heartbeat(group: ConsumerGroup, command: Command, holds: Holds, context: GroupsContext): GroupsDecision | Problem {
   const { request } = command
   const draft = consumerDraft(group, context)
   const before =
@@ -90,6 +92,7 @@ function heartbeat(group: ConsumerGroup, command: Command, context: GroupsContex
     metadata: reportedMetadata(before, command),
     owned: request.topicPartitions && fromList(request.topicPartitions),
     mayDescribe: command.mayDescribe,
+    holds,
   })
 
   renewSession(draft, member)

@@ -3,6 +3,7 @@ import { assert } from '../../../common/assert.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { Problem } from '../../problem.ts'
 import { hasSameProtocols } from '../classic-group.ts'
+import { type Holds, holdsRecord, isMoved, isPaused, movedPartitions, withMoved } from '../holds/holds.ts'
 import { cancelTimers, write } from '../record-draft.ts'
 import {
   type ConsumerGroup,
@@ -12,7 +13,7 @@ import {
   staticMember,
 } from './consumer-group.ts'
 import type { ConsumerDraft } from './draft.ts'
-import { noPartitions, type PartitionSet } from './partitions.ts'
+import { contains, filter, noPartitions, type PartitionSet } from './partitions.ts'
 import { reconcile } from './reconcile.ts'
 import { currentAssignmentRecord, memberMetadataRecord, memberTombstones, targetRecord } from './records.ts'
 import { resolveRegex, updateGroupEpoch, updateTargetAssignment } from './target-assignment.ts'
@@ -74,13 +75,14 @@ export interface MemberUpdate {
   /** Null if the member did not report its partitions. */
   readonly owned: PartitionSet | null
   readonly mayDescribe: (topic: string) => boolean
+  readonly holds: Holds
 }
 
 /** Stores what a heartbeat or a join reports, updates the target assignment, and reconciles the member with it. */
 export function updateMember(
   draft: ConsumerDraft,
   before: ConsumerMember,
-  { metadata, owned, mayDescribe }: MemberUpdate,
+  { metadata, owned, mayDescribe, holds }: MemberUpdate,
 ): ConsumerMember {
   const groupId = draft.group.id
   const member = { ...before, ...metadata }
@@ -94,9 +96,25 @@ export function updateMember(
     draft.group.assignmentEpoch >= draft.group.epoch,
     'members reconcile with the current target assignment',
   )
-  const reconciled = reconcile(draft.group, member, owned)
-  if (reconciled !== member) write(draft, currentAssignmentRecord(groupId, reconciled))
+  const { topics } = draft.context
+  const reconciled = reconcile(draft.group, member, owned, {
+    isPaused: ({ topicId }) => isPaused(holds, topics.nameOf(topicId) ?? ''),
+    isMoved: ({ topicId, partition }) => isMoved(holds, { topic: topics.nameOf(topicId) ?? '', partition }),
+  })
+  if (reconciled === member) return member
+  releaseMoved(draft, holds, filter(reconciled.assigned, (one) => !contains(member.assigned, one)))
+  write(draft, currentAssignmentRecord(groupId, reconciled))
   return reconciled
+}
+
+/** The member reads the offsets of the partitions that it has gained, so their moves are complete. */
+function releaseMoved({ group, context, records }: ConsumerDraft, holds: Holds, gained: PartitionSet): void {
+  const moved = movedPartitions(holds)
+  const remaining = moved.filter(({ topic, partition }) => {
+    const topicId = context.topics.idOf(topic)
+    return topicId !== undefined && !contains(gained, { topicId, partition })
+  })
+  if (remaining.length < moved.length) records.push(holdsRecord(group.id, withMoved(holds, remaining)))
 }
 
 function hasSameSubscription(a: MemberMetadata, b: MemberMetadata): boolean {

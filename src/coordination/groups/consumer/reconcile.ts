@@ -18,20 +18,28 @@ import {
   union,
 } from './partitions.ts'
 
+/** What the group's holds keep from a member. */
+export interface Withheld {
+  isPaused(partition: TopicIdPartition): boolean
+  isMoved(partition: TopicIdPartition): boolean
+}
+
 /** `owned` is null if the member did not report its partitions. Returns `member` itself if nothing changes. */
 export function reconcile(
   group: ConsumerGroup,
   member: ConsumerMember,
   owned: PartitionSet | null,
+  { isPaused, isMoved }: Withheld,
 ): ConsumerMember {
   const mayOwnAny = (partitions: PartitionSet): boolean =>
     partitions.size > 0 && (owned === null || overlaps(partitions, owned))
   if (isReconciled(group, member) || mayOwnAny(member.revoking)) return member
 
-  const target = group.targets.get(member.id) ?? noPartitions
-  const kept = filter(member.assigned, (partition) => contains(target, partition))
-  const lost = filter(member.assigned, (partition) => !contains(target, partition))
-  if (mayOwnAny(lost))
+  const target = filter(group.targets.get(member.id) ?? noPartitions, (partition) => !isPaused(partition))
+  const kept = filter(member.assigned, (partition) => contains(target, partition) && !isMoved(partition))
+  const lost = filter(member.assigned, (partition) => !contains(kept, partition))
+  // A member may have read a moved partition's old offset before it reports that it owns the partition.
+  if (mayOwnAny(lost) || eachPartition(lost).some(isMoved))
     return { ...member, previousEpoch: member.epoch, state: 'unrevoked', assigned: kept, revoking: lost }
 
   const missing = filter(target, (partition) => !contains(kept, partition))

@@ -19,6 +19,7 @@ import {
   timerKey,
 } from '../decision.ts'
 import { noChange } from '../draft.ts'
+import { holdsOf } from '../holds/holds.ts'
 import type { GroupRecord } from '../record.ts'
 import { NO_OFFSET } from '../start-offsets.ts'
 import { type CommittedOffset, type GroupsState, hasPendingOffset, hasPendingOffsets } from '../state.ts'
@@ -173,14 +174,18 @@ function hasExpired(
   return context.config.idleGroupsMax === null && isPastRetention(sinceMs, context)
 }
 
+const IN_USE: Usage = { isUnused: false, retentionStart: () => null }
+
 function usageOf(state: GroupsState, groupId: string): Usage {
+  // An operator means to resume a paused group.
+  if (holdsOf(state, groupId).pauses.length > 0) return IN_USE
   const classic = state.groups.get(groupId)
   if (classic !== undefined) return classicUsage(classic)
   const consumer = state.consumerGroups.get(groupId)
   if (consumer !== undefined) return consumerUsage(consumer, subscribedTopicsOf(consumer))
   const streams = state.streamsGroups.get(groupId)
   if (streams !== undefined) return consumerUsage(streams, consumedTopicsOf(streams))
-  return { isUnused: false, retentionStart: () => null }
+  return IN_USE
 }
 
 function classicUsage(group: ClassicGroup): Usage {

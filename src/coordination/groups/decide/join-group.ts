@@ -40,6 +40,7 @@ import {
   suspendSession,
   toDecision,
 } from '../draft.ts'
+import { holdsOf } from '../holds/holds.ts'
 import { memberOf } from '../membership.ts'
 import { completeJoinIfAllJoined, failParkedRequests, prepareRebalance } from '../rebalance.ts'
 import { absenceTimer, markPresent } from '../rejoin/absent-members.ts'
@@ -119,7 +120,7 @@ function joinConsumerGroup(
     [...group.members.values()].every((member) => member === former || member.classic !== null)
   if (replacesLast && context.consumer.allowsDowngrade && acceptsProtocols(group, request))
     return joinAfter(removeMembers(group, new Set([former.id]), context))
-  return classicJoin(group, command, context)
+  return classicJoin(group, command, holdsOf(state, group.id), context)
 }
 
 function reject(command: JoinGroupCommand, code: number): GroupsDecision {

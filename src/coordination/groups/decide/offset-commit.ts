@@ -23,12 +23,11 @@ import type {
 import { draftOf, renewSession } from '../draft.ts'
 import { memberOf } from '../membership.ts'
 import type { OffsetRecord } from '../record.ts'
-import { undoesSkip } from '../skipped-records.ts'
+import { isMoving, undoesMove } from '../holds/move.ts'
 import { withKeptTags } from '../start-offsets.ts'
 import { exceedsKeyLimit, type GroupsState } from '../state.ts'
 import { inputTopicsOf } from '../streams/streams-group.ts'
 import { commitDelayMs } from './delayed-commit.ts'
-import { isBeforeDeletion } from './topics-deleted.ts'
 
 /** First version that supports GROUP_ID_NOT_FOUND. */
 const FIRST_VERSION_WITH_GROUP_NOT_FOUND = 9
@@ -62,8 +61,8 @@ export function decideOffsetCommit(
     renewSession(draft, member)
   }
   // Without a generation, the client is a tool, which may move the group back.
-  const generation = request.generationIdOrMemberEpoch
-  const written = recordsToWrite(state, request.groupId, generation < 0 ? null : generation, records, context)
+  const isTool = request.generationIdOrMemberEpoch < 0
+  const written = recordsToWrite(state, request.groupId, isTool, records, context)
   const writeDelayMs = commitDelayMs(state, command, written, context)
   return {
     records: written,
@@ -90,7 +89,7 @@ export function decideTxnOffsetCommit(
   const command = { apiVersion, request: { ...request, retentionTimeMs: -1n } }
   const topics = request.topics.map((topic) => committedTopic(topic, groupError, command, context, records))
   return {
-    records: recordsToWrite(state, request.groupId, request.generationIdOrMemberEpoch, records, context),
+    records: recordsToWrite(state, request.groupId, false, records, context),
     producerId: request.producerId,
     changes: [],
     replies: [{ token, api: 'txn-offset-commit', body: { throttleTimeMs: 0, topics } }],
@@ -98,35 +97,29 @@ export function decideTxnOffsetCommit(
   }
 }
 
-/** A member's commit that would undo a skip, or is of a deleted topic, succeeds without a record, because an error would crash some clients. */
+/** A member's commit that would undo a move succeeds without a record, because an error would crash some clients. */
 function recordsToWrite(
   state: GroupsState,
   groupId: string,
-  memberGeneration: number | null,
+  isTool: boolean,
   records: OffsetRecords,
   { topics }: GroupsContext,
 ): OffsetRecord[] {
   const all = [...records.values()].flatMap((ofTopic) => [...ofTopic.values()])
-  const kept = all.filter(
-    (record) =>
-      memberGeneration === null ||
-      !(
-        undoesSkip(state, record, memberGeneration, topics) ||
-        isBeforeDeletion(state, groupId, record.key.topic, memberGeneration)
-      ),
-  )
+  const kept = isTool ? all : all.filter((record) => !undoesMove(state, record, topics))
   return withKeptTags(state, groupId, kept, topics)
 }
 
 /**
- * kafkajs commits a negative offset when its position is out of range, and then starts again. In a recreated topic it must rejoin
- * first, or it would get the new records once before that and once after.
+ * kafkajs commits a negative offset when its position is out of range, and then starts again. After a move, or in a recreated topic, it must
+ * rejoin first, or it would get the records once before that and once after.
  */
 function validateReset(state: GroupsState, request: OffsetCommitRequest): number {
-  const resetsTooEarly = request.topics.some(
-    ({ name, partitions }) =>
-      partitions.some(({ committedOffset }) => committedOffset < 0n) &&
-      isBeforeDeletion(state, request.groupId, name, request.generationIdOrMemberEpoch),
+  const resetsTooEarly = request.topics.some(({ name: topic, partitions }) =>
+    partitions.some(
+      ({ partitionIndex: partition, committedOffset }) =>
+        committedOffset < 0n && isMoving(state, request.groupId, { topic, partition }),
+    ),
   )
   return resetsTooEarly ? errorCode.REBALANCE_IN_PROGRESS : 0
 }

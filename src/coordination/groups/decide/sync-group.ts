@@ -19,6 +19,8 @@ import {
   suspendSession,
   toDecision,
 } from '../draft.ts'
+import { heldAssignment, releaseMoved } from '../holds/enforce.ts'
+import { type Holds, holdsOf } from '../holds/holds.ts'
 import { memberOf } from '../membership.ts'
 import { prepareRebalance } from '../rebalance.ts'
 import { changesAssignment, rejoinsInPlace } from '../rejoin/leader-rejoin.ts'
@@ -52,18 +54,19 @@ export function decideSyncGroup(
   const mismatch = mismatchCode(group, command)
   if (mismatch !== 0) return reject(command, mismatch)
 
+  const holds = holdsOf(state, group.id)
   switch (group.phase) {
     case 'Empty':
       return reject(command, errorCode.UNKNOWN_MEMBER_ID)
     case 'PreparingRebalance':
       return reject(command, errorCode.REBALANCE_IN_PROGRESS)
     case 'CompletingRebalance':
-      return parkSync(group, member, command, context)
+      return parkSync(group, member, command, holds, context)
     case 'Stable':
       if (
         group.leaderId === member.id &&
         rejoinsInPlace(member, command) &&
-        changesAssignment(group, command)
+        changesAssignment(group, command, holds)
       )
         return rebalanceForLeader(group, member, command, context)
       return replyWithCurrentAssignment(group, member, command, context)
@@ -85,6 +88,7 @@ function parkSync(
   group: ClassicGroup,
   member: Member,
   command: SyncGroupCommand,
+  holds: Holds,
   context: GroupsContext,
 ): GroupsDecision {
   const draft = draftOf(group, context)
@@ -97,17 +101,19 @@ function parkSync(
   const { token, apiVersion } = command
   draft.group = withMember(draft.group, { ...member, syncing: { token, apiVersion }, hasSynced: true })
   suspendSession(draft, member.id)
-  if (group.leaderId === member.id) assign(draft, command)
+  if (group.leaderId === member.id) assign(draft, command, holds)
   endSyncPhaseIfAllSynced(draft)
   return toDecision(draft, group)
 }
 
 /** Applies the leader's assignment. A member that the leader omitted gets an empty one. */
-function assign(draft: GroupDraft, { request }: SyncGroupCommand): void {
+function assign(draft: GroupDraft, { request }: SyncGroupCommand, holds: Holds): void {
   const assignments = new Map(request.assignments.map((part) => [part.memberId, part.assignment]))
+  const remaining = releaseMoved(draft, holds)
   draft.group = { ...draft.group, phase: 'Stable' }
   for (const member of draft.group.members.values()) {
-    const assigned = { ...member, assignment: assignments.get(member.id) ?? noBytes, syncing: null }
+    const assignment = heldAssignment(draft.group, remaining, assignments.get(member.id) ?? noBytes)
+    const assigned = { ...member, assignment, syncing: null }
     if (member.syncing !== null) {
       const body = syncGroupResponse(draft.group, assigned)
       draft.replies.push({ token: member.syncing.token, api: 'sync-group', body })

@@ -3,19 +3,16 @@
  * The new topic may already exist and have commits, which are kept.
  *
  * A group reads such a topic from its beginning. It keeps one record for that: a start offset of 0 in partition 0, with a partition
- * count of 1 and no topic id. Its members still have their old positions in memory, so the group rebalances, and ignores their
- * commits for the topic until then.
+ * count of 1 and no topic id. Its members still have their old positions in memory, so the topic's partitions count as moved.
  */
 
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import { isEager } from '../classic-group.ts'
-import { assignedPartitions } from '../consumer/classic-protocol.ts'
 import type { GroupsContext, GroupsDecision } from '../decision.ts'
-import { draftOf, noChange, toDecision } from '../draft.ts'
-import { prepareRebalance } from '../rebalance.ts'
+import { noChange } from '../draft.ts'
+import { reassignMoved } from '../holds/move.ts'
 import type { GroupRecord } from '../record.ts'
 import { forgetDeletedTopics } from '../share/share-state.ts'
-import { assignedGeneration } from '../skipped-records.ts'
 import { NO_OFFSET, positionRecord } from '../start-offsets.ts'
 import { committedOffset, type GroupsState, pendingKey } from '../state.ts'
 import { offsetTombstone } from '../tombstones.ts'
@@ -86,39 +83,12 @@ function restartTopics(
   topics: readonly string[],
   context: GroupsContext,
 ): GroupsDecision {
-  const group = state.groups.get(groupId)
-  const assigned = group?.stored?.members.flatMap(({ assignment }) => [
-    ...assignedPartitions(assignment).keys(),
-  ])
+  const start = { offset: NO_OFFSET, startOffset: 0n, startPolicy: 'any', partitionCount: 1, topicId: ZERO_UUID } as const
+  const records = topics.map((topic) => positionRecord(groupId, { topic, partition: 0 }, start, context.nowMs))
+
   // Other members keep their partitions in a rebalance. Their clients notice a deletion themselves.
-  const mustRejoin =
-    group !== undefined && isEager(group) && topics.some((topic) => assigned?.includes(topic))
-  const start = {
-    offset: NO_OFFSET,
-    startOffset: 0n,
-    startPolicy: 'any',
-    partitionCount: 1,
-    topicId: ZERO_UUID,
-    skip: mustRejoin ? { fromOffset: 0n, generation: assignedGeneration(group) } : null,
-  } as const
-  const records = topics.map((topic) =>
-    positionRecord(groupId, { topic, partition: 0 }, start, context.nowMs),
-  )
-  if (!mustRejoin || group.phase !== 'Stable') return { ...noChange, records }
-
-  const draft = draftOf(group, context)
-  prepareRebalance(draft)
-  const rebalance = toDecision(draft, group)
-  return { ...rebalance, records: [...records, ...rebalance.records] }
-}
-
-/** Whether a member of this generation may still have its position in an earlier topic with this name. */
-export function isBeforeDeletion(
-  state: GroupsState,
-  groupId: string,
-  topic: string,
-  generation: number,
-): boolean {
-  const stored = committedOffset(state, groupId, topic, 0)
-  return stored?.offset === NO_OFFSET && generation > 0 && generation <= (stored.skip?.generation ?? 0)
+  const group = state.groups.get(groupId)
+  const mustRejoin = group !== undefined && isEager(group)
+  const rejoin = mustRejoin ? reassignMoved(state, groupId, ({ topic }) => topics.includes(topic), context) : noChange
+  return { ...rejoin, records: [...rejoin.records, ...records] }
 }

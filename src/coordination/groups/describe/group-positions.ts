@@ -1,6 +1,7 @@
 /** What a coordinator knows of a group's place in each partition of the topics that it reads. */
 import { membersOf } from '../../explain/group-changes.ts'
 import type { Consumer } from '../../explain/progress.ts'
+import { pausedPartitions } from '../holds/pause.ts'
 import {
   assignmentOf,
   findOffsetRecord,
@@ -52,7 +53,7 @@ export function groupPositions(
 ): GroupPosition[] {
   const { topics } = context
   const owners = ownersOf(state, groupId, context)
-  const names = new Set(owners.keys())
+  const names = new Set([...owners.keys(), ...pausedPartitions(state, groupId, topics).map(({ topic }) => topic)])
   for (const [topic, offsets] of state.offsets.get(groupId) ?? [])
     if ([...offsets.values()].some((one) => !isOfDeletedTopic(one, topics.idOf(topic)))) names.add(topic)
 

@@ -16,7 +16,8 @@ import { assignedPartitions } from '../consumer/classic-protocol.ts'
 import { type GroupsContext, type GroupsDecision, type TimerChange, timerKey } from '../decision.ts'
 import { draftOf, type GroupDraft, noChange, store, toDecision } from '../draft.ts'
 import { positionsOf, type TopicPartition } from '../start-offsets.ts'
-import { committedOffset, type GroupsState } from '../state.ts'
+import { holdsOf, isMoved } from '../holds/holds.ts'
+import type { GroupsState } from '../state.ts'
 
 export function markPresent(draft: GroupDraft, memberId: string): void {
   const { group } = draft
@@ -66,13 +67,11 @@ export function rebalancingMembers(
   if (group?.phase !== 'PreparingRebalance' || !usesConsumerProtocolType(group)) return []
 
   const positionOf = positionsOf(state, groupId, context)
+  const holds = holdsOf(state, groupId)
   const resumeOffset = (id: TopicPartition): bigint => {
     const position = positionOf(id)
-    // The group's start offset follows the member when it joins.
-    if (position.kind !== 'committed') return ANY_OFFSET
-    // A member that does not know of a skip still fetches the record that it fails at, and sends no heartbeat between its attempts.
-    const skip = committedOffset(state, groupId, id.topic, id.partition)?.skip
-    return skip?.generation === group.generation ? skip.fromOffset : position.offset
+    // The group's start offset follows the member when it joins. After a move, the member's position no longer counts.
+    return position.kind !== 'committed' || isMoved(holds, id) ? ANY_OFFSET : position.offset
   }
   return [...group.members.values()]
     .filter(({ joining, needsRejoinHelp }) => joining === null && needsRejoinHelp)

@@ -7,6 +7,8 @@
 import { assert } from '../../../common/assert.ts'
 import { type ClassicGroup, type Member, noBytes } from '../classic-group.ts'
 import type { HeartbeatCommand, JoinGroupCommand, SyncGroupCommand } from '../decision.ts'
+import { heldAssignment } from '../holds/enforce.ts'
+import type { Holds } from '../holds/holds.ts'
 
 export function rejoinsInPlace(member: Member, command: JoinGroupCommand | SyncGroupCommand): boolean {
   // kafkajs has no static members, and a static leader that restarts sends no assignment.
@@ -27,13 +29,13 @@ export function hasAbandonedSync(group: ClassicGroup, member: Member, command: H
   return command.needsRejoinHelp && owesAssignment
 }
 
-export function changesAssignment(group: ClassicGroup, { request }: SyncGroupCommand): boolean {
+export function changesAssignment(group: ClassicGroup, { request }: SyncGroupCommand, holds: Holds): boolean {
   assert(
     group.phase === 'Stable' && request.memberId === group.leaderId,
     'only the leader of a stable group repeats its assignment',
   )
   const assignments = new Map(request.assignments.map((part) => [part.memberId, part.assignment]))
   return [...group.members.values()].some(
-    ({ id, assignment }) => !assignment.equals(assignments.get(id) ?? noBytes),
+    ({ id, assignment }) => !assignment.equals(heldAssignment(group, holds, assignments.get(id) ?? noBytes)),
   )
 }

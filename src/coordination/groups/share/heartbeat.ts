@@ -7,7 +7,7 @@ import type {
 import { coordinationLimits } from '../../limits.ts'
 import { boundedMessage, invalidRequest, isProblem, type Problem } from '../../problem.ts'
 import { JOIN_EPOCH, LEAVE_EPOCH } from '../consumer/consumer-group.ts'
-import { isSameSet, noPartitions, toList } from '../consumer/partitions.ts'
+import { filter, isSameSet, noPartitions, toList } from '../consumer/partitions.ts'
 import type {
   GroupReply,
   GroupsContext,
@@ -17,6 +17,7 @@ import type {
 } from '../decision.ts'
 import { replyOnly } from '../draft.ts'
 import { fencedEpoch, groupFull, groupNotFound, groupTypeOf, unknownMember } from '../group-type.ts'
+import { type Holds, holdsOf, isPaused } from '../holds/holds.ts'
 import { hashOf } from '../metadata-hash.ts'
 import { cancelTimers, finish, heartbeatIntervalMs, sessionTimeout, write } from '../record-draft.ts'
 import type { GroupsState } from '../state.ts'
@@ -85,11 +86,12 @@ function route(state: GroupsState, command: Command, context: GroupsContext): Gr
   if (group === undefined)
     return groupNotFound(state, groupId, 'share', memberEpoch === LEAVE_EPOCH ? 'Group' : 'Share group')
   const member = group.members.get(memberId)
+  const holds = holdsOf(state, groupId)
   if (member === undefined) {
     if (memberEpoch !== JOIN_EPOCH) return unknownMember(groupId, memberId)
     if (group.members.size >= context.share.groupSizeMax)
       return groupFull('share', context.share.groupSizeMax)
-    return heartbeat(shareDraft(group, context), newShareMember(memberId), command)
+    return heartbeat(shareDraft(group, context), newShareMember(memberId), command, holds)
   }
   if (memberEpoch === LEAVE_EPOCH) {
     const body = {
@@ -104,10 +106,10 @@ function route(state: GroupsState, command: Command, context: GroupsContext): Gr
   // A member sends its previous epoch if a response was lost.
   if (![JOIN_EPOCH, member.epoch, member.previousEpoch].includes(memberEpoch))
     return fencedEpoch('share', memberEpoch, member.epoch)
-  return heartbeat(shareDraft(group, context), member, command)
+  return heartbeat(shareDraft(group, context), member, command, holds)
 }
 
-function heartbeat(draft: ShareDraft, before: ShareMember, command: Command): GroupsDecision {
+function heartbeat(draft: ShareDraft, before: ShareMember, command: Command, holds: Holds): GroupsDecision {
   const { request, clientId, clientHost } = command
   const { groupId, subscribedTopicNames: names } = request
   const { share, topics } = draft.context
@@ -135,7 +137,8 @@ function heartbeat(draft: ShareDraft, before: ShareMember, command: Command): Gr
   updateTargetAssignment(draft)
   const { assignmentEpoch, targets } = draft.group
   if (member.epoch !== assignmentEpoch) {
-    const assigned = targets.get(member.id) ?? noPartitions
+    const target = targets.get(member.id) ?? noPartitions
+    const assigned = filter(target, ({ topicId }) => !isPaused(holds, topics.nameOf(topicId) ?? ''))
     member = { ...member, epoch: assignmentEpoch, previousEpoch: member.epoch, assigned }
     write(draft, currentAssignmentRecord(groupId, member))
   }
