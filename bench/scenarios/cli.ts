@@ -26,13 +26,13 @@ try {
 
   await time('topic create counted -p 1000 -r 3')
   await time('perf produce counted --records 200000 --record-size 100')
-  for (let group = 0; group < 10; group++) await time(`group reset group-${group} -t counted --to earliest`)
+  for (let group = 0; group < 10; group++) await time(`group reset group-${group} -t counted --to earliest --execute`)
   await report(1_000, [
     'topic describe counted',
     'topic delete counted --dry-run',
     'topic alter counted --set retention.ms=7 --dry-run',
   ])
-  await time('topic delete counted')
+  await time('topic delete counted --execute')
 
   for (let topic = 0; topic < 100; topic++) await time(`topic create topic-${topic} -p 100 -r 3`)
   await report(10_000)

@@ -1,7 +1,7 @@
 /**
  * The options, argument parsers and error handling that the commands share.
  *
- * A failure prints its cause to standard error and sets exit code 1.
+ * A failure prints its cause to standard error and sets the exit code of its kind.
  */
 
 import { LOGIN_HINT } from '../admin-tools/login-hint.ts'
@@ -12,6 +12,7 @@ import { messageOf } from '../common/errors.ts'
 import { limits } from '../runtime/limits.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import type { EndpointAccess } from '../security/sasl/oauth-endpoint.ts'
+import { EXIT_CODES, failureJson, failureKindOf, wantsJson } from './failures.ts'
 import { CLEAR_LINE, escapeControls, type OutputFormat, warn } from './output.ts'
 import { type ConnectionFlags, connectionOptions, reportFallback } from './profile.ts'
 import { SIGNAL_EXIT_CODES, STOP_SIGNALS, Stopped, UnfinishedWork } from './unfinished-work.ts'
@@ -92,10 +93,14 @@ export function fail(terminal: Terminal, error: unknown): void {
   const isUnfinished = error instanceof UnfinishedWork
   // A progress line may be left.
   const start = isUnfinished && terminal.errorIsTerminal ? CLEAR_LINE : ''
-  terminal.writeError(`${start}sluice: ${describeError(error).replace(/[^\n]+/g, escapeControls)}\n`)
+  const message = describeError(error)
+  const text = wantsJson(terminal.arguments)
+    ? failureJson(error, message)
+    : `sluice: ${message.replace(/[^\n]+/g, escapeControls)}\n`
+  terminal.writeError(start + text)
 
   const signal = isUnfinished && error.cause instanceof Stopped ? error.cause.signal : null
-  terminal.setExitCode(signal === null ? 1 : SIGNAL_EXIT_CODES[signal])
+  terminal.setExitCode(signal === null ? EXIT_CODES[failureKindOf(error)] : SIGNAL_EXIT_CODES[signal])
   if (signal !== null) terminal.endBySignal?.(signal)
 }
 

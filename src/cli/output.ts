@@ -132,14 +132,6 @@ function defaultName(item: unknown): string {
   return typeof item === 'string' ? item : JSON.stringify(item)
 }
 
-/** Like `printEach`, for a command whose JSON is an object, and no array, when it acts on one item. */
-export const printOneOrEach: typeof printEach = async (terminal, format, items, change, nameOf) => {
-  const [only] = items
-  if (only === undefined || items.length > 1) return printEach(terminal, format, items, change, nameOf)
-  const { text: sentences, fields } = await change(only)
-  await printResult(terminal, format, sentences, fields)
-}
-
 export function warn(terminal: Terminal, message: string): void {
   terminal.writeError(`${terminal.errorIsTerminal ? CLEAR_LINE : ''}Warning: ${escapeControls(message)}\n`)
 }

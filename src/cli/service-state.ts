@@ -1,7 +1,9 @@
 /** How listings and deletions treat the topics and groups of the services. */
+
 import type { Terminal } from '../runtime/terminal.ts'
+import { NotConfirmed } from './failures.ts'
 import { countOf, escapeControls, type OutputFormat, warn } from './output.ts'
-import { confirmLosses, type PlanFlags, promptOf } from './safeguards.ts'
+import { confirmChange, confirmPlan, type PlanFlags, promptOf } from './safeguards.ts'
 
 interface Flags {
   readonly output: OutputFormat
@@ -28,23 +30,28 @@ export function shownRows<Row>(
   return shown
 }
 
-/** Like `confirmLosses`, but a person must type the name of each candidate that belongs to a service. */
+/** Like `confirmChange`, but a person must type the name of each candidate that belongs to a service. A pattern's matches are a plan. */
 export async function confirmDeletion(
   terminal: Terminal,
-  flags: Flags & PlanFlags,
+  flags: Flags & PlanFlags & { readonly regex?: boolean },
   noun: Noun,
   candidates: readonly { readonly name: string; readonly service: string | null }[],
   losses: readonly string[],
 ): Promise<boolean> {
   const guarded = flags.internal ? [] : candidates.filter(({ service }) => service !== null)
-  const needsNoYes = flags.execute === true || guarded.length === candidates.length
-  if (!(await confirmLosses(terminal, { ...flags, execute: needsNoYes }, losses))) return false
+  const ask = flags.execute ? undefined : promptOf(terminal)
+  const names = candidates.map(({ name }) => name)
+  for (const loss of losses) warn(terminal, loss)
+  for (const { name, service } of guarded) warn(terminal, `${noun} ${name} holds the state of ${service}`)
 
-  const ask = promptOf(terminal)
-  for (const { name, service } of guarded) {
-    warn(terminal, `${noun} ${name} holds the state of ${service}`)
+  if (flags.regex && ask === undefined) return confirmPlan(terminal, flags)
+  const needsNoYes = ask !== undefined && guarded.length === candidates.length
+  const question = `Delete ${names.length === 1 ? noun : `the ${noun}s`} ${escapeControls(names.join(', '))}?`
+  if (!(await confirmChange(terminal, needsNoYes ? { ...flags, execute: true } : flags, [], { question })))
+    return false
+
+  for (const { name } of guarded)
     if (ask !== undefined && (await ask(`Type ${escapeControls(name)} to delete it: `)).trim() !== name)
-      throw new Error('nothing was deleted')
-  }
+      throw new NotConfirmed('nothing was deleted')
   return true
 }

@@ -131,7 +131,7 @@ describe('users', () => {
 
   it('changes the other mechanism too if the command names one', async () => {
     await withOld(['scram-sha-256'])('named')
-    await sluice('user alter named --mechanism SCRAM-SHA-512')
+    await sluice('user alter named --mechanism SCRAM-SHA-512 --execute')
     expect(await state('named')).toEqual(['256 new', '512 new'])
   })
 
@@ -260,7 +260,7 @@ describe('ACLs', () => {
       host,
     }
     const before = (name) => client.admin.createAcls([{ ...acl, principal: `User:${name}` }])
-    const words = `acl remove $ --topic a --operation read --host ${host}`
+    const words = `acl remove $ --topic a --operation read --host ${host} --execute`
     return expectFromBoth({ words, endpoint: 'acl/delete', input: row, before, state }, refusal, expected)
   })
 

@@ -19,9 +19,9 @@ it('adds, lists and removes ACLs', async () => {
     'User:alice ALLOW DESCRIBE Topic PREFIXED ord *',
     'User:alice ALLOW READ Topic PREFIXED ord *',
   ])
-  await sluiceIn(world, 'acl remove alice --consumer --topic ord --prefix')
-  await sluiceIn(world, 'acl remove * --topic orders --operation write --deny --host ::1')
-  await sluiceIn(world, 'acl remove bob --all')
+  await sluiceIn(world, 'acl remove alice --consumer --topic ord --prefix --execute')
+  await sluiceIn(world, 'acl remove * --topic orders --operation write --deny --host ::1 --execute')
+  await sluiceIn(world, 'acl remove bob --all --execute')
   expect(await list()).toEqual(['User:alice ALLOW READ Group PREFIXED g *'])
 })
 

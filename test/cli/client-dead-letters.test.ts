@@ -21,7 +21,7 @@ it('are kept for good, and reach only their own group through its retry topic', 
   expect(configs['retention.ms'].value).toBe('-1')
 
   isFixed = true
-  expect((await sluiceIn(world, 'dlq resend dead --to billing.retry.1')).exitCode).toBe(0)
+  expect((await sluiceIn(world, 'dlq resend dead --to billing.retry.1 --execute')).exitCode).toBe(0)
   await world.advance('10s')
   expect(handled).toEqual(['orders@0 a'])
   const ends = await world.settled(client.admin.listOffsets(['orders', 'dead'], 'latest'))

@@ -114,11 +114,11 @@ describe('sluice, with three nodes', () => {
     for (const { isr } of await rows<Placed>('topic describe wide')) expect(isr.split(',')).toHaveLength(3)
     const unknown = await run('config alter 3 -t broker --set cordoned.log.dirs=/nope'.split(' '))
     expect([unknown.code, unknown.stderr]).toEqual([1, expect.stringContaining('Missing entries : /nope')])
-    await run(['topic', 'delete', 'wide'])
+    await run(['topic', 'delete', 'wide', '--execute'])
   })
 
   it('drains a node and removes it from the quorum once it has no replicas', async () => {
-    const early = await run(['node', 'remove', '2'])
+    const early = await run(['node', 'remove', '2', '--execute'])
     expect([early.code, early.stderr]).toEqual([1, expect.stringContaining('still holds replicas')])
     expect((await run('node drain 2 --execute'.split(' '))).code).toBe(0)
     const placed = await rows<Placed>('topic describe orders')
@@ -132,7 +132,7 @@ describe('sluice, with three nodes', () => {
     expect([undone.code, undone.stderr]).toEqual([1, expect.stringContaining('broker 2 is unavailable')])
     const again = await run('node drain 2 --execute'.split(' '))
     expect([again.code, again.stderr]).toEqual([0, expect.stringContaining('broker 2 is unavailable')])
-    const removed = await run(['node', 'remove', '2'])
+    const removed = await run(['node', 'remove', '2', '--execute'])
     expect([removed.code, removed.stdout]).toEqual([0, 'Removed node 2 from the cluster\n'])
     await until('node 2 is no longer a voter', 10_000, async () => {
       const quorum = await rows<{ node: number; role: string }>('cluster quorum')

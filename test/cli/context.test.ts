@@ -8,7 +8,7 @@ import { sluiceIn } from './simulated-terminal.ts'
 
 it('rejects an empty string as a number', async () => {
   await using world = await startSimulation({ topics: ['orders'], records: { orders: ['a', 'b'] } })
-  const { errors, output, exitCode } = await sluiceIn(world, 'topic delete-records orders  2')
+  const { errors, output, exitCode } = await sluiceIn(world, 'topic delete-records orders  2 --execute')
   expect({ errors, output, exitCode }).toEqual({
     errors: expect.stringContaining("invalid for argument 'partition'. expected a non-negative integer."),
     output: '',
@@ -42,7 +42,7 @@ it('never silently takes another address for client properties that name none', 
     sluiceIn(world, words, undefined, overrides, () => Buffer.from(text))
 
   for (const key of ['bootstrap.server', 'boostrap.servers', 'metadata.broker.list', 'Brokers'])
-    expect(await run('topic delete orders --command-config p', `${key}=prod:9092`)).toMatchObject({
+    expect(await run('topic delete orders --command-config p --execute', `${key}=prod:9092`)).toMatchObject({
       errors: `sluice: p: "${key}" is unknown; write bootstrap.servers\n`,
       exitCode: 1,
     })

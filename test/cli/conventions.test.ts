@@ -17,16 +17,16 @@ const jsonOf = async (words, overrides = {}) =>
   JSON.parse((await sluice(`${words} -o json`, overrides)).output)
 
 it('prints JSON for every change', async () => {
-  await sluice('group reset doomed -t orders --to 0')
+  await sluice('group reset doomed -t orders --to 0 --execute')
   for (const [words, expected] of [
     ['topic create a b -c retention.ms=7d', [{ topic: 'a', created: true }, { topic: 'b' }]],
     ['topic create a --if-not-exists', [{ created: false }]],
-    ['topic add-partitions a 2', { partitions: 2 }],
+    ['topic add-partitions a 2 --execute', { partitions: 2 }],
     ['topic alter a --set segment.bytes=1GiB', { changes: [{ value: '1073741824' }] }],
     ['produce a', { records: 0 }],
     ['partition cancel a', { cancelled: [] }],
-    ['topic delete b', [{ topic: 'b', deleted: true }]],
-    ['group delete doomed', [{ group: 'doomed' }]],
+    ['topic delete b --execute', [{ topic: 'b', deleted: true }]],
+    ['group delete doomed --execute', [{ group: 'doomed' }]],
     ['quota set --user ada --produce 1MB', { set: { producer_byte_rate: 1_000_000 } }],
     ['quota remove --user ada', { removed: ['producer_byte_rate'] }],
     ['node drain 1 --undo', { cordoned: false }],
@@ -46,7 +46,7 @@ it('has in JSON all that the table has', async () => {
   expect(partition.configs).toContainEqual(
     expect.objectContaining({ name: 'retention.ms', value: '3600000' }),
   )
-  await sluice('group reset shown -t orders --to 1')
+  await sluice('group reset shown -t orders --to 1 --execute')
   expect(await jsonOf('group describe shown')).toMatchObject([
     { group: 'shown', state: 'Empty', members: 0, lag: 2 },
   ])
@@ -56,11 +56,11 @@ it('has in JSON all that the table has', async () => {
 it('escapes control characters in tables, messages, errors and JSON', async () => {
   const name = '\x1b[31mred\x9b\x07\nfake'
   for (const words of [
-    ['group', 'reset', name, '-t', 'orders', '--to', 'earliest'],
+    ['group', 'reset', name, '-t', 'orders', '--to', 'earliest', '--execute'],
     ['group', 'list'],
     ['group', 'list', '-o', 'json'],
     ['group', 'describe', name],
-    ['group', 'delete', name],
+    ['group', 'delete', name, '--execute'],
     ['group', 'describe', name],
     ['group', name],
   ]) {
@@ -74,17 +74,17 @@ it('escapes control characters in tables, messages, errors and JSON', async () =
 it.each([
   ['topic alter orders --unset retention.mss', 'topic orders has no config named retention.mss'],
   ['config alter 1 -t broker --unset nonsense', 'broker 1 has no config named nonsense'],
-  ['node remove 7', 'node 7 is neither a registered broker nor a voter'],
+  ['node remove 7 --execute', 'node 7 is neither a registered broker nor a voter'],
   ['partition reassign orders --to 2,3', 'brokers 2, 3 are not registered'],
   ['partition reassign orders --to 1,1 --exactly', 'broker 1 twice'],
   ['partition cancel nope', 'topic nope: the topic or partition does not exist'],
-  ['topic delete nope', 'topic nope: the topic or partition does not exist'],
-  ['topic delete orders __consumer_offsets', 'add --internal'],
+  ['topic delete nope --execute', 'topic nope: the topic or partition does not exist'],
+  ['topic delete orders __consumer_offsets --execute', 'add --internal'],
   ['log dump a.log -o yaml', 'table, json, jsonl'],
-  ['topic add-partitions orders abc', "argument 'count'"],
+  ['topic add-partitions orders abc --execute', "argument 'count'"],
   ['topic create', 'Run "sluice topic create --help"'],
-  ['group reset nobody --to earliest', 'name a topic'],
-  ['group reset g -t orders --to 1797552000', 'could be a time or an offset'],
+  ['group reset nobody --to earliest --execute', 'name a topic'],
+  ['group reset g -t orders --to 1797552000 --execute', 'could be a time or an offset'],
   ['consume -b localhost:9092 -t orders', '--bootstrap names brokers'],
   ['--bootstrap a:1 version', 'does not take --bootstrap'],
 ])('%s fails', async (words, message) => {
@@ -112,7 +112,9 @@ it('names a changed config, and warns of one without effect', async () => {
 })
 
 it('group reset warns of a new group, shows the old offsets, and asks only at a terminal', async () => {
-  expect((await sluice('group reset team -t orders --to 1')).errors).toContain('group team does not exist')
+  expect((await sluice('group reset team -t orders --to 1 --execute')).errors).toContain(
+    'group team does not exist',
+  )
   const answering = (answer) => ({ outputIsTerminal: true, readLine: async () => answer })
   expect(await sluice('group reset team --to latest', answering(''))).toMatchObject({ exitCode: 1 })
   expect(await jsonOf('group reset team --to -1 --execute', answering('no'))).toMatchObject([
@@ -124,13 +126,13 @@ it('group reset warns of a new group, shows the old offsets, and asks only at a 
 
 it('deletes all records of a partition with -1', async () => {
   await sluiceIn(world, 'produce emptied', streamOf('a\nb\n'))
-  expect(await jsonOf('topic delete-records emptied 0 -1')).toMatchObject({ startOffset: 2 })
+  expect(await jsonOf('topic delete-records emptied 0 -1 --execute')).toMatchObject({ startOffset: 2 })
 })
 
 it('deletes an internal topic with --internal', async () => {
   await using own = await startSimulation({ topics: ['orders'] })
-  await sluiceIn(own, 'group reset team -t orders --to 0')
-  expect((await sluiceIn(own, 'topic delete __consumer_offsets --internal')).output).toBe(
+  await sluiceIn(own, 'group reset team -t orders --to 0 --execute')
+  expect((await sluiceIn(own, 'topic delete __consumer_offsets --internal --execute')).output).toBe(
     'Deleted topic __consumer_offsets\n',
   )
 })

@@ -40,7 +40,7 @@ describe.each([
     const application = shop.startApplication({ bad: ['v3'], ...options })
     await shop.world.advance('15s')
 
-    const { errors } = await shop.must('group skip billing')
+    const { errors } = await shop.must('group skip billing --execute')
     expect(errors).toContain(
       'skips the record at offset 3 of orders-0, which has the key "k3". A copy goes to topic dlq.billing',
     )
@@ -57,7 +57,7 @@ describe.each([
     ])
 
     application.bad.clear()
-    expect((await shop.must('dlq resend dlq.billing')).errors).toContain(
+    expect((await shop.must('dlq resend dlq.billing --execute')).errors).toContain(
       '1 dead letter to topic orders; these groups will get them: billing',
     )
     await shop.world.advance('5s')
@@ -70,25 +70,29 @@ describe.each([
 describe('a skip', () => {
   it('changes nothing in a dry run, after a refusal, or if the group is not failing', async () => {
     await using shop = await startWithMember()
-    expect((await shop.sluice('group skip g')).errors).toContain('group g is not failing at a record')
+    expect((await shop.sluice('group skip g --execute')).errors).toContain(
+      'group g is not failing at a record',
+    )
     expect((await shop.must('group skip g -p 0 --dry-run')).output).toBe(
       'Would skip 1 record of orders-0, up to offset 3\n',
     )
     expect(await shop.sluice('group skip g -p 0', person('n'))).toMatchObject({ exitCode: 1 })
-    expect((await shop.sluice('group skip g -p 0 --offset 6')).errors).toContain(
+    expect((await shop.sluice('group skip g -p 0 --offset 6 --execute')).errors).toContain(
       'no unread record at offset 6',
     )
-    expect((await shop.sluice('group skip g -p 1')).errors).toContain('no unread record at offset 0')
+    expect((await shop.sluice('group skip g -p 1 --execute')).errors).toContain(
+      'no unread record at offset 0',
+    )
     expect(await offsetOf(shop, 'g')).toBe(3)
     expect((await shop.must('topic list')).output).not.toContain('dlq')
   })
 
   it('copies every record up to its offset, and does nothing the second time', async () => {
     await using shop = await startWithMember()
-    expect((await shop.must('group skip g -p 0 --offset 4')).errors).toContain(
+    expect((await shop.must('group skip g -p 0 --offset 4 --execute')).errors).toContain(
       'and 1 earlier record that it has not committed',
     )
-    expect((await shop.must('group skip g -p 0 --offset 4')).output).toBe(
+    expect((await shop.must('group skip g -p 0 --offset 4 --execute')).output).toBe(
       'Group g is already past offset 4 of orders-0\n',
     )
     expect(await shop.values('dlq.g')).toEqual(valuesOf(3, 4))
@@ -97,7 +101,7 @@ describe('a skip', () => {
 
   it('outlasts late commits, but not a seek or a reset', async () => {
     await using shop = await startWithMember()
-    await shop.must('group skip g -p 0')
+    await shop.must('group skip g -p 0 --execute')
     expect(await shop.state()).toMatchObject({ state: 'PreparingRebalance', members: 1 })
     for (const offset of [3, 4, 1]) await shop.memberCommit(offset)
     await shop.rejoin()
@@ -112,20 +116,20 @@ describe('a skip', () => {
     await using shop = await startShop()
     await shop.write(6)
     await shop.commit('billing', 3)
-    await shop.must('group skip billing -p 0')
-    await shop.must('group reset billing --offsets orders:0=3')
+    await shop.must('group skip billing -p 0 --execute')
+    await shop.must('group reset billing --offsets orders:0=3 --execute')
     expect(await offsetOf(shop)).toBe(3)
   })
 
   it('removes an owner that would keep its position through a rebalance', async () => {
     await using shop = await startWithMember({}, 'cooperative-sticky')
-    await shop.must('group skip g -p 0')
+    await shop.must('group skip g -p 0 --execute')
     expect(await shop.state()).toMatchObject({ members: 0 })
   })
 
   it('reaches the member also if the coordinator restarts first', async () => {
     await using shop = await startWithMember()
-    await shop.must('group skip g -p 0')
+    await shop.must('group skip g -p 0 --execute')
     await shop.world.restart(1)
     expect(await shop.state()).toMatchObject({ state: 'PreparingRebalance' })
     await shop.memberCommit(3)
@@ -137,10 +141,10 @@ describe('a skip', () => {
     async (api) => {
       await using shop = await startWithMember()
       shop.world.fail(api, { code: 'POLICY_VIOLATION', times: 1 })
-      expect(await shop.sluice('group skip g -p 0')).toMatchObject({ exitCode: 1 })
+      expect(await shop.sluice('group skip g -p 0 --execute')).toMatchObject({ exitCode: 1 })
       expect(await offsetOf(shop, 'g')).toBe(3)
 
-      await shop.must('group skip g -p 0')
+      await shop.must('group skip g -p 0 --execute')
       expect(await shop.values('dlq.g')).toEqual(valuesOf(3))
       expect(await offsetOf(shop, 'g')).toBe(4)
     },
@@ -176,10 +180,10 @@ describe('a skip', () => {
     )
     await shop.commit('a b/ü', 0)
     const [{ deadLetterTopic }] = JSON.parse(
-      (await shop.must(['group', 'skip', 'a b/ü', '-p', '0', '-o', 'json'])).output,
+      (await shop.must(['group', 'skip', 'a b/ü', '-p', '0', '-o', 'json', '--execute'])).output,
     )
     await shop.world.advance('30d')
-    await shop.must(`dlq resend ${deadLetterTopic}`)
+    await shop.must(`dlq resend ${deadLetterTopic} --execute`)
     expect(await shop.values('orders')).toEqual([value])
   })
 })
@@ -190,19 +194,21 @@ describe('dead letters', () => {
     const shop = await startShop()
     await shop.write(count)
     await shop.commit('g', 0)
-    await shop.must(`group skip g -p 0 --offset ${count - 1}`)
+    await shop.must(`group skip g -p 0 --offset ${count - 1} --execute`)
     return Object.assign(shop, { resent: async () => (await shop.values('orders')).slice(count) })
   }
 
   it('are each sent once, in any order and however often', async () => {
     await using shop = await startWithLetters(6)
-    await shop.must('dlq resend dlq.g --offset 4,1')
-    expect((await shop.must('dlq resend dlq.g --offset 1,2')).errors).toContain(
+    await shop.must('dlq resend dlq.g --offset 4,1 --execute')
+    expect((await shop.must('dlq resend dlq.g --offset 1,2 --execute')).errors).toContain(
       '1 dead letter left out: sent before',
     )
     expect((await shop.json('dlq list dlq.g')).map(({ offset }) => offset)).toEqual([0, 3, 5])
-    await shop.must('dlq resend dlq.g')
-    expect((await shop.must('dlq resend dlq.g')).output).toBe('Sent 0 dead letters of dlq.g again\n')
+    await shop.must('dlq resend dlq.g --execute')
+    expect((await shop.must('dlq resend dlq.g --execute')).output).toBe(
+      'Sent 0 dead letters of dlq.g again\n',
+    )
 
     expect(await shop.resent()).toEqual(valuesOf(1, 4, 2, 0, 3, 5))
     expect((await shop.json('dlq list --all')).map(({ sent }) => sent)).toEqual(Array(6).fill(true))
@@ -212,30 +218,34 @@ describe('dead letters', () => {
 
   it('are sent once by two commands at a time', async () => {
     await using shop = await startWithLetters(50)
-    await Promise.all([shop.sluice('dlq resend dlq.g'), shop.sluice('dlq resend dlq.g')])
-    await shop.must('dlq resend dlq.g')
+    await Promise.all([shop.sluice('dlq resend dlq.g --execute'), shop.sluice('dlq resend dlq.g --execute')])
+    await shop.must('dlq resend dlq.g --execute')
     expect(await shop.resent()).toHaveLength(50)
   })
 
   it.each(['Produce', 'TxnOffsetCommit', 'EndTxn'])('are sent once after %s has failed', async (api) => {
     await using shop = await startWithLetters(3)
     shop.world.fail(api, { code: 'POLICY_VIOLATION', times: 1 })
-    expect(await shop.sluice('dlq resend dlq.g')).toMatchObject({
+    expect(await shop.sluice('dlq resend dlq.g --execute')).toMatchObject({
       exitCode: 1,
       errors: expect.stringContaining('Repeat the command'),
     })
-    await shop.must('dlq resend dlq.g')
+    await shop.must('dlq resend dlq.g --execute')
     expect(await shop.resent()).toEqual(valuesOf(0, 1, 2))
   })
 
   it('go to another topic, which must exist', async () => {
     await using shop = await startWithLetters(2)
-    expect((await shop.sluice('dlq resend dlq.g --to typo')).errors).toContain('topic typo does not exist')
-    expect((await shop.sluice('dlq resend dlq.g --offset 9')).errors).toContain('no letter at offset 9')
+    expect((await shop.sluice('dlq resend dlq.g --to typo --execute')).errors).toContain(
+      'topic typo does not exist',
+    )
+    expect((await shop.sluice('dlq resend dlq.g --offset 9 --execute')).errors).toContain(
+      'no letter at offset 9',
+    )
     expect((await shop.must('dlq resend dlq.g --to other --dry-run')).errors).toContain(
       'no group that you can see reads it',
     )
-    await shop.must('dlq resend dlq.g --to other')
+    await shop.must('dlq resend dlq.g --to other --execute')
     expect({ other: await shop.values('other'), orders: await shop.resent() }).toEqual({
       other: valuesOf(0, 1),
       orders: [],
@@ -244,9 +254,9 @@ describe('dead letters', () => {
 
   it('start again in a topic that is created anew', async () => {
     await using shop = await startWithLetters(2)
-    await shop.must('dlq resend dlq.g')
-    await shop.must('topic delete dlq.g')
-    await shop.must('group skip g -p 0')
+    await shop.must('dlq resend dlq.g --execute')
+    await shop.must('topic delete dlq.g --execute')
+    await shop.must('group skip g -p 0 --execute')
     expect(await shop.json('dlq list')).toMatchObject([{ offset: 0, source: 'orders-0@2' }])
   })
 
@@ -281,7 +291,7 @@ describe('dead letters', () => {
       null,
     ])
     expect((await shop.must('dlq list other')).output).not.toContain('\u001b')
-    expect((await shop.must('dlq resend other')).errors).toContain('2 dead letters left out')
+    expect((await shop.must('dlq resend other --execute')).errors).toContain('2 dead letters left out')
     expect((await shop.must('consume orders -f %p,%v,%h;')).output).toBe('1,share,own=h;1,connect,own=h;')
   })
 
@@ -320,7 +330,7 @@ describe('dead letters', () => {
     ])
 
     isBroken = false
-    expect((await shop.must('dlq resend dlq.queue')).errors).toContain('will get them: loop, queue')
+    expect((await shop.must('dlq resend dlq.queue --execute')).errors).toContain('will get them: loop, queue')
     await world.advance('10s')
     expect(done.sort()).toEqual(['loop v0 at 1', 'queue v0 at 1'])
   })

@@ -9,7 +9,7 @@ import { sluiceIn } from './simulated-terminal.ts'
 
 it('rejects an unknown partition', async () => {
   await using world = await startSimulation({ topics: ['orders'] })
-  const { errors, exitCode } = await sluiceIn(world, 'group reset team -t orders --to latest -p 7')
+  const { errors, exitCode } = await sluiceIn(world, 'group reset team -t orders --to latest -p 7 --execute')
   expect({ errors, exitCode }).toEqual({ errors: 'sluice: topic orders has no partition 7\n', exitCode: 1 })
 })
 
@@ -18,7 +18,10 @@ it('accepts a date or milliseconds, even close to 1970', async () => {
   const topics = [{ name: 'orders', configs: { 'retention.ms': -1 } }]
   await using world = await startSimulation({ topics, records })
   const offsetAt = async (time: string) => {
-    const { output } = await sluiceIn(world, `group reset team -t orders --to time --value ${time} -o json`)
+    const { output } = await sluiceIn(
+      world,
+      `group reset team -t orders --to time --value ${time} -o json --execute`,
+    )
     return JSON.parse(output)[0].offset
   }
   expect(await offsetAt('1970-01-01T00:00:00Z')).toBe(0)
@@ -34,7 +37,7 @@ it('lists groups while a coordinator is loading', async () => {
 
 it('rejects a date without a year', async () => {
   await using world = await startSimulation({ topics: ['orders'], records: { orders: ['a', 'b'] } })
-  expect(await sluiceIn(world, 'group reset team -t orders --to time --value -1')).toMatchObject({
+  expect(await sluiceIn(world, 'group reset team -t orders --to time --value -1 --execute')).toMatchObject({
     errors: 'sluice: "-1" is neither a date nor milliseconds since 1970\n',
     output: '',
     exitCode: 1,
@@ -44,9 +47,11 @@ it('rejects a date without a year', async () => {
 it('lists, describes, explains, resets and deletes a share group', async () => {
   await using world = await startSimulation({ topics: ['jobs'], records: { jobs: ['a', 'b', 'c', 'd'] } })
   const jsonOf = async (words: string) => JSON.parse((await sluiceIn(world, `${words} -o json`)).output)
-  await sluiceIn(world, 'group reset team -t jobs --to 0')
-  expect((await sluiceIn(world, 'group reset team --to 0 --share')).errors).toContain('is a classic group')
-  await sluiceIn(world, 'group reset workers -t jobs --to 1 --share')
+  await sluiceIn(world, 'group reset team -t jobs --to 0 --execute')
+  expect((await sluiceIn(world, 'group reset team --to 0 --share --execute')).errors).toContain(
+    'is a classic group',
+  )
+  await sluiceIn(world, 'group reset workers -t jobs --to 1 --share --execute')
   const consumer = new Client(world.client()).shareConsumer({ groupId: 'workers', topics: ['jobs'] })
   await world.settled((await world.settled(consumer.poll()))[1].accept())
   expect(await jsonOf('group list --type share')).toMatchObject([{ group: 'workers', state: 'Stable' }])
@@ -54,21 +59,23 @@ it('lists, describes, explains, resets and deletes a share group', async () => {
     'share group workers Stable members 1 simple TOPIC PARTITION START-OFFSET LOG-END-OFFSET LAG ASSIGNED-MEMBERS WAITING jobs 0 1 4 2 1 0 s ',
   )
   expect(await jsonOf('group describe workers --members')).toMatchObject([{ partitions: 'jobs:0' }])
-  expect((await sluiceIn(world, 'group reset workers --to earliest')).exitCode).toBe(1)
+  expect((await sluiceIn(world, 'group reset workers --to earliest --execute')).exitCode).toBe(1)
   await world.settled(consumer.close())
-  expect(await jsonOf('group reset workers --to earliest')).toMatchObject([{ offset: 0, previousOffset: 1 }])
-  expect(await jsonOf('group describe workers --summary')).toMatchObject([{ type: 'share', totalLag: 4 }])
+  expect(await jsonOf('group reset workers --to earliest --execute')).toMatchObject([
+    { offset: 0, previousOffset: 1 },
+  ])
+  expect(await jsonOf('group describe workers --summary')).toMatchObject([{ type: 'share', lag: 4 }])
   expect((await sluiceIn(world, 'explain group workers')).output).toContain(
     'Lag 4: the group has had no members',
   )
-  await sluiceIn(world, 'group delete workers')
+  await sluiceIn(world, 'group delete workers --execute')
   expect(await jsonOf('group list')).toMatchObject([{ group: 'team' }])
 })
 
 it('shows the tasks and the lag of a streams group', async () => {
   const configs = { 'group.streams.initial.rebalance.delay.ms': 0 }
   await using world = await startSimulation({ topics: ['words'], records: { words: ['a', 'b'] }, configs })
-  await sluiceIn(world, 'group reset counter -t words --to 1')
+  await sluiceIn(world, 'group reset counter -t words --to 1 --execute')
   const join = streamsJoin('counter', [subtopology('0', { sourceTopics: ['words'] })])
   await world.settled(world.client().request(null, streamsGroupHeartbeat, join))
   const { output } = await sluiceIn(world, 'group describe counter --members')
@@ -118,7 +125,7 @@ it('rewinds a group once the session of a member that has died is over', async (
     client.request(null, joinGroup, { ...join, protocols, memberId: '' }),
   )
   await world.settled(client.request(null, joinGroup, { ...join, protocols, memberId }))
-  expect((await sluiceIn(world, 'group reset ahead --to latest')).errors).toContain('has members')
+  expect((await sluiceIn(world, 'group reset ahead --to latest --execute')).errors).toContain('has members')
 
   expect((await sluiceIn(world, 'group rewind')).exitCode).toBe(0)
   expect(await world.offsets()).toEqual([2, 2, 1])

@@ -61,14 +61,16 @@ it('lists and deletes topics by pattern', async () => {
 
 it('describes several groups, and deletes the offsets of one topic', async () => {
   await using world = await startSimulation({ topics: ['x', 'y'], records: { x: ['1'], y: ['2'] } })
-  await sluiceIn(world, 'group reset a --to latest -t x -t y')
-  await sluiceIn(world, 'group reset b --to latest -t x')
-  await sluiceIn(world, 'group reset s --share --to latest -t x -t y')
+  await sluiceIn(world, 'group reset a --to latest -t x -t y --execute')
+  await sluiceIn(world, 'group reset b --to latest -t x --execute')
+  await sluiceIn(world, 'group reset s --share --to latest -t x -t y --execute')
   expect((await sluiceIn(world, 'group describe a b')).output).toMatch(/^group a .*\n\ngroup b /s)
-  for (const group of ['a', 's']) await sluiceIn(world, `group delete-offsets ${group} -t x`)
+  for (const group of ['a', 's']) await sluiceIn(world, `group delete-offsets ${group} -t x --execute`)
   const rows = await jsonOf(world, 'group describe a b s')
   expect(rows.map(({ group, topic }) => `${group} ${topic}`)).toEqual(['a y', 'b x', 's y'])
-  expect((await sluiceIn(world, 'group delete-offsets a -t x')).errors).toContain('no offsets for topic x')
+  expect((await sluiceIn(world, 'group delete-offsets a -t x --execute')).errors).toContain(
+    'no offsets for topic x',
+  )
 })
 
 it("keeps the verdict of status on the screen, with the user's partitions first", async () => {

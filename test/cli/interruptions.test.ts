@@ -148,7 +148,7 @@ const COMMANDS = [
       expect(output + errors).toMatch(/^(Consumed \d+ records|\d+ records read)/m),
   },
   {
-    words: 'topic delete a b c d',
+    words: 'topic delete a b c d --execute',
     async start() {
       const stage = await withTopic()
       await ok(stage, 'topic create a b c d')
@@ -164,8 +164,8 @@ const COMMANDS = [
         'c',
         'd',
       ])
-      await stage.sluice(`topic delete ${unknown}`)
-      await ok(stage, `topic delete ${rest.join(' ')}`)
+      await stage.sluice(`topic delete ${unknown} --execute`)
+      await ok(stage, `topic delete ${rest.join(' ')} --execute`)
       expect(await topicsOf(stage)).toEqual(['t'])
     },
   },
@@ -243,7 +243,7 @@ const COMMANDS = [
     after: ['Backup', 1],
     async resume(stage, { errors }, words) {
       expect(errors).toContain('If copy exists now, delete that topic. Then repeat the command.')
-      await ok(stage, 'topic delete copy')
+      await ok(stage, 'topic delete copy --execute')
       await stage.until(async () => (await json(stage, 'backup status')).restores.length === 0)
       await ok(stage, words)
       expect(valuesOf(await stage.read('copy'))).toEqual([['first', 'second', 'third'], ['other']])
@@ -315,7 +315,7 @@ const COMMANDS = [
         'produce app-topology',
         JSON.stringify({ version: STATE_FORMAT_VERSION, entries: [{ topic: 'counts-changelog' }] }),
       )
-      await ok(stage, 'group reset app -t t --to 0')
+      await ok(stage, 'group reset app -t t --to 0 --execute')
       return stage
     },
     after: ['DeleteTopics', 1],

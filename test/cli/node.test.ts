@@ -53,7 +53,7 @@ describe('node remove', () => {
     await using world = await startSimulation({ nodes: 3 })
     await sluiceIn(world, 'node drain 3 --execute')
     expect((await sluiceIn(world, 'node remove 3 --dry-run')).output).toMatch(/^Would remove node 3/)
-    expect(await sluiceIn(world, 'node remove 3')).toMatchObject({
+    expect(await sluiceIn(world, 'node remove 3 --execute')).toMatchObject({
       output: '',
       errors: expect.stringContaining('node 3 is still running, and would register again; stop it first'),
       exitCode: 1,
@@ -67,7 +67,7 @@ describe('node remove', () => {
     const { leaderId } = (await world.settled(quorumOf(world.client()))).quorum
     const node = role === 'the controller' ? leaderId : (leaderId % 3) + 1
     await world.kill(node)
-    expect(await sluiceIn(world, `node remove ${node}`)).toMatchObject({
+    expect(await sluiceIn(world, `node remove ${node} --execute`)).toMatchObject({
       errors: expect.stringMatching(
         /^Warning: the quorum shrinks to 2 voters, and survives the loss of 0 instead of 1;.*\n$/,
       ),
@@ -106,7 +106,7 @@ describe('node remove', () => {
       if (how === 'stopped') await world.kill(4)
       else await world.partition([4], [1, 2, 3])
       await world.advance('10s')
-      expect(await sluiceIn(world, 'node remove 4')).toMatchObject({ exitCode: 0 })
+      expect(await sluiceIn(world, 'node remove 4 --execute')).toMatchObject({ exitCode: 0 })
 
       if (how === 'stopped') await world.restart(4)
       else await world.heal()

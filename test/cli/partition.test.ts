@@ -7,7 +7,7 @@ it('rejects elect-leader --partitions without a topic', async () => {
   await using world = await startSimulation({ topics: ['orders', 'prices'] })
   const { output, errors, exitCode } = await sluiceIn(
     world,
-    'partition elect-leader --unclean --partitions 0',
+    'partition elect-leader --unclean --partitions 0 --execute',
   )
   expect([output, errors, exitCode]).toEqual(['', 'sluice: --partitions requires a topic\n', 1])
 })

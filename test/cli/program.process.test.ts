@@ -54,7 +54,7 @@ describe('in a shell', () => {
     const [first, code, summary] = stdout.split('\n')
     expect([first, code, stderr]).toEqual(['1', '0', ''])
     expect(JSON.parse(summary)).toMatchObject({ state: 'Empty', members: 0 })
-    expect(JSON.parse(summary).totalLag).toBeGreaterThan(0)
+    expect(JSON.parse(summary).lag).toBeGreaterThan(0)
   })
 
   it.runIf(hasPrerequisite('/dev/full', existsSync('/dev/full')))('a write error is one line', async () => {
@@ -110,7 +110,7 @@ describe('sluice topic', () => {
       partitions: 3,
       replicas: 1,
     })
-    expect(await run('topic add-partitions plants 4'.split(' '))).toMatchObject({
+    expect(await run('topic add-partitions plants 4 --execute'.split(' '))).toMatchObject({
       code: 0,
       stderr: expect.stringMatching(/^Warning: keys of topic plants now move.*\n$/),
     })
@@ -119,7 +119,7 @@ describe('sluice topic', () => {
     expect(described).toContain('cleanup.policy=compact')
     expect(described).not.toContain('retention.ms')
     expect(JSON.parse(await sluice('topic describe plants -o json'))).toHaveLength(4)
-    await sluice('topic delete plants')
+    await sluice('topic delete plants --execute')
     expect(await sluice('topic list')).not.toContain('plants')
   })
 
@@ -171,9 +171,9 @@ describe('sluice group', () => {
       expect.objectContaining({ partition: 0, committedOffset: 3, logEndOffset: 4, lag: 1 }),
     )
     expect(await sluice('consume grouped -g readers')).toBe('4\n')
-    await sluice('group reset readers -t grouped --to offset --value 2 -p 0')
+    await sluice('group reset readers -t grouped --to offset --value 2 -p 0 --execute')
     expect(await sluice('consume grouped -g readers')).toBe('3\n4\n')
-    await sluice('group delete readers')
+    await sluice('group delete readers --execute')
     expect(await sluice('group list')).not.toContain('readers')
   })
 })

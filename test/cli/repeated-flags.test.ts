@@ -101,7 +101,7 @@ it('takes the forms that users of other tools type', async () => {
   expect((await sluiceIn(world, 'transaction describe-producers -t b -t a -p 0')).output).toMatch(
     /^TOPIC .*\nb +0 /,
   )
-  expect(await jsonOf(world, 'group reset g -t b --to 2030-01-01')).toMatchObject([{ offset: 1 }])
+  expect(await jsonOf(world, 'group reset g -t b --to 2030-01-01 --execute')).toMatchObject([{ offset: 1 }])
   expect((await sluiceIn(world, 'consume b --offset 2020-01-01T12:00Z')).output).toBe('x\n')
 })
 
@@ -113,7 +113,7 @@ it('tells the user to stop the members of a group before a reset', async () => {
     offsetReset: 'earliest',
   })
   await world.settled(consumer[Symbol.asyncIterator]().next())
-  expect((await sluiceIn(world, 'group reset g -t t --to earliest')).errors).toContain(
+  expect((await sluiceIn(world, 'group reset g -t t --to earliest --execute')).errors).toContain(
     'has members. Stop its consumers first',
   )
   expect(() => new Client({ ...world.client() })).toThrow("'sluice/client'")

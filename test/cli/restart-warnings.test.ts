@@ -63,7 +63,7 @@ it('warns when a command leaves a topic without a spare replica', async () => {
   ])
   for (const [words, topics] of [
     ['topic create one -r 1', 'one'],
-    ['topic delete one two', null],
+    ['topic delete one two --execute', null],
     ['topic create a b', null],
     ['topic create relaxed -r 2 -c min.insync.replicas=1', null],
     ['topic alter relaxed --unset min.insync.replicas', 'relaxed'],

@@ -53,7 +53,7 @@ it('starts three secure nodes, renews their certificates, and keeps a client cer
     code: 0,
   })
   const asAlice = `--command-config ${pathOf('clients/alice/client.properties')} --bootstrap localhost:${port + 100}`
-  expect(await sluice(`topic delete orders ${asAlice}`).result).toMatchObject(
+  expect(await sluice(`topic delete orders ${asAlice} --execute`).result).toMatchObject(
     outcome(1, 'AUTHORIZATION_FAILED'),
   )
 })
@@ -97,11 +97,11 @@ it('lets kafkajs log in with PLAIN as a user of `sluice user`, until that is cha
   await send('first')
   await expect(send('first', 'payroll')).rejects.toThrow('Not authorized')
 
-  await administer('user alter billing --password-file second')
+  await administer('user alter billing --password-file second --execute')
   await expect(send('first')).rejects.toThrow('Invalid username or password')
   await send('second')
 
-  await administer('user delete billing')
+  await administer('user delete billing --execute')
   await expect(send('second')).rejects.toThrow('Invalid username or password')
 })
 

@@ -114,11 +114,11 @@ it('finds hanging transactions and aborts them, which unblocks read_committed co
   ])
   expect(await rows(world, 'find-hanging -t orders -p 1 --max-transaction-timeout 0')).toEqual([])
 
-  expect(await sluiceIn(world, 'transaction abort -t orders -p 0 --start-offset 0')).toMatchObject({
+  expect(await sluiceIn(world, 'transaction abort -t orders -p 0 --start-offset 0 --execute')).toMatchObject({
     output: 'Aborted the transaction of producer 777 at offset 0 of orders-0\n',
     exitCode: 0,
   })
-  const abort = 'transaction abort -t orders -p 0 --start-offset 1'
+  const abort = 'transaction abort -t orders -p 0 --start-offset 1 --execute'
   expect(await sluiceIn(world, `${abort} --dry-run`)).toMatchObject({
     output: expect.stringMatching(/^Would abort/),
     errors: expect.stringContaining('wrote in that transaction: up to 4 records'),

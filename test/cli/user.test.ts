@@ -104,7 +104,7 @@ test('creates, lists, renews and expires a delegation token', async () => {
   expect((await sluice(`token expire ${tokenId} --dry-run`)).errors).toContain(
     'no longer log in as User:carol',
   )
-  expect((await sluice(`token expire ${tokenId}`)).output).toBe(`Expired token ${tokenId}\n`)
+  expect((await sluice(`token expire ${tokenId} --execute`)).output).toBe(`Expired token ${tokenId}\n`)
   expect((await listWith(login)).exitCode).toBe(1)
   expect((await sluice(`token renew ${tokenId}`)).errors).toContain('no token that you may see has this id')
 })
@@ -117,21 +117,21 @@ test('creates, changes and deletes a user', async () => {
   expect(await canLogIn('carol', 'first')).toBe(true)
   expect((await sluice('user create carol')).errors).toContain('already exists')
   files.set('password', '\uFEFFsecond\n')
-  await sluice('user alter carol --password-file password')
+  await sluice('user alter carol --password-file password --execute')
   expect([await canLogIn('carol', 'first'), await canLogIn('carol', 'second', 'SCRAM-SHA-256')]).toEqual([
     false,
     true,
   ])
-  expect((await sluice('user delete carol --mechanism scram-sha-256')).output).toContain(
+  expect((await sluice('user delete carol --mechanism scram-sha-256 --execute')).output).toContain(
     'SCRAM-SHA-256 credential',
   )
   const listed: { user: string }[] = JSON.parse((await sluice('user list -o json')).output)
   expect(listed.filter(({ user }) => user === 'carol')).toMatchObject([
     { user: 'carol', mechanism: 'SCRAM-SHA-512', iterations: 5000 },
   ])
-  expect((await sluice('user delete carol')).output).toBe('Deleted user carol\n')
+  expect((await sluice('user delete carol --execute')).output).toBe('Deleted user carol\n')
   expect(await canLogIn('carol', 'second')).toBe(false)
-  expect(await sluice('user delete carol')).toMatchObject({
+  expect(await sluice('user delete carol --execute')).toMatchObject({
     errors: 'sluice: user carol does not exist\n',
     exitCode: 1,
   })
@@ -141,12 +141,12 @@ test('generates a password or prompts for it', async () => {
   expect(await canLogIn('dave', (await sluice('user create dave --generate-password')).output.trim())).toBe(
     true,
   )
-  expect((await sluice('user alter dave', { readSecret: async (prompt) => prompt })).errors).toContain(
-    'differ',
-  )
-  await sluice('user alter dave', { readSecret: async () => 'typed' })
+  expect(
+    (await sluice('user alter dave --execute', { readSecret: async (prompt) => prompt })).errors,
+  ).toContain('differ')
+  await sluice('user alter dave --execute', { readSecret: async () => 'typed' })
   expect(await canLogIn('dave', 'typed')).toBe(true)
-  expect((await sluice('user alter dave')).errors).toContain('the password is empty')
+  expect((await sluice('user alter dave --execute')).errors).toContain('the password is empty')
 })
 
 test('logs in with client credentials or a token file', async () => {

@@ -91,6 +91,6 @@ it('retries with growing delays, and then writes a dead letter', async () => {
     .poll(async () => JSON.parse(await sluice('sluice dlq list -o json')), SOON)
     .toMatchObject([{ source: 'orders-0@7', key: 'order-7', attempts: 3, cause: 'Error: no such customer' }])
 
-  await sluice('sluice dlq resend dlq.billing')
+  await sluice('sluice dlq resend dlq.billing --execute')
   await expect.poll(counts, SOON).toEqual([1, 2, 3, 4, 1])
 }, 180_000)

@@ -105,7 +105,7 @@ async function refuseScaleDown(): Promise<void> {
   await release.sluice('topic', 'create', 'wide', '--replication-factor', '4')
   await assert.rejects(upgrade({ replicas: 3 }), /wide/)
   assert.equal((await release.get('statefulset', 'sluice')).spec.replicas, 4)
-  await release.sluice('topic', 'delete', 'wide')
+  await release.sluice('topic', 'delete', 'wide', '--execute')
 }
 
 async function scaleDown(): Promise<void> {

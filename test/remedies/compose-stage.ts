@@ -105,7 +105,7 @@ export class ComposeStage extends Stage {
   /** Undoes what a case has changed. */
   async reset(): Promise<void> {
     for (const cleanUp of this.cleanUps.splice(0).reverse()) await cleanUp()
-    await this.sluice(['topic', 'delete', this.topic])
+    await this.sluice(['topic', 'delete', this.topic, '--execute'])
     this.#changes.clear()
     const changed = NODES.filter((id) => this.#running.get(id) !== this.#describe(id))
     if (changed.length > 0) await this.#recreate(changed)

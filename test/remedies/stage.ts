@@ -1,5 +1,7 @@
 /** What a case needs of a cluster of three nodes, whether simulated or in Compose. */
+
 import assert from 'node:assert/strict'
+import { EXIT_CODES } from '../../src/cli/failures.ts'
 import { Client } from '../../src/client/index.ts'
 import type { Cluster } from '../../src/client/internal.ts'
 
@@ -43,11 +45,13 @@ export abstract class Stage {
   /** `advertised.listeners`, with a wrong port for the clients or for the brokers, or with none. */
   abstract advertised(id: number, wrongFor?: 'clients' | 'brokers'): Configs
 
-  /** Runs a command line that must succeed, and returns its output. */
+  /** Runs a command line that must succeed, and returns its output. `--execute` stands for the operator's yes. */
   async run(line: string): Promise<string> {
     const [program, ...words] = line.split(' ').map((word) => word.replace(/^(['"])(.*)\1$/, '$2'))
     assert.equal(program, 'sluice')
-    const { output, errors, exitCode } = await this.sluice(words)
+    const { output, errors, exitCode } = await this.sluice(words).then((result) =>
+      result.exitCode === EXIT_CODES['not-confirmed'] ? this.sluice([...words, '--execute']) : result,
+    )
     assert.equal(exitCode, 0, `${line}\n${output}${errors}`)
     return output
   }
@@ -83,7 +87,7 @@ export abstract class Stage {
   }
 
   alter(flags: string): Promise<string> {
-    return this.run(`sluice topic alter ${this.topic} ${flags}`)
+    return this.run(`sluice topic alter ${this.topic} ${flags} --execute`)
   }
 
   client(): Client {

@@ -187,11 +187,11 @@ it('checks, warns, prints and deletes', async () => {
     ),
   })
   expect((await sluice('schema delete prices --version 9 --dry-run')).exitCode).toBe(1)
-  expect((await sluice('schema delete prices --version latest')).output).toBe(
+  expect((await sluice('schema delete prices --version latest --execute')).output).toBe(
     'Soft-deleted version 1 of prices\n',
   )
   expect(await jsonOf('schema list prices --deleted')).toMatchObject([{ id, deleted: true }])
-  expect(await jsonOf('schema delete prices --permanent')).toMatchObject({ versions: [1] })
+  expect(await jsonOf('schema delete prices --permanent --execute')).toMatchObject({ versions: [1] })
 })
 
 it.each([

@@ -67,7 +67,7 @@ it('runs a shop with every service, continues after a restart, and removes it al
   expect(await lagOf('demo-shipping')).toBeGreaterThan(80)
   const deadLetters = await readRecords(virtual, client, 'demo-orders-dead')
   expect(new Set(deadLetters.map(({ value }) => JSON.parse(value).quantity))).toEqual(new Set([0]))
-  expect((await demo('--remove', ...flags).exited()).errors).toContain('still running')
+  expect((await demo('--remove', '--execute', ...flags).exited()).errors).toContain('still running')
   expect(await first.stop()).toMatchObject({ exitCode: 0, errors: '' })
   await worker.tasksAre('demo-pageviews', 'PAUSED')
 
@@ -75,13 +75,13 @@ it('runs a shop with every service, continues after a restart, and removes it al
   await worker.tasksAre('demo-pageviews')
   expect(await second.stop()).toMatchObject({ exitCode: 0, errors: '' })
 
-  expect((await demo('--remove').exited()).errors).toContain('pass --registry URL')
+  expect((await demo('--remove', '--execute').exited()).errors).toContain('pass --registry URL')
   const announced = {
     exitCode: 0,
     errors: expect.stringMatching(/^Warning: this deletes the demo's .*topic demo-orders.*\n$/),
   }
   expect(await demo('--remove', '--dry-run', ...flags).exited()).toMatchObject({ ...announced, output: '' })
-  expect(await demo('--remove', ...flags).exited()).toMatchObject(announced)
+  expect(await demo('--remove', '--execute', ...flags).exited()).toMatchObject(announced)
   await virtual.pass(5_000)
   const added = (await cluster.topicsWith('')).filter((name) => !topics.includes(name))
   expect([...added, ...(await groups())].filter((name) => /demo/i.test(name))).toEqual([])
@@ -109,7 +109,9 @@ it('makes nothing if one of its names is taken', async () => {
   for (const prefix of 'abcdef') {
     const { errors, exitCode } = await demo('--prefix', prefix, ...flags).exited()
     expect([exitCode, errors]).toEqual([1, expect.stringContaining('the demo did not make it')])
-    expect((await demo('--remove', '--prefix', prefix, ...flags).exited()).output).not.toContain('Deleted')
+    expect((await demo('--remove', '--execute', '--prefix', prefix, ...flags).exited()).output).not.toContain(
+      'Deleted',
+    )
   }
   expect(await cluster.topicsWith('-')).toEqual(topics)
 })
@@ -128,7 +130,7 @@ it('leaves alone a topic that has replaced its own, and a group that another app
   })
 
   await admin('alterGroupOffsets', 'demo-billing', [{ topic: 'other', partition: 0, offset: 0 }])
-  expect((await demo('--remove').exited()).output).toContain('Kept topic demo-orders')
+  expect((await demo('--remove', '--execute').exited()).output).toContain('Kept topic demo-orders')
   expect([await cluster.topicsWith('demo'), await groups()]).toEqual([['demo-orders'], ['demo-billing']])
 })
 
@@ -138,7 +140,7 @@ it('names what a service refuses to create, and can remove the rest', async () =
   await registry.call('PUT /mode', { mode: 'READONLY' })
   const { errors } = await demo('--registry', registry.url).exited()
   expect(errors).toContain('cannot create subject demo-payments-value')
-  await demo('--remove').exited()
+  await demo('--remove', '--execute').exited()
   expect(await cluster.topicsWith('demo')).toEqual([])
 })
 

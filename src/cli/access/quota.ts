@@ -16,7 +16,7 @@ import type { CommandWords } from '../command-line.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { collectText } from '../grammar/repetition.ts'
-import { printOneOrEach, printRows } from '../output.ts'
+import { printEach, printRows } from '../output.ts'
 import { printUndo } from '../safeguards.ts'
 
 interface EntityFlags extends ClusterFlags {
@@ -114,7 +114,7 @@ async function set({ terminal }: CliContext, cluster: Cluster, flags: QuotaFlags
     flags[flag] === undefined ? [] : [[key, flags[flag]] as const],
   )
   const values = Object.fromEntries(pairs)
-  await printOneOrEach(
+  await printEach(
     terminal,
     flags.output,
     requireEntities(flags),
@@ -130,7 +130,7 @@ async function set({ terminal }: CliContext, cluster: Cluster, flags: QuotaFlags
 
 async function remove({ terminal }: CliContext, cluster: Cluster, flags: QuotaFlags<true>): Promise<void> {
   const named = QUOTAS.filter(({ flag }) => flags[flag]).map(({ key }) => key)
-  await printOneOrEach(
+  await printEach(
     terminal,
     flags.output,
     await Promise.all(requireEntities(flags).map((entity) => planQuotaRemoval(cluster, entity, named))),

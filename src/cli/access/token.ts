@@ -2,6 +2,7 @@
 
 import type { Command } from 'commander'
 import { principalOf } from '../../admin-tools/access/acls.ts'
+import { Refusal } from '../../admin-tools/refusal.ts'
 import type { DelegationToken } from '../../client/index.ts'
 import { Admin, type Cluster, ONCE } from '../../client/internal.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
@@ -64,7 +65,8 @@ async function list(terminal: Terminal, cluster: Cluster, flags: ListFlags): Pro
 async function find(cluster: Cluster, tokenId: string): Promise<DelegationToken> {
   const token = (await new Admin(cluster).describeDelegationTokens()).find((one) => one.tokenId === tokenId)
   // The argument is not repeated, because it may be an HMAC.
-  if (token === undefined) throw new Error('no token that you may see has this id; see sluice token list')
+  if (token === undefined)
+    throw new Refusal('no token that you may see has this id; see sluice token list', 'missing')
   return token
 }
 

@@ -9,8 +9,9 @@ import { withCounter } from '../../admin-tools/impact/record-counter.ts'
 import { Admin, type Cluster } from '../../client/internal.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import type { CliContext } from '../context.ts'
+import { NotConfirmed } from '../failures.ts'
 import { countOf, escapeControls, printRows, warn } from '../output.ts'
-import { askToContinue, printUndo, promptOf } from '../safeguards.ts'
+import { confirmPlan, dryRunField, printUndo, promptOf } from '../safeguards.ts'
 import { readClusterFiles } from './cluster-file.ts'
 import { readDeclarations } from './declarations.ts'
 import { countChanges, execute, validate } from './execution.ts'
@@ -76,28 +77,24 @@ async function reportLosses(terminal: Terminal, cluster: Cluster, steps: readonl
 }
 
 /**
- * Asks a person about the losses that `confirmed` does not ask about. A refusal ends the run, because a user who stays must keep
+ * Has a person type the name of each user that is deleted. A refusal ends the run, because a user who stays must keep
  * its ACLs and quotas too.
  */
-async function confirmOtherLosses(
+async function confirmUserDeletions(
   terminal: Terminal,
   flags: ApplyFlags,
   destroying: readonly Step[],
 ): Promise<void> {
-  let needsQuestion = false
   for (const step of destroying) {
     const { kind, name } = deletionOf(step) ?? {}
-    if (kind !== 'user' || name === undefined)
-      needsQuestion ||= kind === undefined || !CONFIRMING_FLAGS.has(kind)
-    else if (!flags.deleteUser?.includes(name)) {
+    if (kind === 'user' && name !== undefined && !flags.deleteUser?.includes(name)) {
       const answer = await promptOf(terminal)?.(
         `Type ${escapeControls(name)} to delete this user's password: `,
       )
       if (answer?.trim() !== name)
-        throw new Error('nothing was changed; --only limits --prune to your own names')
+        throw new NotConfirmed('nothing was changed; --only limits --prune to your own names')
     }
   }
-  if (needsQuestion) await askToContinue(terminal)
 }
 
 /** Leaves out the guarded deletions that neither a flag nor a person confirms. */
@@ -126,12 +123,6 @@ async function confirmed(terminal: Terminal, flags: ApplyFlags, steps: readonly 
   return result
 }
 
-function summaryOf(flags: ApplyFlags, steps: readonly Step[], done: ReadonlySet<Step>): string {
-  if (steps.length === 0) return 'Nothing to change.'
-  if (flags.execute) return `Applied ${countOf(countChanges(done), 'change')}.`
-  return 'Nothing was changed. To execute this plan, repeat the command with --execute.'
-}
-
 export async function applyFiles(
   context: CliContext,
   cluster: Cluster,
@@ -151,9 +142,10 @@ export async function applyFiles(
     scope: new Scope(flags.only),
   })
   const done = new Set<Step>()
+  let executes = false
   const print = (): Promise<void> => {
     const rows = steps.flatMap((step) =>
-      step.changes.map((change) => ({ ...change, executed: done.has(step) })),
+      step.changes.map((change) => ({ ...change, executed: done.has(step), ...dryRunField(executes) })),
     )
     return printRows(terminal, flags.output, rows, COLUMNS)
   }
@@ -163,10 +155,10 @@ export async function applyFiles(
   for (const warning of steps.flatMap(({ warnings }) => warnings ?? [])) warn(terminal, warning)
   const destroying = await reportLosses(terminal, cluster, steps)
   try {
-    if (flags.execute && promptOf(terminal) !== undefined)
-      await confirmOtherLosses(terminal, flags, destroying)
-    const toRun = await confirmed(terminal, flags, steps)
-    if (flags.execute) await execute(new Admin(cluster), toRun, done)
+    executes = steps.length > 0 && (await confirmPlan(terminal, flags))
+    if (executes && promptOf(terminal) !== undefined) await confirmUserDeletions(terminal, flags, destroying)
+    const toRun = await confirmed(terminal, { ...flags, execute: executes }, steps)
+    if (executes) await execute(new Admin(cluster), toRun, done)
   } finally {
     if (flags.output !== 'table') await print()
     printUndo(
@@ -175,5 +167,6 @@ export async function applyFiles(
       [...done].reverse().flatMap(({ undo }) => undo ?? []),
     )
   }
-  terminal.writeError(`${summaryOf(flags, steps, done)}\n`)
+  if (steps.length === 0) terminal.writeError('Nothing to change.\n')
+  else if (executes) terminal.writeError(`Applied ${countOf(countChanges(done), 'change')}.\n`)
 }

@@ -12,7 +12,7 @@ export function addApplyCommands(program: Command, context: CliContext): void {
   const apply = program
     .command('apply')
     .description(
-      'make topics, users, ACLs, quotas, schemas and connectors match files; only prints the plan without --execute',
+      'make topics, users, ACLs, quotas, schemas and connectors match files, after you confirm the plan',
     )
     .requiredOption(
       '-f, --file <path>',

@@ -9,15 +9,16 @@ import { commandList, commandWords } from '../command-line.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags, withPlanFlags } from '../grammar/flags.ts'
 import { collectText } from '../grammar/repetition.ts'
-import { countOf, type Outcome, printOneOrEach, printResult, type Row, table } from '../output.ts'
+import { countOf, type Outcome, printEach, printResult, type Row, table } from '../output.ts'
+import { dryRunField, type PlanFlags, runWithPlan } from '../safeguards.ts'
 import { isRefusal, withAccount } from '../unfinished-work.ts'
 
-interface Flags extends ClusterFlags {
-  readonly execute?: boolean
+interface Flags extends ClusterFlags, PlanFlags {
   readonly prefix?: readonly string[]
 }
 
 const NO_CHANGE = 'Nothing was changed. To do this, repeat the command with --execute.'
+const NOTHING_TO_DISCARD = 'There is nothing to discard.'
 const UNFINISHED_DISCARD =
   'Some objects may be deleted already. `sluice bucket status` counts those that are left. To delete them, repeat the command.'
 const LISTED_POINTS_MAX = 5
@@ -114,13 +115,19 @@ async function status({ terminal }: CliContext, cluster: Cluster, { output }: Fl
 
 async function discard({ terminal }: CliContext, cluster: Cluster, flags: Flags): Promise<void> {
   const prefixes = flags.prefix === undefined ? [null] : [...new Set(flags.prefix)]
-  const discardAll = (): Promise<void> =>
-    printOneOrEach(terminal, flags.output, prefixes, (prefix) =>
-      discardPrefix(terminal, cluster, prefix, flags),
-    )
-  // `printOneOrEach` accounts for several prefixes itself.
-  if (prefixes.length > 1 || flags.execute !== true) return discardAll()
-  await withAccount(terminal, (cause) => (isRefusal(cause) ? [] : [UNFINISHED_DISCARD]), discardAll)
+  await runWithPlan(terminal, flags, async (execute) => {
+    let hasChanges = false
+    const discardAll = (): Promise<void> =>
+      printEach(terminal, flags.output, prefixes, async (prefix) => {
+        const outcome = await discardPrefix(terminal, cluster, prefix, { ...flags, execute })
+        hasChanges ||= outcome.text !== NOTHING_TO_DISCARD
+        return outcome
+      })
+    // `printEach` accounts for several prefixes itself.
+    if (prefixes.length > 1 || !execute) await discardAll()
+    else await withAccount(terminal, (cause) => (isRefusal(cause) ? [] : [UNFINISHED_DISCARD]), discardAll)
+    return hasChanges
+  })
 }
 
 /** A null prefix stands for the unknown objects of this cluster. */
@@ -152,22 +159,25 @@ async function discardPrefix(
       'The retention of tiered topics applies again, also to adopted records. Check it for each topic that was changed in a lost time.',
     !execute && NO_CHANGE,
   ].filter((line) => line !== false)
-  const fields = { ...fieldsOf(plan, 'prefixes', 'unknown', 'expiredCount'), isExecuted: execute }
-  return { text: count === 0 && !resumes ? 'There is nothing to discard.' : lines, fields }
+  const fields = { ...fieldsOf(plan, 'prefixes', 'unknown', 'expiredCount'), ...dryRunField(execute) }
+  return { text: count === 0 && !resumes ? NOTHING_TO_DISCARD : lines, fields }
 }
 
-async function acceptLoss(
-  { terminal }: CliContext,
-  cluster: Cluster,
-  { execute = false, output }: Flags,
-): Promise<void> {
-  const response = await requestBucket(cluster, 'acceptLoss', { validateOnly: !execute })
-  const isNeeded = response.unreadable.length + response.damagedPointIds.length > 0
-  const effect = `Consumers ${execute ? 'now' : 'would'} skip the listed offsets, and the listed points ${execute ? '' : 'would '}no longer fail \`sluice backup status\`.`
-  const lines = isNeeded
-    ? [...damageLines(response), effect, ...(execute ? [] : [NO_CHANGE])]
-    : 'There is no loss to accept.'
-  await printResult(terminal, output, lines, { ...fieldsOf(response, ...DAMAGE_FIELDS), isExecuted: execute })
+async function acceptLoss({ terminal }: CliContext, cluster: Cluster, flags: Flags): Promise<void> {
+  const { output } = flags
+  await runWithPlan(terminal, flags, async (execute) => {
+    const response = await requestBucket(cluster, 'acceptLoss', { validateOnly: !execute })
+    const isNeeded = response.unreadable.length + response.damagedPointIds.length > 0
+    const effect = `Consumers ${execute ? 'now' : 'would'} skip the listed offsets, and the listed points ${execute ? '' : 'would '}no longer fail \`sluice backup status\`.`
+    const lines = isNeeded
+      ? [...damageLines(response), effect, ...(execute ? [] : [NO_CHANGE])]
+      : 'There is no loss to accept.'
+    await printResult(terminal, output, lines, {
+      ...fieldsOf(response, ...DAMAGE_FIELDS),
+      ...dryRunField(execute),
+    })
+    return isNeeded
+  })
 }
 
 async function revokeLoss({ terminal }: CliContext, cluster: Cluster, { output }: Flags): Promise<void> {

@@ -9,7 +9,7 @@ import { collectEach, collectText } from '../grammar/repetition.ts'
 import { parseWholeNumber } from '../grammar/values.ts'
 import { countOf, type OutputFormat, printResult, sizeText, table, warn } from '../output.ts'
 import { perSecond, withProgress } from '../progress.ts'
-import { askToContinue } from '../safeguards.ts'
+import { askToContinue, dryRunField, runWithPlan } from '../safeguards.ts'
 import type { SecurityHost } from '../security/security.ts'
 import { Stopped, withAccount } from '../unfinished-work.ts'
 import {
@@ -204,6 +204,7 @@ async function restore(
     dataDir: directory,
     nodeId,
     isRestored: execute,
+    ...dryRunField(execute),
     isResumed,
     omittedTopics,
     warnings,
@@ -246,6 +247,9 @@ export function addRestoreCommand(
     .addOption(storeTimeoutOption())
     .addOption(outputOption())
   withPlanFlags(command, 'restore; without it, only show what would be restored').action((flags: Flags) =>
-    restore(context, open, security, flags),
+    runWithPlan(context.terminal, flags, async (execute) => {
+      await restore(context, open, security, { ...flags, execute })
+      return true
+    }),
   )
 }

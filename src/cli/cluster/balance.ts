@@ -8,6 +8,7 @@ import type { Terminal } from '../../runtime/terminal.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags, withPlanFlags } from '../grammar/flags.ts'
 import { CLEAR_LINE, countOf, sizeText, table } from '../output.ts'
+import { confirmPlan } from '../safeguards.ts'
 import { withAccount } from '../unfinished-work.ts'
 
 interface BalanceFlags extends ClusterFlags {
@@ -116,7 +117,8 @@ async function run(cluster: Cluster, { terminal }: CliContext, flags: BalanceFla
     )
   const status = await callBalancer(cluster, flags.pause ? 'stop' : 'describe')
   await print(terminal, flags, status)
-  if (flags.execute) {
+  const awaitsRun = !status.isEnabled && !status.isRequested && status.plannedCount > 0 && !flags.pause
+  if ((flags.execute || awaitsRun) && (await confirmPlan(terminal, flags))) {
     let latest = status
     const account = (): string[] => [
       `The last status was: ${progressText(latest)}.`,
@@ -129,8 +131,7 @@ async function run(cluster: Cluster, { terminal }: CliContext, flags: BalanceFla
           latest = next
         })
     })
-  } else if (!status.isEnabled && !status.isRequested && status.plannedCount > 0)
-    terminal.writeError('To execute this plan, repeat the command with --execute.\n')
+  }
 }
 
 export function addBalanceCommand(parent: Command, context: CliContext): void {

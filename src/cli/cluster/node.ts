@@ -6,6 +6,7 @@
  */
 
 import { type Command, Option } from 'commander'
+import { Refusal } from '../../admin-tools/refusal.ts'
 import {
   addNode,
   awaitDrained,
@@ -21,10 +22,11 @@ import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { parseWholeNumber } from '../grammar/values.ts'
 import { countOf, printResult } from '../output.ts'
-import { confirmLosses, type PlanFlags, withLossFlags } from '../safeguards.ts'
+import { confirmChange, confirmPlan, type PlanFlags, withLossFlags } from '../safeguards.ts'
 import {
+  executeReassignmentPlan,
   type ReassignmentFlags,
-  runReassignmentPlan,
+  showReassignmentPlan,
   withReassignmentFlags,
 } from '../topics/reassignments.ts'
 import { withAccount } from '../unfinished-work.ts'
@@ -62,7 +64,8 @@ async function drain(
   const { terminal } = context
   // A drain that cannot be planned must not leave the broker cordoned.
   const preview = await drainPlan(cluster, node)
-  if (flags.execute !== true) return runReassignmentPlan(cluster, context, flags, preview, true)
+  if (!flags.execute) await showReassignmentPlan(cluster, context, flags, preview)
+  if (!(await confirmPlan(terminal, flags))) return
 
   const notes = [
     `Broker ${node} is not drained yet, so keep it running. To continue, repeat the command. To lift its cordon, add --undo.`,
@@ -78,7 +81,8 @@ async function drain(
       return drainPlan(cluster, node)
     },
   )
-  await runReassignmentPlan(cluster, context, flags, plan, true, notes)
+  if (flags.execute) await showReassignmentPlan(cluster, context, flags, plan)
+  await executeReassignmentPlan(cluster, context, flags, plan, true, notes)
 
   // Scripts stop the broker after an exit code of 0.
   if (
@@ -100,7 +104,7 @@ function addDrain(parent: Command, context: CliContext): void {
       parent
         .command('drain')
         .argument('<id>', 'the broker', parseWholeNumber)
-        .description('cordon a broker and reassign all its replicas; only prints the plan without --execute'),
+        .description('cordon a broker and reassign all its replicas, after you confirm the plan'),
       context,
     ),
   )
@@ -108,7 +112,7 @@ function addDrain(parent: Command, context: CliContext): void {
     .action((node: number, flags: ClusterFlags & ReassignmentFlags & { readonly undo?: boolean }) =>
       withCluster(context, flags, async (cluster) => {
         if (!(await describeBrokers(cluster)).some(({ brokerId }) => brokerId === node))
-          throw new Error(`broker ${node} is not registered`)
+          throw new Refusal(`broker ${node} is not registered`, 'missing')
         if (flags.undo === true) {
           if ((await cordon(cluster, node, false)) !== 'applied')
             throw new Error(`broker ${node} is unavailable; try again when it is back`)
@@ -143,11 +147,12 @@ async function remove(
     ({ replicaId }) => replicaId,
   )
   if (!isBroker && !voters.includes(node))
-    throw new Error(`node ${node} is neither a registered broker nor a voter`)
-  if (!(await confirmLosses(terminal, flags, describeVoterLoss(voters, node))))
+    throw new Refusal(`node ${node} is neither a registered broker nor a voter`, 'missing')
+  if (!(await confirmChange(terminal, flags, describeVoterLoss(voters, node))))
     return printResult(terminal, flags.output, `Would remove node ${node}, if it is drained and stopped`, {
       node,
       removed: false,
+      dryRun: true,
     })
 
   const outcome = await removeNode(cluster, node)

@@ -5,6 +5,7 @@ import type { CliContext } from '../context.ts'
 import { outputOption, withPlanFlags } from '../grammar/flags.ts'
 import { collectNumbers, collectText } from '../grammar/repetition.ts'
 import { type OutputFormat, printRows } from '../output.ts'
+import { dryRunField, runWithPlan } from '../safeguards.ts'
 
 export type Recover = (options: {
   readonly directories: readonly string[]
@@ -87,21 +88,26 @@ export function addRecoverCommand(program: Command, { terminal }: CliContext, re
       collectNumbers,
     )
     .addOption(outputOption())
-    .action(async ({ dataDir, keep = [], execute = false, output }: Flags) => {
-      const report = await recover({ directories: dataDir, keep, execute })
-      const rows = report.partitions.map((row) => ({
-        ...row,
-        replicas: row.replicas.join(','),
-        replicaIds: row.replicas,
-      }))
-      await printRows(terminal, output, rows, [
-        'topic',
-        'partition',
-        'replicas',
-        'startOffset',
-        'endOffset',
-        'outcome',
-      ])
-      terminal.writeError(summaryOf(report))
-    })
+    .action((flags: Flags) =>
+      runWithPlan(terminal, flags, async (execute) => {
+        const { dataDir, keep = [], output } = flags
+        const report = await recover({ directories: dataDir, keep, execute })
+        const rows = report.partitions.map((row) => ({
+          ...row,
+          replicas: row.replicas.join(','),
+          replicaIds: row.replicas,
+          ...dryRunField(execute),
+        }))
+        await printRows(terminal, output, rows, [
+          'topic',
+          'partition',
+          'replicas',
+          'startOffset',
+          'endOffset',
+          'outcome',
+        ])
+        terminal.writeError(summaryOf(report))
+        return true
+      }),
+    )
 }

@@ -58,6 +58,7 @@ export async function connectOf(
       if (error.status !== null) throw error
       throw new Error(
         `cannot reach Connect at ${client.origin}: ${error.message}. Run sluice connect start, or pass --connect`,
+        { cause: error },
       )
     })
 }

@@ -10,7 +10,7 @@ import type { CliContext } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { collectPair, collectText } from '../grammar/repetition.ts'
 import { escapeControls, type OutputFormat, printResult, printRows, type Row } from '../output.ts'
-import { confirmLosses, type PlanFlags, withLossFlags } from '../safeguards.ts'
+import { confirmChange, confirmLosses, type PlanFlags, withLossFlags } from '../safeguards.ts'
 import { readText } from '../schema/schema-file.ts'
 import { type CallConnect, type ConnectFlags, connectOf, withConnectFlags } from './connect-client.ts'
 import { compareOffsets } from './offsets.ts'
@@ -259,7 +259,7 @@ async function changeOffsets(call: Call, name: string, file?: string): Promise<v
   const wanted = file === undefined ? undefined : await readText(terminal, file, 'auto', FILE_BYTES_MAX)
   const action = wanted === undefined ? 'reset-offsets' : 'set-offsets'
   const { losses, undo } = await compareOffsets(name, await connect('GET', path), wanted)
-  if (!(await confirmLosses(terminal, flags, losses)))
+  if (!(await confirmChange(terminal, flags, losses)))
     return report(call, name, action, `Would change the offsets of connector ${name}.`)
 
   await connect(wanted === undefined ? 'DELETE' : 'PATCH', path, wanted)

@@ -5,7 +5,7 @@ import { BROKER_ID_STEP } from '../../common/hosts.ts'
 import { withRightFlags } from '../access/acl-selection.ts'
 import { type OpenBucket, withBucketFlags, withPointFlags } from '../backup/bucket.ts'
 import { type CliContext, describeError, withCluster } from '../context.ts'
-import { outputOption, withPlanFlags } from '../grammar/flags.ts'
+import { outputOption } from '../grammar/flags.ts'
 import { collectText } from '../grammar/repetition.ts'
 import { parsePositiveDuration, parseWholeNumber } from '../grammar/values.ts'
 import { withLossFlags } from '../safeguards.ts'
@@ -13,7 +13,6 @@ import { SSH_DEFAULT } from './machines.ts'
 import type { Task, TaskFlags, TaskHost } from './task.ts'
 
 const TIMEOUT_MS = 600_000
-const DISASTER_HELP = 'do not ask at a terminal; a script needs it'
 
 function parseNodeId(text: string): number {
   const id = parseWholeNumber(text)
@@ -65,7 +64,9 @@ export function addDeployCommands(
     const task = await open(flags)
     const { adminFile, login } = task.deployment
     const lockedOut = (reason: string): Error =>
-      new Error(`${reason}. To get a new login, run:\n  ${task.command('change-password', 'admin')}`)
+      new Error(
+        `${reason}. To get a new login, run:\n  ${task.command('change-password', 'admin', '--execute')}`,
+      )
     if (!task.deployment.has(adminFile)) throw lockedOut(`${adminFile} does not exist`)
     await withCluster(context, login, (cluster) =>
       work(task, cluster).catch((error: unknown) => {
@@ -80,9 +81,8 @@ export function addDeployCommands(
     .action((flags) =>
       asAdmin(flags, async (task, cluster) => (await import('./start.ts')).start(task, cluster, flags)),
     )
-  withPlanFlags(
+  withLossFlags(
     withPointFlags(withSshFlag(define('restore', 'replace the data of all nodes with a restore point'))),
-    DISASTER_HELP,
   )
     .option(
       '-c, --config <key=value>',
@@ -95,9 +95,8 @@ export function addDeployCommands(
     .action((flags) =>
       asAdmin(flags, async (task, cluster) => (await import('./restore.ts')).restore(task, cluster, flags)),
     )
-  withPlanFlags(
+  withLossFlags(
     withSshFlag(define('recover', 'continue with the data that is left after most voters have lost theirs')),
-    DISASTER_HELP,
   )
     .option('--node <id>', 'the voter to continue from (default: the one with the newest data)', parseNodeId)
     .option('--accept-loss', 'go on although some partitions lack records')

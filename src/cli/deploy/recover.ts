@@ -3,7 +3,7 @@ import { type Cluster, partitionName } from '../../client/internal.ts'
 import { listFirst } from '../../common/list-first.ts'
 import { lacksVoters } from '../cluster/health-advice.ts'
 import { printResult, warn } from '../output.ts'
-import { confirmDisaster, type PlanFlags } from '../safeguards.ts'
+import { confirmChange, type PlanFlags } from '../safeguards.ts'
 import { OWNER_ONLY } from '../security/security-directory.ts'
 import { withAccount } from '../unfinished-work.ts'
 import { checkReachable, describeDisk, hasData, isQuorum, type NodeDisk, surveyDisks } from './disks.ts'
@@ -165,7 +165,7 @@ export async function recover(task: Task, cluster: Cluster, flags: RecoverFlags)
   ]
   for (const line of lines) task.note(line)
   const keptIds = kept.map(({ node }) => node.id)
-  if (!(await confirmDisaster(terminal, flags, task.repeat('--execute'))))
+  if (!(await confirmChange(terminal, flags, [], { command: task.repeat('--execute') })))
     return printResult(terminal, flags.output, 'Nothing was changed.', { keptIds, dryRun: true })
 
   let state = ['The nodes may be stopped, and no data was deleted. To continue, repeat the command.']

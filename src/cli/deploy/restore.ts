@@ -11,7 +11,7 @@ import { isForeignBackup } from '../cluster/health-advice.ts'
 import { describeError } from '../context.ts'
 import { countOf, printResult, sizeText, warn } from '../output.ts'
 import { withProgress } from '../progress.ts'
-import { confirmDisaster, type PlanFlags } from '../safeguards.ts'
+import { confirmChange, type PlanFlags } from '../safeguards.ts'
 import { withAccount } from '../unfinished-work.ts'
 import type { DeployedNode } from './deployment.ts'
 import {
@@ -240,7 +240,7 @@ export async function restore(task: Task, cluster: Cluster, flags: RestoreFlags)
     throw new Error(
       `nothing was changed, because the backup cannot save that data first. To delete it anyway:\n  ${task.repeat('--discard-data')}`,
     )
-  if (!(await confirmDisaster(terminal, flags, task.repeat('--execute'))))
+  if (!(await confirmChange(terminal, flags, [], { command: task.repeat('--execute') })))
     return printResult(terminal, flags.output, 'Nothing was changed.', { pointId: point.id, dryRun: true })
 
   let state = `No data was deleted. Repeat the command, or start the cluster as it is:\n  ${task.command('start')}`

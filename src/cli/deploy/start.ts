@@ -171,7 +171,7 @@ export async function startNodes(
   signal: AbortSignal,
   onLockedOut: () => Promise<void> = async () => {
     throw new Refusal(
-      `the cluster runs, but refuses the password in admin.properties, as after the restore of an older point. Set a new one:\n  ${task.command('change-password', 'admin')}`,
+      `the cluster runs, but refuses the password in admin.properties, as after the restore of an older point. Set a new one:\n  ${task.command('change-password', 'admin', '--execute')}`,
     )
   },
 ): Promise<void> {

@@ -1,6 +1,8 @@
 /** Gives every command of a finished tree the behaviour that all share, so that a new command cannot leave it out. */
+
 import { type Command, Option } from 'commander'
 import type { Terminal } from '../../runtime/terminal.ts'
+import { failureJson, wantsJson } from '../failures.ts'
 import { escapeControls, warn } from '../output.ts'
 import { COMMANDS_BY_EFFECT } from './effects.ts'
 import { EXAMPLES } from './examples.ts'
@@ -25,12 +27,15 @@ export function listExamples(command: Command): string[] {
 /** Makes a usage error name the command that it occurred in, and return instead of ending the process. */
 function reportUsageErrors(command: Command, terminal: Terminal): void {
   const path = commandPath(command)
+  const isJson = wantsJson(terminal.arguments)
   command
     .exitOverride()
-    .showHelpAfterError(`Usage: ${path} ${command.usage()}\nRun "${path} --help" for details.`)
+    .showHelpAfterError(!isJson && `Usage: ${path} ${command.usage()}\nRun "${path} --help" for details.`)
     .configureOutput({
       writeOut: (text) => void terminal.write(text),
       writeErr: (text) => terminal.writeError(text.replace(/[^\n]+/g, escapeControls)),
+      outputError: (text, write) =>
+        write(isJson ? failureJson(null, text.replace(/^error: /, '').trim()) : text),
     })
 }
 

@@ -3,6 +3,7 @@
 import type { Command } from 'commander'
 import { describeOffsetDeletion } from '../../admin-tools/impact/losses.ts'
 import { orUnknown, withCounter } from '../../admin-tools/impact/record-counter.ts'
+import { Refusal } from '../../admin-tools/refusal.ts'
 import { serviceOfGroup } from '../../admin-tools/service-state.ts'
 import {
   Admin,
@@ -12,11 +13,12 @@ import {
   type GroupPosition,
   listPositions,
 } from '../../client/internal.ts'
+import { nameMatcher } from '../../common/config/name-patterns.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { collectText } from '../grammar/repetition.ts'
 import { printEach } from '../output.ts'
-import { confirmLosses, type PlanFlags, printUndo, withLossFlags } from '../safeguards.ts'
+import { confirmChange, dryRunField, type PlanFlags, printUndo, withLossFlags } from '../safeguards.ts'
 import { confirmDeletion } from '../service-state.ts'
 import { offsetUndo } from './offset-list.ts'
 
@@ -26,6 +28,7 @@ interface OffsetFlags extends ClusterFlags, PlanFlags {
 
 interface GroupFlags extends ClusterFlags, PlanFlags {
   readonly internal?: boolean
+  readonly regex?: boolean
 }
 
 interface StoredGroup {
@@ -48,10 +51,11 @@ async function deleteOffsets(
     .map(({ topic, partition, committedOffset }) => ({ topic, partition, offset: committedOffset }))
   const committed = Map.groupBy(positions, ({ topic }) => topic)
   const unknown = flags.topic.find((topic) => !committed.has(topic))
-  if (unknown !== undefined) throw new Error(`group ${groupId} has no offsets for topic ${unknown}`)
+  if (unknown !== undefined)
+    throw new Refusal(`group ${groupId} has no offsets for topic ${unknown}`, 'missing')
 
   const losses = await withCounter(cluster, (counter) => describeOffsetDeletion(counter, groupId, positions))
-  const deletes = await confirmLosses(terminal, flags, losses)
+  const deletes = await confirmChange(terminal, flags, losses)
   await printEach(terminal, flags.output, [...new Set(flags.topic)], async (topic) => {
     const ofTopic = committed.get(topic) ?? []
     if (deletes) {
@@ -65,7 +69,7 @@ async function deleteOffsets(
     }
     return {
       text: `${deletes ? 'Deleted' : 'Would delete'} the offsets of group ${groupId} for topic ${topic}`,
-      fields: { group: groupId, topic, deleted: deletes },
+      fields: { group: groupId, topic, deleted: deletes, ...dryRunField(deletes) },
     }
   })
 }
@@ -75,15 +79,32 @@ async function fetchGroup(cluster: Cluster, groupId: string): Promise<StoredGrou
   return { groupId, type, positions: type === null ? [] : await listPositions(cluster, { groupId, type }) }
 }
 
+async function fetchMatchingGroups(
+  cluster: Cluster,
+  patterns: readonly string[],
+  flags: GroupFlags,
+): Promise<string[]> {
+  const matches = nameMatcher(patterns, true)
+  const groupIds = (await new Admin(cluster).listGroups())
+    .filter((group) => matches(group.groupId) && (flags.internal || serviceOfGroup(group) === null))
+    .map(({ groupId }) => groupId)
+  if (groupIds.length === 0)
+    throw new Refusal(`no group's whole id matches ${patterns.join(' or ')}`, 'missing')
+  return groupIds.sort()
+}
+
 async function deleteGroups(
   { terminal }: CliContext,
   cluster: Cluster,
-  groupIds: readonly string[],
+  given: readonly string[],
   flags: GroupFlags,
 ): Promise<void> {
+  const groupIds = flags.regex ? await fetchMatchingGroups(cluster, given, flags) : [...new Set(given)]
   const groups = await Promise.all(
     groupIds.map((groupId) => orUnknown(cluster, fetchGroup(cluster, groupId))),
   )
+  const missing = groups.find((group) => group?.type === null)
+  if (missing) throw new Refusal(`group ${missing.groupId} does not exist`, 'missing')
   const losses = await withCounter(cluster, (counter) =>
     Promise.all(
       groupIds.map((groupId, index) => {
@@ -104,13 +125,12 @@ async function deleteGroups(
 
   await printEach(terminal, flags.output, groupIds, async (groupId) => {
     const group = groups[groupIds.indexOf(groupId)]
-    if (!deletes && group?.type === null) throw new Error(`group ${groupId} does not exist`)
     if (deletes) await new Admin(cluster).deleteGroups([groupId])
     if (deletes && group?.type)
       printUndo(terminal, flags, offsetUndo({ groupId, type: group.type }, group.positions))
     return {
       text: `${deletes ? 'Deleted' : 'Would delete'} group ${groupId}`,
-      fields: { group: groupId, deleted: deletes },
+      fields: { group: groupId, deleted: deletes, ...dryRunField(deletes) },
     }
   })
 }
@@ -126,6 +146,7 @@ export function addDeleteCommands(group: Command, context: CliContext): void {
       withCluster(context, flags, (cluster) => deleteOffsets(context, cluster, groupId, flags)),
     )
   add('delete <group...>', 'delete groups and their offsets')
+    .option('-r, --regex', 'the ids are regular expressions for whole ids')
     .option('--internal', "allow deleting a service's group")
     .action((groupIds: string[], flags: GroupFlags) =>
       withCluster(context, flags, (cluster) => deleteGroups(context, cluster, groupIds, flags)),

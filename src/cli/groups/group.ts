@@ -14,6 +14,7 @@ import {
   partitionName,
   surveyGroups,
 } from '../../client/internal.ts'
+import { nameMatcher } from '../../common/config/name-patterns.ts'
 import { durationText } from '../../protocol/durations.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
@@ -55,6 +56,7 @@ interface DescribeFlags extends ClusterFlags {
 interface SelectionFlags extends ClusterFlags {
   readonly internal?: boolean
   readonly type?: string
+  readonly regex?: boolean
 }
 
 interface Report {
@@ -115,7 +117,7 @@ function reportOf(group: string, description: GroupDescription, flags: DescribeF
   const heading = `${kind} ${group}  ${state}  members ${members}  ${protocol}`
   if (flags.summary) {
     const { lag, waitMs } = lagTotals(partitions)
-    const row = { ...shared, totalLag: lag, ...waitFields(waitMs, flags) }
+    const row = { ...shared, lag, ...waitFields(waitMs, flags) }
     return { heading, rows: [{ ...row, type }], columns: Object.keys(row) }
   }
 
@@ -123,8 +125,16 @@ function reportOf(group: string, description: GroupDescription, flags: DescribeF
   return { heading, rows: rows.map((row) => ({ ...row, ...shared, type })), columns }
 }
 
-async function list({ terminal }: CliContext, cluster: Cluster, flags: SelectionFlags): Promise<void> {
-  const groups = (await surveyGroups(cluster)).filter(({ type }) => type === (flags.type ?? type))
+async function list(
+  { terminal }: CliContext,
+  cluster: Cluster,
+  patterns: readonly string[],
+  flags: SelectionFlags,
+): Promise<void> {
+  const matches = patterns.length === 0 ? () => true : nameMatcher(patterns, flags.regex)
+  const groups = (await surveyGroups(cluster)).filter(
+    ({ groupId, type }) => matches(groupId) && type === (flags.type ?? type),
+  )
   const rows = groups.map((group) => {
     const { groupId, state, protocolType, type, memberCount: members, partitions } = group
     const { lag, waitMs } = lagTotals(partitions)
@@ -141,7 +151,13 @@ async function list({ terminal }: CliContext, cluster: Cluster, flags: Selection
       service: serviceOfGroup(group) ?? undefined,
     }
   })
-  const shown = shownRows(terminal, flags, 'group', rows, ({ service }) => service !== undefined)
+  const shown = shownRows(
+    terminal,
+    flags,
+    'group',
+    rows,
+    ({ group, service }) => service !== undefined && !patterns.includes(group),
+  )
   await printRows(terminal, flags.output, shown, LIST_COLUMNS)
 }
 
@@ -170,11 +186,18 @@ async function describe(
 
 export function addGroupCommands(program: Command, context: CliContext): void {
   const group = program.command('group').description('manage consumer, share and streams groups')
-  withClusterFlags(group.command('list').alias('ls').description('list groups with their lag'), context)
+  withClusterFlags(
+    group
+      .command('list [pattern...]')
+      .alias('ls')
+      .description("list groups with their lag, or those that match a pattern such as 'shop-*'"),
+    context,
+  )
     .addOption(new Option('--type <type>', 'only groups of this type').choices(GROUP_TYPES))
     .option('--internal', 'include the groups of the services')
-    .action((flags: SelectionFlags) =>
-      withCluster(context, flags, (cluster) => list(context, cluster, flags)),
+    .option('-r, --regex', 'the patterns are regular expressions for whole ids')
+    .action((patterns: string[], flags: SelectionFlags) =>
+      withCluster(context, flags, (cluster) => list(context, cluster, patterns, flags)),
     )
   withClusterFlags(
     group.command('describe <group...>').description('show the offsets and lag of groups'),

@@ -3,6 +3,7 @@
 import type { Command } from 'commander'
 import { describeAmount } from '../../admin-tools/impact/losses.ts'
 import { withCounter } from '../../admin-tools/impact/record-counter.ts'
+import { Refusal } from '../../admin-tools/refusal.ts'
 import { abortOngoing, fetchOngoing, OPEN_STATES } from '../../admin-tools/transactions.ts'
 import type { ActiveProducer, TopicPartition, TransactionDescription } from '../../client/index.ts'
 import {
@@ -187,7 +188,7 @@ async function abortHanging({ terminal }: CliContext, cluster: Cluster, flags: A
   const producer = (await new Admin(cluster).describeProducers([{ topic, partition }])).find(
     ({ startOffset }) => startOffset === from,
   )
-  if (producer === undefined) throw new Error(`no open transaction starts at ${where}`)
+  if (producer === undefined) throw new Refusal(`no open transaction starts at ${where}`, 'missing')
 
   const amount = await withCounter(cluster, (counter) =>
     describeAmount(counter, [{ topic, partition, from }]),

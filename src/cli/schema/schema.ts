@@ -1,6 +1,7 @@
 /** `sluice schema`: the commands for a schema registry, whether Sluice's or Confluent's. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { Refusal } from '../../admin-tools/refusal.ts'
 import { loadParser } from '../../serde/formats.ts'
 import type { RegistryClient } from '../../serde/registry/client.ts'
 import { REGISTRY_ERROR_CODES as CODES, RegistryError } from '../../serde/registry/errors.ts'
@@ -183,7 +184,7 @@ async function remove({ terminal, registry, flags }: Call, subject: string): Pro
       ? []
       : [`subject ${subject} loses ${countOf(doomed.length, 'version')}, and ${effect}`]
   if (!(await confirmLosses(terminal, flags, losses))) {
-    if (doomed.length === 0) throw new Error(`subject ${subject} has no such version`)
+    if (doomed.length === 0) throw new Refusal(`subject ${subject} has no such version`, 'missing')
     const text = `Would delete ${versionsText(doomed)} of ${subject}`
     return printResult(terminal, flags.output, text, { subject, versions: doomed, permanent, dryRun: true })
   }

@@ -1,4 +1,5 @@
 /** `sluice streams reset`: deletes an application's state and offsets, so that it processes its input again. */
+
 import type { Command } from 'commander'
 import { describeTopicDeletion } from '../../admin-tools/impact/losses.ts'
 import { withCounter } from '../../admin-tools/impact/record-counter.ts'
@@ -6,7 +7,8 @@ import { Client } from '../../client/index.ts'
 import { executeReset, planReset, type ResetPlan } from '../../streams/topics/reset.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags, withPlanFlags } from '../grammar/flags.ts'
-import { escapeControls, jsonText, warn } from '../output.ts'
+import { printResult, warn } from '../output.ts'
+import { dryRunField, type PlanFlags, runWithPlan } from '../safeguards.ts'
 import { listLine, withAccount } from '../unfinished-work.ts'
 
 function runReset(
@@ -36,29 +38,26 @@ export function addStreamsCommands(program: Command, context: CliContext): void 
     .command('streams')
     .description('manage applications of sluice/streams')
     .command('reset <application-id>')
-    .description(
-      "delete a stopped application's internal topics and offsets; only prints the plan without --execute",
-    )
+    .description("delete a stopped application's internal topics and offsets, after you confirm the plan")
   withPlanFlags(withClusterFlags(reset, context), 'delete them').action(
-    (applicationId: string, flags: ClusterFlags & { readonly execute?: boolean }) =>
+    (applicationId: string, flags: ClusterFlags & PlanFlags) =>
       withCluster(context, flags, async (cluster) => {
         const client = new Client(cluster)
         const plan = await planReset(client, applicationId)
-        const isExecuted = flags.execute === true
+        const { terminal } = context
         const losses = await withCounter(cluster, (counter) => describeTopicDeletion(counter, plan.topics))
-        for (const loss of losses) warn(context.terminal, loss)
-        if (isExecuted) await runReset(context, client, applicationId, plan)
-        const verb = isExecuted ? 'Deleted' : 'Would delete'
-        const lines = [
-          ...(plan.hasGroup ? [`${verb} the offsets of group ${applicationId}`] : []),
-          ...plan.topics.map((topic) => `${verb} topic ${topic}`),
-          isExecuted ? 'Output topics keep their records.' : 'Nothing was changed; add --execute.',
-        ]
-        const text =
-          flags.output === 'table'
-            ? `${lines.map(escapeControls).join('\n')}\n`
-            : `${jsonText({ ...plan, isExecuted }, flags.output)}\n`
-        await context.terminal.write(text)
+        for (const loss of losses) warn(terminal, loss)
+        await runWithPlan(terminal, flags, async (execute) => {
+          if (execute) await runReset(context, client, applicationId, plan)
+          const verb = execute ? 'Deleted' : 'Would delete'
+          const lines = [
+            ...(plan.hasGroup ? [`${verb} the offsets of group ${applicationId}`] : []),
+            ...plan.topics.map((topic) => `${verb} topic ${topic}`),
+            execute ? 'Output topics keep their records.' : 'Nothing was changed; add --execute.',
+          ]
+          await printResult(terminal, flags.output, lines, { ...plan, ...dryRunField(execute) })
+          return plan.hasGroup || plan.topics.length > 0
+        })
       }),
   )
 }

@@ -23,6 +23,7 @@ import { collectNumbers } from '../grammar/repetition.ts'
 import { parseWholeNumber } from '../grammar/values.ts'
 import { countOf, printNotes, printResult, printRows, sizeText } from '../output.ts'
 import { perSecond, withProgress } from '../progress.ts'
+import { dryRunField, runWithPlan } from '../safeguards.ts'
 import { withAccount } from '../unfinished-work.ts'
 
 interface VerifyFlags extends ClusterFlags {
@@ -207,41 +208,49 @@ export function addDiscardCorrupt(parent: Command, context: CliContext): void {
   const command = parent
     .command('discard-corrupt <topic>')
     .argument('<partition>', 'partition number', parseWholeNumber)
-    .description('give up corrupt records that no replica can repair; only prints the plan without --execute')
+    .description('give up corrupt records that no replica can repair, after you confirm the plan')
     .option('--ignore-unreachable', 'continue although a replica that may have a valid copy is unreachable')
   withClusterFlags(withPlanFlags(command, 'discard the records'), context).action(
     (topic: string, partition: number, flags: DiscardFlags) =>
-      withCluster(context, flags, async (cluster) => {
-        const options = {
-          execute: flags.execute === true,
-          ignoresUnreachable: flags.ignoreUnreachable === true,
-        }
-        let begun: readonly number[] = []
-        const report = await withAccount(
-          context.terminal,
-          () => discardAccount(begun),
-          (signal) =>
-            discardCorruptRecords(
-              cluster,
-              { topic, partition },
-              {
-                ...options,
-                onExecute(brokerId) {
-                  signal.throwIfAborted()
-                  begun = [...begun, brokerId]
+      withCluster(context, flags, (cluster) =>
+        runWithPlan(context.terminal, flags, async (execute) => {
+          const options = {
+            execute,
+            ignoresUnreachable: flags.ignoreUnreachable === true,
+          }
+          let begun: readonly number[] = []
+          const report = await withAccount(
+            context.terminal,
+            () => discardAccount(begun),
+            (signal) =>
+              discardCorruptRecords(
+                cluster,
+                { topic, partition },
+                {
+                  ...options,
+                  onExecute(brokerId) {
+                    signal.throwIfAborted()
+                    begun = [...begun, brokerId]
+                  },
                 },
-              },
-            ),
-        )
-        const lines = discardLines(`${topic}-${partition}`, report, flags)
-        await printResult(context.terminal, flags.output, lines, { topic, partition, ...report })
-
-        if (options.execute && !report.executed)
-          throw new Error(
-            'nothing was discarded: bring the unreachable brokers back, or add --ignore-unreachable if their data is gone',
+              ),
           )
-        if (report.errors.length > 0)
-          throw new Error([...report.errors, ...(report.executed ? [CONTINUE_DISCARD] : [])].join('\n'))
-      }),
+          const lines = discardLines(`${topic}-${partition}`, report, { ...flags, execute })
+          await printResult(context.terminal, flags.output, lines, {
+            topic,
+            partition,
+            ...report,
+            ...dryRunField(execute),
+          })
+
+          if (options.execute && !report.executed)
+            throw new Error(
+              'nothing was discarded: bring the unreachable brokers back, or add --ignore-unreachable if their data is gone',
+            )
+          if (report.errors.length > 0)
+            throw new Error([...report.errors, ...(report.executed ? [CONTINUE_DISCARD] : [])].join('\n'))
+          return report.lost.length + report.warnings.length > 0
+        }),
+      ),
   )
 }

@@ -9,7 +9,7 @@ import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { collectNumbers } from '../grammar/repetition.ts'
 import { countOf, printRows } from '../output.ts'
-import { confirmLosses, type PlanFlags, withLossFlags } from '../safeguards.ts'
+import { confirmChange, confirmLosses, type PlanFlags, withLossFlags } from '../safeguards.ts'
 
 interface ElectFlags extends ClusterFlags, PlanFlags {
   readonly partitions?: number[]
@@ -43,9 +43,16 @@ async function confirmElections(
   const partitions = flags.unclean || flags.dryRun ? await findElectable(cluster, topics, flags) : []
   const names = topicsText([...new Set(partitions.map(({ topic }) => topic))])
   const loss = `${countOf(partitions.length, 'partition')} of ${names} can lose the acknowledged records that the first running replica lacks, even if another running replica has them`
-  if (await confirmLosses(terminal, flags, flags.unclean && partitions.length > 0 ? [loss] : [])) return true
+  if (
+    await (flags.unclean ? confirmChange : confirmLosses)(
+      terminal,
+      flags,
+      flags.unclean && partitions.length > 0 ? [loss] : [],
+    )
+  )
+    return true
 
-  const rows = partitions.map((partition) => ({ ...partition, result: 'would be elected' }))
+  const rows = partitions.map((partition) => ({ ...partition, result: 'would be elected', dryRun: true }))
   await printRows(terminal, flags.output, rows, ELECTION_COLUMNS)
   return false
 }

@@ -1,6 +1,7 @@
 /** `sluice partition …`: reassign, list-reassignments and cancel. */
 
 import { type Command, Option } from 'commander'
+import { Refusal } from '../../admin-tools/refusal.ts'
 import {
   Admin,
   type Cluster,
@@ -63,7 +64,7 @@ async function buildPlan(
   for (const { name, partitions } of named)
     for (const wanted of flags.partitions ?? [])
       if (!partitions.some(({ partitionIndex }) => partitionIndex === wanted))
-        throw new Error(`topic ${name} has no partition ${wanted}`)
+        throw new Refusal(`topic ${name} has no partition ${wanted}`, 'missing')
   const chosen = placesOf(named).filter(({ partition }) => flags.partitions?.includes(partition) ?? true)
   if (flags.exactly === true) return chosen.map((placed) => ({ ...placed, target: to }))
   const hosts = describedHosts(await describeBrokers(cluster))
@@ -108,7 +109,7 @@ async function readPlan(cluster: Cluster, { terminal }: CliContext, path: string
   )
   return wanted.map(({ topic, partition, replicas }) => {
     const place = current.get(`${partition} ${topic}`)
-    if (place === undefined) throw new Error(`topic ${topic} has no partition ${partition}`)
+    if (place === undefined) throw new Refusal(`topic ${topic} has no partition ${partition}`, 'missing')
     return { ...place, target: replicas }
   })
 }
@@ -133,7 +134,7 @@ async function readPlans(
 function addReassign(parent: Command, context: CliContext): void {
   const described = parent
     .command('reassign [topic...]')
-    .description('reassign replicas to other brokers; only prints the plan without --execute')
+    .description('reassign replicas to other brokers, after you confirm the plan')
     .option('--to <brokers>', 'target broker ids, separated by commas; repeatable', collectNumbers)
     .option('--partitions <numbers>', 'only these partitions; repeatable', collectNumbers)
     .option('--exactly', 'assign every partition to exactly these brokers, in this order')

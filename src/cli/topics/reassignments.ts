@@ -1,4 +1,4 @@
-/** Prints a reassignment plan. With `--execute`, also runs it. */
+/** Prints a reassignment plan. Runs it once it is confirmed. */
 
 import type { Command } from 'commander'
 import { describeReplicaRemoval } from '../../admin-tools/impact/losses.ts'
@@ -14,6 +14,7 @@ import type { CliContext, ClusterFlags } from '../context.ts'
 import { withPlanFlags } from '../grammar/flags.ts'
 import { parseSize } from '../grammar/values.ts'
 import { printRows, sizeText, warn } from '../output.ts'
+import { confirmPlan, dryRunField } from '../safeguards.ts'
 import { withAccount } from '../unfinished-work.ts'
 import { ReassignmentRun } from './reassignment-run.ts'
 
@@ -35,7 +36,7 @@ function parseThrottle(text: string): number {
 }
 
 export function withReassignmentFlags(command: Command): Command {
-  return withPlanFlags(command, 'execute the plan instead of only printing it')
+  return withPlanFlags(command, 'execute the plan without a question')
     .option('--kafka-json', 'print the plan as kafka-reassign-partitions.sh does')
     .option('--no-wait', 'do not wait for the reassignments to complete')
     .option(
@@ -54,14 +55,11 @@ function resizedTopics(plan: readonly PartitionMove[]): PlannedReplication[] {
   return [...factors].map(([name, replicationFactor]) => ({ name, replicationFactor }))
 }
 
-/** `notes` end the account of a run that does not complete. */
-export async function runReassignmentPlan(
+export async function showReassignmentPlan(
   cluster: Cluster,
   context: CliContext,
   flags: ClusterFlags & ReassignmentFlags,
   plan: readonly PartitionMove[],
-  isComputed = false,
-  notes: readonly string[] = [],
 ): Promise<void> {
   const rows = plan.map((entry) => ({
     topic: entry.topic,
@@ -70,6 +68,7 @@ export async function runReassignmentPlan(
     after: entry.target.join(','),
     beforeIds: entry.replicas,
     afterIds: entry.target,
+    ...dryRunField(flags.execute === true),
   }))
 
   if (flags.kafkaJson === true)
@@ -82,18 +81,34 @@ export async function runReassignmentPlan(
   if (flags.throttle !== undefined && flags.throttle < PLAUSIBLE_THROTTLE_MIN)
     warn(context.terminal, `--throttle is ${sizeText(flags.throttle)} per second; write a unit, as in 50MB`)
   await warnOfRestarts(context.terminal, cluster, resizedTopics(plan))
-  if (plan.length === 0 || flags.execute !== true) {
-    if (plan.length > 0)
-      context.terminal.writeError(
-        'Nothing was changed. To execute this plan, repeat the command with --execute.\n',
-      )
-    return
-  }
+}
 
+/** Runs a plan that `showReassignmentPlan` has shown. `notes` end the account of a run that does not complete. */
+export async function executeReassignmentPlan(
+  cluster: Cluster,
+  context: CliContext,
+  flags: ClusterFlags & ReassignmentFlags,
+  plan: readonly PartitionMove[],
+  isComputed: boolean,
+  notes: readonly string[] = [],
+): Promise<void> {
+  if (plan.length === 0) return
   const run = new ReassignmentRun(cluster, context.terminal, plan, { ...flags, isComputed })
   await withAccount(
     context.terminal,
     () => [...run.account(), ...notes],
     (signal) => run.execute(signal),
   )
+}
+
+export async function runReassignmentPlan(
+  cluster: Cluster,
+  context: CliContext,
+  flags: ClusterFlags & ReassignmentFlags,
+  plan: readonly PartitionMove[],
+  isComputed = false,
+): Promise<void> {
+  await showReassignmentPlan(cluster, context, flags, plan)
+  if (plan.length > 0 && (await confirmPlan(context.terminal, flags)))
+    await executeReassignmentPlan(cluster, context, flags, plan, isComputed)
 }

@@ -191,10 +191,7 @@ function addAlter(topic: Command, context: CliContext): void {
         .conflicts(['set', 'unset', 'replicationFactor', 'dryRun']),
     )
     .addOption(
-      new Option(
-        '-r, --replication-factor <n>',
-        'add or remove replicas; only prints the plan without --execute',
-      )
+      new Option('-r, --replication-factor <n>', 'add or remove replicas, after you confirm the plan')
         .argParser(parseWholeNumber)
         .conflicts(['set', 'unset']),
     )

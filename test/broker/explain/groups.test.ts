@@ -131,7 +131,7 @@ describe('a rebalance of a consumer group', () => {
     const [a, b] = [modern(world, 'a'), modern(world, 'b')]
     await a()
     await a({ subscribedTopicNames: ['orders', 'other'] })
-    await run(world, 'topic add-partitions orders 4')
+    await run(world, 'topic add-partitions orders 4 --execute')
     await a()
     await b()
     // `a` receives its smaller assignment, and never confirms the revocation.
@@ -209,7 +209,7 @@ describe('lag', () => {
     await write(world, 'orders', 10)
     await world.settled(member.leave())
     expect(await findings(world)).toEqual(['no-members null'])
-    await run(world, 'topic delete-records orders 0 4')
+    await run(world, 'topic delete-records orders 0 4 --execute')
     expect(await findings(world)).toEqual(['no-members null', 'offset-out-of-range 0'])
   })
 

@@ -84,7 +84,7 @@ describe('the wait of the oldest unread record', () => {
   it('is unknown, and not 0, while a partition has no leader', async () => {
     await using shop = await startShop({ nodes: 3 })
     await shop.world.settled(shop.client.admin.createTopics([{ name: 'lone', replicas: [[3]] }]))
-    await shop.must('group reset billing -t lone --to earliest')
+    await shop.must('group reset billing -t lone --to earliest --execute')
     await shop.world.kill(3)
     await shop.world.advance('20s')
     expect(await rowOf(shop)).toMatchObject({ lag: null, waitMs: null })

@@ -112,7 +112,7 @@ describe('read_committed', () => {
     const body = { transactionalId: 'any', acks: -1, timeoutMs: 1_000, topicData }
     await world.settled(client.request(null, produce, body, { versionMax: 11 }))
     expect(causesOf(await findingsOf(world, NOT_RETENTION))).toEqual(['transaction-hanging'])
-    await run(world, 'transaction abort -t orders -p 0 --start-offset 0')
+    await run(world, 'transaction abort -t orders -p 0 --start-offset 0 --execute')
     expect(await findingsOf(world, NOT_RETENTION)).toEqual([])
   })
 })

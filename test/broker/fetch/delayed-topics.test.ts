@@ -169,7 +169,7 @@ it('shows pending records to a deletion, to a backup and to a consumer that asks
   await stage.run(copier.close())
 
   await json(stage, 'backup create')
-  const deleted = await stage.sluice('topic delete t')
+  const deleted = await stage.sluice('topic delete t --execute')
   expect(deleted.output + deleted.errors).toMatch(/1 record/)
   await json(stage, 'topic restore t')
   expect(await stage.offsetAt('latest')).toBe(0)

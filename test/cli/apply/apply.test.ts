@@ -187,7 +187,7 @@ it('resets no config whose default could remove records, unless the file has the
 
 it('deletes a topic only when its name is confirmed, and never an internal or a service topic', async () => {
   await using world = await startSimulation({ topics: ['a', 'b', 'c', '_schemas', 'connect-offsets'] })
-  await sluiceIn(world, 'group reset team -t a --to 0')
+  await sluiceIn(world, 'group reset team -t a --to 0 --execute')
   const kept = ['__consumer_offsets', '_schemas', 'connect-offsets']
   const none = 'topics: []\n...\n'
   expect(await exportOf(world)).not.toMatch(/_schemas|offsets/)

@@ -32,7 +32,7 @@ async function startDeployment() {
   let commandCount = 0
   const replaceDisk = async (words: string) => {
     const { terminal, result } = capturingTerminal(
-      `deploy replace-disk ${words} --dir ${directory} --timeout 30s`,
+      `deploy replace-disk ${words} --dir ${directory} --timeout 30s --execute`,
       {},
     )
     const world = { ...shop.simulation.client(`deploy-${commandCount++}`).world, readFile: readHostFile }

@@ -64,12 +64,12 @@ it('finishes an interrupted change of the password, in the file, the profile and
   const configs = read(`${directory}/node/server.properties`)
   writeFileSync(`${root}/old.properties`, read(`${directory}/admin.properties`))
   writeFileSync(`${directory}/admin.new-password`, 'interrupted\n')
-  await sluice(`user alter admin --password-file ${directory}/admin.new-password --profile dev`)
+  await sluice(`user alter admin --password-file ${directory}/admin.new-password --profile dev --execute`)
   expect(await sluice('deploy add-login bob --like app')).toMatchObject(
     outcome(1, /\n {2}.* deploy change-password admin/),
   )
 
-  expect(await sluice('deploy change-password admin')).toMatchObject({
+  expect(await sluice('deploy change-password admin --execute')).toMatchObject({
     code: 0,
     output: expect.not.stringContaining('interrupted'),
   })

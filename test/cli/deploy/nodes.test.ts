@@ -44,12 +44,12 @@ async function startDeployment() {
 }
 
 it.each([
-  ['replace-disk 2', 'deletes everything in the volume of sluice-2, with 3 replicas'],
+  ['replace-disk 2 --execute', 'deletes everything in the volume of sluice-2, with 3 replicas'],
   [
-    'replace-node 2 --with 4',
+    'replace-node 2 --with 4 --execute',
     'node 2 on sluice-2 leaves the cluster for good, after the copy of its 3 replicas',
   ],
-  ['change-password admin', 'user admin can no longer log in'],
+  ['change-password admin --execute', 'user admin can no longer log in'],
 ])('%s says what it destroys, and changes nothing in a dry run or after a refusal', async (words, loss) => {
   const { directory, changes, deploy } = await startDeployment()
   const errors = expect.stringContaining(loss)
@@ -62,17 +62,19 @@ it.each([
 it('keeps a disk and a node that hold the only replica', async () => {
   const { world, changes, sluice, deploy } = await startDeployment()
   await sluice('topic create single -p 3 -r 1')
-  expect((await deploy('replace-disk 2')).errors).toMatch(
+  expect((await deploy('replace-disk 2 --execute')).errors).toMatch(
     /only complete copy of single-\d.*--replication-factor 3/,
   )
 
   await world.kill(2)
   await world.advance(15_000)
-  expect((await deploy('replace-disk 2')).errors).toContain('add --accept-loss')
+  expect((await deploy('replace-disk 2 --execute')).errors).toContain('add --accept-loss')
   expect((await deploy('replace-disk 2 --accept-loss --dry-run')).errors).toMatch(
     /records of single-\d are lost/,
   )
-  expect((await deploy('replace-node 2 --with 4')).errors).toContain('only copy of partitions of single')
+  expect((await deploy('replace-node 2 --with 4 --execute')).errors).toContain(
+    'only copy of partitions of single',
+  )
   expect(changes).toEqual([])
 })
 
@@ -82,7 +84,7 @@ it('deletes nothing if another node fails while the node stops', async () => {
     void world.kill(2)
     void world.kill(3)
   }
-  const { exitCode, errors } = await deploy('replace-disk 2')
+  const { exitCode, errors } = await deploy('replace-disk 2 --execute')
   expect({ exitCode, changes }).toEqual({ exitCode: 1, changes: ['stop 2'] })
   expect(errors).toMatch(/Node 2 still has its data.*deploy start/s)
 })
@@ -91,12 +93,16 @@ it('stops no second node, and changes nothing without a quorum', async () => {
   const { world, changes, deploy } = await startDeployment()
   await world.kill(3)
   await world.advance(15_000)
-  expect((await deploy('replace-disk 2')).errors).toContain('not safe to stop')
-  expect((await deploy('replace-node 2 --with 4')).errors).toContain('node 3 is down')
+  expect((await deploy('replace-disk 2 --execute')).errors).toContain('not safe to stop')
+  expect((await deploy('replace-node 2 --with 4 --execute')).errors).toContain('node 3 is down')
 
   await world.kill(2)
   await world.advance(15_000)
-  for (const words of ['replace-disk 2 --accept-loss', 'replace-node 2 --with 4', 'add-broker 4'])
+  for (const words of [
+    'replace-disk 2 --accept-loss --execute',
+    'replace-node 2 --with 4 --execute',
+    'add-broker 4',
+  ])
     expect((await deploy(words)).errors, words).toContain('sluice deploy start')
   expect(changes).toEqual([])
 })
@@ -104,16 +110,16 @@ it('stops no second node, and changes nothing without a quorum', async () => {
 it('refuses wrong ids and hosts, and a Compose project that does not run the cluster', async () => {
   const { changes, hooks, deploy } = await startDeployment()
   const cases = {
-    'replace-disk 7': 'has no node 7, only 1, 2, 3',
-    'replace-node 3 --with 3': 'deploy replace-disk 3',
-    'replace-node 3 --with 2': 'is a voter already',
-    'remove-broker 3': 'is a voter',
+    'replace-disk 7 --execute': 'has no node 7, only 1, 2, 3',
+    'replace-node 3 --with 3 --execute': 'deploy replace-disk 3',
+    'replace-node 3 --with 2 --execute': 'is a voter already',
+    'remove-broker 3 --execute': 'is a voter',
     'add-broker 4 --host a': 'leave --host out',
   }
   for (const [words, problem] of Object.entries(cases))
     expect((await deploy(words)).errors, words).toContain(problem)
   hooks.findsProject = false
-  for (const words of ['replace-disk 2', 'add-broker 4'])
+  for (const words of ['replace-disk 2 --execute', 'add-broker 4'])
     expect((await deploy(words)).errors).toContain('COMPOSE_PROJECT_NAME')
   expect(changes).toEqual([])
 })

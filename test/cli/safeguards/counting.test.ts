@@ -32,8 +32,8 @@ it('counts the share of each partition that a size limit leaves out', async () =
   expect(await lossesOf(shop, setting(`retention.bytes=${halfOfPartition}B`))).toEqual([
     expect.stringMatching(/up to 10 records .size.; not read yet: 1 by group billing$/),
   ])
-  await shop.must('topic delete-records orders 0 10')
-  await shop.must('topic delete-records orders 1 9')
+  await shop.must('topic delete-records orders 0 10 --execute')
+  await shop.must('topic delete-records orders 1 9 --execute')
   expect(await lossesOf(shop, 'topic delete orders')).toEqual([
     'from topic orders, this deletes 1 record (size)',
   ])
@@ -103,8 +103,9 @@ it('says how many replicas a reassignment leaves', async () => {
 
 it('names five groups, and counts a partition without an offset as unread', async () => {
   const shop = await startShop()
-  for (const offset of [0, 1, 2, 3, 4]) await shop.must(`group reset g${offset} --offsets orders:1=${offset}`)
-  await shop.must('group reset queue --share -t orders --to 9')
+  for (const offset of [0, 1, 2, 3, 4])
+    await shop.must(`group reset g${offset} --offsets orders:1=${offset} --execute`)
+  await shop.must('group reset queue --share -t orders --to 9 --execute')
   expect(await lossesOf(shop, 'topic delete orders')).toEqual([
     expect.stringMatching(
       /yet: 20 by group g0, 19 by group g1, .* 16 by group g4, and some by 2 other groups$/,
@@ -140,14 +141,14 @@ it.each([
   const shop = await startShop()
   shop.world.fail(api, { code, times: 1_000 })
   expect(await lossesOf(shop, 'topic delete orders')).toEqual([`from topic orders, this deletes ${loss}`])
-  expect((await shop.must('topic delete orders')).output).toBe('Deleted topic orders\n')
+  expect((await shop.must('topic delete orders --execute')).output).toBe('Deleted topic orders\n')
 })
 
 it('gives up on a count that the cluster does not return', async () => {
   const shop = await startShop()
   shop.world.delay('ListOffsets', { ms: 25_000, times: 1_000 })
   const startMs = shop.world.nowMs
-  const { errors } = await shop.must('topic delete orders')
+  const { errors } = await shop.must('topic delete orders --execute')
   expect(errors).toContain('this deletes an unknown number of records')
   expect(shop.world.nowMs - startMs).toBeLessThan(10_000)
 })

@@ -43,7 +43,7 @@ describe.each([
 ])('%s', (words, loss, isReversible) => {
   const warning = expect.stringMatching(new RegExp(`^Warning: .*${loss}`, 'm'))
 
-  it('changes nothing in a dry run or after a refusal, and acts in a script', async () => {
+  it('changes nothing in a dry run or after a refusal, or in a script without --execute', async () => {
     const { world, sluice, must, state } = await startWithLogins()
     await world.advance(2_000)
     const before = await state()
@@ -52,7 +52,7 @@ describe.each([
     expect(await sluice(`${words} --dry-run`, dry)).toMatchObject({ exitCode: 0, errors: warning })
     const refusing = person('')
     const refused = await sluice(words, refusing)
-    expect(refused).toMatchObject({ exitCode: 1, errors: warning })
+    expect(refused).toMatchObject({ exitCode: 5, errors: warning })
     expect([dry.questions.length, refusing.questions.length, undoCommands(refused.errors)]).toEqual([
       0,
       1,
@@ -61,25 +61,31 @@ describe.each([
     expect(await state()).toEqual(before)
 
     // A script can have a terminal for its input and its errors.
-    const { errors, exitCode } = await sluice(words, { ...person(''), outputIsTerminal: false })
+    const script = { ...person('y'), outputIsTerminal: false }
+    const unconfirmed = await sluice(words, script)
+    expect(unconfirmed).toMatchObject({ exitCode: 5, errors: warning })
+    expect(unconfirmed.errors).toContain('nothing was changed. To do this, repeat the command with --execute')
+    expect(await state()).toEqual(before)
+
+    const { errors, exitCode } = await sluice(`${words} --execute`, script)
     expect({ errors, exitCode }).toEqual({ errors: warning, exitCode: 0 })
     expect(await state()).not.toEqual(before)
 
     expect(undoCommands(errors).length > 0).toBe(isReversible)
-    for (const undo of undoCommands(errors)) await must(undo)
+    for (const undo of undoCommands(errors)) await must([...undo, '--execute'])
     if (isReversible) expect(await state()).toEqual(before)
   })
 })
 
-it('acts after a yes, and asks neither with --execute nor if nothing is lost', async () => {
+it('acts after a yes, and asks neither with --execute nor about a harmless config', async () => {
   const { sluice, must } = await startShop()
   await must('topic create empty')
   for (const [words, answers] of [
     ['topic delete-records orders 0 2', ['Yes']],
     ['topic delete-records orders 0 4 --execute', []],
-    ['topic delete-records orders 0 3', []],
+    ['topic delete-records orders 0 3', ['y']],
     ['topic alter orders --set retention.ms=30d', []],
-    ['topic delete empty', []],
+    ['topic delete empty', ['y']],
   ]) {
     const terminal = person(...answers)
     expect((await sluice(words, terminal)).exitCode, words).toBe(0)
@@ -95,7 +101,7 @@ it('warns, without a question, before it prints records as a group that has unre
   expect(output).toBe('a record\n'.repeat(6))
   expect(undoCommands(errors)).toEqual([['group', 'reset', 'billing', '--offsets', 'orders:0=4,1=10']])
 
-  await must('group reset partial --offsets orders:0=10')
+  await must('group reset partial --offsets orders:0=10 --execute')
   const partial = await must('consume orders -g partial')
   expect(partial.errors).toMatch(/skip up to 10 records.*--offsets orders:0=10,1=none$/ms)
   for (const group of ['audit', 'fresh']) expect((await must(`consume orders -g ${group}`)).errors).toBe('')
@@ -112,9 +118,11 @@ it('warns before it reads as a group whose offsets come late or not at all', asy
 
 it('counts what a reset skips in a partition without an offset, if the group reads the topic', async () => {
   const { must } = await startShop()
-  await must('group reset partial --offsets orders:0=10')
-  expect((await must('group reset partial -t orders --to latest')).errors).toContain('skips 10 records')
-  expect((await must('group reset fresh -t orders --to latest')).errors).not.toContain('skips')
+  await must('group reset partial --offsets orders:0=10 --execute')
+  expect((await must('group reset partial -t orders --to latest --execute')).errors).toContain(
+    'skips 10 records',
+  )
+  expect((await must('group reset fresh -t orders --to latest --execute')).errors).not.toContain('skips')
 })
 
 it('does not ask about a change that the cluster refuses', async () => {
@@ -128,7 +136,11 @@ it('does not ask about a change that the cluster refuses', async () => {
   ]) {
     const terminal = person('y')
     const { exitCode, errors } = await sluice(words, terminal)
-    expect([exitCode, terminal.questions, errors], words).toEqual([1, [], expect.stringMatching(/^sluice: /)])
+    expect([exitCode, terminal.questions, errors], words).toEqual([
+      words.includes('alter') ? 1 : 3,
+      [],
+      expect.stringMatching(/^sluice: /),
+    ])
   }
 })
 
@@ -138,7 +150,7 @@ it('keeps the old password of a user in a dry run, and asks before it replaces o
   const terminal = person('n')
   // The new password would replace that of the other mechanism too.
   const { exitCode } = await sluice('user alter ada --mechanism SCRAM-SHA-512 --generate-password', terminal)
-  expect([exitCode, terminal.questions.length]).toEqual([1, 1])
+  expect([exitCode, terminal.questions.length]).toEqual([5, 1])
   expect(await sluice('user alter ada --generate-password --dry-run')).toMatchObject({
     output: 'Would update user ada\n',
     errors: expect.stringContaining('user ada can no longer log in'),
@@ -158,28 +170,28 @@ it.each([
   const { must, state } = await startWithLogins()
   await must('quota set --user ada --default-client-id --produce 1MB')
   await must('topic alter orders --set segment.ms=1d')
-  await must('group reset partial --offsets orders:1=5')
+  await must('group reset partial --offsets orders:1=5 --execute')
   const whole = async () => [
     await state(),
     withoutWaits((await must('group describe partial -o json')).output),
   ]
   const before = await whole()
 
-  const commands = undoCommands((await must(words)).errors)
+  const commands = undoCommands((await must(words.replace(/^group .*/, '$& --execute'))).errors)
   expect(commands).not.toEqual([])
-  for (const undo of commands) await must(undo)
+  for (const undo of commands) await must([...undo, '--execute'])
   expect(await whole()).toEqual(before)
 })
 
 it('prints a reversal for the same cluster, in which names stay text', async () => {
   const { must } = await startShop()
   const name = "-it's $(x)"
-  await must(['group', 'reset', '--share', '-t', 'orders', '--to', '2', '--', name])
-  const { errors } = await must(['group', 'delete', '--bootstrap', 'node-1:9092', '--', name])
+  await must(['group', 'reset', '--execute', '--share', '-t', 'orders', '--to', '2', '--', name])
+  const { errors } = await must(['group', 'delete', '--execute', '--bootstrap', 'node-1:9092', '--', name])
   expect(errors).toContain(
     String.raw`To undo this: sluice --bootstrap node-1:9092 group reset --share --offsets orders:0=2,1=2 -- '-it'\''s $(x)'`,
   )
-  await must(undoCommands(errors)[0])
+  await must(undoCommands(errors)[0].toSpliced(4, 0, '--execute'))
   expect((await must('group list --type share')).output).toContain(name)
 })
 
@@ -249,6 +261,6 @@ it('names the partitions of an unclean election, and holds none in a dry run', a
     output: expect.stringMatching(/^TOPIC.*\nsingle +\d +would be elected\n$/),
     errors: expect.stringContaining('1 partition of topic single can lose the acknowledged records'),
   })
-  expect((await sluice('partition elect-leader --unclean', person('n'))).exitCode).toBe(1)
+  expect((await sluice('partition elect-leader --unclean', person('n'))).exitCode).toBe(5)
   expect(elections.count).toBe(0)
 })

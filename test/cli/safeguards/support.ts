@@ -50,8 +50,8 @@ export async function startShop(options = {}) {
     must(`produce orders --partition ${partition}`, 'a record\n'.repeat(count))
 
   for (const partition of [0, 1]) await produce(partition, 10)
-  await must('group reset billing --offsets orders:0=4,1=10')
-  await must('group reset audit -t orders --to latest')
+  await must('group reset billing --offsets orders:0=4,1=10 --execute')
+  await must('group reset audit -t orders --to latest --execute')
 
   async function state(): Promise<string[]> {
     const outputs = []

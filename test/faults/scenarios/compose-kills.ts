@@ -49,7 +49,7 @@ async function deploy(): Promise<void> {
 
 async function killEach(): Promise<void> {
   for (const [at, node] of NODES.entries()) {
-    await sluice(node, 'topic', 'add-partitions', TOPIC, String(8 + 2 * at))
+    await sluice(node, 'topic', 'add-partitions', TOPIC, String(8 + 2 * at), '--execute')
     for (const command of ['stop', 'kill']) {
       await project.run(command, node)
       await pause(DOWN_MS)

@@ -117,7 +117,7 @@ async function setUp(oldProgram: string): Promise<void> {
 async function restore(ids: readonly number[]): Promise<void> {
   await stopApp()
   const point = await json('backup create')
-  await run('./sluice deploy change-password admin')
+  await run('./sluice deploy change-password admin --execute')
   await run(`./sluice deploy restore --point ${point.id} --execute`)
   startApp('app-2', ids)
 }
@@ -172,7 +172,7 @@ async function followPages(): Promise<void> {
   await step('Change a password', async () => {
     await pages.follow('Change a password', async (command) => command.endsWith('services'))
     rmSync(join(directory, 'admin.properties'))
-    await run('./sluice deploy change-password admin && ./sluice topic list')
+    await run('./sluice deploy change-password admin --execute && ./sluice topic list')
     if (!isOldDirectory)
       await onHost(1, `${/^sluice user alter admin .*/m.exec(read('docs/operate/day-two.md'))[0]} --dry-run`)
   })

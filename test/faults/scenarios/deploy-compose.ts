@@ -94,7 +94,7 @@ async function setUp(): Promise<void> {
 
 async function replaceDiskWithLostAndFound(): Promise<void> {
   await disasters.run('docker compose exec -T --user 0 sluice-2 mkdir -m 700 /data/lost+found')
-  await disasters.run('./sluice deploy replace-disk 2')
+  await disasters.run('./sluice deploy replace-disk 2 --execute')
 }
 
 async function restartApplication(): Promise<void> {

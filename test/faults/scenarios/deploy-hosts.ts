@@ -72,7 +72,9 @@ async function setUp(): Promise<void> {
 /** Afterwards the balancer can reach only the new node, which must then serve the application. */
 async function replaceMachine(): Promise<void> {
   hosts.lose(1)
-  const output = await disasters.run(`./sluice deploy replace-node 1 --with 4 --host ${hosts.hostOf(4)}`)
+  const output = await disasters.run(
+    `./sluice deploy replace-node 1 --with 4 --host ${hosts.hostOf(4)} --execute`,
+  )
   if (isOldDirectory) return
   assert.match(output, /reload HAProxy/)
   const config = readFileSync(`${directory}/haproxy.cfg`, 'utf8')

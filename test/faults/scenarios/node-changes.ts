@@ -253,7 +253,7 @@ async function runSteps(
   await changes.step(`stopped node ${LEAVING}`, () => brokers.kill(LEAVING, 'SIGTERM'))
   await changes.step('drained the replicas it gained meanwhile', () => changes.drainAll(LEAVING))
   await changes.step(`removed node ${LEAVING}`, async () => {
-    const response = await changes.sluice('node', 'remove', String(LEAVING))
+    const response = await changes.sluice('node', 'remove', String(LEAVING), '--execute')
     await changes.holds([2, 3, fourth], [2, 3, fourth])
     return response
   })

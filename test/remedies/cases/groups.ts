@@ -337,7 +337,7 @@ export const groupCases: Record<string, Case> = {
     remedy: /`(sluice group delete)` removes it/,
     async follow(stage, [command]) {
       await stage.run(`${command} ${stage.group}`)
-      await stage.run(`sluice group reset ${stage.group} -t ${stage.topic} --to latest`)
+      await stage.run(`sluice group reset ${stage.group} -t ${stage.topic} --to latest --execute`)
     },
   },
   'a consumer that crashes at a record': restarting('record-failing', (stage, { member }) =>
@@ -369,7 +369,7 @@ export const groupCases: Record<string, Case> = {
       const { member } = await startGroup(stage)
       await stage.settled(member.leave())
       await stage.write(10)
-      await stage.run(`sluice topic delete-records ${stage.topic} 0 4`)
+      await stage.run(`sluice topic delete-records ${stage.topic} 0 4 --execute`)
     },
     report: 'group',
     finding: /^offset-out-of-range/,
@@ -387,7 +387,7 @@ export const groupCases: Record<string, Case> = {
     report: 'group',
     finding: /^partition-unassigned/,
     remedy: /delete the group's stale offsets/,
-    follow: (stage) => stage.run(`sluice group delete-offsets ${stage.group} -t ${stage.topic}`),
+    follow: (stage) => stage.run(`sluice group delete-offsets ${stage.group} -t ${stage.topic} --execute`),
   },
   'a stalled consumer': {
     covers: ['<consumer-stalled>'],

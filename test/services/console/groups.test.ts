@@ -73,9 +73,11 @@ it('name a failing group, refuse its reset, skip its record and send that again'
 
   const { offsets } = await get('group/reset-plan', { group: 'billing', to: 'latest' })
   expect((await post('group/reset', { group: 'billing', offsets })).message).toBe(
-    await refusalOf('group reset billing --to latest'),
+    await refusalOf('group reset billing --to latest --execute'),
   )
-  expect((await get('group/skip-plan', { group: 'audit' })).message).toBe(await refusalOf('group skip audit'))
+  expect((await get('group/skip-plan', { group: 'audit' })).message).toBe(
+    await refusalOf('group skip audit --execute'),
+  )
 
   const [{ preview, ...skip }] = await get('group/skip-plan', { group: 'billing' })
   expect([preview]).toEqual(await warningsOf('group skip billing'))
@@ -91,10 +93,10 @@ it('name a failing group, refuse its reset, skip its record and send that again'
   const plan = await get('dead-letters/plan', { topic })
   expect(plan.preview).toEqual(await warningsOf(`dlq resend ${topic}`))
   expect((await get('dead-letters/plan', { topic, to: 'typo' })).message).toBe(
-    await refusalOf(`dlq resend ${topic} --to typo`),
+    await refusalOf(`dlq resend ${topic} --to typo --execute`),
   )
   expect(await post('dead-letters/resend', { topic, ends: plan.ends })).toEqual({ count: 1 })
-  expect(await shop.json(`dlq resend ${topic}`)).toMatchObject({ sent: 0 })
+  expect(await shop.json(`dlq resend ${topic} --execute`)).toMatchObject({ sent: 0 })
   await virtual.pass(5_000)
   expect(application.handled.toSorted()).toEqual(valuesOf(0, 1, 2, 3, 4, 5, 6, 7, 8, 9))
   await application.stop()

@@ -63,7 +63,7 @@ it('abort an open transaction, and refuse one that has ended without fencing its
 
   const refusal = await viaConsole('transaction/abort', seen)
   expect(refusal).toContain('has committed. Nothing was aborted')
-  expect(await viaCli('transaction abort teller')).toBe(refusal)
+  expect(await viaCli('transaction abort teller --execute')).toBe(refusal)
   await virtual.pass(10)
   const next = await begin(producer)
   expect(await viaConsole('transaction/abort', seen)).toContain('a newer one is open')
@@ -71,7 +71,7 @@ it('abort an open transaction, and refuse one that has ended without fencing its
 
   for (const abort of [
     async () => viaConsole('transaction/abort', (await get('transactions'))[0]),
-    () => viaCli('transaction abort teller'),
+    () => viaCli('transaction abort teller --execute'),
   ]) {
     const open = await begin(client.producer({ transactionalId: 'teller' }))
     expect(await abort()).toBe(null)

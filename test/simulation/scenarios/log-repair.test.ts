@@ -244,7 +244,7 @@ describe('the last electable replica dies after another has resigned over a corr
   })
 
   it('warns that an unclean election takes the first running replica, which loses a record', async () => {
-    const { errors } = await cluster.sluice('partition elect-leader t --unclean')
+    const { errors } = await cluster.sluice('partition elect-leader t --unclean --execute')
     expect(errors).toContain('can lose the acknowledged records that the first running replica lacks')
     expect(await writeAndConsume()).toEqual([...VALUES, 'later'])
   })
@@ -252,7 +252,7 @@ describe('the last electable replica dies after another has resigned over a corr
   it('serves every record if the repaired replica is put first before an unclean election', async () => {
     expect((await cluster.sluice('explain topic t')).output).toContain('Broker 1 became the leader')
     await cluster.sluice('partition reassign t --partitions 0 --to 1,2,3 --exactly --execute')
-    await cluster.sluice('partition elect-leader t --unclean')
+    await cluster.sluice('partition elect-leader t --unclean --execute')
     expect(await writeAndConsume()).toEqual([...ACKNOWLEDGED, 'later'])
   })
 })

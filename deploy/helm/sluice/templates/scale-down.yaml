@@ -21,7 +21,7 @@ done
 for id in $leaving; do
   # A running broker would register again.
   while nc -z -w 2 "{{ include "sluice.name" .root }}-$id.{{ include "sluice.nodeDomain" .root }}" 9093; do sleep 1; done
-  sluice node remove "$id"
+  sluice node remove "$id" --execute
 done
 {{- end }}
 

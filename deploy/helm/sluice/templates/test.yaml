@@ -1,7 +1,7 @@
 {{- define "sluice.testScript" -}}
 topic=helm-test-$RANDOM$RANDOM
 sluice topic create "$topic"
-trap 'sluice topic delete "$topic"' EXIT
+trap 'sluice topic delete "$topic" --execute' EXIT
 echo hello | sluice produce "$topic"
 test "$(sluice consume "$topic" --max 1)" = hello
 {{- end }}

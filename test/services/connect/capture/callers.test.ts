@@ -84,7 +84,7 @@ it('lists and repairs in the CLI, for a user who may read the topics', async () 
   await call('PUT /connectors/c/topics/reset', {})
   expect((await verify('--last', 'bob')).output).toBe('')
 
-  expect(await verify('--repair')).toMatchObject({
+  expect(await verify('--repair --execute')).toMatchObject({
     exitCode: 0,
     output: expect.stringMatching(/3 repaired.\n$/),
   })
@@ -97,11 +97,11 @@ it('lists and repairs in the CLI, for a user who may read the topics', async () 
 it('cancels in the CLI, and fails for a skipped table', async () => {
   const database = await start('cancel')
   database.define('u', undefined, [])
-  const following = verify('--rate 1 --repair')
+  const following = verify('--rate 1 --repair --execute')
   await eventually(async () => (await call('GET /connectors/c/verification')).body.state === 'RUNNING')
   expect((await verify('--cancel')).exitCode).toBe(0)
   expect(await following).toMatchObject({ exitCode: 1, output: expect.stringContaining('was cancelled') })
-  expect(await verify('--repair')).toMatchObject({
+  expect(await verify('--repair --execute')).toMatchObject({
     exitCode: 1,
     output: expect.stringContaining('1 compared, and 1 skipped'),
   })
@@ -138,7 +138,7 @@ it.each(['Avro', 'Protobuf', 'JsonSchema'])(
       [`${role}.converter.schema.registry.url`, cluster.registryUrl],
     ])
     const database = await start(format, Object.fromEntries(converters))
-    const report = JSON.parse((await verify('--repair -o json')).output)
+    const report = JSON.parse((await verify('--repair -o json --execute')).output)
     expect([report.notes, report.totals.repaired, listed(report)]).toEqual([
       [],
       3,
