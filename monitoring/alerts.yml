@@ -87,6 +87,7 @@ groups:
           and on (job, consumergroup, topic)
             sum by (job, consumergroup, topic) (changes(kafka_consumergroup_current_offset_sum[5m])) == 0
           and on (job, consumergroup) kafka_consumergroup_members > 0
+          unless on (job, consumergroup, topic) sluice_group_paused_since_seconds
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -102,6 +103,7 @@ groups:
         expr: |
           max by (job, consumergroup, topic) (sluice_group_lag_seconds{consumergroup!~"sluice-resend-.*"}) > 0
           and on (job, consumergroup) sluice_group_idle_seconds < 86400
+          unless on (job, consumergroup, topic) sluice_group_paused_since_seconds
         for: 10m
         labels: { severity: warning }
         annotations:

@@ -58,22 +58,25 @@ export {
 export type { Explanation, Finding } from './admin/explain/explanation.ts'
 export { explainGroup } from './admin/explain/group.ts'
 export { explainTopic } from './admin/explain/partitions.ts'
+export { pauseText } from './admin/explain/pauses.ts'
 export { GROUP_TYPES } from './admin/groups/group-details.ts'
 export {
   describeGroup,
   type GroupDescription,
   type GroupLag,
+  type GroupPause,
   lagTotals,
   type PartitionProgress,
   surveyGroups,
 } from './admin/groups/group-lag.ts'
-export { alterGroupOffsets, skipGroupRecords } from './admin/groups/group-offsets.ts'
+export { alterGroupOffsets } from './admin/groups/group-offsets.ts'
 export {
   deleteGroups,
   describeClassicGroups,
   fetchGroupType,
   listAllGroups,
 } from './admin/groups/groups.ts'
+export { requestIsolation, requestMove, requestPause, supportsHolds } from './admin/groups/holds.ts'
 export { alterPositions, type GroupPosition, listPositions } from './admin/groups/positions.ts'
 export {
   fetchCreationWarnings,

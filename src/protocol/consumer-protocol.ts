@@ -32,3 +32,8 @@ export const consumerProtocolAssignment = message({
 })
 export type ConsumerProtocolAssignment = Value<typeof consumerProtocolAssignment>
 export type ConsumerProtocolAssignmentInput = Input<typeof consumerProtocolAssignment>
+
+/** The assignments of Kafka Streams and `sluice/streams` also name tasks, which must match the partitions. */
+export function isStreamProcessor(assignor: string | null): boolean {
+  return assignor === 'stream' || assignor === 'sluice-streams-v1'
+}

@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest'
 import { assignors } from '../../src/client/group/assignors.ts'
 import { commitOffsets } from '../../src/client/group/offsets.ts'
-import { skipGroupRecords } from '../../src/client/internal.ts'
+import { requestMove } from '../../src/client/internal.ts'
 import { classicMember } from '../broker/explain/classic-member.ts'
 import { startShop, valuesOf } from '../broker/explain/shop.ts'
 import { person } from './safeguards/support.ts'
@@ -40,7 +40,9 @@ describe.each([
     const application = shop.startApplication({ bad: ['v3'], ...options })
     await shop.world.advance('15s')
 
-    const { errors } = await shop.must('group skip billing --execute')
+    // It has fetched the later records too, so only its log tells which one fails.
+    expect((await shop.sluice('group skip billing --execute')).errors).toMatch(/offsets 3 to 5 .* --offset/)
+    const { errors } = await shop.must('group skip billing -p 0 --offset 3 --execute')
     expect(errors).toContain(
       'skips the record at offset 3 of orders-0, which has the key "k3". A copy goes to topic dlq.billing',
     )
@@ -73,14 +75,14 @@ describe('a skip', () => {
     expect((await shop.sluice('group skip g --execute')).errors).toContain(
       'group g is not failing at a record',
     )
-    expect((await shop.must('group skip g -p 0 --dry-run')).output).toBe(
+    expect((await shop.must('group skip g -p 0 --offset 3 --dry-run')).output).toBe(
       'Would skip 1 record of orders-0, up to offset 3\n',
     )
-    expect(await shop.sluice('group skip g -p 0', person('n'))).toMatchObject({ exitCode: 1 })
+    expect(await shop.sluice('group skip g -p 0 --offset 3', person('n'))).toMatchObject({ exitCode: 5 })
     expect((await shop.sluice('group skip g -p 0 --offset 6 --execute')).errors).toContain(
       'no unread record at offset 6',
     )
-    expect((await shop.sluice('group skip g -p 1 --execute')).errors).toContain(
+    expect((await shop.sluice('group skip g -p 1 --offset 0 --execute')).errors).toContain(
       'no unread record at offset 0',
     )
     expect(await offsetOf(shop, 'g')).toBe(3)
@@ -101,7 +103,7 @@ describe('a skip', () => {
 
   it('outlasts late commits, but not a seek or a reset', async () => {
     await using shop = await startWithMember()
-    await shop.must('group skip g -p 0 --execute')
+    await shop.must('group skip g -p 0 --offset 3 --execute')
     expect(await shop.state()).toMatchObject({ state: 'PreparingRebalance', members: 1 })
     for (const offset of [3, 4, 1]) await shop.memberCommit(offset)
     await shop.rejoin()
@@ -116,51 +118,48 @@ describe('a skip', () => {
     await using shop = await startShop()
     await shop.write(6)
     await shop.commit('billing', 3)
-    await shop.must('group skip billing -p 0 --execute')
+    await shop.must('group skip billing -p 0 --offset 3 --execute')
     await shop.must('group reset billing --offsets orders:0=3 --execute')
     expect(await offsetOf(shop)).toBe(3)
   })
 
-  it('removes an owner that would keep its position through a rebalance', async () => {
+  it('keeps a cooperative owner in its group', async () => {
     await using shop = await startWithMember({}, 'cooperative-sticky')
-    await shop.must('group skip g -p 0 --execute')
-    expect(await shop.state()).toMatchObject({ members: 0 })
+    await shop.must('group skip g -p 0 --offset 3 --execute')
+    expect(await shop.state()).toMatchObject({ members: 1 })
   })
 
   it('reaches the member also if the coordinator restarts first', async () => {
     await using shop = await startWithMember()
-    await shop.must('group skip g -p 0 --execute')
+    await shop.must('group skip g -p 0 --offset 3 --execute')
     await shop.world.restart(1)
     expect(await shop.state()).toMatchObject({ state: 'PreparingRebalance' })
     await shop.memberCommit(3)
     expect(await offsetOf(shop, 'g')).toBe(4)
   })
 
-  it.each(['CreateTopics', 'Produce', 'SkipRecords'])(
-    'loses and repeats nothing if %s fails',
-    async (api) => {
-      await using shop = await startWithMember()
-      shop.world.fail(api, { code: 'POLICY_VIOLATION', times: 1 })
-      expect(await shop.sluice('group skip g -p 0 --execute')).toMatchObject({ exitCode: 1 })
-      expect(await offsetOf(shop, 'g')).toBe(3)
+  it.each(['CreateTopics', 'Produce', 'MoveGroup'])('loses and repeats nothing if %s fails', async (api) => {
+    await using shop = await startWithMember()
+    shop.world.fail(api, { code: 'POLICY_VIOLATION', times: 1 })
+    expect(await shop.sluice('group skip g -p 0 --offset 3 --execute')).toMatchObject({ exitCode: 1 })
+    expect(await offsetOf(shop, 'g')).toBe(3)
 
-      await shop.must('group skip g -p 0 --execute')
-      expect(await shop.values('dlq.g')).toEqual(valuesOf(3))
-      expect(await offsetOf(shop, 'g')).toBe(4)
-    },
-  )
+    await shop.must('group skip g -p 0 --offset 3 --execute')
+    expect(await shop.values('dlq.g')).toEqual(valuesOf(3))
+    expect(await offsetOf(shop, 'g')).toBe(4)
+  })
 
   it('is refused for records that were not copied', async () => {
     await using shop = await startWithMember()
     const [{ topicId }] = await shop.world.settled(shop.client.admin.describeTopics(['orders']))
-    const request = { groupId: 'g', topic: 'orders', topicId, partition: 0, fromOffset: 3n, toOffset: 4n }
-    const refusal = (fields) =>
-      shop.world
-        .settled(skipGroupRecords(shop.world.client(), { ...request, ...fields }))
-        .catch(({ message }) => message)
+    const refusal = ({ topicId: id = topicId, ...move }) => {
+      const partitions = [{ partition: 0, fromOffset: 3n, toOffset: 4n, ...move }]
+      const request = { groupId: 'g', topics: [{ topic: 'orders', topicId: id, partitions }] }
+      return shop.world.settled(requestMove(shop.world.client(), request)).catch(({ message }) => message)
+    }
     expect(await refusal({ fromOffset: 4n, toOffset: 5n })).toContain('has moved back to offset 3')
     expect(await refusal({ topicId: 'other' })).toContain('has been deleted')
-    expect(await refusal({ toOffset: 3n })).toContain('cannot be skipped')
+    expect(await refusal({ toOffset: 2n })).toContain('cannot be passed')
 
     const transaction = await shop.world.settled(
       shop.client.producer({ transactionalId: 't' }).beginTransaction(),
@@ -180,7 +179,8 @@ describe('a skip', () => {
     )
     await shop.commit('a b/ü', 0)
     const [{ deadLetterTopic }] = JSON.parse(
-      (await shop.must(['group', 'skip', 'a b/ü', '-p', '0', '-o', 'json', '--execute'])).output,
+      (await shop.must(['group', 'skip', 'a b/ü', '-p', '0', '--offset', '0', '-o', 'json', '--execute']))
+        .output,
     )
     await shop.world.advance('30d')
     await shop.must(`dlq resend ${deadLetterTopic} --execute`)
@@ -256,7 +256,7 @@ describe('dead letters', () => {
     await using shop = await startWithLetters(2)
     await shop.must('dlq resend dlq.g --execute')
     await shop.must('topic delete dlq.g --execute')
-    await shop.must('group skip g -p 0 --execute')
+    await shop.must('group skip g -p 0 --offset 2 --execute')
     expect(await shop.json('dlq list')).toMatchObject([{ offset: 0, source: 'orders-0@2' }])
   })
 

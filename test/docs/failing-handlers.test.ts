@@ -93,4 +93,10 @@ it('retries with growing delays, and then writes a dead letter', async () => {
 
   await sluice('sluice dlq resend dlq.billing --execute')
   await expect.poll(counts, SOON).toEqual([1, 2, 3, 4, 1])
+
+  // A replay of the running service gets each order once, and the one that was sent again. It repeats no retry.
+  await sluice('sluice group reset billing --to 1h --execute')
+  await expect.poll(counts, SOON).toEqual([2, 3, 4, 6, 2])
+  await expect.poll(async () => JSON.parse(await sluice('sluice group list -o json'))[0].lag, SOON).toBe(0)
+  expect(counts()).toEqual([2, 3, 4, 6, 2])
 }, 180_000)

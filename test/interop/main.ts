@@ -75,6 +75,11 @@ export const interop: Suite = {
       duration: UNDER_A_MINUTE,
       skipsBuild: true,
     },
+    'running-groups': {
+      summary: 'Pauses, resumes and rewinds groups of kafkajs, librdkafka and Java, and kills a node',
+      needs: 'Java, Maven, Python',
+      duration: MINUTES,
+    },
     sakila: {
       summary: "Copies MySQL's sample database to PostgreSQL, OpenSearch and Parquet",
       needs: "the connector servers, Python with pyarrow, Sakila's directory as the argument",

@@ -12,7 +12,7 @@ import {
   type GroupDescription,
   type PartitionProgress,
   partitionName,
-  skipGroupRecords,
+  requestMove,
 } from '../../client/internal.ts'
 import { failureHeaders } from '../../common/dead-letter-headers.ts'
 import { DEAD_LETTER_TOPIC_CONFIGS, deadLetterTopicOf } from '../../common/dead-letter-topic.ts'
@@ -23,6 +23,7 @@ import { detached, rangesOf, readRanges } from '../records/range-reader.ts'
 import type { RecordTexts } from '../records/record-texts.ts'
 import { Refusal } from '../refusal.ts'
 import { serviceOfGroup } from '../service-state.ts'
+import { fetchFailingOffset, isolateFailure } from './failing-record.ts'
 import { keyText } from './stuck-groups.ts'
 
 export interface SkipRequest {
@@ -30,7 +31,7 @@ export interface SkipRequest {
   /** Without a partition, each one in which the group keeps failing. */
   readonly topic?: string | undefined
   readonly partition?: number | undefined
-  /** The last record to skip. The default is the one at which the group fails, or else its first unread one. */
+  /** The last record to skip. The default is the one at which the group fails. */
   readonly offset?: number | undefined
 }
 
@@ -67,11 +68,11 @@ function selectPartitions(
     (one) => one.topic === (topic ?? one.topic) && one.partition === (partition ?? one.partition),
   )
   if (named.length === 0) throw new Refusal(`group ${groupId} reads no such partition`, 'missing')
-  const isExplicit = named.length === 1 && (partition ?? offset) !== undefined
+  const isExplicit = named.length === 1 && offset !== undefined
   const selected = isExplicit ? named : named.filter(({ failure }) => failure !== null)
   if (selected.length === 0)
     throw new Refusal(
-      `group ${groupId} is not failing at a record. To skip one nevertheless, name its topic and partition`,
+      `group ${groupId} is not failing at a record. To skip one nevertheless, name its topic, partition and --offset`,
       'conflict',
     )
   if (selected.length > 1 && offset !== undefined)
@@ -96,7 +97,16 @@ async function planPartition(
       'conflict',
     )
 
-  const offset = wanted ?? failure?.offset ?? unreadOffset
+  const offset = wanted ?? (failure && (await fetchFailingOffset(client, progress, failure)))
+  if (offset === null) {
+    const way = failure?.canIsolate
+      ? 'Executing the skip finds it first. To name it yourself, use --offset'
+      : "Take its offset from the application's log, and name it with --offset"
+    throw new Refusal(
+      `group ${groupId} fails at one of the offsets ${failure?.offset} to ${(failure?.endOffset ?? 0) - 1} of ${name}, and no broker can tell which. ${way}`,
+      'conflict',
+    )
+  }
   const fromOffset = committedOffset ?? unreadOffset
   const planned = {
     groupId,
@@ -119,12 +129,33 @@ async function planPartition(
     sizeBytes += batch.reduce((sum, { key, value }) => sum + (key?.length ?? 0) + (value?.length ?? 0), 0)
     if (records.push(...batch.map(detached)) > RECORDS_MAX || sizeBytes > BYTES_MAX)
       throw new Refusal(
-        `group ${groupId} is at offset ${fromOffset} of ${name}, and a skip copies at most ${RECORDS_MAX} records and 128 MiB. Skip an earlier offset first, or stop the group and reset it`,
+        `group ${groupId} is at offset ${fromOffset} of ${name}, and a skip copies at most ${RECORDS_MAX} records and 128 MiB. Skip an earlier offset first, or reset the group`,
       )
   }
   if (records.at(-1)?.offset !== offset)
     throw new Refusal(`${name} has no committed record at offset ${offset}`, 'missing')
   return { ...planned, records }
+}
+
+/**
+ * Call before `planSkip`, unless that is only a preview. It lets a failing group handle the records before the one that it fails at, so
+ * that the skip takes no other. That may take a minute.
+ */
+export async function approachFailures(
+  client: Client,
+  cluster: Cluster,
+  request: SkipRequest,
+): Promise<void> {
+  const { groupId, offset: wanted } = request
+  const approach = async (progress: PartitionProgress): Promise<void> => {
+    const { failure } = progress
+    if (!failure?.canIsolate || (wanted !== undefined && wanted <= failure.offset)) return
+    if ((await fetchFailingOffset(client, progress, failure)) === null)
+      await isolateFailure(cluster, groupId, progress, failure, wanted)
+  }
+  await Promise.all(
+    selectPartitions(await describeGroup(cluster, groupId, { retryMs: 0 }), request).map(approach),
+  )
 }
 
 export async function planSkip(
@@ -221,12 +252,6 @@ export async function applySkip(client: Client, cluster: Cluster, skip: PlannedS
   if (skip.records.length === 0) return
   await copyRecords(client, skip)
   const { groupId, topic, topicId, partition, fromOffset, offset } = skip
-  await skipGroupRecords(cluster, {
-    groupId,
-    topic,
-    topicId,
-    partition,
-    fromOffset: BigInt(fromOffset),
-    toOffset: BigInt(offset + 1),
-  })
+  const partitions = [{ partition, fromOffset: BigInt(fromOffset), toOffset: BigInt(offset + 1) }]
+  await requestMove(cluster, { groupId, topics: [{ topic, topicId, partitions }] })
 }

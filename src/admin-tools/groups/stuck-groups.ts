@@ -6,6 +6,7 @@ import {
   explainGroup,
   type Finding,
   type GroupLag,
+  type GroupPause,
   type PartitionProgress,
   partitionName,
   surveyGroups,
@@ -45,7 +46,8 @@ export function stuckGroupOf(group: GroupLag): StuckGroup | null {
 
   const failing = longestWaiting(partitions.filter(({ failure }) => failure !== null))
   if (failing !== undefined) {
-    const message = `keeps failing at offset ${failing.failure?.offset} of ${partitionName(failing)}, for ${since(failing)}`
+    const { offset = 0, endOffset } = failing.failure ?? {}
+    const message = `keeps failing ${endOffset === offset + 1 ? 'at' : 'at or after'} offset ${offset} of ${partitionName(failing)}, for ${since(failing)}`
     return { groupId, cause: 'failing', message }
   }
 
@@ -71,7 +73,7 @@ export function stuckGroupOf(group: GroupLag): StuckGroup | null {
     ),
   )
   const isDown = memberCount === 0 && idleMs !== null && idleMs >= DOWN_MS && idleMs < ABANDONED_MS
-  if (!isDown || waiting === undefined) return null
+  if (!isDown || group.isDiscarded || waiting === undefined) return null
   return {
     groupId,
     cause: 'down',
@@ -80,16 +82,21 @@ export function stuckGroupOf(group: GroupLag): StuckGroup | null {
 }
 
 /** It does not wait for a broker that is down, because the caller reports that. `uncheckedCount` is null if the groups could not be listed. */
-export async function findStuckGroups(
-  cluster: Cluster,
-): Promise<{ readonly stuck: StuckGroup[]; readonly uncheckedCount: number | null }> {
+export async function findStuckGroups(cluster: Cluster): Promise<{
+  readonly stuck: StuckGroup[]
+  readonly paused: (GroupPause & { readonly groupId: string })[]
+  readonly uncheckedCount: number | null
+}> {
   // A broker serves a connection's requests in order.
   const own = cluster.fork()
   const groups = await orUnknown(own, surveyGroups(own, { retryMs: 0 })).finally(() => own.close())
-  const isUnchecked = ({ partitions }: GroupLag): boolean =>
-    typeof partitions === 'string' || partitions.some(({ progress }) => progress === 'unknown')
+  const isUnchecked = ({ partitions, hiddenTopicCount }: GroupLag): boolean =>
+    hiddenTopicCount > 0 ||
+    typeof partitions === 'string' ||
+    partitions.some(({ progress }) => progress === 'unknown')
   return {
     stuck: groups?.flatMap((group) => stuckGroupOf(group) ?? []) ?? [],
+    paused: groups?.flatMap(({ groupId, pauses }) => pauses.map((one) => ({ groupId, ...one }))) ?? [],
     uncheckedCount: groups?.filter(isUnchecked).length ?? null,
   }
 }
@@ -119,7 +126,8 @@ export async function explainGroupWithKeys(
   }
   const withKey = async (finding: Finding, index: number): Promise<Finding> => {
     const { topic, partition, offset, message } = finding
-    if (topic === null || partition === null || offset === undefined || index >= KEYS_READ_MAX) return finding
+    if (topic === null || partition === null || offset === undefined) return finding
+    if (finding.canIsolate !== undefined || index >= KEYS_READ_MAX) return finding
     return { ...finding, message: `${message}. ${await readKey(topic, partition, offset)}` }
   }
 

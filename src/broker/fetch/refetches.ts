@@ -26,6 +26,7 @@ interface Refetch {
   endOffset: number
   readonly clientId: string
   readonly clientHost: string
+  readonly canIsolate: boolean
   readonly firstMs: number
   lastMs: number
   count: number
@@ -67,7 +68,13 @@ export class Refetches {
   }
 
   /** Call with each part of a response that has records. */
-  onDelivered(connection: Connection, clientId: string, topic: string, part: FetchedPartition): void {
+  onDelivered(
+    connection: Connection,
+    clientId: string,
+    topic: string,
+    part: FetchedPartition,
+    canIsolate: boolean,
+  ): void {
     const { index: partition, fetchOffset } = part.target
     const deliveries = this.#deliveriesOf(connection, clientId, topic, partition)
     const offset = Number(fetchOffset)
@@ -88,7 +95,7 @@ export class Refetches {
     this.#add(
       { topic, partition, offset, clientId, clientHost: `/${connection.socket.remoteAddress}` },
       deliveries.count === DELIVERIES_MIN ? DELIVERIES_MIN : 1,
-      { isAmbiguous, endOffset: deliveries.endOffset },
+      { isAmbiguous, canIsolate, endOffset: deliveries.endOffset },
     )
   }
 
@@ -101,7 +108,8 @@ export class Refetches {
   isIsolated(connection: Connection, clientId: string, topic: string, part: FetchedPartition): boolean {
     if (this.#isolatedUntilMs.size === 0) return false
     const nowMs = this.#clock.monotonicMs()
-    for (const [key, untilMs] of this.#isolatedUntilMs) if (untilMs <= nowMs) this.#isolatedUntilMs.delete(key)
+    for (const [key, untilMs] of this.#isolatedUntilMs)
+      if (untilMs <= nowMs) this.#isolatedUntilMs.delete(key)
 
     const { index: partition, fetchOffset } = part.target
     const key = partitionKeyOf({ topic, partition })
@@ -150,7 +158,7 @@ export class Refetches {
     return topics
   }
 
-  #add(where: Place, count: number, { isAmbiguous, endOffset }: Pick<Refetch, 'isAmbiguous' | 'endOffset'>): void {
+  #add(where: Place, count: number, facts: Pick<Refetch, 'isAmbiguous' | 'canIsolate' | 'endOffset'>): void {
     const key = JSON.stringify(where)
     const nowMs = this.#clock.wallMs()
     const refetch = this.#refetches.get(key) ?? {
@@ -158,13 +166,12 @@ export class Refetches {
       firstMs: nowMs,
       lastMs: nowMs,
       count: 0,
-      endOffset,
-      isAmbiguous,
+      ...facts,
     }
     refetch.lastMs = nowMs
     refetch.count += count
-    refetch.endOffset = Math.min(refetch.endOffset, endOffset)
-    refetch.isAmbiguous ||= isAmbiguous
+    refetch.endOffset = Math.min(refetch.endOffset, facts.endOffset)
+    refetch.isAmbiguous ||= facts.isAmbiguous
     this.#refetches.delete(key)
     this.#refetches.set(key, refetch)
 

@@ -23,7 +23,8 @@ import { type AccessTo, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 
 /** A consumer that has not fetched for this long is still handling its last response. */
-const BUSY_MS_MIN = 3_000
+/** After its handler has thrown, kafkajs waits for up to 5 s and a back-off before it fetches again. */
+const BUSY_MS_MIN = 8_000
 const BUSY_CONSUMERS_MAX = 100
 
 interface TopicPartition {

@@ -29,8 +29,8 @@ import type { BatchClaim } from '../../storage/log/read/oversized-batches.ts'
 import type { OversizedBatchGate } from '../../storage/log/read/read-outcome.ts'
 import { type ClientNeeds, requestNeeds } from '../clients/client-profile.ts'
 import { fetchResponseTopics } from '../fetch/fetch-response.ts'
-import { withFirstRecord } from '../fetch/first-record.ts'
 import { CONSUMER, type FetchContext, type FetchSession, type FetchTarget } from '../fetch/fetch-sessions.ts'
+import { withFirstRecord } from '../fetch/first-record.ts'
 import { type FetchingReplica, FollowerFetch } from '../fetch/follower-fetch.ts'
 import { FollowerSession, followerSessions } from '../fetch/follower-session.ts'
 import { isBelowLogStart, skipEmptyBatches, skipToLogStart } from '../fetch/missed-records.ts'
@@ -464,7 +464,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate, 
       const topic = partition?.topic ?? target.topic
       if (sizeBytes > 0) {
         readBytes.set(topic, (readBytes.get(topic) ?? 0) + sizeBytes)
-        broker.refetches.onDelivered(connection, clientId ?? '', topic, part)
+        broker.refetches.onDelivered(connection, clientId ?? '', topic, part, this.#needs.fetchesOnDemand)
         broker.clientReads.onDelivered(connection, part)
       }
       broker.traffic.onFetched(topic, target.topicId, sizeBytes, code !== 0)

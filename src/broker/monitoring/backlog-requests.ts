@@ -1,7 +1,11 @@
 /** Collects backlogs from the partitions' leaders. Nothing is cached, because a stale end offset would hide a backlog. */
 
 import { topicByName, unfencedBrokerIds } from '../../coordination/metadata/image/image.ts'
-import { type ReadBacklogRequest, type ReadBacklogResponse, readBacklog } from '../../protocol/extensions/group-lag.ts'
+import {
+  type ReadBacklogRequest,
+  type ReadBacklogResponse,
+  readBacklog,
+} from '../../protocol/extensions/group-lag.ts'
 import { limits } from '../../runtime/limits.ts'
 import { TimeSlicer } from '../../runtime/scheduling/slices.ts'
 import type { World } from '../../runtime/world.ts'
@@ -113,7 +117,10 @@ export async function fetchBacklogs(
   const found = new Map<string, Backlog | undefined>()
   const requests = (distinct.size === 0 ? [] : unfencedBrokerIds(image)).map(async (brokerId) => {
     const led = byLeader.get(brokerId) ?? []
-    const { backlogs, ...observations } = await requestBacklogs(services, brokerId, { positions: led, isolated: [] })
+    const { backlogs, ...observations } = await requestBacklogs(services, brokerId, {
+      positions: led,
+      isolated: [],
+    })
     for (const [index, position] of led.entries()) found.set(keyOf(position), backlogs[index])
     return observations
   })
@@ -131,5 +138,7 @@ export async function isolateEverywhere(
   { topic, partition }: Omit<Position, 'offset'>,
 ): Promise<void> {
   const request = { positions: [], isolated: [{ topic, partition }] }
-  await Promise.all(unfencedBrokerIds(services.quorum.image).map((id) => requestBacklogs(services, id, request)))
+  await Promise.all(
+    unfencedBrokerIds(services.quorum.image).map((id) => requestBacklogs(services, id, request)),
+  )
 }

@@ -101,7 +101,8 @@ function addGroup(scrape: Scrape, group: GroupLag): void {
     addPositions(scrape, consumergroup, topic, ofTopic)
     scrape.add(FAILING, labels, ofTopic.filter(({ failure }) => failure !== null).length)
     const pause = pauses.find((one) => (one.topic ?? topic) === topic)
-    if (pause !== undefined) scrape.add(PAUSED, { ...labels, principal: pause.principal }, Number(pause.sinceMs) / 1_000)
+    if (pause !== undefined)
+      scrape.add(PAUSED, { ...labels, principal: pause.principal }, Number(pause.sinceMs) / 1_000)
     // No record waits for a group that will not return.
     if (isDiscarded || ofTopic.some(({ lag }) => lag === null)) continue
 

@@ -1,19 +1,20 @@
 /** The lag of the groups that this broker coordinates, in records and in time. The metrics, the CLI and the console all show this. */
+
+import { isDiscarded } from '../../coordination/explain/discarded-groups.ts'
 import { membersOf } from '../../coordination/explain/group-changes.ts'
 import { judgeProgress, type Refetch, type Verdict } from '../../coordination/explain/progress.ts'
 import { eachPartition } from '../../coordination/groups/consumer/partitions.ts'
+import type { TopicLookup } from '../../coordination/groups/decision.ts'
 import {
   type GroupPosition,
   groupPositions,
   lastUsedMs,
 } from '../../coordination/groups/describe/group-positions.ts'
 import { type ListedGroup, listGroups } from '../../coordination/groups/describe/list-groups.ts'
-import { NO_OFFSET, type TopicPartition } from '../../coordination/groups/start-offsets.ts'
-import type { GroupsState } from '../../coordination/groups/state.ts'
-import { isDiscarded } from '../../coordination/explain/discarded-groups.ts'
-import type { TopicLookup } from '../../coordination/groups/decision.ts'
 import { ownedPartitions } from '../../coordination/groups/holds/enforce.ts'
 import { holdsOf, isPaused } from '../../coordination/groups/holds/holds.ts'
+import { NO_OFFSET, type TopicPartition } from '../../coordination/groups/start-offsets.ts'
+import type { GroupsState } from '../../coordination/groups/state.ts'
 import type { Pause } from '../../protocol/stored/groups/holds.ts'
 import { limits } from '../../runtime/limits.ts'
 import { runInSlices } from '../../runtime/scheduling/slices.ts'
@@ -197,7 +198,11 @@ export async function collectGroupLag(
       const usedMs = lastUsedMs(state, groupId, context.nowMs)
       found.push({
         ...group,
-        partitions: withPauses(group, group.partitions.map((position) => lagOf(group, position)), context.topics),
+        partitions: withPauses(
+          group,
+          group.partitions.map((position) => lagOf(group, position)),
+          context.topics,
+        ),
         pauses: holdsOf(state, groupId).pauses,
         isDiscarded: isDiscarded(state, groupId),
         memberCount: membersOf(state, groupId).size,

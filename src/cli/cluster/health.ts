@@ -7,6 +7,7 @@ import {
   type HealthReport as Health,
   type HealthVerdict,
 } from '../../admin-tools/health.ts'
+import { pauseText } from '../../client/internal.ts'
 import { commandLine, commandWords } from '../command-line.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
@@ -20,7 +21,7 @@ const GROUPS_LISTED_MAX = 10
 type GroupsVerdict = Awaited<ReturnType<typeof findStuckGroups>>
 
 /** A stuck group is its application's problem, and must not keep a script from restarting a node. So the exit code ignores it. */
-function groupLines({ stuck, uncheckedCount }: GroupsVerdict, flags: ClusterFlags): string[] {
+function groupLines({ stuck, paused, uncheckedCount }: GroupsVerdict, flags: ClusterFlags): string[] {
   const lines = stuck
     .toSorted((a, b) => Number(b.cause === 'failing') - Number(a.cause === 'failing'))
     .slice(0, GROUPS_LISTED_MAX)
@@ -30,6 +31,10 @@ function groupLines({ stuck, uncheckedCount }: GroupsVerdict, flags: ClusterFlag
     ])
   if (stuck.length > GROUPS_LISTED_MAX)
     lines.push(`${countOf(stuck.length - GROUPS_LISTED_MAX, 'stuck group')} not listed; -o json has all`)
+  for (const one of paused.slice(0, GROUPS_LISTED_MAX))
+    lines.push(escapeControls(`Group ${one.groupId} ${pauseText(one)}.`))
+  if (paused.length > GROUPS_LISTED_MAX)
+    lines.push(`${countOf(paused.length - GROUPS_LISTED_MAX, 'pause')} not listed; -o json has all`)
   if (uncheckedCount !== 0)
     lines.push(
       `The lag of ${uncheckedCount === null ? 'the groups' : countOf(uncheckedCount, 'group')} could not be checked.`,
@@ -124,6 +129,7 @@ export function addHealthCommand(parent: Command, context: CliContext, name = 'h
         ...fields,
         warnings,
         stuckGroups: groups.stuck,
+        pausedGroups: groups.paused,
         uncheckedGroupCount: groups.uncheckedCount,
         newestRestorePointAgeMs: ageMs < 0 ? null : ageMs,
       }

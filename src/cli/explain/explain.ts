@@ -80,13 +80,11 @@ function print(
 }
 
 function withSkipCommand(finding: Finding, groupId: string, flags: ExplainFlags): ShownFinding {
-  const { topic, partition, offset } = finding
+  const { topic, partition, offset, canIsolate } = finding
   if (offset === undefined) return finding
-  const words = commandWords(
-    'group skip',
-    [groupId],
-    ['-t', `${topic}`, '-p', `${partition}`, '--offset', `${offset}`],
-  )
+  // Only the application's log names the record then.
+  const place = canIsolate ? [] : ['--offset', canIsolate === undefined ? `${offset}` : 'OFFSET']
+  const words = commandWords('group skip', [groupId], ['-t', `${topic}`, '-p', `${partition}`, ...place])
   return { ...finding, command: commandLine(words, flags) }
 }
 

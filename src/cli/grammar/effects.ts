@@ -59,6 +59,8 @@ export const COMMANDS_BY_EFFECT: Readonly<Record<Effect, readonly string[]>> = {
     'topic table',
     'topic produce',
     'produce',
+    'group pause',
+    'group resume',
     'group rewind',
     'dlq resend',
     'cluster balance',

@@ -60,6 +60,8 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'mirror status': ['--from old:9092 --to new:9092 --wait 5m'],
   'group list': [''],
   'group describe': ['billing', 'billing --members'],
+  'group pause': ['billing', 'billing -t orders --for 30m'],
+  'group resume': ['billing'],
   'group skip': ['billing', 'billing -t orders -p 0 --offset 37'],
   'dlq list': ['', 'dlq.billing --all'],
   'dlq resend': ['dlq.billing', 'dlq.billing --offset 4 --to billing.retry'],

@@ -12,6 +12,7 @@ import {
   type GroupDescription,
   lagTotals,
   partitionName,
+  pauseText,
   surveyGroups,
 } from '../../client/internal.ts'
 import { nameMatcher } from '../../common/config/name-patterns.ts'
@@ -21,6 +22,7 @@ import { withClusterFlags } from '../grammar/flags.ts'
 import { escapeControls, printRows, type Row, table } from '../output.ts'
 import { shownRows } from '../service-state.ts'
 import { addDeleteCommands } from './delete.ts'
+import { addPauseCommands } from './pause.ts'
 import { addResetCommand } from './reset.ts'
 import { addRewindCommand } from './rewind.ts'
 import { addSkipCommand } from './skip.ts'
@@ -44,7 +46,17 @@ const SHARE_OFFSET_COLUMNS = [
   'assignedMembers',
   'waiting',
 ]
-const LIST_COLUMNS = ['group', 'state', 'protocolType', 'type', 'members', 'lag', 'waiting', 'stuck']
+const LIST_COLUMNS = [
+  'group',
+  'state',
+  'protocolType',
+  'type',
+  'members',
+  'lag',
+  'waiting',
+  'stuck',
+  'paused',
+]
 const MEMBER_COLUMNS = ['memberId', 'clientId', 'host', 'partitions']
 const STREAMS_MEMBER_COLUMNS = ['memberId', 'processId', 'host', 'active', 'standby', 'warmup']
 
@@ -114,7 +126,8 @@ function reportOf(group: string, description: GroupDescription, flags: DescribeF
   const { state, type, memberCount: members, assignor: protocol, partitions } = description
   const shared = { group, state, members, protocol }
   const kind = type === 'share' || type === 'streams' ? `${type} group` : 'group'
-  const heading = `${kind} ${group}  ${state}  members ${members}  ${protocol}`
+  const pauses = description.pauses.map((one) => `  ${pauseText(one)}`).join('')
+  const heading = `${kind} ${group}  ${state}  members ${members}  ${protocol}${pauses}`
   if (flags.summary) {
     const { lag, waitMs } = lagTotals(partitions)
     const row = { ...shared, lag, ...waitFields(waitMs, flags) }
@@ -148,6 +161,7 @@ async function list(
       lag,
       ...waitFields(waitMs, flags),
       stuck,
+      paused: group.pauses.map(({ topic }) => topic ?? '*').join() || null,
       service: serviceOfGroup(group) ?? undefined,
     }
   })
@@ -208,6 +222,7 @@ export function addGroupCommands(program: Command, context: CliContext): void {
     .action((groupIds: string[], flags: ClusterFlags) =>
       withCluster(context, flags, (cluster) => describe(context, cluster, groupIds, flags)),
     )
+  addPauseCommands(group, context)
   addSkipCommand(group, context)
   addResetCommand(group, context)
   addRewindCommand(group, context)

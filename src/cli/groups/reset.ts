@@ -8,14 +8,22 @@ import { commandWords } from '../command-line.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withAliases, withClusterFlags } from '../grammar/flags.ts'
 import { collectNumbers, collectText } from '../grammar/repetition.ts'
-import { printRows, table, warn } from '../output.ts'
+import { printRows, table } from '../output.ts'
 import { POSITION_HELP, parsePosition, timePosition } from '../records/positions.ts'
-import { askToContinue, type PlanFlags, printUndo, promptOf, withLossFlags } from '../safeguards.ts'
+import {
+  confirmChange,
+  dryRunField,
+  type PlanFlags,
+  printUndo,
+  promptOf,
+  withLossFlags,
+} from '../safeguards.ts'
 import { collectOffsets, offsetUndo } from './offset-list.ts'
 
 interface ResetFlags extends ClusterFlags, PlanFlags {
   readonly topic?: string[]
   readonly to?: string
+  readonly toGroup?: string
   readonly shiftBy?: number
   readonly offsets?: readonly GroupPosition[]
   readonly value?: string
@@ -49,10 +57,14 @@ function parseShift(text: string): number {
   return Number(text)
 }
 
-function destinationOf({ to, value, shiftBy, offsets }: ResetFlags, nowMs: number): ResetRequest['to'] {
+function destinationOf(
+  { to, toGroup, value, shiftBy, offsets }: ResetFlags,
+  nowMs: number,
+): ResetRequest['to'] {
   if (to !== undefined) return targetOf(to, value, nowMs)
+  if (toGroup !== undefined) return { kind: 'group', groupId: toGroup }
   if (offsets !== undefined) return { kind: 'list', offsets }
-  if (shiftBy === undefined) throw new Error('say where to, with --to, --shift-by or --offsets')
+  if (shiftBy === undefined) throw new Error('say where to, with --to, --to-group, --shift-by or --offsets')
   return { kind: 'shift', by: shiftBy }
 }
 
@@ -69,13 +81,12 @@ async function reset(
     to: destinationOf(flags, world.clock.wallMs()),
     isShared: flags.share,
   })
-  const rows = changes.map((change) => ({ ...change }))
+  const rows = changes.map(({ isForward: _, ...change }) => ({ ...change, ...dryRunField(!flags.dryRun) }))
 
   const asks = !flags.dryRun && !flags.execute && promptOf(terminal) !== undefined
   if (asks) await terminal.write(table(rows, COLUMNS))
-  for (const warning of warnings) warn(terminal, warning)
-  if (asks) await askToContinue(terminal, 'Commit these offsets?')
-  if (!flags.dryRun) await applyReset(cluster, group, changes)
+  if (await confirmChange(terminal, flags, warnings, { question: 'Commit these offsets?' }))
+    await applyReset(cluster, group, changes)
   if (!asks) await printRows(terminal, flags.output, rows, COLUMNS)
   if (flags.dryRun) return
 
@@ -88,16 +99,24 @@ export function addResetCommand(group: Command, context: CliContext): void {
     group
       .command('reset <group>')
       .alias('seek')
-      .description('reset the offsets of a group that has no active members'),
+      .description('reset the offsets of a group, also while it runs'),
     context,
   )
     .option(
       '-t, --topic <name>',
-      'topic to reset, repeatable (default: all that the group has offsets for)',
+      'topic to reset, repeatable (default: all that the group reads, except retry topics)',
       collectText,
     )
     .option('--to <position>', `${POSITION_HELP}; or offset or time, with --value`)
     .option('--value <text>', 'the offset for --to offset, or the time for --to time')
+    .addOption(
+      new Option('--to-group <group>', 'copy the offsets of this group').conflicts([
+        'to',
+        'value',
+        'shiftBy',
+        'offsets',
+      ]),
+    )
     .addOption(
       new Option('--shift-by <records>', 'add this to each committed offset, such as -100')
         .argParser(parseShift)

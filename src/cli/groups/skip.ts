@@ -1,6 +1,12 @@
 /** `sluice group skip`: copies the record at which a group fails to its dead letter topic, and moves the running group past it. */
 import type { Command } from 'commander'
-import { applySkip, describeSkip, type PlannedSkip, planSkip } from '../../admin-tools/groups/skip.ts'
+import {
+  applySkip,
+  approachFailures,
+  describeSkip,
+  type PlannedSkip,
+  planSkip,
+} from '../../admin-tools/groups/skip.ts'
 import { Client } from '../../client/index.ts'
 import { type Cluster, partitionName } from '../../client/internal.ts'
 import { deadLetterTopicOf } from '../../common/dead-letter-topic.ts'
@@ -9,8 +15,9 @@ import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { parseWholeNumber } from '../grammar/values.ts'
 import { countOf, type Outcome, printEach, printNotes } from '../output.ts'
+import { withProgress } from '../progress.ts'
 import { recordTextsOf } from '../records/texts.ts'
-import { confirmLosses, type PlanFlags, withLossFlags } from '../safeguards.ts'
+import { confirmLosses, dryRunField, type PlanFlags, promptOf, withLossFlags } from '../safeguards.ts'
 
 interface SkipFlags extends ClusterFlags, PlanFlags {
   readonly topic?: string
@@ -34,6 +41,7 @@ function outcomeOf(skip: PlannedSkip, isDone: boolean): Outcome {
       records: records.length,
       deadLetterTopic: deadLetterTopicOf(group),
       skipped: isDone,
+      ...dryRunField(isDone),
     },
   }
 }
@@ -41,7 +49,11 @@ function outcomeOf(skip: PlannedSkip, isDone: boolean): Outcome {
 async function skip(context: CliContext, cluster: Cluster, groupId: string, flags: SkipFlags): Promise<void> {
   const { terminal } = context
   const client = Client.untraced(cluster)
-  const skips = await planSkip(client, cluster, { ...flags, groupId })
+  const request = { ...flags, groupId }
+  const status = (): string => 'Serving the group one record at a time, to find the one that fails'
+  if (flags.execute || (!flags.dryRun && promptOf(terminal) !== undefined))
+    await withProgress(context, status, () => approachFailures(client, cluster, request))
+  const skips = await planSkip(client, cluster, request)
   const texts = await recordTextsOf(context, flags)
   const previews = await Promise.all(
     skips.filter(({ records }) => records.length > 0).map((one) => describeSkip(one, texts)),
@@ -70,14 +82,10 @@ export function addSkipCommand(group: Command, context: CliContext): void {
     .description('move a running group past the record at which it fails, and keep a copy in dlq.GROUP')
   withLossFlags(withClusterFlags(command, context))
     .option('-t, --topic <name>', 'skip only in this topic')
-    .option(
-      '-p, --partition <number>',
-      'skip in this partition, also if the group is not seen to fail',
-      parseWholeNumber,
-    )
+    .option('-p, --partition <number>', 'skip only in this partition', parseWholeNumber)
     .option(
       '--offset <offset>',
-      'skip up to and including this offset (default: where the group fails)',
+      'skip up to and including this offset (default: the record at which the group fails)',
       parseWholeNumber,
     )
     .action((groupId: string, flags: SkipFlags) =>

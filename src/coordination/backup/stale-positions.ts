@@ -58,7 +58,7 @@ export function* groupRewinds(
           topicId: committed.topicId,
           _unknownTaggedFields: offsetTags({
             ...committed,
-            skip: null,
+            skippedFrom: -1n,
             startOffset: rewound(committed.startOffset),
           }),
         }

@@ -21,5 +21,7 @@ export function isDiscarded(state: GroupsState, groupId: string): boolean {
   if (membersOf(state, groupId).size > 0 || state.holds.get(groupId)?.pauses.length) return false
   const generation = state.groups.get(groupId)?.generation ?? state.consumerGroups.get(groupId)?.epoch ?? 0
   // A group in generation 0 has never had a member, so its consumers may be running.
-  return generation > 0 && generation <= GENERATION_MAX && GENERATED_IDS.some((pattern) => pattern.test(groupId))
+  return (
+    generation > 0 && generation <= GENERATION_MAX && GENERATED_IDS.some((pattern) => pattern.test(groupId))
+  )
 }

@@ -190,8 +190,17 @@ export function groupIdOf(command: GroupCommand): string | null {
 }
 
 /** Null unless the command has changed the group's pauses or moved it. */
-function operatorChange(before: GroupsState, after: GroupsState, command: GroupCommand): GroupChangeEvent | null {
-  const event = (groupId: string, cause: GroupCause, message: string) => ({ groupId, cause, memberId: '', message })
+function operatorChange(
+  before: GroupsState,
+  after: GroupsState,
+  command: GroupCommand,
+): GroupChangeEvent | null {
+  const event = (groupId: string, cause: GroupCause, message: string) => ({
+    groupId,
+    cause,
+    memberId: '',
+    message,
+  })
   if (command.type === 'move-group' && before.offsets !== after.offsets)
     return event(command.request.groupId, 'offsets-moved', "An operator changed the group's offsets")
   if (command.type === 'pause-group' && before.holds !== after.holds) {
@@ -202,7 +211,9 @@ function operatorChange(before: GroupsState, after: GroupsState, command: GroupC
   }
   if (command.type !== 'check-holds') return null
   const countIn = (state: GroupsState): number => state.holds.get(command.groupId)?.pauses.length ?? 0
-  return countIn(after) < countIn(before) ? event(command.groupId, 'group-resumed', 'The time of a pause ran out') : null
+  return countIn(after) < countIn(before)
+    ? event(command.groupId, 'group-resumed', 'The time of a pause ran out')
+    : null
 }
 
 export function groupChanges(

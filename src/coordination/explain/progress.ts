@@ -34,6 +34,8 @@ export interface Refetch extends Consumer {
   readonly offset: number
   /** The end of the shortest run of records after which it went back. -1 if that is unknown. */
   readonly endOffset: number
+  /** It fetches on demand, so single records would show at which it fails. */
+  readonly canIsolate: boolean
   readonly count: number
   /** Another consumer with the same client id and host may read the partition too. */
   readonly isAmbiguous: boolean
@@ -65,6 +67,7 @@ export interface Verdict {
     readonly offset: number
     /** The record that fails is below this offset. A handler of batches may fail at any of them. */
     readonly endOffset: number
+    readonly canIsolate: boolean
     readonly attemptCount: number
     readonly lastAgeMs: number
   } | null
@@ -115,6 +118,7 @@ export function judgeProgress(facts: ProgressFacts): Verdict {
     const failure = {
       offset,
       endOffset: refetch !== undefined && refetch.endOffset > offset ? refetch.endOffset : endOffset,
+      canIsolate: refetch?.canIsolate ?? false,
       attemptCount: Math.max(refetch?.count ?? 0, departures.length),
       lastAgeMs: Math.min(refetch?.lastAgeMs ?? Number.POSITIVE_INFINITY, lastDepartureAgeMs),
     }

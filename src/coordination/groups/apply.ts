@@ -48,7 +48,8 @@ export function applyRecord(state: GroupsState, record: GroupRecord, position: R
   if (record.type === 'GroupMetadata') return withStoredGroup(state, record.key.group, record.value)
   if (record.type === 'GroupHolds') {
     const { key, value } = record
-    const holds = value === null ? state.holds.without(key.groupId) : state.holds.with(key.groupId, storedHolds(value))
+    const holds =
+      value === null ? state.holds.without(key.groupId) : state.holds.with(key.groupId, storedHolds(value))
     return { ...state, holds }
   }
   const { group: groupId, topic, partition } = record.key

@@ -19,6 +19,8 @@ import {
 } from './decide/timers.ts'
 import { decideTopicsDeleted } from './decide/topics-deleted.ts'
 import type { GroupCommand, GroupsContext, GroupsDecision } from './decision.ts'
+import { decideMoveGroup } from './holds/move.ts'
+import { decideCheckHolds, decidePauseGroup } from './holds/pause.ts'
 import { decideAbsenceIntervalEnded } from './rejoin/absent-members.ts'
 import { decideShareGroupHeartbeat } from './share/heartbeat.ts'
 import {
@@ -27,8 +29,6 @@ import {
   decideResumeShareState,
   decideShareStateChanged,
 } from './share/share-state.ts'
-import { decideMoveGroup } from './holds/move.ts'
-import { decideCheckHolds, decidePauseGroup } from './holds/pause.ts'
 import type { GroupsState } from './state.ts'
 import { decideStreamsGroupHeartbeat } from './streams/heartbeat.ts'
 

@@ -6,7 +6,11 @@
  * complete any parked request. When a timer expires, the host passes the timer's command to `decide`.
  */
 
-import type { HoldResponse, MoveGroupRequest, PauseGroupRequest } from '../../protocol/extensions/group-holds.ts'
+import type {
+  HoldResponse,
+  MoveGroupRequest,
+  PauseGroupRequest,
+} from '../../protocol/extensions/group-holds.ts'
 import type {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponseInput,

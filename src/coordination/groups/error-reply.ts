@@ -6,9 +6,9 @@
 import { consumerHeartbeatError } from './consumer/heartbeat.ts'
 import { offsetCommitError } from './decide/offset-commit.ts'
 import type { GroupCommand, GroupReply } from './decision.ts'
+import { holdReply } from './holds/enforce.ts'
 import { joinGroupError, syncGroupError } from './responses.ts'
 import { shareHeartbeatError } from './share/heartbeat.ts'
-import { holdReply } from './holds/enforce.ts'
 import { streamsHeartbeatError } from './streams/heartbeat.ts'
 
 type RequestCommand = Extract<GroupCommand, { readonly token: number }>

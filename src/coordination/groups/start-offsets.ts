@@ -153,7 +153,10 @@ export function withKeptTags(
     const partitionCount = stored?.partitionCount || firstCountOf(key.topic)
     const isKept = stored?.offset === value.offset || isMoved(holds, key)
     const skippedFrom = isKept && stored !== undefined ? stored.skippedFrom : NO_OFFSET
-    return { ...record, value: { ...value, _unknownTaggedFields: offsetTags({ partitionCount, skippedFrom }) } }
+    return {
+      ...record,
+      value: { ...value, _unknownTaggedFields: offsetTags({ partitionCount, skippedFrom }) },
+    }
   })
 }
 

@@ -13,7 +13,15 @@ import { pause } from '../stored/groups/holds.ts'
  * - `pausing`: an operator has paused the topic, and a member has yet to give the partition up. It is then `paused`.
  */
 export type Progress =
-  'unknown' | 'caught-up' | 'reading' | 'failing' | 'timing-out' | 'stalled' | 'unassigned' | 'pausing' | 'paused'
+  | 'unknown'
+  | 'caught-up'
+  | 'reading'
+  | 'failing'
+  | 'timing-out'
+  | 'stalled'
+  | 'unassigned'
+  | 'pausing'
+  | 'paused'
 
 /** DescribeLag (1024): how far the groups of one broker's coordinators are behind. A number that is unknown is -1. */
 export const describeLag = api({
@@ -63,6 +71,8 @@ export const describeLag = api({
             lastAttemptAgeMs: int64(),
             /** The record at which it fails is below this offset. */
             suspectEndOffset: int64({ tag: 0, default: -1n }),
+            /** IsolateRecord applies to its consumer. */
+            canIsolate: bool({ tag: 1 }),
             /** For a share group: why the records that it has given up cannot leave the queue. */
             deadLetterProblem: string({ nullable: true }),
           }),
@@ -112,6 +122,7 @@ export const readBacklog = api({
         clientHost: string(),
         /** The end of the shortest run of records after which the consumer went back to `offset`. */
         endOffset: int64({ tag: 0, default: -1n }),
+        canIsolate: bool({ tag: 1 }),
         count: int32(),
         /** Another connection with this client id and host may read the partition too. */
         isAmbiguous: bool(),

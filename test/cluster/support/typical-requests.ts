@@ -15,7 +15,8 @@ import { describeHealth } from '../../../src/protocol/extensions/describe-health
 import { describeLogins } from '../../../src/protocol/extensions/describe-logins.ts'
 import { explain } from '../../../src/protocol/extensions/explain.ts'
 import { forwardRequest, releaseClients } from '../../../src/protocol/extensions/forward-request.ts'
-import { describeLag, readBacklog, skipRecords } from '../../../src/protocol/extensions/group-lag.ts'
+import { isolateRecord, moveGroup, pauseGroup } from '../../../src/protocol/extensions/group-holds.ts'
+import { describeLag, readBacklog } from '../../../src/protocol/extensions/group-lag.ts'
 import { readPositions, reportPositions } from '../../../src/protocol/extensions/read-positions.ts'
 import { readReplica } from '../../../src/protocol/extensions/read-replica.ts'
 import { replicaPush } from '../../../src/protocol/extensions/replica-push.ts'
@@ -242,13 +243,11 @@ const adminRequests: readonly TypicalRequest[] = [
   typical(releaseClients, () => ({ clients: [] })),
   typical(readPositions, () => ({ clients: [] })),
   typical(reportPositions, () => ({ groupId: 'g', memberId: 'm', positions: [] })),
-  typical(skipRecords, (_version, { topic }) => ({
+  typical(pauseGroup, () => ({ groupId: 'g', topics: [], isPaused: false, durationMs: -1n })),
+  typical(isolateRecord, (_version, { topic }) => ({ groupId: 'g', topic, partition: 0 })),
+  typical(moveGroup, (_version, { topic }) => ({
     groupId: 'g',
-    topic,
-    topicId: '',
-    partition: 0,
-    fromOffset: 0n,
-    toOffset: 1n,
+    topics: [{ topic, topicId: '', partitions: [{ partition: 0, fromOffset: 0n, toOffset: 1n }] }],
   })),
   typical(describeHealth, () => ({})),
   typical(usage, () => ({ action: usageAction.describe, toMs: 1 })),

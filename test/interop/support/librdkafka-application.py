@@ -33,6 +33,7 @@ class Application:
             "heartbeat.interval.ms": 600 if options["protocol"] == "classic" else None,
             "session.timeout.ms": options.get("sessionMs"),
             "topic.metadata.refresh.interval.ms": options.get("metadataMs"),
+            "partition.assignment.strategy": "cooperative-sticky" if "cooperative" in options else None,
             "on_commit": self.on_commit,
         }
         self.consumer = Consumer({key: value for key, value in config.items() if value is not None})

@@ -1,6 +1,7 @@
 /** Stores a group's start offsets before a member gets its assignment. `coordination/groups/start-offsets.ts` has the rules. */
 
 import { listFirst } from '../../../common/list-first.ts'
+import { pausedPartitions } from '../../../coordination/groups/holds/pause.ts'
 import {
   assignmentOf,
   firstOfNewTopics,
@@ -8,7 +9,6 @@ import {
   type TopicPartition,
   withoutStart,
 } from '../../../coordination/groups/start-offsets.ts'
-import { pausedPartitions } from '../../../coordination/groups/holds/pause.ts'
 import { BOUNDS_WAIT_MS_MAX, fetchBounds } from '../../coordinators/groups/partition-bounds.ts'
 import type { Permissions } from '../../security/authorizer.ts'
 import { type Call, continueAfter } from '../common/handler.ts'
@@ -49,7 +49,9 @@ export function afterStoringStarts(
   const readable = (partitions: readonly TopicPartition[]): TopicPartition[] =>
     partitions.filter(({ topic }) => permissions.allows('READ', 'Topic', topic))
   // No lookup shows the reset policy for a paused topic, and the group must get what arrives meanwhile.
-  const paused = readable(withoutStart(state, groupId, pausedPartitions(state, groupId, topics), broker.groups.context()))
+  const paused = readable(
+    withoutStart(state, groupId, pausedPartitions(state, groupId, topics), broker.groups.context()),
+  )
   if (usesStarts) {
     const missing = readable(withoutStart(state, groupId, assigned, broker.groups.context()))
     continueAfter(call, storeStarts(broker, groupId, [...missing, ...paused], startsAtEnd), respond)

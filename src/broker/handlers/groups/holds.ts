@@ -47,7 +47,10 @@ const isolateAccess: AccessTo<typeof isolateRecord> = allOf(
 )
 
 const isolateRecordHandler = serve(isolateRecord, isolateAccess, (request, call) =>
-  replyAsync(call, isolateEverywhere(call.broker, request).then(() => holdError(request, 0, null))),
+  replyAsync(
+    call,
+    isolateEverywhere(call.broker, request).then(() => holdError(request, 0, null)),
+  ),
 )
 
 export const holdHandlers: readonly Handler[] = [moveGroupHandler, pauseGroupHandler, isolateRecordHandler]

@@ -43,6 +43,7 @@ function toWirePartition(found: PartitionLag): WireGroup['partitions'][number] {
     standstillMs: int64(found.standstillMs),
     failingOffset: int64(failure?.offset),
     suspectEndOffset: int64(failure?.endOffset),
+    canIsolate: failure?.canIsolate ?? false,
     attemptCount: failure?.attemptCount ?? 0,
     lastAttemptAgeMs: int64(failure?.lastAgeMs),
     deadLetterProblem: found.deadLetterProblem,
@@ -66,9 +67,7 @@ function toWireGroup(
     pauses: pauses.filter(({ topic }) => topic === null || isVisible(topic)),
     isDiscarded,
     hiddenTopicCount: [...topics].filter((topic) => !isVisible(topic)).length,
-    partitions: partitions
-      .filter(({ topic }) => isVisible(topic))
-      .map(toWirePartition),
+    partitions: partitions.filter(({ topic }) => isVisible(topic)).map(toWirePartition),
   }
 }
 

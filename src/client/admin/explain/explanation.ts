@@ -16,6 +16,8 @@ type TransactionCause =
 type LagCause =
   | 'no-members'
   | 'abandoned'
+  | 'paused'
+  | 'topics-hidden'
   | 'record-failing'
   | 'record-timing-out'
   | 'dead-letters-unwritable'
@@ -52,8 +54,10 @@ export interface Finding {
   readonly message: string
   /** Null if nothing needs to be done. */
   readonly remedy: string | null
-  /** The record at which a group keeps failing. */
+  /** The record at which a group keeps failing, or the first that it may be. */
   readonly offset?: number
+  /** Set unless that record is known: whether `sluice group skip` can find it. */
+  readonly canIsolate?: boolean
 }
 
 export interface HistoryEvent extends Finding {
@@ -86,7 +90,9 @@ export const REMEDIES: Readonly<Record<Cause, string | null>> = {
   'group-full': 'Run fewer members, or raise group.max.size.',
   'subscription-changed': 'If this repeats, check that all members subscribe to the same topics.',
   'topics-changed': null,
-  'records-skipped': null,
+  'offsets-moved': null,
+  'group-paused': null,
+  'group-resumed': null,
   'rebalance-completed': null,
 
   'disk-failed': 'Repair or replace the disk, and restart the broker.',
@@ -156,8 +162,10 @@ export const REMEDIES: Readonly<Record<Cause, string | null>> = {
 
   'no-members': 'Start the application, or read in its log why it has ended.',
   abandoned: 'Start a consumer. If the group is no longer used, `sluice group delete` removes it.',
+  paused: '`sluice group resume` ends the pause.',
+  'topics-hidden': 'Use a login with the right DESCRIBE on those topics.',
   'record-failing':
-    "The application's log has the error. If the record is at fault, skip it: it is kept as a dead letter, and the application can keep running. A consumer that commits whole batches may fail at a later record, whose offset you can give instead.",
+    "The application's log has the error. If the record is at fault, skip it: it is kept as a dead letter, and the application can keep running.",
   'record-timing-out':
     'The handler outlasts the session timeout or max.poll.interval.ms, or its process dies. Give it more time, or call heartbeat() in kafkajs. If the record is at fault, skip it: it is kept as a dead letter.',
   'dead-letters-unwritable':

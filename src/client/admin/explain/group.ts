@@ -14,6 +14,7 @@ import {
   type LagFacts,
 } from './lag.ts'
 import { confirmedFacts } from './partitions.ts'
+import { pauseText } from './pauses.ts'
 
 const FREQUENT_WINDOW_MS = 10 * 60_000
 const FREQUENT_COUNT_MIN = 3
@@ -60,21 +61,25 @@ function absenceFindings(group: GroupDescription): Finding[] {
   if (
     members.length > 0 ||
     isRestarting ||
-    !partitions.some(({ lag, progress }) => lag && progress !== 'caught-up')
+    !partitions.some(({ lag, progress }) => lag && progress !== 'caught-up' && progress !== 'paused')
   )
     return []
   const absence = idleMs === null ? 'has no members' : `has had no members for ${durationText(idleMs)}`
   return [
     findingOf(
       null,
-      (idleMs ?? 0) < ABANDONED_MS ? 'no-members' : 'abandoned',
+      (idleMs ?? 0) < ABANDONED_MS && !group.isDiscarded ? 'no-members' : 'abandoned',
       `Lag ${knownLagOf(group)}: the group ${absence}`,
     ),
   ]
 }
 
 function groupFindings(group: GroupDescription, recent: readonly HistoryEvent[]): Finding[] {
-  const findings: Finding[] = []
+  const findings = group.pauses.map((one) => findingOf(null, 'paused', `The group ${pauseText(one)}`))
+  if (group.hiddenTopicCount > 0) {
+    const message = `The lag leaves out ${group.hiddenTopicCount} topic(s) of the group that this login may not describe`
+    findings.push(findingOf(null, 'topics-hidden', message))
+  }
   if (group.state === 'NotReady')
     findings.push(
       findingOf(
@@ -104,7 +109,9 @@ function commitWaitFindings({ responses }: BrokerFacts): Finding[] {
 function shareFindings(group: GroupDescription): Finding[] {
   const assigned = new Set(group.members.flatMap(({ assignment }) => assignment.map(partitionName)))
   const unassigned = group.partitions
-    .filter((one) => one.lag && assigned.size > 0 && !assigned.has(partitionName(one)))
+    .filter(
+      (one) => one.lag && one.progress !== 'paused' && assigned.size > 0 && !assigned.has(partitionName(one)),
+    )
     .map((one) =>
       findingOf(one, 'partition-unassigned', `Lag ${one.lag}: no member is assigned the partition`),
     )

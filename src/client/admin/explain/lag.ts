@@ -3,8 +3,8 @@
 import { listFirst } from '../../../common/list-first.ts'
 import { durationText } from '../../../protocol/durations.ts'
 import { partitionName } from '../../group/partitions.ts'
-import type { PartitionProgress } from '../groups/group-lag.ts'
-import type { GroupDetails, GroupMember } from '../groups/groups.ts'
+import type { GroupDescription, PartitionProgress } from '../groups/group-lag.ts'
+import type { GroupMember } from '../groups/groups.ts'
 import type { BrokerFacts, LeaderFacts } from './broker-facts.ts'
 import { type Finding, findingOf } from './explanation.ts'
 import { corruptionFinding, corruptionsOf, offlineFindings, transactionFindings } from './partitions.ts'
@@ -16,7 +16,7 @@ const HOT_RATIO = 3
 const PARTITIONS_LISTED_MAX = 5
 
 export interface LagFacts {
-  readonly group: GroupDetails
+  readonly group: GroupDescription
   readonly brokers: BrokerFacts
   /** These maps are keyed by partition name. */
   readonly committed: ReadonlyMap<string, number>
@@ -55,7 +55,11 @@ function explainProgress(facts: LagFacts, leader: LeaderFacts, owner: GroupMembe
  *
  * A fetch names no group. It belongs to the member that owns its partitions and has committed exactly what some of them delivered.
  */
-export function explainBlockedMembers({ brokers, committed, owners }: LagFacts): Finding[] {
+export function explainBlockedMembers({ group, brokers, committed, owners }: LagFacts): Finding[] {
+  // Between its attempts, a member that fails sends no fetch either.
+  const failing = new Set(
+    group.partitions.flatMap((one) => (one.failure === null ? [] : [owners.get(partitionName(one))])),
+  )
   return brokers.responses
     .flatMap(({ busyConsumers }) => busyConsumers)
     .flatMap(({ busyMs, partitions }) => {
@@ -65,7 +69,7 @@ export function explainBlockedMembers({ brokers, committed, owners }: LagFacts):
         return { id, name, nextOffset, offset: committed.get(name) ?? -1, leader: brokers.leaders.get(name) }
       })
       const [owner, ...others] = new Set(read.map(({ name }) => owners.get(name)))
-      if (owner === undefined || others.length > 0) return []
+      if (owner === undefined || others.length > 0 || failing.has(owner)) return []
 
       const slow = read.filter(({ id, offset, nextOffset }) => offset < nextOffset && id.hasRecords)
       const waiting = read.filter(
@@ -101,12 +105,20 @@ export function explainMissedRecords({ brokers, committed, owners }: LagFacts): 
 
 export function explainFailure(one: PartitionProgress, nowMs: number): Finding[] {
   if (one.failure === null) return []
-  const { offset, attemptCount, lastAgeMs } = one.failure
+  const { offset, endOffset, canIsolate, attemptCount, lastAgeMs } = one.failure
   const standstillMs = one.standstillMs ?? 0
   const timesOut = one.progress === 'timing-out'
   const since = `${new Date(nowMs - standstillMs).toISOString().replace(/\.\d+/, '')} (${durationText(standstillMs)} ago)`
-  const message = `The group keeps ${timesOut ? 'timing out' : 'failing'} at offset ${offset}, and has not advanced since ${since}. It has tried ${attemptCount} times, last ${durationText(lastAgeMs)} ago`
-  return [{ ...findingOf(one, timesOut ? 'record-timing-out' : 'record-failing', message), offset }]
+  const isKnown = endOffset === offset + 1
+  const place = isKnown ? `offset ${offset}` : `offset ${offset} or a later one up to ${endOffset - 1}`
+  const message = `The group keeps ${timesOut ? 'timing out' : 'failing'} at ${place}, and has not advanced since ${since}. It has tried ${attemptCount} times, last ${durationText(lastAgeMs)} ago`
+  return [
+    {
+      ...findingOf(one, timesOut ? 'record-timing-out' : 'record-failing', message),
+      offset,
+      ...(!isKnown && { canIsolate }),
+    },
+  ]
 }
 
 export function explainLag(facts: LagFacts, id: PartitionProgress): Finding[] {
@@ -130,7 +142,7 @@ export function explainLag(facts: LagFacts, id: PartitionProgress): Finding[] {
   if (outage && offset < leader.localStartOffset) return [findingOf(id, outage.cause, outage.message)]
   // A committed offset can trail the last stable offset by the marker of the previous transaction.
   if (offset + 1 >= Number(leader.lastStableOffset)) return transactionFindings(facts.brokers, leader)
-  if (facts.group.state !== 'Stable') return []
+  if (facts.group.state !== 'Stable' || id.progress === 'paused' || id.progress === 'pausing') return []
   const owner = facts.owners.get(name)
   if (owner === undefined)
     return [findingOf(id, 'partition-unassigned', `Lag ${lag}: no member is assigned the partition`)]

@@ -33,6 +33,10 @@ export interface PartitionProgress extends TopicPartition {
   /** Set if the group gets the records from `offset` on again and again. */
   readonly failure: {
     readonly offset: number
+    /** The record that fails is below this offset. */
+    readonly endOffset: number
+    /** The brokers can find it, by serving one record at a time. */
+    readonly canIsolate: boolean
     readonly attemptCount: number
     readonly lastAgeMs: number
   } | null
@@ -40,10 +44,24 @@ export interface PartitionProgress extends TopicPartition {
   readonly deadLetterProblem: string | null
 }
 
+export interface GroupPause {
+  /** Null for all topics. */
+  readonly topic: string | null
+  readonly principal: string
+  readonly clientHost: string
+  readonly sinceMs: number
+  readonly untilMs: number | null
+}
+
 export interface GroupLag extends GroupListing {
   readonly memberCount: number | null
   /** For how long the group has had neither a member nor a commit. */
   readonly idleMs: number | null
+  readonly pauses: readonly GroupPause[]
+  /** One process has used the group and left, and no other is expected. */
+  readonly isDiscarded: boolean
+  /** The group's topics that the caller may not describe. */
+  readonly hiddenTopicCount: number
   /** Every partition of the topics that it reads, and that the caller may describe. Instead, why they are unknown. */
   readonly partitions: readonly PartitionProgress[] | 'denied' | 'unavailable'
 }
@@ -92,6 +110,9 @@ function fromWire({
   state,
   memberCount,
   idleMs,
+  pauses,
+  isDiscarded,
+  hiddenTopicCount,
   partitions,
 }: DescribeLagResponse['groups'][number]): GroupLag {
   const converted = partitions.map(({ topic, partition, failingOffset, attemptCount, ...one }) => ({
@@ -107,7 +128,13 @@ function fromWire({
     failure:
       failingOffset < 0n
         ? null
-        : { offset: Number(failingOffset), attemptCount, lastAgeMs: Number(one.lastAttemptAgeMs) },
+        : {
+            offset: Number(failingOffset),
+            endOffset: Number(one.suspectEndOffset < 0n ? one.endOffset : one.suspectEndOffset),
+            canIsolate: one.canIsolate,
+            attemptCount,
+            lastAgeMs: Number(one.lastAttemptAgeMs),
+          },
     deadLetterProblem: one.deadLetterProblem,
   }))
   return {
@@ -117,6 +144,15 @@ function fromWire({
     state,
     memberCount,
     idleMs: numberOrNull(idleMs),
+    pauses: pauses.map(({ topic, principal, clientHost, sinceMs, untilMs }) => ({
+      topic,
+      principal,
+      clientHost,
+      sinceMs: Number(sinceMs),
+      untilMs: numberOrNull(untilMs),
+    })),
+    isDiscarded,
+    hiddenTopicCount,
     partitions: converted.sort(byTopicAndPartition),
   }
 }
@@ -176,6 +212,9 @@ async function fetchPositions(
       state,
       memberCount: membersOf.get(groupId)?.length ?? null,
       idleMs: null,
+      pauses: [],
+      isDiscarded: false,
+      hiddenTopicCount: 0,
       partitions,
     }
   }
@@ -212,7 +251,8 @@ async function withEnds(
     const position = one.committedOffset ?? starts.get(partitionName(one))
     // A share group's lag leaves out the finished records, which only its coordinator knows.
     const lag = isShared || position === undefined ? one.lag : Math.max(0, endOffset - position)
-    return { ...one, endOffset, lag, ...(lag === 0 && { waitMs: 0, progress: 'caught-up' }) }
+    const progress = lag === 0 && one.progress === 'unknown' ? 'caught-up' : one.progress
+    return { ...one, endOffset, lag, progress, ...(lag === 0 && { waitMs: 0 }) }
   }
   return groups.map((group) => {
     const { partitions, type } = group
@@ -269,11 +309,18 @@ export async function describeGroup(
     )
   }
   const found = await cluster.retrying(attempt)
-  const [{ idleMs, partitions }] = (await withEnds(cluster, [found], leaderOptions)) as [GroupLag]
+  const [{ idleMs, pauses, isDiscarded, hiddenTopicCount, partitions }] = (await withEnds(
+    cluster,
+    [found],
+    leaderOptions,
+  )) as [GroupLag]
   return {
     ...details,
     memberCount: details.members.length,
     idleMs,
+    pauses,
+    isDiscarded,
+    hiddenTopicCount,
     partitions: partitions as readonly PartitionProgress[],
   }
 }

@@ -1,5 +1,4 @@
 /** Admin operations on the committed offsets of a group. As in Kafka, only an empty group's offsets can be altered freely. */
-import { type SkipRecordsRequest, skipRecords } from '../../../protocol/extensions/group-lag.ts'
 import { offsetCommit } from '../../../protocol/messages/offset-commit.ts'
 import { offsetDelete } from '../../../protocol/messages/offset-delete.ts'
 import type { Cluster } from '../../cluster.ts'
@@ -113,20 +112,4 @@ export async function deleteGroupOffsets(
       return (item) => void resultOf(item)
     },
   })
-}
-
-/** Moves a group past records, also while it has members. It may be repeated. */
-export async function skipGroupRecords(cluster: Cluster, request: SkipRecordsRequest): Promise<void> {
-  await runBatch(
-    cluster,
-    [request],
-    {},
-    {
-      route: toCoordinator('group', () => request.groupId),
-      async send(node) {
-        const response = await cluster.request(node, skipRecords, request)
-        return () => void checked(response, `${partitionName(request)} of group ${request.groupId}`)
-      },
-    },
-  )
 }

@@ -73,10 +73,14 @@ export function withoutPartitions(
   const decoded = compile(consumerProtocolAssignment, 0).decode(bytes, VERSION_BYTES)
   if (!decoded.ok) return bytes
   const all = decoded.value.assignedPartitions
-  if (!all.some(({ topic, partitions }) => partitions.some((partition) => isOmitted({ topic, partition })))) return bytes
+  if (!all.some(({ topic, partitions }) => partitions.some((partition) => isOmitted({ topic, partition }))))
+    return bytes
 
   const assignedPartitions = all
-    .map(({ topic, partitions }) => ({ topic, partitions: partitions.filter((partition) => !isOmitted({ topic, partition })) }))
+    .map(({ topic, partitions }) => ({
+      topic,
+      partitions: partitions.filter((partition) => !isOmitted({ topic, partition })),
+    }))
     .filter(({ partitions }) => partitions.length > 0)
   const body = encodeToBuffer(consumerProtocolAssignment, 0, { ...decoded.value, assignedPartitions })
   return withVersion(bytes.readInt16BE(0), body)

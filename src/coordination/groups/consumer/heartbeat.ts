@@ -71,7 +71,9 @@ function route(state: GroupsState, command: Command, context: GroupsContext): Gr
   const group = state.consumerGroups.get(groupId)
   const holds = holdsOf(state, groupId)
   if (group !== undefined)
-    return memberEpoch < JOIN_EPOCH ? leave(group, command, context) : heartbeat(group, command, holds, context)
+    return memberEpoch < JOIN_EPOCH
+      ? leave(group, command, context)
+      : heartbeat(group, command, holds, context)
   const classic = state.groups.get(groupId)
   if (memberEpoch !== JOIN_EPOCH || (classic === undefined && groupTypeOf(state, groupId) !== undefined))
     return groupNotFound(state, groupId, 'consumer', memberEpoch < JOIN_EPOCH ? 'Group' : 'Consumer group')
@@ -81,7 +83,12 @@ function route(state: GroupsState, command: Command, context: GroupsContext): Gr
   return isProblem(upgraded) ? upgraded : andThen(state, upgraded, (next) => route(next, command, context))
 }
 
-function heartbeat(group: ConsumerGroup, command: Command, holds: Holds, context: GroupsContext): GroupsDecision | Problem {
+function heartbeat(
+  group: ConsumerGroup,
+  command: Command,
+  holds: Holds,
+  context: GroupsContext,
+): GroupsDecision | Problem {
   const { request } = command
   const draft = consumerDraft(group, context)
   const before =

@@ -102,7 +102,11 @@ export function updateMember(
     isMoved: ({ topicId, partition }) => isMoved(holds, { topic: topics.nameOf(topicId) ?? '', partition }),
   })
   if (reconciled === member) return member
-  releaseMoved(draft, holds, filter(reconciled.assigned, (one) => !contains(member.assigned, one)))
+  releaseMoved(
+    draft,
+    holds,
+    filter(reconciled.assigned, (one) => !contains(member.assigned, one)),
+  )
   write(draft, currentAssignmentRecord(groupId, reconciled))
   return reconciled
 }

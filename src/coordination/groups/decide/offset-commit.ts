@@ -21,9 +21,9 @@ import type {
   TxnOffsetCommitCommand,
 } from '../decision.ts'
 import { draftOf, renewSession } from '../draft.ts'
+import { isMoving, undoesMove } from '../holds/move.ts'
 import { memberOf } from '../membership.ts'
 import type { OffsetRecord } from '../record.ts'
-import { isMoving, undoesMove } from '../holds/move.ts'
 import { withKeptTags } from '../start-offsets.ts'
 import { exceedsKeyLimit, type GroupsState } from '../state.ts'
 import { inputTopicsOf } from '../streams/streams-group.ts'

@@ -83,12 +83,22 @@ function restartTopics(
   topics: readonly string[],
   context: GroupsContext,
 ): GroupsDecision {
-  const start = { offset: NO_OFFSET, startOffset: 0n, startPolicy: 'any', partitionCount: 1, topicId: ZERO_UUID } as const
-  const records = topics.map((topic) => positionRecord(groupId, { topic, partition: 0 }, start, context.nowMs))
+  const start = {
+    offset: NO_OFFSET,
+    startOffset: 0n,
+    startPolicy: 'any',
+    partitionCount: 1,
+    topicId: ZERO_UUID,
+  } as const
+  const records = topics.map((topic) =>
+    positionRecord(groupId, { topic, partition: 0 }, start, context.nowMs),
+  )
 
   // Other members keep their partitions in a rebalance. Their clients notice a deletion themselves.
   const group = state.groups.get(groupId)
   const mustRejoin = group !== undefined && isEager(group)
-  const rejoin = mustRejoin ? reassignMoved(state, groupId, ({ topic }) => topics.includes(topic), context) : noChange
+  const rejoin = mustRejoin
+    ? reassignMoved(state, groupId, ({ topic }) => topics.includes(topic), context)
+    : noChange
   return { ...rejoin, records: [...rejoin.records, ...records] }
 }

@@ -53,7 +53,10 @@ export function groupPositions(
 ): GroupPosition[] {
   const { topics } = context
   const owners = ownersOf(state, groupId, context)
-  const names = new Set([...owners.keys(), ...pausedPartitions(state, groupId, topics).map(({ topic }) => topic)])
+  const names = new Set([
+    ...owners.keys(),
+    ...pausedPartitions(state, groupId, topics).map(({ topic }) => topic),
+  ])
   for (const [topic, offsets] of state.offsets.get(groupId) ?? [])
     if ([...offsets.values()].some((one) => !isOfDeletedTopic(one, topics.idOf(topic)))) names.add(topic)
 

@@ -1,4 +1,6 @@
 /** Makes a group's members follow its holds. Consumer and share groups apply them when they reconcile a member. */
+
+import { isStreamProcessor } from '../../../protocol/consumer-protocol.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { Problem } from '../../problem.ts'
 import { type ClassicGroup, isEager, metadataFor, usesConsumerProtocolType } from '../classic-group.ts'
@@ -14,16 +16,13 @@ import type { TopicPartition } from '../start-offsets.ts'
 import type { GroupsState } from '../state.ts'
 import { type Holds, holdsRecord, isMoved, isPaused, nextHoldsTimer, noHolds, withMoved } from './holds.ts'
 
-/** Their assignments name tasks too, which must match the partitions, and their state depends on the offsets. */
-const STREAM_PROCESSORS: readonly (string | null)[] = ['stream', 'STREAMS_ASSIGNOR']
-
 export function holdReply(token: number, problem: Problem | null): GroupReply {
   const body = { throttleTimeMs: 0, errorCode: errorCode.NONE, errorMessage: null, ...problem }
   return { token, api: 'hold', body }
 }
 
 function acceptsHolds(group: ClassicGroup): boolean {
-  return usesConsumerProtocolType(group) && !STREAM_PROCESSORS.includes(group.protocolName)
+  return usesConsumerProtocolType(group) && !isStreamProcessor(group.protocolName)
 }
 
 /** Null if the coordinator can take partitions from the group's members. */
@@ -31,7 +30,8 @@ export function whyUnholdable(state: GroupsState, groupId: string): Problem | nu
   const refusal = (errorMessage: string): Problem => ({ errorCode: errorCode.INVALID_REQUEST, errorMessage })
   if (state.consumerGroups.has(groupId) || state.shareGroups.has(groupId)) return null
   const group = state.groups.get(groupId)
-  if (group === undefined && !state.streamsGroups.has(groupId)) return groupNotFound(state, groupId, 'consumer')
+  if (group === undefined && !state.streamsGroups.has(groupId))
+    return groupNotFound(state, groupId, 'consumer')
   if (group?.protocolType === null)
     return refusal('It has never had a member, so its consumers may choose their partitions themselves.')
   if (group !== undefined && acceptsHolds(group)) return null
@@ -83,10 +83,15 @@ export function enforceHolds(
 
   const consumer = state.consumerGroups.get(groupId)
   const share = state.shareGroups.get(groupId)
-  if (consumer?.members.size) records.push(groupEpochRecord(groupId, consumer.epoch + 1, consumer.metadataHash))
+  if (consumer?.members.size)
+    records.push(groupEpochRecord(groupId, consumer.epoch + 1, consumer.metadataHash))
   if (share?.members.size) records.push(shareGroupEpochRecord(groupId, share.epoch + 1, share.metadataHash))
   const rebalance = rebalanceIfStable(classic, context)
-  return { ...rebalance, records: [...records, ...rebalance.records], timers: [...timers, ...rebalance.timers] }
+  return {
+    ...rebalance,
+    records: [...records, ...rebalance.records],
+    timers: [...timers, ...rebalance.timers],
+  }
 }
 
 /** A rebalance in flight applies the holds when it ends. */

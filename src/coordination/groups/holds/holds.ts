@@ -40,12 +40,15 @@ export function isMoved({ moved }: Holds, { topic, partition }: TopicPartition):
 }
 
 export function movedPartitions({ moved }: Holds): TopicPartition[] {
-  return [...moved].flatMap(([topic, partitions]) => Array.from(partitions, (partition) => ({ topic, partition })))
+  return [...moved].flatMap(([topic, partitions]) =>
+    Array.from(partitions, (partition) => ({ topic, partition })),
+  )
 }
 
 export function withMoved(holds: Holds, partitions: readonly TopicPartition[]): Holds {
   const moved = new Map<string, Set<number>>()
-  for (const { topic, partition } of partitions) moved.getOrInsertComputed(topic, () => new Set()).add(partition)
+  for (const { topic, partition } of partitions)
+    moved.getOrInsertComputed(topic, () => new Set()).add(partition)
   return { ...holds, moved }
 }
 

@@ -99,7 +99,10 @@ export function decideMoveGroup(
     const { topic, topicId, partition, fromOffset: skippedFrom, toOffset: offset } = move
     if (offset < 0n) return offsetTombstone(groupId, topic, partition)
     const stored = storedOf(move)
-    const kept = { metadata: stored?.metadata ?? '', partitionCount: stored?.partitionCount || firstCountOf(topic) }
+    const kept = {
+      metadata: stored?.metadata ?? '',
+      partitionCount: stored?.partitionCount || firstCountOf(topic),
+    }
     return positionRecord(groupId, move, { offset, topicId, skippedFrom, ...kept }, nowMs)
   })
 

@@ -77,7 +77,11 @@ export function decidePauseGroup(
 }
 
 /** Ends the pauses whose time is over, and starts a rebalance that the holds still need. */
-export function decideCheckHolds(state: GroupsState, groupId: string, context: GroupsContext): GroupsDecision {
+export function decideCheckHolds(
+  state: GroupsState,
+  groupId: string,
+  context: GroupsContext,
+): GroupsDecision {
   const holds = holdsOf(state, groupId)
   const pauses = holds.pauses.filter(({ untilMs }) => untilMs < 0n || untilMs > context.nowMs)
   if (pauses.length < holds.pauses.length) return changePauses(state, groupId, pauses, context)
@@ -99,5 +103,7 @@ export function pausedPartitions(state: GroupsState, groupId: string, topics: To
   const subscribed = classic ? subscribedTopics(classic) : consumer && subscribedTopicsOf(consumer)
   return [...(subscribed ?? [])]
     .filter((topic) => isPaused(holds, topic))
-    .flatMap((topic) => Array.from({ length: topics.partitionCount(topic) }, (_, partition) => ({ topic, partition })))
+    .flatMap((topic) =>
+      Array.from({ length: topics.partitionCount(topic) }, (_, partition) => ({ topic, partition })),
+    )
 }

@@ -15,8 +15,8 @@ import { type ClassicGroup, type Member, usesConsumerProtocolType } from '../cla
 import { assignedPartitions } from '../consumer/classic-protocol.ts'
 import { type GroupsContext, type GroupsDecision, type TimerChange, timerKey } from '../decision.ts'
 import { draftOf, type GroupDraft, noChange, store, toDecision } from '../draft.ts'
-import { positionsOf, type TopicPartition } from '../start-offsets.ts'
 import { holdsOf, isMoved } from '../holds/holds.ts'
+import { positionsOf, type TopicPartition } from '../start-offsets.ts'
 import type { GroupsState } from '../state.ts'
 
 export function markPresent(draft: GroupDraft, memberId: string): void {

@@ -233,6 +233,21 @@ export const ENDPOINTS = {
     ...group,
     offsets: s.array(views.plannedOffset, OFFSETS_MAX),
   }),
+  'group/pause': command("Take a group's topics, or one of them, from its members", {
+    ...group,
+    topic: s.optional(name),
+    durationMs: s.optional(s.natural),
+  }),
+  'group/resume': command("End a group's pauses, or that of one topic", {
+    ...group,
+    topic: s.optional(name),
+  }),
+  'group/isolate': command('Let a group handle the records before the one at which it fails', {
+    ...group,
+    topic: name,
+    partition,
+    offset: s.optional(s.natural),
+  }),
   'group/skip-plan': query(
     'Preview skipping the records at which a group fails',
     { ...group, topic: s.optional(name), partition: s.optional(partition), offset: s.optional(s.natural) },

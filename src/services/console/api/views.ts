@@ -229,7 +229,14 @@ const finding = s.object({
   partition: integerOrNull,
   message: s.string,
   remedy: stringOrNull,
-  offset: s.described('The record at which a group keeps failing.', s.optional(s.integer)),
+  offset: s.described(
+    'The record at which a group keeps failing, or the first that it may be.',
+    s.optional(s.integer),
+  ),
+  canIsolate: s.described(
+    'Set unless that record is known: whether the brokers can find it.',
+    s.optional(s.boolean),
+  ),
 })
 export type Finding = s.Infer<typeof finding>
 
@@ -266,6 +273,15 @@ export const groupSummary = s.object({
   unknownBecause: s.described('Why there is no lag.', s.nullable(s.choice(['denied', 'unavailable']))),
   stuck: s.nullable(
     s.object({ groupId: s.string, cause: s.choice(['failing', 'stalled', 'down']), message: s.string }),
+  ),
+  pauses: s.array(
+    s.object({
+      topic: s.described('Null for all topics.', stringOrNull),
+      principal: s.string,
+      clientHost: s.string,
+      sinceMs: s.integer,
+      untilMs: integerOrNull,
+    }),
   ),
 })
 export type GroupSummary = s.Infer<typeof groupSummary>
@@ -311,14 +327,20 @@ export const groupView = s.object({
   lag: integerOrNull,
   waitMs,
   stuck: groupSummary.fields.stuck,
+  pauses: groupSummary.fields.pauses,
+  isPausing: s.described('A member has yet to give up a paused partition.', s.boolean),
 })
 export type GroupView = s.Infer<typeof groupView>
 
 export const plannedOffset = s.object({
   ...partitionOffset.fields,
   previousOffset: s.described(
-    'Null if the group had no offset. If it has another by now, the reset is refused.',
+    'Null if the group had no offset. If it has another by now, the reset is refused. A running group may have advanced.',
     integerOrNull,
+  ),
+  isForward: s.described(
+    'A running group that has passed the offset stays where it is.',
+    s.optional(s.boolean),
   ),
 })
 export type PlannedOffset = s.Infer<typeof plannedOffset>

@@ -29,6 +29,7 @@ function snapshotOf(group: GroupLag): GroupSnapshot {
     ...totals,
     unknownBecause: totals.lag === null ? unknownBecause : null,
     stuck: stuckGroupOf(group),
+    pauses: group.pauses,
     committed: offsets ? { total: sum(offsets), count: offsets.length } : null,
   }
 }

@@ -1,7 +1,8 @@
 /** Groups and their offsets. */
 
+import { pauseGroup, resumeGroup } from '../../../admin-tools/groups/pause.ts'
 import { applyReset, planReset, type ResetRequest } from '../../../admin-tools/groups/reset.ts'
-import { applySkip, describeSkip, planSkip } from '../../../admin-tools/groups/skip.ts'
+import { applySkip, approachFailures, describeSkip, planSkip } from '../../../admin-tools/groups/skip.ts'
 import { explainGroupWithKeys, stuckGroupOf } from '../../../admin-tools/groups/stuck-groups.ts'
 import { describeOffsetDeletion } from '../../../admin-tools/impact/losses.ts'
 import { withCounter } from '../../../admin-tools/impact/record-counter.ts'
@@ -54,6 +55,8 @@ async function groupView({ session, input }: GroupCall): Promise<GroupView> {
     offsets,
     ...lagTotals(partitions),
     stuck: stuckGroupOf(group),
+    pauses: group.pauses,
+    isPausing: partitions.some(({ progress }) => progress === 'pausing'),
   }
 }
 
@@ -72,6 +75,9 @@ function addSkipRoutes(add: AddEndpoint, sources: PayloadSources): void {
     return explainGroupWithKeys(client, cluster, call.input.group, (topic) => textsOf(call, topic))
   })
 
+  add('group/isolate', ({ session: { client, cluster }, input }) =>
+    approachFailures(client, cluster, { ...input, groupId: input.group }),
+  )
   add('group/skip-plan', async (call) => {
     const skips = await planSkip(call.session.client, call.session.cluster, {
       ...call.input,
@@ -99,6 +105,13 @@ export function addGroupRoutes(add: AddEndpoint, sources: PayloadSources): void 
   add('group', groupView)
   add('group/chart', async ({ session, input }) => session.monitor.history.lag(input.group))
   addSkipRoutes(add, sources)
+
+  add('group/pause', ({ session, input: { group: groupId, topic, durationMs } }) =>
+    pauseGroup(session.cluster, { groupId, topics: topic === undefined ? [] : [topic], durationMs }),
+  )
+  add('group/resume', async ({ session, input: { group: groupId, topic } }) => {
+    await resumeGroup(session.cluster, { groupId, topics: topic === undefined ? [] : [topic] })
+  })
 
   add('group/reset-plan', async ({ session, input }) => {
     const { group: groupId, topic, partition } = input

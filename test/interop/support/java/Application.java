@@ -11,6 +11,7 @@ import java.util.stream.Collectors;
 import org.apache.kafka.clients.consumer.ConsumerInterceptor;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
+import org.apache.kafka.clients.consumer.CooperativeStickyAssignor;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.KafkaException;
@@ -48,6 +49,7 @@ public class Application implements ConsumerRebalanceListener {
     config.put("heartbeat.interval.ms", options.get("protocol").equals("classic") ? 600 : null);
     config.put("session.timeout.ms", options.get("sessionMs"));
     config.put("metadata.max.age.ms", options.get("metadataMs"));
+    if (options.containsKey("cooperative")) config.put("partition.assignment.strategy", CooperativeStickyAssignor.class.getName());
     config.put("interceptor.classes", CommitListener.class.getName());
     config.values().removeIf(value -> value == null);
     consumer = new KafkaConsumer<>(config, new StringDeserializer(), new StringDeserializer());

@@ -1,6 +1,6 @@
 /** The page of one group. */
 
-import { RotateCcw, SkipForward, Trash } from 'lucide-react'
+import { Pause, Play, RotateCcw, Search, SkipForward, Trash } from 'lucide-react'
 import type { ReactNode } from 'react'
 import type { Finding, GroupView, StreamsTask } from '../../../api/views.ts'
 import { command, useApi, useFeature } from '../../lib/api.ts'
@@ -15,8 +15,9 @@ import { Findings, History } from '../explanation.tsx'
 import { ServiceWarning } from '../internal.tsx'
 import { NameLink } from '../links.tsx'
 import { GroupState, WAIT_COLUMN, waitText } from './groups.tsx'
+import { PauseGroup, PauseNotices, ResumeGroup } from './pause-group.tsx'
 import { ResetOffsets } from './reset-offsets.tsx'
-import { SkipRecords } from './skip-records.tsx'
+import { FindFailingRecord, SkipRecords } from './skip-records.tsx'
 
 type Member = GroupView['members'][number]
 
@@ -110,18 +111,25 @@ function Offsets({
 
 function Diagnosis({ group }: { readonly group: string }) {
   const findings = useApi('group/explanation', { group }).data?.findings ?? []
-  const skipAction = ({ topic, partition, offset }: Finding): ReactNode =>
-    topic !== null &&
-    partition !== null &&
-    offset !== undefined && (
+  const skipAction = ({ topic, partition, offset, canIsolate }: Finding): ReactNode => {
+    if (topic === null || partition === null || offset === undefined) return null
+    const place = { group, topic, partition }
+    const guard = { needs: 'group:reset', on: group } as const
+    if (canIsolate)
+      return (
+        <Action label="Find the record" icon={Search} {...guard} dialog={<FindFailingRecord {...place} />} />
+      )
+    const known = canIsolate === undefined ? offset : undefined
+    const label = known === undefined ? 'Skip a record' : `Skip offset ${known}`
+    return (
       <Action
-        label={`Skip offset ${offset}`}
+        label={label}
         icon={SkipForward}
-        needs="group:reset"
-        on={group}
-        dialog={<SkipRecords group={group} topic={topic} partition={partition} offset={offset} />}
+        {...guard}
+        dialog={<SkipRecords {...place} offset={known} />}
       />
     )
+  }
   return findings.length === 0 ? null : <Findings findings={findings} actionOf={skipAction} />
 }
 
@@ -183,6 +191,24 @@ export function GroupPage({ name, tab }: { readonly name: string; readonly tab: 
   const canExplain = useFeature('explain')
   const actions = query.data && (
     <>
+      {query.data.pauses.length > 0 && (
+        <Action
+          label="Resume"
+          icon={Play}
+          needs="group:reset"
+          on={name}
+          dialog={<ResumeGroup group={query.data} />}
+        />
+      )}
+      {query.data.pauses.every(({ topic }) => topic !== null) && (
+        <Action
+          label="Pause"
+          icon={Pause}
+          needs="group:reset"
+          on={name}
+          dialog={<PauseGroup group={query.data} />}
+        />
+      )}
       <Action
         label="Reset offsets"
         icon={RotateCcw}
@@ -210,6 +236,7 @@ export function GroupPage({ name, tab }: { readonly name: string; readonly tab: 
       <Loaded query={query}>
         {(group) => (
           <>
+            <PauseNotices group={group} />
             <Figures
               items={{
                 'Total lag': count(group.lag),

@@ -14,12 +14,13 @@ import { NameLink } from '../links.tsx'
 const STUCK_NAMES = { failing: 'Failing', stalled: 'Stalled', down: 'Down' }
 
 export function GroupState({
-  group: { state, stuck },
+  group: { state, stuck, pauses },
 }: {
-  readonly group: Pick<GroupSummary, 'state' | 'stuck'>
+  readonly group: Pick<GroupSummary, 'state' | 'stuck' | 'pauses'>
 }) {
   if (stuck)
     return <Badge tone={stuck.cause === 'failing' ? 'bad' : 'warning'}>{STUCK_NAMES[stuck.cause]}</Badge>
+  if (pauses.length > 0) return <Badge tone="warning">Paused</Badge>
   return (
     <Badge tone={state === 'Stable' ? 'good' : ['Empty', 'Dead'].includes(state) ? undefined : 'warning'}>
       {state}

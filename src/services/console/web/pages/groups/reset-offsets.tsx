@@ -46,7 +46,7 @@ const COLUMNS: readonly Column<PlannedOffset>[] = [
 function scopesOf(offsets: readonly { readonly topic: string; readonly partition: number }[]): Option[] {
   const topics = [...new Set(offsets.map(({ topic }) => topic))]
   return [
-    ['', 'All topics'],
+    ['', 'All but retry topics'],
     ...topics,
     ...offsets.map(
       (one): Option => [`${one.topic}/${one.partition}`, `${one.topic}, partition ${one.partition}`],
@@ -55,7 +55,7 @@ function scopesOf(offsets: readonly { readonly topic: string; readonly partition
 }
 
 export function ResetOffsets({ groupId }: { readonly groupId: string }) {
-  const { type, members = [], offsets = [] } = useApi('group', { group: groupId }).data ?? {}
+  const { type, offsets = [] } = useApi('group', { group: groupId }).data ?? {}
   const [scope, setScope] = useState('')
   const [{ to, amount }, setTarget] = useState({ to: 'earliest' as ResetInput['to'], amount: '' })
   const [topic, partition] = scope.split('/')
@@ -81,14 +81,9 @@ export function ResetOffsets({ groupId }: { readonly groupId: string }) {
       shape="wide"
       submitLabel="Reset offsets"
       isDestructive
-      canSubmit={planned.length > 0 && members.length === 0}
+      canSubmit={planned.length > 0}
       onSubmit={reset}
     >
-      {members.length > 0 && (
-        <Notice tone="warning">
-          The group has {countOf(members.length, 'member')}. Stop its consumers first.
-        </Notice>
-      )}
       {type === 'share' && (
         <Notice tone="warning">
           Every record from the new start offset on is delivered again, also if it was accepted or rejected.

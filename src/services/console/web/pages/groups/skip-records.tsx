@@ -6,15 +6,36 @@ import { TextField } from '../../ui/controls.tsx'
 import { FormDialog } from '../../ui/dialogs.tsx'
 import { Loaded, Notice } from '../../ui/states.tsx'
 
-interface SkipProps {
+interface Place {
   readonly group: string
   readonly topic: string
   readonly partition: number
-  readonly offset: number
 }
 
-export function SkipRecords({ offset: failingOffset, ...place }: SkipProps) {
-  const [text, setText] = useState(String(failingOffset))
+export function FindFailingRecord(place: Place) {
+  const find = async (): Promise<string> => {
+    await command('group/isolate', place)
+    return `${place.group} has handled the records that it can`
+  }
+  return (
+    <FormDialog
+      title={`Find the record at which ${place.group} fails?`}
+      submitLabel="Find it"
+      onSubmit={find}
+    >
+      <p>
+        The group gets one record at a time, until it fails at one. That can take a minute, and skips nothing.
+      </p>
+    </FormDialog>
+  )
+}
+
+/** Without `offset`, only the application's log names the record. */
+export function SkipRecords({
+  offset: failingOffset,
+  ...place
+}: Place & { readonly offset: number | undefined }) {
+  const [text, setText] = useState(String(failingOffset ?? ''))
   const isComplete = /^\d{1,15}$/.test(text)
   const input = { ...place, offset: Number(text) }
   const plan = useApi('group/skip-plan', input, { refreshMs: false, enabled: isComplete })
