@@ -4,18 +4,24 @@
  * 1. A producer has sends in flight or queued for broker 1. Its refresh names broker 2, where later sends overtake them.
  * 2. A consumer is fetching or handling records of broker 1. Its refresh names broker 2, which returns the same records.
  * 3. A consumer's fetcher for broker 1 refreshes and then joins. Its fetcher for broker 2 handles records meanwhile, and cannot commit them.
- * 4. Of two clients with one id and host, one moves to broker 2. No broker can tell which of them sends the next refresh.
  *
  * A Metadata request does not show the client's gateway, so the responder queries the others for connections with its id, host and
  * topics. kafkajs starts no request during a refresh. So a client that is to move goes quiet, and its gateway then releases it.
+ *
+ * The producers and consumers of one application share an id, and may be at several brokers. The refresh can then be that of any.
  */
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
-import { type ReleasedClient, releaseClients } from '../../protocol/extensions/forward-request.ts'
+import {
+  type ClientUse,
+  type ReleasedClient,
+  releaseClients,
+} from '../../protocol/extensions/forward-request.ts'
 import { pause, settleWithin } from '../../runtime/scheduling/waiting.ts'
 import type { ClientReads } from '../fetch/reads/client-reads.ts'
 import type { ConnectionReads } from '../fetch/reads/connection-reads.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import { BrokerChannel, type ChannelServices } from '../peers/broker-channel.ts'
+import type { GatewayMove } from './gateway.ts'
 import type { LegacyProducer } from './legacy-producer.ts'
 import type { LegacyProducers } from './legacy-producers.ts'
 
@@ -37,6 +43,8 @@ interface Services extends ChannelServices {
   readonly legacyProducers: Pick<LegacyProducers, 'find'>
 }
 
+type Client = Omit<ReleasedClient, 'mayLeave' | 'endsFetches'>
+
 /** A connection on which a client writes or fetches. */
 interface Use {
   readonly connection: ClientConnection
@@ -46,6 +54,8 @@ interface Use {
   quietMs(nowMs: number): number | null
   /** Whether a further request may come from a queue of the client that is waiting for its metadata. */
   readonly hasQueue: boolean
+  /** Its last fetch has failed so that it joins its group. */
+  readonly isJoining: boolean
 }
 
 function producing(producer: LegacyProducer): Use {
@@ -57,6 +67,7 @@ function producing(producer: LegacyProducer): Use {
       return idleMs > 0 ? nowMs - idleMs + QUIET_MS : Number.POSITIVE_INFINITY
     },
     hasQueue: true,
+    isJoining: false,
   }
 }
 
@@ -76,18 +87,18 @@ function fetching(connection: ClientConnection, reads: ConnectionReads, sinceMs:
     connection,
     requestedMs: () => reads.fetchedMs,
     quietMs() {
-      if (reads.isRedirected) return null
       if (connection.longPoll !== null) return Number.POSITIVE_INFINITY
       const endMs = handlerEndMs(reads, sinceMs)
       return endMs === null ? null : Math.max(endMs, sinceMs + QUIET_MS)
     },
     hasQueue: false,
+    isJoining: reads.isRedirected,
   }
 }
 
 export class GatewayChanges {
   readonly #services: () => Services
-  readonly #channel: BrokerChannel<ReleasedClient, boolean>
+  readonly #channel: BrokerChannel<ReleasedClient, ClientUse>
   /** When each connection was last released, or last failed to go quiet. */
   readonly #releasedMs = new WeakMap<ClientConnection, number>()
   readonly #failedMs = new WeakMap<ClientConnection, number>()
@@ -101,43 +112,69 @@ export class GatewayChanges {
       async (connection, clients) =>
         connection.versionOf(releaseClients) === null
           ? []
-          : await connection.request(releaseClients, { clients }, ({ results }) =>
-              results.map(({ isStaying }) => isStaying),
-            ),
+          : await connection.request(releaseClients, { clients }, ({ results }) => results),
       ({ topics }) => 1 + topics.length,
     )
   }
 
-  /** Resolves with those of the brokers at which the client stays. `leavingIds` try to release it. */
-  async findUsed(
-    client: Omit<ReleasedClient, 'mayLeave'>,
-    brokerIds: readonly number[],
-    leavingIds: readonly number[],
-  ): Promise<number[]> {
-    const { config, world } = this.#services()
-    const used = new Set<number>()
-    const queries = brokerIds.map(async (id) => {
-      const query = { ...client, mayLeave: leavingIds.includes(id) }
-      if (await (id === config.nodeId ? this.isStaying(query) : this.#channel.send(id, query))) used.add(id)
-    })
-    await settleWithin(world.clock, RESPONSE_WAIT_MS, Promise.all(queries))
-    return brokerIds.filter((id) => used.has(id))
+  /** Resolves with the broker at which the client stays, or with null if it uses none. */
+  async findGateway(
+    client: Client,
+    { brokerIds, leavingIds, chosenId, lastId }: GatewayMove,
+  ): Promise<number | null> {
+    const { clock } = this.#services().world
+    const uses = new Map<number, ClientUse | null>()
+    const queries = brokerIds.map(async (id) =>
+      uses.set(
+        id,
+        await this.#query(id, { ...client, mayLeave: leavingIds.includes(id), endsFetches: false }),
+      ),
+    )
+    await settleWithin(clock, RESPONSE_WAIT_MS, Promise.all(queries))
+    const usedIds = brokerIds.filter((id) => uses.get(id)?.isStaying)
+
+    // Every responder ranks the brokers alike, so a client that has been given this one is there. A joining member cannot move at all.
+    const ranked = [chosenId, ...usedIds].filter((id) => usedIds.includes(id))
+    const joiningId = ranked.find((id) => uses.get(id)?.isJoining)
+    const [gatewayId = null] = ranked
+    if (joiningId !== undefined) return joiningId
+    if (usedIds.length <= 1 || gatewayId === lastId) return gatewayId
+
+    // The client may be one of those at the other brokers, where its requests must end first.
+    for (const id of usedIds)
+      if (id !== gatewayId) void this.#query(id, { ...client, mayLeave: false, endsFetches: true })
+    await pause(clock, RELEASE_WAIT_MS)
+    return gatewayId
+  }
+
+  #query(brokerId: number, client: ReleasedClient): Promise<ClientUse | null> {
+    return brokerId === this.#services().config.nodeId
+      ? this.findUse(client)
+      : this.#channel.send(brokerId, client)
   }
 
   /** Whether the client uses this broker, and must go on doing so. */
-  async isStaying(client: ReleasedClient): Promise<boolean> {
+  async findUse(client: ReleasedClient): Promise<ClientUse> {
+    const uses = this.#usesOf(client, this.#services().world.clock.monotonicMs())
+    if (client.endsFetches) for (const { connection } of uses) connection.longPoll?.end()
+    const [use] = uses
+    const isJoining = uses.some((one) => one.isJoining)
+    // Of several clients, only the one that is refreshing would leave.
+    const mayRelease = client.mayLeave && uses.length === 1 && !isJoining
+    return { isStaying: use !== undefined && !(mayRelease && (await this.#release(use))), isJoining }
+  }
+
+  async #release(use: Use): Promise<boolean> {
     const { clock } = this.#services().world
     const startMs = clock.monotonicMs()
-    const [use, ...others] = this.#usesOf(client, startMs)
-    if (use === undefined) return false
-    const failedMs = this.#failedMs.get(use.connection) ?? Number.NEGATIVE_INFINITY
-    if (!client.mayLeave || others.length > 0 || startMs - failedMs < RELEASE_INTERVAL_MS) return true
+    if (startMs - (this.#failedMs.get(use.connection) ?? Number.NEGATIVE_INFINITY) < RELEASE_INTERVAL_MS)
+      return false
 
     const isQuiet = await this.#awaitQuiet(use, startMs)
     const endMs = clock.monotonicMs()
     if (isQuiet) this.#releasedMs.set(use.connection, endMs)
     else if (endMs - startMs >= QUIET_MS) this.#failedMs.set(use.connection, endMs)
-    return !isQuiet
+    return isQuiet
   }
 
   follow(image: MetadataImage): void {

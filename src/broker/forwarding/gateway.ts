@@ -31,6 +31,16 @@ export interface GatewayCall {
   readonly connection: Pick<ClientConnection, 'listenerName' | 'view' | 'isDirect' | 'softwareName'>
 }
 
+export interface GatewayMove {
+  /** The brokers that may be the client's gateway now, and those of them that it should leave. */
+  readonly brokerIds: readonly number[]
+  readonly leavingIds: readonly number[]
+  /** Where a new client would go. */
+  readonly chosenId: number
+  /** The gateway that this connection was last given. */
+  readonly lastId: number
+}
+
 export class Gateway {
   readonly forwarders = new Map<ClientConnection, FetchForwarder>()
   /** A broker that is cut off does not learn that the others have fenced it, and would keep choosing itself. */
@@ -63,12 +73,12 @@ export class Gateway {
     return view === 'shared' || (view === 'gateway' && this.isForwarding)
   }
 
-  /** Returns `response` unchanged unless the client needs a single leader. `usedIds` are the brokers at which it must stay. */
+  /** Returns `response` unchanged unless the client needs a single leader. `usedId` is the broker at which it must stay. */
   applyView(
     request: MetadataRequest,
     call: GatewayCall & { readonly apiVersion: number },
     response: MetadataResponseInput,
-    usedIds: readonly number[],
+    usedId: number | null,
   ): MetadataResponseInput {
     if (!requestNeeds('Metadata', call).singleLeader) return response
     // Applications request all topics to find the controller or to match a pattern. A topic that they do not use must not stop them.
@@ -81,7 +91,7 @@ export class Gateway {
     const view =
       call.connection.isDirect || isForAllTopics
         ? usable
-        : withGateway(usable, this.#nameGateway(call, topicsOf(request), usedIds))
+        : withGateway(usable, this.#nameGateway(call, topicsOf(request), usedId))
     // An idempotent producer first requests all topics, and keeps the connections that it makes from that response.
     return withDistinctAddresses(view, quorum.image, config.nodeId)
   }
@@ -94,14 +104,14 @@ export class Gateway {
   }
 
   /**
-   * The brokers that may be the client's gateway now, and those of them that it should leave. Null if its id alone decides.
+   * Null if the client's id alone decides its gateway.
    *
    * Only the balancer makes a running client move. It stays at a broker that is the gateway of any of its topics.
    */
   findMove(
     request: MetadataRequest,
     call: GatewayCall & { readonly apiVersion: number },
-  ): { readonly brokerIds: number[]; readonly leavingIds: number[] } | null {
+  ): GatewayMove | null {
     if (call.connection.view !== 'gateway' || !this.hidesLeadersFrom('Metadata', call)) return null
     const topics = topicsOf(request)
     const placed = placedTopics(this.#services().quorum.image, topics)
@@ -114,9 +124,12 @@ export class Gateway {
     const isRight = (id: number): boolean =>
       id === chosen || (!isSpread && marks.some((mark) => mark.kind === 'broker' && mark.id === id))
     // Any connection at another broker then belongs to another client with this id.
-    const hasArrived = isRight(this.#named.get(call.connection)?.id ?? NO_GATEWAY)
+    const lastId = this.#named.get(call.connection)?.id ?? NO_GATEWAY
+    const hasArrived = isRight(lastId)
     return {
       brokerIds,
+      chosenId: chosen,
+      lastId,
       leavingIds: marks.length === 0 || hasArrived ? [] : brokerIds.filter((id) => !isRight(id)),
     }
   }
@@ -153,18 +166,16 @@ export class Gateway {
     return gatewayCandidates(this.#services().quorum.image, connection.listenerName, this.#avoidedId)
   }
 
-  /** Of the brokers that the client may be using, it prefers the one that this connection was given last. */
-  #nameGateway(call: GatewayCall, topics: readonly string[], usedIds: readonly number[]): number {
+  #nameGateway(call: GatewayCall, topics: readonly string[], usedId: number | null): number {
     const { quorum, world } = this.#services()
     const chosen = this.#choose(call, topics)
     if (placedTopics(quorum.image, topics).length === 0) return chosen
 
     const nowMs = world.clock.monotonicMs()
     const { id: lastId = NO_GATEWAY, firstMs = nowMs } = this.#named.get(call.connection) ?? {}
-    const kept = nowMs - firstMs < FIRST_GATEWAY_MS ? [lastId, ...usedIds] : usedIds
+    const kept = [nowMs - firstMs < FIRST_GATEWAY_MS ? lastId : NO_GATEWAY, usedId ?? NO_GATEWAY]
     const candidates = this.#candidatesFor(call)
-    const usable = kept.filter((id) => candidates.includes(id))
-    const id = [lastId, chosen].find((one) => usable.includes(one)) ?? usable[0] ?? chosen
+    const id = kept.find((one) => candidates.includes(one)) ?? chosen
     this.#named.set(call.connection, { id, firstMs })
     return id
   }

@@ -70,7 +70,7 @@ function describe(
   request: MetadataRequest,
   call: Call<MetadataResponseInput>,
   permissions: Permissions,
-  usedIds: readonly number[],
+  usedId: number | null,
 ): MetadataResponseInput {
   const view = clientView(call, permissions, requestsAllTopics(request, call.apiVersion))
   const response = describeMetadata(call.broker.quorum.image, request, call.apiVersion, view)
@@ -79,7 +79,7 @@ function describe(
     return namedNodeId === null
       ? withSingleBroker(response, sharedAddress, aliasCountFor(request, call))
       : response
-  return call.broker.gateway.applyView(request, call, response, usedIds)
+  return call.broker.gateway.applyView(request, call, response, usedId)
 }
 
 function* leadersIn({ topics }: MetadataResponseInput): Generator<number, void, void> {
@@ -122,12 +122,12 @@ function respond(
   request: MetadataRequest,
   call: Call<MetadataResponseInput>,
   permissions: Permissions,
-  usedIds: readonly number[],
+  usedId: number | null,
 ): void {
   const missing = missingTopics(request, call).filter(({ name }) =>
     permissions.allows('DESCRIBE', 'Topic', name),
   )
-  const body = (): MetadataResponseInput => describe(request, call, permissions, usedIds)
+  const body = (): MetadataResponseInput => describe(request, call, permissions, usedId)
   if (missing.length > 0) replyAsync(call, createAndDescribe(missing, call, permissions, body))
   else call.broker.suspectedLeaders.reply(call, body, leadersIn)
 }
@@ -137,11 +137,11 @@ export const metadataHandler = serve(metadata, checkedByHandler(), (request, cal
   if (call.connection.view !== 'shared') loopbackHint.onMetadataRequest(call.connection)
   const move = gateway.findMove(request, call)
   if (move === null) {
-    respond(request, call, permissions, [])
+    respond(request, call, permissions, null)
     return
   }
 
   const client = { ...identityOf(call), topics: topicsOf(request) }
-  const finding = gatewayChanges.findUsed(client, move.brokerIds, move.leavingIds)
-  continueAfter(call, finding, (usedIds) => respond(request, call, permissions, usedIds))
+  const finding = gatewayChanges.findGateway(client, move)
+  continueAfter(call, finding, (usedId) => respond(request, call, permissions, usedId))
 })

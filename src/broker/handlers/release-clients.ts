@@ -11,9 +11,7 @@ export const releaseClientsHandler = serve(
   releaseClients,
   needsCluster('CLUSTER_ACTION', releaseClientsError),
   ({ clients }, call) => {
-    const results = clients.map(async (client) => ({
-      isStaying: await call.broker.gatewayChanges.isStaying(client),
-    }))
+    const results = clients.map((client) => call.broker.gatewayChanges.findUse(client))
     replyAsync(
       call,
       Promise.all(results).then((all) => ({ errorCode: 0, results: all })),

@@ -61,12 +61,15 @@ export const releaseClients = api({
         topics: array(string()),
         // The client belongs elsewhere, so the broker waits a moment for it to go quiet.
         mayLeave: bool(),
+        // The client may be given another gateway, so the broker responds to its waiting fetches.
+        endsFetches: bool(),
       }),
     ),
   },
   // In the order of the request.
-  response: { errorCode: int16(), results: array(struct({ isStaying: bool() })) },
+  response: { errorCode: int16(), results: array(struct({ isStaying: bool(), isJoining: bool() })) },
 })
 
 export type ReleaseClientsResponse = Value<typeof releaseClients.response>
+export type ClientUse = ReleaseClientsResponse['results'][number]
 export type ReleasedClient = Value<typeof releaseClients.request>['clients'][number]

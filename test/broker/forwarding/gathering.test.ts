@@ -267,10 +267,10 @@ describe('a running client', () => {
 
     const fetch = connection.poll({ 0: endOffset })
     void join(connect(nodeId, 'newcomer')).catch(({ kind }) => kind)
-    expect([await run(fetch), await refresh()]).toEqual([
-      { 0: 'NOT_LEADER_OR_FOLLOWER' },
-      { gateway: 3, waits: false },
-    ])
+    expect(await run(fetch)).toEqual({ 0: 'NOT_LEADER_OR_FOLLOWER' })
+    expect(await refresh()).toEqual({ gateway: 3, waits: false })
+    await run(connect(2, 'old').send('<a>', { partition: 1 }))
+    expect(await refresh()).toEqual({ gateway: 3, waits: false })
     await run(connection.poll({ 0: endOffset }, { maxWaitMs: 0 }))
     expect(await refresh()).toEqual({ gateway: 2, waits: true })
   })
@@ -298,6 +298,18 @@ describe('a running client', () => {
     expect(await refresh()).toEqual({ gateway: 3, waits: false })
     await run(connection.poll({ 0: endOffset }, { maxWaitMs: 0 }))
     expect(await refresh()).toEqual({ gateway: 2, waits: true })
+  })
+
+  it('ends its fetch first if a client with its id is at the new gateway, and it may be either', async () => {
+    const { simulation, run, connect, connection, refresh, endOffset } = await elsewhere()
+    await run(connect(3, 'old').poll({ 0: endOffset }, { maxWaitMs: 0 }))
+    await run(connect(2, 'old').send('<a>', { partition: 1 }))
+    let fetched = null
+    void connection.poll({ 0: endOffset }, { maxWaitMs: 60_000 }).then((records) => {
+      fetched = records
+    })
+    await simulation.pass(100)
+    expect([await refresh(), fetched]).toEqual([{ gateway: 2, waits: true }, { 0: [] }])
   })
 
   it('keeps the gateway that it was given, beside a client with its id at another', async () => {
