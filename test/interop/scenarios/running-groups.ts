@@ -76,9 +76,11 @@ async function caughtUp(what: string): Promise<void> {
     await until(`${id} ${what}`, WAIT_MS, () => offsets.every((all) => all.at(-1) >= last))
 }
 
-/** Each offset that does not follow the one before it, as `>OFFSET`. */
+/** Each offset that does not follow the one before it, as `BEFORE>OFFSET`. */
 function jumpsOf(offsets: number[]): string[] {
-  return offsets.flatMap((offset, index) => (offset === (offsets[index - 1] ?? -1) + 1 ? [] : `>${offset}`))
+  return offsets.flatMap((offset, index) =>
+    offset === (offsets[index - 1] ?? -1) + 1 ? [] : `${offsets[index - 1]}>${offset}`,
+  )
 }
 
 const problems: string[] = []
@@ -116,7 +118,7 @@ try {
   for (const { id, offsets, events, members } of groups) {
     const jumps = offsets.map((all) => jumpsOf(all).join())
     console.log(`${id}: ${jumps.join(' ')} ${events.filter((name) => name === 'CRASH').join(' ')}`)
-    if (jumps.some((one) => one !== `>${OLD_COUNT}`))
+    if (jumps.some((one) => !new RegExp(`^\\d+>${OLD_COUNT}$`).test(one)))
       problems.push(`${id} did not get exactly the expected records`)
     for (const { failure } of members) if (failure !== null) problems.push(`${id} ${failure}`)
   }

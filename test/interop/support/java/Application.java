@@ -68,6 +68,8 @@ public class Application implements ConsumerRebalanceListener {
   }
 
   public void onPartitionsRevoked(Collection<TopicPartition> partitions) {
+    // A cooperative consumer reads on during a rebalance, and commits those records only if it is told to.
+    if (options.containsKey("cooperative")) consumer.commitSync();
     reportAssignment(partitions);
   }
 
