@@ -26,7 +26,8 @@ try {
 
   await time('topic create counted -p 1000 -r 3')
   await time('perf produce counted --records 200000 --record-size 100')
-  for (let group = 0; group < 10; group++) await time(`group reset group-${group} -t counted --to earliest --execute`)
+  for (let group = 0; group < 10; group++)
+    await time(`group reset group-${group} -t counted --to earliest --execute`)
   await report(1_000, [
     'topic describe counted',
     'topic delete counted --dry-run',

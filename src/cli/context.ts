@@ -42,35 +42,35 @@ export function readConnection(
 }
 
 /** Each fork of the cluster finds the tunnel again, and the user reads of it once. */
-function tunnelNotice(terminal: Terminal): ClusterOptions['onTunnel'] {
-  let isReported = false
+function tunnelNotice(terminal: Terminal, unusableAddresses: Set<string>): ClusterOptions['onTunnel'] {
   return ({ address, unusable }) => {
-    if (!isReported)
+    if (unusableAddresses.size === 0)
       warn(
         terminal,
         `the advertised address ${formatAddress(unusable)} is unreachable or leads to another cluster, so all requests go through ${formatAddress(address)}`,
       )
-    isReported = true
+    unusableAddresses.add(formatAddress(unusable))
   }
 }
 
-/** Connects to the cluster, runs `work`, reports any failure and disconnects. */
+/** Connects to the cluster, runs `work`, reports any failure and disconnects. `unusableAddresses` are advertised ones that a tunnel avoids. */
 export async function withCluster(
   context: CliContext,
   flags: ConnectionFlags,
-  work: (cluster: Cluster, options: ClusterOptions) => Promise<void>,
+  work: (cluster: Cluster, options: ClusterOptions, unusableAddresses: ReadonlySet<string>) => Promise<void>,
 ): Promise<void> {
   let cluster: Cluster | null = null
   try {
     const { world, terminal } = context
     const options = await readConnection(context, flags, (fallback) => reportFallback(terminal, fallback))
+    const unusableAddresses = new Set<string>()
     cluster = new Cluster(world, {
       ...options,
       clientId: 'sluice-cli',
       retryMs: RETRY_MS,
-      onTunnel: tunnelNotice(terminal),
+      onTunnel: tunnelNotice(terminal, unusableAddresses),
     })
-    await work(cluster, options)
+    await work(cluster, options, unusableAddresses)
   } catch (error) {
     fail(context.terminal, error)
   } finally {

@@ -12,9 +12,9 @@ import type { LoginWorld } from '../security/sasl/oauth-login.ts'
 import { warn } from './output.ts'
 
 export interface ConnectionFlags {
-  readonly bootstrap?: string
-  readonly commandConfig?: readonly string[]
-  readonly profile?: string
+  readonly bootstrap?: string | undefined
+  readonly commandConfig?: readonly string[] | undefined
+  readonly profile?: string | undefined
 }
 
 type Environment = Terminal['environment']

@@ -37,6 +37,7 @@ export async function confirmDeletion(
   noun: Noun,
   candidates: readonly { readonly name: string; readonly service: string | null }[],
   losses: readonly string[],
+  verb: 'delete' | 'empty' = 'delete',
 ): Promise<boolean> {
   const guarded = flags.internal ? [] : candidates.filter(({ service }) => service !== null)
   const ask = flags.execute ? undefined : promptOf(terminal)
@@ -46,12 +47,12 @@ export async function confirmDeletion(
 
   if (flags.regex && ask === undefined) return confirmPlan(terminal, flags)
   const needsNoYes = ask !== undefined && guarded.length === candidates.length
-  const question = `Delete ${names.length === 1 ? noun : `the ${noun}s`} ${escapeControls(names.join(', '))}?`
+  const question = `${verb === 'empty' ? 'Empty' : 'Delete'} ${names.length === 1 ? noun : `the ${noun}s`} ${escapeControls(names.join(', '))}?`
   if (!(await confirmChange(terminal, needsNoYes ? { ...flags, execute: true } : flags, [], { question })))
     return false
 
   for (const { name } of guarded)
-    if (ask !== undefined && (await ask(`Type ${escapeControls(name)} to delete it: `)).trim() !== name)
+    if (ask !== undefined && (await ask(`Type ${escapeControls(name)} to ${verb} it: `)).trim() !== name)
       throw new NotConfirmed('nothing was deleted')
   return true
 }

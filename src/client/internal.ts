@@ -28,6 +28,7 @@ export {
   alterReassignments,
   describeBrokers,
   describedHosts,
+  fetchMayDescribeCluster,
   isCordoned,
   listReassignments,
   logDirectories,

@@ -2,6 +2,7 @@
  * The one format of dead letters: the record's own key, value and headers, followed by headers that name its source and the cause.
  *
  * Share groups and Connect also write the headers that Kafka has for them. A letter from Kafka, or from an earlier release, has only those.
+ * Spring's letters are only read.
  */
 
 export const FAILURE_HEADERS = {
@@ -40,21 +41,54 @@ interface Header {
   readonly value: Buffer | null
 }
 
-type HeaderNames = { readonly [Field in keyof Failure]?: string }
+interface Dialect {
+  /** For each field, the first of its headers that a letter has counts. */
+  readonly names: { readonly [Field in keyof Failure]?: readonly string[] }
+  /** Numbers are big-endian integers of 4 or 8 bytes, instead of text. */
+  readonly isBinary?: true
+}
 
 const ERROR_LENGTH_MAX = 1_000
 const NAMES: ReadonlySet<string> = new Set(Object.values(FAILURE_HEADERS))
 
-function kafkaNames(prefix: string, own: HeaderNames): HeaderNames {
+/** Those of `DeadLetterPublishingRecoverer`, and of `@RetryableTopic`. */
+const SPRING_HEADER = /^(kafka_(dlt-|original-|(key-)?exception-)|retry_topic-)/
+
+function textDialect(prefix: string, own: { readonly [Field in keyof Failure]?: string }): Dialect {
   const fields = { topic: 'topic', partition: 'partition', offset: 'offset', ...own }
-  return Object.fromEntries(Object.entries(fields).map(([field, name]) => [field, prefix + name]))
+  return {
+    names: Object.fromEntries(Object.entries(fields).map(([field, name]) => [field, [prefix + name]])),
+  }
 }
 
-const DIALECTS: readonly HeaderNames[] = [
-  FAILURE_HEADERS,
-  kafkaNames(SHARE_HEADER_PREFIX, { groupId: 'group', attempts: 'delivery.count', errorMessage: 'message' }),
-  kafkaNames(CONNECT_HEADER_PREFIX, { errorName: 'exception.class.name', errorMessage: 'exception.message' }),
+function springDialect(prefix: string): Dialect {
+  const prefixed = (...names: string[]): string[] => names.map((name) => prefix + name)
+  return {
+    isBinary: true,
+    names: {
+      topic: prefixed('original-topic'),
+      partition: prefixed('original-partition'),
+      offset: prefixed('original-offset'),
+      timestampMs: prefixed('original-timestamp'),
+      groupId: ['kafka_dlt-original-consumer-group'],
+      // The exception itself is usually Spring's wrapper of what the listener threw.
+      errorName: prefixed('exception-cause-fqcn', 'exception-fqcn', 'key-exception-fqcn'),
+      errorMessage: prefixed('exception-message', 'key-exception-message'),
+    },
+  }
+}
+
+const DIALECTS: readonly Dialect[] = [
+  textDialect('', FAILURE_HEADERS),
+  textDialect(SHARE_HEADER_PREFIX, { groupId: 'group', attempts: 'delivery.count', errorMessage: 'message' }),
+  textDialect(CONNECT_HEADER_PREFIX, {
+    errorName: 'exception.class.name',
+    errorMessage: 'exception.message',
+  }),
+  springDialect('kafka_dlt-'),
+  springDialect('kafka_'),
 ]
+const DIALECT_BY_TOPIC_HEADER = new Map(DIALECTS.map((dialect) => [dialect.names.topic?.[0], dialect]))
 
 /** These go last, after Kafka's. */
 export function failureHeaders(failure: Failure): { readonly key: string; readonly value: Buffer }[] {
@@ -65,20 +99,38 @@ export function failureHeaders(failure: Failure): { readonly key: string; readon
 }
 
 export function isFailureHeader(key: string): boolean {
-  return NAMES.has(key) || key.startsWith(SHARE_HEADER_PREFIX) || key.startsWith(CONNECT_HEADER_PREFIX)
+  return (
+    NAMES.has(key) ||
+    key.startsWith(SHARE_HEADER_PREFIX) ||
+    key.startsWith(CONNECT_HEADER_PREFIX) ||
+    SPRING_HEADER.test(key)
+  )
+}
+
+/** A record can fail in several places, and the last one wrote the letter. */
+function dialectOf(headers: readonly Header[]): Dialect | undefined {
+  return DIALECT_BY_TOPIC_HEADER.get(headers.findLast(({ key }) => DIALECT_BY_TOPIC_HEADER.has(key))?.key)
+}
+
+function parseNumber(bytes: Buffer | null, { isBinary }: Dialect): number | null {
+  if (bytes === null) return null
+  if (!isBinary) return /^-?\d{1,16}$/.test(bytes.toString()) ? Number(bytes.toString()) : null
+  if (bytes.length === 4) return bytes.readInt32BE()
+  return bytes.length === 8 ? Number(bytes.readBigInt64BE()) : null
 }
 
 /** Null if the record is no dead letter. */
 export function readFailure(headers: readonly Header[]): StatedFailure | null {
-  const last = headers.findLast(({ key }) => DIALECTS.some(({ topic }) => topic === key))
-  const topic = last?.value?.toString() ?? ''
-  const names = DIALECTS.find((dialect) => dialect.topic === last?.key)
-  if (names === undefined || !/^[\w.-]{1,249}$/.test(topic)) return null
+  const dialect = dialectOf(headers)
+  if (dialect === undefined) return null
+  const bytes = (field: keyof Failure): Buffer | null =>
+    dialect.names[field]?.map((name) => headers.findLast(({ key }) => key === name)?.value).find(Boolean) ??
+    null
+  const text = (field: keyof Failure): string | null => bytes(field)?.toString() ?? null
+  const number = (field: keyof Failure): number | null => parseNumber(bytes(field), dialect)
 
-  const text = (field: keyof Failure): string | null =>
-    headers.findLast(({ key }) => key === names[field])?.value?.toString() ?? null
-  const number = (field: keyof Failure): number | null =>
-    /^-?\d{1,16}$/.test(text(field) ?? '') ? Number(text(field)) : null
+  const topic = text('topic') ?? ''
+  if (!/^[\w.-]{1,249}$/.test(topic)) return null
   return {
     topic,
     partition: number('partition'),
@@ -91,8 +143,14 @@ export function readFailure(headers: readonly Header[]): StatedFailure | null {
   }
 }
 
-/** Removes the last header of each name, because the record may have been one of a retry topic, which needs its own. */
+/**
+ * Removes only what the letter's writer has added, because the record may have been one of a retry topic, which needs its own headers.
+ * Spring's count of attempts must go too, or the record would have no retries left.
+ */
 export function originalHeaders<Own extends Header>(headers: readonly Own[]): Own[] {
+  if (dialectOf(headers)?.isBinary) return headers.filter(({ key }) => !SPRING_HEADER.test(key))
   const lastIndexes = new Map(headers.map(({ key }, index) => [key, index]))
-  return headers.filter(({ key }, index) => !isFailureHeader(key) || lastIndexes.get(key) !== index)
+  return headers.filter(
+    ({ key }, index) => !isFailureHeader(key) || SPRING_HEADER.test(key) || lastIndexes.get(key) !== index,
+  )
 }

@@ -11,6 +11,20 @@ export const DEAD_LETTER_RETENTION: Readonly<Record<string, string>> = {
   'retention.bytes': '-1',
 }
 
+/** By the default names of Sluice, and of Spring before and since its version 3.3. */
+export function isDeadLetterTopic(name: string): boolean {
+  return name.startsWith(DEAD_LETTER_TOPIC_PREFIX) || /(-dlt|\.DLT)$/.test(name)
+}
+
+/** The configs for a new topic. A dead letter topic keeps its letters, unless `configs` say how long to keep them. */
+export function withLetterRetention(
+  name: string,
+  configs: Readonly<Record<string, string>> = {},
+): Readonly<Record<string, string>> {
+  const hasRetention = Object.keys(DEAD_LETTER_RETENTION).some((config) => config in configs)
+  return isDeadLetterTopic(name) && !hasRetention ? { ...DEAD_LETTER_RETENTION, ...configs } : configs
+}
+
 /** For a group's topic. A letter is larger than its record, which may have been compressed. */
 export const DEAD_LETTER_TOPIC_CONFIGS: Readonly<Record<string, string>> = {
   ...DEAD_LETTER_RETENTION,

@@ -55,7 +55,7 @@ async function outcomes({ words, endpoint, input, before = async (_name) => {}, 
   }
   return {
     cli: await outcomeOf(async (named) => {
-      const { exitCode, errors } = await sluice(named(words))
+      const { exitCode, errors } = await sluice(named(words).replace(/^user (alter|delete) /, '$&--execute '))
       return exitCode === 0 ? null : /^(?:sluice:|.* is invalid\.) (.*?)(\.| \([A-Z_]+\))?$/m.exec(errors)[1]
     }),
     console: await outcomeOf(async (named) => {

@@ -21,3 +21,10 @@ it('refuses more gaps than a commit can hold', () => {
   for (let offset = 1; offset < 2_000; offset += 2) sent.add(offset, offset + 1)
   expect(() => sent.toCommit()).toThrow('Send the oldest ones first, from offset 0 on')
 })
+
+it('remembers which letters returned to their source, and reads the marks of 0.7.0', () => {
+  const sent = new SentOffsets({ offset: 2, metadata: '3+1' })
+  sent.add(2, 4, true)
+  sent.add(4, 5)
+  expect(new SentOffsets(sent.toCommit())).toMatchObject({ firstUnsent: 6, returnedRanges: [[2, 4]] })
+})

@@ -1,6 +1,8 @@
 /** `sluice acl`. */
+
 import { expect, it } from 'vitest'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
+import { person } from './safeguards/support.ts'
 import { sluiceIn } from './simulated-terminal.ts'
 
 const configs = { 'authorizer.class.name': 'StandardAuthorizer', 'super.users': 'User:ANONYMOUS' }
@@ -37,7 +39,7 @@ it('explains a denial with the commands that lift it', async () => {
   ])
   const fixes = output.match(/(?<=^ {2}sluice ).*/gm) ?? []
   expect(fixes).toHaveLength(3)
-  for (const fix of fixes) await sluiceIn(world, fix)
+  for (const fix of fixes) await sluiceIn(world, fix, undefined, person('y'))
   expect((await sluiceIn(world, check)).exitCode).toBe(0)
 })
 
@@ -64,7 +66,7 @@ it('says what is wrong with a command', async () => {
   ] as const)
     expect(await sluiceIn(world, `acl ${words}`)).toMatchObject({
       errors: expect.stringContaining(message),
-      exitCode: 1,
+      exitCode: words.startsWith('remove') ? 3 : 1,
     })
 })
 

@@ -1,4 +1,5 @@
 /** `sluice cluster restart` with a real shell and real nodes: one with two brokers, an ordinary one, and a dedicated controller. */
+
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
@@ -7,6 +8,7 @@ import { type Launched, launch, tryExecute } from '../support/processes.ts'
 import { sluiceCommand } from '../support/sluice.ts'
 import { testDirectory } from '../support/test-directory.ts'
 import { until } from '../support/wait.ts'
+import { errorsAsText } from './simulated-terminal.ts'
 
 const IDS = [1, 2, 3]
 const directory = testDirectory(afterAll)
@@ -66,7 +68,7 @@ it('restarts every node once, across a Ctrl-C and the command that continues', a
   expect(interrupted.stderr).toMatch(/^it's \d on 127.0.0.1$/m)
   expect(starts).toHaveLength(1)
 
-  const [, advised] = /To continue .*\n {2}(.*)/.exec(interrupted.stderr)
+  const [, advised] = /To continue .*\n {2}(.*)/.exec(errorsAsText(interrupted.stderr))
   const resumed = await tryExecute(['sh', '-c', advised], { cwd: directory })
   expect(resumed.code, resumed.output).toBe(0)
   const reported = (interrupted.stdout + resumed.stdout)

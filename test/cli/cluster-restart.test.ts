@@ -5,7 +5,7 @@ import { quorumOf } from '../../src/client/admin/cluster/cluster.ts'
 import { clusterHealth } from '../../src/client/admin/cluster/health.ts'
 import { openSimulation } from '../../src/embedded/virtual/open-simulation.ts'
 import { hostTurn } from '../../src/runtime/node/timers/host-turn.ts'
-import { sluiceIn, streamOf } from './simulated-terminal.ts'
+import { errorsAsText, sluiceIn, streamOf } from './simulated-terminal.ts'
 
 async function start(options = {}) {
   const { cluster: world, simulation } = await openSimulation(
@@ -38,7 +38,7 @@ async function start(options = {}) {
 
 /** The arguments of the commands that a report advises. */
 const advisedIn = (errors) =>
-  [...errors.matchAll(/^ {2}sluice (.*)$/gm)].map(([, line]) =>
+  [...errorsAsText(errors).matchAll(/^ {2}sluice (.*)$/gm)].map(([, line]) =>
     line.match(/'[^']*'|\S+/g).map((word) => word.replaceAll("'", '')),
   )
 

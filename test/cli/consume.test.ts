@@ -102,7 +102,7 @@ it('fails without --follow if a partition has no leader', async () => {
   expect(await sluiceIn(world, 'consume orders -b')).toMatchObject({
     output: 'of 1\n',
     errors: expect.stringContaining('LEADER_NOT_AVAILABLE'),
-    exitCode: 1,
+    exitCode: 4,
   })
   await killed
 })

@@ -27,8 +27,8 @@ it('prints JSON for every change', async () => {
     ['partition cancel a', { cancelled: [] }],
     ['topic delete b --execute', [{ topic: 'b', deleted: true }]],
     ['group delete doomed --execute', [{ group: 'doomed' }]],
-    ['quota set --user ada --produce 1MB', { set: { producer_byte_rate: 1_000_000 } }],
-    ['quota remove --user ada', { removed: ['producer_byte_rate'] }],
+    ['quota set --user ada --produce 1MB', [{ set: { producer_byte_rate: 1_000_000 } }]],
+    ['quota remove --user ada', [{ removed: ['producer_byte_rate'] }]],
     ['node drain 1 --undo', { cordoned: false }],
   ])
     expect(await jsonOf(words), words).toMatchObject(expected)
@@ -89,7 +89,7 @@ it.each([
   ['--bootstrap a:1 version', 'does not take --bootstrap'],
 ])('%s fails', async (words, message) => {
   expect(await sluice(words)).toMatchObject({
-    exitCode: 1,
+    exitCode: /does not exist|neither/.test(message) ? 3 : 1,
     output: '',
     errors: expect.stringContaining(message),
   })
@@ -116,7 +116,7 @@ it('group reset warns of a new group, shows the old offsets, and asks only at a 
     'group team does not exist',
   )
   const answering = (answer) => ({ outputIsTerminal: true, readLine: async () => answer })
-  expect(await sluice('group reset team --to latest', answering(''))).toMatchObject({ exitCode: 1 })
+  expect(await sluice('group reset team --to latest', answering(''))).toMatchObject({ exitCode: 5 })
   expect(await jsonOf('group reset team --to -1 --execute', answering('no'))).toMatchObject([
     { previousOffset: 1, offset: 2 },
   ])
@@ -172,6 +172,12 @@ it.each([
   ['produce orders -f ', [':files']],
   ['log dump a ', [':files']],
   ['completion ', ['bash', 'zsh', 'fish']],
+  ['topic describe ord', ['orders']],
+  ['consume --topic=ord', ['orders']],
+  ['--bootstrap node-1 : 9092 group reset g -t ord', ['orders']],
+  ['topic describe --bootstrap nowhere:1 ord', []],
+  ['topic create ord', []],
+  ['group describe tea', ['team']],
   ['__', []],
 ])('completes "%s"', async (words, candidates) => {
   const { output } = await sluice(`__complete -- ${words}`)

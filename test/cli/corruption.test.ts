@@ -126,7 +126,7 @@ it('refuses what does not exist, and offsets that are none', async () => {
   const { world } = staged
   for (const words of ['verify nothing', 'verify orders --partitions 1', 'discard-corrupt orders 1'])
     expect(await sluiceIn(world, `partition ${words}`)).toMatchObject({
-      exitCode: 1,
+      exitCode: 3,
       errors: expect.stringContaining('UNKNOWN_TOPIC'),
     })
   for (const offset of [Number.NaN, -2, 0.5, 2 ** 60])

@@ -76,7 +76,7 @@ describe('a skip', () => {
     expect((await shop.must('group skip g -p 0 --dry-run')).output).toBe(
       'Would skip 1 record of orders-0, up to offset 3\n',
     )
-    expect(await shop.sluice('group skip g -p 0', person('n'))).toMatchObject({ exitCode: 1 })
+    expect(await shop.sluice('group skip g -p 0', person('n'))).toMatchObject({ exitCode: 5 })
     expect((await shop.sluice('group skip g -p 0 --offset 6 --execute')).errors).toContain(
       'no unread record at offset 6',
     )

@@ -10,7 +10,7 @@ import { sluiceIn } from './simulated-terminal.ts'
 it('rejects an unknown partition', async () => {
   await using world = await startSimulation({ topics: ['orders'] })
   const { errors, exitCode } = await sluiceIn(world, 'group reset team -t orders --to latest -p 7 --execute')
-  expect({ errors, exitCode }).toEqual({ errors: 'sluice: topic orders has no partition 7\n', exitCode: 1 })
+  expect({ errors, exitCode }).toEqual({ errors: 'sluice: topic orders has no partition 7\n', exitCode: 3 })
 })
 
 it('accepts a date or milliseconds, even close to 1970', async () => {

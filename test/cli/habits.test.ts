@@ -53,7 +53,9 @@ it('lists and deletes topics by pattern', async () => {
   expect(await topicsOf(world, 'topic list shop.*')).toEqual(['shop.a', 'shop.b'])
   expect(await topicsOf(world, 'topic list -r shop.*')).toEqual(['shop.a', 'shop.b', 'shops'])
   expect(await topicsOf(world, 'topic delete -r .*')).toEqual(['shop.a', 'shop.b', 'shops', 'workshop.a'])
-  expect(await jsonOf(world, 'topic delete shops --dry-run')).toEqual([{ topic: 'shops', deleted: false }])
+  expect(await jsonOf(world, 'topic delete shops --dry-run')).toEqual([
+    { topic: 'shops', deleted: false, dryRun: true },
+  ])
   expect(await sluiceIn(world, 'topic delete -r shop --execute')).toMatchObject({ exitCode: 1 })
   await sluiceIn(world, 'topic delete -r shop\\..|none --execute')
   expect(await topicsOf(world, 'topic list')).toEqual(['shops', 'workshop.a'])

@@ -154,6 +154,7 @@ describe('with a broken link', () => {
       ],
     })
     expect(health.nodes.map(({ isReachable }) => isReachable)).toEqual(world.nodes.map((id) => id !== one))
+    expect(health.isReachable).toBe(false)
   })
 })
 
@@ -162,6 +163,9 @@ it('warns of nodes whose advertised address leads to another node', async () => 
   await using world = await startSimulation({ nodes: 2, configs })
   expect((await healthOf(world)).warnings).toContain(
     'Cannot reach node 2 from here at its advertised address node-1:9092: node 1 responds there',
+  )
+  expect((await sluiceIn(world, 'status')).output).toMatch(
+    /^Healthy, but clients on this machine cannot reach/,
   )
 })
 

@@ -269,7 +269,7 @@ const COMMANDS = [
     words: 'bucket discard --prefix NAME --execute',
     async start() {
       const stage = await startShop()
-      await ok(stage, 'config alter  -t broker --set backup.enable=false')
+      await ok(stage, 'config alter  -t broker --set backup.enable=false --execute')
       return Object.assign(stage, { name: `backups/data/${stage.point.backupId}/` })
     },
     after: ['ManageBucket', 1],
@@ -383,7 +383,9 @@ describe.each(['SIGINT', 'an outage'])('after %s', (cause) => {
     }
     const strike = cause === 'SIGINT' ? (interrupt) => interrupt() : killAll
     const result = await runUntil(stage, words, command.after, strike, host)
-    expect(result.exitCode, result.errors).toBe(cause === 'SIGINT' ? (command.signalCode ?? 130) : 1)
+    expect(result.exitCode, result.errors).toBe(
+      cause === 'SIGINT' ? (command.signalCode ?? 130) : (command.outageCode ?? 4),
+    )
 
     stage.isStopped = true
     await stage.simulation.start()

@@ -23,7 +23,7 @@ it('reassigns the replicas of a dead broker, with a throttle', async () => {
 it('rejects an unknown broker, even without --execute', async () => {
   await using world = await startSimulation({ topics: ['orders'] })
   const { output, errors, exitCode } = await sluiceIn(world, 'node drain 7')
-  expect([output, errors, exitCode]).toEqual(['', 'sluice: broker 7 is not registered\n', 1])
+  expect([output, errors, exitCode]).toEqual(['', 'sluice: broker 7 is not registered\n', 3])
 })
 
 it('waits for the reassignments of an interrupted drain when it is repeated', async () => {

@@ -19,7 +19,7 @@ it('names a cordoned broker, and a dead one', async () => {
   ])
   for (const words of ['produce orders', 'consume orders'])
     expect(await sluiceIn(world, words, streamOf('a\n'))).toMatchObject({
-      exitCode: 1,
+      exitCode: 4,
       errors: expect.stringContaining(`its only replica, broker ${lost}, is down`),
     })
 })

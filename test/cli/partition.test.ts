@@ -18,5 +18,5 @@ it('rejects an unknown partition', async () => {
     world,
     'partition reassign orders --to 1 --partitions 0,4',
   )
-  expect([output, errors, exitCode]).toEqual(['', 'sluice: topic orders has no partition 4\n', 1])
+  expect([output, errors, exitCode]).toEqual(['', 'sluice: topic orders has no partition 4\n', 3])
 })

@@ -49,7 +49,7 @@ it.each([
 })
 
 it.each([
-  ['', '1: found no header'],
+  ['"a,b', '1: found no header'],
   ['PK\x03\x04', '1: the input is a workbook'],
   ['a,b;c\n', '1: the header may be separated by "," or ";"'],
   ['a,b,a\n', '1: the header has the column "a" twice'],
@@ -64,6 +64,21 @@ it.each([
   const { values, error } = await read([content])
   expect(error).toContain(message)
   expect(values).toHaveLength(count)
+})
+
+it.each(['', '\n', '\ufeff'])('finds no records in the empty file %j', async (content) => {
+  expect(await read([content])).toEqual({ values: [] })
+})
+
+it.each([
+  ['item,weight\n,kg\nnail,2\n', ['row 2 looks like a row of units']],
+  ['item,weight\nnail,2\nbolt,3\nTotal,5\n', ['row 4 looks like a row of totals']],
+  ['item,weight\nnail,\ntotal recall,3\nbolt,n/a\n', []],
+])('names a row of %j that may be no data, and drops none', async (content, expected) => {
+  const warnings: string[] = []
+  const records = await Array.fromAsync(inputOf({}, warnings).read(streamOf(content)))
+  expect(records).toHaveLength(content.trim().split('\n').length - 1)
+  expect(warnings).toEqual(expected.map((text) => expect.stringContaining(text)))
 })
 
 it('yields rows before the input ends, and bounds a row', async () => {

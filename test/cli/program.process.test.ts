@@ -96,6 +96,19 @@ describe('in a shell', () => {
     expect(stdout).toBe('delete delete-records\n0 1 -1 all\n')
   })
 
+  it('bash completes through an alias, and quotes the names of groups', async () => {
+    await sluice('topic create completed')
+    await run(['group', 'reset', 'a $(b)', '-t', 'completed', '--to', 'earliest', '--execute'])
+    const { stdout } = await bash(`
+      shopt -s expand_aliases
+      eval "$(sluice completion bash)"
+      alias other=sluice
+      tab() { COMP_WORDS=(other "$@"); COMP_CWORD=$#; _sluice other; echo "\${COMPREPLY[*]}"; }
+      tab topic describe compl
+      tab group describe a`)
+    expect(stdout).toBe(String.raw`completed${'\n'}a\ \$\(b\)${'\n'}`)
+  })
+
   it('--version prints the version of the package', async () => {
     const { version } = JSON.parse(readFileSync(resolve(PROGRAM, '../../package.json'), 'utf8'))
     expect(await sluice('--version')).toBe(`sluice ${version}\n`)
@@ -112,7 +125,7 @@ describe('sluice topic', () => {
     })
     expect(await run('topic add-partitions plants 4 --execute'.split(' '))).toMatchObject({
       code: 0,
-      stderr: expect.stringMatching(/^Warning: keys of topic plants now move.*\n$/),
+      stderr: '',
     })
     await sluice('topic alter plants --set cleanup.policy=compact --unset retention.ms')
     const described = await sluice('topic describe plants')
@@ -181,9 +194,9 @@ describe('sluice group', () => {
 describe('sluice config and cluster', () => {
   it('describe and alter topic and broker configs', async () => {
     await sluice('topic create tuned')
-    await sluice('config alter tuned --set retention.ms=5000')
+    await sluice('config alter tuned --set retention.ms=5000 --execute')
     expect(await sluice('config describe tuned')).toMatch(/retention.ms +5000 +topic/)
-    await sluice('config alter 1 -t broker --set log.retention.ms=7000')
+    await sluice('config alter 1 -t broker --set log.retention.ms=7000 --execute')
     expect(await sluice('config describe 1 -t broker')).toMatch(/log.retention.ms +7000 +dynamic broker/)
     await sluice('config alter 1 -t broker --unset log.retention.ms')
     const [node] = JSON.parse(await sluice('cluster info -o json'))

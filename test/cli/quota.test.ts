@@ -28,6 +28,6 @@ it.each([
   await using world = await startSimulation()
   expect(await sluiceIn(world, words)).toMatchObject({
     errors: expect.stringContaining(message),
-    exitCode: 1,
+    exitCode: words.includes('remove') ? 3 : 1,
   })
 })

@@ -249,7 +249,7 @@ describe('with a cluster that ignores the throttle of a request, as Kafka does',
     const words = `partition reassign orders --to ${target} --exactly --execute --throttle 1M`
     expect(await sluiceIn(world, words)).toMatchObject({
       errors: expect.stringContaining('REQUEST_TIMED_OUT'),
-      exitCode: 1,
+      exitCode: 4,
     })
     expect(await world.settled(listReassignments(other))).toEqual([])
     expect(await throttledOf(world, 'orders')).toEqual([])

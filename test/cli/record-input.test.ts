@@ -49,7 +49,11 @@ it.each([
   ['not text in UTF-8', utf16(TEXT).swap16(), { keySeparator: Buffer.from(':') }],
   ['not text in UTF-8', latin1('\xff\xfe\0\0a\0\0\0')],
   ['not text in UTF-8', latin1('f\xfcr'), { file: '-' }],
-  ['starts like UTF-16', latin1('\xff\xfe\x80\x81|'), { file: '-', delimiter: Buffer.from('|') }],
+  [
+    '--input-encoding utf-16le for text',
+    latin1('\xff\xfe\x80\x81|'),
+    { file: '-', delimiter: Buffer.from('|') },
+  ],
   ['the header has NUL bytes', utf16('a,b\n1,2\n'), { input: 'csv' }],
   ['not valid utf-16le', utf16(`\ufeff${TEXT}`).subarray(0, -1)],
   ['not valid hex', 'abc\n', { valueEncoding: 'hex' }],
@@ -78,6 +82,18 @@ it('changes no byte of a whole file or of binary lines', async () => {
   const valuesOf = async (flags) => (await read(bytes, flags)).records.map(({ value }) => value)
   expect(await valuesOf({ input: 'whole' })).toEqual([bytes])
   expect(await valuesOf({ inputEncoding: 'binary' })).toEqual([bytes.subarray(0, 5), bytes.subarray(6)])
+})
+
+it.each([
+  ['efbbbf0102', 'a.bin'],
+  ['efbbbf0102', '-'],
+  ['fffe4142', 'a.bin'],
+])('keeps or refuses a delimited record %s in %s', async (hex, file) => {
+  const bytes = Buffer.from(`${hex}00`, 'hex')
+  const flags = { file, delimiter: Buffer.of(0) }
+  await expect(read(bytes, flags)).rejects.toThrow('starts like a byte order mark')
+  const { records } = await read(bytes, { ...flags, inputEncoding: 'binary' })
+  expect(records.map(({ value }) => value.toString('hex'))).toEqual([hex])
 })
 
 it('warns of an empty line in a file, or skips it', async () => {

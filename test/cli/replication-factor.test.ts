@@ -39,7 +39,7 @@ it('raises and lowers the replication factor evenly, and keeps the leaders and t
     ['absent -r 2', 'absent'],
   ])
     expect(await sluiceIn(world, `topic alter ${words} --execute`)).toMatchObject({
-      exitCode: 1,
+      exitCode: error === 'absent' ? 3 : 1,
       errors: expect.stringContaining(error),
     })
 })
@@ -85,7 +85,10 @@ it('executes the JSON that it prints, in every encoding, and refuses a file that
   ]
   for (const [change, error] of wrong) {
     const text = JSON.stringify({ version: 1, partitions: [valid, { ...valid, partition: 1, ...change }] })
-    expect(await execute(text)).toMatchObject({ exitCode: 1, errors: expect.stringContaining(error) })
+    expect(await execute(text)).toMatchObject({
+      exitCode: change.partition === 9 ? 3 : 1,
+      errors: expect.stringContaining(error),
+    })
   }
   for (const text of ['', '{"partitions":[', '[]', '{"version":2}'])
     expect(await execute(text)).toMatchObject({

@@ -67,7 +67,7 @@ it('warns when a command leaves a topic without a spare replica', async () => {
     ['topic create a b', null],
     ['topic create relaxed -r 2 -c min.insync.replicas=1', null],
     ['topic alter relaxed --unset min.insync.replicas', 'relaxed'],
-    ['topic alter relaxed --set retention.ms=1d', null],
+    ['topic alter relaxed --set retention.ms=1d --execute', null],
     ['topic alter relaxed -r 3 --execute', null],
     ['topic alter a -r 2', 'a'],
     ['partition reassign a --to 1,2 --exactly', 'a'],

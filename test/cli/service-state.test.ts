@@ -31,18 +31,18 @@ it('hides their topics in a table, but not in JSON or when they are named', asyn
   expect(await listed(world, 'topic')).toEqual(TOPICS)
 })
 
-it('deletes their topics for a person who types the name, and for a script', async () => {
+it('deletes their topics for a person who types the name, and with --execute', async () => {
   await using world = await startSimulation({ topics: TOPICS })
   const refused = await sluiceIn(world, 'topic delete orders _schemas', undefined, person('y'))
   expect(refused).toMatchObject({
-    exitCode: 1,
+    exitCode: 5,
     errors: expect.stringContaining('state of the Schema Registry'),
   })
   expect(await listed(world, 'topic')).toEqual(TOPICS)
 
   await sluiceIn(world, 'topic delete -r .* --execute')
   await sluiceIn(world, 'topic delete _schemas', undefined, person('_schemas'))
-  expect(await sluiceIn(world, 'topic delete connect-configs')).toMatchObject({
+  expect(await sluiceIn(world, 'topic delete connect-configs --execute')).toMatchObject({
     exitCode: 0,
     errors: 'Warning: topic connect-configs holds the state of Connect\n',
   })
@@ -52,7 +52,7 @@ it('deletes their topics for a person who types the name, and for a script', asy
 it('treats their groups alike', async () => {
   await using world = await startSimulation({ topics: ['orders'] })
   for (const group of ['billing', QUERY_GROUP])
-    await sluiceIn(world, `group reset ${group} --topic orders --to earliest`)
+    await sluiceIn(world, `group reset ${group} --topic orders --to earliest --execute`)
   expect(firstColumn(await sluiceIn(world, 'group list'))).toEqual(['billing'])
 
   await sluiceIn(world, `group delete ${QUERY_GROUP}`, undefined, person('yes'))

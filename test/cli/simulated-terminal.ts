@@ -101,3 +101,8 @@ export async function sluiceIn(
 export function printedCommands(text: string): string[] {
   return [...text.matchAll(/^ {2}sluice (.+)$/gm)].map(([, words]) => words)
 }
+
+/** Standard error as a person would read it, for a command that ran with `-o json`. */
+export function errorsAsText(errors: string): string {
+  return errors.replace(/^\{"error":.*/m, (line) => `sluice: ${JSON.parse(line).error.message}`)
+}

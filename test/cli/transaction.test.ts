@@ -118,12 +118,14 @@ it('finds hanging transactions and aborts them, which unblocks read_committed co
     output: 'Aborted the transaction of producer 777 at offset 0 of orders-0\n',
     exitCode: 0,
   })
-  const abort = 'transaction abort -t orders -p 0 --start-offset 1 --execute'
+  const abort = 'transaction abort -t orders -p 0 --start-offset 1'
   expect(await sluiceIn(world, `${abort} --dry-run`)).toMatchObject({
     output: expect.stringMatching(/^Would abort/),
     errors: expect.stringContaining('wrote in that transaction: up to 4 records'),
   })
-  expect(JSON.parse((await sluiceIn(world, `${abort} -o json`)).output)).toMatchObject([{ startOffset: 1 }])
+  expect(JSON.parse((await sluiceIn(world, `${abort} --execute -o json`)).output)).toMatchObject([
+    { startOffset: 1 },
+  ])
   expect(await rows(world, 'find-hanging --max-transaction-timeout 0')).toEqual([])
   expect(await committed()).toBe('blocked\n')
 })
@@ -141,6 +143,6 @@ it.each([
   await using world = await startSimulation({ topics })
   expect(await sluiceIn(world, `transaction ${words}`)).toMatchObject({
     errors: `sluice: ${message}\n`,
-    exitCode: 1,
+    exitCode: /^(describe|abort)/.test(words) ? 3 : 1,
   })
 })

@@ -133,7 +133,7 @@ test('creates, changes and deletes a user', async () => {
   expect(await canLogIn('carol', 'second')).toBe(false)
   expect(await sluice('user delete carol --execute')).toMatchObject({
     errors: 'sluice: user carol does not exist\n',
-    exitCode: 1,
+    exitCode: 3,
   })
 })
 

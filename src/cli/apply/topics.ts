@@ -3,6 +3,7 @@
 import { describeConfigLosses } from '../../admin-tools/impact/config-losses.ts'
 import { describeTopicDeletion } from '../../admin-tools/impact/losses.ts'
 import { serviceOfTopic } from '../../admin-tools/service-state.ts'
+import { describeGrowth } from '../../admin-tools/topics/changes.ts'
 import { ClientError, type ConfigAlteration, type NewPartitions, type NewTopic } from '../../client/index.ts'
 import {
   Admin,
@@ -198,9 +199,7 @@ function planLayout(wanted: WantedTopic, existing: ExistingTopic): Step[] {
   return [
     {
       changes: [changeOf('update', name, `partitions: ${existing.partitions} -> ${partitions}`)],
-      warnings: [
-        `with more partitions, keys of topic ${name} move to other partitions; this cannot be undone`,
-      ],
+      describeLosses: (counter) => describeGrowth(counter, name),
       ...batchItem(source, addPartitions, { topic: name, count: partitions }),
     },
   ]

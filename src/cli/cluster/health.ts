@@ -37,11 +37,14 @@ function groupLines({ stuck, uncheckedCount }: GroupsVerdict, flags: ClusterFlag
   return lines
 }
 
-function headline(problemCount: number, stuckCount: number): string {
+/** The CLI can work around a wrong advertised address, but an application cannot. */
+function headline(problemCount: number, stuckCount: number, isReachable: boolean): string {
   if (problemCount > 0) return 'Unhealthy'
-  return stuckCount === 0
-    ? 'Healthy'
-    : `Healthy, but ${countOf(stuckCount, 'group')} ${stuckCount === 1 ? 'is' : 'are'} stuck`
+  const reservations = [
+    ...(isReachable ? [] : ['clients on this machine cannot reach every broker']),
+    ...(stuckCount === 0 ? [] : [`${countOf(stuckCount, 'group')} ${stuckCount === 1 ? 'is' : 'are'} stuck`]),
+  ]
+  return reservations.length === 0 ? 'Healthy' : `Healthy, but ${reservations.join(', and ')}`
 }
 
 /** Keeps the controller's order of states, which starts with the worst. Within each, internal topics come last. */
@@ -59,6 +62,7 @@ function sortedPartitions({ partitions }: Health): Health['partitions'] {
 function healthText(
   { problems, warnings, nodes, report: health }: HealthVerdict,
   groups: GroupsVerdict,
+  isReachable: boolean,
   advice: readonly string[],
   flags: ClusterFlags,
 ): string {
@@ -82,7 +86,7 @@ function healthText(
   const { offlineCount, underMinIsrCount, unwritableCount, underReplicatedCount } = health
   const omitted = offlineCount + underMinIsrCount + unwritableCount + underReplicatedCount - partitions.length
   const verdict = [
-    headline(problems.length, groups.stuck.length),
+    headline(problems.length, groups.stuck.length, isReachable),
     ...problems.map((problem) => `- ${escapeControls(problem)}`),
     ...groupLines(groups, flags),
     ...warnings.map((warning) => `Warning: ${escapeControls(warning)}`),
@@ -108,7 +112,7 @@ export function addHealthCommand(parent: Command, context: CliContext, name = 'h
     parent.command(name).description('check the nodes, partitions and groups; exits with 1 if unhealthy'),
     context,
   ).action((flags: ClusterFlags) =>
-    withCluster(context, flags, async (cluster) => {
+    withCluster(context, flags, async (cluster, _options, unusableAddresses) => {
       const [verdict, groups] = await Promise.all([
         fetchHealthVerdict(cluster),
         findStuckGroups(cluster),
@@ -118,8 +122,11 @@ export function addHealthCommand(parent: Command, context: CliContext, name = 'h
       const { problems, warnings, report: health } = verdict
       const { throttleTimeMs: _, errorCode: __, errorMessage: ___, ...fields } = health
       const ageMs = health.newestRestorePointAgeMs
+      const isReachable =
+        unusableAddresses.size === 0 && !health.nodes.some((node) => node.isUp && node.isReachable === false)
       const json = {
         isHealthy: problems.length === 0,
+        isReachable,
         problems,
         ...fields,
         warnings,
@@ -129,7 +136,7 @@ export function addHealthCommand(parent: Command, context: CliContext, name = 'h
       }
       await terminal.write(
         flags.output === 'table'
-          ? healthText(verdict, groups, healthAdvice(context, health), flags)
+          ? healthText(verdict, groups, isReachable, healthAdvice(context, health), flags)
           : `${jsonText(json, flags.output)}\n`,
       )
       if (problems.length > 0) terminal.setExitCode(1)

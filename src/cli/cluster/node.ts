@@ -1,11 +1,12 @@
 /**
- * `sluice node …`: adds, drains and removes nodes.
+ * `sluice node …`: lists, adds, drains and removes nodes.
  *
  * `drain` cordons a broker and reassigns all its replicas. `remove` takes a drained, stopped node out of the quorum
  * and unregisters it. If that node returns with its old directory, it is cordoned.
  */
 
 import { type Command, Option } from 'commander'
+import { orUnknown } from '../../admin-tools/impact/record-counter.ts'
 import { Refusal } from '../../admin-tools/refusal.ts'
 import {
   addNode,
@@ -13,15 +14,16 @@ import {
   type Cluster,
   cordon,
   describeBrokers,
+  describeTopics,
   drainPlan,
   quorumOf,
   removeNode,
 } from '../../client/internal.ts'
-import { splitAddress } from '../../common/address.ts'
+import { formatAddress, splitAddress } from '../../common/address.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { parseWholeNumber } from '../grammar/values.ts'
-import { countOf, printResult } from '../output.ts'
+import { countOf, printResult, printRows, warn } from '../output.ts'
 import { confirmChange, confirmPlan, type PlanFlags, withLossFlags } from '../safeguards.ts'
 import {
   executeReassignmentPlan,
@@ -30,6 +32,49 @@ import {
   withReassignmentFlags,
 } from '../topics/reassignments.ts'
 import { withAccount } from '../unfinished-work.ts'
+
+const LIST_COLUMNS = ['node', 'roles', 'address', 'rack', 'fenced', 'leads', 'replicas']
+
+/** Unlike `cluster brokers`, it includes the dedicated controllers. */
+async function list({ terminal }: CliContext, cluster: Cluster, { output }: ClusterFlags): Promise<void> {
+  const brokers = await describeBrokers(cluster)
+  const partitions = (await describeTopics(cluster, null)).flatMap((topic) => topic.partitions)
+  const described = await orUnknown(cluster, quorumOf(cluster))
+  if (described === null)
+    warn(
+      terminal,
+      'the quorum could not be described, so the voters are unknown and the brokers may be stale',
+    )
+  const voterIds = described?.quorum.currentVoters.map(({ replicaId }) => replicaId) ?? []
+
+  const ids = [...new Set([...brokers.map(({ brokerId }) => brokerId), ...voterIds])].sort((a, b) => a - b)
+  const rows = ids.map((node) => {
+    const broker = brokers.find(({ brokerId }) => brokerId === node)
+    const address = broker ?? described?.nodes.find(({ nodeId }) => nodeId === node)?.listeners[0]
+    const roles = [
+      broker && 'broker',
+      voterIds.includes(node) && 'voter',
+      described?.quorum.leaderId === node && 'controller',
+    ]
+    return {
+      node,
+      roles: roles.filter(Boolean).join(),
+      address: address === undefined ? null : formatAddress(address),
+      rack: broker?.rack ?? null,
+      fenced: broker?.isFenced ?? null,
+      leads: partitions.filter(({ leaderId }) => leaderId === node).length,
+      replicas: partitions.filter(({ replicaNodes }) => replicaNodes.includes(node)).length,
+    }
+  })
+  await printRows(terminal, output, rows, LIST_COLUMNS)
+}
+
+function addList(parent: Command, context: CliContext): void {
+  const command = parent.command('list').alias('ls').description('list the brokers and voters')
+  withClusterFlags(command, context).action((flags: ClusterFlags) =>
+    withCluster(context, flags, (cluster) => list(context, cluster, flags)),
+  )
+}
 
 function addAddCommand(parent: Command, context: CliContext): void {
   withClusterFlags(
@@ -176,7 +221,8 @@ function addRemove(parent: Command, context: CliContext): void {
 }
 
 export function addNodeCommands(program: Command, context: CliContext): void {
-  const parent = program.command('node').description('add, drain and remove nodes')
+  const parent = program.command('node').description('list, add, drain and remove nodes')
+  addList(parent, context)
   addAddCommand(parent, context)
   addDrain(parent, context)
   addRemove(parent, context)

@@ -1,12 +1,17 @@
 /** `consume` and `perf consume` commit what they read as a group, so that group's own consumers never get those records. */
+
 import { describeUnread } from '../../admin-tools/impact/losses.ts'
-import { withCounter } from '../../admin-tools/impact/record-counter.ts'
+import { orUnknown, withCounter } from '../../admin-tools/impact/record-counter.ts'
+import { availableOffsets } from '../../admin-tools/partial-results.ts'
 import { ClientError } from '../../client/index.ts'
-import { type Cluster, listPositions, partitionName } from '../../client/internal.ts'
+import { Admin, type Cluster, listPositions, ONCE, partitionName } from '../../client/internal.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import type { ConnectionFlags } from '../profile.ts'
 import { confirmLosses, type PlanFlags, printUndo } from '../safeguards.ts'
 import { offsetUndo } from './offset-list.ts'
+
+/** Marks the offsets of a group that only `consume` has read with. No application loses anything when such a group moves on. */
+const OWN_METADATA = 'sluice consume'
 
 interface Flags extends ConnectionFlags, PlanFlags {
   readonly group?: string | undefined
@@ -53,4 +58,18 @@ export async function confirmGroupReading(
   if (!(await confirmLosses(terminal, flags, [`${warning} up to ${unread}`]))) return false
   printUndo(terminal, flags, offsetUndo(group, positions))
   return true
+}
+
+/** The metadata for the commits of `consume`. It is undefined if another client may have committed for the group. */
+export async function fetchOwnMetadata(cluster: Cluster, groupId: string): Promise<string | undefined> {
+  const admin = new Admin(cluster)
+  const offsets = await orUnknown(cluster, admin.listGroupOffsets(groupId))
+  if (offsets === null) return undefined
+  const unmarked = offsets.filter(({ metadata }) => metadata !== OWN_METADATA)
+  if (unmarked.length === 0) return OWN_METADATA
+  if (unmarked.length === offsets.length) return undefined
+
+  // The broker stores a start offset for each partition of a new group, without metadata.
+  const starts = await orUnknown(cluster, availableOffsets(admin, unmarked, 'earliest', ONCE))
+  return unmarked.every((one) => starts?.get(partitionName(one)) === one.offset) ? OWN_METADATA : undefined
 }

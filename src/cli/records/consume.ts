@@ -14,7 +14,7 @@ import { type CliContext, describeError, stopOnSignal, withCluster } from '../co
 import { withAliases, withConnectionFlags, withPlanFlags } from '../grammar/flags.ts'
 import { collectNumbers, collectText } from '../grammar/repetition.ts'
 import { parseWholeNumber } from '../grammar/values.ts'
-import { confirmGroupReading } from '../groups/group-reading.ts'
+import { confirmGroupReading, fetchOwnMetadata } from '../groups/group-reading.ts'
 import { escapeControls, type OutputFormat, printNotes, warn } from '../output.ts'
 import type { ConnectionFlags } from '../profile.ts'
 import { perSecond, withProgress } from '../progress.ts'
@@ -157,7 +157,10 @@ async function consume(
   if (group !== undefined && (partitions !== undefined || (start !== EARLIEST && start !== LATEST)))
     throw new Error('--group cannot be combined with --partition, --offset or --timestamp')
   // Printing is what the user has asked for, and continuing one's own group is too common for a question.
-  if (!(await confirmGroupReading(terminal, cluster, topics, { ...flags, execute: true }))) return
+  const metadata = group === undefined ? undefined : await fetchOwnMetadata(cluster, group)
+  if (metadata === undefined)
+    await confirmGroupReading(terminal, cluster, topics, { ...flags, execute: true })
+  if (flags.dryRun) return
 
   const printer = new RecordPrinter(context.terminal, flags, await codecsOf(flags, context))
   const { account } = printer
@@ -191,6 +194,7 @@ async function consume(
           account.onRange(starts, ends)
           search?.onRange(starts, ends)
         },
+        metadata,
         onCommitted: () => account.onCommitted(),
         onRecords: (records) => printer.print(records).then(() => isOutputOpen),
       }),

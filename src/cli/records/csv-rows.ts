@@ -166,7 +166,9 @@ export async function* csvRowsOf(
   }
 
   if (parser) return yield* parser.parse(null)
+  // As in the other formats, an empty input has no records.
+  if (head.length <= HEAD_BYTES_MAX && head.toString().trim() === '') return
   // A header without a line end is a table without rows.
   if (head.length > HEAD_BYTES_MAX || !layoutOf(`${head.toString('latin1')}\n`, headerRow, delimiter))
-    throw new Error('found no header: the input is empty, a quote is not closed, or the header exceeds 1 MiB')
+    throw new Error('found no header: the rows are blank, a quote is not closed, or the header exceeds 1 MiB')
 }

@@ -10,7 +10,8 @@ export interface TableOptions {
   readonly valueType: RowType | undefined
   readonly keyColumn: string | undefined
   readonly decimalMark: DecimalMark | undefined
-  onWarning(suspicion: string): void
+  /** The default position is that of the present row. */
+  onWarning(suspicion: string, position?: number): void
 }
 
 interface Column {
@@ -24,6 +25,9 @@ interface Column {
 
 /** Without a schema, a guess at the type would turn the postcode 01234 into a number. */
 const TEXT: CellType = { kind: 'string', isNullable: false }
+
+const TOTAL_LABEL = /^((grand |sub-?)?totals?|totale|totaal|sum|summe|gesamt(summe)?):?$/i
+const NUMBER = /^\s*[+-]?\d[\d.,]*\s*$/
 
 const simplified = (name: string): string => name.toLowerCase().replace(/[\s_-]/g, '')
 
@@ -45,6 +49,8 @@ export class CsvTable {
   readonly #names: readonly string[]
   readonly #columns: readonly Column[]
   readonly #key: Column | undefined
+  /** Null after the second row. */
+  #firstRow: { readonly cells: readonly string[]; readonly position: number } | null | undefined
 
   constructor(header: CsvRow, options: TableOptions) {
     const { valueType, decimalMark } = options
@@ -62,8 +68,9 @@ export class CsvTable {
   }
 
   /** The key and the value, as the text that their codecs take. */
-  textsOf({ cells }: CsvRow): { readonly key: string | null; readonly value: string } {
+  textsOf({ cells }: CsvRow, position: number): { readonly key: string | null; readonly value: string } {
     this.#check(cells)
+    this.#warnOfAnnotations(cells, position)
     return { key: this.#keyText(cells), value: this.#objectJson(this.#columns, cells) }
   }
 
@@ -87,6 +94,19 @@ export class CsvTable {
     if (missing) throw new Error(`it ends before the column ${JSON.stringify(missing.name)}`)
     if (this.#columns.every(({ name, index }) => cells[index]?.trim() === name))
       throw new Error('it repeats the header, as when files are concatenated')
+  }
+
+  /** A row of units or totals cannot be told from data for certain, so it is not left out. */
+  #warnOfAnnotations(cells: readonly string[], position: number): void {
+    const { onWarning } = this.#options
+    if (TOTAL_LABEL.test(cells.find((cell) => !isBlank(cell))?.trim() ?? ''))
+      onWarning('looks like a row of totals')
+
+    const first = this.#firstRow
+    this.#firstRow = first === undefined ? { cells, position } : null
+    if (!first || first.cells.some((cell) => NUMBER.test(cell))) return
+    if (cells.some((cell, index) => NUMBER.test(cell) && !isBlank(first.cells[index] ?? '')))
+      onWarning('looks like a row of units: it has text above the numbers of the next row', first.position)
   }
 
   #keyText(cells: readonly string[]): string | null {

@@ -6,18 +6,19 @@ import {
   readLetters,
   unsentRanges,
 } from '../../admin-tools/dead-letters/letters.ts'
-import { describeResend, planResend, resend } from '../../admin-tools/dead-letters/resend.ts'
+import { resend } from '../../admin-tools/dead-letters/resend.ts'
+import { describeResend, planResend, settledCountOf } from '../../admin-tools/dead-letters/resend-plan.ts'
 import type { RecordTexts } from '../../admin-tools/records/record-texts.ts'
 import { Client } from '../../client/index.ts'
 import type { Cluster } from '../../client/internal.ts'
-import { DEAD_LETTER_TOPIC_PREFIX } from '../../common/dead-letter-topic.ts'
+import { isDeadLetterTopic } from '../../common/dead-letter-topic.ts'
 import { type CliContext, type ClusterFlags, stopOnSignal, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { collectNumbers } from '../grammar/repetition.ts'
 import { parseWholeNumber } from '../grammar/values.ts'
-import { countOf, printPages, printResult, type Row } from '../output.ts'
+import { countOf, printPages, printResult, type Row, warn } from '../output.ts'
 import { withProgress } from '../progress.ts'
-import { confirmLosses, type PlanFlags, withLossFlags } from '../safeguards.ts'
+import { confirmChange, dryRunField, type PlanFlags, promptOf, withLossFlags } from '../safeguards.ts'
 import { type RegistryFlags, withRegistryFlags } from '../schema/registry-flags.ts'
 import { Stopped, UnfinishedWork } from '../unfinished-work.ts'
 import { recordTextsOf } from './texts.ts'
@@ -32,6 +33,7 @@ interface ResendFlags extends ClusterFlags, PlanFlags {
   readonly offset?: number[]
 }
 
+const ALIGNED_ROWS = 10_000
 const COLUMNS = ['topic', 'partition', 'offset', 'time', 'source', 'group', 'key', 'cause']
 
 async function* letterRows(
@@ -68,6 +70,26 @@ async function* letterRows(
   }
 }
 
+/** Joins the first pages, so that they share the widths of a table's columns. */
+async function* withLongFirstPage(pages: AsyncIterable<Row[]>): AsyncGenerator<readonly Row[]> {
+  let first: Row[] | null = []
+  try {
+    for await (const rows of pages) {
+      if (first === null) yield rows
+      else first = first.concat(rows)
+      if (first === null || first.length < ALIGNED_ROWS) continue
+      const full = first
+      first = null
+      yield full
+    }
+  } catch (error) {
+    // The rows before a failure are still printed.
+    if (first !== null) yield first
+    throw error
+  }
+  if (first !== null) yield first
+}
+
 async function list(
   context: CliContext,
   cluster: Cluster,
@@ -75,10 +97,7 @@ async function list(
   flags: ListFlags,
 ): Promise<void> {
   const client = Client.untraced(cluster)
-  const topics =
-    named.length > 0
-      ? named
-      : (await client.admin.listTopics()).filter((name) => name.startsWith(DEAD_LETTER_TOPIC_PREFIX))
+  const topics = named.length > 0 ? named : (await client.admin.listTopics()).filter(isDeadLetterTopic)
   const rows = letterRows(
     client,
     [...new Set(topics)],
@@ -88,7 +107,7 @@ async function list(
   await printPages(
     context.terminal,
     flags.output,
-    rows,
+    withLongFirstPage(rows),
     flags.all ? COLUMNS.toSpliced(-2, 0, 'sent') : COLUMNS,
   )
 }
@@ -106,14 +125,16 @@ async function sendAgain(
   const request = { topic, to, positions: offsets?.map((offset) => ({ partition, offset })) }
   const plan = await planResend(client, cluster, request)
   const plannedCount = plan.targets.reduce((sum, { count }) => sum + count, 0)
-  const executes = await confirmLosses(
-    terminal,
-    plannedCount === 0 ? { ...flags, execute: true } : flags,
-    describeResend(plan),
-  )
+  for (const line of describeResend(plan)) warn(terminal, line)
+  const hasWork = settledCountOf(plan) > 0
+  if (!hasWork && plan.unaddressedCount > 0)
+    throw new Error(`no letter of ${topic} can return to its source; name a topic with --to`)
+  // A script may give a group its own records back.
+  const needsConsent = plan.reachesOthers || promptOf(terminal) !== undefined
+  const executes = hasWork && (needsConsent ? await confirmChange(terminal, flags) : !flags.dryRun)
 
   let sentCount = 0
-  if (executes && plannedCount > 0) {
+  if (executes) {
     const account = (): string[] => [
       `At least ${sentCount} of ${plannedCount} were sent. Repeat the command for the rest: it sends none twice.`,
     ]
@@ -127,12 +148,15 @@ async function sendAgain(
     })
   }
 
-  const text = `${executes ? 'Sent' : 'Would send'} ${countOf(executes ? sentCount : plannedCount, 'dead letter')} of ${topic} again`
+  const text = `${flags.dryRun ? 'Would send' : 'Sent'} ${countOf(flags.dryRun ? plannedCount : sentCount, 'dead letter')} of ${topic} again`
   await printResult(terminal, flags.output, text, {
     topic,
     sent: sentCount,
     targets: plan.targets,
+    repeated: plan.repeatedCount,
+    outdated: plan.outdatedCount,
     unaddressed: plan.unaddressedCount,
+    ...dryRunField(!flags.dryRun),
   })
 }
 
@@ -141,7 +165,7 @@ export function addDeadLetterCommands(program: Command, context: CliContext): vo
   const listing = dlq
     .command('list [topic...]')
     .alias('ls')
-    .description('list dead letters with their causes (default: those of every topic dlq.*)')
+    .description('list dead letters with their causes (default: those of the topics dlq.*, *-dlt and *.DLT)')
   withRegistryFlags(withClusterFlags(listing, context))
     .option('--all', 'include the letters that were sent again')
     .action((topics: string[], flags: ListFlags) =>
@@ -150,7 +174,7 @@ export function addDeadLetterCommands(program: Command, context: CliContext): vo
 
   const sending = dlq
     .command('resend <topic>')
-    .description('send the dead letters of a topic again, each once')
+    .description('send the dead letters of a topic again, each source record once')
   withLossFlags(withClusterFlags(sending, context))
     .option('--to <topic>', "send them to this topic (default: each letter's source)")
     .option(

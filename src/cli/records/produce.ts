@@ -130,7 +130,10 @@ async function sendInput(context: CliContext, send: Send, topic: string, flags: 
     records += sender.sentCount
     if (failure === null) continue
 
-    fail(terminal, [prefix + failure, ...otherFiles].join('\n'))
+    fail(
+      terminal,
+      new Error([prefix + failure, ...otherFiles].join('\n'), { cause: sender.failures[0]?.error }),
+    )
     const signal: keyof typeof SIGNAL_EXIT_CODES | Error | undefined = stop.signal.reason
     if (typeof signal === 'string') terminal.setExitCode(SIGNAL_EXIT_CODES[signal])
     return

@@ -4,7 +4,7 @@ import type { RecordHeaders } from '../../client/index.ts'
 import { encodingByMark } from '../../common/text-file.ts'
 import { utf8Of } from '../../formats/bytes.ts'
 import { type InputRecord, NotARecordError, parseRecord } from '../../formats/record-json.ts'
-import { detectLineEnd } from '../../formats/text-layout.ts'
+import { bomLength, detectLineEnd } from '../../formats/text-layout.ts'
 import { printable } from './bytes.ts'
 import type { DecimalMark } from './csv-cells.ts'
 import type { TypedCodecs } from './field-codec.ts'
@@ -131,14 +131,14 @@ export class RecordInput {
       decimalMark,
       keyType: keyColumn === undefined ? undefined : await this.#codecs.key.rowType?.(this.#topic),
       valueType: await this.#codecs.value.rowType?.(this.#topic),
-      onWarning: (suspicion: string) => this.#warnOnce(suspicion),
+      onWarning: (suspicion: string, position?: number) => this.#warnOnce(suspicion, position),
     }
 
     let table: InstanceType<typeof CsvTable> | undefined
     const text = decodedInput(source, inputEncoding)
     for await (const row of csvRowsOf(text, headerRow, delimiter?.toString())) {
       const isData = this.position >= headerRow && !row.cells.every(isBlank)
-      if (isData && table && this.position > skip) yield this.#encode(table.textsOf(row))
+      if (isData && table && this.position > skip) yield this.#encode(table.textsOf(row, this.position))
       else {
         if (isData) table ??= new CsvTable(row, options)
         yield null
@@ -156,8 +156,8 @@ export class RecordInput {
 
   async #split(source: AsyncIterable<Buffer>): Promise<AsyncIterable<Buffer>> {
     const { input, inputEncoding, delimiter, file } = this.#flags
-    const mayBeBinary = delimiter !== undefined && file === '-' && inputEncoding === 'auto'
-    if (mayBeBinary) return piecesOf(decodedInput(await unmarked(source), inputEncoding), delimiter)
+    const mayBeBinary = delimiter !== undefined && inputEncoding === 'auto'
+    if (mayBeBinary) return piecesOf(await unmarked(source), delimiter)
 
     const text = decodedInput(
       source,
@@ -204,19 +204,21 @@ export class RecordInput {
     if (guess !== null || this.#firstLines.length === 2) this.#firstLines = null
   }
 
-  #warnOnce(suspicion: string | undefined): void {
+  #warnOnce(suspicion: string | undefined, position = this.position): void {
     if (suspicion === undefined || this.#warnings.has(suspicion)) return
     this.#warnings.add(suspicion)
-    this.#onWarning(`${this.unit} ${this.position} ${suspicion}. It is sent as it is.`)
+    this.#onWarning(`${this.unit} ${position} ${suspicion}. It is sent as it is.`)
   }
 }
 
-/** Binary records may start with the two bytes of UTF-16's mark, and decoding would change them. */
+/** Binary records may start with the bytes of a byte order mark, and decoding would change them. */
 async function unmarked(source: AsyncIterable<Buffer>): Promise<AsyncIterable<Buffer>> {
   const [head, all] = await peek(source)
   const encoding = encodingByMark(head)
-  if (encoding === 'utf-8') return all
-  throw new Error(`the input starts like UTF-16; use --input-encoding ${encoding}, or binary`)
+  if (encoding === 'utf-8' && bomLength(head, encoding) === 0) return all
+  throw new Error(
+    `the input starts like a byte order mark; use --input-encoding ${encoding} for text, or binary to keep those bytes`,
+  )
 }
 
 function withInputHint(error: unknown): never {

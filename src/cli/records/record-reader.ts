@@ -30,6 +30,8 @@ export interface ReadOptions {
   onAssigned(): void
   /** Without a group, called with the first offset of each partition, and the ends by partition name. */
   onRange?(starts: readonly PartitionOffset[], ends: ReadonlyMap<string, number>): void
+  /** For the group's commits. */
+  readonly metadata?: string | undefined
   /** The group has committed all records so far. */
   onCommitted?(): void
   /** A group commits the records only if this resolves to true. */
@@ -106,7 +108,14 @@ async function pollUntil(
       const { offset = batch.nextOffset, leaderEpoch = batch.leaderEpoch } = batch.records[recordsLeft] ?? {}
       recordsLeft -= records.length
       if (!(await options.onRecords(records))) recordsLeft = 0
-      else handled.push({ topic: batch.topic, partition: batch.partition, offset, leaderEpoch })
+      else
+        handled.push({
+          topic: batch.topic,
+          partition: batch.partition,
+          offset,
+          leaderEpoch,
+          metadata: options.metadata ?? '',
+        })
     }
     if (options.group === undefined || handled.length === 0) continue
     // A signal ends the wait. `close` then tries the commit for a few more seconds.

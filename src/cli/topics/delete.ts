@@ -1,11 +1,13 @@
-/** `sluice topic delete` and `sluice topic delete-records`. */
+/** `sluice topic delete`, `sluice topic empty` and `sluice topic delete-records`. */
 
 import { type Command, InvalidArgumentError } from 'commander'
-import { describeRecordDeletion, describeTopicDeletion } from '../../admin-tools/impact/losses.ts'
+import { describeRecordDeletion } from '../../admin-tools/impact/losses.ts'
 import { withCounter } from '../../admin-tools/impact/record-counter.ts'
 import { fetchPartitions } from '../../admin-tools/records/positions.ts'
 import { Refusal } from '../../admin-tools/refusal.ts'
 import { serviceOfTopic } from '../../admin-tools/service-state.ts'
+import { watchForReturn } from '../../admin-tools/topics/auto-creation.ts'
+import { emptyTopic, planDeletion, planEmptying } from '../../admin-tools/topics/changes.ts'
 import type { PartitionOffset } from '../../client/index.ts'
 import {
   Admin,
@@ -20,7 +22,7 @@ import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { parseWholeNumber } from '../grammar/values.ts'
-import { printEach, printResult, printRows } from '../output.ts'
+import { countOf, printEach, printResult, printRows, warn } from '../output.ts'
 import { confirmChange, type PlanFlags, withLossFlags } from '../safeguards.ts'
 import { confirmDeletion } from '../service-state.ts'
 
@@ -51,6 +53,14 @@ async function fetchMatchingTopics(
   return names
 }
 
+function checkNotInternal(names: readonly string[], flags: DeleteFlags): void {
+  const internal = names.find(isInternalTopic)
+  if (internal !== undefined && !flags.internal)
+    throw new Error(
+      `${internal} holds the state of all ${internal === '__transaction_state' ? 'transactions' : 'groups'}; to delete it anyway, add --internal`,
+    )
+}
+
 /** A missing topic fails before the question. */
 async function fetchExisting(cluster: Cluster, names: string[], flags: DeleteFlags): Promise<string[]> {
   const admin = new Admin(cluster)
@@ -64,17 +74,13 @@ async function deleteTopics(
   given: string[],
   flags: DeleteFlags,
 ): Promise<void> {
-  const internal = flags.regex ? undefined : given.find(isInternalTopic)
-  if (internal !== undefined && !flags.internal)
-    throw new Error(
-      `${internal} holds the state of all ${internal === '__transaction_state' ? 'transactions' : 'groups'}; to delete it anyway, add --internal`,
-    )
+  if (!flags.regex) checkNotInternal(given, flags)
   const existing = await (flags.regex ? fetchMatchingTopics : fetchExisting)(cluster, given, flags)
   const names = flags.regex ? existing : [...new Set(given)]
   if (names.length === 0) return printRows(terminal, flags.output, [], ['topic'])
 
   const candidates = existing.map((name) => ({ name, service: serviceOfTopic(name) }))
-  const losses = await withCounter(cluster, (counter) => describeTopicDeletion(counter, existing))
+  const { losses, inUse } = await planDeletion(cluster, existing)
   const deletes = existing.length > 0 && (await confirmDeletion(terminal, flags, 'topic', candidates, losses))
   await printEach(terminal, flags.output, names, async (topic) => {
     if (!existing.includes(topic))
@@ -84,6 +90,7 @@ async function deleteTopics(
     await new Admin(cluster).deleteTopics([topic], ONCE)
     return { text: `Deleted topic ${topic}`, fields: { topic, deleted: true } }
   })
+  if (deletes) for (const warning of await watchForReturn(cluster, inUse)) warn(terminal, warning)
 }
 
 export function addDelete(topic: Command, context: CliContext): void {
@@ -94,6 +101,40 @@ export function addDelete(topic: Command, context: CliContext): void {
     .option('--internal', 'allow deleting the state of all groups, of all transactions or of a service')
     .action((given: string[], flags: DeleteFlags) =>
       withCluster(context, flags, (cluster) => deleteTopics(context, cluster, given, flags)),
+    )
+}
+
+async function emptyTopics(
+  { terminal }: CliContext,
+  cluster: Cluster,
+  given: string[],
+  flags: DeleteFlags,
+): Promise<void> {
+  checkNotInternal(given, flags)
+  const names = await fetchExisting(cluster, given, flags)
+  const plans = new Map<string, Awaited<ReturnType<typeof planEmptying>>>()
+  for (const name of names) plans.set(name, await planEmptying(cluster, name))
+
+  const candidates = names.map((name) => ({ name, service: serviceOfTopic(name) }))
+  const losses = [...plans.values()].flatMap((plan) => plan.losses)
+  const empties = await confirmDeletion(terminal, flags, 'topic', candidates, losses, 'empty')
+  await printEach(terminal, flags.output, names, async (topic) => {
+    if (!empties) return { text: `Would empty topic ${topic}`, fields: { topic, dryRun: true } }
+    const remaining = await emptyTopic(cluster, topic, plans.get(topic)?.ends ?? null)
+    const exception =
+      remaining > 0 ? `, except for ${countOf(remaining, 'record')} that arrived after the count` : ''
+    return { text: `Emptied topic ${topic}${exception}`, fields: { topic, remaining } }
+  })
+}
+
+export function addEmpty(topic: Command, context: CliContext): void {
+  const command = topic
+    .command('empty <name...>')
+    .description('delete all records of topics, and keep their partitions and configs')
+  withLossFlags(withClusterFlags(command, context))
+    .option('--internal', "allow emptying a service's topic")
+    .action((names: string[], flags: DeleteFlags) =>
+      withCluster(context, flags, (cluster) => emptyTopics(context, cluster, names, flags)),
     )
 }
 

@@ -13,9 +13,14 @@ import {
 } from '../../client/internal.ts'
 import { fetchConfigs } from '../cluster/config-changes.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
-import { withClusterFlags } from '../grammar/flags.ts'
+import { withAliases, withClusterFlags } from '../grammar/flags.ts'
 import { countOf, printResult, printRows, type Row, warn } from '../output.ts'
 import { fetchSizes, SIZE_COLUMNS } from './sizes.ts'
+
+interface DescribeFlags extends ClusterFlags {
+  readonly underReplicated?: boolean
+  readonly offline?: boolean
+}
 
 interface Description {
   readonly topic: string
@@ -71,9 +76,22 @@ async function fetchOffsets(
   }
 }
 
-async function describe(context: CliContext, cluster: Cluster, topic: string): Promise<Description> {
+function isSelected(
+  { leaderId, isrNodes, replicaNodes }: Pick<PartitionDescription, 'leaderId' | 'isrNodes' | 'replicaNodes'>,
+  { underReplicated = false, offline = false }: DescribeFlags,
+): boolean {
+  if (!underReplicated && !offline) return true
+  return (underReplicated && isrNodes.length < replicaNodes.length) || (offline && leaderId < 0)
+}
+
+async function describe(
+  context: CliContext,
+  cluster: Cluster,
+  topic: string,
+  flags: DescribeFlags,
+): Promise<Description> {
   const [described] = await describeTopics(cluster, [topic])
-  const partitions = await describePartitions(cluster, topic)
+  const partitions = (await describePartitions(cluster, topic)).filter((one) => isSelected(one, flags))
   const configs = await changedConfigs(cluster, topic)
   const isTiered = (configs ?? []).some(
     ({ name, value }) => name === 'remote.storage.enable' && value === 'true',
@@ -116,14 +134,39 @@ async function printTables({ terminal }: CliContext, descriptions: readonly Desc
   }
 }
 
+/** A filter also covers the internal topics, whose partitions fail like any other. */
+async function selectTopics(
+  cluster: Cluster,
+  given: readonly string[],
+  flags: DescribeFlags,
+): Promise<string[]> {
+  const isFiltered = flags.underReplicated || flags.offline
+  if (given.length > 0 && !isFiltered) return [...new Set(given)]
+  const topics = await describeTopics(cluster, given.length === 0 ? null : [...new Set(given)])
+  return topics
+    .filter(({ isInternal, partitions }) =>
+      isFiltered ? partitions.some((one) => isSelected(one, flags)) : !isInternal,
+    )
+    .flatMap(({ name }) => name ?? [])
+}
+
 export function addDescribe(parent: Command, context: CliContext): void {
-  withClusterFlags(
-    parent.command('describe <name...>').description('show the partitions, offsets and configs of topics'),
+  const command = withClusterFlags(
+    parent
+      .command('describe [name...]')
+      .description('show the partitions, offsets and configs of topics (default: all)'),
     context,
-  ).action((names: string[], flags: ClusterFlags) =>
+  )
+    .option('--under-replicated', 'only partitions with a replica that is not in the ISR')
+    .option('--offline', 'only partitions without a leader')
+  withAliases(command, {
+    '--under-replicated-partitions': '--under-replicated',
+    '--unavailable-partitions': '--offline',
+  }).action((given: string[], flags: DescribeFlags) =>
     withCluster(context, flags, async (cluster) => {
       const descriptions: Description[] = []
-      for (const name of new Set(names)) descriptions.push(await describe(context, cluster, name))
+      for (const name of await selectTopics(cluster, given, flags))
+        descriptions.push(await describe(context, cluster, name, flags))
       if (flags.output === 'table') return printTables(context, descriptions)
 
       const all = descriptions.flatMap(({ rows, isTiered: _, ...shared }) =>

@@ -26,6 +26,7 @@ import { collectNumbers, collectText } from '../grammar/repetition.ts'
 import { countOf, escapeControls, printNotes, printResult, printRows } from '../output.ts'
 import { addDiscardCorrupt, addVerify } from './corruption.ts'
 import { addElect } from './elect.ts'
+import { addMoveLeader } from './move-leader.ts'
 import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './reassignments.ts'
 import { fetchLeftoverLines } from './throttle-configs.ts'
 
@@ -228,6 +229,7 @@ export function addPartitionCommands(program: Command, context: CliContext): voi
   addList(parent, context)
   addCancel(parent, context)
   addElect(parent, context)
+  addMoveLeader(parent, context)
   addVerify(parent, context)
   addDiscardCorrupt(parent, context)
 }

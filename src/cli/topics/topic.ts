@@ -1,16 +1,9 @@
 /** `sluice topic …`: list, create, alter and add-partitions. */
 
-import { type Command, Option } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { serviceOfTopic } from '../../admin-tools/service-state.ts'
-import type { CreatedTopic } from '../../client/index.ts'
-import {
-  Admin,
-  type Cluster,
-  describeTopics,
-  ONCE,
-  replicationFactorPlan,
-  type TopicLayout,
-} from '../../client/internal.ts'
+import { createTopic, planGrowth } from '../../admin-tools/topics/changes.ts'
+import { Admin, type Cluster, describeTopics, ONCE, replicationFactorPlan } from '../../client/internal.ts'
 import { nameMatcher } from '../../common/config/name-patterns.ts'
 import { withoutUnits } from '../../common/config/units.ts'
 import { addTopicRestoreCommand } from '../backup/topic-restore.ts'
@@ -29,8 +22,9 @@ import { parseWholeNumber } from '../grammar/values.ts'
 import { printEach, printResult, printRows, warn } from '../output.ts'
 import { addConsumeCommand } from '../records/consume.ts'
 import { addProduceCommand } from '../records/produce.ts'
+import { confirmLosses, dryRunField, type PlanFlags, withLossFlags } from '../safeguards.ts'
 import { shownRows } from '../service-state.ts'
-import { addDelete, addDeleteRecords } from './delete.ts'
+import { addDelete, addDeleteRecords, addEmpty } from './delete.ts'
 import { addDescribe } from './describe.ts'
 import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './reassignments.ts'
 import { fetchSizes, SIZE_COLUMNS } from './sizes.ts'
@@ -40,6 +34,7 @@ interface CreateFlags extends ClusterFlags {
   readonly partitions?: number
   readonly replicationFactor?: number
   readonly config?: Record<string, string>
+  readonly replicaAssignment?: number[][]
   readonly ifNotExists?: boolean
 }
 
@@ -53,8 +48,6 @@ interface ListFlags extends ClusterFlags {
   readonly regex?: boolean
   readonly sizes?: boolean
 }
-
-const BROKER_DEFAULT = -1
 
 function addList(topic: Command, context: CliContext): void {
   withClusterFlags(
@@ -95,31 +88,11 @@ function addList(topic: Command, context: CliContext): void {
     )
 }
 
-async function ensureTopic(
-  cluster: Cluster,
-  name: string,
-  flags: CreateFlags,
-): Promise<TopicLayout & { readonly isNew: boolean }> {
-  try {
-    const topic = {
-      name,
-      partitions: flags.partitions ?? BROKER_DEFAULT,
-      replicationFactor: flags.replicationFactor ?? BROKER_DEFAULT,
-      configs: withoutUnits(flags.config),
-    }
-    const [created] = (await new Admin(cluster).createTopics([topic], ONCE)) as [CreatedTopic]
-    return { partitions: created.partitions, replicationFactor: created.replicationFactor, isNew: true }
-  } catch (error) {
-    const exists = error instanceof Error && 'code' in error && error.code === 'TOPIC_ALREADY_EXISTS'
-    if (!(exists && flags.ifNotExists === true)) throw error
-    const [existing] = await describeTopics(cluster, [name])
-    const partitions = existing?.partitions ?? []
-    return {
-      partitions: partitions.length,
-      replicationFactor: partitions[0]?.replicaNodes.length ?? 0,
-      isNew: false,
-    }
-  }
+/** Parses `1:2,2:3`, as kafka-topics does. */
+function parseAssignment(text: string): number[][] {
+  if (!/^\d+(:\d+)*(,\d+(:\d+)*)*$/.test(text))
+    throw new InvalidArgumentError('expected the brokers of each partition, such as 1:2,2:3.')
+  return text.split(',').map((replicas) => replicas.split(':').map(parseWholeNumber))
 }
 
 function addCreate(topic: Command, context: CliContext): void {
@@ -134,13 +107,33 @@ function addCreate(topic: Command, context: CliContext): void {
       "replicas per partition (default: the broker's default.replication.factor)",
       parseWholeNumber,
     )
+    .addOption(
+      new Option(
+        '--replica-assignment <assignment>',
+        "each partition's brokers, such as 1:2,2:3; the first leads",
+      )
+        .argParser(parseAssignment)
+        .conflicts(['partitions', 'replicationFactor']),
+    )
     .option('-c, --config <key=value>', 'topic config such as retention.ms=7d, repeatable', collectPair)
     .option('--if-not-exists', 'succeed if the topic already exists')
   withAliases(command, { '--replicas': '--replication-factor', '--topic-config': '--config' }).action(
     (names: string[], flags: CreateFlags) =>
       withCluster(context, flags, async (cluster) => {
         await printEach(context.terminal, flags.output, names, async (name) => {
-          const { partitions, replicationFactor, isNew } = await ensureTopic(cluster, name, flags)
+          const request = {
+            name,
+            partitions: flags.partitions,
+            replicationFactor: flags.replicationFactor,
+            replicas: flags.replicaAssignment,
+            configs: flags.config,
+          }
+          const { partitions, replicationFactor, isNew, warnings } = await createTopic(
+            cluster,
+            request,
+            flags.ifNotExists,
+          )
+          for (const warning of warnings) warn(context.terminal, warning)
           const headline = isNew ? `Created topic ${name}` : `Topic ${name} already exists`
           return {
             text: [headline, `partitions: ${partitions}, replication factor: ${replicationFactor}`],
@@ -163,17 +156,12 @@ async function addPartitions(
   cluster: Cluster,
   topic: string,
   count: number,
-  { output }: ClusterFlags,
+  flags: ClusterFlags & PlanFlags,
 ): Promise<void> {
-  await new Admin(cluster).createPartitions([{ topic, count }], ONCE)
-  await printResult(terminal, output, `Topic ${topic} now has ${count} partitions`, {
-    topic,
-    partitions: count,
-  })
-  warn(
-    terminal,
-    `keys of topic ${topic} now move to other partitions, so a key's new records may be read before its old ones`,
-  )
+  const grows = await confirmLosses(terminal, flags, await planGrowth(cluster, topic, count))
+  if (grows) await new Admin(cluster).createPartitions([{ topic, count }], ONCE)
+  const text = `Topic ${topic} ${grows ? 'now has' : 'would have'} ${count} partitions`
+  await printResult(terminal, flags.output, text, { topic, partitions: count, ...dryRunField(grows) })
 }
 
 function addAlter(topic: Command, context: CliContext): void {
@@ -188,7 +176,7 @@ function addAlter(topic: Command, context: CliContext): void {
     .addOption(
       new Option('-p, --partitions <n>', 'the new partition count, which can only grow')
         .argParser(parseWholeNumber)
-        .conflicts(['set', 'unset', 'replicationFactor', 'dryRun']),
+        .conflicts(['set', 'unset', 'replicationFactor']),
     )
     .addOption(
       new Option('-r, --replication-factor <n>', 'add or remove replicas, after you confirm the plan')
@@ -220,13 +208,11 @@ function addAlter(topic: Command, context: CliContext): void {
 }
 
 function addGrow(topic: Command, context: CliContext): void {
-  withClusterFlags(
-    topic.command('add-partitions').description("increase a topic's partition count to <count>"),
-    context,
-  )
+  const command = topic.command('add-partitions').description("increase a topic's partition count to <count>")
+  withLossFlags(withClusterFlags(command, context))
     .argument('<name>', 'the topic')
     .argument('<count>', 'the new total', parseWholeNumber)
-    .action((name: string, count: number, flags: ClusterFlags) =>
+    .action((name: string, count: number, flags: ClusterFlags & PlanFlags) =>
       withCluster(context, flags, (cluster) => addPartitions(context, cluster, name, count, flags)),
     )
 }
@@ -237,6 +223,7 @@ export function addTopicCommands(program: Command, context: CliContext): void {
   addCreate(topic, context)
   addDescribe(topic, context)
   addDelete(topic, context)
+  addEmpty(topic, context)
   addAlter(topic, context)
   addGrow(topic, context)
   addDeleteRecords(topic, context)

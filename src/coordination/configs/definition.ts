@@ -244,10 +244,21 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'watchdog.timeout.ms': { type: 'INT', default: '0', valid: '[0,...]', update: 'read-only' },
 }
 
+/** Kafka reads it only at the start. Here an operator can stop running clients from bringing a deleted topic back. */
+const runTimeConfigs = {
+  'auto.create.topics.enable': { ...brokerJson.configs['auto.create.topics.enable'], update: 'cluster-wide' },
+}
+
 /** Includes the dynamic-only configs. */
 export const brokerDefinitions = withOwnDefaults(
   definitionsOf(
-    { ...brokerJson.configs, ...brokerJson.dynamicOnly, ...deadLetterConfigs.broker, ...ownConfigs },
+    {
+      ...brokerJson.configs,
+      ...runTimeConfigs,
+      ...brokerJson.dynamicOnly,
+      ...deadLetterConfigs.broker,
+      ...ownConfigs,
+    },
     true,
   ),
 )

@@ -1,5 +1,5 @@
 /** Runs `sluice apply` on the text of a file. */
-import { sluiceIn, streamOf } from '../simulated-terminal.ts'
+import { errorsAsText, sluiceIn, streamOf } from '../simulated-terminal.ts'
 
 export const AUTHORIZER = {
   'authorizer.class.name': 'StandardAuthorizer',
@@ -28,10 +28,11 @@ quotas:
 ...
 `
 
-export function applyIn(world, file: string | Buffer, flags = '', overrides = {}) {
+export async function applyIn(world, file: string | Buffer, flags = '', overrides = {}) {
   const environment = { SLUICE_BOOTSTRAP: 'node-1:9092', SECRET: 'hunter2' }
   const terminal = { environment, readFile: () => streamOf(file), ...overrides }
-  return sluiceIn(world, `apply -f c.yaml ${flags}`.trim(), streamOf(), terminal)
+  const result = await sluiceIn(world, `apply -f c.yaml ${flags}`.trim(), streamOf(), terminal)
+  return { ...result, errors: errorsAsText(result.errors) }
 }
 
 /** The rows of a plan that has no mistakes, as lines. */

@@ -166,13 +166,13 @@ it('names the restore if the backup is newer than the surviving disk', async () 
 })
 
 it.each([
-  ['empty empty empty', 'restore', 1, /after that time is lost.*deploy restore --dir \S+ --execute\n$/s],
+  ['empty empty empty', 'restore', 5, /after that time is lost.*deploy restore --dir \S+ --execute\n$/s],
   ['empty data empty', 'restore --execute', 1, /deletes 7 B on 1 node.*deploy recover\n.*--discard-data\n$/s],
   ['data data data', 'restore --dry-run', 0, /writes a last restore point.*deploy start\n$/s],
   ['marked data data', 'restore --dry-run', 0, /writes a last restore point/],
   ['marked marked data', 'restore --dry-run', 0, /after that time is lost/],
   ['empty empty away', 'restore --execute', 1, /node 3 could not be inspected/],
-  ['empty data empty', 'recover', 1, /continues with the data of node 2.*--execute\n$/s],
+  ['empty data empty', 'recover', 5, /continues with the data of node 2.*--execute\n$/s],
   ['empty data empty', 'recover --dry-run', 0, /continues with the data of node 2/],
   ['empty data empty', 'recover --node 1 --execute', 1, /no voter with data, unlike node 2/],
   ['empty data away', 'recover --execute', 1, /node 3 could not be inspected/],

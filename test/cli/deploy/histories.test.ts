@@ -32,7 +32,7 @@ async function startDeployment() {
   let commandCount = 0
   const replaceDisk = async (words: string) => {
     const { terminal, result } = capturingTerminal(
-      `deploy replace-disk ${words} --dir ${directory} --timeout 30s --execute`,
+      `deploy replace-disk ${words} --dir ${directory} --timeout 30s`,
       {},
     )
     const world = { ...shop.simulation.client(`deploy-${commandCount++}`).world, readFile: readHostFile }
@@ -83,7 +83,7 @@ it('deletes nothing if the conflict shows only after the first look', async () =
     shop.simulation.node(1).kill()
   }
 
-  const { exitCode, errors } = await shop.replaceDisk('1')
+  const { exitCode, errors } = await shop.replaceDisk('1 --execute')
   expect({ exitCode, changes: shop.changes }).toEqual({ exitCode: 1, changes: ['stop 1'] })
   expect(errors).toContain(CONFLICT)
   expect(errors).toContain('Node 1 still has its data')

@@ -44,17 +44,17 @@ async function startDeployment() {
 }
 
 it.each([
-  ['replace-disk 2 --execute', 'deletes everything in the volume of sluice-2, with 3 replicas'],
+  ['replace-disk 2', 'deletes everything in the volume of sluice-2, with 3 replicas'],
   [
-    'replace-node 2 --with 4 --execute',
+    'replace-node 2 --with 4',
     'node 2 on sluice-2 leaves the cluster for good, after the copy of its 3 replicas',
   ],
-  ['change-password admin --execute', 'user admin can no longer log in'],
+  ['change-password admin', 'user admin can no longer log in'],
 ])('%s says what it destroys, and changes nothing in a dry run or after a refusal', async (words, loss) => {
   const { directory, changes, deploy } = await startDeployment()
   const errors = expect.stringContaining(loss)
   expect(await deploy(`${words} --dry-run`)).toMatchObject({ exitCode: 0, errors })
-  expect(await deploy(words, person('n'))).toMatchObject({ exitCode: 1, errors })
+  expect(await deploy(words, person('n'))).toMatchObject({ exitCode: 5, errors })
   expect(changes).toEqual([])
   expect(['node-4', 'admin.new-password'].filter((name) => existsSync(`${directory}/${name}`))).toEqual([])
 })

@@ -52,13 +52,9 @@ it("deletes another team's user only if a person types its name, and warns a scr
   const { world } = await startTeams()
   const before = await exportOf(world)
   const flags = '--prune --execute --delete-user shop-old --json'
-  for (const answers of [['y'], ['billing', 'n']]) {
-    const terminal = person(...answers)
-    expect((await applyIn(world, SHOP, flags, terminal)).exitCode).toBe(1)
-    expect(terminal.questions).toEqual(
-      [expect.stringContaining('Type billing'), 'Continue? [y/N] '].slice(0, answers.length),
-    )
-  }
+  const terminal = person('y')
+  expect((await applyIn(world, SHOP, flags, terminal)).exitCode).toBe(5)
+  expect(terminal.questions).toEqual([expect.stringContaining('Type billing')])
   expect(await exportOf(world)).toBe(before)
 
   const { errors, exitCode } = await applyIn(world, SHOP, '--prune --execute')
@@ -79,7 +75,7 @@ it('asks only for the name of a topic, if that is all that it destroys', async (
 })
 
 it('asks before it lowers a retention, and prints the reversal of configs, ACLs and quotas', async () => {
-  const { world, must } = await startTeams()
+  const { world, must, sluice } = await startTeams()
   await must('topic alter orders --set segment.ms=1d')
   await world.advance(1_000)
   const before = await exportOf(world)
@@ -88,25 +84,25 @@ acls: [{ principal: billing, topic: orders, roles: [producer] }]
 quotas: [{ user: billing, consume: 2MB, produce: 1MB }]
 ...
 `
-  const refused = await applyIn(world, file.replace(/^(acls|quotas).*\n/gm, ''), '--execute', person('no'))
+  const refused = await applyIn(world, file.replace(/^(acls|quotas).*\n/gm, ''), '', person('no'))
   expect(refused.errors).toMatch(
-    /retention.ms=7 means 7 ms.*this deletes up to 20 records.*nothing was changed/s,
+    /retention.ms=7 means 7 ms.*this deletes up to 20 records.*Nothing was changed/s,
   )
 
   const { errors } = await applyIn(world, file, '--prune --execute')
   expect(await exportOf(world)).not.toBe(before)
-  for (const undo of undoCommands(errors)) await must(undo)
+  for (const undo of undoCommands(errors)) expect((await sluice(undo, person('y'))).exitCode).toBe(0)
   expect(await exportOf(world)).toBe(before)
 })
 
-it('asks before it replaces a password, but not before it sets a new one', async () => {
+it('applies after a yes, and says first that it replaces a password', async () => {
   const { world } = await startShop()
-  const flags = '--reset-passwords --execute'
-  expect((await applyIn(world, SHOP, flags, person('n'))).exitCode).toBe(0)
-  expect(await applyIn(world, SHOP, flags, person('n'))).toMatchObject({
-    exitCode: 1,
-    errors: expect.stringContaining('user shop can no longer log in'),
-  })
+  expect((await applyIn(world, SHOP, '--reset-passwords', person('y'))).errors).toMatch(
+    /^Applied \d+ changes/m,
+  )
+  expect((await applyIn(world, SHOP, '--reset-passwords', person('n'))).errors).toMatch(
+    /user shop can no longer log in.*Nothing was changed/s,
+  )
 })
 
 it('refuses --delete-user without --prune', async () => {

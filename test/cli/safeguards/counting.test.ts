@@ -3,9 +3,9 @@ import { expect, it } from 'vitest'
 import { startShop } from './support.ts'
 
 const lossesOf = async ({ must }, words) =>
-  ((await must(`${words} --dry-run`)).errors.match(/(?<=^Warning: ).*/gm) ?? []).map((loss) =>
-    loss.replace(/about \d+ B/g, 'size'),
-  )
+  (
+    (await must(`${words} --dry-run`)).errors.match(/(?<=^Warning: )(?!clients have just used).*/gm) ?? []
+  ).map((loss) => loss.replace(/about \d+ B/g, 'size'))
 const setting = (config) => `topic alter orders --set ${config}`
 
 it('counts the records beyond a retention time or size', async () => {
@@ -58,7 +58,7 @@ it('follows the precedence of a topic, a broker, all brokers and the config file
   ])
 
   await shop.must('config alter  -t broker --set log.retention.ms=-1')
-  await shop.must('config alter 1 -t broker --set log.retention.ms=9d')
+  await shop.must('config alter 1 -t broker --set log.retention.ms=9d --execute')
   expect(await changes('config alter 1 -t broker --unset log.retention.ms')).toEqual([])
   expect(await changes('config alter  -t broker --unset log.retention.ms')).toEqual([
     'topic orders from unlimited to 2 d',

@@ -43,8 +43,8 @@ describe.each([
 ])('%s', (words, loss, isReversible) => {
   const warning = expect.stringMatching(new RegExp(`^Warning: .*${loss}`, 'm'))
 
-  it('changes nothing in a dry run or after a refusal, or in a script without --execute', async () => {
-    const { world, sluice, must, state } = await startWithLogins()
+  it('changes nothing in a dry run or after a refusal, and acts with --execute', async () => {
+    const { world, sluice, state } = await startWithLogins()
     await world.advance(2_000)
     const before = await state()
 
@@ -60,21 +60,70 @@ describe.each([
     ])
     expect(await state()).toEqual(before)
 
-    // A script can have a terminal for its input and its errors.
-    const script = { ...person('y'), outputIsTerminal: false }
-    const unconfirmed = await sluice(words, script)
-    expect(unconfirmed).toMatchObject({ exitCode: 5, errors: warning })
-    expect(unconfirmed.errors).toContain('nothing was changed. To do this, repeat the command with --execute')
-    expect(await state()).toEqual(before)
-
-    const { errors, exitCode } = await sluice(`${words} --execute`, script)
+    const { errors, exitCode } = await sluice(`${words} --execute`)
     expect({ errors, exitCode }).toEqual({ errors: warning, exitCode: 0 })
     expect(await state()).not.toEqual(before)
 
     expect(undoCommands(errors).length > 0).toBe(isReversible)
-    for (const undo of undoCommands(errors)) await must([...undo, '--execute'])
+    for (const undo of undoCommands(errors)) expect((await sluice(undo, person('y'))).exitCode).toBe(0)
     if (isReversible) expect(await state()).toEqual(before)
   })
+})
+
+it.each([
+  'topic delete orders',
+  'topic empty orders',
+  'topic delete-records orders 0 7',
+  'topic alter orders --set retention.ms=7',
+  'group skip billing -p 0 --offset 4',
+  'group delete-offsets billing -t orders',
+  'group delete billing',
+  'perf consume orders -g billing',
+  'user delete ada',
+  'acl remove ada --all',
+])('%s changes nothing in a script without --execute, and fails', async (words) => {
+  const { sluice, state } = await startWithLogins()
+  const before = await state()
+  // A script can have a terminal for its input and its errors.
+  expect(await sluice(words, { ...person('y'), outputIsTerminal: false })).toMatchObject({
+    exitCode: 5,
+    errors: expect.stringMatching(
+      /^Warning: .*nothing was changed. To do this, repeat the command with --execute\n$/s,
+    ),
+  })
+  expect(await state()).toEqual(before)
+})
+
+it.each([
+  'partition reassign orders --to 1,2 --exactly',
+  'node drain 1',
+  'topic delete -r ord.*',
+  'group delete -r bill.*',
+])('%s shows its plan to a script, and executes it after a yes', async (words) => {
+  const { sluice, must } = await startShop({ nodes: 4 })
+  await must('partition reassign orders --to 1,2,3 --exactly --execute')
+  const state = async () => [
+    (await must('topic describe')).output,
+    (await must('group list')).output.match(/^\S+/gm),
+  ]
+  const before = await state()
+  expect((await must(words)).errors).toContain('Nothing was changed. To execute this plan')
+  await sluice(words, person('n'))
+  expect(await state()).toEqual(before)
+
+  const terminal = person('y')
+  expect(await sluice(words, terminal)).toMatchObject({ exitCode: 0 })
+  expect(terminal.questions).toHaveLength(1)
+  expect(await state()).not.toEqual(before)
+})
+
+it('does not warn of a group that only `consume` has read with', async () => {
+  const { must } = await startShop()
+  const errorsOf = async (group: string) => (await must(`consume orders -b -g ${group} --max 1`)).errors
+  expect([await errorsOf('own'), await errorsOf('own')]).toEqual(['', ''])
+  expect([await errorsOf('billing'), await errorsOf('billing')]).toEqual(
+    Array(2).fill(expect.stringContaining('Warning')),
+  )
 })
 
 it('acts after a yes, and asks neither with --execute nor about a harmless config', async () => {
@@ -167,7 +216,7 @@ it.each([
   ['group reset fresh -t orders --to 3'],
   ['group reset partial -t orders --to 3'],
 ])('%s prints its reversal', async (words) => {
-  const { must, state } = await startWithLogins()
+  const { sluice, must, state } = await startWithLogins()
   await must('quota set --user ada --default-client-id --produce 1MB')
   await must('topic alter orders --set segment.ms=1d')
   await must('group reset partial --offsets orders:1=5 --execute')
@@ -179,7 +228,7 @@ it.each([
 
   const commands = undoCommands((await must(words.replace(/^group .*/, '$& --execute'))).errors)
   expect(commands).not.toEqual([])
-  for (const undo of commands) await must([...undo, '--execute'])
+  for (const undo of commands) expect((await sluice(undo, person('y'))).exitCode).toBe(0)
   expect(await whole()).toEqual(before)
 })
 
@@ -235,7 +284,7 @@ describe('group reset', () => {
   ])('refuses %s', async (words, message) => {
     const { sluice } = await startShop()
     expect(await sluice(`group reset ${words}`)).toMatchObject({
-      exitCode: 1,
+      exitCode: message.includes('no partition') ? 3 : 1,
       errors: expect.stringContaining(message),
     })
   })

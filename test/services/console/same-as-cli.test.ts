@@ -79,6 +79,20 @@ it('abort an open transaction, and refuse one that has ended without fencing its
   }
 })
 
+it('say the same before they grow or empty a compacted topic', async () => {
+  await sluice('topic create table -c cleanup.policy=compact')
+  await virtual.cluster.settled(client.producer().send('table', { key: 'k', value: 'v' }))
+  const [loss] = await get('topic/growth-plan?topic=table')
+  expect(loss).toContain('tombstone')
+  expect((await sluice('topic add-partitions table 2 --dry-run')).errors).toBe(`Warning: ${loss}\n`)
+  expect((await get('topic/losses?topic=table')).message).toBe(await viaCli('topic empty table --execute'))
+
+  expect(
+    (await get('topic/losses?topic=table&deletes=true')).losses.map((line) => `Warning: ${line}\n`).join(''),
+  ).toBe((await sluice('topic delete table --dry-run')).errors)
+  expect((await post('topic/delete', { topic: 'table' })).body).toEqual({ warnings: [] })
+})
+
 it('give the same verdict while the nodes fail one by one', async () => {
   const withoutAges = (texts: string[]) => texts.map((text) => text.replace(/[\d.]+ m?s\b/g, ''))
   for (const [node, problem] of [
@@ -103,5 +117,5 @@ it('give the same verdict while the nodes fail one by one', async () => {
   await virtual.run(virtual.cluster.kill(1))
   await virtual.pass(10_000)
   expect(await get('cluster/health')).toMatchObject({ status: 'failed' })
-  expect((await sluice('status')).exitCode).toBe(1)
+  expect((await sluice('status')).exitCode).toBe(4)
 })

@@ -162,13 +162,14 @@ export const ENDPOINTS = {
     replicationFactor: s.optional(s.between(1, 2 ** 15 - 1)),
     configs: s.record(text),
   }),
+  'topic/growth-plan': query("Say what more partitions would do to a topic's keys", topic, strings),
   'topic/add-partitions': command("Raise a topic's number of partitions", {
     ...topic,
     count: s.between(1, 2 ** 31 - 1),
   }),
   'topic/losses': query(
     'Say what emptying or deleting a topic destroys',
-    topic,
+    { ...topic, deletes: s.optional(s.boolean) },
     s.object({ losses: strings, topicId: s.string, ends: s.nullable(topicEnds) }),
   ),
   'topic/empty': command(
@@ -176,7 +177,7 @@ export const ENDPOINTS = {
     { ...topic, ...edit, ends: s.nullable(topicEnds) },
     count,
   ),
-  'topic/delete': command('Delete a topic', { ...topic, ...edit }),
+  'topic/delete': command('Delete a topic', { ...topic, ...edit }, s.object({ warnings: strings })),
 
   record: query(
     'Get a whole record',

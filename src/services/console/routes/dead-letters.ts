@@ -1,11 +1,7 @@
 /** Sends dead letters again. */
-import {
-  describeResend,
-  planResend,
-  type ResendRequest,
-  resend,
-} from '../../../admin-tools/dead-letters/resend.ts'
-import { sum } from '../../../admin-tools/partial-results.ts'
+import { resend } from '../../../admin-tools/dead-letters/resend.ts'
+import { describeResend, planResend, settledCountOf } from '../../../admin-tools/dead-letters/resend-plan.ts'
+import type { ResendRequest } from '../../../admin-tools/dead-letters/triage.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { ResendInput } from '../api/records.ts'
 import type { AddEndpoint, Call } from './router.ts'
@@ -35,7 +31,7 @@ export function addDeadLetterRoutes(add: AddEndpoint, { slots, masks }: ScanServ
     const { client, cluster } = call.session
     const plan = await withRequest(call, (request) => planResend(client, cluster, request))
     return {
-      count: sum(plan.targets.map(({ count }) => count)),
+      count: settledCountOf(plan),
       preview: describeResend(plan),
       ends: plan.ends,
     }

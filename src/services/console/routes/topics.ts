@@ -1,11 +1,17 @@
 /** Topics. */
 
-import { describeTopicDeletion } from '../../../admin-tools/impact/losses.ts'
-import { orUnknown, withCounter } from '../../../admin-tools/impact/record-counter.ts'
-import { succeeded, sum } from '../../../admin-tools/partial-results.ts'
-import { ClientError, type PartitionOffset, type ResourceConfigs } from '../../../client/index.ts'
-import { Admin, explainTopic, fetchRestartWarnings, ONCE } from '../../../client/internal.ts'
-import { withoutUnits } from '../../../common/config/units.ts'
+import { withCounter } from '../../../admin-tools/impact/record-counter.ts'
+import { succeeded } from '../../../admin-tools/partial-results.ts'
+import { findLikelyToReturn, watchForReturn } from '../../../admin-tools/topics/auto-creation.ts'
+import {
+  createTopic,
+  describeGrowth,
+  emptyTopic,
+  planDeletion,
+  planEmptying,
+} from '../../../admin-tools/topics/changes.ts'
+import type { ResourceConfigs } from '../../../client/index.ts'
+import { type Admin, explainTopic, fetchRestartWarnings, ONCE } from '../../../client/internal.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { InputOf } from '../api/endpoints.ts'
 import type { RetentionView } from '../api/views.ts'
@@ -30,29 +36,12 @@ async function fetchTopicId(admin: Admin, topic: string): Promise<string> {
   return (await admin.describeTopics([topic]))[0]?.topicId ?? ''
 }
 
-async function fetchEnds(admin: Admin, topic: string): Promise<PartitionOffset[]> {
-  const ends = await admin.listOffsets([topic], 'latest', { includeDelayed: true })
-  return ends.map(({ partition, offset }) => ({ topic, partition, offset }))
-}
-
 /** Refuses a topic that was created again under the name that the form shows. */
 function ifSameTopic<Result>(
   { admin, input: { topic, seen } }: Call<InputOf<'topic/delete'>>,
   write: () => Promise<Result>,
 ): Promise<Result> {
   return editIfUnchanged({ object: `Topic ${topic}`, seen, read: () => fetchTopicId(admin, topic), write })
-}
-
-/** Deletes only the records that the preview has counted, and returns how many have arrived since. */
-async function emptyTopic({ admin, input }: Call<InputOf<'topic/empty'>>): Promise<{ count: number }> {
-  const { topic } = input
-  const ends = await fetchEnds(admin, topic)
-  const counted = input.ends?.map((end) => ({ ...end, topic })) ?? ends
-  await admin.deleteRecords(counted).catch((error: unknown) => {
-    if (!(error instanceof ClientError && error.code === 'POLICY_VIOLATION')) throw error
-    throw new HttpError(400, `Topic ${topic} cannot be emptied unless its cleanup.policy includes delete.`)
-  })
-  return { count: sum(ends.map(({ offset }) => offset)) - sum(counted.map(({ offset }) => offset)) }
 }
 
 export function addTopicRoutes(add: AddEndpoint, masks: readonly MaskRule[]): void {
@@ -93,25 +82,28 @@ export function addTopicRoutes(add: AddEndpoint, masks: readonly MaskRule[]): vo
   add('topic/chart', async ({ session, input }) => session.monitor.history.topicThroughput(input.topic))
   add('topic/explanation', ({ session, input }) => explainTopic(session.cluster, input.topic))
 
-  add('topic/create', async ({ admin, input: { topic, partitions, replicationFactor, configs } }) => {
-    await admin.createTopics([
-      {
-        name: topic,
-        ...(partitions && { partitions }),
-        ...(replicationFactor && { replicationFactor }),
-        configs: withoutUnits(configs),
-      },
-    ])
+  add('topic/create', async ({ session, input: { topic, ...layout } }) => {
+    await createTopic(session.cluster, { name: topic, ...layout })
   })
+  add('topic/growth-plan', ({ session, input }) =>
+    withCounter(session.cluster, (counter) => describeGrowth(counter, input.topic)),
+  )
   add('topic/add-partitions', ({ admin, input }) => admin.createPartitions([input]))
-  add('topic/losses', async ({ session: { cluster }, admin, input: { topic } }) => {
-    // The count comes last, so that it includes every record before the ends.
+  add('topic/losses', async ({ session: { cluster }, admin, input: { topic, deletes } }) => {
     const topicId = await fetchTopicId(admin, topic)
-    return withCounter(cluster, async (counter) => {
-      const ends = await orUnknown(cluster, fetchEnds(new Admin(counter.cluster), topic))
-      return { topicId, ends, losses: await describeTopicDeletion(counter, [topic]) }
-    })
+    if (!deletes) return { topicId, ...(await planEmptying(cluster, topic)) }
+    return { topicId, ends: null, losses: (await planDeletion(cluster, [topic])).losses }
   })
-  add('topic/empty', (call) => ifSameTopic(call, () => emptyTopic(call)))
-  add('topic/delete', (call) => ifSameTopic(call, () => call.admin.deleteTopics([call.input.topic])))
+  add('topic/empty', (call) =>
+    ifSameTopic(call, async () => ({
+      count: await emptyTopic(call.session.cluster, call.input.topic, call.input.ends),
+    })),
+  )
+  add('topic/delete', async (call) => {
+    const { cluster } = call.session
+    const topics = [call.input.topic]
+    const inUse = await withCounter(cluster, (counter) => findLikelyToReturn(counter, topics))
+    await ifSameTopic(call, () => call.admin.deleteTopics(topics))
+    return { warnings: await watchForReturn(cluster, inUse) }
+  })
 }

@@ -56,8 +56,8 @@ export function SendBackDialog({ topic, records }: SendBackProps) {
         )}
       </Loaded>
       <p className="muted">
-        Each letter is sent once, and also stays in {topic}. It keeps its error headers unless it returns to
-        its source.
+        Each record is sent once, and its letter stays in {topic}. It keeps its error headers unless it
+        returns to its source.
       </p>
     </FormDialog>
   )

@@ -3,11 +3,11 @@
 import { versionOf } from '../../../api/constants.ts'
 import type { TopicSummary } from '../../../api/views.ts'
 import { command, useApi } from '../../lib/api.ts'
-import { countOf } from '../../lib/format.ts'
+import { countOf, visible } from '../../lib/format.ts'
 import { navigate, pathOf } from '../../lib/location.ts'
 import { TextArea, TextField } from '../../ui/controls.tsx'
 import { ConfirmDialog, FormDialog, type FormValues } from '../../ui/dialogs.tsx'
-import { Notice } from '../../ui/states.tsx'
+import { Loaded, Notice } from '../../ui/states.tsx'
 import { ServiceWarning } from '../internal.tsx'
 import { onRecordsWritten } from '../records/use-scan.ts'
 
@@ -67,13 +67,19 @@ export function CreateTopic() {
 }
 
 export function AddPartitions({ topic: { name, partitionCount } }: { readonly topic: TopicSummary }) {
+  const plan = useApi('topic/growth-plan', { topic: name }, { refreshMs: false })
   const add = async (values: FormValues): Promise<string> => {
     const count = Number(values('count'))
     await command('topic/add-partitions', { topic: name, count })
     return `Topic ${name} has ${countOf(count, 'partition')}`
   }
   return (
-    <FormDialog title={`Add partitions to ${name}`} submitLabel="Add" onSubmit={add}>
+    <FormDialog
+      title={`Add partitions to ${name}`}
+      submitLabel="Add"
+      canSubmit={!plan.isFetching}
+      onSubmit={add}
+    >
       <TextField
         label="New total"
         name="count"
@@ -82,14 +88,22 @@ export function AddPartitions({ topic: { name, partitionCount } }: { readonly to
         min={partitionCount + 1}
         defaultValue={partitionCount + 1}
       />
-      <Notice tone="warning">This cannot be undone, and it changes the partition that a key goes to.</Notice>
+      <Loaded query={plan}>
+        {(losses) => (
+          <Notice tone="warning">
+            {losses.length === 0
+              ? 'This cannot be undone, and it changes the partition that a key goes to.'
+              : losses.map((line) => <p key={line}>{visible(line)}</p>)}
+          </Notice>
+        )}
+      </Loaded>
     </FormDialog>
   )
 }
 
 /** What the topic holds as the dialog opens. */
-function usePreview(topic: string) {
-  const query = useApi('topic/losses', { topic }, { refreshMs: false })
+function usePreview(topic: string, deletes?: true) {
+  const query = useApi('topic/losses', { topic, deletes }, { refreshMs: false })
   const { losses, topicId, ends = null } = query.data ?? {}
   return { losses: { ...query, data: losses }, seen: topicId === undefined ? null : versionOf(topicId), ends }
 }
@@ -117,11 +131,11 @@ export function EmptyTopic({ topic: { name, service } }: { readonly topic: Topic
 }
 
 export function DeleteTopic({ topic: { name, service } }: { readonly topic: TopicSummary }) {
-  const { losses, seen } = usePreview(name)
+  const { losses, seen } = usePreview(name, true)
   const remove = async (): Promise<string> => {
-    await command('topic/delete', { topic: name, seen })
+    const { warnings } = await command('topic/delete', { topic: name, seen })
     navigate('/topics')
-    return `Deleted topic ${name}`
+    return [`Deleted topic ${name}`, ...warnings].join(', but ')
   }
   return (
     <ConfirmDialog
