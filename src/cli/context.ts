@@ -94,7 +94,7 @@ export function fail(terminal: Terminal, error: unknown): void {
   // A progress line may be left.
   const start = isUnfinished && terminal.errorIsTerminal ? CLEAR_LINE : ''
   const message = describeError(error)
-  const text = wantsJson(terminal.arguments)
+  const text = wantsJson(terminal)
     ? failureJson(error, message)
     : `sluice: ${message.replace(/[^\n]+/g, escapeControls)}\n`
   terminal.writeError(start + text)

@@ -2,6 +2,7 @@
 import { ConnectError } from '../admin-tools/connect-client.ts'
 import { Refusal } from '../admin-tools/refusal.ts'
 import { ClientError } from '../client/index.ts'
+import type { Terminal } from '../runtime/terminal.ts'
 import { RegistryError } from '../serde/registry/errors.ts'
 import { jsonText } from './output.ts'
 
@@ -49,7 +50,8 @@ export function failureKindOf(error: unknown): FailureKind {
 }
 
 /** Reads the words instead of the flags, because a usage error ends the parsing before it reaches them. */
-export function wantsJson(words: readonly string[]): boolean {
+export function wantsJson({ arguments: words, environment }: Terminal): boolean {
+  if (environment.SLUICE_ERROR_FORMAT === 'text') return false
   const formats = words
     .slice(0, words.includes('--') ? words.indexOf('--') : undefined)
     .map((word, index) => {

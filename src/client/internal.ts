@@ -28,7 +28,6 @@ export {
   alterReassignments,
   describeBrokers,
   describedHosts,
-  fetchMayDescribeCluster,
   isCordoned,
   listReassignments,
   logDirectories,

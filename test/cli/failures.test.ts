@@ -31,3 +31,10 @@ it.each([
 it('takes no name for a format', async () => {
   expect((await sluiceIn(world, 'group describe -- --json')).errors).toMatch(/^sluice: /)
 })
+
+it('keeps a failure as text on request', async () => {
+  const environment = { SLUICE_BOOTSTRAP: 'node-1:9092', SLUICE_ERROR_FORMAT: 'text' }
+  expect((await sluiceIn(world, 'topic describe nope --json', undefined, { environment })).errors).toMatch(
+    /^sluice: /,
+  )
+})

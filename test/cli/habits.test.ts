@@ -56,7 +56,7 @@ it('lists and deletes topics by pattern', async () => {
   expect(await jsonOf(world, 'topic delete shops --dry-run')).toEqual([
     { topic: 'shops', deleted: false, dryRun: true },
   ])
-  expect(await sluiceIn(world, 'topic delete -r shop --execute')).toMatchObject({ exitCode: 1 })
+  expect(await sluiceIn(world, 'topic delete -r shop --execute')).toMatchObject({ exitCode: 3 })
   await sluiceIn(world, 'topic delete -r shop\\..|none --execute')
   expect(await topicsOf(world, 'topic list')).toEqual(['shops', 'workshop.a'])
 })

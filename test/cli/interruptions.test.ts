@@ -88,7 +88,7 @@ function busy(stage, onCall, name: string) {
   return stage.isStopped !== true
 }
 
-/** `signalCode` is the exit code after SIGINT, if that is an ordinary end. */
+/** `signalCode` is the exit code after SIGINT, if that is an ordinary end. `outageCode` replaces the code for an unreachable cluster. */
 const COMMANDS = [
   {
     words: 'produce t',
@@ -208,6 +208,7 @@ const COMMANDS = [
   },
   {
     words: 'partition verify t',
+    outageCode: 1,
     start: () => withTopic({ input: INPUT }),
     after: ['VerifyReplica', 5],
     async resume(stage, { output, errors }) {
@@ -218,6 +219,7 @@ const COMMANDS = [
   },
   {
     words: 'partition discard-corrupt t 0 --execute',
+    outageCode: 1,
     start: () => withTopic({ nodes: 3 }),
     // Two plans on three brokers come first.
     after: ['DiscardCorrupt', 7],
@@ -353,6 +355,7 @@ const COMMANDS = [
   },
   {
     words: 'mirror status --from a:9092 --to b:9092 --wait 1m',
+    outageCode: 1,
     start: withTopic,
     after: ['status', 3],
     host: (stage) => (onCall) => ({

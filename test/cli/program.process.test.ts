@@ -127,7 +127,7 @@ describe('sluice topic', () => {
       code: 0,
       stderr: '',
     })
-    await sluice('topic alter plants --set cleanup.policy=compact --unset retention.ms')
+    await sluice('topic alter plants --set cleanup.policy=compact --unset retention.ms --execute')
     const described = await sluice('topic describe plants')
     expect(described).toContain('cleanup.policy=compact')
     expect(described).not.toContain('retention.ms')

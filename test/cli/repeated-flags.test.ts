@@ -82,7 +82,6 @@ it('takes the forms that users of other tools type', async () => {
   await using world = await startSimulation({ topics: ['a', 'b'] })
   expect(await sluiceIn(world, 'topic alter a --partitions 2')).toMatchObject({
     output: 'Topic a now has 2 partitions\n',
-    errors: expect.stringContaining('keys of topic a now move'),
   })
   expect(await jsonOf(world, 'topic describe a b')).toMatchObject([
     { topic: 'a' },

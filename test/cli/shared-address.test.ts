@@ -217,7 +217,9 @@ describe('a tunnel', () => {
     expect({ exitCode, notices: errors.match(/Warning/g).length }).toEqual({ exitCode: 0, notices: 1 })
     const { output } = await outside('consume orders --from-beginning --max-messages 4')
     expect(output.trim().split('\n').sort()).toEqual(['1', '2', '3', '4'])
-    expect((await outside('cluster health')).output).toMatch(/^Healthy\n\n/)
+    expect((await outside('cluster health')).output).toMatch(
+      /^Healthy, but clients on this machine cannot reach every broker\n\n/,
+    )
   })
 
   it('is not used while two advertised addresses work', async () => {

@@ -1,6 +1,8 @@
 /** Growing, emptying and deleting topics that are in use, and finding and moving their partitions. In virtual time. */
+
 import { expect, it } from 'vitest'
 import { startShop } from '../broker/explain/shop.ts'
+import { applyIn } from './apply/support.ts'
 
 const partitionCountOf = async (shop, topic: string) => (await shop.json(`topic describe ${topic}`)).length
 
@@ -129,4 +131,11 @@ it('moves a leader to an in-sync replica, where it stays', async () => {
   expect((await shop.must('partition move-leader placed 0 --to 2')).errors).toContain('placed 0 --to 1')
   await shop.world.advance('10m')
   expect(await shop.json('topic describe placed')).toMatchObject([{ leader: 2, replicas: '2,1' }])
+})
+
+it('says in the plan of `apply` what happens to the keys', async () => {
+  await using shop = await startShop()
+  await shop.write(1)
+  const { errors } = await applyIn(shop.world, 'topics: [{ name: orders, partitions: 4 }]\n...\n')
+  expect(errors).toContain('most keys of topic orders move')
 })

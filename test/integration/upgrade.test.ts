@@ -281,7 +281,7 @@ function tieringToNewBucket() {
 
 function tierTopic(cluster: BrokerCluster) {
   const configs = '--set remote.storage.enable=true --set local.retention.ms=1 --set segment.ms=1000'
-  return sluice(cluster, `topic alter ${TOPIC} ${configs}`)
+  return sluice(cluster, `topic alter ${TOPIC} ${configs} --execute`)
 }
 
 /** Waits until no node has any of its present segments of partition 0. */

@@ -100,7 +100,7 @@ async function recoverOnlyOnce(): Promise<void> {
 async function loseOnlyReplicas(): Promise<void> {
   await release.shell('sluice topic create single --partitions 3 --replication-factor 1')
   await release.shell(
-    'for p in 0 1 2; do seq 9 | sluice produce single --partition $p; done; sluice group reset ahead --topic single --to latest',
+    'for p in 0 1 2; do seq 9 | sluice produce single --partition $p; done; sluice group reset ahead --topic single --to latest --execute',
   )
   await loseVolumes(1, 2)
   await release.deploy({ ...values, recover: { from: 0 } }, ['--no-hooks'])

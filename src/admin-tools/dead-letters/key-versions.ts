@@ -1,6 +1,7 @@
 /** Where the latest records of some keys are in a compacted topic. */
-import { createHash } from 'node:crypto'
+
 import type { Client } from '../../client/index.ts'
+import { digestOf } from '../../security/digest.ts'
 import { rangesOf, readRanges } from '../records/range-reader.ts'
 import { Refusal } from '../refusal.ts'
 
@@ -10,15 +11,10 @@ export interface KeyVersion {
   readonly timestampMs: number
 }
 
-/** Memory must not depend on the size of the keys. */
-function digestOf(key: Buffer): string {
-  return createHash('sha256').update(key).digest('base64')
-}
-
 export class KeyVersions {
   readonly #client: Client
   readonly #topic: string
-  /** A key has one version in each partition that holds it. There are several after the topic has grown. */
+  /** By the key's digest. A key has one version in each partition that holds it. There are several after the topic has grown. */
   readonly #versions = new Map<string, KeyVersion[]>()
   /** By partition. */
   readonly #readOffsets = new Map<number, number>()

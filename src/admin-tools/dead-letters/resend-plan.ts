@@ -1,7 +1,9 @@
 /** The preview of sending dead letters again, for `sluice dlq resend` and the console. */
+
 import type { Client } from '../../client/index.ts'
-import { type Cluster, fetchMayDescribeCluster, surveyGroups } from '../../client/internal.ts'
+import { type Cluster, surveyGroups } from '../../client/internal.ts'
 import { countOf } from '../../formats/amounts.ts'
+import { describeCluster } from '../../protocol/messages/describe-cluster.ts'
 import { orUnknown } from '../impact/record-counter.ts'
 import { Refusal } from '../refusal.ts'
 import { resendGroupOf } from '../service-state.ts'
@@ -33,6 +35,14 @@ interface Delivery {
 }
 
 const LISTED_GROUPS_MAX = 20
+
+/** Without DESCRIBE on the cluster, a broker reports no operations at all. */
+async function fetchMayDescribeCluster(cluster: Cluster): Promise<boolean> {
+  const response = await cluster.retrying(() =>
+    cluster.request(null, describeCluster, { includeClusterAuthorizedOperations: true }),
+  )
+  return response.errorCode === 0 && response.clusterAuthorizedOperations > 0
+}
 
 async function findReaders(
   cluster: Cluster,

@@ -1,7 +1,8 @@
 /** Decides which letters are sent again, and where. The preview and the sending share it. */
-import { createHash } from 'node:crypto'
+
 import { type Client, ClientError, type ResourceConfigs } from '../../client/index.ts'
 import { originalHeaders } from '../../common/dead-letter-headers.ts'
+import { digestOf } from '../../security/digest.ts'
 import type { OffsetRange } from '../records/range-reader.ts'
 import { Refusal } from '../refusal.ts'
 import { serviceOfTopic } from '../service-state.ts'
@@ -67,11 +68,7 @@ function identityOf({ failure, record: { key, value } }: Letter, target: string 
     key?.length,
     value?.length,
   ]
-  return createHash('sha256')
-    .update(JSON.stringify(fields))
-    .update(key ?? '')
-    .update(value ?? '')
-    .digest('base64')
+  return digestOf(JSON.stringify(fields), key ?? '', value ?? '')
 }
 
 function selectedRanges(letters: LetterTopic, { positions, ends }: ResendRequest): OffsetRange[] {

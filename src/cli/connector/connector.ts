@@ -273,7 +273,8 @@ async function changeOffsets(call: Call, name: string, file?: string): Promise<v
   // The URL may have a password.
   const worker = flags.connect === undefined ? [] : ['--connect', flags.connect.replace(/\/\/.*@/, '//')]
   const authority = flags.connectCa === undefined ? [] : ['--connect-ca', flags.connectCa]
-  const words = commandWords('connector set-offsets', [name, '-'], [...worker, ...authority])
+  // With its input piped, the command cannot ask.
+  const words = commandWords('connector set-offsets', [name, '-'], [...worker, ...authority, '--execute'])
   terminal.writeError(`To undo this: printf %s ${shellWord(undo)} | ${commandLine(words, flags)}\n`)
 }
 

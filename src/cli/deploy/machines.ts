@@ -72,7 +72,8 @@ export function runScript(
   script: string,
   failure: string,
 ): Promise<string> {
-  const input = `set -- ${directories.map(quote).join(' ')}\n{\n${script}\n} </dev/null\n`
+  // This command reads the script's JSON, but a person reads its errors.
+  const input = `set -- ${directories.map(quote).join(' ')}\nexport SLUICE_ERROR_FORMAT=text\n{\n${script}\n} </dev/null\n`
   // The command has printed the reason.
   return exchange(shell, input).catch((cause: unknown) => {
     throw cause instanceof Stopped ? cause : new Error(failure, { cause })

@@ -27,7 +27,7 @@ export function listExamples(command: Command): string[] {
 /** Makes a usage error name the command that it occurred in, and return instead of ending the process. */
 function reportUsageErrors(command: Command, terminal: Terminal): void {
   const path = commandPath(command)
-  const isJson = wantsJson(terminal.arguments)
+  const isJson = wantsJson(terminal)
   command
     .exitOverride()
     .showHelpAfterError(!isJson && `Usage: ${path} ${command.usage()}\nRun "${path} --help" for details.`)

@@ -112,7 +112,7 @@ describe('a group without members', () => {
 
   it('nears the retention until its records are gone, and not for ever', async () => {
     await using shop = await startShop()
-    await shop.must('topic alter orders --set retention.ms=10h --set segment.ms=1h')
+    await shop.must('topic alter orders --set retention.ms=10h --set segment.ms=1h --execute')
     await shop.write(3)
     await shop.commit('billing', 1, 0)
     await shop.world.advance('8h')
@@ -126,7 +126,7 @@ describe('a group without members', () => {
 
   it('nears a retention by size too', async () => {
     await using shop = await startShop()
-    await shop.must('topic alter orders --set retention.bytes=10000')
+    await shop.must('topic alter orders --set retention.bytes=10000 --execute')
     await shop.world.settled(
       shop.client
         .producer({ compression: 'none' })

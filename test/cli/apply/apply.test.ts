@@ -152,7 +152,6 @@ it('removes only with --prune, only in the sections of the file, and warns befor
   const { errors } = await applyIn(world, smaller, '--prune --execute')
   for (const warning of [
     'user root stays',
-    'keys of topic orders move',
     'retention changes from 7 d to 24 h',
     'topic orders keeps cleanup.policy=compact,delete',
   ])

@@ -11,7 +11,7 @@ import { nodeHttpClient } from '../../../src/runtime/node/http/client.ts'
 import { RegistryClient } from '../../../src/serde/registry/client.ts'
 import { startWorker } from '../../services/connect/support.ts'
 import { httpClient } from '../../services/support.ts'
-import { capturingTerminal } from '../simulated-terminal.ts'
+import { capturingTerminal, errorsAsText } from '../simulated-terminal.ts'
 import { fileTree, rowsOf } from './support.ts'
 
 const directory = temporaryDirectory('apply-')
@@ -54,7 +54,11 @@ function apply(content: object | string, flags = '--execute', http = nodeHttpCli
   )
 }
 
-const refusal = (message: string) => ({ exitCode: 1, output: '', errors: expect.stringContaining(message) })
+const refusal = (message: string) => ({
+  exitCode: 1,
+  output: '',
+  errors: expect.toSatisfy((errors) => errorsAsText(errors).includes(message)),
+})
 
 describe('schemas', () => {
   const order = { file: 'order.avsc', references: [{ name: 'Money', subject: 'money' }] }

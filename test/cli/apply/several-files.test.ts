@@ -1,7 +1,7 @@
 /** A file for each team, and what `--prune` does if one is missed. */
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { type SimulatedCluster, startSimulation } from '../../../src/embedded/start-simulation.ts'
-import { sluiceIn, streamOf } from '../simulated-terminal.ts'
+import { errorsAsText, sluiceIn, streamOf } from '../simulated-terminal.ts'
 import { fileTree, rowsOf } from './support.ts'
 
 const teamFile = (name: string) =>
@@ -38,7 +38,9 @@ it('prunes what no file lists', async () => {
 })
 
 it('names both places of a conflict', async () => {
-  expect((await apply('-f teams', { 'teams/z.yaml': `\n${teamFile('a')}` })).errors.split('\n')).toEqual([
+  expect(
+    errorsAsText((await apply('-f teams', { 'teams/z.yaml': `\n${teamFile('a')}` })).errors).split('\n'),
+  ).toEqual([
     'sluice: found 2 mistakes, and changed nothing',
     'teams/z.yaml:3: topic a is listed twice; the other entry is at teams/a.yaml:2',
     expect.stringMatching(/^teams\/z.yaml:5: the quotas .* at teams\/a.yaml:4$/),

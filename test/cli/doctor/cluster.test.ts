@@ -63,7 +63,10 @@ it('passes a sound cluster, and lists errors first with their remedies', async (
   expect((await sluice('doctor --skip security --fail-on error')).exitCode).toBe(0)
   expect((await sluice('doctor --fail-on error')).exitCode).toBe(2)
   for (const flags of ['--skip securty', '--config a --profile b', '--bootstrap nowhere:1'])
-    expect(await sluice(`doctor ${flags}`)).toMatchObject({ exitCode: 4, output: '' })
+    expect(await sluice(`doctor ${flags}`)).toMatchObject({
+      exitCode: flags.includes('nowhere') ? 4 : 1,
+      output: '',
+    })
 })
 
 it('names the topics that can lose records or stop', async () => {

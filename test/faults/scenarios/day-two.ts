@@ -170,7 +170,7 @@ async function followPages(): Promise<void> {
     await expectVoters([1, 2, 5])
   })
   await step('Change a password', async () => {
-    await pages.follow('Change a password', async (command) => command.endsWith('services'))
+    await pages.follow('Change a password', async (command) => command.includes('change-password services'))
     rmSync(join(directory, 'admin.properties'))
     await run('./sluice deploy change-password admin --execute && ./sluice topic list')
     if (!isOldDirectory)

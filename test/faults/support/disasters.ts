@@ -130,7 +130,7 @@ export class Disasters {
 
   /** The point is older than the administrator's password. */
   async #loseAll(ids: readonly number[]): Promise<void> {
-    await this.run('./sluice backup create && ./sluice deploy change-password admin')
+    await this.run('./sluice backup create && ./sluice deploy change-password admin --execute')
     await this.#site.loseDisks(ids)
     await this.#follow(['start', 'restore', 'restore --execute'])
   }

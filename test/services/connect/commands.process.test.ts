@@ -97,7 +97,7 @@ describe.concurrent('the commands', () => {
     await change('stop', 'sink')
     const { output: offsets } = await connector('offsets', 'sink')
     for (const verb of ['reset-offsets', 'delete']) await change(verb, 'sink', '--dry-run')
-    const { errors } = await connector('reset-offsets', 'sink')
+    const { errors } = await connector('reset-offsets', 'sink', '--execute')
     expect(errors).toContain(
       `To undo this: printf %s '${offsets.trim()}' | sluice connector set-offsets sink - --connect ${worker.url}`,
     )
@@ -105,11 +105,12 @@ describe.concurrent('the commands', () => {
     await change(
       'set-offsets',
       'sink',
+      '--execute',
       write('offsets.json', offsets.replace('"kafka_offset":2', '"kafka_offset":1')),
     )
     await change('resume', 'sink')
     await eventually(() => readFileSync(out, 'utf8') === 'a\nb\nb\n')
-    await change('delete', 'sink')
+    await change('delete', 'sink', '--execute')
     expect(await connector('status', 'sink')).toMatchObject({
       code: 1,
       errors: 'sluice: Connector sink not found\n',

@@ -173,7 +173,7 @@ it('continues with the fullest replica once the topic accepts a loss, also witho
     'restarted.leader.wait.ms': '-1',
   })
   await simulation.pass(10_000)
-  expect(await sluice('topic alter t --set unclean.leader.election.enable=true')).toMatchObject({
+  expect(await sluice('topic alter t --set unclean.leader.election.enable=true --execute')).toMatchObject({
     exitCode: 0,
   })
   await write('key', 'fourth')

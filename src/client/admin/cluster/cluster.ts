@@ -63,14 +63,6 @@ export async function describeBrokers(cluster: Cluster): Promise<DescribeCluster
   })
 }
 
-/** Whether the caller has DESCRIBE on the cluster. Without it, a broker reports no operations at all. */
-export async function fetchMayDescribeCluster(cluster: Cluster): Promise<boolean> {
-  const response = await cluster.retrying(() =>
-    cluster.request(null, describeCluster, { includeClusterAuthorizedOperations: true }),
-  )
-  return response.errorCode === 0 && response.clusterAuthorizedOperations > 0
-}
-
 export function describedHosts(brokers: DescribeClusterResponse['brokers']): Hosts {
   return hostsOfBrokers(
     brokers.map((one) => ({ id: one.brokerId, hostId: readHostId(one._unknownTaggedFields) })),
