@@ -88,7 +88,7 @@ function busy(stage, onCall, name: string) {
   return stage.isStopped !== true
 }
 
-/** `signalCode` is the exit code after SIGINT, if that is an ordinary end. */
+/** `signalCode` is the exit code after SIGINT, if that is an ordinary end. `outageCode` replaces the code for an unreachable cluster. */
 const COMMANDS = [
   {
     words: 'produce t',
@@ -208,6 +208,7 @@ const COMMANDS = [
   },
   {
     words: 'partition verify t',
+    outageCode: 1,
     start: () => withTopic({ input: INPUT }),
     after: ['VerifyReplica', 5],
     async resume(stage, { output, errors }) {
@@ -218,6 +219,7 @@ const COMMANDS = [
   },
   {
     words: 'partition discard-corrupt t 0 --execute',
+    outageCode: 1,
     start: () => withTopic({ nodes: 3 }),
     // Two plans on three brokers come first.
     after: ['DiscardCorrupt', 7],
@@ -269,7 +271,7 @@ const COMMANDS = [
     words: 'bucket discard --prefix NAME --execute',
     async start() {
       const stage = await startShop()
-      await ok(stage, 'config alter  -t broker --set backup.enable=false')
+      await ok(stage, 'config alter  -t broker --set backup.enable=false --execute')
       return Object.assign(stage, { name: `backups/data/${stage.point.backupId}/` })
     },
     after: ['ManageBucket', 1],
@@ -353,6 +355,7 @@ const COMMANDS = [
   },
   {
     words: 'mirror status --from a:9092 --to b:9092 --wait 1m',
+    outageCode: 1,
     start: withTopic,
     after: ['status', 3],
     host: (stage) => (onCall) => ({
@@ -383,7 +386,9 @@ describe.each(['SIGINT', 'an outage'])('after %s', (cause) => {
     }
     const strike = cause === 'SIGINT' ? (interrupt) => interrupt() : killAll
     const result = await runUntil(stage, words, command.after, strike, host)
-    expect(result.exitCode, result.errors).toBe(cause === 'SIGINT' ? (command.signalCode ?? 130) : 1)
+    expect(result.exitCode, result.errors).toBe(
+      cause === 'SIGINT' ? (command.signalCode ?? 130) : (command.outageCode ?? 4),
+    )
 
     stage.isStopped = true
     await stage.simulation.start()
