@@ -14,7 +14,7 @@ import type { Partition } from '../partitions/partition.ts'
 import type { TieredLog } from '../partitions/tiered-log.ts'
 import { Chunk, type ChunkBatch, type ReadAheadCache } from './read-ahead.ts'
 
-type ReadPartition = Pick<Partition, 'records' | 'readableOffset'>
+type ReadPartition = Pick<Partition, 'log' | 'records' | 'readableOffset'>
 
 /** Records that are acquired but not yet sent, and the batches that contain them. */
 export class Reservation {
@@ -94,6 +94,8 @@ export class BatchReader {
   readonly #cache: ReadAheadCache
   /** A fetch may allow 50 MB and want 500 records, so reads are sized by the previous one. */
   #bytesPerOffset = 0
+  /** The log's `removalCount` before the cached chunk was read. */
+  #removalCount = 0
   #isClosed = false
 
   constructor(cache: ReadAheadCache) {
@@ -113,6 +115,7 @@ export class BatchReader {
       const spaceBytes = bounds.sizeBytesMax - into.sizeBytes
       const wantedBytes = Math.min(spaceBytes, next.count * this.#bytesPerOffset)
       const gate = bounds.isFirst && into.sizeBytes === 0 ? bounds.gate : gateOfSpace(spaceBytes)
+      this.#dropIfOutdated(partition)
       const chunk =
         this.#cached(next.offset, readsCommitted) ??
         (await this.#readChunk(partition, next.offset, wantedBytes, readsCommitted, gate))
@@ -139,6 +142,12 @@ export class BatchReader {
   close(): void {
     this.#isClosed = true
     this.#cache.delete(this)
+  }
+
+  /** An idle group would otherwise get values that compaction erased long ago. */
+  #dropIfOutdated({ log }: ReadPartition): void {
+    if (log.removalCount !== this.#removalCount) this.#cache.delete(this)
+    this.#removalCount = log.removalCount
   }
 
   #cached(offset: number, readsCommitted: boolean): Chunk | undefined {

@@ -52,6 +52,8 @@ export interface LogState {
   hasTailReader: boolean
   /** Counts truncations, so that asynchronous work can detect that its view is stale. */
   truncationCount: number
+  /** Counts the deletions and replacements of segments. A cached read is valid only while it stays the same. */
+  removalCount: number
 }
 
 export function pathIn(state: LogState, name: string): string {

@@ -193,6 +193,9 @@ export class Log implements PartitionLog {
   get purgeMark(): PurgeMark {
     return this.state.purgeMark
   }
+  get removalCount(): number {
+    return this.state.removalCount
+  }
   get arrivals(): ArrivalTimes {
     return this.state.arrivals
   }
@@ -533,6 +536,7 @@ export class Log implements PartitionLog {
 
   /** The files are reopened on next use. */
   closeFiles(): void {
+    this.state.environment.recentAppends.forget(this.state)
     for (const segment of this.state.segments.all) segment.closeFiles()
   }
 }

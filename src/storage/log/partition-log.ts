@@ -65,6 +65,8 @@ export interface PartitionLog {
   readonly corruption: LogCorruption | null
   readonly integrity: LogIntegrity
   readonly purgeMark: PurgeMark
+  /** See `LogState.removalCount`. */
+  readonly removalCount: number
   readonly arrivals: Pick<ArrivalTimes, 'timeOf' | 'between'>
 
   /** Replaces the previous listener. */

@@ -305,6 +305,7 @@ function newState(
     allowsGaps: false,
     hasTailReader: false,
     truncationCount: 0,
+    removalCount: 0,
   }
 }
 

@@ -17,7 +17,10 @@ const DELETED = '.deleted'
  * `replacedOffset`.
  */
 export function deleteSegmentFiles(state: LogState, segments: readonly Segment[], replacedOffset = -1): void {
-  const { disk } = state.environment
+  const { disk, recentAppends } = state.environment
+  state.removalCount++
+  recentAppends.forget(state)
+
   const paths: string[] = []
   for (const segment of segments) {
     // Normally the log file goes first, because recovery would load it without its indexes. In a swap it goes

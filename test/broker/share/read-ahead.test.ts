@@ -15,6 +15,7 @@ function queueOn(cache: ReadAheadCache, counts: { reads: number; borrowed: numbe
   const state = new SharePartition(0, [])
   const reader = new BatchReader(cache)
   const log = {
+    removalCount: 0,
     read(_offset, _options, done) {
       counts.reads++
       counts.borrowed++
@@ -26,14 +27,14 @@ function queueOn(cache: ReadAheadCache, counts: { reads: number; borrowed: numbe
     const request = { memberId: 'a', maxRecords: 1, batchSize: 1, isRecordLimit: true }
     const reservation = new Reservation(new Acquisition(state, request, RULES))
     await reader.read(
-      { records: log, readableOffset: () => 3 },
+      { log, records: log, readableOffset: () => 3 },
       false,
       { sizeBytesMax: 1_000, isFirst: true },
       reservation,
     )
     return reservation
   }
-  return { reader, fetchOne }
+  return { log, reader, fetchOne }
 }
 
 it('reads a batch once, and returns its memory with the last response that uses it', async () => {
@@ -62,4 +63,15 @@ it('keeps the reads of a limited number of partitions, until they close', async 
   expect(counts.borrowed).toBe(shareLimits.readAheadPartitionsMax)
   for (const { reader } of queues) reader.close()
   expect(counts.borrowed).toBe(0)
+})
+
+it('reads again after the log has given up a segment', async () => {
+  const counts = { reads: 0, borrowed: 0 }
+  const { log, fetchOne } = queueOn(new ReadAheadCache({ monotonicMs: () => 0 }), counts)
+  const first = await fetchOne()
+  first.release()
+  log.removalCount++
+  await fetchOne()
+  await fetchOne()
+  expect(counts).toEqual({ reads: 2, borrowed: 1 })
 })

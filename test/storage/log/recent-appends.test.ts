@@ -110,6 +110,29 @@ it('leaves a larger append in a much larger buffer to the file', () => {
   expect(world.offsets(log, 1)).toEqual([1])
 })
 
+it.each([
+  [
+    'retention',
+    (world: TestWorld, log: Log) => {
+      log.setHighWatermark(log.logEndOffset)
+      log.roll(world.clock.wallMs())
+      log.deleteRecordsBefore(log.logEndOffset)
+      log.cleanup.applyRetention(world.clock.wallMs())
+    },
+  ],
+  ['closing the log', (_world: TestWorld, log: Log) => log.close(() => {})],
+])('keeps no record in memory after %s', (_cause, remove) => {
+  const world = new TestWorld()
+  const log = withTailReader(world)
+  const received = produce(world, log, batchOf(100))
+  world.settle()
+  expect(received.isFree).toBe(false)
+
+  remove(world, log)
+  world.settle()
+  expect(received.isFree).toBe(true)
+})
+
 it('never returns truncated records or reused memory', () => {
   const roll = dice(1)
   const world = new TestWorld()

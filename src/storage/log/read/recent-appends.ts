@@ -2,7 +2,8 @@
  * Caches the newest appends of all logs in their receive buffers, for readers at the log end.
  *
  * Followers fetch what was just written, and reading it from the file would copy it once per follower. The
- * cache serves a read only if the file would return no more. It holds nothing for a log without tail readers.
+ * cache serves a read only if the file would return no more. It holds nothing for a log without tail readers,
+ * and nothing that compaction, retention or a deletion has removed.
  */
 import { limits } from '../../../runtime/limits.ts'
 import type { RecordsMemory } from '../append/append-outcome.ts'
@@ -37,7 +38,7 @@ interface RecentAppend {
 
 export class RecentAppends {
   /** Oldest first. */
-  readonly #recent: RecentAppend[] = []
+  #recent: RecentAppend[] = []
   #retainedBytes = 0
 
   /** Caches a written append if the log has tail readers. */
@@ -71,6 +72,20 @@ export class RecentAppends {
       this.#retainedBytes > limits.recentAppendsBytesMax
     )
       this.#evictOldest()
+  }
+
+  /** Drops the log's entries. Call it whenever the log gives up segments. */
+  forget(log: CachedLog): void {
+    if (!this.#recent.some((recent) => recent.log === log)) return
+    for (const recent of this.#recent) if (recent.log === log) recent.memory?.release()
+    this.#recent = this.#recent.filter((recent) => recent.log !== log)
+
+    this.#retainedBytes = 0
+    for (const [index, recent] of this.#recent.entries()) {
+      const { buffer } = recent.bytes
+      recent.retainedBytes = this.#recent[index + 1]?.bytes.buffer === buffer ? 0 : buffer.byteLength
+      this.#retainedBytes += recent.retainedBytes
+    }
   }
 
   #evictOldest(): void {
