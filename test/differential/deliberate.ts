@@ -133,6 +133,11 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
       bothFail(seen) && seen.peer === 'INVALID_PRODUCER_EPOCH' && seen.history.includes('WriteTxnMarkers'),
   },
   {
+    title: 'Compaction',
+    apis: ['CreateTopics', 'DescribeConfigs'],
+    matches: ({ sluice, peer }) => sluice === '518400000' && peer === '9223372036854775807',
+  },
+  {
     title: 'One invalid entry',
     apis: ['DescribeConfigs'],
     matches: ({ edge, peer }) => edge === 'resources.resourceType' && peer === 'INVALID_REQUEST',

@@ -1,5 +1,8 @@
 /** Follows `docs/operate/erasure.md` in virtual time, with its durations scaled down, and searches every file and object. */
 import { expect, it } from 'vitest'
+import { Client } from '../../src/client/index.ts'
+import { DEAD_LETTER_TOPIC_CONFIGS } from '../../src/common/dead-letter-topic.ts'
+import { startSimulation } from '../../src/embedded/testing.ts'
 import { DATA } from '../../src/simulation/simulated-node.ts'
 import { readSmallFile } from '../../src/storage/atomic-file.ts'
 import { json } from '../broker/backup/support/shop.ts'
@@ -7,7 +10,8 @@ import { startStage } from '../broker/backup/support/stage.ts'
 import { RECORD_BYTES, startEmpty } from '../broker/tiering/support/archive.ts'
 import { read } from './pages.ts'
 
-const [CREATE, DELETE, EXPLAIN, FOLLOW_UP] = read('docs/operate/erasure.md').match(/^(echo .*)?sluice .*/gm)
+const [CREATE, DELETE, EXPLAIN, FOLLOW_UP, EXPIRE_LETTERS] =
+  read('docs/operate/erasure.md').match(/^(echo .*)?sluice .*/gm)
 const [KEY, VALUE] = ['ada@example.com', '12 Analytical Row']
 
 const LAG_MS = 30_000
@@ -146,6 +150,81 @@ it('purges a tombstone that was compacted before a restart, although its timesta
   await stage.run(stage.client.producer().send('people', { key: 'eve', value: 'later' }))
   await stage.simulation.pass(LAG_MS + 16_000)
   expect(await records()).toEqual([{ offset: 3, key: 'eve', value: 'later' }])
+})
+
+/** A consumer reads along, so that the node caches the appends. */
+async function startQuiet(configs) {
+  const world = await startSimulation({
+    topics: [{ name: 'people', configs }],
+    configs: { 'log.cleaner.backoff.ms': '3600000', 'log.retention.check.interval.ms': '3600000' },
+  })
+  const client = new Client(world.client())
+  const tail = client.consumer({})
+  tail.assign([{ topic: 'people', partition: 0, offset: 0 }])
+  for (const [key, value] of [
+    ['bob', 'stays'],
+    [KEY, VALUE],
+    [KEY, null],
+    ['eve', 'stays too'],
+  ]) {
+    await world.settled(client.producer().send('people', { key, value }))
+    expect(await world.settled(tail.poll({ timeoutMs: 5_000 }))).toHaveLength(1)
+  }
+  await world.settled(client.close())
+
+  /** The keys and values that a fetch at any offset returns. */
+  async function served(): Promise<string[]> {
+    const reader = new Client(world.client())
+    const texts = new Set<string>()
+    for (const offset of [0, 1, 2, 3]) {
+      const consumer = reader.consumer({ offsetReset: 'earliest' })
+      consumer.assign([{ topic: 'people', partition: 0, offset }])
+      for (const { records } of await world.settled(consumer.poll({ timeoutMs: 2_000 })))
+        for (const { key, value } of records) texts.add(`${key}=${value}`)
+    }
+    await world.settled(reader.close())
+    return [...texts].sort()
+  }
+  return Object.assign(world, { served })
+}
+
+it('serves a deleted value at no offset after a week, and its key after two, with the default deadline', async () => {
+  await using world = await startQuiet({ 'cleanup.policy': 'compact' })
+  await world.advance('5d')
+  expect(await world.served()).toContain(`${KEY}=${VALUE}`)
+  await world.advance('2d')
+  expect(await world.served()).toEqual([`${KEY}=null`, 'bob=stays', 'eve=stays too'])
+  await world.restart(1)
+  await world.advance('7d')
+  expect(await world.served()).toEqual(['bob=stays', 'eve=stays too'])
+})
+
+it.each([
+  { 'max.compaction.lag.ms': '9223372036854775807' },
+  { 'min.compaction.lag.ms': String(30 * 86_400_000) },
+])('keeps a deleted value beyond the default deadline with %o', async (configs) => {
+  await using world = await startQuiet({ 'cleanup.policy': 'compact', ...configs })
+  await world.advance('8d')
+  expect(await world.served()).toContain(`${KEY}=${VALUE}`)
+})
+
+it('keeps a dead letter with the value until its topic gets a retention', async () => {
+  using stage = await start()
+  const { simulation, follow } = stage
+  await stage.run(
+    stage.admin.createTopics([{ name: 'dlq.billing', partitions: 1, configs: DEAD_LETTER_TOPIC_CONFIGS }]),
+  )
+  await stage.run(
+    stage.client.producer({ compression: 'none' }).send('dlq.billing', { key: KEY, value: VALUE }),
+  )
+  await follow(DELETE)
+  await simulation.pass(VALUE_MS)
+  expect((await stage.read('dlq.billing'))[0].records).toMatchObject([{ value: VALUE }])
+
+  await follow(EXPIRE_LETTERS.replaceAll('=3d', `=${LAG_MS}`))
+  await simulation.pass(2 * LAG_MS + JOURNAL_MS)
+  expect((await stage.read('dlq.billing'))[0].records).toEqual([])
+  expect(placesOf(stage, VALUE).filter((place) => place !== 'bucket')).toEqual([])
 })
 
 it('deletes the tiered copy of a record after its retention', async () => {

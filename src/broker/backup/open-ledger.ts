@@ -49,8 +49,18 @@ export async function openLedger(
     log.error(`The backup ${currentId} is left as it is, and a new one begins. ${found}.`)
   }
 
-  const backupId = randomUuid(random)
+  // A cluster whose backups already have no key must not be left without any.
   const earlierKey = term.state.identity.split('/')[1]
+  if (
+    key === UNENCRYPTED &&
+    earlierKey !== UNENCRYPTED &&
+    !services.settings.boolean('backup.unencrypted.enable')
+  )
+    throw new Error(
+      "Without a key, the backup would show all records and Connect's passwords to anyone who can read the bucket. Set backup.key.file on every broker, or accept that with backup.unencrypted.enable=true",
+    )
+
+  const backupId = randomUuid(random)
   const hasNewKey = earlierKey !== undefined && earlierKey !== UNENCRYPTED && earlierKey !== key
   await term.commit({
     ...(hasNewKey && { keyChangedMs: clock.wallMs() }),

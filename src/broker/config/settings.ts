@@ -184,6 +184,7 @@ export class Settings {
       deleteRetentionMs: numberValue(of('delete.retention.ms')),
       minCompactionLagMs: numberValue(of('min.compaction.lag.ms')),
       maxCompactionLagMs: numberValue(of('max.compaction.lag.ms')),
+      hasDefaultCompactionLag: of('max.compaction.lag.ms').source === configSource.default,
       minCleanableDirtyRatio: numberValue(of('min.cleanable.dirty.ratio')),
       fileDeleteDelayMs: numberValue(of('file.delete.delay.ms')),
       maxMessageBytes: numberValue(of('max.message.bytes')),

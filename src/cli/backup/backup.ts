@@ -51,7 +51,9 @@ function pointsOf(cluster: Cluster): Points {
 function statusLines(status: BackupResponse): string[] {
   const { url, isEncrypted, intervalMs, newestPointMs, newestPointAgeMs, pendingBytes, problem } = status
   if (!status.isEnabled && problem === null)
-    return ['Backups are off. To start them, set object.store.url and backup.enable=true on every broker.']
+    return [
+      'Backups are off. To start them, set object.store.url, backup.key.file and backup.enable=true on every broker.',
+    ]
   const newest = `${new Date(newestPointMs).toISOString()}, ${Math.round(newestPointAgeMs / 1_000)} s ago`
   return [
     `Store: ${url ?? 'none'} (${isEncrypted ? 'encrypted' : 'not encrypted, without users and tokens'})`,

@@ -168,11 +168,8 @@ const ownTopicConfigs = {
   'retention.basis': { type: 'STRING', default: 'arrival', valid: '[arrival, timestamp]', internal: true },
 }
 
-/** Kafka 4.3's are in alphabetical order. */
-export const topicDefinitions = definitionsOf(
-  { ...topicJson.configs, ...deadLetterConfigs.topic, ...schemaConfigs, ...ownTopicConfigs },
-  false,
-)
+/** Six days leave a day for the compaction itself, so that a tombstone erases within a week. */
+const MAX_COMPACTION_LAG_MS = '518400000'
 
 /**
  * Defaults that deliberately differ from Kafka's: a silent broker is fenced after 2.5 s instead of 9 s, and leaders return
@@ -182,9 +179,19 @@ const ownDefaults: Readonly<Record<string, string>> = {
   'broker.heartbeat.interval.ms': '500',
   'broker.session.timeout.ms': '2500',
   'leader.imbalance.check.interval.seconds': '10',
+  'log.cleaner.max.compaction.lag.ms': MAX_COMPACTION_LAG_MS,
+  'max.compaction.lag.ms': MAX_COMPACTION_LAG_MS,
   'share.auto.offset.reset': 'earliest',
   'share.isolation.level': 'read_committed',
 }
+
+/** Kafka 4.3's are in alphabetical order. */
+export const topicDefinitions = withOwnDefaults(
+  definitionsOf(
+    { ...topicJson.configs, ...deadLetterConfigs.topic, ...schemaConfigs, ...ownTopicConfigs },
+    false,
+  ),
+)
 
 const shareBackoff = { type: 'INT', default: '3000', valid: '[0,...,900000]' }
 const commitDelay = { type: 'INT', default: '0', valid: '[0,...,60000]' }
@@ -198,6 +205,7 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'backup.position.topics': { type: 'LIST', default: '*offset*,*checkpoint*' },
   'backup.retention.ms': { type: 'LONG', default: '604800000', valid: '[1000,...]' },
   'backup.throttle.bytes.per.second': { type: 'LONG', default: '104857600', valid: '[131072,...]' },
+  'backup.unencrypted.enable': { type: 'BOOLEAN', default: 'false' },
   'balancer.broker.lost.ms': { type: 'LONG', default: '1800000', valid: '[-1,...]' },
   'balancer.disk.max.percent': { type: 'INT', default: '90', valid: '[20,...,100]' },
   'balancer.enable': { type: 'BOOLEAN', default: 'false' },

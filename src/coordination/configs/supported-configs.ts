@@ -21,6 +21,7 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
     'Compacted topics with the offsets of sources, which a restore point never has ahead of the records. Names may have `*` and `?`.',
   'backup.retention.ms': 'Age at which a restore point is deleted. The newest one is always kept.',
   'backup.throttle.bytes.per.second': 'Rate at which a broker uploads.',
+  'backup.unencrypted.enable': 'Lets backups start without `backup.key.file`.',
   'balancer.broker.lost.ms':
     'Absence after which the replicas of a broker are re-created elsewhere; -1 means never.',
   'balancer.disk.max.percent': 'Disk usage above which replicas move away from a broker.',

@@ -40,6 +40,7 @@ export interface CleaningInput {
     LogConfig,
     | 'minCompactionLagMs'
     | 'maxCompactionLagMs'
+    | 'hasDefaultCompactionLag'
     | 'minCleanableDirtyRatio'
     | 'segmentBytes'
     | 'segmentIndexBytes'
@@ -78,7 +79,8 @@ export function planCleaning(input: CleaningInput): CleaningPlan {
       break
     }
     dirtyBytes += segment.sizeBytes
-    if (segment.firstTimestampMs >= 0) oldestDirtyMs = Math.min(oldestDirtyMs, segment.firstTimestampMs)
+    if (segment.firstTimestampMs >= 0 && !config.hasDefaultCompactionLag)
+      oldestDirtyMs = Math.min(oldestDirtyMs, segment.firstTimestampMs)
     oldestDirtyMs = Math.min(oldestDirtyMs, segment.firstArrivedMs ?? nowMs)
   }
   endOffset = Math.max(endOffset, firstDirtyOffset)

@@ -154,11 +154,20 @@ export class LogCleanup {
         cleanedOffset,
         sealed: cleanableSegments(state),
         activeBaseOffset: state.segments.active.baseOffset,
-        // Only a compaction finds the tombstones that were left before a restart.
-        purgeableMs: this.#purgeableMs ?? 0,
+        purgeableMs: this.#purgeableMs ?? this.#earliestPurgeableMs(cleanedOffset),
         config: state.config,
       }),
     )
+  }
+
+  /**
+   * Only a compaction finds the tombstones that were left before a restart. With the default deadline, it waits as long as it may,
+   * so that a restart does not compact every log. The last compaction purged all that was due, and ran after its records had arrived.
+   */
+  #earliestPurgeableMs(cleanedOffset: number | null): number {
+    const { config, arrivals } = this.#log.state
+    if (!config.hasDefaultCompactionLag || cleanedOffset === null) return 0
+    return arrivals.timeOf(cleanedOffset - 1) ?? 0
   }
 
   /** Returns null if the compaction was aborted. A corrupt batch triggers a check of its segment. */

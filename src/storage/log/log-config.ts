@@ -54,6 +54,11 @@ export interface LogConfig {
   readonly minCompactionLagMs: number
   /** `max.compaction.lag.ms` */
   readonly maxCompactionLagMs: number
+  /**
+   * Nobody has set `max.compaction.lag.ms`. The default counts from the arrival alone, or a backfill with old timestamps
+   * would rewrite the whole log for each segment.
+   */
+  readonly hasDefaultCompactionLag: boolean
   /** `min.cleanable.dirty.ratio` */
   readonly minCleanableDirtyRatio: number
   /** `file.delete.delay.ms` */
@@ -82,7 +87,7 @@ const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 const MiB = 1024 * 1024
 
-/** Kafka's defaults, except for group commit and retention by arrival. */
+/** Kafka's defaults, except for group commit, retention by arrival and the deadline of compaction. */
 export const defaultLogConfig: LogConfig = {
   segmentBytes: 1024 * MiB,
   segmentMs: 7 * DAY_MS,
@@ -98,7 +103,8 @@ export const defaultLogConfig: LogConfig = {
   hasLeaderAcks: false,
   deleteRetentionMs: DAY_MS,
   minCompactionLagMs: 0,
-  maxCompactionLagMs: Number.POSITIVE_INFINITY,
+  maxCompactionLagMs: 6 * DAY_MS,
+  hasDefaultCompactionLag: true,
   minCleanableDirtyRatio: 0.5,
   fileDeleteDelayMs: 60_000,
   maxMessageBytes: MiB + 12,

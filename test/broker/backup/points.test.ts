@@ -190,3 +190,31 @@ describe('backups', () => {
     ])
   })
 })
+
+it('starts no backup without a key until the operator accepts that, and then continues it', async () => {
+  using stage = await startStage({ nodes: 1, settings: { 'backup.unencrypted.enable': 'false' } })
+  const accept = (value: boolean) =>
+    stage.run(
+      stage.admin.alterConfigs([{ type: 'broker', name: '', set: { 'backup.unencrypted.enable': value } }]),
+    )
+  await stage.run(stage.admin.createTopics([{ name: 'connect-configs', partitions: 1 }]))
+  await stage.run(
+    stage.client.producer({ compression: 'none' }).send('connect-configs', { value: 'password=hunter2' }),
+  )
+  const isExposed = () => [...stage.store.objects.values()].some((body) => body.includes('hunter2'))
+
+  const refused = await stage.sluice('backup create --timeout 20s')
+  expect(refused).toMatchObject({ exitCode: 1, errors: expect.stringContaining('Set backup.key.file') })
+  expect((await stage.sluice('cluster health')).output).toContain('Set backup.key.file')
+  expect(isExposed()).toBe(false)
+
+  await accept(true)
+  await stage.until(() => json(stage, 'backup create'))
+  expect(isExposed()).toBe(true)
+
+  // That is the state of a cluster that began its backup with an earlier release.
+  await accept(false)
+  await stage.run(stage.simulation.node(1).stop())
+  await stage.simulation.start()
+  await stage.until(() => json(stage, 'backup create'))
+})

@@ -145,7 +145,7 @@ describe('retention', () => {
     await write(world, 'orders', 1, { key: 'k' })
     await world.advance(2 * HOUR_MS + 1_000)
     await write(world, 'orders', 1, { key: 'k', timestampMs: world.nowMs + hoursAhead * HOUR_MS })
-    const compaction = cause === 'retention-compact-only' ? [{ cause: 'compaction-no-deadline' }] : []
+    const compaction = cause === 'retention-compact-only' ? [{ cause: 'compaction-pending' }] : []
     expect(await findingsOf(world)).toMatchObject([
       { cause, message: expect.stringContaining(text) },
       ...compaction,

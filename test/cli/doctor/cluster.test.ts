@@ -205,7 +205,7 @@ it.each([
 it('finds backups that have stopped', async () => {
   const { sluice, doctor, restartWith } = await start({
     tieredStorage: true,
-    configs: { 'backup.enable': true },
+    configs: { 'backup.enable': true, 'backup.unencrypted.enable': true },
   })
   await sluice('backup create')
   await restartWith(1, { 'backup.enable': null })

@@ -61,6 +61,7 @@ it('creates a point in a bucket, and says when the bucket is gone', { timeout: 2
     'object.store.access.key.id': 'test',
     'object.store.secret.access.key': PASSWORD,
     'backup.enable': 'true',
+    'backup.unencrypted.enable': 'true',
   }
   const node = spawnSluice([
     'start',

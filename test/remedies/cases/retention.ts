@@ -68,7 +68,7 @@ export const retentionCases: Record<string, Case> = {
     covers: ['<compaction-no-deadline>'],
     on: ['simulated'],
     async cause(stage) {
-      await stage.createTopic('-c cleanup.policy=compact')
+      await stage.createTopic('-c cleanup.policy=compact -c max.compaction.lag.ms=9223372036854775807')
       for (const _ of [1, 2]) await stage.write(1, { key: 'key' })
     },
     report: 'topic',

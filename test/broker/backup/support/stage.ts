@@ -18,6 +18,7 @@ export const KEYS = { '/key': Buffer.alloc(32, 1), '/other-key': Buffer.alloc(32
 const SETTINGS = {
   'object.store.url': URL,
   'backup.enable': 'true',
+  'backup.unencrypted.enable': 'true',
   'offsets.topic.num.partitions': '2',
   'transaction.state.log.num.partitions': '2',
   'share.coordinator.state.topic.num.partitions': '1',

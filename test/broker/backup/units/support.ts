@@ -124,6 +124,7 @@ class FakeQuorum {
 export function fakeBroker(overrides = {}) {
   const configs = {
     'backup.enable': true,
+    'backup.unencrypted.enable': true,
     'backup.interval.ms': 60_000,
     'backup.retention.ms': 1_000,
     ...overrides,

@@ -82,6 +82,8 @@ const KAFKAS_DEFAULTS: Readonly<Record<string, string>> = {
   'broker.heartbeat.interval.ms': '2000',
   'broker.session.timeout.ms': '9000',
   'leader.imbalance.check.interval.seconds': '300',
+  'log.cleaner.max.compaction.lag.ms': '9223372036854775807',
+  'max.compaction.lag.ms': '9223372036854775807',
   'share.auto.offset.reset': 'latest',
   'share.isolation.level': 'read_uncommitted',
 }
@@ -156,8 +158,16 @@ describe('recorded exchanges', () => {
   it('CreateTopics, including the configs of the new topic', () => {
     const context = { ...node, topicIds: Array(5).fill(uuid(0)) }
     // With validateOnly, the topic id is arbitrary.
-    const reply = (request: Parameters<typeof decideCreateTopics>[1]) =>
-      decideCreateTopics(image, request, context).reply
+    const reply = (request: Parameters<typeof decideCreateTopics>[1]) => {
+      const response = decideCreateTopics(image, request, context).reply
+      const topics = response.topics.map((topic) => ({
+        ...topic,
+        configs:
+          topic.configs &&
+          topic.configs.map((row) => ({ ...row, value: KAFKAS_DEFAULTS[row.name] ?? row.value })),
+      }))
+      return { ...response, topics }
+    }
     compareAll(createTopics, 5, reply, ({ version }) => version < 7)
   })
 
