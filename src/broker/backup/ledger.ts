@@ -34,6 +34,7 @@ import type { PartitionReport, UploadRequest } from '../../protocol/extensions/b
 import {
   AS_OF_POINT,
   type Catalog,
+  type Extent,
   type Manifest,
   type PartitionCopy,
   type RestorePoint,
@@ -56,6 +57,11 @@ export interface LedgerEnvironment {
 export interface NewPoint
   extends Pick<RestorePoint, 'id' | 'timeMs' | 'isRequested' | 'staleCount' | 'staleAsOfMs'> {
   readonly manifest: Manifest
+}
+
+interface Replacement {
+  readonly copy: PartitionCopy
+  readonly purgeStamp: string
 }
 
 function withPoint(catalog: Catalog, point: NewPoint, sequence: number, manifestId: string): Catalog {
@@ -89,6 +95,11 @@ export class Ledger {
   /** By `partitionKey`. They run ahead of the catalog's manifest. */
   readonly #copies: Map<string, PartitionCopy>
   readonly #purgeStamps = new Map<string, string>()
+  /**
+   * Uploads that replace extents of a copy and have not reached its end, by `partitionKey`. The copy stays until they have,
+   * because it may be the last one. No manifest lists them, so the next term starts them again.
+   */
+  readonly #replacements = new Map<string, Replacement>()
   #catalog: Catalog
   /** Empty if there is no catalog yet. */
   #catalogKey: string
@@ -137,8 +148,9 @@ export class Ledger {
     return [...this.retained.points, ...this.#unsettledPoints]
   }
 
+  /** Everything whose packs the next point may need, including unfinished replacements. */
   get copies(): PartitionCopy[] {
-    return [...this.#copies.values()]
+    return [...this.#copies.values(), ...this.#replacements.values().map(({ copy }) => copy)]
   }
 
   /** The points that every later leader will find. */
@@ -160,7 +172,7 @@ export class Ledger {
 
   uploadRequest(topicId: string, partition: number): UploadRequest {
     const key = partitionKey({ topicId, partition })
-    const extents = this.#copies.get(key)?.extents ?? []
+    const extents = this.#growingCopyOf(key)?.extents ?? []
     const { endOffset = 0, leaderEpoch = -1 } = extents.at(-1) ?? {}
     return {
       topicId,
@@ -170,8 +182,18 @@ export class Ledger {
       leaderEpoch,
       sizeBytes: sizeOf(extents),
       mergeOffset: this.#needsRenewal(key) ? 0 : mergeOffset(extents, this.#sparsePackIds, this.#copies.size),
-      purgeStamp: this.#purgeStamps.get(key) ?? '',
+      purgeStamp: this.#replacements.get(key)?.purgeStamp ?? this.#purgeStamps.get(key) ?? '',
     }
+  }
+
+  /** The copy that the next upload continues. */
+  #growingCopyOf(key: string): PartitionCopy | undefined {
+    return this.#replacements.get(key)?.copy ?? this.#copies.get(key)
+  }
+
+  /** Call when the log cannot be read. The next upload continues the whole copy. */
+  abandonReplacement(key: string): void {
+    this.#replacements.delete(key)
   }
 
   /**
@@ -179,7 +201,7 @@ export class Ledger {
    * per retention. Its age counts up to the newest point, so that an upload which takes longer than that still completes.
    */
   #needsRenewal(key: string): boolean {
-    const copy = this.#copies.get(key)
+    const copy = this.#growingCopyOf(key)
     if (copy === undefined || !this.#hasErasureDeadline(copy.topicId)) return false
     const ageMs = (this.#catalog.points.at(-1)?.timeMs ?? 0) - copy.renewedMs
     return ageMs >= this.#env.services.settings.number('backup.retention.ms')
@@ -194,16 +216,15 @@ export class Ledger {
   onUploaded(report: PartitionReport): void {
     const { topicId, partition, startOffset, endOffset } = report
     const key = partitionKey(report)
-    const extents = extentsAfter(this.#copies.get(key)?.extents ?? [], report)
+    const before = this.#growingCopyOf(key)
+    const extents = extentsAfter(before?.extents ?? [], report)
     assert(
       extents.every(({ baseOffset }, index) => baseOffset === (extents[index - 1]?.endOffset ?? baseOffset)),
       'the extents of a partition follow each other',
     )
     const isRenewed = report.fromOffset <= startOffset && this.#hasErasureDeadline(topicId)
-    const renewedMs = isRenewed
-      ? this.#env.services.world.clock.wallMs()
-      : (this.#copies.get(key)?.renewedMs ?? 0)
-    this.#copies.set(key, {
+    const renewedMs = isRenewed ? this.#env.services.world.clock.wallMs() : (before?.renewedMs ?? 0)
+    const copy: PartitionCopy = {
       topicId,
       partition,
       startOffset,
@@ -213,7 +234,15 @@ export class Ledger {
       asOfMs: AS_OF_POINT,
       extents,
       renewedMs,
-    })
+    }
+
+    const isWhole = report.isDone && !report.isUnreadable
+    if (!isWhole && endOffset < (this.#copies.get(key)?.endOffset ?? 0)) {
+      this.#replacements.set(key, { copy, purgeStamp: report.purgeStamp })
+      return
+    }
+    this.#replacements.delete(key)
+    this.#copies.set(key, copy)
     this.#purgeStamps.set(key, report.purgeStamp)
   }
 
@@ -222,15 +251,20 @@ export class Ledger {
     for (const key of this.#copies.keys()) {
       if (keys.has(key)) continue
       this.#copies.delete(key)
+      this.#replacements.delete(key)
       this.#purgeStamps.delete(key)
     }
   }
 
   /** Has each partition uploaded again from its first extent in a lost pack on. Returns whether there was one. */
   dropPacks(isLost: (key: string) => boolean): boolean {
+    const isInLostPack = ({ packId }: Extent): boolean => isLost(backupKeys.pack(this.backupId, packId))
+    for (const [key, { copy }] of this.#replacements)
+      if (copy.extents.some(isInLostPack)) this.#replacements.delete(key)
+
     let hasDropped = false
     for (const [key, copy] of this.#copies) {
-      const index = copy.extents.findIndex(({ packId }) => isLost(backupKeys.pack(this.backupId, packId)))
+      const index = copy.extents.findIndex(isInLostPack)
       if (index < 0) continue
       const extents = copy.extents.slice(0, index)
       this.#copies.set(key, { ...copy, extents, endOffset: extents.at(-1)?.endOffset ?? copy.startOffset })
@@ -261,7 +295,9 @@ export class Ledger {
 
     const grown = point === null ? this.retained : withPoint(this.retained, point, sequence, manifestId)
     const points = this.#retain(grown.points)
-    const packs = retainedPacks(grown.packs, manifest.partitions, sequence, points)
+    // A pack never returns to a catalog, so one that a replacement shares with another partition must not leave it.
+    const used = [...manifest.partitions, ...this.#replacingParts()]
+    const packs = retainedPacks(grown.packs, used, sequence, points)
     const catalog = { ...grown, sequence, manifestId, points, packs }
     const name = catalogName(term.state.epoch, sequence)
     const key = backupKeys.catalogs(this.backupId) + name
@@ -273,7 +309,7 @@ export class Ledger {
     this.#catalog = catalog
     this.#catalogKey = key
     this.#unsettledPoints = []
-    this.#sparsePackIds = sparsePackIds(packs, manifest.partitions)
+    this.#sparsePackIds = sparsePackIds(packs, used)
     await this.listCatalogs()
     await term.commit({
       hasCatalog: true,
@@ -286,6 +322,14 @@ export class Ledger {
     this.#confirmedPoints = points
     this.hasWritten = true
     this.writtenMs = services.world.clock.monotonicMs()
+  }
+
+  /** Each replacement, without the extents that it has kept of its copy. */
+  #replacingParts(): PartitionCopy[] {
+    return Array.from(this.#replacements, ([key, { copy }]) => {
+      const kept = new Set(this.#copies.get(key)?.extents)
+      return { ...copy, extents: copy.extents.filter((extent) => !kept.has(extent)) }
+    })
   }
 
   /** Newest first. If another cluster has written one, this backup ends: the two would delete each other's objects. */

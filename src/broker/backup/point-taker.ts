@@ -210,15 +210,13 @@ export class PointTaker {
 
   #onUploaded(report: PartitionReport): 'done' | 'pending' | 'unreadable' {
     const ledger = this.#ledger
-    if (!report.isUnreadable) {
-      ledger.onUploaded(report)
-      return report.isDone ? 'done' : 'pending'
-    }
+    ledger.onUploaded(report)
+    if (!report.isUnreadable) return report.isDone ? 'done' : 'pending'
 
     const key = partitionKey(report)
     const wasAppendOnly = this.#failedReadMs.has(key)
     this.#failedReadMs.set(key, this.#env.services.world.clock.monotonicMs())
-    if (report.endOffset >= (ledger.copyOf(key)?.extents.at(-1)?.endOffset ?? 0)) ledger.onUploaded(report)
+    ledger.abandonReplacement(key)
     return wasAppendOnly ? 'unreadable' : 'pending'
   }
 
@@ -233,6 +231,7 @@ export class PointTaker {
       const { topicId, partition } = led
       const key = partitionKey(led)
       const tier = tierStateOf(image, topicId, partition)
+      ledger.abandonReplacement(key)
       const copy = staleCopy({ ...led, uploaded: ledger.copyOf(key), previous: previous.get(key), tier })
       if (!isComplete(copy.extents, copy.startOffset, copy.endOffset))
         throw new Error(`The copy of partition ${key} has a gap`)

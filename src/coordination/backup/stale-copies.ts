@@ -54,7 +54,7 @@ export function staleCopy({
   const extents = uploaded?.extents.filter((extent) => extent.endOffset > startOffset) ?? []
   const endOffset = extents.at(-1)?.endOffset ?? startOffset
 
-  // The copy is shorter than before if it was being uploaded again, after a compaction or the loss of a pack.
+  // The copy is shorter than before if it was being uploaded again after the loss of a pack.
   const isDated = previous !== undefined && !previous.isExcluded && endOffset >= previous.endOffset
   const asOfMs = isDated ? previous.asOfMs : AS_OF_UNKNOWN
   // A restored cluster has a new prefix, in which it would find no uploads to adopt.

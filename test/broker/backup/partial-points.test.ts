@@ -239,6 +239,28 @@ describe('a corrupt log without another replica', () => {
     expect(valuesOf(await restored.read('orders'))).toEqual([['x']])
   })
 
+  it('keeps its whole copy when a renewal of several steps meets the corruption', async () => {
+    const settings = { 'backup.retention.ms': '300000', 'backup.throttle.bytes.per.second': '1000000' }
+    using stage = await startWithLone({ settings })
+    const values = range(10, 50).map((number) => `value-${number}`)
+    const producer = stage.client.producer({ compression: 'none' })
+    for (const key of values) await stage.run(producer.send('lone', { key, value: key.padEnd(600_000) }))
+    await stage.until(() => json(stage, 'backup create'), 200_000)
+    await emptyCaches(stage)
+    corrupt(stage, values[35])
+
+    // The copy of a topic that gets a deadline is renewed at once.
+    await stage.run(
+      stage.admin.alterConfigs([{ type: 'topic', name: 'lone', set: { 'cleanup.policy': 'compact' } }]),
+    )
+    await stage.until(() => logLines(stage, 'Cannot upload lone-0').length > 0, 200_000)
+    await json(stage, 'backup create')
+
+    using restored = await restore(stage)
+    const [{ records }] = await restored.read('lone')
+    expect(records.slice(2).map(({ key }) => key)).toEqual(values)
+  })
+
   it('is still backed up completely if the copy has the corrupt records', async () => {
     using stage = await startWithLone()
     // Enough points for a merge, which reads the corrupt records again.
