@@ -5,6 +5,7 @@ import { messageOf } from '../../../common/errors.ts'
 import { blameOf } from '../../../common/failures.ts'
 import { pause } from '../../../runtime/scheduling/waiting.ts'
 import type { SourceTaskContext } from '../api/index.ts'
+import type { TombstoneWatch } from './tombstone-watch.ts'
 
 export interface Gauged {
   readonly source: TopicPartition
@@ -13,6 +14,7 @@ export interface Gauged {
   /** The last stable offset of the source, as last seen. */
   sourceEnd: number
   readonly isHalted: boolean
+  readonly watch: Pick<TombstoneWatch, 'onSourceEnd'>
 }
 
 const UPDATE_INTERVAL_MS = 1_000
@@ -29,11 +31,15 @@ async function lookUpEnds(
   const sources = partitions.map(({ source }) => source)
   while (!signal.aborted)
     try {
+      const timeMs = clock.wallMs()
       const ends = await admin.listOffsets(sources, 'latest', {
         isolation: 'read_committed',
         includeDelayed: true,
       })
-      for (const [index, partition] of partitions.entries()) partition.sourceEnd = ends[index]?.offset ?? 0
+      for (const [index, partition] of partitions.entries()) {
+        partition.sourceEnd = ends[index]?.offset ?? 0
+        partition.watch.onSourceEnd(partition.sourceEnd, timeMs)
+      }
       return context.setWarning('lag', null)
     } catch (error) {
       if (signal.aborted) return

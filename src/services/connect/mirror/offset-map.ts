@@ -42,6 +42,19 @@ function decode(page: string): Entry[] {
   })
 }
 
+async function* runsBelow(
+  entries: readonly Entry[],
+  level: number,
+  store: PageStore,
+): AsyncGenerator<Entry | null> {
+  if (level === 0) return yield* entries
+  for (const [source, address] of entries) {
+    const page = decode((await store.read(address)) ?? '')
+    if (page[0]?.[0] === source) yield* runsBelow(page, level - 1, store)
+    else yield null
+  }
+}
+
 export class OffsetMap {
   /** The open page of each level, leaves first. A higher level covers older records. */
   readonly #levels: Entry[][]
@@ -95,6 +108,12 @@ export class OffsetMap {
       entry = page[0]?.[0] === entry[0] ? lastBefore(page) : undefined
     }
     return entry === undefined ? null : entry[1] + Math.min(offset - entry[0], entry[2])
+  }
+
+  /** The runs, oldest first. Null stands for those of a page that is gone. */
+  async *runs(store: PageStore): AsyncGenerator<Entry | null> {
+    for (let level = this.#levels.length - 1; level >= 0; level--)
+      yield* runsBelow(this.#levels[level] as Entry[], level, store)
   }
 
   toString(): string {

@@ -2,6 +2,7 @@
 import type { TopicPartition } from '../../../client/index.ts'
 import type { SourceOffset, SourcePartition } from '../api/index.ts'
 import type { Link } from './link.ts'
+import type { TombstoneProgress } from './tombstone-watch.ts'
 import { type CopiedTopic, foreignProblem, startOverAdvice } from './topics.ts'
 
 export type Progress = {
@@ -13,7 +14,7 @@ export type Progress = {
   readonly map: string
   readonly sourceTopicId: string
   readonly targetTopicId: string
-}
+} & TombstoneProgress
 
 export interface MirroredPartition {
   readonly topic: CopiedTopic

@@ -140,6 +140,10 @@ async function inspect(link: Link, options: StatusOptions) {
   for (const one of facts.filter(({ source }) => isWhole || read.has(source.topic))) {
     const problem = one.problem ?? (lagOf(one) > 0 ? halts.get(describeFields(one.source)) : undefined)
     if (problem !== undefined) blockers.push(`Partition ${partitionName(one.source)} is halted: ${problem}`)
+    else if (one.progress?.mayLackTombstones)
+      blockers.push(
+        `Partition ${partitionName(one.source)} may lack tombstones that the source has purged, until the mirror has compared it`,
+      )
   }
   for (const groupId of options.groups)
     if (!groups.some((one) => one.groupId === groupId))

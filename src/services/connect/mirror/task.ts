@@ -7,6 +7,7 @@
 import { ClientError, type Consumer, PartitionError } from '../../../client/index.ts'
 import { type Position, partitionName } from '../../../client/internal.ts'
 import { backoffMs } from '../../../common/backoff.ts'
+import { messageOf } from '../../../common/errors.ts'
 import { pause } from '../../../runtime/scheduling/waiting.ts'
 import {
   parseConfig,
@@ -30,6 +31,8 @@ import {
   type PartitionFacts,
   type Progress,
 } from './partitions.ts'
+import { TombstoneRepairs } from './tombstone-repairs.ts'
+import { fetchTombstoneRetentions, type TombstoneProgress, TombstoneWatch } from './tombstone-watch.ts'
 import { type RelaxedConfigs, relaxCopy, relaxedConfigs } from './topic-configs.ts'
 
 const POLL_RECORDS = 5_000
@@ -41,6 +44,9 @@ const RETRY_BACKOFF = { initialMs: 1_000, maxMs: 60_000 }
 
 interface Copy extends MirroredPartition {
   readonly map: OffsetMap
+  readonly watch: TombstoneWatch
+  /** `watch.mayLackTombstones` at the last poll. A change is stored even if the position stays. */
+  wasSuspect: boolean
   /** The position after the last poll. -1 makes the next poll store it. */
   polled: number
   /** The end of the last batch. Its epoch says nothing about a position beyond it. */
@@ -55,8 +61,20 @@ interface Copy extends MirroredPartition {
 
 interface CopiedRecord extends SourceRecord {
   readonly copy: Copy
+  /** For a tombstone that the mirror has missed, it is the partition's position. */
   readonly offset: number
-  readonly preferredCodec: ReturnType<Consumer['compressionOf']>
+  readonly isMissedTombstone?: true
+  readonly preferredCodec?: ReturnType<Consumer['compressionOf']>
+}
+
+/** What a poll stores of a partition, beside its map. */
+type Checkpoint = Position & TombstoneProgress
+
+interface Start {
+  /** Before the facts were looked up. */
+  readonly startMs: number
+  readonly facts: readonly PartitionFacts[]
+  readonly tombstoneRetentions: ReadonlyMap<string, number>
 }
 
 interface Retry {
@@ -65,22 +83,20 @@ interface Retry {
   readonly relaxed: RelaxedConfigs | null
 }
 
-function copyOf({
-  topic,
-  source,
-  target,
-  progress,
-  sourceStart,
-  sourceEnd,
-  targetEnd,
-  problem,
-}: PartitionFacts): Copy {
+function copyOf(
+  { topic, source, target, progress, sourceStart, sourceEnd, targetEnd, problem }: PartitionFacts,
+  startMs: number,
+): Copy {
   const { offset, leaderEpoch } =
     progress !== null && progress.offset >= sourceStart ? progress : { offset: sourceStart, leaderEpoch: -1 }
+  const watch = new TombstoneWatch(progress ?? { caughtUpMs: startMs })
+  watch.onSourceEnd(sourceEnd, startMs)
   return {
     topic,
     source,
     target,
+    watch,
+    wasSuspect: watch.mayLackTombstones,
     map: progress === null ? OffsetMap.startingAt(targetEnd) : new OffsetMap(progress.map),
     polled: progress?.offset ?? -1,
     batchEnd: { offset, leaderEpoch },
@@ -99,14 +115,23 @@ export class MirrorTask implements SourceTask {
   /** By the name of the source partition. */
   readonly #copies = new Map<string, Copy>()
   /** The positions that each poll has changed. In a Map, V8's discarded tables would keep the records until a full collection. */
-  readonly #positions = new WeakMap<readonly SourceRecord[], Map<Copy, Position>>()
+  readonly #positions = new WeakMap<readonly SourceRecord[], Map<Copy, Checkpoint>>()
   /** The positions of the polls that have not committed. */
-  #uncommitted: Map<Copy, Position>[] = []
+  #uncommitted: Map<Copy, Checkpoint>[] = []
+  /** The records of each partition in the current poll. Fewer than the position has advanced by mean a gap. */
+  readonly #fetchedCounts = new Map<Copy, number>()
   readonly #retries = new Map<Copy, Retry>()
+  readonly #repairs: TombstoneRepairs<Copy>
+  /** By source topic. */
+  #tombstoneRetentions: ReadonlyMap<string, number>
   #hasPolled = false
   #nextPollMs = 0
 
-  private constructor(link: Link, context: SourceTaskContext, facts: readonly PartitionFacts[]) {
+  private constructor(
+    link: Link,
+    context: SourceTaskContext,
+    { startMs, facts, tombstoneRetentions }: Start,
+  ) {
     const { flow, source, target } = link
     this.#link = link
     this.#context = context
@@ -124,10 +149,12 @@ export class MirrorTask implements SourceTask {
       // A deleted topic leaves the flow with the next refresh.
       waitForTopics: true,
     })
+    this.#repairs = new TombstoneRepairs(link, context, this.#consumer, this.#pages)
+    this.#tombstoneRetentions = tombstoneRetentions
 
     for (const one of facts) {
       const { progress, problem, sourceStart } = one
-      const copy = copyOf(one)
+      const copy = copyOf(one, startMs)
       this.#copies.set(partitionName(one.source), copy)
       if (problem !== null) context.halt(one.source, new Error(problem))
       else if (progress !== null && progress.offset < sourceStart) this.#warnOfSkip(copy, sourceStart)
@@ -135,6 +162,7 @@ export class MirrorTask implements SourceTask {
     const copies = [...this.#copies.values()]
     this.#assign(copies.filter(({ isHalted }) => !isHalted))
     startGauges(context, source, copies)
+    void this.#followTombstoneRetentions()
   }
 
   static async start(
@@ -142,29 +170,56 @@ export class MirrorTask implements SourceTask {
     context: SourceTaskContext,
     partitions: readonly MirroredPartition[],
   ): Promise<MirrorTask> {
-    return new MirrorTask(link, context, await inspectPartitions(link, partitions, context.readOffsets))
+    const startMs = context.clock.wallMs()
+    const facts = await inspectPartitions(link, partitions, context.readOffsets)
+    const topics = [...new Set(partitions.map(({ source }) => source.topic))]
+    const tombstoneRetentions = await fetchTombstoneRetentions(link.source, topics)
+    return new MirrorTask(link, context, { startMs, facts, tombstoneRetentions })
+  }
+
+  async #followTombstoneRetentions(): Promise<void> {
+    const { clock, signal, log } = this.#context
+    const { flow, source } = this.#link
+    const intervalMs = 1_000 * Number(flow.config['refresh.topics.interval.seconds'])
+    for (await pause(clock, intervalMs, signal); !signal.aborted; await pause(clock, intervalMs, signal))
+      try {
+        this.#tombstoneRetentions = await fetchTombstoneRetentions(source, [
+          ...this.#tombstoneRetentions.keys(),
+        ])
+      } catch (error) {
+        // The gauges report an outage of the source, and a deleted topic leaves the flow.
+        log.debug(`Cannot read delete.retention.ms in the source: ${messageOf(error)}`)
+      }
   }
 
   async poll(): Promise<readonly SourceRecord[]> {
     if (this.#retries.size > 0) await this.#retryHalted()
     // The first poll only stores where each copy starts. Otherwise, after a crash in the first transaction, its aborted records
     // would look like another producer's.
-    const records = this.#hasPolled ? await this.#fetch().catch(retriableIfTopicChanged) : []
+    const records = this.#hasPolled
+      ? (this.#missedTombstones() ?? (await this.#fetch().catch(retriableIfTopicChanged)))
+      : []
     this.#hasPolled = true
 
     // A position also advances without records, over markers and aborted transactions.
-    const positions = new Map<Copy, Position>()
+    const positions = new Map<Copy, Checkpoint>()
     for (const progress of this.#consumer.progress()) {
       const { position, lastStableOffset } = progress
       const copy = this.#copies.get(partitionName(progress)) as Copy
       copy.sourceEnd = Math.max(copy.sourceEnd, lastStableOffset ?? 0)
-      if (position === null || position === copy.polled) continue
+      if (position === null) continue
+      const { watch, polled, wasSuspect } = copy
+      if (polled >= 0 && position - polled > (this.#fetchedCounts.get(copy) ?? 0))
+        watch.onGap(this.#context.clock.wallMs(), this.#tombstoneRetentions.get(copy.source.topic) ?? 0)
+      watch.onPosition(position)
+      copy.wasSuspect = watch.mayLackTombstones
+
+      if (position === polled && copy.wasSuspect === wasSuspect) continue
       copy.polled = position
-      positions.set(
-        copy,
-        position === copy.batchEnd.offset ? copy.batchEnd : { offset: position, leaderEpoch: -1 },
-      )
+      const leaderEpoch = position === copy.batchEnd.offset ? copy.batchEnd.leaderEpoch : -1
+      positions.set(copy, { offset: position, leaderEpoch, ...watch.progress })
     }
+    this.#fetchedCounts.clear()
     this.#positions.set(records, positions)
     this.#uncommitted.push(positions)
     return records
@@ -178,7 +233,8 @@ export class MirrorTask implements SourceTask {
       const result = results[index] ?? null
       // Its partition has halted.
       if (result === null) continue
-      const { copy, offset } = records[index] as CopiedRecord
+      const { copy, offset, isMissedTombstone } = records[index] as CopiedRecord
+      if (isMissedTombstone) continue
       // The restart aborts the transaction.
       if (result.offset < 0)
         throw new RetriableError(`${partitionName(copy.target)}: the broker reported no offset`)
@@ -193,7 +249,11 @@ export class MirrorTask implements SourceTask {
     )
   }
 
-  onAcknowledged(records: readonly SourceRecord[]): void {
+  onAcknowledged(records: readonly SourceRecord[], results: readonly (RecordMetadata | null)[]): void {
+    const first = records[0] as CopiedRecord | undefined
+    if (first?.isMissedTombstone)
+      this.#repairs.onCommitted(first.copy, results.filter((result) => result !== null).length)
+
     const positions = this.#positions.get(records)
     for (const [copy, { offset }] of positions ?? []) {
       // After a halt, the position that the partition has been stopped at is committed too.
@@ -205,20 +265,39 @@ export class MirrorTask implements SourceTask {
   }
 
   describe(record: SourceRecord): string {
-    const { copy, offset } = record as CopiedRecord
+    const { copy, offset, isMissedTombstone } = record as CopiedRecord
+    if (isMissedTombstone) return `A missed tombstone of ${partitionName(copy.source)}`
     return `The record at offset ${offset} of ${partitionName(copy.source)}`
   }
 
   onHalted(_partition: SourcePartition, refused: SourceRecord, error: Error): void {
     const record = refused as CopiedRecord
     const { copy, offset } = record
-    const position = { offset, leaderEpoch: -1 }
+    copy.watch.onRewound()
+    const position = { offset, leaderEpoch: -1, ...copy.watch.progress }
     for (const positions of this.#uncommitted)
       if ((positions.get(copy)?.offset ?? -1) > offset) positions.set(copy, position)
     copy.polled = offset
 
     this.#stop(copy)
     this.#scheduleRetry(copy, error.cause instanceof ClientError ? relaxedConfigs(record, error.cause) : null)
+  }
+
+  /** Null if there are none to write now. They fill a poll of their own. */
+  #missedTombstones(): CopiedRecord[] | null {
+    const missed = this.#repairs.advance(this.#copies.values())
+    if (missed === null) return null
+    const { copy, keys } = missed
+    return keys.map((key) => ({
+      ...copy.target,
+      topicId: copy.topic.target.id,
+      key,
+      value: null,
+      sourcePartition: copy.source,
+      copy,
+      offset: copy.polled,
+      isMissedTombstone: true,
+    }))
   }
 
   async #fetch(): Promise<CopiedRecord[]> {
@@ -236,6 +315,7 @@ export class MirrorTask implements SourceTask {
       const copy = this.#copies.get(partitionName(batch)) as Copy
       const { topic, partition } = copy.target
       const topicId = copy.topic.target.id
+      this.#fetchedCounts.set(copy, (this.#fetchedCounts.get(copy) ?? 0) + batch.records.length)
       const preferredCodec = this.#consumer.compressionOf(batch)
       copy.batchEnd = { offset: batch.nextOffset, leaderEpoch: batch.leaderEpoch }
       for (const { offset, timestampMs, key, value, headers } of batch.records)
@@ -328,6 +408,7 @@ export class MirrorTask implements SourceTask {
   #stop(copy: Copy): void {
     const name = partitionName(copy.source)
     copy.isHalted = true
+    this.#repairs.cancel(copy)
     this.#consumer.assign(this.#consumer.assignment.filter((one) => partitionName(one) !== name))
   }
 }

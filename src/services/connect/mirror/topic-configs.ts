@@ -39,7 +39,9 @@ function changesOf(
   for (const [name, entry] of Object.entries(target))
     if (entry.source === 'topic' && isCopied(name)) wanted.set(name, null)
   for (const [name, entry] of Object.entries(source)) {
-    const isInherited = INHERITED.test(name) && config['use.defaults.from'] === null
+    // Kafka's default is no deadline, which must not replace the target's.
+    const isDeadline = name === 'max.compaction.lag.ms' && entry.source !== 'default'
+    const isInherited = (INHERITED.test(name) || isDeadline) && config['use.defaults.from'] === null
     if (isCopied(name) && (entry.source === 'topic' || isInherited)) wanted.set(name, entry.value)
   }
   wanted.set('message.timestamp.type', 'CreateTime')
