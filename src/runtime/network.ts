@@ -60,7 +60,10 @@ export interface HttpResponse {
 }
 
 /** Must neither throw nor reject. */
-export type HttpHandler = (path: string) => HttpResponse | Promise<HttpResponse>
+/** The names of `headers` are in lower case. */
+export type HttpHeaders = Readonly<Record<string, string | string[] | undefined>>
+
+export type HttpHandler = (path: string, headers: HttpHeaders) => HttpResponse | Promise<HttpResponse>
 
 export interface Network {
   /** `localhost` binds both loopback addresses, or 127.0.0.1 alone where ::1 is not available. */

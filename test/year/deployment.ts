@@ -39,6 +39,7 @@ const CONFIGS = {
   'object.store.url': 's3://memory',
   'remote.log.storage.system.enable': true,
   'backup.enable': true,
+  'backup.unencrypted.enable': true,
   ...GROUP_CONFIGS,
   ...TIME_CONFIGS,
 }
@@ -120,7 +121,7 @@ export async function deploy(seed: number) {
       ),
     ],
     startConnect,
-    countSeries: async ({ disk }) => Number((await virtual.run(ports.get(disk)('/metrics'))).body),
+    countSeries: async ({ disk }) => Number((await virtual.run(ports.get(disk)('/metrics', {}))).body),
     async [Symbol.asyncDispose]() {
       await virtual[Symbol.asyncDispose]()
       directory.remove()

@@ -2,10 +2,10 @@
  * Serves metrics and health checks on a separate port, which is off by default.
  *
  * The port has no authentication, so no response contains a secret. Only the metrics and the restart check name topics
- * or groups, and `observability.names.enable` turns that off.
+ * or groups, and `observability.names.enable` turns that off. A web page must not read them through a visitor's browser.
  */
 import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
-import type { HttpResponse, Listener } from '../../runtime/network.ts'
+import type { HttpHeaders, HttpResponse, Listener } from '../../runtime/network.ts'
 import type { World } from '../../runtime/world.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Endpoint } from '../config/endpoints.ts'
@@ -15,6 +15,29 @@ import { HEALTH_PATHS, HealthChecks, type Verdict } from '../health/health-check
 
 const TEXT = 'text/plain; charset=utf-8'
 const EXPOSITION = 'text/plain; version=0.0.4; charset=utf-8'
+const PATHS_WITH_NAMES = ['/metrics', '/health/safe-to-restart']
+const FOREIGN_NAME: HttpResponse = {
+  status: 403,
+  contentType: TEXT,
+  body: "A browser must use this node's IP address, its advertised host name or localhost\n",
+}
+
+/**
+ * A page can change its User-Agent and omit its Origin, but can neither remove Accept-Language nor add Sec-Fetch-Mode.
+ * The `fetch` of Node.js sends both of those, whereas a browser sends Sec-Fetch-Mode only together with Sec-Fetch-Site.
+ */
+function isFromBrowser(headers: HttpHeaders): boolean {
+  if ('origin' in headers || 'sec-fetch-site' in headers) return true
+  return 'accept-language' in headers && !('sec-fetch-mode' in headers)
+}
+
+/** Detects DNS rebinding. Scrapers and probes may use any name, because the node cannot know those of its services and proxies. */
+function isRebound(headers: HttpHeaders, ownNames: ReadonlySet<string>): boolean {
+  if (!isFromBrowser(headers)) return false
+  const name = URL.parse(`http://${headers.host}`)?.hostname ?? ''
+  const isAddress = /^(\[.*\]|[\d.]+)$/.test(name)
+  return !isAddress && !ownNames.has(name)
+}
 
 function responseOf({ problem, note }: Verdict): HttpResponse {
   const body = `${problem ?? 'ok'}\n${note === undefined ? '' : `${note}\n`}`
@@ -22,7 +45,7 @@ function responseOf({ problem, note }: Verdict): HttpResponse {
 }
 
 export interface Observed {
-  readonly config: Pick<BrokerConfig, 'nodeId' | 'hostSiblings'>
+  readonly config: Pick<BrokerConfig, 'nodeId' | 'hostSiblings' | 'advertised'>
   readonly world: Pick<World, 'network' | 'metricsExporter' | 'log'>
   readonly metrics: MetricsRegistry
   readonly settings: Pick<Settings, 'number' | 'boolean'>
@@ -58,7 +81,10 @@ export async function serveObservability(
 ): Promise<Listener> {
   const scrape = await metricsPage(node)
   const checks = new HealthChecks(node.config.nodeId, node.config.hostSiblings, node.settings)
-  const respond = (path: string): HttpResponse | Promise<HttpResponse> => {
+  const hosts = [endpoint, ...node.config.advertised.values()].map(({ host }) => host.toLowerCase())
+  const ownNames = new Set(['localhost', ...hosts.filter((host) => host !== '')])
+  const respond = (path: string, headers: HttpHeaders): HttpResponse | Promise<HttpResponse> => {
+    if (PATHS_WITH_NAMES.includes(path) && isRebound(headers, ownNames)) return FOREIGN_NAME
     if (path === '/metrics') return scrape()
     if (path === '/livez') return responseOf({ problem: null })
     const healthPath = HEALTH_PATHS.find((known) => known === path)

@@ -18,14 +18,19 @@ async function serve(siblings = {}, showsNames = true) {
   let get = null
   const network = {
     serveHttp: async (_host, _port, handle) => {
-      get = handle
+      get = (path: string, headers = {}) => handle(path, headers)
     },
   }
   const health = {
     report: () => ({ quorumProblem: null, nodes }),
     isRunning: (id: number) => nodes.some(({ nodeId, isUp }) => nodeId === id && isUp),
   }
-  const config = { nodeId: 1, hostSiblings: { staying: [], leaving: [], startLater: true, ...siblings } }
+  const advertised = new Map([['PLAINTEXT', { host: 'Kafka-1.example', port: 9092 }]])
+  const config = {
+    nodeId: 1,
+    advertised,
+    hostSiblings: { staying: [], leaving: [], startLater: true, ...siblings },
+  }
   const observed = { config, world: { network }, settings: { boolean: () => showsNames } }
   await serveObservability({ host: 'node-1', port: 9644 }, observed, () => health)
   const [self, other, sibling] = nodes
@@ -91,4 +96,34 @@ it("fails only a balancer's check on a node that is demoted for a broken link", 
   )
   expect(checks.check('/health/serving', health)).toEqual({ problem: null })
   expect(checks.check('/health/shared-address', health)).toEqual({ problem: impairments[0].message })
+})
+
+const BROWSER = { 'accept-language': 'en', 'user-agent': 'Mozilla/5.0' }
+
+it.each([
+  ['a browser at a foreign name', 403, { ...BROWSER, host: 'page.example:9644' }],
+  [
+    'a page that hides its browser',
+    403,
+    { 'accept-language': '*', 'user-agent': 'node', host: 'page.example' },
+  ],
+  ['a name that starts like an address', 403, { origin: 'null', host: '127.0.0.1.page.example' }],
+  ['a browser at localhost', 200, { ...BROWSER, host: 'localhost:9644' }],
+  ['a browser at an IPv4 address', 200, { ...BROWSER, host: '10.0.0.1:9644' }],
+  ['a browser at an IPv6 address', 200, { ...BROWSER, host: '[::1]:9644' }],
+  ['a browser at the advertised name', 200, { ...BROWSER, host: 'kafka-1.example:9644' }],
+  ['Prometheus at any name', 200, { 'user-agent': 'Prometheus/3.5.0', host: 'sluice.monitoring.svc' }],
+  ["Node.js's fetch at any name", 200, { 'accept-language': '*', 'sec-fetch-mode': 'cors', host: 'sluice' }],
+])(
+  'responds to %s with %d where topics are named, and serves every probe',
+  async (_client, status, headers) => {
+    const { get } = await serve()
+    expect(get('/health/safe-to-restart', headers).status).toBe(status)
+    expect(get('/readyz', headers).status).toBe(200)
+  },
+)
+
+it('refuses the metrics to a browser at a foreign name', async () => {
+  const { get } = await serve()
+  expect(get('/metrics', { ...BROWSER, host: 'page.example' })).toMatchObject({ status: 403 })
 })

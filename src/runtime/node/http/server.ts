@@ -12,7 +12,7 @@ export async function serveHttp(host: string, port: number, handle: HttpHandler)
       const path = URL.parse(request.url ?? '/', 'http://localhost')?.pathname ?? ''
       const { status, contentType, body } =
         request.method === 'GET' || request.method === 'HEAD'
-          ? await handle(path)
+          ? await handle(path, request.headers)
           : { status: 405, contentType: 'text/plain', body: 'only GET is served\n' }
       response.writeHead(status, { 'content-type': contentType, 'content-length': Buffer.byteLength(body) })
       response.end(request.method === 'HEAD' ? undefined : body)
