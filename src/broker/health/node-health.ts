@@ -27,6 +27,7 @@ export interface NodeHealthParts {
   readonly selfCheck: SelfCheck
   readonly probes: LinkProbes
   readonly guard: StaleMetadataGuard
+  readonly checkAccess: (connections: GuardedBroker['connections']) => void
   readonly assignments: DirectoryAssignments
   readonly hurryRetention: () => void
 }
@@ -93,6 +94,7 @@ export class NodeHealth {
 
     if (hasChanged) broker.heartbeatNow()
     guard.check(broker)
+    this.#parts.checkAccess(broker.connections)
     probes.check()
     void assignments.send(quorum.image, broker.epoch, impairmentsOf(quorum.image).get(nodeId) ?? [])
   }

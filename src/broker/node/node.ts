@@ -154,6 +154,7 @@ export class Node {
   /** Comes first, so that a mistake in the security configs changes nothing on disk. */
   async #openSecurity(): Promise<NodeSecurity> {
     const security = await openSecurity({
+      authorizer: this.#authorizer,
       config: this.#config,
       world: this.#world,
       metrics: this.#metrics,

@@ -87,6 +87,7 @@ export class Authorizer {
   /** About the configs, for the node's log. */
   readonly warnings: readonly string[]
   readonly #source: AclSource | null
+  readonly #superUsers: ReadonlySet<string>
   readonly #image: () => MetadataImage | null
 
   /**
@@ -98,7 +99,7 @@ export class Authorizer {
     image: () => MetadataImage | null,
     audit: AclSource['audit'],
   ) {
-    const { policy, problems, warnings } = parseAuthorizerConfig(statics)
+    const { policy, superUsers, problems, warnings } = parseAuthorizerConfig(statics)
     if (problems.length > 0) throw new Error(problems.join('\n'))
     const index = new AclIndex()
     const currentIndex = (): AclIndex => {
@@ -107,6 +108,7 @@ export class Authorizer {
       return index
     }
     this.warnings = warnings
+    this.#superUsers = superUsers
     this.#image = image
     this.#source = policy === null ? null : { policy, audit, currentIndex }
   }
@@ -125,6 +127,17 @@ export class Authorizer {
     const source = this.#source
     if (source === null || source.policy.superUsers.has(principal)) return unrestricted
     return new AclPermissions(source, { principal, host: canonicalHost(address) }, api)
+  }
+
+  /** Whether `super.users` names the client, or an ACL gives it CLUSTER_ACTION. Records nothing. */
+  isSuperUserOrNode(principal: string, address: string): boolean {
+    if (this.#superUsers.has(principal)) return true
+    const source = this.#source
+    if (source === null) return false
+    const policy = { ...source.policy, allowsEveryoneIfNoAcl: false }
+    const client = { principal, host: canonicalHost(address) }
+    return authorize(source.currentIndex(), policy, client, 'CLUSTER_ACTION', 'Cluster', CLUSTER_NAME)
+      .isAllowed
   }
 
   /** Whether a peer of the quorum is a super user or has CLUSTER_ACTION. Records a denial. */

@@ -37,7 +37,7 @@ export interface WatchedParts {
 }
 
 export function assembleHealth(
-  { config, world, metrics, settings, storage, volumes, quorum, clusterClock }: NodeContext,
+  { config, world, metrics, settings, storage, volumes, quorum, clusterClock, security }: NodeContext,
   { controller, lease, majority, partitions, fetchers, probes, comparison }: WatchedParts,
   services: () => Pick<
     BrokerServices,
@@ -81,6 +81,11 @@ export function assembleHealth(
       producers,
       coordinators,
     }),
+    checkAccess: (connections) =>
+      security.access.check(
+        (nowMs, withinMs) => lease.holds(nowMs, withinMs) || majority.wasFollowed(nowMs, withinMs),
+        connections,
+      ),
     assignments: new DirectoryAssignments(nodeId, storage.manager, controller),
   })
   const cluster = new ClusterHealth(quorum, config, world, {

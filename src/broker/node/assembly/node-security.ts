@@ -8,7 +8,9 @@ import { type SecurityProtocol, usesTls } from '../../../security/security-proto
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { ListenerSecurity } from '../../network/acceptor.ts'
+import { AccessLease } from '../../security/access-lease.ts'
 import type { AuditLog } from '../../security/audit-log.ts'
+import type { Authorizer } from '../../security/authorizer.ts'
 import type { InterBrokerSecurity } from '../../security/inter-broker-security.ts'
 import { OpenLogins } from '../../security/open-logins.ts'
 import { type BrokerSasl, openBrokerSasl } from '../../security/sasl/broker-sasl.ts'
@@ -18,6 +20,7 @@ import { type BrokerTls, openBrokerTls } from '../../security/tls/broker-tls.ts'
 export interface NodeSecurity {
   readonly tls: BrokerTls
   readonly logins: OpenLogins
+  readonly access: AccessLease
   readonly listeners: ListenerSecurity
   readonly interBroker: InterBrokerSecurity
   readonly initialUsers: BrokerSasl['initialUsers']
@@ -30,6 +33,7 @@ export interface SecurityContext {
   readonly metrics: MetricsRegistry
   readonly settings: Settings
   readonly audit: AuditLog
+  readonly authorizer: Authorizer
   readonly image: () => MetadataImage
 }
 
@@ -49,7 +53,7 @@ function sessionLifetimes(statics: ReadonlyMap<string, string>): SaslEnvironment
 
 /** Rejects with a message for the operator if a config, a store or a key set is unusable. */
 export async function openSecurity(context: SecurityContext): Promise<NodeSecurity> {
-  const { config, world, metrics, settings, audit, image } = context
+  const { config, world, metrics, settings, audit, authorizer, image } = context
   const lifetimeMsMax = sessionLifetimes(config.statics)
   const tls = await openBrokerTls(config, world, metrics)
   const sasl = await openBrokerSasl(config, world, image).catch((error: unknown) => {
@@ -66,12 +70,21 @@ export async function openSecurity(context: SecurityContext): Promise<NodeSecuri
     config.listeners.find(({ name }) => name === config.interBrokerListener) ?? config.listeners[0]
   const login = sasl.interBroker
   const logins = new OpenLogins(world.clock, image, login && 'username' in login ? login.username : null)
+  const access = new AccessLease({
+    clock: world.clock,
+    log: world.log,
+    authorizer,
+    brokerUser: logins.brokerUser,
+    sessionMs: () => settings.number('broker.session.timeout.ms'),
+  })
 
   return {
     tls,
     logins,
+    access,
     listeners: {
       logins,
+      access,
       protocolOf,
       audit,
       tls,

@@ -11,6 +11,7 @@ import { loadConfig } from '../../config/load-config.ts'
 import { Settings } from '../../config/settings.ts'
 import type { ConfigSources } from '../../config/sources/config-sources.ts'
 import { AuditLog } from '../../security/audit-log.ts'
+import { Authorizer } from '../../security/authorizer.ts'
 import { openSecurity } from '../assembly/node-security.ts'
 
 const REFUSED = 'Correct it: the node would refuse to start.'
@@ -36,7 +37,9 @@ async function checkStores(
   const metrics = new MetricsRegistry()
   const audit = new AuditLog(world.clock, world.log, metrics)
   try {
-    const security = await openSecurity({ config, world, metrics, settings, audit, image: () => emptyImage })
+    const image = () => emptyImage
+    const authorizer = new Authorizer(new Map(), image, audit)
+    const security = await openSecurity({ config, world, metrics, settings, audit, authorizer, image })
     checkCertificates(findings, security.tls, world.clock.wallMs())
     security.close()
   } catch (error) {
