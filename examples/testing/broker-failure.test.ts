@@ -13,7 +13,7 @@ it('handles every order when the leader dies', async () => {
   // With this client id, kafkajs sees the true leaders instead of its gateway.
   const admin = new Kafka({ brokers: cluster.bootstrap, clientId: 'test;sluice.direct' }).admin()
   const producer = kafka.producer()
-  const consumer = kafka.consumer({ groupId: 'shop', maxWaitTimeInMs: 100 })
+  const consumer = kafka.consumer({ groupId: 'shop' })
   await Promise.all([admin.connect(), producer.connect(), consumer.connect()])
 
   const handled = new Set<string>()

@@ -25,7 +25,7 @@ it('charges every order once', async () => {
   })
   const producer = kafka.producer()
   const admin = kafka.admin()
-  const consumer = kafka.consumer({ groupId: 'billing', maxWaitTimeInMs: 100 })
+  const consumer = kafka.consumer({ groupId: 'billing' })
   await Promise.all([producer.connect(), admin.connect(), consumer.connect()])
 
   // The broker appends the records but returns an error, so the client sends them again.

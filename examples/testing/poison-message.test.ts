@@ -29,7 +29,7 @@ it('sends a poison message to the dead-letter topic', async () => {
     logLevel: logLevel.NOTHING,
     retry: { initialRetryTime: 20, retries: 10 },
   })
-  const consumer = kafka.consumer({ groupId: 'sums', maxWaitTimeInMs: 100 })
+  const consumer = kafka.consumer({ groupId: 'sums' })
   const letters = kafka.producer()
   const admin = kafka.admin()
   await Promise.all([consumer.connect(), letters.connect(), admin.connect()])

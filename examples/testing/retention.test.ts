@@ -28,7 +28,7 @@ it('keeps only the records of the last week', async () => {
   await producer.send({ topic: 'readings', messages: [{ value: 'sunday' }] })
   await cluster.advance('2d')
 
-  const consumer = kafka.consumer({ groupId: 'report', maxWaitTimeInMs: 100 })
+  const consumer = kafka.consumer({ groupId: 'report' })
   await consumer.connect()
   await consumer.subscribe({ topic: 'readings', fromBeginning: true })
   const first = await new Promise<{ readonly offset: string; readonly text: string }>((resolve) => {

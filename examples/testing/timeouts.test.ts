@@ -15,7 +15,6 @@ it('rejoins after a session timeout', async () => {
     groupId: 'shop',
     sessionTimeout: 30_000,
     heartbeatInterval: 100,
-    maxWaitTimeInMs: 100,
   })
   await Promise.all([producer.connect(), consumer.connect()])
   await consumer.subscribe({ topic: 'orders', fromBeginning: true })
@@ -38,7 +37,7 @@ it('rejoins after a session timeout', async () => {
 
   // The cluster sees no heartbeat for 31 s and evicts the consumer, which then rejoins.
   const joinedAgain = new Promise((resolve) => consumer.on(consumer.events.GROUP_JOIN, resolve))
-  await cluster.advance('31s')
+  await cluster.advance('31s', { expireMembers: true })
   await joinedAgain
   await producer.send({ topic: 'orders', messages: [{ value: 'two' }] })
   await hasHandled('two')
@@ -56,7 +55,7 @@ it('expires the offsets of a group that was empty for a week, as Kafka does', as
   })
   const kafka = new Kafka({ brokers: cluster.bootstrap, logLevel: logLevel.NOTHING })
   const admin = kafka.admin()
-  const consumer = kafka.consumer({ groupId: 'shop', maxWaitTimeInMs: 100 })
+  const consumer = kafka.consumer({ groupId: 'shop' })
   await Promise.all([admin.connect(), consumer.connect()])
   await consumer.subscribe({ topic: 'orders', fromBeginning: true })
   await new Promise<void>((resolve) => {

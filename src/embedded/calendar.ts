@@ -11,17 +11,21 @@
  */
 import type { Clock } from '../runtime/clock.ts'
 import { IncarnationClock } from './real-time/incarnation-clock.ts'
+import { RunningMembers } from './running-members.ts'
 
 export interface IncarnationClocks {
   readonly clock: IncarnationClock
-  readonly calendar: IncarnationClock
+  readonly calendar: Clock
   end(): void
 }
 
+type MovedClocks = Readonly<Record<'clock' | 'calendar', IncarnationClock>>
+
 export class Calendar {
+  readonly members: RunningMembers
   readonly #machine: Pick<Clock, 'monotonicMs'>
   readonly #settle: () => Promise<void>
-  readonly #incarnations = new Set<IncarnationClocks>()
+  readonly #incarnations = new Set<MovedClocks>()
   #passedMs = 0
   #leaptMs = 0
 
@@ -30,6 +34,7 @@ export class Calendar {
    * counts as elapsed.
    */
   constructor(machine: Pick<Clock, 'monotonicMs'>, settle: () => Promise<void>) {
+    this.members = new RunningMembers(() => machine.monotonicMs() + this.aheadMs)
     this.#machine = machine
     this.#settle = settle
   }
@@ -51,17 +56,17 @@ export class Calendar {
       wallMs: this.aheadMs,
       monotonicMs: this.aheadMs,
     }))
-    const clocks: IncarnationClocks = {
+    const clocks = { clock, calendar }
+    this.#incarnations.add(clocks)
+    return {
       clock,
-      calendar,
+      calendar: this.members.sparing(calendar),
       end: () => {
         this.#incarnations.delete(clocks)
         calendar.end()
         clock.end()
       },
     }
-    this.#incarnations.add(clocks)
-    return clocks
   }
 
   /** Advances both clocks. */
@@ -89,7 +94,7 @@ export class Calendar {
   async #move(
     ms: number,
     step: (ms: number) => void,
-    moved: (incarnation: IncarnationClocks) => readonly IncarnationClock[],
+    moved: (incarnation: MovedClocks) => readonly IncarnationClock[],
   ): Promise<void> {
     const untilMs = this.#machine.monotonicMs() + this.aheadMs + ms
     let leftMs = ms

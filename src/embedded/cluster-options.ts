@@ -4,6 +4,7 @@
  * The defaults suit tests: up to three replicas, no initial rebalance delay, and small internal topics. A
  * test's own configs override them.
  */
+import { withoutUnits } from '../common/config/units.ts'
 import type { LinkDelays } from '../simulation/virtual-links.ts'
 
 export interface TopicOptions {
@@ -12,7 +13,7 @@ export interface TopicOptions {
   readonly partitions?: number
   /** Default: the number of nodes, at most 3. */
   readonly replicationFactor?: number
-  /** Topic configs, by Kafka's names. */
+  /** Topic configs, by Kafka's names. A duration or a size may have a unit, as in `'5m'` or `'1MiB'`. */
   readonly configs?: Readonly<Record<string, SettingValue>>
 }
 
@@ -34,7 +35,7 @@ export interface TestClusterOptions {
   readonly nodes?: number
   /** Topics to create during startup. */
   readonly topics?: readonly (string | TopicOptions)[]
-  /** Broker configs, by Kafka's names. */
+  /** Broker configs, by Kafka's names, and with the same units. */
   readonly configs?: Readonly<Record<string, SettingValue>>
   /**
    * Records to produce during startup, by topic. A topic that is not in `topics` is created automatically.
@@ -104,6 +105,9 @@ export function brokerConfigs(options: TestClusterOptions): Record<string, strin
   }
 }
 
+/** Also resolves units, such as `retention.ms: '7d'`. */
 export function stringifyConfigs(settings: Readonly<Record<string, SettingValue>>): Record<string, string> {
-  return Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, String(value)]))
+  return withoutUnits(
+    Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, String(value)])),
+  )
 }

@@ -7,7 +7,8 @@ import { type Duration, toMilliseconds } from './duration.ts'
 import type { EventHistory } from './event-history.ts'
 import type { ApiName } from './faults/error-responses.ts'
 import type { DelayFault, FailFault, Fault, FaultRules } from './faults/fault-rules.ts'
-import type { TestCluster } from './test-cluster.ts'
+import type { AdvanceOptions, TestCluster } from './test-cluster.ts'
+import { validateAdvanceOptions } from './validate-options.ts'
 
 /** How much of an `advance` also moves the failure detection clock. Every such timeout has fired by then. */
 export const PASSING_MS_MAX = 60_000
@@ -21,7 +22,7 @@ export interface ClusterWorld {
   readonly nowMs: number
   /** Runs the world until `work` settles. */
   settled<T>(work: Promise<T>): Promise<T>
-  advance(ms: number): Promise<void>
+  advance(ms: number, keepsMembers: boolean): Promise<void>
   close(): Promise<void>
 }
 
@@ -95,10 +96,11 @@ export class ControlledCluster implements TestCluster {
     return this.#recordFault(added, `${api}${topicSuffix(fault)} waits for ${fault.ms} ms`)
   }
 
-  async advance(duration: Duration): Promise<void> {
+  async advance(duration: Duration, options: AdvanceOptions = {}): Promise<void> {
+    validateAdvanceOptions(options)
     const ms = toMilliseconds(duration)
     this.#world.history.record(`${typeof duration === 'number' ? `${duration} ms` : duration} pass`)
-    await this.#world.advance(ms)
+    await this.#world.advance(ms, options.expireMembers !== true)
   }
 
   history(): string[] {

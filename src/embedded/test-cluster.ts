@@ -7,6 +7,14 @@ import type { Duration } from './duration.ts'
 import type { ApiName } from './faults/error-responses.ts'
 import type { DelayFault, FailFault, Fault } from './faults/fault-rules.ts'
 
+export interface AdvanceOptions {
+  /**
+   * Counts the time against the sessions of running group members too, as if their processes had been paused. In a simulation,
+   * they still send heartbeats during the first minute.
+   */
+  readonly expireMembers?: boolean
+}
+
 export interface TestCluster extends AsyncDisposable {
   /** The ids of all nodes, running or not, starting at 1. */
   readonly nodes: readonly number[]
@@ -26,11 +34,11 @@ export interface TestCluster extends AsyncDisposable {
   /** Delays client requests, which also delays later requests on the same connection. */
   delay<A extends ApiName>(api: A, fault: DelayFault<A>): Fault
   /**
-   * Advances the cluster's time for retention, group sessions and offset expiry. The first minute also counts
-   * for failure detection between brokers. Resolves when the work that became due has finished. Over real
+   * Advances the cluster's time for retention, delays, timeouts and offset expiry. Group members that are still connected
+   * stay in their groups. The first minute also counts for failure detection between brokers. Resolves when the work that became due has finished. Over real
    * sockets, the clients' clocks do not change, and their requests wait until then.
    */
-  advance(duration: Duration): Promise<void>
+  advance(duration: Duration, options?: AdvanceOptions): Promise<void>
   /** The cluster's time, in milliseconds since the Unix epoch. */
   readonly nowMs: number
   /** The events so far, one per line. */

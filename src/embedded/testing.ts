@@ -19,4 +19,4 @@ export type {
 } from './security/security-options.ts'
 export { type StartedCluster, type StartOptions, startCluster } from './start-cluster.ts'
 export { type SimulatedCluster, startSimulation } from './start-simulation.ts'
-export type { TestCluster } from './test-cluster.ts'
+export type { AdvanceOptions, TestCluster } from './test-cluster.ts'

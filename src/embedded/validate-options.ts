@@ -8,6 +8,7 @@ import { brokerDefinitions } from '../coordination/configs/definition.ts'
 import { aclOperation } from '../protocol/acl-codes.ts'
 import type { InitialRecord, TestClusterOptions, TopicOptions } from './cluster-options.ts'
 import type { AclOptions, SecurityOptions } from './security/security-options.ts'
+import type { AdvanceOptions } from './test-cluster.ts'
 
 type Check = (value: unknown, path: string) => void
 
@@ -166,4 +167,8 @@ const cluster = shape<TestClusterOptions & SecurityOptions & { storage: unknown;
 /** Throws a TypeError that names the first invalid option. */
 export function validateOptions(options: unknown): void {
   cluster(options, 'options')
+}
+
+export function validateAdvanceOptions(options: AdvanceOptions): void {
+  shape<AdvanceOptions>({ expireMembers: optional(boolean) })(options, 'options')
 }

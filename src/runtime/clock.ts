@@ -26,3 +26,8 @@ export interface Clock {
    */
   endOfTurn(callback: () => void): void
 }
+
+/** The clock of expiry. Any `Clock` will do, because only a test cluster looks at `subject`, which says what times out. */
+export interface CalendarClock extends Clock {
+  schedule(delayMs: number, callback: () => void, subject?: unknown): Timer
+}

@@ -3,7 +3,7 @@
  * code with different worlds.
  */
 
-import type { Clock } from './clock.ts'
+import type { CalendarClock, Clock } from './clock.ts'
 import type { CodecPool } from './codec-pool.ts'
 import type { Disk } from './disk.ts'
 import type { HttpClient } from './http-client.ts'
@@ -24,7 +24,7 @@ export interface World {
    * making the nodes time each other out. Inside a node, expiry must read its wall time, and timestamps that of
    * `clock`: the two differ while the node's clock is disputed (`broker/quorum/cluster-clock.ts`).
    */
-  readonly calendar: Clock
+  readonly calendar: CalendarClock
   readonly disk: Disk
   /** Unset in worlds that control time. They compress on the calling thread, which is deterministic. */
   readonly codecPool?: CodecPool

@@ -4,8 +4,12 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { alterGroupOffsets } from '../../src/client/admin/groups/group-offsets.ts'
 import { describePartitions } from '../../src/client/admin/topics.ts'
 import { committedOffsets } from '../../src/client/group/offsets.ts'
+import { Client } from '../../src/client/index.ts'
+import { brokerError } from '../../src/client/internal.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
-import { type StartedCluster, startCluster } from '../../src/embedded/testing.ts'
+import { type StartedCluster, startCluster, startSimulation } from '../../src/embedded/testing.ts'
+import { consumerGroupHeartbeat } from '../../src/protocol/messages/consumer-group-heartbeat.ts'
+import { fetch } from '../../src/protocol/messages/fetch.ts'
 import { listOffsets } from '../../src/protocol/messages/list-offsets.ts'
 import { ownClient, until } from './own-client.ts'
 import { readValues, stockClient } from './stock-client.ts'
@@ -49,7 +53,7 @@ it('applies retention only to old records', async () => {
   await client.close()
 })
 
-it('expires the sessions of silent members', async () => {
+it('expires the sessions of running members on request', async () => {
   await using cluster = await startCluster({ nodes: 1, topics: ['t'], records: { t: ['a'] } })
   const kafka = stockClient(cluster)
   const consumer = kafka.consumer({
@@ -79,12 +83,108 @@ it('expires the sessions of silent members', async () => {
   const members = async (): Promise<number> =>
     (await admin.describeGroups(['g'])).groups[0]?.members.length ?? -1
   expect(await members()).toBe(1)
-  await cluster.advance('31s')
+  await cluster.advance('31s', { expireMembers: true })
   // The client is still alive: it gets UNKNOWN_MEMBER_ID and joins as a new member.
   await cameBack
   expect(new Set(joined).size).toBe(2)
   await consumer.disconnect()
   await admin.disconnect()
+})
+
+/** A kafkajs consumer with default options. */
+async function startService(cluster: StartedCluster, topic: string) {
+  const consumer = stockClient(cluster).consumer({ groupId: 'g' })
+  const seen = { joins: 0, values: [] }
+  consumer.on(consumer.events.GROUP_JOIN, () => seen.joins++)
+  await consumer.subscribe({ topic })
+  await consumer.run({ eachMessage: async ({ message }) => void seen.values.push(String(message.value)) })
+  return { seen, [Symbol.asyncDispose]: () => consumer.disconnect() }
+}
+
+async function memberIdsOf(cluster: StartedCluster): Promise<string[]> {
+  await using client = new Client({ bootstrap: cluster.bootstrap })
+  const [{ members }] = await client.admin.describeGroups(['g'])
+  return members.map(({ memberId }) => memberId)
+}
+
+it.each([1, 3])('keeps a running member of %d nodes, which gets a delayed record once', async (nodes) => {
+  const topics = [{ name: 'retry', configs: { 'delivery.delay.ms': '5m' } }]
+  await using cluster = await startCluster({ nodes, topics, configs: { 'log.segment.bytes': '16MiB' } })
+  if (nodes === 3) {
+    await cluster.kill(3)
+    await cluster.advance('10s')
+  }
+  await using service = await startService(cluster, 'retry')
+  const before = await memberIdsOf(cluster)
+  await using client = new Client({ bootstrap: cluster.bootstrap })
+  await client.producer().send('retry', { value: 'order' })
+
+  await cluster.advance('5m')
+  await expect.poll(() => service.seen.values, { timeout: 10_000 }).toEqual(['order'])
+  await cluster.advance('3d')
+  expect(await memberIdsOf(cluster)).toEqual(before)
+  expect(service.seen).toEqual({ joins: 1, values: ['order'] })
+})
+
+it('expires a member that has crashed, and keeps the running one through the rebalance', async () => {
+  await using cluster = await startCluster({ topics: ['t'] })
+  const [crashing, running] = [ownClient(cluster.bootstrap), ownClient(cluster.bootstrap)]
+  const heartbeat = (client, memberId: string) =>
+    client.retrying(async () => {
+      const response = await client.request(1, consumerGroupHeartbeat, {
+        groupId: 'g',
+        memberId,
+        memberEpoch: 0,
+        rebalanceTimeoutMs: 60_000,
+        subscribedTopicNames: ['t'],
+        topicPartitions: [],
+      })
+      if (response.errorCode !== 0) throw brokerError(response.errorCode, 'g')
+    })
+  await alterGroupOffsets(running, 'g', [{ topic: 't', partition: 0, offset: 0 }])
+  await heartbeat(crashing, 'crashing')
+  await heartbeat(running, 'running')
+  await crashing.close()
+
+  await cluster.advance('1h')
+  expect(await memberIdsOf(cluster)).toEqual(['running'])
+  await running.close()
+  await cluster.advance('1m')
+  expect(await memberIdsOf(cluster)).toEqual([])
+})
+
+it('keeps a running member of a simulation', async () => {
+  await using world = await startSimulation({ topics: ['t'] })
+  const client = new Client(world.client())
+  const consumer = client.consumer({ groupId: 'g', topics: ['t'], maxPollIntervalMs: 600_000 })
+  await world.settled(consumer.poll({ timeoutMs: 5_000 }))
+  const memberCount = async () => (await world.settled(client.admin.describeGroups(['g'])))[0].members.length
+  await world.advance('1h')
+  expect(await memberCount()).toBe(1)
+  await world.advance('1h', { expireMembers: true })
+  expect(await memberCount()).toBe(0)
+})
+
+it('ends an idle fetch long before its own wait', async () => {
+  await using cluster = await startCluster({ topics: ['t'] })
+  const client = ownClient(cluster.bootstrap)
+  onTestFinished(() => client.close())
+  const topics = [{ topic: 't', partitions: [{ partition: 0, fetchOffset: 0n, partitionMaxBytes: 1_000 }] }]
+  const connection = await client.connection(null)
+  const { responses } = await connection.request(
+    fetch,
+    { maxWaitMs: 3_600_000, minBytes: 1, topics },
+    { versionMax: 12 },
+  )
+  expect(responses).toMatchObject([{ partitions: [{ errorCode: 0, highWatermark: 0n }] }])
+})
+
+it('refuses a unit that does not fit its config, and an unknown option of advance', async () => {
+  await expect(startCluster({ configs: { 'log.retention.hours': '20m' } })).rejects.toThrow(
+    /whole number of hours/,
+  )
+  await using cluster = await startCluster()
+  await expect(cluster.advance('1s', { expireMember: true })).rejects.toThrow('Did you mean "expireMembers"?')
 })
 
 it('expires the offsets of an abandoned group', async () => {

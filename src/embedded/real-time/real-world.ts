@@ -18,6 +18,7 @@ import { hostTurn } from '../../runtime/node/timers/host-turn.ts'
 import { realWallMs } from '../../runtime/node/timers/real-timers.ts'
 import { nodeTls } from '../../runtime/node/tls/tls.ts'
 import { MemoryStore } from '../../runtime/objects/memory-store.ts'
+import { pause } from '../../runtime/scheduling/waiting.ts'
 import { SeededRandom } from '../../runtime/seeded-random.ts'
 import { hostOf } from '../../simulation/simulated-node.ts'
 import { VirtualLinks } from '../../simulation/virtual-links.ts'
@@ -41,6 +42,7 @@ import type { SecurityOptions } from '../security/security-options.ts'
 import { EmbeddedNode, type NodeEnvironment } from './embedded-node.ts'
 import { LiveEvents } from './live-events.ts'
 import { directoryStorage, memoryStorage, type NodeStorage } from './node-storage.ts'
+import { withShortPolls } from './short-polls.ts'
 
 /**
  * Longer than the first election takes with cold code. An earlier timeout would only disrupt that election.
@@ -48,6 +50,7 @@ import { directoryStorage, memoryStorage, type NodeStorage } from './node-storag
 const ELECTION_TIMEOUT_MS = '2000'
 /** Limits the event loop turns spent on work that became due, so that endless work cannot block `advance`. */
 const SETTLE_TURNS_MAX = 50
+const CLOSE_NOTICE_MS = 10
 const SEED_LIMIT = 2 ** 32
 
 export class RealWorld implements ClusterWorld {
@@ -142,13 +145,20 @@ export class RealWorld implements ClusterWorld {
     return work
   }
 
-  async advance(ms: number): Promise<void> {
+  async advance(ms: number, keepsMembers: boolean): Promise<void> {
     const passingMs = Math.min(ms, PASSING_MS_MAX)
+    const move = async (): Promise<void> => {
+      await this.#calendar.pass(passingMs)
+      if (ms > passingMs) await this.#calendar.leap(ms - passingMs)
+    }
+
+    // Let the nodes notice the connections that the test has just closed.
+    await pause(this.#clock, CLOSE_NOTICE_MS)
+    await hostTurn()
     // Pause all clients. Otherwise it would be a race which of them get a request in while time advances.
     for (const node of this.nodes) node.hold()
     try {
-      await this.#calendar.pass(passingMs)
-      if (ms > passingMs) await this.#calendar.leap(ms - passingMs)
+      await (keepsMembers ? this.#calendar.members.keepDuring(ms, move) : move())
     } finally {
       for (const node of this.nodes) node.release()
     }
@@ -178,7 +188,10 @@ export class RealWorld implements ClusterWorld {
 
   #environment(random: SeededRandom, store: MemoryStore | null): NodeEnvironment {
     const hosts = new Set<string>()
-    const handlers = faultyHandlers(this.rules, (address) => hosts.has(address))
+    const isNode = (address: string): boolean => hosts.has(address)
+    const handlers = this.#calendar.members.observing(
+      withShortPolls(faultyHandlers(this.rules, isNode), isNode),
+    )
     return {
       clock: this.#clock,
       hostTurn,

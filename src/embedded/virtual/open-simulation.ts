@@ -38,7 +38,10 @@ class VirtualWorld implements ClusterWorld {
       nodes: count,
       settings: brokerConfigs(options),
       hooks: {
-        brokerOptions: () => ({ handlers, ...this.history.brokerHooks }),
+        brokerOptions: () => ({
+          handlers: this.#calendar.members.observing(handlers),
+          ...this.history.brokerHooks,
+        }),
         wrapClocks: (machine) => this.#calendar.clocksOver(machine),
         ...(options.tieredStorage && {
           objects: (clock) => ({ open: ({ url }) => this.#openStore().connect(clock, url) }),
@@ -69,10 +72,14 @@ class VirtualWorld implements ClusterWorld {
     return this.simulation.settled(work)
   }
 
-  async advance(ms: number): Promise<void> {
+  async advance(ms: number, keepsMembers: boolean): Promise<void> {
     const passingMs = Math.min(ms, PASSING_MS_MAX)
     await this.simulation.pass(passingMs)
-    if (ms > passingMs) await this.#calendar.leap(ms - passingMs)
+    if (ms === passingMs) return
+
+    // The clients have run until here, and sent their own heartbeats.
+    const leap = (): Promise<void> => this.#calendar.leap(ms - passingMs)
+    await (keepsMembers ? this.#calendar.members.keepDuring(ms - passingMs, leap) : leap())
   }
 
   async close(): Promise<void> {

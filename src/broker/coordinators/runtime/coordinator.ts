@@ -436,11 +436,12 @@ export class Coordinator<T extends CoordinatorTypes> {
   }
 
   #setTimer(key: string, delayMs: number, event: T['event']): void {
-    const timer = this.#options.world.calendar.schedule(delayMs, () => {
+    const onDue = (): void => {
       if (this.#timers.get(key) === timer) this.#timers.delete(key)
       // Retry, or a timeout that fires while the log rejects appends would be lost.
       if (!this.execute(event)) this.#setTimer(key, COORDINATOR_TIMER_RETRY_MS, event)
-    })
+    }
+    const timer = this.#options.world.calendar.schedule(delayMs, onDue, event)
     this.#timers.set(key, timer)
   }
 
