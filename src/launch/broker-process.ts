@@ -25,6 +25,7 @@ import type { Terminal } from '../runtime/terminal.ts'
 import { defaultLogLevel } from './demo-logging.ts'
 import { brokerGreeting, connectable } from './greeting.ts'
 import type { LocalServices } from './local-services.ts'
+import { unmountedDiskProblems } from './unmounted-disks.ts'
 
 export interface StartOptions {
   readonly configFiles: readonly string[]
@@ -97,6 +98,12 @@ export async function startBrokerProcess(
   loaded: LoadedConfig & { ok: true } = loadNodeConfig(terminal, options),
 ): Promise<void> {
   const { config } = loaded
+  const unmounted = unmountedDiskProblems(
+    [...config.logDirectories, config.metadataLogDirectory ?? []].flat(),
+    hostConfigSources(terminal, options),
+  )
+  if (unmounted.length > 0) fail(terminal, unmounted)
+
   const logThreshold = { level: logLevel(terminal, config.statics.get('log.level')) }
   const log = await createNodeLog(logThreshold, terminal.errorIsTerminal, { nodeId: config.nodeId })
   logConfig(log, loaded)
