@@ -228,6 +228,21 @@ describe('ACLs', () => {
     ['$ --topic a --operation read --host 10.0.0.0/8', { host: '10.0.0.0/8' }, 'is not an IP address'],
     ['$ --topic * --operation read --prefix', { ...topic('*'), isPrefix: true }, 'is no prefix'],
     ['$ --topic a* --operation read', topic('a*'), 'is no pattern'],
+    [
+      '$ --group a* --operation read --deny',
+      { resources: [{ resourceType: 'Group', name: 'a*' }], isDeny: true },
+      'is no pattern',
+    ],
+    [
+      '$ --transactional-id a*b --operation write --prefix',
+      {
+        resources: [{ resourceType: 'TransactionalId', name: 'a*b' }],
+        operations: ['WRITE'],
+        isPrefix: true,
+      },
+      'is no pattern',
+    ],
+    ['$* --topic a --operation read', { principal: '$*' }, 'name each user'],
     ['$ --topic a,b --operation read', topic('a,b'), 'no topic can be named a,b'],
     [
       '$ --topic a --operation cluster-action',
@@ -282,6 +297,7 @@ describe('quotas', () => {
     ['$ --request 1MB', '$', { request_percentage: '1MB' }, 'expected a positive number', {}],
     ['$ --connections 5', '$', { connection_creation_rate: '5' }, 'Invalid configuration key', {}],
     ['$', '$', {}, 'nothing to set', {}],
+    ['* --produce 1MB', '*', { producer_byte_rate: '1MB' }, 'is no pattern in a quota', {}],
   ])('sets %s', (words, user, values, refusal, expected) => {
     const operation = {
       words: `quota set --user ${words}`,

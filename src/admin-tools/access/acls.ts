@@ -2,6 +2,7 @@
 import { type Cluster, createBindings, deleteBindings, listAcls, ONCE } from '../../client/internal.ts'
 import { type Acl, canonicalHost, WILDCARD, WILDCARD_PRINCIPAL } from '../../coordination/acls/acl.ts'
 import { type AclFilter, everyAcl, exactFilter, matchesFilter } from '../../coordination/acls/acl-filter.ts'
+import { aclPatternProblem } from '../../coordination/acls/false-patterns.ts'
 import { aclLimits } from '../../coordination/acls/limits.ts'
 import { type ServedResourceType, supportedOperations } from '../../coordination/authorized-operations.ts'
 import { countOf } from '../../formats/amounts.ts'
@@ -16,6 +17,8 @@ import {
 import { orUnknown } from '../impact/record-counter.ts'
 import { checkTypography, Refusal } from '../refusal.ts'
 import { GRANTED_BY_ROLE, type OperationName, RESOURCE_NOUNS, ROLES, type Role } from './tables.ts'
+
+export { aclPatternProblem }
 
 export type Grants = Readonly<Record<Role, Partial<Record<ServedResourceType, readonly OperationName[]>>>>
 
@@ -120,10 +123,8 @@ export function checkNewAcl(acl: Acl): void {
   if (user === undefined || /^user:/i.test(user))
     throw new Refusal(`write the principal ${user ?? principal} as User:NAME`)
   checkOperation({ resourceType, operation } as Right)
-  if (acl.patternType === aclPatternType.PREFIXED && name === WILDCARD)
-    throw new Refusal('"*" already matches every name, and is no prefix')
-  if (resourceType === 'Topic' && name !== WILDCARD && name.includes(WILDCARD))
-    throw new Refusal(`${name} is no pattern in an ACL; give the start of the names as a prefix`)
+  const problem = aclPatternProblem(acl)
+  if (problem !== null) throw new Refusal(problem)
   if (resourceType === 'User' && name !== WILDCARD && !name.includes(':'))
     throw new Refusal(`write the user ${name} as User:${name}`)
   checkHost(host)

@@ -2,6 +2,7 @@
 import type { QuotaEntity } from '../../client/index.ts'
 import { Admin, type Cluster, ONCE } from '../../client/internal.ts'
 import { SIZE_HELP, sizeBytes } from '../../common/config/units.ts'
+import { quotaPatternProblem } from '../../coordination/acls/false-patterns.ts'
 import { orUnknown } from '../impact/record-counter.ts'
 import { checkTypography, Refusal } from '../refusal.ts'
 import { entityText, type QuotaKind } from './tables.ts'
@@ -20,6 +21,12 @@ export function withPlainUser(entity: QuotaEntity): QuotaEntity {
   return entity.user ? { ...entity, user: entity.user.replace(/^User:/, '') } : entity
 }
 
+/** A broker stores such a quota too, but it limits no client. */
+export function checkQuotaNames(entity: QuotaEntity): void {
+  const problem = quotaPatternProblem(entity)
+  if (problem !== null) throw new Refusal(problem)
+}
+
 /** The values of exactly this entity, without those of the more specific ones. */
 export async function fetchQuotaValues(cluster: Cluster, entity: QuotaEntity): Promise<QuotaValues> {
   const found = await new Admin(cluster).describeQuotas(entity, ONCE)
@@ -33,6 +40,7 @@ export async function setQuotas(
   values: Readonly<Record<string, number | null>>,
 ): Promise<QuotaValues | null> {
   if (Object.keys(values).length === 0) throw new Refusal('nothing to set; give at least one limit')
+  if (Object.values(values).some((value) => value !== null)) checkQuotaNames(entity)
   const before = await orUnknown(cluster, fetchQuotaValues(cluster, entity))
   if (Object.keys(before ?? {}).length === 0)
     for (const name of Object.values(entity)) checkTypography(name ?? '')

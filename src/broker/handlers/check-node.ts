@@ -3,12 +3,14 @@
 import { formatAddress, isLoopback } from '../../common/address.ts'
 import { listFirst } from '../../common/list-first.ts'
 import { COMMIT_WAITS_REMEDY } from '../../common/reports/commit-waits.ts'
+import { CLUSTER_NAME } from '../../coordination/acls/acl.ts'
 import { listenerAddress } from '../../coordination/metadata/describe/shared-address.ts'
 import { CLUSTER_MIN_ISR, followsDefault } from '../../coordination/metadata/replication-defaults.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { checkNode, Findings } from '../../protocol/extensions/check-node.ts'
 import { SOFTWARE_VERSION } from '../../protocol/software-version.ts'
 import { usesTls } from '../../security/security-protocol.ts'
+import { checkAclPatterns, checkQuotaPatterns } from '../checklist/access-checks.ts'
 import { checkConfigs, checkVoterCount } from '../checklist/config-checks.ts'
 import { checkCertificates, checkDisk, checkLimits } from '../checklist/machine-checks.ts'
 import { checkBucket, checkHosts, checkTopics } from '../checklist/metadata-checks.ts'
@@ -89,6 +91,8 @@ export const checkNodeHandler = serve(
     const voters = quorum.status.voters.map(({ id }) => id)
     checkVoterCount(cluster, voters.length)
     checkTopics(cluster, quorum.image, settings, (topic) => permissions.allows('DESCRIBE', 'Topic', topic))
+    checkAclPatterns(cluster, quorum.image, permissions.allows('DESCRIBE', 'Cluster', CLUSTER_NAME))
+    checkQuotaPatterns(cluster, quorum.image)
     checkHosts(cluster, quorum.image, config, voters)
     checkBucket(cluster, quorum.image, config, wallMs)
 

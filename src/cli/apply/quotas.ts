@@ -1,6 +1,6 @@
 /** The `quotas` of a cluster file. An entry has the flags of `sluice quota set` as its keys. */
 
-import { parseQuota, type QuotaValues } from '../../admin-tools/access/quotas.ts'
+import { checkQuotaNames, parseQuota, type QuotaValues } from '../../admin-tools/access/quotas.ts'
 import { entityText, QUOTAS } from '../../admin-tools/access/tables.ts'
 import type { QuotaAlteration, QuotaEntity } from '../../client/index.ts'
 import { Admin, type Cluster } from '../../client/internal.ts'
@@ -53,9 +53,11 @@ function readQuotas(entries: FileValue): WantedQuotas[] {
 }
 
 /** The broker would store such a name, and the quota would match no client. */
-function checkNewEntity({ user, clientId }: QuotaEntity): void {
+function checkNewEntity(entity: QuotaEntity): void {
+  const { user, clientId } = entity
   if (user?.startsWith('User:')) throw new Error('write the user of a quota without "User:"')
   for (const name of [user, clientId]) checkNewName(name ?? '')
+  checkQuotaNames(entity)
 }
 
 const alter: BatchCall<QuotaAlteration> = (admin, alterations, options) =>

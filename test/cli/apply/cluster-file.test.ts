@@ -97,6 +97,7 @@ it.each([
     'acls:\n  - { principal: "user:a", topic: a, roles: producer }',
     '2: write the principal user:a as User:NAME',
   ],
+  ['quotas:\n  - { clientId: web-*, produce: 1MB }', '2: web-* is no pattern'],
   ['acls:\n  - { principal: a, topic: shop.*, operations: read, deny: true }', '2: shop.* is no pattern'],
   ['acls:\n  - principal: a\n    topic: *\n    roles: consumer', '3: write "*" in quotes'],
   ['acls:\n  - { principal: a, group: g, operations: write }', '2: write does not apply to a group'],

@@ -47,7 +47,47 @@ async function startBackups(stage, configs = {}) {
   await stage.until(() => stage.run('sluice backup create'))
 }
 
+/** Kafka's API accepts the ACL, as older releases of the CLI did. */
+function starredAcl(permission: 'allow' | 'deny'): Case {
+  const rule = `--operation read${permission === 'deny' ? ' --deny' : ''}`
+  const acl = { principal: 'User:app', operation: 'READ', resourceType: 'group', resourceName: 'billing*' }
+  return {
+    covers: [`ACLs do not ${permission} what`],
+    on: ['simulated'],
+    async cause(stage) {
+      await stage.settled(stage.client().admin.createAcls([{ ...acl, permission }]))
+    },
+    simulation: {
+      configs: { 'authorizer.class.name': 'StandardAuthorizer', 'super.users': 'User:ANONYMOUS' },
+    },
+    report: 'doctor',
+    finding: new RegExp(`do not ${permission} .*User:app READ on Group:LITERAL:billing\\*`),
+    remedy: /with (sluice acl add), with --prefix .* with (sluice acl remove)/,
+    async follow(stage, [add, remove]) {
+      await stage.run(`${add} app --group billing --prefix ${rule}`)
+      await stage.run(`${remove} app --group billing* ${rule} --execute`)
+    },
+  }
+}
+
 export const doctorClusterCases: Record<string, Case> = {
+  'a DENY with a star': starredAcl('deny'),
+  'an ALLOW with a star': starredAcl('allow'),
+  'a quota with a star': {
+    covers: ['quotas do not limit whom'],
+    on: ['simulated'],
+    cause: (stage) =>
+      stage.settled(
+        stage.client().admin.alterQuotas([{ entity: { user: '*' }, values: { producer_byte_rate: 1e9 } }]),
+      ),
+    report: 'doctor',
+    finding: /do not limit .*: user \*/,
+    remedy: /with (sluice quota set), with (--default-user).* with (sluice quota remove)/,
+    async follow(stage, [set, flag, remove]) {
+      await stage.run(`${set} ${flag} --produce 1GB`)
+      await stage.run(`${remove} --user * --execute`)
+    },
+  },
   'a node that is down': {
     covers: ["'health', problem"],
     cause: (stage) => stage.kill(3),
@@ -220,7 +260,7 @@ export const doctorClusterCases: Record<string, Case> = {
   'backups without a key': {
     covers: ['not encrypted'],
     isLasting: true,
-    cause: (stage) => startBackups(stage, { 'backup.key.file': null }),
+    cause: (stage) => startBackups(stage, { 'backup.key.file': null, 'backup.unencrypted.enable': 'true' }),
     report: 'doctor',
     finding: /not encrypted/,
     remedy: /^Set (\S+) on every broker/,

@@ -163,6 +163,7 @@ it('filters ACLs by each field, and needs ANY to delete widely', async () => {
   for (const [query, names] of Object.entries(filters))
     expect(await namesOf(`GET /acls?${query}`), query).toBe(names)
   expect(await codeOf('POST /acls', acl('y', { operation: 'ANY' }))).toBe(422)
+  expect(await codeOf('POST /acls', acl('y*', { resource_type: 'GROUP', permission: 'DENY' }))).toBe(422)
   expect(
     await namesOf('DELETE /acls?resource_type=TOPIC&pattern_type=ANY&operation=ANY&permission=ANY'),
   ).toBe('ord,orders,x')

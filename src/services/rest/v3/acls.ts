@@ -1,7 +1,10 @@
 /** v3: ACLs. */
+
+import { aclPatternProblem } from '../../../admin-tools/access/acls.ts'
 import type { Acl, AclFilter } from '../../../client/index.ts'
 import { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from '../../../client/internal.ts'
 import * as s from '../../common/http/api/schema.ts'
+import { HttpError } from '../../common/http/errors.ts'
 import { type ClusterCall, type ClusterRoutes, kindOf } from './resources.ts'
 
 function wireName(name: string): string {
@@ -74,6 +77,9 @@ function aclOf(body: s.Infer<typeof acl>): Acl {
     pattern_type: patternType,
     ...rest
   } = body
+  const codes = { resourceType: RESOURCE_TYPES[resourceType], patternType: PATTERN_TYPES[patternType] }
+  const problem = aclPatternProblem({ ...codes, resourceName, principal: rest.principal })
+  if (problem !== null) throw new HttpError(422, problem)
   return { resourceType, resourceName, patternType, ...rest }
 }
 
