@@ -85,7 +85,7 @@ export const doctorClusterCases: Record<string, Case> = {
     remedy: /with (sluice quota set), with (--default-user).* with (sluice quota remove)/,
     async follow(stage, [set, flag, remove]) {
       await stage.run(`${set} ${flag} --produce 1GB`)
-      await stage.run(`${remove} --user * --execute`)
+      await stage.run(`${remove} --user *`)
     },
   },
   'a node that is down': {

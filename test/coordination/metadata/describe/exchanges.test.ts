@@ -163,8 +163,7 @@ describe('recorded exchanges', () => {
       const topics = response.topics.map((topic) => ({
         ...topic,
         configs:
-          topic.configs &&
-          topic.configs.map((row) => ({ ...row, value: KAFKAS_DEFAULTS[row.name] ?? row.value })),
+          topic.configs?.map((row) => ({ ...row, value: KAFKAS_DEFAULTS[row.name] ?? row.value })),
       }))
       return { ...response, topics }
     }
