@@ -14,6 +14,7 @@ import type { OffsetMap } from './offset-map.ts'
 import type { PageTopic } from './page-topic.ts'
 import type { MirroredPartition } from './partitions.ts'
 import type { TombstoneWatch } from './tombstone-watch.ts'
+import { fetchTopics } from './topics.ts'
 
 const TOMBSTONES_PER_POLL_MAX = 5_000
 /** A source with a tiny `delete.retention.ms` makes every gap suspect. This keeps a copy paused for at most a fifth of the time. */
@@ -109,6 +110,7 @@ export class TombstoneRepairs<Copy extends RepairedCopy> {
         pages,
         signal,
       })
+      if (keys.length > 0) await this.#checkSourceIsIntact(copy)
       if (this.#repair !== comparing) return
       log.info(
         `Compared ${partitionName(copy.source)} with its copy, and found ${keys.length} missed tombstones`,
@@ -117,6 +119,15 @@ export class TombstoneRepairs<Copy extends RepairedCopy> {
     } catch (error) {
       if (this.#repair === comparing) this.#repair = { copy, startMs, state: 'failed', error }
     }
+  }
+
+  /** A source that was recreated or truncated during the comparison lacks keys too, and the copy may then be their last. */
+  async #checkSourceIsIntact({ topic, source, polled }: Copy): Promise<void> {
+    const client = this.#link.source
+    const [end] = await client.admin.listOffsets([source], 'latest', { includeDelayed: true })
+    const topics = await fetchTopics(client)
+    if (topics.get(topic.name)?.id !== topic.source.id || (end?.offset ?? 0) < polled)
+      throw new Error('the source was created again, or has lost records')
   }
 
   #finish({ copy, startMs }: Repair<Copy>, restMsMin: number): void {

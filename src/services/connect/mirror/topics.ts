@@ -77,7 +77,7 @@ function namingOf({ config, source, target }: Flow) {
   }
 }
 
-async function fetchTopics({ admin }: Client): Promise<Map<string, ClusterTopic>> {
+export async function fetchTopics({ admin }: Client): Promise<Map<string, ClusterTopic>> {
   const described = await existingOnly(admin.describeTopics(await admin.listTopics()))
   const { clusterId } = await admin.describeCluster()
   const idOf = ({ name, topicId }: TopicDetails): string =>

@@ -84,6 +84,20 @@ it('is not safe until the comparison has ended, which a kill does not lose', asy
   expect(await tableOf(b)).not.toHaveProperty('ada')
 })
 
+it('erases nothing if the source is created again during the comparison', async () => {
+  await using clusters = await missTombstone()
+  const { virtual, a, b } = clusters
+  const slowScan = b.cluster.fail('Fetch', { topic: 'people', code: 'LEADER_NOT_AVAILABLE' })
+  const running = await clusters.mirror({ 'refresh.topics.interval.seconds': 600 })
+  await virtual.until(() => slowScan.count > 0)
+  await a.admin.deleteTopics(['people'])
+  await a.admin.createTopics([{ ...PEOPLE, partitions: 1 }])
+  slowScan.end()
+
+  await virtual.until(() => running.logs.some((line) => line.includes('the source was created again')))
+  expect(Object.keys(await tableOf(b))).toEqual(['old', 'ada', 'bob', 'cy'])
+})
+
 it('compares nothing while it keeps up, or after a stop in which the source left no gap', async () => {
   await using clusters = await startClusters(SOURCE)
   const { virtual, a } = clusters
