@@ -64,7 +64,9 @@ describe('a pack', () => {
 
   it('keeps the intact extents of a deleted topic when it is repaired', async () => {
     // Without an erasure deadline, the groups' offsets share a pack with other topics.
-    using shop = await startShop({ settings: { ...VERIFYING, 'log.cleaner.max.compaction.lag.ms': '9223372036854775807' } })
+    using shop = await startShop({
+      settings: { ...VERIFYING, 'log.cleaner.max.compaction.lag.ms': '9223372036854775807' },
+    })
     await shop.run(shop.admin.alterGroupOffsets('audit', [{ topic: 'orders', partition: 0, offset: 1 }]))
     const { key } = await lastPackOfOrders(shop)
     flipBit(shop, key, shop.store.objects.get(key).indexOf('audit'))

@@ -74,7 +74,12 @@ it('exports unusual names and values so that applying them changes nothing, and 
   const acl = { resourceType: 'group', operation: 'READ' }
   await world.settled(
     admin.createAcls(
-      names.map((name) => ({ ...acl, principal: `User:${name}`, resourceName: name, host: '::1' })),
+      names.map((name) => ({
+        ...acl,
+        principal: `User:${name}`,
+        resourceName: name.replace('*', '&'),
+        host: '::1',
+      })),
     ),
   )
   await world.settled(

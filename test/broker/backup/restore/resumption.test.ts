@@ -105,7 +105,10 @@ describe('a restore', () => {
 describe('an interrupted restore', () => {
   it('continues after a power loss at any time, and downloads only what was not durable', async () => {
     // An erasure deadline would replace the first packs, and the restore would end before the last power loss.
-    const settings = { 'log.cleaner.backoff.ms': '200', 'log.cleaner.max.compaction.lag.ms': '9223372036854775807' }
+    const settings = {
+      'log.cleaner.backoff.ms': '200',
+      'log.cleaner.max.compaction.lag.ms': '9223372036854775807',
+    }
     using shop = await startShop({ settings })
     const configs = { 'cleanup.policy': 'compact', 'segment.ms': '100', 'min.cleanable.dirty.ratio': '0.01' }
     await shop.run(shop.admin.alterConfigs([{ type: 'topic', name: 'orders', set: configs }]))

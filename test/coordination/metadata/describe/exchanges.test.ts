@@ -162,8 +162,7 @@ describe('recorded exchanges', () => {
       const response = decideCreateTopics(image, request, context).reply
       const topics = response.topics.map((topic) => ({
         ...topic,
-        configs:
-          topic.configs?.map((row) => ({ ...row, value: KAFKAS_DEFAULTS[row.name] ?? row.value })),
+        configs: topic.configs?.map((row) => ({ ...row, value: KAFKAS_DEFAULTS[row.name] ?? row.value })),
       }))
       return { ...response, topics }
     }
