@@ -58,13 +58,11 @@ export {
 export type { Explanation, Finding } from './admin/explain/explanation.ts'
 export { explainGroup } from './admin/explain/group.ts'
 export { explainTopic } from './admin/explain/partitions.ts'
-export { pauseText } from './admin/explain/pauses.ts'
 export { GROUP_TYPES } from './admin/groups/group-details.ts'
 export {
   describeGroup,
   type GroupDescription,
   type GroupLag,
-  type GroupPause,
   lagTotals,
   type PartitionProgress,
   surveyGroups,
@@ -76,7 +74,6 @@ export {
   fetchGroupType,
   listAllGroups,
 } from './admin/groups/groups.ts'
-export { requestIsolation, requestMove, requestPause, supportsHolds } from './admin/groups/holds.ts'
 export { alterPositions, type GroupPosition, listPositions } from './admin/groups/positions.ts'
 export {
   fetchCreationWarnings,

@@ -1,9 +1,9 @@
 /** `sluice group skip` and `sluice dlq`, with the application running. In virtual time. */
 
 import { describe, expect, it } from 'vitest'
+import { requestMove } from '../../src/admin-tools/groups/hold-requests.ts'
 import { assignors } from '../../src/client/group/assignors.ts'
 import { commitOffsets } from '../../src/client/group/offsets.ts'
-import { requestMove } from '../../src/client/internal.ts'
 import { classicMember } from '../broker/explain/classic-member.ts'
 import { startShop, valuesOf } from '../broker/explain/shop.ts'
 import { person } from './safeguards/support.ts'

@@ -125,7 +125,6 @@ it('rewinds a group once the session of a member that has died is over', async (
     client.request(null, joinGroup, { ...join, protocols, memberId: '' }),
   )
   await world.settled(client.request(null, joinGroup, { ...join, protocols, memberId }))
-  expect((await sluiceIn(world, 'group reset ahead --to latest --execute')).errors).toContain('has members')
 
   expect((await sluiceIn(world, 'group rewind')).exitCode).toBe(0)
   expect(await world.offsets()).toEqual([2, 2, 1])
@@ -138,7 +137,6 @@ it('fails for a group that keeps its members, and prints the command that rewind
   const { errors, exitCode } = await sluiceIn(world, 'group rewind')
   expect({ exitCode, errors }).toEqual({ exitCode: 1, errors: expect.stringContaining('still has members') })
 
-  await world.settled(consumer.close())
-  await sluiceIn(world, /^ {2}sluice (.*)/m.exec(errors)[1])
+  await sluiceIn(world, `${/^ {2}sluice (.*)/m.exec(errors)[1]} --execute`)
   expect((await world.offsets())[0]).toBe(2)
 })

@@ -2,15 +2,12 @@
  * Finds the record at which a group fails. A consumer that fetches the same records again may fail at any of them, because a handler
  * of batches commits none before it has handled all.
  */
+
 import type { Client } from '../../client/index.ts'
-import {
-  type Cluster,
-  describeGroup,
-  type PartitionProgress,
-  requestIsolation,
-} from '../../client/internal.ts'
+import { type Cluster, describeGroup, type PartitionProgress } from '../../client/internal.ts'
 import { pause } from '../../runtime/scheduling/waiting.ts'
 import { readRanges } from '../records/range-reader.ts'
+import { requestIsolation } from './hold-requests.ts'
 
 type Failure = NonNullable<PartitionProgress['failure']>
 

@@ -1,15 +1,11 @@
 /** Pauses and resumes a running group, for `sluice group pause` and `resume`, and the console. */
-import {
-  type Cluster,
-  describeGroup,
-  type GroupDescription,
-  requestPause,
-  supportsHolds,
-} from '../../client/internal.ts'
+
+import { type Cluster, describeGroup, type GroupDescription } from '../../client/internal.ts'
 import { isStreamProcessor } from '../../protocol/consumer-protocol.ts'
 import { pause } from '../../runtime/scheduling/waiting.ts'
 import { Refusal } from '../refusal.ts'
 import { serviceOfGroup } from '../service-state.ts'
+import { requestPause, supportsHolds } from './hold-requests.ts'
 
 export interface PauseRequest {
   readonly groupId: string

@@ -1,4 +1,5 @@
 /** Resets the offsets of a group, also while it has members, for `sluice group reset` and the console. */
+
 import { ClientError, type TopicPartition } from '../../client/index.ts'
 import {
   Admin,
@@ -10,11 +11,10 @@ import {
   type GroupPosition,
   listPositions,
   partitionName,
-  requestMove,
 } from '../../client/internal.ts'
 import { countOf } from '../../formats/amounts.ts'
-import { describeAmount, describeOffsetDeletion, describeOffsetReset } from '../impact/losses.ts'
-import { type RecordCounter, withCounter } from '../impact/record-counter.ts'
+import { describeOffsetDeletion, describeOffsetRepeat, describeOffsetReset } from '../impact/losses.ts'
+import { withCounter } from '../impact/record-counter.ts'
 import {
   type ClampedOffset,
   clampOffsets,
@@ -23,6 +23,7 @@ import {
   type Position,
 } from '../records/positions.ts'
 import { Refusal } from '../refusal.ts'
+import { requestMove } from './hold-requests.ts'
 import { checkHoldable } from './pause.ts'
 
 export interface ResetRequest {
@@ -142,17 +143,6 @@ function describeClamping(offsets: readonly ClampedOffset[]): string[] {
   })
 }
 
-async function describeRepeats(
-  counter: RecordCounter,
-  groupId: string,
-  changes: ResetPlan['changes'],
-): Promise<string[]> {
-  const ranges = changes.flatMap(({ topic, partition, offset: from, previousOffset: to }) =>
-    from !== null && to !== null && from < to ? { topic, partition, from, to } : [],
-  )
-  return ranges.length === 0 ? [] : [`group ${groupId} gets ${await describeAmount(counter, ranges)} again`]
-}
-
 /** The topics that the group's members read. Null if it has no members. Throws if those cannot be moved. */
 async function fetchRunningTopics(cluster: Cluster, groupId: string): Promise<string[] | null> {
   if ((await fetchGroupType(cluster, groupId)) === null) return null
@@ -196,7 +186,7 @@ export async function planReset(cluster: Cluster, request: ResetRequest): Promis
       ? [`${retryTopics.join(', ')}: retry topics stay as they are, unless you name them`]
       : []),
     ...describeClamping(offsets),
-    ...(await describeRepeats(counter, groupId, changes)),
+    ...(await describeOffsetRepeat(counter, groupId, changes)),
     ...(await describeOffsetReset(counter, groupId, committed, offsets)),
     ...(await describeOffsetDeletion(
       counter,

@@ -4,6 +4,7 @@
  * Every record that the group passes is first copied to its dead letter topic. After an interruption the group is where it was, and
  * the next run finds the copies.
  */
+
 import { type Client, ClientError, type ConsumerRecord, type TopicPartition } from '../../client/index.ts'
 import {
   type Cluster,
@@ -12,7 +13,6 @@ import {
   type GroupDescription,
   type PartitionProgress,
   partitionName,
-  requestMove,
 } from '../../client/internal.ts'
 import { failureHeaders } from '../../common/dead-letter-headers.ts'
 import { DEAD_LETTER_TOPIC_CONFIGS, deadLetterTopicOf } from '../../common/dead-letter-topic.ts'
@@ -24,6 +24,7 @@ import type { RecordTexts } from '../records/record-texts.ts'
 import { Refusal } from '../refusal.ts'
 import { serviceOfGroup } from '../service-state.ts'
 import { fetchFailingOffset, isolateFailure } from './failing-record.ts'
+import { requestMove } from './hold-requests.ts'
 import { keyText } from './stuck-groups.ts'
 
 export interface SkipRequest {

@@ -6,11 +6,11 @@ import {
   explainGroup,
   type Finding,
   type GroupLag,
-  type GroupPause,
   type PartitionProgress,
   partitionName,
   surveyGroups,
 } from '../../client/internal.ts'
+import type { GroupPause } from '../../common/reports/pauses.ts'
 import { durationText } from '../../protocol/durations.ts'
 import { timeoutSignal } from '../../runtime/scheduling/waiting.ts'
 import { orUnknown } from '../impact/record-counter.ts'
@@ -117,18 +117,20 @@ export async function explainGroupWithKeys(
     const signal = timeoutSignal(cluster.calendar, KEY_TIMEOUT_MS)
     try {
       for await (const records of readRanges(client, topic, [{ partition, start, end: start + 1 }], signal))
-        return `The record has ${keyText((await textsOf(topic).texts(records, 'key'))[0])}`
-      return 'The record has been deleted'
+        return `has ${keyText((await textsOf(topic).texts(records, 'key'))[0])}`
+      return 'has been deleted'
     } catch (error) {
       if (!(error instanceof ClientError) && !signal.aborted) throw error
-      return `The record's key could not be read (${error instanceof ClientError ? error.code : 'TIMED_OUT'})`
+      return `could not be read (${error instanceof ClientError ? error.code : 'TIMED_OUT'})`
     }
   }
   const withKey = async (finding: Finding, index: number): Promise<Finding> => {
     const { topic, partition, offset, message } = finding
-    if (topic === null || partition === null || offset === undefined) return finding
-    if (finding.canIsolate !== undefined || index >= KEYS_READ_MAX) return finding
-    return { ...finding, message: `${message}. ${await readKey(topic, partition, offset)}` }
+    if (topic === null || partition === null || offset === undefined || index >= KEYS_READ_MAX) return finding
+    return {
+      ...finding,
+      message: `${message}. ${finding.canIsolate === undefined ? 'The record' : 'The first of them'} ${await readKey(topic, partition, offset)}`,
+    }
   }
 
   const explanation = await explainGroup(cluster, groupId)

@@ -104,6 +104,20 @@ export async function describeOffsetReset(
   return isNone(count) ? [] : [`group ${groupId} skips ${amountText(count)} that it has not read`]
 }
 
+export async function describeOffsetRepeat(
+  counter: RecordCounter,
+  groupId: string,
+  changes: readonly (GroupPosition & { readonly previousOffset: number | null })[],
+): Promise<string[]> {
+  const repeated = changes.flatMap(({ topic, partition, offset: from, previousOffset: to }) =>
+    from !== null && to !== null && from < to ? { topic, partition, from, to } : [],
+  )
+  if (repeated.length === 0) return []
+
+  const count = await counter.count(repeated)
+  return isNone(count) ? [] : [`group ${groupId} gets ${amountText(count)} again`]
+}
+
 /** The records from each position on, or null if there are none. */
 export async function describeUnread(
   counter: RecordCounter,

@@ -1,5 +1,5 @@
 /** AbsentMembers (1019), from a broker that has taken over groups. */
-import { type AbsentMembersResponse, absentMembers } from '../../protocol/extensions/absent-members.ts'
+import { type AbsentMembersResponse, absentMembers } from '../../protocol/extensions/groups/absent-members.ts'
 import { needsCluster } from './common/access.ts'
 import { serve } from './common/handler.ts'
 

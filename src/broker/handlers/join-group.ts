@@ -4,7 +4,7 @@
  */
 
 import { joinGroupError } from '../../coordination/groups/responses.ts'
-import { startsAtOnceTag } from '../../protocol/extensions/group-tags.ts'
+import { startsAtOnceTag } from '../../protocol/extensions/groups/group-tags.ts'
 import {
   type JoinGroupRequest,
   type JoinGroupResponseInput,

@@ -5,7 +5,7 @@ import {
   type ReadBacklogRequest,
   type ReadBacklogResponse,
   readBacklog,
-} from '../../protocol/extensions/group-lag.ts'
+} from '../../protocol/extensions/groups/group-lag.ts'
 import { limits } from '../../runtime/limits.ts'
 import { TimeSlicer } from '../../runtime/scheduling/slices.ts'
 import type { World } from '../../runtime/world.ts'

@@ -1,5 +1,5 @@
 /** As a partition's leader: finds the first record after a group's position, and how long it has waited. */
-import type { ReadBacklogResponse } from '../../protocol/extensions/group-lag.ts'
+import type { ReadBacklogResponse } from '../../protocol/extensions/groups/group-lag.ts'
 import {
   baseOffset,
   batchSizeBytes,
@@ -76,13 +76,7 @@ function retentionPercentOf({ log, records: { state } }: Partition, offset: numb
   const { deletes, retentionMs, retentionBytes } = log.config
   if (!deletes) return 0
 
-  // Retention deletes a segment once the later ones hold `retention.bytes`.
-  const sumOf = (sizes: readonly number[]): number => sizes.reduce((sum, size) => sum + size, 0)
-  const activeBytes = log.sizeBytes - sumOf(log.closedSegmentSizes(log.logStartOffset))
-  const closedSizes = log.closedSegmentSizes(offset)
-  const isLocal = offset >= log.logStartOffset
-  const laterBytes = closedSizes.length === 0 ? 0 : activeBytes + sumOf(closedSizes.slice(1))
-  const localBytes = isLocal ? laterBytes : log.sizeBytes
+  const localBytes = log.sizeBytesFrom(offset)
   const remoteShare =
     state === null ? 0 : (log.logStartOffset - offset) / (state.endOffset - state.startOffset || 1)
   const sizeBytes = localBytes + Math.max(0, remoteShare) * (state?.sizeBytes ?? 0)

@@ -3,14 +3,14 @@
  * time, and its connection is muted for that long (KIP-219).
  */
 
-import { absentMembers } from '../../protocol/extensions/absent-members.ts'
 import { forwardRequest, releaseClients } from '../../protocol/extensions/forward-request.ts'
 import { readForwardedClient, type Tagged } from '../../protocol/extensions/forwarding-tags.ts'
-import { readBacklog } from '../../protocol/extensions/group-lag.ts'
-import { readPositions } from '../../protocol/extensions/read-positions.ts'
+import { absentMembers } from '../../protocol/extensions/groups/absent-members.ts'
+import { readBacklog } from '../../protocol/extensions/groups/group-lag.ts'
+import { readPositions } from '../../protocol/extensions/groups/read-positions.ts'
+import { startTicket } from '../../protocol/extensions/groups/start-ticket.ts'
 import { readReplica } from '../../protocol/extensions/read-replica.ts'
 import { replicaPush } from '../../protocol/extensions/replica-push.ts'
-import { startTicket } from '../../protocol/extensions/start-ticket.ts'
 import { addPartitionsToTxn } from '../../protocol/messages/add-partitions-to-txn.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { type FetchRequest, type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'

@@ -2,7 +2,7 @@
 import { type ShareConfigs, shareConfigs } from '../../coordination/groups/share/share-configs.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { type SharePartitionId, sharePartitionKey } from '../../coordination/share/coordinator/state.ts'
-import type { ReadBacklogResponse } from '../../protocol/extensions/group-lag.ts'
+import type { ReadBacklogResponse } from '../../protocol/extensions/groups/group-lag.ts'
 import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { Settings } from '../config/settings.ts'
 import type { Partition } from '../partitions/partition.ts'

@@ -7,7 +7,7 @@ import {
   type HealthReport as Health,
   type HealthVerdict,
 } from '../../admin-tools/health.ts'
-import { pauseText } from '../../client/internal.ts'
+import { pauseText } from '../../common/reports/pauses.ts'
 import { commandLine, commandWords } from '../command-line.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'

@@ -12,10 +12,10 @@ import {
   type GroupDescription,
   lagTotals,
   partitionName,
-  pauseText,
   surveyGroups,
 } from '../../client/internal.ts'
 import { nameMatcher } from '../../common/config/name-patterns.ts'
+import { pauseText } from '../../common/reports/pauses.ts'
 import { durationText } from '../../protocol/durations.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'

@@ -95,7 +95,7 @@ export async function rewindGroups(
     } catch (error) {
       onFailure(group, error)
       // Unlike a second rewind, these offsets stay right after producers have resumed.
-      printNotes(terminal, commandList('Stop its consumers, and run', offsetUndo(group, ends), connection))
+      printNotes(terminal, commandList('To rewind it while it runs', offsetUndo(group, ends), connection))
     }
   return { rewoundGroups, failedGroups }
 }

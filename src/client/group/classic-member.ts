@@ -4,7 +4,7 @@
  */
 
 import { errorCode } from '../../protocol/errors.ts'
-import { startsAtOnceTag, usesStartsTag } from '../../protocol/extensions/group-tags.ts'
+import { startsAtOnceTag, usesStartsTag } from '../../protocol/extensions/groups/group-tags.ts'
 import { heartbeat } from '../../protocol/messages/heartbeat.ts'
 import { type JoinGroupResponse, joinGroup } from '../../protocol/messages/join-group.ts'
 import { leaveGroup } from '../../protocol/messages/leave-group.ts'

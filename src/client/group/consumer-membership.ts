@@ -6,7 +6,7 @@
 
 import { bestEffort } from '../../common/errors.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import { usesStartsTag } from '../../protocol/extensions/group-tags.ts'
+import { usesStartsTag } from '../../protocol/extensions/groups/group-tags.ts'
 import {
   type ConsumerGroupHeartbeatRequestInput,
   type ConsumerGroupHeartbeatResponse,

@@ -1,7 +1,7 @@
 /** Reads and writes a group's committed offsets. */
 
 import { errorCode } from '../../protocol/errors.ts'
-import { startOffsetTag } from '../../protocol/extensions/group-tags.ts'
+import { startOffsetTag } from '../../protocol/extensions/groups/group-tags.ts'
 import { offsetCommit } from '../../protocol/messages/offset-commit.ts'
 import { type OffsetFetchResponse, offsetFetch } from '../../protocol/messages/offset-fetch.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'

@@ -1,6 +1,6 @@
 /** Lets a Sluice coordinator move the group's start offsets to where a member that does not commit has read. */
 import { bestEffort } from '../../common/errors.ts'
-import { reportPositions as api } from '../../protocol/extensions/read-positions.ts'
+import { reportPositions as api } from '../../protocol/extensions/groups/read-positions.ts'
 import type { Cluster } from '../cluster.ts'
 import type { GroupMetadata } from '../types.ts'
 import { coordinatorError } from './coordinator-link.ts'

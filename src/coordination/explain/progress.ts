@@ -6,7 +6,7 @@
  *
  * A slow handler leaves neither. The result only chooses what the tools report.
  */
-import type { Progress } from '../../protocol/extensions/group-lag.ts'
+import type { Progress } from '../../protocol/extensions/groups/group-lag.ts'
 
 /** A deploy can take two owners from a handler that is merely slow. */
 const DEPARTURES_MIN = 3

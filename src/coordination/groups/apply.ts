@@ -11,7 +11,7 @@ import {
   skippedFromTag,
   startOffsetTag,
   startPolicyTag,
-} from '../../protocol/extensions/group-tags.ts'
+} from '../../protocol/extensions/groups/group-tags.ts'
 import { OrderedMap } from '../ordered-map.ts'
 import { isProblem, type Problem } from '../problem.ts'
 import { type ClassicGroup, type Member, newGroup, withMember } from './classic-group.ts'

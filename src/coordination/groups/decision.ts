@@ -10,7 +10,7 @@ import type {
   HoldResponse,
   MoveGroupRequest,
   PauseGroupRequest,
-} from '../../protocol/extensions/group-holds.ts'
+} from '../../protocol/extensions/groups/group-holds.ts'
 import type {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponseInput,

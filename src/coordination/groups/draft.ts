@@ -4,7 +4,7 @@
  * A draft lives within one call of `decide`.
  */
 
-import { removableTag } from '../../protocol/extensions/group-tags.ts'
+import { removableTag } from '../../protocol/extensions/groups/group-tags.ts'
 import { type ClassicGroup, type Member, metadataFor } from './classic-group.ts'
 import type { GroupEvent, GroupReply, GroupsContext, GroupsDecision, TimerChange } from './decision.ts'
 import { timerKey } from './decision.ts'

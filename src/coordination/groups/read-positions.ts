@@ -4,7 +4,7 @@
  * A fetch names no group. A broker reports the reads of every connection with the member's principal, client id and host, and a
  * consumer of another group may have the same. A conclusion must hold for each read that may be the member's own.
  */
-import type { PartitionRead } from '../../protocol/extensions/read-positions.ts'
+import type { PartitionRead } from '../../protocol/extensions/groups/read-positions.ts'
 import type { StartPolicy } from './state.ts'
 
 function lowestOf(offsets: readonly bigint[]): bigint {

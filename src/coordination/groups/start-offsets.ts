@@ -13,7 +13,7 @@ import {
   skippedFromTag,
   startOffsetTag,
   startPolicyTag,
-} from '../../protocol/extensions/group-tags.ts'
+} from '../../protocol/extensions/groups/group-tags.ts'
 import { usesConsumerProtocolType } from './classic-group.ts'
 import { assignedPartitions } from './consumer/classic-protocol.ts'
 import { eachPartition } from './consumer/partitions.ts'

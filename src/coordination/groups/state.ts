@@ -6,11 +6,11 @@
  * log. Only `apply.ts` produces new states.
  */
 
+import type { Pause } from '../../protocol/stored/groups/holds.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
 import { OrderedMap } from '../ordered-map.ts'
 import type { ClassicGroup } from './classic-group.ts'
 import type { ConsumerGroup } from './consumer/consumer-group.ts'
-import type { Holds } from './holds/holds.ts'
 import type { ShareGroup } from './share/share-group.ts'
 import type { StreamsGroup } from './streams/streams-group.ts'
 
@@ -55,6 +55,15 @@ export interface PendingOffset {
   readonly topic: string
   readonly partition: number
   readonly committed: CommittedOffset | null
+}
+
+/** What an operator keeps from a group's members (`holds/holds.ts`). */
+export interface Holds {
+  readonly pauses: readonly Pause[]
+  /** Partitions by topic. */
+  readonly moved: ReadonlyMap<string, ReadonlySet<number>>
+  /** A classic group's assignment is older than these holds. A rebalance lives in memory, so a new coordinator needs this. */
+  readonly needsRebalance: boolean
 }
 
 export interface GroupsState {

@@ -12,7 +12,7 @@ import {
   type Value,
 } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
-import { clientIdentity } from './read-positions.ts'
+import { clientIdentity } from './groups/read-positions.ts'
 
 export const forwardRequest = api({
   key: 1_021,

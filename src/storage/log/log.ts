@@ -379,6 +379,15 @@ export class Log implements PartitionLog {
       .map(({ sizeBytes }) => sizeBytes)
   }
 
+  sizeBytesFrom(offset: number): number {
+    const segments = this.state.segments.from(offset)
+    const [first, second] = segments
+    if (first === undefined) return 0
+    const offsetCount = (second?.baseOffset ?? this.logEndOffset) - first.baseOffset
+    const passedShare = Math.max(0, offset - first.baseOffset) / (offsetCount || 1)
+    return segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) - passedShare * first.sizeBytes
+  }
+
   producersAt(offset: number): ProducerEntry[] | null {
     return this.#tryRead(() => producersAsOf(this.state, offset))
   }

@@ -134,6 +134,8 @@ export interface PartitionLog {
   readonly isDiskNearlyFull: boolean
   /** The sizes of the closed segments that end above `offset`. */
   closedSegmentSizes(offset: number): number[]
+  /** The bytes from `offset` to the end. Within a segment, it takes all records to have the same size. */
+  sizeBytesFrom(offset: number): number
   /** The state of the producers before `offset`, or null if it cannot be read. It is cheap at the base offset of a segment. */
   producersAt(offset: number): ProducerEntry[] | null
 

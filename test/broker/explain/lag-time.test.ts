@@ -134,6 +134,11 @@ describe('a group without members', () => {
     )
     await shop.commit('billing', 0, 0)
     expect(await shop.metric('sluice_group_retention_used_ratio')).toBeCloseTo(0.8, 1)
+
+    // The records that it has read do not count, although they are in the same segment.
+    await shop.write(50)
+    await shop.commit('billing', 50, 0)
+    expect(await shop.metric('sluice_group_retention_used_ratio')).toBeLessThan(0.05)
   })
 })
 
@@ -147,7 +152,7 @@ describe('a consumer that does not advance', () => {
     await shop.world.advance('15s')
 
     expect((await shop.must('status')).output).toMatch(
-      /^Healthy, but 1 group is stuck\n- Group billing keeps failing at offset 3 of orders-0, .*\n {4}sluice explain group billing\n/,
+      /^Healthy, but 1 group is stuck\n- Group billing keeps failing at or after offset 3 of orders-0, .*\n {4}sluice explain group billing\n/,
     )
     const { findings } = await shop.json('explain group billing')
     expect(findings).toMatchObject([
@@ -155,7 +160,7 @@ describe('a consumer that does not advance', () => {
         cause: 'record-failing',
         offset: 3,
         message: expect.stringMatching(/since 20\S+Z .* has the key "k3"$/),
-        command: 'sluice group skip billing -t orders -p 0 --offset 3',
+        command: 'sluice group skip billing -t orders -p 0 --offset OFFSET',
       },
     ])
     expect(await shop.metric('sluice_group_failing_partitions')).toBe(1)
@@ -195,7 +200,7 @@ describe('a consumer that does not advance', () => {
     await shop.commit('billing', 0, 0)
     shop.startApplication({ bad: ['v3'], commits: false })
     await shop.world.advance('15s')
-    expect((await shop.must('status')).output).toContain('keeps failing at offset 3 of orders-0')
+    expect((await shop.must('status')).output).toContain('keeps failing at or after offset 3 of orders-0')
   })
 
   it("is not failing if it has left, and another group's member with its client id fails", async () => {

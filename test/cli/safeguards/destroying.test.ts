@@ -272,7 +272,7 @@ describe('group reset', () => {
   })
 
   it.each([
-    ['billing', 'say where to, with --to, --shift-by or --offsets'],
+    ['billing', 'say where to, with --to, --to-group, --shift-by or --offsets'],
     ['billing --shift-by 1h', 'expected a number of records'],
     ['billing --shift-by 1 --to 3', 'cannot be used with'],
     ['fresh -t orders --shift-by 1', 'no offsets to shift'],

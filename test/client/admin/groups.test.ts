@@ -194,7 +194,7 @@ it("counts the same lag with only Kafka's APIs, but no time", async () => {
     ['queue', 2, false],
     ['uncommitted', 3, false],
   ])
-  expect(await settled(findStuckGroups(cluster))).toEqual({ stuck: [], uncheckedCount: 3 })
+  expect(await settled(findStuckGroups(cluster))).toEqual({ stuck: [], paused: [], uncheckedCount: 3 })
   expect(await settled(describeGroup(cluster, 'behind'))).toMatchObject({
     partitions: [{ lag: 2, waitMs: null }, { lag: 0 }],
   })

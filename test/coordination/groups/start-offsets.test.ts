@@ -13,7 +13,7 @@ import {
   withoutStart,
 } from '../../../src/coordination/groups/start-offsets.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
-import { startOffsetTag } from '../../../src/protocol/extensions/group-tags.ts'
+import { startOffsetTag } from '../../../src/protocol/extensions/groups/group-tags.ts'
 import { idOf } from './consumer/coordinator.ts'
 import { KafkajsGroup } from './rejoin/kafkajs-group.ts'
 

@@ -49,12 +49,14 @@ it('skips 150 records of a running group, and sends each again once', async () =
   })
 
   await visit.goTo('/')
-  await visit.see('It keeps failing at offset 37 of orders-0')
+  await visit.see('It keeps failing at or after offset 37 of orders-0')
   // The other problem is the registry.
   expect(await visit.page.locator('.notice').innerText()).toMatch(/^2 problems/)
   await visit.goTo('/groups/billing')
   await visit.page.getByText('Failing', { exact: true }).waitFor()
-  await visit.see('The record has the key "131337"')
+  await visit.click('Find the record')
+  await visit.dialog.getByRole('button', { name: 'Find it' }).click()
+  await visit.page.getByText('The record has the key "131337"').waitFor({ timeout: 90_000 })
   await visit.click('Skip offset 37')
   await visit.dialog.getByLabel('Up to and including offset').fill('186')
   await visit.see('and 149 earlier records that it has not committed')
@@ -72,7 +74,19 @@ it('skips 150 records of a running group, and sends each again once', async () =
   await visit.see('Every letter has been sent.')
   await expect.poll(() => handled.length, SOON).toBe(200)
   expect(new Set(handled).size).toBe(200)
-}, 120_000)
+
+  await visit.goTo('/groups/billing')
+  await visit.click('Pause')
+  await visit.submit('Pause', 'billing stops once')
+  await visit.see('paused all topics on')
+  await visit.click('Reset offsets')
+  await visit.fill({ 'Move to': 'shift', Records: '-5' })
+  await visit.see('gets 5 records')
+  await visit.submit('Reset offsets', 'Reset 1 offset')
+  await visit.click('Resume')
+  await visit.submit('Resume', 'Resumed billing')
+  await expect.poll(() => handled.length, SOON).toBe(205)
+}, 240_000)
 
 it('counts a partition without a commit, and resets it too', async () => {
   await client.admin.alterGroupOffsets('audit', [{ topic: 'orders', partition: 1, offset: 0 }])

@@ -37,7 +37,7 @@ it('shows, resets and deletes a share group, and shows the tasks of a streams gr
   await eventually(() => visit.cells('Offsets')).toEqual([['jobs', '0', '1', '5', '3', expect.any(String)]])
   expect(await visit.page.locator('.tabs a').allInnerTexts()).toEqual(['Lag', 'Members'])
   await visit.click('Reset offsets')
-  await visit.see('Stop its consumers first')
+  await visit.see('stop its consumers first')
   await visit.see('also if it was accepted')
   expect(await visit.violations()).toEqual([])
   await consumer.close()

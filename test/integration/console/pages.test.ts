@@ -257,7 +257,7 @@ describe('groups', () => {
     await visit.click('Members')
     await eventually(() => column('Members', 3)).toEqual(['copy: 0'])
     await visit.click('Reset offsets')
-    await visit.see('Stop its consumers first')
+    await visit.see('is running, and reads on')
     await consumer.close()
     await visit.fill({ 'Move to': 'shift', Records: '-20' })
     await eventually(() => visit.cells('Preview')).toEqual([['copy', '0', '50', '30', 'Repeats 20']])

@@ -109,6 +109,9 @@ tests:
       - { series: 'sluice_group_idle_seconds{job="s",consumergroup="finished"}', values: 0+60x60 }
       - { series: 'sluice_group_lag_seconds{job="s",consumergroup="sluice-resend-dlq.a",topic="dlq.a"}', values: 0+60x60 }
       - { series: 'sluice_group_idle_seconds{job="s",consumergroup="sluice-resend-dlq.a"}', values: 0+60x60 }
+      - { series: 'sluice_group_lag_seconds{job="s",consumergroup="late",topic="t"}', values: 0+60x60 }
+      - { series: 'sluice_group_idle_seconds{job="s",consumergroup="late"}', values: 0+60x60 }
+      - { series: 'sluice_group_paused_since_seconds{job="s",consumergroup="late",topic="t",principal="User:a"}', values: 1x60 }
       - { series: 'sluice_group_retention_used_ratio{job="s",consumergroup="late",topic="t"}', values: 0.8x60 }
       - { series: 'sluice_group_retention_used_ratio{job="s",consumergroup="down",topic="t"}', values: 0.1x60 }
     promql_expr_test:

@@ -134,7 +134,7 @@ const slowPartition: Case = {
     const fetchers = await fetchLikeKafkajs(stage, 'jobs')
     await commit(stage, one, [0, 1])
     await stage.write(1, { partition: 1 })
-    await stage.pass(5_000)
+    await stage.pass(10_000)
     return fetchers
   },
   report: 'group',
@@ -322,6 +322,19 @@ export const groupCases: Record<string, Case> = {
     finding: /^no-members/,
     remedy: /^Start the application/,
     follow: (stage) => stage.run(`sluice consume ${stage.topic} --group ${stage.group} -n 10`),
+  },
+  'a paused group': {
+    covers: ['<paused>'],
+    on: ['simulated'],
+    async cause(stage) {
+      const { member } = await startGroup(stage)
+      await stage.settled(member.leave())
+      await stage.run(`sluice group pause ${stage.group}`)
+    },
+    report: 'group',
+    finding: /^paused: The group was paused by/,
+    remedy: /`(sluice group resume)`/,
+    follow: (stage, [command]) => stage.run(`${command} ${stage.group}`),
   },
   'an abandoned group': {
     covers: ['<abandoned>'],

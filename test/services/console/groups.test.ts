@@ -36,8 +36,9 @@ it('count and reset a partition without a commit', async () => {
   expect(await shop.json('group list')).toMatchObject([{ group: 'audit', lag: 4 }])
 
   const plan = await get('group/reset-plan', { group: 'audit', to: 'latest' })
+  const rows = await shop.json('group reset audit --to latest --dry-run')
   expect(plan).toEqual({
-    offsets: await shop.json('group reset audit --to latest --dry-run'),
+    offsets: rows.map(({ dryRun: _, ...row }) => ({ ...row, isForward: true })),
     warnings: await warningsOf('group reset audit --to latest'),
   })
   expect(plan.offsets).toMatchObject([{ offset: 6 }, { offset: 4, previousOffset: null }])
@@ -58,29 +59,38 @@ it('count and reset a partition without a commit', async () => {
   )
 })
 
-it('name a failing group, refuse its reset, skip its record and send that again', async () => {
+it('name a failing group, pause it, skip its record and send that again', async () => {
   const application = shop.startApplication({ bad: ['v3'] })
   await virtual.pass(20_000)
   expect(await get('cluster/trouble')).toContainEqual({
     kind: 'group',
     name: 'billing',
     severity: 'bad',
-    message: expect.stringContaining('keeps failing at offset 3 of orders-0'),
+    message: expect.stringContaining('keeps failing at or after offset 3 of orders-0'),
   })
   expect((await get('group/explanation', { group: 'billing' })).findings).toMatchObject([
     { offset: 3, message: expect.stringContaining('"k3"') },
   ])
 
-  const { offsets } = await get('group/reset-plan', { group: 'billing', to: 'latest' })
-  expect((await post('group/reset', { group: 'billing', offsets })).message).toBe(
-    await refusalOf('group reset billing --to latest --execute'),
+  await post('group/pause', { group: 'billing', topic: 'orders', durationMs: 600_000 })
+  await virtual.pass(10_000)
+  expect(await get('group', { group: 'billing' })).toMatchObject({
+    stuck: null,
+    isPausing: false,
+    pauses: [{ topic: 'orders' }],
+  })
+  expect((await post('group/pause', { group: 'audit' })).message).toContain('never had a member')
+  await post('group/resume', { group: 'billing' })
+  await virtual.pass(20_000)
+  expect((await get('group/skip-plan', { group: 'billing' })).message).toBe(
+    await refusalOf('group skip billing --execute'),
   )
   expect((await get('group/skip-plan', { group: 'audit' })).message).toBe(
     await refusalOf('group skip audit --execute'),
   )
 
-  const [{ preview, ...skip }] = await get('group/skip-plan', { group: 'billing' })
-  expect([preview]).toEqual(await warningsOf('group skip billing'))
+  const [{ preview, ...skip }] = await get('group/skip-plan', { group: 'billing', partition: 0, offset: 3 })
+  expect([preview]).toEqual(await warningsOf('group skip billing -p 0 --offset 3'))
   expect(await post('group/skip', { group: 'billing', ...skip })).toEqual({
     count: 1,
     deadLetterTopic: 'dlq.billing',

@@ -23,7 +23,7 @@ import {
   type AbsentMember,
   type AbsentMembersRequest,
   absentMembers,
-} from '../../../protocol/extensions/absent-members.ts'
+} from '../../../protocol/extensions/groups/absent-members.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
 import { BrokerChannel, type ChannelServices } from '../../peers/broker-channel.ts'

@@ -27,7 +27,7 @@ import type {
   ClientReport,
   PartitionRead,
   ReportedPosition,
-} from '../../../protocol/extensions/read-positions.ts'
+} from '../../../protocol/extensions/groups/read-positions.ts'
 import type { Clock, Timer } from '../../../runtime/clock.ts'
 import type { GroupCoordinators } from './group-coordinators.ts'
 import { clientKey, partitionKey, type ReadQueries } from './read-queries.ts'

@@ -6,7 +6,7 @@ import {
   type ClientReport,
   type PartitionRead,
   readPositions,
-} from '../../../protocol/extensions/read-positions.ts'
+} from '../../../protocol/extensions/groups/read-positions.ts'
 import { settleWithin } from '../../../runtime/scheduling/waiting.ts'
 import { BrokerChannel, type ChannelServices } from '../../peers/broker-channel.ts'
 

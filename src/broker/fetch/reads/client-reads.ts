@@ -11,7 +11,7 @@ import type {
   ClientQuery,
   ClientReport,
   PartitionRead,
-} from '../../../protocol/extensions/read-positions.ts'
+} from '../../../protocol/extensions/groups/read-positions.ts'
 import { type FetchRequest, fetch } from '../../../protocol/messages/fetch.ts'
 import {
   type ListOffsetsRequest,

@@ -1,5 +1,5 @@
 /** What one consumer's connection has looked up and fetched. Times are monotonic. */
-import type { PartitionRead } from '../../../protocol/extensions/read-positions.ts'
+import type { PartitionRead } from '../../../protocol/extensions/groups/read-positions.ts'
 
 const NEVER = Number.NEGATIVE_INFINITY
 /** A client resets its position within this time of OFFSET_OUT_OF_RANGE. librdkafka backs off for up to a second. */

@@ -4,7 +4,7 @@
  * ListOffsets names no group, and applications also use it to query a partition's end. So a start offset replaces the end only in the
  * next lookup of the member's client. Times are monotonic.
  */
-import type { ClientIdentity, ClientQuery } from '../../../protocol/extensions/read-positions.ts'
+import type { ClientIdentity, ClientQuery } from '../../../protocol/extensions/groups/read-positions.ts'
 import type { ConnectionReads, PartitionId } from './connection-reads.ts'
 
 /** It covers the election of the partition's leader. */

@@ -20,7 +20,7 @@ import {
   type AbsentMember,
   ANY_OFFSET,
   type RebalancingMember,
-} from '../../../protocol/extensions/absent-members.ts'
+} from '../../../protocol/extensions/groups/absent-members.ts'
 import { type FetchRequest, type FetchResponseInput, fetch } from '../../../protocol/messages/fetch.ts'
 import { batchSizeBytes, isControl, lastOffset } from '../../../protocol/records/batch.ts'
 import { limits } from '../../../runtime/limits.ts'

@@ -13,7 +13,7 @@ import {
   type StartTicketRequest,
   type StartTicketResponse,
   startTicket,
-} from '../../../protocol/extensions/start-ticket.ts'
+} from '../../../protocol/extensions/groups/start-ticket.ts'
 import type { ListOffsetsRequest, ListOffsetsResponseInput } from '../../../protocol/messages/list-offsets.ts'
 import { requestNeeds } from '../../clients/client-profile.ts'
 import { brokerRequests } from '../../peers/broker-request.ts'

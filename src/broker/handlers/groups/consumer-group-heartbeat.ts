@@ -2,7 +2,7 @@
 
 import { consumerHeartbeatError } from '../../../coordination/groups/consumer/heartbeat.ts'
 import { errorCode } from '../../../protocol/errors.ts'
-import { usesStartsTag } from '../../../protocol/extensions/group-tags.ts'
+import { usesStartsTag } from '../../../protocol/extensions/groups/group-tags.ts'
 import {
   type ConsumerGroupHeartbeatRequest,
   type ConsumerGroupHeartbeatResponseInput,

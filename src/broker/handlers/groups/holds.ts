@@ -4,7 +4,7 @@ import {
   isolateRecord,
   moveGroup,
   pauseGroup,
-} from '../../../protocol/extensions/group-holds.ts'
+} from '../../../protocol/extensions/groups/group-holds.ts'
 import { replyBody } from '../../coordinators/groups/group-coordinators.ts'
 import { isolateEverywhere } from '../../monitoring/backlog-requests.ts'
 import { allOf, needsAllTopics, needsGroup } from '../common/access.ts'

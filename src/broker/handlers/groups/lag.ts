@@ -7,7 +7,7 @@ import {
   describeLag,
   type ReadBacklogResponse,
   readBacklog,
-} from '../../../protocol/extensions/group-lag.ts'
+} from '../../../protocol/extensions/groups/group-lag.ts'
 import { readOwnBacklogs } from '../../monitoring/backlog-requests.ts'
 import { collectGroupLag, type GroupLag, type PartitionLag } from '../../monitoring/group-lag.ts'
 import type { Permissions } from '../../security/authorizer.ts'

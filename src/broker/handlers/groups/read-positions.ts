@@ -5,7 +5,7 @@ import {
   type ReportPositionsResponse,
   readPositions,
   reportPositions,
-} from '../../../protocol/extensions/read-positions.ts'
+} from '../../../protocol/extensions/groups/read-positions.ts'
 import { connectionNeeds } from '../../clients/client-profile.ts'
 import type { MemberId } from '../../coordinators/groups/read-positions.ts'
 import { clientOf } from '../../requests/call.ts'

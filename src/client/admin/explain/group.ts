@@ -1,4 +1,6 @@
 /** Explains a group: why it rebalanced, and why it lags. */
+
+import { pauseText } from '../../../common/reports/pauses.ts'
 import { durationText } from '../../../protocol/durations.ts'
 import type { Cluster } from '../../cluster.ts'
 import { partitionName } from '../../group/partitions.ts'
@@ -14,7 +16,6 @@ import {
   type LagFacts,
 } from './lag.ts'
 import { confirmedFacts } from './partitions.ts'
-import { pauseText } from './pauses.ts'
 
 const FREQUENT_WINDOW_MS = 10 * 60_000
 const FREQUENT_COUNT_MIN = 3

@@ -2,11 +2,12 @@
  * How far groups are behind, in records and in time. Sluice's coordinators report that. From Kafka, only the records can be
  * counted.
  */
+import type { GroupPause } from '../../../common/reports/pauses.ts'
 import {
   type DescribeLagResponse,
   describeLag,
   type Progress,
-} from '../../../protocol/extensions/group-lag.ts'
+} from '../../../protocol/extensions/groups/group-lag.ts'
 import { ClientError } from '../../client-error.ts'
 import type { Cluster } from '../../cluster.ts'
 import { partitionName } from '../../group/partitions.ts'
@@ -42,15 +43,6 @@ export interface PartitionProgress extends TopicPartition {
   } | null
   /** Why the records that a share group has given up cannot leave its queue. */
   readonly deadLetterProblem: string | null
-}
-
-export interface GroupPause {
-  /** Null for all topics. */
-  readonly topic: string | null
-  readonly principal: string
-  readonly clientHost: string
-  readonly sinceMs: number
-  readonly untilMs: number | null
 }
 
 export interface GroupLag extends GroupListing {

@@ -7,7 +7,7 @@
  */
 
 import { errorCode } from '../../../protocol/errors.ts'
-import { startOffsetTag } from '../../../protocol/extensions/group-tags.ts'
+import { startOffsetTag } from '../../../protocol/extensions/groups/group-tags.ts'
 import type { OffsetFetchRequest, OffsetFetchResponseInput } from '../../../protocol/messages/offset-fetch.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import { validateOffsetFetch } from '../consumer/offset-validation.ts'

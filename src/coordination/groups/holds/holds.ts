@@ -6,18 +6,16 @@
  * - A **moved** partition has a new offset. A consumer reads the offset only when it is assigned the partition, so it stays out until
  *   its owner has given it up.
  */
-import type { GroupHoldsValue, Pause } from '../../../protocol/stored/groups/holds.ts'
+import type { GroupHoldsValue } from '../../../protocol/stored/groups/holds.ts'
 import { type TimerChange, timerKey } from '../decision.ts'
 import type { GroupRecord } from '../record.ts'
-import type { TopicPartition } from '../start-offsets.ts'
-import type { GroupsState } from '../state.ts'
+import type { GroupsState, Holds } from '../state.ts'
 
-export interface Holds {
-  readonly pauses: readonly Pause[]
-  /** Partitions by topic. */
-  readonly moved: ReadonlyMap<string, ReadonlySet<number>>
-  /** A classic group's assignment is older than these holds. A rebalance lives in memory, so a new coordinator needs this. */
-  readonly needsRebalance: boolean
+export type { Holds }
+
+interface TopicPartition {
+  readonly topic: string
+  readonly partition: number
 }
 
 export const noHolds: Holds = { pauses: [], moved: new Map(), needsRebalance: false }

@@ -10,7 +10,7 @@
  * So the holds name the partition, and such a commit is ignored.
  */
 import { errorCode } from '../../../protocol/errors.ts'
-import type { MoveGroupRequest } from '../../../protocol/extensions/group-holds.ts'
+import type { MoveGroupRequest } from '../../../protocol/extensions/groups/group-holds.ts'
 import { membersOf } from '../../explain/group-changes.ts'
 import { invalidRequest, type Problem } from '../../problem.ts'
 import type { GroupsContext, GroupsDecision, MoveGroupCommand, TopicLookup } from '../decision.ts'

@@ -8,8 +8,8 @@
  * 3. The next coordinator would wait 30 s more. So the absence of 20 s is stored, and it waits only 10 s.
  */
 import { assert } from '../../../common/assert.ts'
-import { ANY_OFFSET } from '../../../protocol/extensions/absent-members.ts'
-import { absentMsTag, removableTag } from '../../../protocol/extensions/group-tags.ts'
+import { ANY_OFFSET } from '../../../protocol/extensions/groups/absent-members.ts'
+import { absentMsTag, removableTag } from '../../../protocol/extensions/groups/group-tags.ts'
 import { coordinationLimits } from '../../limits.ts'
 import { type ClassicGroup, type Member, usesConsumerProtocolType } from '../classic-group.ts'
 import { assignedPartitions } from '../consumer/classic-protocol.ts'

@@ -201,6 +201,7 @@ describe('a fetch', () => {
       world: { clock },
       gateway: { brokerChanges: { count: 0 } },
       absentMembers: { ofClient },
+      clientReads: { onRedirected() {} },
     })
     const connection = { softwareName: 'unknown' }
 

@@ -1,4 +1,5 @@
-/** Sluice's operations on a group that has members. Each may be repeated. */
+/** Sluice's requests for a group that has members. Each may be repeated. */
+import { brokerError, type Cluster } from '../../client/internal.ts'
 import {
   type HoldResponse,
   type IsolateRecordRequest,
@@ -7,28 +8,18 @@ import {
   moveGroup,
   type PauseGroupRequest,
   pauseGroup,
-} from '../../../protocol/extensions/group-holds.ts'
-import type { Cluster } from '../../cluster.ts'
-import { checked, runBatch } from '../batch.ts'
-import { toCoordinator } from '../routes.ts'
+} from '../../protocol/extensions/groups/group-holds.ts'
 
-async function atCoordinator(
+function atCoordinator(
   cluster: Cluster,
   groupId: string,
-  request: (nodeId: number | null) => Promise<HoldResponse>,
+  request: (nodeId: number) => Promise<HoldResponse>,
 ): Promise<void> {
-  await runBatch(
-    cluster,
-    [groupId],
-    {},
-    {
-      route: toCoordinator('group', () => groupId),
-      async send(nodeId) {
-        const response = await request(nodeId)
-        return () => void checked(response, `group ${groupId}`)
-      },
-    },
-  )
+  const attempt = async (nodeId: number): Promise<void> => {
+    const { errorCode, errorMessage } = await request(nodeId)
+    if (errorCode !== 0) throw brokerError(errorCode, `group ${groupId}`, errorMessage)
+  }
+  return cluster.retrying(() => cluster.atCoordinator(groupId, attempt))
 }
 
 /** False for Kafka, and for a coordinator of an earlier release. */

@@ -1,6 +1,6 @@
 /** The APIs that change a group while it has members: behind `sluice group pause`, `resume`, `reset` and `skip`. */
-import { array, bool, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
-import { api } from '../schema/message.ts'
+import { array, bool, int16, int32, int64, string, struct, type Value } from '../../schema/field.ts'
+import { api } from '../../schema/message.ts'
 
 const response = { throttleTimeMs: int32(), errorCode: int16(), errorMessage: string({ nullable: true }) }
 

@@ -1,6 +1,6 @@
 /** StartTicket (1022): a broker that serves a kafkajs consumer's ListOffsets requests the start offsets of its group from the coordinator. */
-import { array, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
-import { api } from '../schema/message.ts'
+import { array, int16, int32, int64, string, struct, type Value } from '../../schema/field.ts'
+import { api } from '../../schema/message.ts'
 
 export const startTicket = api({
   key: 1_022,

@@ -1,7 +1,7 @@
 /** The APIs behind `sluice group list` and `describe`. */
-import { array, bool, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
-import { api } from '../schema/message.ts'
-import { pause } from '../stored/groups/holds.ts'
+import { array, bool, int16, int32, int64, string, struct, type Value } from '../../schema/field.ts'
+import { api } from '../../schema/message.ts'
+import { pause } from '../../stored/groups/holds.ts'
 
 /**
  * What a group does about its oldest unread record in a partition.

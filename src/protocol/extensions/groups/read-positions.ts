@@ -10,8 +10,8 @@ import {
   struct,
   uuid,
   type Value,
-} from '../schema/field.ts'
-import { api } from '../schema/message.ts'
+} from '../../schema/field.ts'
+import { api } from '../../schema/message.ts'
 
 /** What a broker can tell of a client whose request names no group. */
 export const clientIdentity = {

@@ -1,6 +1,6 @@
 /** AbsentMembers (1019): a group coordinator lists the kafkajs members that it is waiting for. */
-import { array, bool, bytes, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
-import { api } from '../schema/message.ts'
+import { array, bool, bytes, int16, int32, int64, string, struct, type Value } from '../../schema/field.ts'
+import { api } from '../../schema/message.ts'
 
 /** In a member's positions: the group would resume wherever the member has got to. */
 export const ANY_OFFSET = -1n

@@ -1,5 +1,5 @@
 /** Sluice-specific tagged fields in the records of `__consumer_offsets` and in the requests of groups. Kafka and earlier releases skip them. */
-import { type CountTag, countTag, type Tagged } from './forwarding-tags.ts'
+import { type CountTag, countTag, type Tagged } from '../forwarding-tags.ts'
 
 /** Of a member in GroupMetadata: how long the member has been absent. */
 export const absentMsTag: CountTag = countTag(10_001)

@@ -1,5 +1,13 @@
 /** Says who has paused a group, in the words that `status`, `explain` and the console share. */
-import type { GroupPause } from '../groups/group-lag.ts'
+
+export interface GroupPause {
+  /** Null for all topics. */
+  readonly topic: string | null
+  readonly principal: string
+  readonly clientHost: string
+  readonly sinceMs: number
+  readonly untilMs: number | null
+}
 
 function timeText(timeMs: number): string {
   return new Date(timeMs).toISOString().replace(/\.\d+/, '')
