@@ -3,9 +3,6 @@
 import { describe, expect, it } from 'vitest'
 import { assignors } from '../../src/client/group/assignors.ts'
 import { commitOffsets } from '../../src/client/group/offsets.ts'
-import { Client } from '../../src/client/index.ts'
-import { explainGroup } from '../../src/client/internal.ts'
-import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { classicMember } from '../broker/explain/classic-member.ts'
 import { startShop, valuesOf } from '../broker/explain/shop.ts'
 
@@ -288,25 +285,4 @@ describe('a group without members', () => {
     expect(await shop.json('group list')).toMatchObject([{ stuck: isDown ? 'down' : null }])
     expect((await shop.metric('sluice_group_retention_used_ratio', groupId)) !== null).toBe(isDown)
   })
-})
-
-it("says that a lag is incomplete if the login may not describe the group's topic", async () => {
-  const rights = { allow: ['DESCRIBE'], group: 'billing', cluster: true }
-  await using world = await startSimulation({
-    topics: ['orders'],
-    records: { orders: ['a', 'b'] },
-    users: { few: 'secret-1', more: 'secret-2' },
-    acls: [
-      { user: 'few', ...rights },
-      { user: 'more', ...rights, topic: 'orders' },
-    ],
-  })
-  await world.settled(
-    new Client(world.client()).admin.alterGroupOffsets('billing', [
-      { topic: 'orders', partition: 0, offset: 0 },
-    ]),
-  )
-  const explain = (user: string) => world.settled(explainGroup(world.client('ops', { user }), 'billing'))
-  expect(await explain('few')).toMatchObject({ lag: 0, findings: [{ cause: 'topics-hidden' }] })
-  expect(await explain('more')).toMatchObject({ lag: 2, findings: [{ cause: 'no-members' }] })
 })

@@ -22,7 +22,7 @@ export const NOT_STAGED: Record<string, string> = {
   'Point the load balancer at': 'The stages have no load balancer.',
   'Check the load balancer': 'The stages have no load balancer.',
   'different versions': 'It needs nodes of two releases.',
-  '<topics-hidden>': 'The remedy is another login, which `test/cli/group-holds.test.ts` tries.',
+  '<topics-hidden>': 'The remedy is another login, and a stage has one.',
   '<poll-timeout>': 'Only a Java consumer reports it. The remedy is that of rebalance-timeout.',
   'restore is not complete': 'It points to the progress of a restore, which ends by itself.',
   '<metadata-stalled>': 'It needs a separate disk for the metadata log that stalls alone.',
