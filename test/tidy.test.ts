@@ -163,6 +163,7 @@ const PURE_BUILTINS = ['node:zlib', 'node:util', 'node:assert']
 const PACKAGES: Record<string, readonly string[]> = {
   'runtime/node': ['*'],
   'streams/node': ['*'],
+  'admin-tools': ['node:crypto'],
   'admin-tools/node': ['*'],
   'kafkajs/node': ['node:net', 'node:tls'],
   common: ['node:module'],

@@ -39,8 +39,8 @@ _sluice() {
   _describe sluice candidates
 }
 if [[ $funcstack[1] == _sluice ]]; then _sluice; else compdef _sluice sluice; fi
-# Zsh expands an alias before it looks for the completion.
-if (( $+aliases[sluice] )); then compdef _sluice \${\${(Q)\${(Az)aliases[sluice]}[1]}:t}; fi
+# Zsh expands an alias before it looks for the completion. One with several words starts with another program, such as node.
+if (( \${#\${(Az)aliases[sluice]}} == 1 )) && [[ $aliases[sluice] == */* ]]; then compdef _sluice "$aliases[sluice]"; fi
 `,
   fish: `function __sluice_complete
   set -l words (commandline -opc)

@@ -135,11 +135,13 @@ it('leaves no aborted record if the broker refuses a step', async () => {
   expect(uncommitted.trim().split('\n').sort()).toEqual(['v0', 'v1', 'v2'])
 })
 
-it('keeps the order of each partition through many transactions', async () => {
+it('keeps the order of each partition through many transactions, and remembers the first records', async () => {
   await using shop = await startWithTopic()
   const offsets = Array.from({ length: 3_000 }, (_, offset) => offset)
   await shop.send('dlq.g', ...offsets.map((offset) => letterOf(offset, { partition: offset % 2 })))
   expect(await shop.resend()).toMatchObject({ sent: 3_000 })
+  await shop.send('dlq.g', letterOf(0), letterOf(1, { partition: 1 }))
+  expect(await shop.resend()).toMatchObject({ sent: 0, repeated: 2 })
   expect((await shop.must('consume orders -p 1')).output.trim().split('\n')).toEqual(
     offsets.filter((offset) => offset % 2 === 1).map((offset) => `v${offset}`),
   )

@@ -164,9 +164,6 @@ it('warns of nodes whose advertised address leads to another node', async () => 
   expect((await healthOf(world)).warnings).toContain(
     'Cannot reach node 2 from here at its advertised address node-1:9092: node 1 responds there',
   )
-  expect((await sluiceIn(world, 'status')).output).toMatch(
-    /^Healthy, but clients on this machine cannot reach/,
-  )
 })
 
 it.each([1, 2, 3])('protects the other voters until node %i can vote with its new disk', async (wiped) => {

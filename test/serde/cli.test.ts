@@ -186,7 +186,7 @@ it('checks, warns, prints and deletes', async () => {
       'loses 1 version, and records that were written with them can become unreadable',
     ),
   })
-  expect((await sluice('schema delete prices --version 9 --dry-run')).exitCode).toBe(1)
+  expect((await sluice('schema delete prices --version 9 --dry-run')).exitCode).toBe(3)
   expect((await sluice('schema delete prices --version latest --execute')).output).toBe(
     'Soft-deleted version 1 of prices\n',
   )
@@ -203,7 +203,7 @@ it.each([
   ['schema import a.json', '{"schemas":[]}', 'is not a file of sluice schema export'],
 ])('%s fails', async (words, content, message) => {
   expect(await sluice(words, content)).toMatchObject({
-    exitCode: 1,
+    exitCode: words.includes('get nothing') ? 3 : 1,
     errors: expect.stringContaining(message),
   })
 })

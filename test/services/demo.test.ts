@@ -125,7 +125,7 @@ it('leaves alone a topic that has replaced its own, and a group that another app
   await virtual.pass(2_000)
   expect(await count('demo-orders')).toBe(0)
   expect(await running.exited()).toMatchObject({
-    exitCode: 1,
+    exitCode: 3,
     errors: expect.stringContaining('demo-orders'),
   })
 

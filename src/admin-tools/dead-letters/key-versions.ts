@@ -1,9 +1,9 @@
 /** Where the latest records of some keys are in a compacted topic. */
 
 import type { Client } from '../../client/index.ts'
-import { digestOf } from '../../security/digest.ts'
 import { rangesOf, readRanges } from '../records/range-reader.ts'
 import { Refusal } from '../refusal.ts'
+import { digestOf } from './digest.ts'
 
 export interface KeyVersion {
   readonly partition: number

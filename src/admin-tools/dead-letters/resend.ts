@@ -98,7 +98,7 @@ async function commitSteps(producer: Producer, sent: SentOffsets, steps: readonl
   const { letter, target } = steps[0] as Step
   const { topic, partition } = letter.record
   for (const step of steps)
-    sent.add(step.from, step.letter.record.offset + 1, step.target === sourceTopicOf(step.letter.failure))
+    sent.add(step.from, step.letter.record.offset + 1, step.target !== sourceTopicOf(step.letter.failure))
   const offsets = [{ topic, partition, ...sent.toCommit() }]
   const records = steps.flatMap(({ record }) => record ?? [])
 

@@ -8,8 +8,7 @@ import { Refusal } from '../refusal.ts'
 /** The default of `offset.metadata.max.bytes`. */
 const METADATA_LENGTH_MAX = 4_096
 
-/** Older ranges are forgotten, so a replay of their records counts as a new failure. */
-const RETURNED_RANGES_MAX = 40
+const DIVERTED_RANGES_MAX = 40
 
 type Range = readonly [from: number, to: number]
 
@@ -20,13 +19,20 @@ function withRange(ranges: readonly Range[], from: number, to: number): Range[] 
   return [...ranges.filter((range) => !touching.includes(range)), merged].sort(([a], [b]) => a - b)
 }
 
+/** Closes the smallest gap. A replay of the records in it then counts as a new failure, which loses none. */
+function withFewerRanges(ranges: readonly Range[]): Range[] {
+  const gaps = ranges.slice(1).map(([from], index): Range => [(ranges[index] as Range)[1], from])
+  const [from, to] = gaps.reduce((a, b) => (b[1] - b[0] < a[1] - a[0] ? b : a))
+  return withRange(ranges, from, to)
+}
+
 export class SentOffsets {
   /** Every letter below it has been sent. */
   #offset: number
   /** The ranges above it that have been sent too. They ascend and do not touch. */
   #ranges: Range[]
-  /** The sent letters that went to their source, and not to another topic. */
-  #returned: Range[]
+  /** They cover every sent letter that may have gone to another topic than its source. */
+  #diverted: Range[]
 
   constructor({ offset = 0, metadata }: Partial<PartitionOffset> = {}) {
     this.#offset = offset
@@ -34,14 +40,19 @@ export class SentOffsets {
       const from = offset + Number(distance)
       return [from, from + Number(length)]
     })
-    this.#returned = Array.from((metadata ?? '').matchAll(/;(\d+)-(\d+)/g), ([, from, to]) => [
-      Number(from),
-      Number(to),
-    ])
+    const diverted = metadata?.split(';')[1]
+    // The marks of 0.7.0 do not say where a letter went.
+    if (diverted === undefined) this.#diverted = this.end === 0 ? [] : [[0, this.end]]
+    else
+      this.#diverted = Array.from(diverted.matchAll(/(\d+)-(\d+)/g), ([, from, to]) => [
+        Number(from),
+        Number(to),
+      ])
   }
 
-  get returnedRanges(): readonly Range[] {
-    return this.#returned
+  /** No letter from this offset on has been sent. */
+  get end(): number {
+    return this.#ranges.at(-1)?.[1] ?? this.#offset
   }
 
   get firstUnsent(): number {
@@ -52,20 +63,25 @@ export class SentOffsets {
     return offset < this.#offset || this.#ranges.some(([from, to]) => from <= offset && offset < to)
   }
 
+  hasReturnedToSource(offset: number): boolean {
+    return this.has(offset) && !this.#diverted.some(([from, to]) => from <= offset && offset < to)
+  }
+
   /** Adds the offsets from `from` up to, but not including, `to`. */
-  add(from: number, to: number, isReturned = false): void {
+  add(from: number, to: number, isDiverted = false): void {
     const [[, firstUnsent], ...above] = withRange([[0, this.#offset], ...this.#ranges], from, to) as [
       Range,
       ...Range[],
     ]
     this.#offset = firstUnsent
     this.#ranges = above
-    if (isReturned) this.#returned = withRange(this.#returned, from, to).slice(-RETURNED_RANGES_MAX)
+    if (isDiverted) this.#diverted = withRange(this.#diverted, from, to)
+    while (this.#diverted.length > DIVERTED_RANGES_MAX) this.#diverted = withFewerRanges(this.#diverted)
   }
 
   toCommit(): { readonly offset: number; readonly metadata: string } {
     const sent = this.#ranges.map(([from, to]) => `${from - this.#offset}+${to - from}`).join()
-    const metadata = sent + this.#returned.map(([from, to]) => `;${from}-${to}`).join('')
+    const metadata = `${sent};${this.#diverted.map(([from, to]) => `${from}-${to}`).join()}`
     if (metadata.length > METADATA_LENGTH_MAX)
       throw new Refusal(
         `too many letters have been sent out of order. Send the oldest ones first, from offset ${this.#offset} on, if need be to another topic`,

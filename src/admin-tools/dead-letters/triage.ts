@@ -2,10 +2,10 @@
 
 import { type Client, ClientError, type ResourceConfigs } from '../../client/index.ts'
 import { originalHeaders } from '../../common/dead-letter-headers.ts'
-import { digestOf } from '../../security/digest.ts'
 import type { OffsetRange } from '../records/range-reader.ts'
 import { Refusal } from '../refusal.ts'
 import { serviceOfTopic } from '../service-state.ts'
+import { digestOf } from './digest.ts'
 import { KeyVersions } from './key-versions.ts'
 import { type Letter, type LetterTopic, readLetters, sourceTopicOf, unsentRanges } from './letters.ts'
 
@@ -151,15 +151,14 @@ export class Triage {
     letters: LetterTopic,
     wanted: ReadonlySet<string | null>,
   ): Promise<void> {
-    const ranges = letters.ranges.map(({ partition, start }) => {
-      const returned = letters.sent.get(partition)?.returnedRanges ?? []
-      return { partition, start: Math.max(start, returned[0]?.[0] ?? 0), end: returned.at(-1)?.[1] ?? 0 }
-    })
+    const ranges = letters.ranges.map((range) => ({
+      ...range,
+      end: Math.min(range.end, letters.sent.get(range.partition)?.end ?? 0),
+    }))
     for await (const batch of readLetters(client, letters, ranges, this.#request.signal))
       for (const letter of batch) {
         const { partition, offset } = letter.record
-        const returned = letters.sent.get(partition)?.returnedRanges ?? []
-        if (!returned.some(([from, to]) => from <= offset && offset < to)) continue
+        if (!letters.sent.get(partition)?.hasReturnedToSource(offset)) continue
         const identity = identityOf(letter, sourceTopicOf(letter.failure))
         if (identity !== null && wanted.has(identity)) this.#settled.add(identity)
       }

@@ -200,5 +200,5 @@ it('summarizes the partitions that share a cause, and rejects what does not exis
     /^Topic orders\n\nretention-active-segment\n( {2}orders-\d: .*\n){3} {2}… and 2 more \(--all\)\n {2}Remedy: /,
   )
   for (const words of ['partition orders 5', 'topic none', 'group none'])
-    expect(await sluiceIn(world, `explain ${words}`)).toMatchObject({ exitCode: 1, output: '' })
+    expect(await sluiceIn(world, `explain ${words}`)).toMatchObject({ exitCode: 3, output: '' })
 })

@@ -179,7 +179,7 @@ it('retention.basis=timestamp deletes a backfill at once, after a preview', asyn
   await stage.simulation.pass(MARGIN_MS)
   expect(await startOffsetOf(stage)).toBe(0)
 
-  expect(await alter('timestamp')).toMatchObject({ exitCode: 0 })
+  expect(await alter('timestamp --execute')).toMatchObject({ exitCode: 0 })
   await stage.simulation.pass(MARGIN_MS)
   expect(await startOffsetOf(stage)).toBe(1)
 })

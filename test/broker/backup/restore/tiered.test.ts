@@ -213,7 +213,7 @@ it('keeps the expired records of tiered and plain topics with the documented com
   expect(valuesOf(await next.read('orders'))).toEqual([['old']])
 
   for (const topic of ['orders', 't']) {
-    const { exitCode, errors } = await next.sluice(alter.replace('orders', topic))
+    const { exitCode, errors } = await next.sluice(`${alter.replace('orders', topic)} --execute`)
     expect([exitCode, errors]).toEqual([0, expect.stringMatching(/this deletes up to \d+ record/)])
     await next.until(async () => expect(valuesOf(await next.read(topic))).toEqual([[]]))
   }

@@ -75,7 +75,7 @@ it('lists and repairs in the CLI, for a user who may read the topics', async () 
     rowsPerSecond: 500,
     repair: false,
   })
-  for (const flags of ['--repair', '--last'])
+  for (const flags of ['--repair --execute', '--last'])
     expect(await verify(flags, 'bob')).toMatchObject({
       exitCode: 1,
       output: '',
