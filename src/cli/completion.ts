@@ -40,7 +40,7 @@ _sluice() {
 }
 if [[ $funcstack[1] == _sluice ]]; then _sluice; else compdef _sluice sluice; fi
 # Zsh expands an alias before it looks for the completion. One with several words starts with another program, such as node.
-if (( \${#\${(Az)aliases[sluice]}} == 1 )) && [[ $aliases[sluice] == */* ]]; then compdef _sluice "$aliases[sluice]"; fi
+if (( \${#\${(Az)aliases[sluice]}} == 1 )) && [[ $aliases[sluice] == */* ]]; then compdef _sluice "\${(Q)aliases[sluice]}"; fi
 `,
   fish: `function __sluice_complete
   set -l words (commandline -opc)

@@ -112,7 +112,7 @@ describe.concurrent('the commands', () => {
     await eventually(() => readFileSync(out, 'utf8') === 'a\nb\nb\n')
     await change('delete', 'sink', '--execute')
     expect(await connector('status', 'sink')).toMatchObject({
-      code: 1,
+      code: 3,
       errors: 'sluice: Connector sink not found\n',
     })
   })
