@@ -57,7 +57,7 @@ describe('sluice restore, while the source writes to the bucket', () => {
     await shop.until(() => keysIn(shop, 'writers/').length > 0)
     node.wipe()
     await shop.simulation.pass(80_000)
-    expect(await restore('n')).toMatchObject({ exitCode: 1, errors: expect.stringMatching(WARNING) })
+    expect(await restore('n')).toMatchObject({ exitCode: 5, errors: expect.stringMatching(WARNING) })
     expect(node.disk.list('/data')).toEqual([])
     expect(await restore('y')).toMatchObject({ exitCode: 0 })
 

@@ -174,7 +174,7 @@ describe('backups', () => {
       ]),
     )
     expect(other.store.objects).toEqual(shop.store.objects)
-    expect((await other.sluice('topic restore orders')).exitCode).toBe(1)
+    expect((await other.sluice('topic restore orders')).exitCode).toBe(3)
   })
 
   it('say what is missing', async () => {

@@ -129,7 +129,7 @@ describe('a full bucket', () => {
     archive.store.faults = { refuses: ['put'] }
     expect((await archive.sluice(discard)).errors).toContain('backup.enable=false')
     await enable('false')
-    expect((await archive.json(discard)).prefixes).toMatchObject([
+    expect((await archive.json(discard))[0].prefixes).toMatchObject([
       { role: 'earlier', objectCount: archive.keys('backups/').length },
     ])
     await archive.json(`${discard} --execute`)
@@ -248,7 +248,7 @@ it('a cluster stops using tiered storage as the manual says', async () => {
   using archive = await startArchive()
   const [disable, features] = commandsUnder('tiered-storage', 'Turn it off')
   const isShown = async () => (await archive.sluice(features)).output.includes('sluice.tiered.storage')
-  expect((await archive.sluice(disable.replace('orders', 't'))).exitCode).toBe(0)
+  expect((await archive.sluice(`${disable.replace('orders', 't')} --execute`)).exitCode).toBe(0)
   expect(await isShown()).toBe(true)
   await archive.until(async () => !(await isShown()))
   expect(archive.keys('.segment')).toEqual([])

@@ -4,7 +4,7 @@ import { marksOf } from '../../../src/coordination/balancer/marks.ts'
 import { throttleOf } from '../../../src/coordination/balancer/reassignment-throttles.ts'
 import { startStage } from '../../broker/backup/support/stage.ts'
 
-it.each(['partition cancel', 'topic delete t'])(
+it.each(['partition cancel', 'topic delete t --execute'])(
   'forgets a throttle after %s, with the balancer off',
   async (words) => {
     const settings = { 'backup.enable': 'false', 'balancer.enable': 'false', 'balancer.interval.ms': '2000' }

@@ -141,6 +141,7 @@ const webConsole = [
   [/\/(features|cluster|cluster\/(charts|health|trouble))$/, []],
   [/\/cluster\/outage$/, INSPECT, { lists: '"isKnown":true' }],
   [/\/topic\/retention$/, ['DESCRIBE_CONFIGS topic $'], { input: topic, lists: 'cleanupPolicy' }],
+  [/\/topic\/growth-plan$/, [DESCRIBE], { input: topic, lists: 'has 1 record' }],
   [/\/topics\/retention$/, [DESCRIBE, 'DESCRIBE_CONFIGS topic $'], { lists: '$' }],
   [/\/topic\/schemas$/, [READ], { input: topic, lists: '$-value' }],
   [/\/topic\/losses$/, [DESCRIBE], { input: topic, lists: 'deletes 1 record' }],
