@@ -3,6 +3,7 @@
 import { describe, expect, it } from 'vitest'
 import { assignors } from '../../src/client/group/assignors.ts'
 import { commitOffsets } from '../../src/client/group/offsets.ts'
+import { consumerGroupHeartbeat } from '../../src/protocol/messages/consumer-group-heartbeat.ts'
 import { classicMember } from '../broker/explain/classic-member.ts'
 import { startShop, valuesOf } from '../broker/explain/shop.ts'
 
@@ -134,6 +135,56 @@ describe('a reset of a running group', () => {
     expect(await shop.offset()).toBe(6)
   })
 
+  it('stays a rewind if it is corrected before the member has learned of it', async () => {
+    await using shop = await startWithMember()
+    await shop.must('group reset g -p 0 --to earliest --execute')
+    await shop.must('group reset g -p 0 --to 2 --execute')
+    await shop.memberCommit(5)
+    expect(await shop.offset()).toBe(2)
+  })
+
+  it('lets a member that knows of a move forward seek back', async () => {
+    await using shop = await startWithMember()
+    await shop.must('group reset g -p 0 --to latest --execute')
+    await shop.rejoin()
+    await shop.memberCommit(4)
+    expect(await shop.offset()).toBe(4)
+  })
+
+  it('brings a group back to the end from beyond it', async () => {
+    await using shop = await startWithMember()
+    await shop.memberCommit(500)
+    await shop.must('group reset g -p 0 --to latest --execute')
+    expect(await shop.offset()).toBe(6)
+  })
+
+  it('reaches the next incarnation of a static member with its first assignment', async () => {
+    await using shop = await startShop()
+    await shop.write(3)
+    const cluster = shop.world.client()
+    const member = {
+      groupId: 'g',
+      instanceId: 'pod-0',
+      rebalanceTimeoutMs: 60_000,
+      subscribedTopicNames: ['orders'],
+      topicPartitions: [],
+    }
+    const beat = (memberId: string, memberEpoch: number) => {
+      const send = (node) =>
+        cluster.request(node, consumerGroupHeartbeat, { ...member, memberId, memberEpoch })
+      return shop.world.settled(cluster.retrying(() => cluster.atCoordinator('g', send)))
+    }
+    await beat('old', 0)
+    await beat('old', -2)
+    await shop.must('group reset g -t orders -p 0 --to 1 --execute')
+    const { memberEpoch, assignment } = await beat('new', 0)
+    expect(assignment.topicPartitions).toMatchObject([{ partitions: [0, 1] }])
+
+    const metadata = { groupId: 'g', memberId: 'new', instanceId: 'pod-0', generation: memberEpoch }
+    await shop.world.settled(commitOffsets(cluster, metadata, [{ topic: 'orders', partition: 0, offset: 2 }]))
+    expect(await offsetsOf(shop, 'g')).toEqual([2, null])
+  })
+
   it("leaves Kafka's own API its refusal", async () => {
     await using shop = await startWithMember()
     await expect(shop.commit('g', 0)).rejects.toThrow('it has active members')
@@ -249,6 +300,7 @@ describe('a pause', () => {
     await shop.commit('manual', 0)
     const refusal = async (words: string) => (await shop.sluice(`group ${words}`)).errors
     expect(await refusal('pause billing -t other')).toContain('does not read topic other')
+    expect(await refusal('pause billing --for 400d')).toContain('at most a year')
     expect(await refusal('pause manual')).toContain('never had a member')
     await shop.must('group pause billing')
     expect(await refusal('resume billing -t orders')).toContain('The whole group is paused')

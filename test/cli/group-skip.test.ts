@@ -89,6 +89,18 @@ describe('a skip', () => {
     expect((await shop.must('topic list')).output).not.toContain('dlq')
   })
 
+  it('judges by the latest attempt which record fails', async () => {
+    await using shop = await startShop()
+    await shop.write(1)
+    shop.startApplication({ bad: ['v0'] })
+    await shop.world.advance('15s')
+    expect((await shop.must('group skip billing --dry-run')).output).toContain('up to offset 0')
+
+    await shop.write(5, {}, 1)
+    await shop.world.advance('5s')
+    expect((await shop.sluice('group skip billing --execute')).errors).toContain('one of the offsets 0 to 5')
+  })
+
   it('copies every record up to its offset, and does nothing the second time', async () => {
     await using shop = await startWithMember()
     expect((await shop.must('group skip g -p 0 --offset 4 --execute')).errors).toContain(
@@ -154,7 +166,7 @@ describe('a skip', () => {
     const [{ topicId }] = await shop.world.settled(shop.client.admin.describeTopics(['orders']))
     const refusal = ({ topicId: id = topicId, ...move }) => {
       const partitions = [{ partition: 0, fromOffset: 3n, toOffset: 4n, ...move }]
-      const request = { groupId: 'g', topics: [{ topic: 'orders', topicId: id, partitions }] }
+      const request = { groupId: 'g', isSkip: true, topics: [{ topic: 'orders', topicId: id, partitions }] }
       return shop.world.settled(requestMove(shop.world.client(), request)).catch(({ message }) => message)
     }
     expect(await refusal({ fromOffset: 4n, toOffset: 5n })).toContain('has moved back to offset 3')

@@ -177,7 +177,8 @@ export async function planReset(cluster: Cluster, request: ResetRequest): Promis
   const isToEnd = to.kind === 'latest' && to.distance === 0
   const changes = [...offsets, ...unset].map(({ topic, partition, offset }) => {
     const previousOffset = previousOf({ topic, partition })
-    const isForward = isToEnd || (offset !== null && previousOffset !== null && offset > previousOffset)
+    const distance = offset === null || previousOffset === null ? 0 : offset - previousOffset
+    const isForward = isToEnd ? distance >= 0 : distance > 0
     return { topic, partition, offset, previousOffset, isForward }
   })
   const warnings = await withCounter(cluster, async (counter) => [
@@ -196,6 +197,11 @@ export async function planReset(cluster: Cluster, request: ResetRequest): Promis
     ...(running === null
       ? []
       : [`group ${groupId} is running, and reads on until its members have the new offsets`]),
+    ...(running !== null && committed.every(({ offset }) => offset === null)
+      ? [
+          `group ${groupId} has never committed. Until it does, it returns to the new offsets in each rebalance`,
+        ]
+      : []),
   ])
   return { group, isNew, changes, warnings }
 }
@@ -216,7 +222,7 @@ async function moveRunningGroup(
       toOffset: BigInt(offset ?? -1),
     })),
   }))
-  await requestMove(cluster, { groupId, topics })
+  await requestMove(cluster, { groupId, isSkip: false, topics })
 }
 
 /** Commits exactly these offsets, so that a reset does what its preview has shown. */

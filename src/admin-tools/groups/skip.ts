@@ -254,5 +254,5 @@ export async function applySkip(client: Client, cluster: Cluster, skip: PlannedS
   await copyRecords(client, skip)
   const { groupId, topic, topicId, partition, fromOffset, offset } = skip
   const partitions = [{ partition, fromOffset: BigInt(fromOffset), toOffset: BigInt(offset + 1) }]
-  await requestMove(cluster, { groupId, topics: [{ topic, topicId, partitions }] })
+  await requestMove(cluster, { groupId, isSkip: true, topics: [{ topic, topicId, partitions }] })
 }

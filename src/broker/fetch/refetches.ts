@@ -5,8 +5,8 @@ import type { FetchedPartition } from './partition-fetch.ts'
 /** A rebalance or a pause makes a consumer fetch its records a second time. */
 const DELIVERIES_MIN = 3
 const REFETCHES_MAX = 1_000
-/** `sluice group skip` renews it while it waits. */
-const ISOLATION_MS = 5_000
+/** `sluice group skip` renews it while it waits. Afterwards it keeps the record known while a person decides. */
+const ISOLATION_MS = 60_000
 const CLIENT_ID_LENGTH_MAX = 1_000
 
 /** What one connection has received of one partition. */
@@ -15,14 +15,13 @@ interface Deliveries {
   /** Where the consumer last went back to, and how often it has received the records there. */
   offset: number
   count: number
-  /** The lowest `nextOffset` from which it went back there. */
-  endOffset: number
 }
 
 interface Refetch {
   readonly topic: string
   readonly partition: number
   readonly offset: number
+  /** How far the latest attempt had fetched. An earlier, shorter one may have failed for another reason. */
   endOffset: number
   readonly clientId: string
   readonly clientHost: string
@@ -82,9 +81,7 @@ export class Refetches {
     deliveries.nextOffset = part.nextOffset
     if (offset >= reachedOffset) return
 
-    const isAgain = offset === deliveries.offset
-    deliveries.count = isAgain ? deliveries.count + 1 : 2
-    deliveries.endOffset = isAgain ? Math.min(deliveries.endOffset, reachedOffset) : reachedOffset
+    deliveries.count = offset === deliveries.offset ? deliveries.count + 1 : 2
     deliveries.offset = offset
     if (deliveries.count < DELIVERIES_MIN || clientId.length > CLIENT_ID_LENGTH_MAX) return
     const namesakes = this.#byClient.get(clientKeyOf(connection, clientId)) ?? []
@@ -95,7 +92,7 @@ export class Refetches {
     this.#add(
       { topic, partition, offset, clientId, clientHost: `/${connection.socket.remoteAddress}` },
       deliveries.count === DELIVERIES_MIN ? DELIVERIES_MIN : 1,
-      { isAmbiguous, canIsolate, endOffset: deliveries.endOffset },
+      { isAmbiguous, canIsolate, endOffset: reachedOffset },
     )
   }
 
@@ -140,7 +137,7 @@ export class Refetches {
     const known = partitions.get(partition)
     if (known !== undefined) return known
 
-    const created = { nextOffset: -1, offset: -1, count: 0, endOffset: -1 }
+    const created = { nextOffset: -1, offset: -1, count: 0 }
     topics.set(topic, partitions.set(partition, created))
     return created
   }
@@ -170,7 +167,7 @@ export class Refetches {
     }
     refetch.lastMs = nowMs
     refetch.count += count
-    refetch.endOffset = Math.min(refetch.endOffset, facts.endOffset)
+    refetch.endOffset = facts.endOffset
     refetch.isAmbiguous ||= facts.isAmbiguous
     this.#refetches.delete(key)
     this.#refetches.set(key, refetch)

@@ -36,6 +36,8 @@ const RESPONSE_WAIT_MS = 1_000
 const RELEASE_INTERVAL_MS = 240_000
 /** A producer that has paused for this long has nothing queued, and a consumer is no longer in a handler. */
 const ACTIVE_MS = { producer: 5_000, consumer: 300_000 }
+/** The default rebalance timeout of kafkajs. A member that gets no partitions never fetches again. */
+const JOIN_MS_MAX = 60_000
 const POLL_MS = 5
 
 interface Services extends ChannelServices {
@@ -92,7 +94,7 @@ function fetching(connection: ClientConnection, reads: ConnectionReads, sinceMs:
       return endMs === null ? null : Math.max(endMs, sinceMs + QUIET_MS)
     },
     hasQueue: false,
-    isJoining: reads.isRedirected,
+    isJoining: reads.isRedirected && sinceMs - reads.fetchedMs < JOIN_MS_MAX,
   }
 }
 
@@ -135,9 +137,7 @@ export class GatewayChanges {
 
     // Every responder ranks the brokers alike, so a client that has been given this one is there. A joining member cannot move at all.
     const ranked = [chosenId, ...usedIds].filter((id) => usedIds.includes(id))
-    const joiningId = ranked.find((id) => uses.get(id)?.isJoining)
-    const [gatewayId = null] = ranked
-    if (joiningId !== undefined) return joiningId
+    const gatewayId = ranked.find((id) => uses.get(id)?.isJoining) ?? ranked[0] ?? null
     if (usedIds.length <= 1 || gatewayId === lastId) return gatewayId
 
     // The client may be one of those at the other brokers, where its requests must end first.

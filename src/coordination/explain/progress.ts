@@ -32,7 +32,7 @@ export interface Departure extends Consumer {
 /** A consumer of any group that has received the records at `offset` several times. */
 export interface Refetch extends Consumer {
   readonly offset: number
-  /** The end of the shortest run of records after which it went back. -1 if that is unknown. */
+  /** How far it had fetched when it last went back. -1 if that is unknown. */
   readonly endOffset: number
   /** It fetches on demand, so single records would show at which it fails. */
   readonly canIsolate: boolean

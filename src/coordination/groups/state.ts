@@ -38,7 +38,7 @@ export interface CommittedOffset {
   /** Where the group goes on without a commit. If it is set, `offset` is -1. */
   readonly startOffset: bigint
   readonly startPolicy: StartPolicy
-  /** Where an operator has moved the group forward from, if it has not advanced since. Otherwise -1. */
+  /** -1 unless an operator has moved the group forward to here. For a skip it is the first skipped offset, and otherwise `offset`. */
   readonly skippedFrom: bigint
   /** When the group reached this offset. Most clients commit an unchanged offset again. */
   readonly reachedMs: number

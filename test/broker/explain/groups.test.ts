@@ -229,9 +229,9 @@ it('needs DESCRIBE on the group, and omits the topics that the user may not desc
   const acls = { 'authorizer.class.name': 'StandardAuthorizer', 'allow.everyone.if.no.acl.found': true }
   await using world = await start({ configs: { ...configs, ...acls } })
   await world.settled(classic(world, 'app').join())
-  expect(await findings(world)).toEqual([])
+  expect((await explained(world, 'group g')).findings).toEqual([])
   await run(world, 'acl add alice --topic orders --operation describe')
-  expect(await findings(world)).toEqual([expect.stringMatching(/^topics-hidden/)])
+  expect((await explained(world, 'group g')).findings).toMatchObject([{ cause: 'topics-hidden' }])
   expect(JSON.stringify(await explained(world, 'group g'))).not.toContain('orders')
   const cluster = world.client()
   const request = (body) => world.settled(cluster.request(null, explain, body))

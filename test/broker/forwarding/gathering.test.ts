@@ -270,7 +270,7 @@ describe('a running client', () => {
     expect(await run(fetch)).toEqual({ 0: 'NOT_LEADER_OR_FOLLOWER' })
     expect(await refresh()).toEqual({ gateway: 3, waits: false })
     await run(connect(2, 'old').send('<a>', { partition: 1 }))
-    expect(await refresh()).toEqual({ gateway: 3, waits: false })
+    expect(await refresh()).toEqual({ gateway: 3, waits: true })
     await run(connection.poll({ 0: endOffset }, { maxWaitMs: 0 }))
     expect(await refresh()).toEqual({ gateway: 2, waits: true })
   })

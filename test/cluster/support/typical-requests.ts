@@ -247,6 +247,7 @@ const adminRequests: readonly TypicalRequest[] = [
   typical(isolateRecord, (_version, { topic }) => ({ groupId: 'g', topic, partition: 0 })),
   typical(moveGroup, (_version, { topic }) => ({
     groupId: 'g',
+    isSkip: true,
     topics: [{ topic, topicId: '', partitions: [{ partition: 0, fromOffset: 0n, toOffset: 1n }] }],
   })),
   typical(describeHealth, () => ({})),

@@ -97,15 +97,18 @@ export function updateMember(
     'members reconcile with the current target assignment',
   )
   const { topics } = draft.context
+  // A new incarnation of a static member inherits an assignment, but has read none of its offsets.
+  const read = member.epoch === JOIN_EPOCH ? noPartitions : member.assigned
   const reconciled = reconcile(draft.group, member, owned, {
     isPaused: ({ topicId }) => isPaused(holds, topics.nameOf(topicId) ?? ''),
-    isMoved: ({ topicId, partition }) => isMoved(holds, { topic: topics.nameOf(topicId) ?? '', partition }),
+    isMoved: (id) => contains(read, id) && isMoved(holds, { ...id, topic: topics.nameOf(id.topicId) ?? '' }),
   })
+  assert(reconciled.epoch !== JOIN_EPOCH, 'a member that has joined has an epoch')
   if (reconciled === member) return member
   releaseMoved(
     draft,
     holds,
-    filter(reconciled.assigned, (one) => !contains(member.assigned, one)),
+    filter(reconciled.assigned, (one) => !contains(read, one)),
   )
   write(draft, currentAssignmentRecord(groupId, reconciled))
   return reconciled

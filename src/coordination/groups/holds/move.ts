@@ -96,9 +96,13 @@ export function decideMoveGroup(
   )
   const firstCountOf = partitionCounts(state, groupId, topics)
   const records = moves.map((move) => {
-    const { topic, topicId, partition, fromOffset: skippedFrom, toOffset: offset } = move
+    const { topic, topicId, partition, fromOffset, toOffset: offset } = move
     if (offset < 0n) return offsetTombstone(groupId, topic, partition)
     const stored = storedOf(move)
+    // A member that has yet to learn of a rewind is ahead of every offset that the group has had since.
+    const isForward =
+      fromOffset >= 0n && !(isMoving(state, groupId, move) && (stored?.skippedFrom ?? -1n) < 0n)
+    const skippedFrom = isForward ? (request.isSkip ? fromOffset : offset) : -1n
     const kept = {
       metadata: stored?.metadata ?? '',
       partitionCount: stored?.partitionCount || firstCountOf(topic),
@@ -123,7 +127,7 @@ export function isMoving(state: GroupsState, groupId: string, id: TopicPartition
 
 /**
  * After a move forward, a commit beyond it counts, because those records have been handled. A member that knows of the move may seek
- * back on purpose, so only its commits of a passed offset are ignored.
+ * back on purpose, so only its commits of a skipped record's offset are ignored.
  */
 export function undoesMove(state: GroupsState, { key, value }: OffsetRecord, topics: TopicLookup): boolean {
   const isUnaware = isMoving(state, key.group, key)

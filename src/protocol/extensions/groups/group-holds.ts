@@ -13,6 +13,8 @@ export const moveGroup = api({
   listeners: ['broker'],
   request: {
     groupId: string(),
+    /** The group fails at the passed records, so no commit may return to them. */
+    isSkip: bool(),
     topics: array(
       struct({
         topic: string(),
@@ -57,7 +59,7 @@ export const pauseGroup = api({
 
 export type PauseGroupRequest = Value<typeof pauseGroup.request>
 
-/** IsolateRecord (1033): for some seconds, the consumers that keep fetching the partition's records again get one record per fetch. */
+/** IsolateRecord (1033): for a minute, the consumers that keep fetching the partition's records again get one record per fetch. */
 export const isolateRecord = api({
   key: 1_033,
   name: 'IsolateRecord',

@@ -120,7 +120,7 @@ export const readBacklog = api({
         offset: int64(),
         clientId: string(),
         clientHost: string(),
-        /** The end of the shortest run of records after which the consumer went back to `offset`. */
+        /** How far the consumer had fetched when it last went back to `offset`. */
         endOffset: int64({ tag: 0, default: -1n }),
         canIsolate: bool({ tag: 1 }),
         count: int32(),
