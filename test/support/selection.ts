@@ -64,6 +64,10 @@ const SLOW_TESTS: Record<string, SlowTest> = {
     subjects: [`${CONNECT}/connectors/{cdc,common,elasticsearch,jdbc,s3}/**`, 'package-lock.json'],
     servers: ['connector-servers', 'mariadb'],
   },
+  'integration/connectors/jdbc-seeds': {
+    subjects: [`${CONNECT}/connectors/jdbc/{database,source}/**`],
+    servers: ['connector-servers'],
+  },
   'integration/connectors/http': { subjects: [`${CONNECT}/connectors/http/**`] },
   'integration/console/{backups,pipeline,verification}': {
     subjects: [CONSOLE, 'docs/start/pipeline-tutorial.md'],

@@ -8,7 +8,7 @@ import { postgresDialect } from '../../../../src/services/connect/connectors/jdb
 import { recordingLog, TestClock } from '../test-clock.ts'
 
 export const LOGIN = {
-  'connection.url': 'jdbc:postgresql://db/shop',
+  'connection.url': 'jdbc:postgresql://db/shop?sslmode=prefer',
   'connection.user': 'app',
   'connection.password': 'hunter22',
 }

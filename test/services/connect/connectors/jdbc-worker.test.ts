@@ -179,3 +179,21 @@ it.each([
     )
   },
 )
+
+it.each([
+  ['JdbcSource', 'jdbc:postgresql://db/shop', 400],
+  ['JdbcSink', 'jdbc:postgresql://db/shop', 400],
+  ['JdbcSink', 'jdbc:mysql://db/shop', 400],
+  ['JdbcSink', 'jdbc:postgresql://db/shop?sslmode=verify-full', 201],
+  ['JdbcSink', 'jdbc:postgresql://db/shop?sslmode=disable', 201],
+  ['JdbcSource', 'jdbc:postgresql://localhost/shop', 201],
+])('needs a TLS mode for a remote server: %s at %s', async (type, url, status) => {
+  const database = new FakePostgres(SCRIPT)
+  await using virtual = await startVirtual()
+  const { worker } = await start(virtual)
+  const own = type === 'JdbcSource' ? SOURCE : { ...LOGIN, 'connector.class': type, topics: 'a' }
+  const response = await worker.call('PUT /connectors/db/config', { ...own, 'connection.url': url })
+  // A refused config has sent no password.
+  expect([response.status, database.login === undefined]).toEqual([status, status === 400])
+  if (status === 400) expect(response.body.message).toContain('would not verify that the server is db')
+})

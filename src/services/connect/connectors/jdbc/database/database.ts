@@ -16,7 +16,7 @@ import { AdaptiveDeadline } from './deadline.ts'
 import type { Dialect, Session, TlsPolicy } from './dialect.ts'
 import { mysqlDialect } from './mysql.ts'
 import { postgresDialect } from './postgres.ts'
-import type { JdbcUrl } from './url.ts'
+import { type JdbcUrl, unverifiedServerProblem } from './url.ts'
 
 /** How long a statement may still run once its task is stopping. */
 const STOP_GRACE_MS = 3000
@@ -190,13 +190,22 @@ export async function loadTlsPolicy(
   return { mode, options: { ...options, ...tlsIdentity, cert, key } }
 }
 
+/** `check` may throw to refuse the database. */
 export async function validateLogin(
   config: ConnectionConfig,
   context: PluginContext,
+  check?: (database: Database, session: Session) => Promise<unknown>,
 ): Promise<ConfigProblems> {
   const database = new Database(config, context)
+  const { host, isTlsChosen } = database.url
+  const tlsProblem = isTlsChosen
+    ? undefined
+    : unverifiedServerProblem(host, 'sslmode', 'verify-full', 'prefer')
+  if (tlsProblem !== undefined) return { 'connection.url': tlsProblem }
+
   try {
-    await database.open()
+    const session = await database.open()
+    await check?.(database, session)
     return {}
   } catch (error) {
     return { 'connection.url': messageOf(error) }

@@ -1,4 +1,5 @@
 /** Parses the JDBC URLs of MySQL, MariaDB and PostgreSQL. Errors never quote a value, which may be a password. */
+import { isLoopback } from '../../../../../common/address.ts'
 import type { Properties } from '../../../api/index.ts'
 import type { TlsPolicy } from './dialect.ts'
 
@@ -18,6 +19,8 @@ export interface JdbcUrl {
   readonly readsZeroDatesAsNull: boolean
   readonly allowsPublicKeyRetrieval: boolean
   readonly tlsMode: TlsMode
+  /** A parameter has chosen `tlsMode`. */
+  readonly isTlsChosen: boolean
   /** The stores, as Kafka's `ssl.*` configs. */
   readonly tlsStores: Properties
   /** The paths of a PEM certificate and key. */
@@ -61,6 +64,10 @@ class Parameters {
 
   constructor(entries: readonly (readonly [string, string])[]) {
     this.#unread = new Map(entries.map(([name, value]) => [name.toLowerCase(), { name, value }]))
+  }
+
+  has(name: string): boolean {
+    return this.#unread.has(name.toLowerCase())
   }
 
   take(name: string): string | undefined {
@@ -181,6 +188,23 @@ function failClosed(tls: TlsFields): TlsFields {
   return tls.tlsMode.startsWith('verify') ? tls : { ...tls, tlsMode: hasTrust ? 'verify-ca' : 'required' }
 }
 
+/**
+ * For a config that chooses no TLS mode. Any machine on the path could then pose as the server, and receive the password and the rows.
+ * Only validation refuses that, so that stored connectors continue.
+ */
+export function unverifiedServerProblem(
+  host: string,
+  name: string,
+  verifying: string,
+  trusting: string,
+): string | undefined {
+  if (isLoopback(host)) return undefined
+  return (
+    `The connection would not verify that the server is ${host}. Set ${name}=${verifying}, and name the authority of its certificate ` +
+    `unless that is a public one. On a network that you trust, set ${name}=${trusting}`
+  )
+}
+
 /** `extra` holds the `connection.*` configs, which Java passes to the driver. The URL's own parameters win. */
 export function parseJdbcUrl(text: string, extra: Properties = {}): JdbcUrl {
   const [, scheme, rest = ''] = /^(?:jdbc:)?(mysql|mariadb|postgresql|postgres):(\/\/.*)$/is.exec(text) ?? []
@@ -201,6 +225,8 @@ export function parseJdbcUrl(text: string, extra: Properties = {}): JdbcUrl {
   if (!/^(exception|convert_?to_?null)$/i.test(zeroDates))
     throw new Error('zeroDateTimeBehavior must be EXCEPTION or CONVERT_TO_NULL')
 
+  const hasTlsMode = parameters.has('sslMode')
+  const tls = failClosed(isMysql ? mysqlTls(parameters, scheme) : postgresTls(parameters))
   const parsed: JdbcUrl = {
     dialect,
     host: url.hostname.replace(/^\[|\]$/g, '') || 'localhost',
@@ -213,7 +239,8 @@ export function parseJdbcUrl(text: string, extra: Properties = {}): JdbcUrl {
     socketTimeoutMs: parameters.count('socketTimeout', timeoutUnitMs),
     allowsPublicKeyRetrieval: isMysql && parameters.flag('allowPublicKeyRetrieval') === true,
     readsZeroDatesAsNull: /null$/i.test(zeroDates),
-    ...failClosed(isMysql ? mysqlTls(parameters, scheme) : postgresTls(parameters)),
+    ...tls,
+    isTlsChosen: hasTlsMode || tls.tlsMode !== 'preferred',
   }
   parameters.refuseUnread()
   return parsed

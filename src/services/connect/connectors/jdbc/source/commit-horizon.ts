@@ -54,20 +54,13 @@ export class CommitHorizon {
     floorOf: (transaction: OpenTransaction) => bigint | null = () => null,
   ): bigint | null {
     const holders = new Map(open === null ? this.#holders : [])
-    let nextMark: bigint | null = mark
     for (const transaction of open ?? [UNLISTED]) {
-      const { id, label, isPrepared, statementAgeMs } = transaction
-      if (statementAgeMs !== undefined) {
-        // The next survey may show its transaction as a new one, which gets this mark as its floor.
-        nextMark = lower(nextMark, floorOf(transaction))
-        holders.set(id, { label, floor: floorOf(transaction), sinceMs: atMs - statementAgeMs })
-        continue
-      }
+      const { id, label, isPrepared } = transaction
       const floor = isPrepared ? this.#horizon : higher(this.#lastMark, floorOf(transaction))
       holders.set(id, this.#holders.get(id) ?? { label, floor, sinceMs: atMs })
     }
     this.#holders = holders
-    if (open !== null) this.#lastMark = nextMark
+    if (open !== null) this.#lastMark = mark
     this.#horizon = [...holders.values()].map(({ floor }) => floor).reduce(lower, mark)
 
     const [oldest] = [...holders.values()].sort((a, b) => a.sinceMs - b.sinceMs)

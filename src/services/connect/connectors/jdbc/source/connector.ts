@@ -1,5 +1,4 @@
 /** The JDBC source: copies tables or a query from MySQL or PostgreSQL. */
-import { messageOf } from '../../../../../common/errors.ts'
 import { pause } from '../../../../../runtime/scheduling/waiting.ts'
 import {
   type ConfigProblems,
@@ -11,7 +10,7 @@ import {
   type SourceTask,
   type SourceTaskContext,
 } from '../../../api/index.ts'
-import { Database } from '../database/database.ts'
+import { Database, validateLogin } from '../database/database.ts'
 import type { TableId } from '../database/dialect.ts'
 import { type SourceConfig, sourceConfig } from './config.ts'
 import { OpenTransactions } from './open-transactions.ts'
@@ -22,17 +21,10 @@ import { JdbcSourceTask } from './task.ts'
 /** A task's tables, as JSON. */
 const TASK_TABLES = 'task.tables'
 
-async function validate(config: SourceConfig, context: PluginContext): Promise<ConfigProblems> {
-  const database = new Database(config, context)
-  try {
-    const session = await database.open()
+function validate(config: SourceConfig, context: PluginContext): Promise<ConfigProblems> {
+  return validateLogin(config, context, async (database, session) => {
     if (config.mode !== 'bulk') await new OpenTransactions(database, config, context).survey(session, null)
-    return {}
-  } catch (error) {
-    return { 'connection.url': messageOf(error) }
-  } finally {
-    database.close()
-  }
+  })
 }
 
 async function start(config: SourceConfig, context: ConnectorContext): Promise<ConnectorInstance> {
@@ -89,13 +81,14 @@ export const jdbcSource = defineSource<SourceConfig>({
   checkOffset(_config, partition, offset) {
     if (typeof (partition.table ?? partition.query) !== 'string')
       throw new Error('The partition must be {"protocol":"1","table":"SCHEMA.TABLE"} or {"query":"query"}')
-    for (const [name, value] of Object.entries(offset ?? {}))
+    const { read: _summary, ...position } = offset ?? {}
+    for (const [name, value] of Object.entries(position))
       if (
         !/^(incrementing|timestamp(_nanos)?|(table|sequence)_file)$/.test(name) ||
         !(typeof value === 'bigint' || Number.isInteger(value))
       )
         throw new Error(
-          'An offset may only hold the integers incrementing, timestamp, timestamp_nanos, table_file and sequence_file',
+          'An offset may only hold the integers incrementing, timestamp, timestamp_nanos, table_file and sequence_file, and the text read',
         )
   },
 })

@@ -1,6 +1,6 @@
 /**
  * Detects that a table's ids have started again below the offset, as after a TRUNCATE. A highest id below the offset does not prove
- * that, because the deletion of the newest rows looks the same.
+ * that, because the deletion of the newest rows looks the same. Nor does a comparison of keys show it: the new rows have old ids.
  */
 import type { SourceOffset } from '../../../api/index.ts'
 import type { IdCounter, Session, TableId } from '../database/dialect.ts'
@@ -28,11 +28,14 @@ export class IdRestartCheck {
         : { table_file: BigInt(offset.table_file), sequence_file: BigInt(offset.sequence_file) }
   }
 
-  /** Returns the fields that the offsets of the rows up to `lastId` need for later checks. */
-  onRead(lastId: bigint): Files | null {
+  /** The fields that an offset needs for later checks. */
+  get filesAtOffset(): Files | null {
+    return this.#filesAtOffset
+  }
+
+  onRead(lastId: bigint): void {
     this.#highest = lastId
     this.#filesAtOffset = this.#files
-    return this.#files
   }
 
   /** Call it before each pass. Throws if the table has rows up to `lastId` that were not read. */

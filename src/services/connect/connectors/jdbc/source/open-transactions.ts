@@ -2,7 +2,7 @@
 import type { Clock } from '../../../../../runtime/clock.ts'
 import { pause } from '../../../../../runtime/scheduling/waiting.ts'
 import { UTC } from '../../../../common/java/time-zone.ts'
-import { type PluginContext, Timestamp } from '../../../api/index.ts'
+import type { PluginContext, Timestamp } from '../../../api/index.ts'
 import type { Database } from '../database/database.ts'
 import { quoteTable, type Session, type SqlValue, type TableId } from '../database/dialect.ts'
 import { DatetimeParser } from '../database/temporal.ts'
@@ -18,8 +18,6 @@ export interface OpenTransaction {
   readonly isPrepared: boolean
   /** It may have taken an id of the table. Otherwise it could only write the time of its start later. */
   readonly isWriter: boolean
-  /** Only for a running statement. Its transaction may be listed later, under another `id` and without its start. */
-  readonly statementAgeMs?: number
 }
 
 export interface Survey {
@@ -79,29 +77,6 @@ async function listInPostgres(session: Session, table: string | null): Promise<L
     isPrepared: pid === null,
     isWriter: Number(isWriter) === 1,
   }))
-}
-
-/** A statement that waits for a table's lock, as during a backup, already has its `NOW()`, but is not yet known to InnoDB. */
-async function listMysqlStatements(session: Session, now: Timestamp): Promise<OpenTransaction[]> {
-  // The table PROCESSLIST would fail with MYSQL_CANNOT_CONVERT. This shows 100 characters, which a comment can fill.
-  const { rows } = await session.query('SHOW PROCESSLIST')
-  const writes = rows.filter(
-    ([, , , , , , state, text]) =>
-      /\b(INSERT|UPDATE|REPLACE|LOAD)\b/i.test(String(text)) ||
-      (/^Waiting for .* lock/.test(String(state)) && /^\s*(\/\*|--|#|WITH\b)/i.test(String(text))),
-  )
-  return writes.map(([connection, , , , , seconds]) => {
-    // The server counts whole seconds.
-    const statementAgeMs = (Number(seconds) + 1) * 1000
-    return {
-      id: `${connection}/statement`,
-      label: `a statement of connection ${connection}`,
-      start: new Timestamp(now.epochNanos - BigInt(statementAgeMs) * 1_000_000n),
-      isPrepared: false,
-      isWriter: false,
-      statementAgeMs,
-    }
-  })
 }
 
 /**
@@ -177,15 +152,12 @@ export class OpenTransactions {
         open: this.#openIn(await listInPostgres(session, table && quoteTable(dialect, table))),
       }
 
-    // In this order, a statement that ends between the two lists is in one of them.
-    const statements = this.#config.mode === 'incrementing' ? [] : await listMysqlStatements(session, now)
     let listing = await listInMysql(session, String(now.epochNanos))
     for (let attempt = 1; listing === null && attempt < INNODB_ATTEMPTS; attempt++) {
       await pause(this.#clock, INNODB_IDLE_MS * attempt, this.#signal)
       listing = await listInMysql(session, `${now.epochNanos}.${attempt}`)
     }
-    const open = this.#openIn(listing)
-    const survey = { now, atMs, open: open && [...open, ...statements] }
+    const survey = { now, atMs, open: this.#openIn(listing) }
     this.#shared = { survey, untilMs: this.#clock.monotonicMs() + INNODB_IDLE_MS }
     return survey
   }

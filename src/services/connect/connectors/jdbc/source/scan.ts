@@ -5,6 +5,8 @@ import type { Database } from '../database/database.ts'
 import type { Result, ResultColumn, Session, TableId } from '../database/dialect.ts'
 import type { OpenTransactions } from './open-transactions.ts'
 
+export type Row = Result['rows'][number]
+
 export interface Batch extends Result {
   /** Where to resume after each row. A row has none if a restart there would skip the next one. */
   readonly offsets: readonly (SourceOffset | undefined)[]
@@ -17,6 +19,24 @@ export interface Scan {
   next(session: Session, isFirst: boolean): Promise<Batch>
 }
 
+/** A scan in the order of an id or a time. As an integer, that is a row's rank. */
+export interface OrderedScan extends Scan {
+  /** The columns of the rank, and those that tell the rows of one rank apart. */
+  readonly keyColumns: { readonly rank: readonly string[]; readonly others: readonly string[] }
+  readonly rankSql: string
+  /** The scan continues after it. Null before the first row. */
+  readonly position: { readonly offset: SourceOffset; readonly rank: bigint } | null
+  /** Call it before each first batch, and before `position` is used. It leaves the connection free. */
+  prepare(session: Session): Promise<void>
+  /** The rank is null for an invalid date. */
+  rankReader(columns: readonly ResultColumn[]): (row: Row) => bigint | null
+  formatRank(rank: bigint): string
+  /** Adds the rank to `values`, and returns its placeholder. */
+  bindRank(rank: bigint, values: string[]): string
+  /** Selects the rows that the scan has passed, and adds its parameters to `values`. */
+  conditionUpToPosition(values: string[]): string
+}
+
 export interface ScanTarget {
   readonly database: Database
   readonly clock: Clock
@@ -25,6 +45,7 @@ export interface ScanTarget {
   /** What follows FROM. */
   readonly from: string
   readonly batchRows: number
+  readonly isExactlyOnce: boolean
   /** Null for a query. */
   readonly table: TableId | null
   readonly transactions: OpenTransactions

@@ -15,6 +15,7 @@ import {
   type TableId,
   tableLabel,
 } from '../database/dialect.ts'
+import { CheckedScan } from './checked-scan.ts'
 import { GAP_TIMEOUT_MS, parseMapping, type SourceConfig, TIMESTAMP_DELAY_MS } from './config.ts'
 import { IncrementingScan } from './incrementing-scan.ts'
 import type { OpenTransactions } from './open-transactions.ts'
@@ -104,7 +105,7 @@ export class TableReader {
         Buffer.isBuffer(row[index]) ? row[index].toString('base64') : row[index],
       ]),
     )
-    const primaryKey = this.#tableColumns.filter(({ isKey }) => isKey).map(({ name }) => name)
+    const primaryKey = this.#primaryKey()
     const keys = new Set(
       (primaryKey.length > 0 ? primaryKey : this.#tracked).map((name) => this.#database.columnKey(name)),
     )
@@ -143,6 +144,7 @@ export class TableReader {
       label: this.label,
       from,
       batchRows: config['batch.max.rows'],
+      isExactlyOnce: this.#context.isExactlyOnce,
       table: this.#table,
       transactions: this.#transactions,
       warn: (subject, message) => this.#context.setWarning(`${subject} of ${this.label}`, message),
@@ -155,17 +157,26 @@ export class TableReader {
       // A database that hides its transactions halts the table now, and not at its first gap.
       await this.#transactions.survey(session, this.#table)
       const timeoutMs = config['incrementing.gap.timeout.ms'] ?? GAP_TIMEOUT_MS
-      return new IncrementingScan(target, this.#idColumn(), timeoutMs, offset)
+      return new CheckedScan(
+        target,
+        new IncrementingScan(target, this.#idColumn(), timeoutMs, offset),
+        offset,
+      )
     }
 
     const options = {
       timeColumns: this.#trackingColumns('timestamp.columns.mapping', config['timestamp.column.name']),
       idColumn: config.mode === 'timestamp' ? null : this.#idColumn(),
+      primaryKey: this.#primaryKey(),
       delayMs: config['timestamp.delay.interval.ms'] ?? TIMESTAMP_DELAY_MS,
       initialMs: config['timestamp.initial'],
     }
     this.#tracked = options.idColumn === null ? options.timeColumns : [options.idColumn]
-    return new TimestampScan(target, options, offset)
+    return new CheckedScan(target, new TimestampScan(target, options, offset), offset)
+  }
+
+  #primaryKey(): string[] {
+    return this.#tableColumns.filter(({ isKey }) => isKey).map(({ name }) => name)
   }
 
   #idColumn(): string {

@@ -5,15 +5,25 @@
 
 import { type TimeZone, UTC } from '../../../../common/java/time-zone.ts'
 import { type SourceOffset, Timestamp } from '../../../api/index.ts'
-import type { ResultColumn, Session, SqlValue } from '../database/dialect.ts'
+import type { ResultColumn, Session } from '../database/dialect.ts'
 import { DatetimeParser, firstDayAfter, formatDatetime, ZERO_DATE } from '../database/temporal.ts'
 import { CommitHorizon } from './commit-horizon.ts'
-import { type Batch, columnIndex, idOf, idPlaceholder, type Scan, type ScanTarget } from './scan.ts'
+import {
+  type Batch,
+  columnIndex,
+  idOf,
+  idPlaceholder,
+  type OrderedScan,
+  type Row,
+  type ScanTarget,
+} from './scan.ts'
 
 export interface TimestampOptions {
   readonly timeColumns: readonly string[]
   /** Orders the rows of one timestamp. */
   readonly idColumn: string | null
+  /** Tells the rows of one timestamp apart if there is no id. */
+  readonly primaryKey: readonly string[]
   readonly delayMs: number
   /** -1 for the database's time. */
   readonly initialMs: number | null
@@ -27,8 +37,6 @@ type Position = {
   readonly incrementing?: bigint
 }
 
-type Row = readonly SqlValue[]
-
 const NANOS_PER_MS = 1_000_000n
 /** A row may be this far ahead of the database's time without a warning. Any two time zones differ by more. */
 const AHEAD_TOLERANCE_MS = 60_000n
@@ -37,6 +45,7 @@ const AHEAD_CHECK_INTERVAL_MS = 60_000
 /** Stands for MySQL's zero date, which sorts before every other. */
 const ZERO_DATE_MS = Date.parse('-000001-01-01T00:00:00Z')
 const ZERO_DATETIME = new RegExp(`^${ZERO_DATE}[ 0:.]*$`)
+const FIRST_VALID_DATETIME = '0001-01-01 00:00:00'
 /** As the id of a position, it is before all rows of its time. */
 const BEFORE_ALL_IDS = -(2n ** 63n) - 1n
 
@@ -64,11 +73,21 @@ function precedes(position: Position, next: Position): boolean {
   return position.incrementing !== undefined && position.incrementing < (next.incrementing ?? BEFORE_ALL_IDS)
 }
 
-export class TimestampScan implements Scan {
+/** Nanoseconds of the time as it is written. A zone would not keep the order of the hours in which its offset changes. */
+function rankOf(parser: DatetimeParser, text: string): bigint | null {
+  const parts = parser.parts(text)
+  return parts && BigInt(parts.secondMs) * NANOS_PER_MS + BigInt(parts.nanos)
+}
+
+export class TimestampScan implements OrderedScan {
+  readonly keyColumns: OrderedScan['keyColumns']
+  readonly rankSql: string
   readonly #target: ScanTarget
   readonly #options: TimestampOptions
   readonly #commits: CommitHorizon
   #position: Position | null
+  /** The pass reads the rows before it. Null while a transaction of unknown age is open. */
+  #bound: Timestamp | null = null
   #zone: TimeZone = UTC
   /** The columns have no zone of their own, so `db.timezone` applies. */
   #isLocal = false
@@ -77,10 +96,51 @@ export class TimestampScan implements Scan {
   #lookahead: Row[] = []
 
   constructor(target: ScanTarget, options: TimestampOptions, offset: SourceOffset | null) {
+    const { timeColumns, idColumn, primaryKey } = options
+    const quoted = timeColumns.map(target.database.dialect.quote).join(', ')
+    this.rankSql = timeColumns.length > 1 ? `COALESCE(${quoted})` : quoted
+    this.keyColumns = { rank: timeColumns, others: idColumn === null ? primaryKey : [idColumn] }
     this.#target = target
     this.#options = options
     this.#commits = new CommitHorizon(target)
     this.#position = positionOf(offset)
+  }
+
+  get position(): OrderedScan['position'] {
+    const offset = this.#position
+    if (offset === null) return null
+    const time = timeOf(offset)
+    const zoneMs = offset.timestamp === ZERO_DATE_MS ? 0 : this.#zone.offsetMsAt(offset.timestamp)
+    return { offset, rank: time.epochNanos + BigInt(zoneMs) * NANOS_PER_MS }
+  }
+
+  async prepare(session: Session): Promise<void> {
+    const { now, bound } = await this.#upperBound(session)
+    await this.#warnOfRowsAhead(session, this.rankSql, now)
+    this.#bound = bound
+  }
+
+  rankReader(columns: readonly ResultColumn[]): (row: Row) => bigint | null {
+    const textOf = this.#timeReader(columns)
+    const parser = new DatetimeParser(UTC)
+    return (row) => rankOf(parser, textOf(row))
+  }
+
+  formatRank(rank: bigint): string {
+    return formatDatetime(new Timestamp(rank), UTC)
+  }
+
+  bindRank(rank: bigint, values: string[]): string {
+    return this.#target.database.dialect.placeholder(values.push(this.formatRank(rank)))
+  }
+
+  conditionUpToPosition(values: string[]): string {
+    const position = this.#position
+    if (position === null || position.timestamp === ZERO_DATE_MS) return 'FALSE'
+    const bind = (text: string): string => this.#target.database.dialect.placeholder(values.push(text))
+    // The second condition follows from the third, but lets the database use an index.
+    const range = `${this.rankSql} >= ${bind(FIRST_VALID_DATETIME)} AND ${this.rankSql} <= ${bind(formatDatetime(timeOf(position), this.#zone))}`
+    return `${range} AND NOT (${this.#conditionAfter(position, values)})`
   }
 
   async next(session: Session, isFirst: boolean): Promise<Batch> {
@@ -101,14 +161,19 @@ export class TimestampScan implements Scan {
     return { columns: fetched.columns, rows, offsets, isLast }
   }
 
+  #timeReader(columns: readonly ResultColumn[]): (row: Row) => string {
+    const indexes = this.#options.timeColumns.map((name) => columnIndex(this.#target, columns, name))
+    return (row) => String(row[indexes.find((index) => row[index] !== null) ?? 0])
+  }
+
   /** A row whose time cannot be read needs a position too, or every pass would return it again. */
   #locator(columns: readonly ResultColumn[]): (row: Row) => Position {
-    const { timeColumns, idColumn } = this.#options
-    const timeIndexes = timeColumns.map((name) => columnIndex(this.#target, columns, name))
+    const { idColumn } = this.#options
+    const textOf = this.#timeReader(columns)
     const idIndex = idColumn === null ? null : columnIndex(this.#target, columns, idColumn)
     const parser = new DatetimeParser(this.#zone)
     return (row) => {
-      const text = String(row[timeIndexes.find((index) => row[index] !== null) ?? 0])
+      const text = textOf(row)
       const parts =
         parser.parts(text) ?? (ZERO_DATETIME.test(text) ? { secondMs: ZERO_DATE_MS, nanos: 0 } : null)
       if (parts === null)
@@ -123,16 +188,14 @@ export class TimestampScan implements Scan {
 
   async #openCursor(session: Session): Promise<void> {
     const { dialect } = this.#target.database
-    const { timeColumns, idColumn } = this.#options
-    const quoted = timeColumns.map(dialect.quote).join(', ')
-    const time = timeColumns.length > 1 ? `COALESCE(${quoted})` : quoted
+    const { idColumn } = this.#options
+    const time = this.rankSql
     const id = idColumn === null ? null : dialect.quote(idColumn)
 
-    const { now, bound } = await this.#upperBound(session)
-    await this.#warnOfRowsAhead(session, time, now)
+    const bound = this.#bound
     const values = bound === null ? [] : [formatDatetime(bound, this.#zone)]
     const conditions = [bound === null ? 'FALSE' : `${time} < ${dialect.placeholder(1)}`]
-    if (this.#position !== null) conditions.push(this.#conditionAfter(this.#position, time, id, values))
+    if (this.#position !== null) conditions.push(this.#conditionAfter(this.#position, values))
 
     this.#lookahead = []
     await session.openCursor(
@@ -167,8 +230,11 @@ export class TimestampScan implements Scan {
   }
 
   /** Adds its parameters to `values`. */
-  #conditionAfter(from: Position, time: string, id: string | null, values: string[]): string {
+  #conditionAfter(from: Position, values: string[]): string {
     const { dialect } = this.#target.database
+    const { idColumn } = this.#options
+    const time = this.rankSql
+    const id = idColumn === null ? null : dialect.quote(idColumn)
     // Depending on sql_mode, MySQL refuses the zero date as text.
     const bindTime = (): string =>
       from.timestamp === ZERO_DATE_MS
@@ -182,7 +248,7 @@ export class TimestampScan implements Scan {
     return `${time} >= ${bindTime()} AND (${time} > ${bindTime()} OR ${id} > ${bindId()})`
   }
 
-  /** The bound is null while a transaction of unknown age is open. Also learns the zone of the columns, and the initial position. */
+  /** Also learns the zone of the columns, and the initial position. */
   async #upperBound(
     session: Session,
   ): Promise<{ readonly now: Timestamp; readonly bound: Timestamp | null }> {

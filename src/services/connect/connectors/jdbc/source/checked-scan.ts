@@ -1,0 +1,217 @@
+/**
+ * Copies the rows that appear behind a scan's position. A database cannot announce them all: ids come from caches, blocks and
+ * people, and times from other clocks and zones. So the keys of the latest rows are read again, and compared with what was copied.
+ */
+import type { SourceOffset } from '../../../api/index.ts'
+import type { Result, Session } from '../database/dialect.ts'
+import {
+  CHECKED_ROWS,
+  HashCounts,
+  hashOf,
+  parseSummary,
+  ReadRows,
+  type RowKey,
+  type Summary,
+} from './read-rows.ts'
+import { type Batch, columnIndex, type OrderedScan, type Row, type Scan, type ScanTarget } from './scan.ts'
+
+/** The pause after a comparison grows with its rows, to a minute for a full range, and with the time that it took. */
+const PAUSE_PER_ROW_MS = 60_000 / CHECKED_ROWS
+const PAUSE_PER_MS = 20
+/** One comparison finds at least this many unread rows. The next one follows as soon as they are copied. */
+const UNREAD_ROWS_MAX = 20_000
+const RANKS_PER_QUERY_MAX = 1000
+const FETCH_ROWS = 5000
+
+interface Range {
+  readonly above: bigint | null
+  readonly upTo?: bigint
+  readonly ranks?: readonly bigint[]
+  /** What follows the rank in ORDER BY. */
+  readonly suffix?: string
+}
+
+export class CheckedScan implements Scan {
+  readonly #target: ScanTarget
+  readonly #scan: OrderedScan
+  readonly #signature: string
+  readonly #summary: Summary | null
+  /** Null until the first pass has restored it. */
+  #read: ReadRows | null = null
+  /** The ranks that have unread rows, in ascending order. */
+  #unreadRanks: bigint[] = []
+  #dueAtMs = Number.NEGATIVE_INFINITY
+  #rowsSinceComparison = 0
+  #hasScanStarted = false
+
+  constructor(target: ScanTarget, scan: OrderedScan, offset: SourceOffset | null) {
+    this.#target = target
+    this.#scan = scan
+    this.#signature = hashOf(JSON.stringify(scan.keyColumns)).toString(36)
+    this.#summary = parseSummary(offset?.read, this.#signature)
+  }
+
+  async next(session: Session, isFirst: boolean): Promise<Batch> {
+    if (isFirst) {
+      this.#hasScanStarted = false
+      await this.#scan.prepare(session)
+    }
+    this.#read ??= await this.#restore(session)
+    const read = this.#read
+
+    // The scan's rows push others out of the range, so the comparison comes first.
+    if (!this.#hasScanStarted) {
+      if (this.#unreadRanks.length === 0 && this.#isComparisonDue(isFirst)) await this.#compare(session, read)
+      if (this.#unreadRanks.length > 0) return await this.#copyUnread(session, read)
+    }
+
+    const batch = await this.#scan.next(session, !this.#hasScanStarted)
+    this.#hasScanStarted = true
+    if (batch.rows.length === 0) return batch
+    read.add(this.#keysOf(batch))
+    read.trim()
+    this.#rowsSinceComparison += batch.rows.length
+    // One summary serves the whole batch: a restart at an earlier row reads the later ones again, whatever it says of them.
+    const summary = this.#summarize(read)
+    return { ...batch, offsets: batch.offsets.map((offset) => offset && { ...offset, ...summary }) }
+  }
+
+  #isComparisonDue(isFirst: boolean): boolean {
+    if (this.#scan.position === null) return false
+    if (this.#rowsSinceComparison >= CHECKED_ROWS / 2) return true
+    return isFirst && this.#target.clock.monotonicMs() >= this.#dueAtMs
+  }
+
+  async #compare(session: Session, read: ReadRows): Promise<void> {
+    const { clock } = this.#target
+    const startMs = clock.monotonicMs()
+    const limit = read.size + UNREAD_ROWS_MAX
+    const found = await this.#fetchKeys(session, { above: read.floor, suffix: `LIMIT ${limit}` })
+    const isComplete = found.length < limit
+    if (isComplete) read.markGone(found)
+    this.#unreadRanks = [...new Set(read.unreadAmong(found).map(({ rank }) => rank))]
+
+    const nowMs = clock.monotonicMs()
+    this.#dueAtMs =
+      nowMs + Math.max(Math.floor(found.length * PAUSE_PER_ROW_MS), (nowMs - startMs) * PAUSE_PER_MS)
+    this.#rowsSinceComparison = isComplete ? 0 : Number.POSITIVE_INFINITY
+  }
+
+  async #copyUnread(session: Session, read: ReadRows): Promise<Batch> {
+    const ranks = this.#unreadRanks.slice(0, Math.min(this.#target.batchRows, RANKS_PER_QUERY_MAX))
+    const pages = await Array.fromAsync(this.#select(session, '*', { above: null, ranks }))
+    const result = { columns: pages[0]?.columns ?? [], rows: pages.flatMap((page) => page.rows) }
+    const unread = read.unreadAmong(this.#keysOf(result))
+    // Rows that share a key, as a join's do, cannot be told apart. All are copied if one is new.
+    const hashes = new Set(unread.map(({ hash }) => hash))
+    const keyOf = this.#keyReader(result)
+    const rows = result.rows.filter((row) => hashes.has(keyOf(row)?.hash ?? -1))
+
+    this.#unreadRanks = this.#unreadRanks.slice(ranks.length)
+    read.add(unread)
+    read.trim(ranks.at(-1))
+    const offset = { ...this.#scan.position?.offset, ...this.#summarize(read) }
+    const offsets = rows.map((_, index) => (index === rows.length - 1 ? offset : undefined))
+    return { columns: result.columns, rows, offsets, isLast: false }
+  }
+
+  #summarize(read: ReadRows): SourceOffset {
+    const { position } = this.#scan
+    return position === null ? {} : { read: read.summarize(this.#signature, position.rank) }
+  }
+
+  /** Finds the rows of the stored summary in the table again. */
+  async #restore(session: Session): Promise<ReadRows> {
+    const { position } = this.#scan
+    const summary = this.#summary
+    if (position === null) return new ReadRows(null)
+    // A position beyond the summary was set by a user, who wants the rows before it skipped.
+    if (summary === null || position.rank > summary.top) return await this.#assumeRead(session)
+
+    const { floor, split, count } = summary
+    const read = new ReadRows(floor)
+    if (split !== null) {
+      const counted = await this.#fetchKeys(session, {
+        above: floor,
+        upTo: split,
+        suffix: `LIMIT ${count + 1}`,
+      })
+      // If there are more, the new ones are unknown, and so all of them count as unread.
+      if (counted.length <= count) read.add(counted)
+      else if (this.#target.isExactlyOnce) throw this.#unidentifiedRows(floor, split)
+    }
+
+    const hashes = new HashCounts(summary.hashes)
+    for await (const page of this.#select(session, this.#keyList(), { above: split ?? floor }))
+      read.add(this.#keysOf(page).filter(({ hash }) => hashes.take(hash)))
+    return read
+  }
+
+  async #assumeRead(session: Session): Promise<ReadRows> {
+    const keys = await this.#fetchKeys(session, { above: null, suffix: `DESC LIMIT ${CHECKED_ROWS + 1}` })
+    const read = new ReadRows(keys[CHECKED_ROWS]?.rank ?? null)
+    read.add(keys.reverse())
+    return read
+  }
+
+  #unidentifiedRows(floor: bigint | null, split: bigint): Error {
+    const scan = this.#scan
+    const range = `${floor === null ? '' : `above ${scan.formatRank(floor)} and `}up to ${scan.formatRank(split)}`
+    return new Error(
+      `rows with ${scan.rankSql} ${range} have appeared behind the offset while the task was stopped, and copying that range again would repeat others. ` +
+        'Stop the connector, and set this table\'s offset before that range to copy it again, or remove "read" from the offset to go on without the new rows',
+    )
+  }
+
+  async #fetchKeys(session: Session, range: Range): Promise<RowKey[]> {
+    const keys: RowKey[] = []
+    for await (const page of this.#select(session, this.#keyList(), range)) keys.push(...this.#keysOf(page))
+    return keys
+  }
+
+  /** Selects among the rows up to the position. Read it to its end, which frees the connection. */
+  async *#select(session: Session, list: string, range: Range): AsyncGenerator<Result> {
+    const scan = this.#scan
+    const { above, upTo, ranks, suffix = '' } = range
+    const values: string[] = []
+    const bind = (rank: bigint): string => scan.bindRank(rank, values)
+    const conditions = [scan.conditionUpToPosition(values)]
+    if (above !== null) conditions.push(`${scan.rankSql} > ${bind(above)}`)
+    if (upTo !== undefined) conditions.push(`${scan.rankSql} <= ${bind(upTo)}`)
+    if (ranks !== undefined) conditions.push(`${scan.rankSql} IN (${ranks.map(bind).join(', ')})`)
+
+    await session.openCursor(
+      `SELECT ${list} FROM ${this.#target.from} WHERE ${conditions.join(' AND ')} ORDER BY ${scan.rankSql} ${suffix}`,
+      values,
+    )
+    for (let isLast = false; !isLast;) {
+      const page = await session.fetch(FETCH_ROWS)
+      isLast = page.rows.length < FETCH_ROWS
+      yield page
+    }
+  }
+
+  #keyList(): string {
+    const { rank, others } = this.#scan.keyColumns
+    return [...rank, ...others].map(this.#target.database.dialect.quote).join(', ')
+  }
+
+  #keysOf(result: Result): RowKey[] {
+    return result.rows.map(this.#keyReader(result)).filter((key) => key !== null)
+  }
+
+  #keyReader({ columns }: Result): (row: Row) => RowKey | null {
+    const rankOf = this.#scan.rankReader(columns)
+    const indexes = this.#scan.keyColumns.others.map((name) => columnIndex(this.#target, columns, name))
+    return (row) => {
+      const rank = rankOf(row)
+      if (rank === null) return null
+      let text = String(rank)
+      for (const index of indexes) {
+        const value = row[index]
+        text += `\0${Buffer.isBuffer(value) ? value.toString('hex') : value}`
+      }
+      return { rank, hash: hashOf(text) }
+    }
+  }
+}
