@@ -42,7 +42,9 @@ export async function validate(server, more = {}, warn = (_key: string, _message
     signal: new AbortController().signal,
     warn,
   }
-  return (await connector.validate(parseConfig(connector.config, properties), context))['database.hostname']
+  return Object.values(await connector.validate(parseConfig(connector.config, properties), context)).find(
+    Boolean,
+  )
 }
 
 /** MariaDB keeps a file until its transactions are durable. */

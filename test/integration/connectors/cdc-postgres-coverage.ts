@@ -139,14 +139,14 @@ function omissionCases({ sql, start, validate }): void {
     await sql(`${on('parts', PARTITIONED)}; CREATE UNLOGGED TABLE scratch (); CREATE VIEW seen AS SELECT 1;
       CREATE TABLE late (id int PRIMARY KEY DEFERRABLE); ALTER TABLE late REPLICA IDENTITY FULL;
       CREATE ${PUBLICATION} FOR TABLE orders (id) WHERE (id > 3) WITH (publish = 'insert, update')`)
-    const config = { 'table.include.list': 'cdc.orders,cdc.ordres,cdc.parts,cdc.scratch,cdc.seen,cdc.late' }
+    const config = { 'table.include.list': 'cdc.orders,cdc.ordres?,cdc.parts,cdc.scratch,cdc.seen,cdc.late' }
     const warnings = []
     expect(await validate(config, (_, message) => warnings.push(message))).toEqual({})
     await using source = await start(config)
     await source.take(6)
 
     for (const expected of [
-      'matches cdc.ordres in table.include.list',
+      'matches cdc.ordres? in table.include.list',
       'cdc.parts is not captured, because it is partitioned',
       'cdc.scratch is not captured, because it is unlogged',
       'cdc.seen is not captured, because it is a view',

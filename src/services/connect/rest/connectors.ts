@@ -14,6 +14,7 @@ import {
   type TargetState,
 } from '../storage/config-state.ts'
 import { commitAgeMs, type ReportedFigures, type Skips, statusKeys } from '../storage/status-state.ts'
+import { findConflict } from './claims.ts'
 import { requireNoProblems, validateConnector } from './validation.ts'
 
 function skipFigures(skips: readonly Skips[], showsErrors: boolean): ReportedFigures | undefined {
@@ -117,12 +118,18 @@ export class Connectors {
         `Connector name configuration (${submitted.name}) doesn't match connector name in the URL (${name})`,
       )
     const properties = await this.withPasswords(name, { ...submitted, name })
-    requireNoProblems(await validateConnector(this.#worker, properties))
+    const inspection = await validateConnector(this.#worker, properties)
+    requireNoProblems(inspection)
 
     let isNew = false
     await configLog.write(term, () => {
       isNew = !configs.connectors.has(name)
       if (!isNew && initialState !== undefined) throw new HttpError(409, `Connector ${name} already exists`)
+      // Another connector may have been stored during the validation.
+      const conflict = inspection.config && findConflict(this.#worker, inspection.config.plugin, properties)
+      if (conflict && !conflict.isStored)
+        requireNoProblems({ problems: new Map([[conflict.key, conflict.message]]) })
+
       const state = isNew ? [configRecords.targetState(name, initialState ?? 'STARTED')] : []
       return [...state, configRecords.connector(name, properties)]
     })

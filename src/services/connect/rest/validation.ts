@@ -4,12 +4,14 @@ import { abortable } from '../../../client/internal.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import { HttpError } from '../../common/http/errors.ts'
+import { claimOf } from '../api/claims.ts'
 import { keysOf } from '../api/config.ts'
 import { ConfigError, type ConfigKey, type Properties } from '../api/index.ts'
 import { type ConnectorConfig, type Inspection, inspectConnector } from '../config/connector-config.ts'
 import { HIDDEN, STILL_HIDDEN, scrub } from '../config/secrets.ts'
 import { secretsOf, withPluginContext } from '../runtime/plugin-context.ts'
 import type { WorkerContext } from '../runtime/worker-context.ts'
+import { findConflict, resolveStored } from './claims.ts'
 
 const VALIDATION_TIMEOUT_MS = 20_000
 
@@ -63,11 +65,17 @@ export async function validateConnector(worker: WorkerContext, submitted: Proper
   for (const [name, problem] of config === null ? [] : await connectorProblems(worker, config, warn))
     if (problem !== undefined) problems.set(name, problem)
 
+  if (config !== null && claimOf(config.plugin, resolved.properties) !== null) {
+    const conflict = findConflict(worker, config.plugin, resolved.properties, await resolveStored(worker))
+    if (conflict?.isStored) warn(conflict.key, conflict.message)
+    else if (conflict) problems.set(conflict.key, conflict.message)
+  }
+
   for (const [name, problem] of problems) problems.set(name, scrub(problem, secrets))
   return { ...inspection, warnings }
 }
 
-export function requireNoProblems({ problems }: Inspection): void {
+export function requireNoProblems({ problems }: Pick<Inspection, 'problems'>): void {
   if (problems.size === 0) return
   const lines = [...problems].map(([name, problem]) => `${name}: ${problem}`)
   throw new HttpError(

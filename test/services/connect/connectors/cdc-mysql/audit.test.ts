@@ -50,6 +50,8 @@ describe('validation', () => {
     [{ filters: ['', 'other,shop'] }, {}, /omits the database shop/],
     [{ filters: ['other,shop', 'shop'] }, {}, /^$/],
     [{ filters: ['', 'shop'] }, { 'database.exclude.list': 'shop' }, /^$/],
+    [{}, only('shop.t,shop.tt'), /^There is no table shop.tt /],
+    [{}, { 'database.hostname': 'db' }, /not verify that the server is db. Set database.ssl.mode=/],
     [{ overrides: [[/VARIABLES/, new Error('no login')]] }, {}, /no login/],
   ])('checks %j for %j', async (state, more, message) => {
     const scene = new Scene()
@@ -58,7 +60,7 @@ describe('validation', () => {
   })
 
   it.each([
-    [only('shop.t,SHOP.t.*,shop.tt'), {}, /^table.include.list: No DATABASE.TABLE .* matches shop.tt in/],
+    [only('shop.t,SHOP.t.*,shop.tt+'), {}, /^table.include.list: No DATABASE.TABLE .* matches shop.tt\+ in/],
     [only('shop.se+n'), {}, /shop.seen is not captured, because it is a view/],
     [{ 'database.include.list': 'shop,shopp' }, {}, /matches shopp in database.include.list/],
     [{ 'column.include.list': 'shop.t.id,shop.t.m' }, { access: 'some' }, /matches shop.t.m in/],

@@ -1,5 +1,7 @@
 /** What validation refuses, and what it warns of. The running task shows the same warnings. */
-import { expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
+import { postgresSource } from '../../../../../src/services/connect/connectors/cdc/postgres/connector.ts'
+import { findConflict } from '../../../../../src/services/connect/rest/claims.ts'
 import { startVirtual } from '../../../virtual.ts'
 import { startWorker } from '../../virtual.ts'
 import { column, columns, leaf, PROPERTIES, publication, table } from './catalog.ts'
@@ -165,11 +167,77 @@ it('returns its warnings through the REST API, without secrets', async () => {
     name: 'shop',
     'connector.class': 'PostgresConnector',
     'database.password': 'hunter2',
-    [LIST]: 's.x,hunter2',
+    [LIST]: 's.x+,hunter2+',
   }
   const { body } = await worker.call('PUT /connector-plugins/PostgresConnector/config/validate', config)
   expect(body).toMatchObject({
     error_count: 0,
-    warnings: matching(/^table.include.list: .*matches s.x, \[hidden\] in/),
+    warnings: matching(/^table.include.list: .*matches s.x\+, \[hidden\]\+ in/),
+  })
+})
+
+it.each([
+  ['s.t,s.x,t', /^table.include.list: There is no table s.x, t that .* write \(s.x\)$/],
+  ['S\\.T,(s.x),s.later_.*', null],
+])('refuses an entry of %s that names a missing table, and no expression', async (list, problem) => {
+  expect(linesOf((await new ScriptedServer().validate({ [LIST]: list })).problems)).toEqual(matching(problem))
+})
+
+it.each([
+  [{}, /^database.sslmode: .*not verify that the server is db. Set database.sslmode=verify-full/],
+  [{ 'database.sslmode': 'prefer' }, null],
+])('refuses a remote server unless a TLS mode is chosen: %j', async (more, problem) => {
+  const { problems } = await new ScriptedServer().validate({ 'database.hostname': 'db', ...more })
+  expect(linesOf(problems)).toEqual(matching(problem))
+})
+
+describe('a replication slot', () => {
+  const CAPTURE = { ...PROPERTIES, 'connector.class': 'PostgresConnector' }
+  const SHARED = 'slot.name: The connector first uses the slot debezium of localhost:5432'
+
+  async function start(virtual) {
+    new ScriptedServer()
+    const worker = await startWorker(virtual)
+    const create = (name, more = {}) =>
+      worker.call('POST /connectors', { name, config: { ...CAPTURE, ...more }, initial_state: 'STOPPED' })
+    return { worker, create }
+  }
+
+  it('belongs to one connector, also while that is stopped, until it is deleted', async () => {
+    await using virtual = await startVirtual()
+    const { worker, create } = await start(virtual)
+    expect((await create('first')).status).toBe(201)
+    const alias = { 'database.hostname': 'localhost', 'database.port': '5432', 'database.dbname': 'other' }
+    expect((await create('second', alias)).body.message).toContain(SHARED)
+    const { body } = await worker.call('PUT /connector-plugins/PostgresConnector/config/validate', {
+      ...CAPTURE,
+      name: 'second',
+    })
+    expect(JSON.stringify(body)).toContain(SHARED)
+
+    const others = [{ 'slot.name': 'own' }, { 'database.port': '5433' }, { 'snapshot.mode': 'initial_only' }]
+    for (const [index, more] of others.entries())
+      expect((await create(`other-${index}`, more)).status).toBe(201)
+    expect((await worker.call('PUT /connectors/other-0/config', CAPTURE)).body.message).toContain(SHARED)
+    expect(
+      (await worker.call('PUT /connectors/first/config', { ...CAPTURE, 'topic.prefix': 'q' })).status,
+    ).toBe(200)
+    await worker.call('DELETE /connectors/first')
+    expect((await create('second')).status).toBe(201)
+  })
+
+  it('goes to one of two connectors that are created at once', async () => {
+    await using virtual = await startVirtual()
+    const { create } = await start(virtual)
+    const responses = await Promise.all([create('a'), create('b')])
+    expect(responses.map(({ status }) => status).sort()).toEqual([201, 400])
+  })
+
+  it('stays with stored connectors that share it', () => {
+    const stored = ['first', 'second'].map((name) => [name, { name, properties: { ...CAPTURE, name } }])
+    const worker = { configs: { connectors: new Map(stored) }, plugins: { entry: (name) => name } }
+    expect(findConflict(worker, postgresSource, { ...CAPTURE, name: 'second' })).toMatchObject({
+      isStored: true,
+    })
   })
 })

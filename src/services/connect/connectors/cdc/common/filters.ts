@@ -51,6 +51,23 @@ export function selectorOf(included = '', excluded = ''): Matcher {
   return (name) => isIncluded(name) && !isExcluded(name)
 }
 
+/** An entry without a wildcard names one table, and is a mistake if that is absent. An expression may be meant for tables to come. */
+export function missingTablesProblem(
+  properties: Properties,
+  selected: readonly TableId[],
+  form: string,
+): string | undefined {
+  const names = selected.map(qualifiedName)
+  const missing = splitPatterns(listOf(properties, 'table.include.list')).filter(
+    (entry) => !/[*+?|([{]/.test(entry) && !names.includes(entry) && !names.some(matcherOf([entry])),
+  )
+  if (missing.length === 0) return undefined
+  return (
+    `There is no table ${missing.join(', ')} that the user can see and the other lists select. Name it as ${form}. ` +
+    `To wait for a table that is created later, write (${missing[0]})`
+  )
+}
+
 function keyRulesOf(properties: Properties): { table: string; columns: string[] }[] {
   const rules = (properties['message.key.columns'] ?? '').split(';').filter((rule) => rule.trim() !== '')
   return rules.map((rule) => {

@@ -11,6 +11,7 @@ import type {
   SourceTaskContext,
 } from '../../../api/index.ts'
 import { Database } from '../../jdbc/database/database.ts'
+import { unverifiedServerProblem } from '../../jdbc/database/url.ts'
 import { Filters } from '../common/filters.ts'
 import { defineCapture, startCapture } from '../common/task.ts'
 import { Audit } from './audit/audit.ts'
@@ -32,9 +33,15 @@ function databaseOf(config: MysqlConfig, context: PluginContext): Database {
 
 async function validate(config: MysqlConfig, context: ValidationContext): Promise<ConfigProblems> {
   const database = databaseOf(config, context)
+  const { host, isTlsChosen } = database.url
+  const tlsProblem = isTlsChosen
+    ? undefined
+    : unverifiedServerProblem(host, 'database.ssl.mode', 'verify_identity', 'preferred')
+  if (tlsProblem !== undefined) return { 'database.ssl.mode': tlsProblem }
+
   try {
     const server = await Server.connect(database, context.signal)
-    return { 'database.hostname': await validateOn(server, config, context) }
+    return await validateOn(server, config, context)
   } catch (error) {
     return { 'database.hostname': messageOf(error) }
   } finally {

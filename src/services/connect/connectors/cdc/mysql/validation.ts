@@ -1,7 +1,7 @@
-/** Checks a config against the server. What only leaves out a table is a warning, because that table may still be to come. */
+/** Checks a config against the server. An expression that selects no table is a warning, because one may still be to come. */
 
-import type { ValidationContext } from '../../../api/connector.ts'
-import { Filters } from '../common/filters.ts'
+import type { ConfigProblems, ValidationContext } from '../../../api/index.ts'
+import { Filters, missingTablesProblem } from '../common/filters.ts'
 import { findUnmatchedEntries, hasColumnList, missingGrantOf, unloggedChangesOf } from './audit/omissions.ts'
 import { Surveyor } from './audit/survey.ts'
 import { listTables } from './catalog.ts'
@@ -9,16 +9,15 @@ import type { MysqlConfig } from './config.ts'
 import { findProblems } from './requirements.ts'
 import type { Server } from './server.ts'
 
-/** Returns the reason to refuse the config, if any. */
 export async function validateOn(
   server: Server,
   config: MysqlConfig,
   context: ValidationContext,
-): Promise<string | undefined> {
+): Promise<ConfigProblems> {
   const { properties } = context
   const filters = new Filters(properties, 'database')
   const problems = await findProblems(server, config, filters)
-  if (problems.message) return problems.message
+  if (problems.message) return { 'database.hostname': problems.message }
 
   const ids = (await listTables(server)).filter((id) => filters.hasTable(id))
   const { tables } = await new Surveyor(server).survey(ids)
@@ -31,5 +30,5 @@ export async function validateOn(
     ...tables.flatMap(unloggedChangesOf),
   ]
   for (const { key, message } of omissions) context.warn(key, message)
-  return undefined
+  return { 'table.include.list': missingTablesProblem(properties, ids, 'DATABASE.TABLE') }
 }

@@ -1,10 +1,12 @@
 /** Change data capture from PostgreSQL, with the events of Debezium's connector. */
 
 import { messageOf } from '../../../../../common/errors.ts'
+import type { ClaimingConnector } from '../../../api/claims.ts'
 import type { ConfigProblems, SourceTask, SourceTaskContext, ValidationContext } from '../../../api/index.ts'
 import { AdaptiveDeadline } from '../../jdbc/database/deadline.ts'
+import { unverifiedServerProblem } from '../../jdbc/database/url.ts'
 import { EventBuilder } from '../common/events.ts'
-import { Filters } from '../common/filters.ts'
+import { Filters, missingTablesProblem } from '../common/filters.ts'
 import { defineCapture, startCapture } from '../common/task.ts'
 import { fetchSurvey } from './audit/survey.ts'
 import { capture, captureSnapshotOnly } from './capture.ts'
@@ -12,16 +14,27 @@ import { type PostgresConfig, postgresConfig } from './config.ts'
 import { type Connection, connect } from './connection.ts'
 import { parseOffset } from './offsets.ts'
 import { SOURCE_FIELDS } from './session.ts'
+import { claimOfSlot } from './slot.ts'
 import { findProblems, findWarnings } from './validation.ts'
 
 async function validate(config: PostgresConfig, context: ValidationContext): Promise<ConfigProblems> {
+  const isTlsChosen = 'database.sslmode' in context.properties
+  const tlsProblem = isTlsChosen
+    ? undefined
+    : unverifiedServerProblem(config['database.hostname'], 'database.sslmode', 'verify-full', 'prefer')
+  if (tlsProblem !== undefined) return { 'database.sslmode': tlsProblem }
+
   let sql: Connection | undefined
   try {
     sql = await connect(config, context, new AdaptiveDeadline(), 'sql')
     const scope = { sql, config, context, filters: new Filters(context.properties, 'schema') }
     const survey = await fetchSurvey(scope)
     for (const [key, message] of findWarnings(scope, survey)) context.warn(key, message)
-    return await findProblems(scope, survey)
+    const existing = survey.relations.filter((relation) => scope.filters.hasTable(relation))
+    return {
+      ...(await findProblems(scope, survey)),
+      'table.include.list': missingTablesProblem(context.properties, existing, 'SCHEMA.TABLE'),
+    }
   } catch (error) {
     return { 'database.hostname': messageOf(error) }
   } finally {
@@ -60,7 +73,7 @@ function startTask(config: PostgresConfig, context: SourceTaskContext): Promise<
   })
 }
 
-export const postgresSource = defineCapture<PostgresConfig>({
+const source = defineCapture<PostgresConfig>({
   name: 'io.debezium.connector.postgresql.PostgresConnector',
   config: postgresConfig,
   validate,
@@ -72,3 +85,5 @@ export const postgresSource = defineCapture<PostgresConfig>({
     parseOffset(offset)
   },
 })
+
+export const postgresSource: typeof source & ClaimingConnector = { ...source, claimOf: claimOfSlot }

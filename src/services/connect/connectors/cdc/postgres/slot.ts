@@ -1,8 +1,10 @@
 /** Creates the replication slot, checks that it still has the changes after an offset, and reports the WAL that it retains. */
 
+import { isLoopback } from '../../../../../common/address.ts'
 import { pause } from '../../../../../runtime/scheduling/waiting.ts'
-import { RetriableError } from '../../../api/index.ts'
-import type { PostgresConfig } from './config.ts'
+import type { Claim } from '../../../api/claims.ts'
+import { type Properties, RetriableError } from '../../../api/index.ts'
+import { type PostgresConfig, postgresConfig } from './config.ts'
 import { type Connection, literal, quote, select } from './connection.ts'
 import type { Position } from './offsets.ts'
 import { formatLsn, parseLsn } from './pgoutput.ts'
@@ -46,6 +48,19 @@ export function foreignSlotProblem(config: PostgresConfig, slot: Slot | null): s
   if (slot === null || (slot.plugin === 'pgoutput' && slot.database === config['database.dbname']))
     return undefined
   return `The slot ${config['slot.name']} is not a pgoutput slot of the database ${config['database.dbname']}. Set slot.name to a new name`
+}
+
+/** A slot's name is unique in its server, across all databases. */
+export function claimOfSlot(properties: Properties): Claim | null {
+  const read = (name: 'database.hostname' | 'database.port' | 'slot.name' | 'snapshot.mode'): string =>
+    (properties[name] ?? String(postgresConfig.keys[name].default)).trim().toLowerCase()
+  if (read('snapshot.mode') === 'initial_only') return null
+  const host = isLoopback(read('database.hostname')) ? 'localhost' : read('database.hostname')
+  return {
+    key: 'slot.name',
+    resource: `the slot ${read('slot.name')} of ${host}:${read('database.port')}`,
+    advice: 'Each would advance it past changes that the other has not read. Set slot.name to a new name',
+  }
 }
 
 /** Throws unless the slot is absent, or free for this connector. */

@@ -82,7 +82,7 @@ function publicationProblem(
   return sentences(identityProblem(missing), `The publication does not exist. ${advice}`)
 }
 
-/** By config. These do not refuse it: a table may be created later, and a filter may be intended. */
+/** By config. These do not refuse it: an expression may be meant for a later table, and a filter may be intended. */
 export function findWarnings(scope: Scope, survey: Survey): Map<string, string> {
   const { config, filters } = scope
   const found: { key: string; message: string }[] = findOmissions(scope, survey)
