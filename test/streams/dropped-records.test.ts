@@ -119,3 +119,18 @@ it.each(['ALL', 'CREATE', 'WRITE'])('only counts if it is denied %s on the topic
     expect.stringContaining('1 record was dropped for a null key'),
   ])
 })
+
+it.each([
+  [{}, '-1'],
+  [{ 'retention.ms': 1000 }, '1000'],
+])('keeps dead letters for ever, and copies unless topicConfigs is %j', async (topicConfigs, retentionMs) => {
+  const { start, send, until, admin } = await simulated(ONE_PARTITION)
+  await send('clicks', { key: null, value: '3' })
+  const instance = start(counts(), { onError: { deadLetter: 'letters' }, topicConfigs })
+  await until(() => instance.warnings().length === 1)
+  const retentionOf = async (name) =>
+    (await admin('describeConfigs', [{ type: 'topic', name }]))[0].configs.find(
+      (config) => config.name === 'retention.ms',
+    ).value
+  expect([await retentionOf('letters'), await retentionOf(DROPPED)]).toEqual(['-1', retentionMs])
+})

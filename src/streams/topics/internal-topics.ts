@@ -2,6 +2,7 @@
 
 import { type Client, ClientError, type NewTopic } from '../../client/index.ts'
 import type { Cluster } from '../../client/internal.ts'
+import { DEAD_LETTER_RETENTION } from '../../common/dead-letter-topic.ts'
 import { RESET_ADVICE, TopologyError } from '../errors.ts'
 import type { Warning } from '../runtime/events.ts'
 import type { StreamsConfig } from '../runtime/options.ts'
@@ -125,7 +126,11 @@ export async function prepareTopics(
   const manifestTopic = internalTopic(config, manifestTopicOf(applicationId), 1, {
     'cleanup.policy': 'compact',
   })
-  const outputs = await createMissing(client, [manifestTopic, ...written.map((name) => ({ name }))])
+  const deadLetter = typeof config.onError === 'object' ? config.onError.deadLetter : null
+  const outputs = await createMissing(client, [
+    manifestTopic,
+    ...written.map((name) => (name === deadLetter ? { name, configs: DEAD_LETTER_RETENTION } : { name })),
+  ])
   const previous = await readManifest(client, applicationId)
   // A service that names the writers has planned its repartitioning itself.
   const { guarded, rerouted: groups } =
@@ -181,7 +186,11 @@ export async function prepareTopics(
     identified(staged, applicationId, created, firstInputs),
   )
 
-  const droppedTopic = internalTopic(config, droppedTopicOf(applicationId), 1, { 'cleanup.policy': 'delete' })
+  const droppedTopic = internalTopic(config, droppedTopicOf(applicationId), 1, {
+    ...DEAD_LETTER_RETENTION,
+    ...config.topicConfigs,
+    'cleanup.policy': 'delete',
+  })
   const dropped =
     config.onDrop === undefined ? await prepareDroppedTopic(cluster, client, droppedTopic, warn) : []
 

@@ -84,4 +84,6 @@ it('reports each response, and each record that it skips', async () => {
   await expect
     .poll(reports, { timeout: 60_000 })
     .toEqual(['out-error 1 got b', 'out-success 0 "got a"', 'out-success 2 "got c"'])
+  const [{ configs }] = await client.admin.describeConfigs([{ type: 'topic', name: 'out-error' }])
+  expect(configs.find(({ name }) => name === 'retention.ms').value).toBe('-1')
 }, 120_000)

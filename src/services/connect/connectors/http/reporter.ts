@@ -1,5 +1,7 @@
 /** Writes the outcome of each record to the topics of `reporter.*`, with the headers of Confluent's reporter. */
+
 import type { Producer } from '../../../../client/index.ts'
+import { DEAD_LETTER_RETENTION } from '../../../../common/dead-letter-topic.ts'
 import { messageOf } from '../../../../common/errors.ts'
 import { withBlame } from '../../../../common/failures.ts'
 import type { HttpResponse } from '../../../../runtime/http-client.ts'
@@ -29,6 +31,7 @@ export class Reporter {
         await createIfMissing(this.#context.client.admin, {
           name,
           partitions,
+          ...(kind === 'error' && { configs: DEAD_LETTER_RETENTION }),
           ...(replicationFactor > 0 && { replicationFactor }),
         })
     }
