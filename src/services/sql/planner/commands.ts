@@ -98,7 +98,7 @@ function queryOf(
   writes: Source,
   { text, catalog, config }: CommandInput,
 ): PersistentQuery {
-  const { epoch = catalog.sequence, skipped } = catalog.queries.get(id) ?? {}
+  const { epoch = catalog.sequence, isPaused = false, skipped } = catalog.queries.get(id) ?? {}
   return {
     id,
     epoch,
@@ -107,7 +107,7 @@ function queryOf(
     reads: reads.map(({ name }) => name),
     writes: writes.name,
     properties: Object.fromEntries(config),
-    isPaused: false,
+    isPaused,
     ...(skipped && { skipped }),
   }
 }
@@ -217,7 +217,7 @@ async function createAsSelect(statement: CreateAsSelect, input: CommandInput): P
   )
   return {
     id: idOf(sink.kind, sink.name, 'create'),
-    message: `Created query with ID ${id}`,
+    message: `Created query with ID ${id}${query.isPaused ? `. It stays paused until RESUME ${id}.` : ''}`,
     newTopic,
     created: sink,
     query,
