@@ -238,6 +238,32 @@ describe('Avro', () => {
 })
 
 describe('Protobuf', () => {
+  describe.each([
+    ['google.protobuf.Timestamp', 'google/protobuf/timestamp.proto', 'TIMESTAMP', '1970-01-01T00:00:00', 2],
+    ['google.type.TimeOfDay', 'google/type/timeofday.proto', 'TIME', '00:00:00', 4],
+  ])('with a %s that is finer than a millisecond', (message, file, type, seconds, nanosField) => {
+    const schema = proto(`repeated ${message} at = 1;`, `import "${file}";`)
+    /** One item, whose nanoseconds are a varint of four bytes. */
+    async function copy(columns, nanos = 123_456_000) {
+      const { sandbox } = await declared('PROTOBUF', schema, { columns })
+      await run('CREATE STREAM r AS SELECT * FROM s;', sandbox)
+      const varint = [0, 7, 14, 21].map((shift) => ((nanos >> shift) & 0x7f) | (shift < 21 ? 0x80 : 0))
+      await produce(sandbox, writeFrame(1, Buffer.of(0, 0x0a, 5, nanosField << 3, ...varint)))
+      return (await rowsOf(sandbox, 'R'))[0]
+    }
+
+    it('refuses the record for an inferred column, which takes whole milliseconds', async () => {
+      await expect(copy('')).rejects.toThrow(`${seconds}.123456 is finer than the milliseconds of a ${type}`)
+      expect(await copy('', 123_000_000)).toBe(`: [${seconds}.123]`)
+    })
+
+    it('keeps the digits in a STRING, and drops them in a column that is declared so', async () => {
+      expect(await copy('at ARRAY<STRING>', 123_456_789)).toBe(`: [${seconds}.123456789]`)
+      expect(await copy('at ARRAY<STRING>', 123_000_000)).toBe(`: [${seconds}.123]`)
+      expect(await copy(`at ARRAY<${type}>`)).toBe(`: [${seconds}.123]`)
+    })
+  })
+
   it('has a column for each of its types, and for each oneof', async () => {
     const text = proto(
       'uint64 big = 1; fixed32 u = 2; float f = 3; E e = 4; map<string, sint32> flags = 5; repeated PairEntry pairs = 6; repeated OtherEntry others = 7; repeated Pair plain = 8; oneof a { int32 x = 9; string y = 10; } oneof b { bytes z = 11; }',

@@ -1,6 +1,7 @@
 /** Turns CREATE STREAM and CREATE TABLE into a source, with columns from the registry where none are declared. */
 import { excerpt } from '../../../common/errors.ts'
 import { SqlError } from '../errors.ts'
+import { asksForNulls } from '../execution/failures.ts'
 import { type Format, type Side, schemaTypeOf, wrappingsOf } from '../formats/format.ts'
 import type { SchemaStore } from '../formats/schema-store.ts'
 import { typeOfSchema } from '../formats/serializers.ts'
@@ -117,6 +118,9 @@ export async function declaredSource(
       ? declared.columns.filter(({ role }) => role !== 'key')
       : [...value.columns, ...columnsOf(declared, 'headers')]
   const columns = [...key.columns, ...others]
+  const exactSides = (['key', 'value'] as const).filter(
+    (side) => ({ key, value })[side].format.name === 'PROTOBUF' && columnsOf(declared, side).length === 0,
+  )
   return checkSource({
     name: statement.name,
     kind: statement.sourceKind,
@@ -129,6 +133,7 @@ export async function declaredSource(
     isReadOnly: statement.isReadOnly,
     isDerived: false,
     usesRecordSchemas: true,
+    ...(exactSides.length > 0 && !asksForNulls(config) && { exactSides }),
     statement: text,
   })
 }

@@ -31,6 +31,8 @@ export interface Source {
   readonly isReadOnly: boolean
   /** Created with AS SELECT. */
   readonly isDerived: boolean
+  /** The sides whose columns were inferred from Protobuf, which may have finer times. Absent up to release 0.7.0. */
+  readonly exactSides?: readonly Side[]
   /**
    * Its records are read in the units of their schemas, and JSON in Connect's envelope is opened. Absent up to release 0.5.0, whose
    * queries have state with the keys and times as they were read then.
@@ -88,6 +90,7 @@ export function layoutOf(source: Source, side: Side): Layout {
     format,
     fields,
     side,
+    isExact: source.exactSides?.includes(side),
     usesJsonSchemas: usesRecordSchemas && !holdsEnvelope(format, fields, side),
     timeColumn: usesRecordSchemas && side === 'value' ? time?.name : undefined,
     subject: `${source.topic}-${side}`,

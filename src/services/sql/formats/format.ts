@@ -47,6 +47,8 @@ export interface RowLayout {
   readonly side?: Side
   /** Reads JSON in the units of its schema, which is in its envelope or in the registry. */
   readonly usesJsonSchemas?: boolean | undefined
+  /** No user has chosen the columns' types, so a time that is finer than its column is refused. */
+  readonly isExact?: boolean | undefined
   /** The column that holds event time. See `eventTimeField`. */
   readonly timeColumn?: string | undefined
 }

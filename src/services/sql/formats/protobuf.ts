@@ -22,6 +22,7 @@ import {
   TIMESTAMP,
 } from '../types/sql-types.ts'
 import { checkedDate, countOfTimestamp, timestampOfCount } from '../types/temporal.ts'
+import { printTimestamp } from '../types/text.ts'
 import { decimalShape, MEANINGS } from './connect-types.ts'
 import type { Format } from './format.ts'
 import { mapShape, type Shape, type ShapeField } from './shape.ts'
@@ -44,13 +45,32 @@ function scalarShape(scalar: ScalarType): Shape {
     : { ...leaf(INTEGER), decode: Number }
 }
 
+/** The digits after the milliseconds, in groups of three. */
+const finerDigits = (nanos: number): string =>
+  String(nanos % 1e6)
+    .padStart(6, '0')
+    .replace(/(000)+$/, '')
+
+/** In microseconds, the infinities of both units are at or beyond the bounds of 64 bits. */
+const millisOfTimestamp = ({ epochNanos }: Timestamp): number =>
+  timestampOfCount(epochNanos / 1_000n - (epochNanos % 1_000n < 0n ? 1n : 0n), 1_000n)
+
+type TimeOfDay = Record<'hours' | 'minutes' | 'seconds' | 'nanos', number>
+
+const millisOfDay = ({ hours, minutes, seconds, nanos }: TimeOfDay): number =>
+  ((hours * 60 + minutes) * 60 + seconds) * 1_000 + Math.floor(nanos / 1e6)
+
 const TIME_SHAPES: Readonly<Record<string, Shape>> = {
   'google.protobuf.Timestamp': {
     ...leaf(TIMESTAMP),
-    // In microseconds, the infinities of both units are at or beyond the bounds of 64 bits.
-    decode: ({ epochNanos }: Timestamp) =>
-      timestampOfCount(epochNanos / 1_000n - (epochNanos % 1_000n < 0n ? 1n : 0n), 1_000n),
+    decode: millisOfTimestamp,
     encode: (ms: number) => new Timestamp(countOfTimestamp(ms) * 1_000_000n),
+    finerText(time: Timestamp) {
+      const ms = millisOfTimestamp(time)
+      return time.nanos % 1e6 === 0 || !Number.isFinite(ms)
+        ? null
+        : printTimestamp(ms) + finerDigits(time.nanos)
+    },
   },
   'google.type.Date': {
     ...leaf(DATE),
@@ -63,8 +83,9 @@ const TIME_SHAPES: Readonly<Record<string, Shape>> = {
   },
   'google.type.TimeOfDay': {
     ...leaf(TIME),
-    decode: ({ hours, minutes, seconds, nanos }: Record<'hours' | 'minutes' | 'seconds' | 'nanos', number>) =>
-      ((hours * 60 + minutes) * 60 + seconds) * 1_000 + Math.floor(nanos / 1e6),
+    decode: millisOfDay,
+    finerText: (time: TimeOfDay) =>
+      time.nanos % 1e6 === 0 ? null : printTimestamp(millisOfDay(time)).slice(11) + finerDigits(time.nanos),
     encode: (ms: number) => ({
       hours: Math.trunc(ms / 3_600_000),
       minutes: Math.trunc(ms / 60_000) % 60,

@@ -143,7 +143,7 @@ function decodedReader(layout: RowLayout, shape: Shape): (value: unknown) => Row
     return (struct) => read((struct as Fields | null)?.[sole.name])
   }
 
-  const read = readerOf(shape, type)
+  const read = readerOf(shape, type, layout.isExact)
   const time = eventTimeField(layout, shape)
   const names = shape.kind === 'struct' ? shape.fields().map(({ name }) => name) : []
   return (value) => {

@@ -37,6 +37,8 @@ export type Shape = {
   /** `decode` and `encode` convert from and to what the codec uses, if that differs. They never receive null. */
   decode?(value: never): unknown
   encode?(value: never): unknown
+  /** For a time that may be finer than a column's milliseconds. Returns its text if this one is, and otherwise null. */
+  finerText?(value: never): string | null
   /** The leaf that the value stands for, such as the TIMESTAMP of a count of microseconds. See `meaningFor`. */
   readonly meaning?: Shape | undefined
 } & (
@@ -151,7 +153,7 @@ function leafConversion(from: SqlType, to: SqlType): ((value: never) => SqlValue
   return losesData ? null : assignmentOf(from, to)
 }
 
-function bareReader(shape: Shape, type: SqlType): (value: never) => SqlValue {
+function bareReader(shape: Shape, type: SqlType, isExact: boolean): (value: never) => SqlValue {
   if (shape.kind === 'leaf') {
     const convert = leafConversion(shape.type, type) ?? mismatch(shape, type)
     // The float 9.99 is 9.989999771118164 as a double.
@@ -159,12 +161,12 @@ function bareReader(shape: Shape, type: SqlType): (value: never) => SqlValue {
     return needsDigits ? (value: number) => convert(Number(javaFloat(value)) as never) : convert
   }
   if (shape.kind === 'array' && type.kind === 'MAP') {
-    const read = bareReader(shape, entriesType(type))
+    const read = bareReader(shape, entriesType(type), isExact)
     return (entries) =>
       new Map((read(entries) as Struct[]).map(({ key = null, value = null }) => [key, value]))
   }
   if (shape.kind === 'array' && type.kind === 'ARRAY') {
-    const read = readerOf(shape.item, type.item)
+    const read = readerOf(shape.item, type.item, isExact)
     return (items: unknown[]) => items.map((item) => read(item))
   }
 
@@ -172,7 +174,7 @@ function bareReader(shape: Shape, type: SqlType): (value: never) => SqlValue {
   const written = shape.fields()
   const readers = type.fields.map((field) => {
     const source = fieldFor(written, field.name)
-    const read = source && readerOf(source.shape, field.type)
+    const read = source && readerOf(source.shape, field.type, isExact)
     return (record: Fields): [string, SqlValue] => {
       try {
         return [
@@ -187,13 +189,20 @@ function bareReader(shape: Shape, type: SqlType): (value: never) => SqlValue {
   return (record: Fields) => Object.fromEntries(readers.map((read) => read(record)))
 }
 
-export function readerOf(shape: Shape, type: SqlType): (value: unknown) => SqlValue {
+/** With `isExact`, a time that is finer than its column is refused. */
+export function readerOf(shape: Shape, type: SqlType, isExact = false): (value: unknown) => SqlValue {
   const meaning = meaningFor(shape, type)
-  const read = meaning ? readerOf(meaning, type) : bareReader(shape, type)
-  return (value) =>
-    value === null || value === undefined
-      ? null
-      : read((shape.decode ? shape.decode(value as never) : value) as never)
+  const read = meaning ? readerOf(meaning, type) : bareReader(shape, type, isExact)
+  const finerText = isExact || type.kind === 'STRING' ? shape.finerText : undefined
+  return (value) => {
+    if (value === null || value === undefined) return null
+    const text = finerText?.(value as never) ?? null
+    if (text === null) return read((shape.decode ? shape.decode(value as never) : value) as never)
+    if (type.kind === 'STRING') return text
+    throw new EvaluationError(
+      `${text} is finer than the milliseconds of a ${type.kind}. Declare the column as STRING to keep all digits, or as ${type.kind} to drop them.`,
+    )
+  }
 }
 
 function structWriter(fields: readonly ShapeField[], columns: readonly Field[]): (struct: Struct) => Fields {
