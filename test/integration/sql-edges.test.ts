@@ -4,7 +4,7 @@ import { readableTopic } from '../../src/services/sql/execution/topics.ts'
 import { identityOf } from '../../src/services/sql/types/values.ts'
 import { RecordError } from '../../src/streams/errors.ts'
 import { POSTGRES_EXTREMES } from '../services/sql/extremes.ts'
-import { on, run } from '../services/sql/sandbox.ts'
+import { on, rowsOf, run } from '../services/sql/sandbox.ts'
 import { startPostgres } from './connectors/servers.ts'
 
 const SEEDS = Number(process.env.SQL_EDGE_SEEDS ?? 150)
@@ -138,12 +138,16 @@ async function ownResults(expression: string, isAggregate: boolean, rows) {
   return { results, isDouble: source.columns[1].type.kind === 'DOUBLE' }
 }
 
-async function postgresResults(expression: string, isAggregate: boolean, rows, isDouble: boolean) {
+function loading(rows): string {
   const values = rows.map(
     (row, id) => `(${id}, ${row.map((text) => (text === null ? 'NULL' : `'${text}'`))})`,
   )
+  return `TRUNCATE edges; INSERT INTO edges VALUES ${values}`
+}
+
+async function postgresResults(expression: string, isAggregate: boolean, rows, isDouble: boolean) {
   const query = `SELECT (${expression})::text FROM edges WHERE id ${isAggregate ? '<=' : '='} `
-  const found = await connection.sql(`TRUNCATE edges; INSERT INTO edges VALUES ${values};
+  const found = await connection.sql(`${loading(rows)};
     SELECT attempt('${query}' || n) FROM generate_series(0, ${rows.length - 1}) AS n ORDER BY n`)
   const results = found.map(([text]) => {
     if (text === null || text === 'error') return String(text)
@@ -167,6 +171,35 @@ it.each(['scalar', 'aggregate'])('has the result of PostgreSQL, or halts at its 
   const errorShare = outcomes.filter((outcome) => outcome === 'error').length / outcomes.length
   expect(errorShare).toBeGreaterThan(0.02)
   expect(errorShare).toBeLessThan(0.6)
+})
+
+it('has the groups of PostgreSQL, with NULL in their keys', async () => {
+  const kinds = NAMES.filter((name) => 'ibs'.includes(name[0]))
+  let nullCount = 0
+  for (let seed = 1; seed <= SEEDS / 10; seed++) {
+    const rows = Array.from({ length: 4 * ROWS }, generatorOf(seed).row)
+    const keys = [kinds[seed % kinds.length], ...(seed % 2 === 0 ? [] : ['i1'])].filter(
+      (key, index, all) => all.indexOf(key) === index,
+    )
+    const select = `SELECT ${keys}, COUNT(*) AS n, COUNT(m1) AS m FROM edges GROUP BY ${keys}`
+    const sandbox =
+      await run(`CREATE STREAM edges (${NAMES.map((name) => `${name} ${COLUMNS[name[0]][0]}`)}) ${on('edges')};
+      CREATE TABLE r WITH (KEY_FORMAT='${keys.length > 1 ? 'JSON' : 'KAFKA'}') AS ${select};`)
+    for (const row of rows) {
+      const value = Buffer.from(
+        JSON.stringify(Object.fromEntries(row.map((text, index) => [NAMES[index], text]))),
+      )
+      await sandbox.produce('edges', { key: null, value, timestampMs: 0, headers: [] })
+    }
+    const latest = new Map((await rowsOf(sandbox, 'R')).map((row) => row.split(': ')))
+
+    const expected = await connection.sql(`${loading(rows)}; ${select}`)
+    expect([...latest].map((row) => row.join(' ')).sort(), `seed ${seed}: ${select}`).toEqual(
+      expected.map((row) => row.map(String).join(' ')).sort(),
+    )
+    nullCount += expected.filter((row) => row.includes(null)).length
+  }
+  expect(nullCount).toBeGreaterThan(0)
 })
 
 it('prints the extremes as the tests of captured values assume', async () => {

@@ -138,7 +138,8 @@ describe('a table', () => {
       (builder) =>
         builder
           .stream(a)
-          .groupBy((_key, value) => keyFrom(value))
+          .selectKey((_key, value) => keyFrom(value))
+          .groupByKey()
           .count()
           .toStream(),
       ['a k -', 'a k x'],

@@ -1,6 +1,6 @@
 /** The typed DSL. Its classes return each other, so they share a file. Each method only forwards to an operator. */
 import type { Topic } from '../../client/index.ts'
-import { type AggregateInput, aggregateTable, regroup } from '../operators/aggregates.ts'
+import { type AggregateInput, aggregateTable, type Grouping, regroup } from '../operators/aggregates.ts'
 import { joinOnForeignKey } from '../operators/foreign-key-join.ts'
 import type { Materialized, TableOptions } from '../operators/materialized.ts'
 import type { StreamPlan, TablePlan } from '../operators/plan.ts'
@@ -31,6 +31,8 @@ import {
 import { steps, type TopicChooser, writeTo } from './stream-steps.ts'
 
 type N<T> = NonNullable<T>
+/** The key that a `groupBy` makes of its function's result. */
+type Group<K> = K extends undefined ? null : K
 type Callback = (...values: never[]) => unknown
 type Windowing = JoinWindow & StreamJoinOptions
 /** A stream whose keys are those of `Key`, with or without null. */
@@ -193,17 +195,18 @@ export class KStream<in out Key, Value> {
     return new KTable(toTable(partitioned(this.plan, { key, value }), options as TableOptions))
   }
 
-  /** Groups for an aggregate. It repartitions only if the key has changed. */
+  /** Groups for an aggregate, and drops the records without a key. It repartitions only if the key has changed. */
   groupByKey(options: RepartitionOptions<N<Key>, N<Value>> = {}): KGroupedStream<N<Key>, Value> {
     return new KGroupedStream(this.plan, options as RepartitionOptions, null)
   }
 
-  /** Groups by a new key, through a repartition topic. */
+  /** Groups by a new key, through a repartition topic. Null is a group too. */
   groupBy<K>(
     selector: (key: Key, value: Value) => K,
     options: RepartitionOptions<N<K>, N<Value>> = {},
-  ): KGroupedStream<N<K>, Value> {
-    return this.selectKey(selector).groupByKey(options)
+  ): KGroupedStream<Group<K>, Value> {
+    const grouping = { ...options, hasNullGroup: true } as Grouping
+    return new KGroupedStream(this.selectKey(selector).plan, grouping, null)
   }
 
   /** Joins each record with its key's row in a table, or with a stream's records of the same key within `window`. */
@@ -283,11 +286,11 @@ export class KStream<in out Key, Value> {
 /** A stream by key, and after `windowedBy` by key and window. Without windows, null values are ignored. */
 export class KGroupedStream<in out Key, Value, W extends Windows | null = null> {
   readonly #stream: StreamPlan
-  readonly #grouping: RepartitionOptions
+  readonly #grouping: Grouping
   readonly #windows: W
 
   /** @internal */
-  constructor(stream: StreamPlan, grouping: RepartitionOptions, windows: W) {
+  constructor(stream: StreamPlan, grouping: Grouping, windows: W) {
     this.#stream = stream
     this.#grouping = grouping
     this.#windows = windows
@@ -414,16 +417,16 @@ export class KTable<in out Key, Value> {
     return new KStream(toStream(this.plan))
   }
 
-  /** Regroups the rows by the `[key, value]` that `selector` returns, through a repartition topic. */
+  /** Regroups the rows by the `[key, value]` that `selector` returns, through a repartition topic. A null key is a group too. */
   groupBy<K, V>(
     selector: (key: Key, value: Value) => readonly [K, V],
     options: RepartitionOptions<N<K>, N<V>> = {},
-  ): KGroupedTable<N<K>, N<V>> {
+  ): KGroupedTable<Group<K>, N<V>> {
     const select = untyped('groupBy', selector) as (
       key: unknown,
       value: unknown,
     ) => readonly [unknown, unknown]
-    return new KGroupedTable(regroup(this.plan, select, options as RepartitionOptions))
+    return new KGroupedTable(regroup(this.plan, select, { ...options, hasNullGroup: true } as Grouping))
   }
 
   /** Has a row for each key that is in both tables. A change on either side updates it. */

@@ -88,6 +88,9 @@ function decode(bytes: Bytes): unknown {
   }
 }
 
+/** Stands for the null group where a key needs bytes. A user's serializer never sees null. */
+export const NULL_KEY_BYTES: Bytes = '\xffNULL'
+
 export const defaultKeyCodec: Codec = { encode: encodeKey, decode }
 export const defaultValueCodec: Codec = { encode: encodeValue, decode }
 export const bytesCodec: Codec<Bytes> = { encode: (bytes) => bytes, decode: (bytes) => bytes }
@@ -113,8 +116,15 @@ export function codecOf(serializer: Serializer<unknown> | undefined, context: Se
       `The ${context.field} serializer of store ${context.topic} is asynchronous. Omit it to use the default.`,
     )
   }
+  const isKey = context.field === 'key'
   return {
-    encode: (value) => fromBuffer(synchronous(serializer.serialize(value, context))),
-    decode: (bytes) => synchronous(serializer.deserialize(toBuffer(bytes), context)),
+    encode: (value) =>
+      isKey && value === null
+        ? NULL_KEY_BYTES
+        : fromBuffer(synchronous(serializer.serialize(value, context))),
+    decode: (bytes) =>
+      isKey && bytes === NULL_KEY_BYTES
+        ? null
+        : synchronous(serializer.deserialize(toBuffer(bytes), context)),
   }
 }

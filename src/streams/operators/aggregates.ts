@@ -6,11 +6,12 @@ import { type Change, change, derive, type StreamRecord } from '../record.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
 import type { NodeContext, Operator } from '../topology/graph.ts'
 import { Materialization, type TableOptions } from './materialized.ts'
-import { dropsNull, type StreamPlan, type TablePlan, withNode } from './plan.ts'
+import { type StreamPlan, type TablePlan, withNode } from './plan.ts'
 import { storedTable } from './tables.ts'
 import {
   commonKeyFormat,
   copartition,
+  hasNullGroup,
   merge,
   partitioned,
   type RepartitionOptions,
@@ -19,10 +20,15 @@ import {
 
 export type Aggregator = (key: unknown, value: unknown, aggregate: unknown) => unknown
 
+export interface Grouping extends RepartitionOptions {
+  /** The user's function has chosen the keys, and null is one of them, as in SQL. A record that merely lacks a key is dropped. */
+  readonly hasNullGroup?: boolean | undefined
+}
+
 /** One stream of an aggregate. A cogroup has several. */
 export interface AggregateInput {
   readonly stream: StreamPlan
-  readonly grouping: RepartitionOptions
+  readonly grouping: Grouping
   readonly add: Aggregator
 }
 
@@ -44,12 +50,12 @@ export function groupedInputs({ inputs }: Aggregation): [PartitionedPlan, ...Par
   const keyFormat = key === undefined ? commonKeyFormat(inputs.map(({ stream }) => stream)) : { key }
   const grouped = inputs.map(({ stream, grouping }) => {
     const keyed =
-      stream.partitionedBy !== null
+      stream.partitionedBy !== null || grouping.hasNullGroup
         ? stream
         : withNode(stream, 'drop-null-keys', (context) => ({
             process: (record) => (record.key === null ? context.drop('null-key') : context.forward(record)),
           }))
-    const options = { ...grouping, ...keyFormat }
+    const options = { hasNullGroup: hasNullGroup(stream), ...grouping, ...keyFormat }
     return grouping.partitions === undefined ? partitioned(keyed, options) : repartition([keyed], options)
   }) as [PartitionedPlan, ...PartitionedPlan[]]
   copartition(grouped)
@@ -63,17 +69,25 @@ export function addAggregators(
   store: StoreDefinition,
   create: (context: NodeContext, add: Aggregator, index: number) => Operator,
 ): PartitionedPlan {
-  const [first, ...others] = aggregation.inputs.map(({ add }, index) =>
-    withNode(
-      grouped[index] as PartitionedPlan,
-      aggregation.operator,
-      (context) => create(context, add, index),
-      [store],
-    ),
-  ) as [PartitionedPlan, ...PartitionedPlan[]]
+  const [first, ...others] = aggregation.inputs.map(({ add }, index) => {
+    const input = grouped[index] as PartitionedPlan
+    const createKeyed = (context: NodeContext): Operator => {
+      const operator = create(context, add, index)
+      if (input.hasNullGroup) return operator
+      return {
+        ...operator,
+        process: (record) => (record.key === null ? context.drop('null-key') : operator.process(record)),
+      }
+    }
+    return withNode(input, aggregation.operator, createKeyed, [store])
+  }) as [PartitionedPlan, ...PartitionedPlan[]]
   return others.length === 0
     ? first
-    : { ...merge([first, ...others], 'cogroup'), partitionedBy: first.partitionedBy }
+    : {
+        ...merge([first, ...others], 'cogroup'),
+        partitionedBy: first.partitionedBy,
+        hasNullGroup: grouped.some(hasNullGroup),
+      }
 }
 
 function noteAggregate(
@@ -93,8 +107,8 @@ export function aggregateStream(aggregation: Aggregation): TablePlan {
     const table = store.table(context)
     return {
       process(record) {
-        if (dropsNull(record, context)) return
         const { key, value, timestampMs } = record
+        if (value === null) return context.drop('null-value')
         const row = table.get(key)
         // Read again, because the aggregator may modify its argument.
         const previous = sendsOldValues ? table.get(key)?.value : null
@@ -149,10 +163,10 @@ function changeSerializer(inner: Serializer<unknown>): Serializer<unknown> {
 export function regroup(
   table: TablePlan,
   selector: (key: unknown, value: unknown) => readonly [unknown, unknown],
-  options: RepartitionOptions,
+  options: Grouping,
 ): PartitionedPlan {
   table.requestOldValues(true)
-  const changes = withNode(table, 'group-by', (context) => regrouper(context, selector))
+  const changes = withNode(table, 'group-by', (context) => regrouper(context, selector, options))
   return repartition([changes], {
     ...options,
     value: changeSerializer(options.value ?? defaultValueSerializer),
@@ -163,7 +177,9 @@ export function regroup(
 function regrouper(
   context: NodeContext,
   selector: (key: unknown, value: unknown) => readonly [unknown, unknown],
+  { hasNullGroup = false }: Grouping,
 ): Operator {
+  const lacksGroup = (group: unknown): boolean => !hasNullGroup && (group ?? null) === null
   let orderMs = Math.max(0, context.streamTimeMs)
   const emit = (record: StreamRecord, group: unknown, next: unknown, previous: unknown): void =>
     context.forward(derive(record, group, { next, previous, orderMs } satisfies GroupChange))
@@ -174,9 +190,9 @@ function regrouper(
     if (isStale) return
     const pairs = [next, previous].map((value) => (value === null ? null : selector(record.key, value)))
     const [added, removed] = pairs.map((pair) =>
-      (pair?.[0] ?? null) === null || (pair?.[1] ?? null) === null ? null : pair,
+      lacksGroup(pair?.[0]) || (pair?.[1] ?? null) === null ? null : [pair?.[0] ?? null, pair?.[1]],
     )
-    if (next !== null && !added) context.drop((pairs[0]?.[0] ?? null) === null ? 'null-key' : 'null-value')
+    if (next !== null && !added) context.drop(lacksGroup(pairs[0]?.[0]) ? 'null-key' : 'null-value')
 
     if (added && removed && defaultKeyCodec.encode(added[0]) === defaultKeyCodec.encode(removed[0]))
       emit(record, added[0], added[1], removed[1])

@@ -192,6 +192,7 @@ export function joinOnForeignKey(
   const partitioner = (_key: unknown, { partition }: Response): number => partition
   const responses = repartition(responders(requests, right, name, options), {
     name: `${name}-responses`,
+    hasNullGroup: left.hasNullGroup,
     partitioner,
   })
   copartition([responses, left])

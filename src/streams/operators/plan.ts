@@ -14,6 +14,8 @@ export interface Plan {
   readonly topics: readonly TopicName[]
   /** The serializer whose bytes chose each record's partition. Null if the key has changed since. */
   readonly partitionedBy: Serializer<unknown> | null
+  /** Its keys are those of a `groupBy`, so null is one of them. It means nothing once `partitionedBy` is null. */
+  readonly hasNullGroup?: boolean | undefined
 }
 
 export type StreamPlan = Plan

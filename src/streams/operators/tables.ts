@@ -9,7 +9,7 @@ import { type Change, change, derive } from '../record.ts'
 import { Materialization, type TableOptions, wantsStore } from './materialized.ts'
 import { type StreamPlan, type TablePlan, type TableReader, withNode } from './plan.ts'
 import { transform } from './stateless.ts'
-import { copartition } from './topics.ts'
+import { copartition, hasNullGroup } from './topics.ts'
 
 type RowFunction = (key: unknown, value: unknown) => unknown
 
@@ -18,13 +18,14 @@ export function toTable(
   options: TableOptions,
 ): TablePlan {
   const store = new Materialization(stream, 'table', options)
+  const keepsNullKey = hasNullGroup(stream)
   let hasStore = wantsStore(options)
   let sendsOldValues = false
   const plan = withNode(stream, 'table', (context) => {
     const table = hasStore ? store.table(context) : null
     return {
       process(record) {
-        if (record.key === null) context.drop('null-key')
+        if (record.key === null && !keepsNullKey) context.drop('null-key')
         else if (table === null) context.forward(derive(record, record.key, change(record.value, null)))
         else table.update(record, record.value, sendsOldValues ? table.get(record.key)?.value : null)
       },
@@ -166,13 +167,14 @@ export function mapTableValues(table: TablePlan, mapper: RowFunction, options: T
 }
 
 export function toStream(table: TablePlan): StreamPlan {
-  const { graph, node, label, topics } = table
+  const { graph, node, label, topics, hasNullGroup } = table
   // The rows of a windowed table are spread by the key inside the window.
   const stream = {
     graph,
     node,
     label,
     topics,
+    hasNullGroup,
     partitionedBy: table.windows === null ? table.partitionedBy : null,
   }
   return transform(stream, 'to-stream', (record, emit) =>

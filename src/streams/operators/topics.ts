@@ -28,6 +28,8 @@ interface InternalOptions extends RepartitionOptions {
   readonly keyTopic?: string | undefined
   /** Otherwise a record without a key is dropped, as in Kafka Streams, unless a left or outer join follows. */
   readonly keepsNullKeys?: boolean
+  /** Null is a key like any other. */
+  readonly hasNullGroup?: boolean | undefined
   readonly orderOf?: Source['orderOf']
 }
 
@@ -82,7 +84,12 @@ export function source(graph: Graph, topic: Topic<unknown, unknown>, options: So
   return addSource(graph, labelOf(topic.name), { ...topic, timestamp, offsetReset, writtenBy })
 }
 
-export function sink(stream: StreamPlan, target: Sink): void {
+export function hasNullGroup({ hasNullGroup = false, partitionedBy }: Plan): boolean {
+  return hasNullGroup && partitionedBy !== null
+}
+
+export function sink(stream: StreamPlan, topic: Sink): void {
+  const target = { ...topic, hasNullGroup: hasNullGroup(stream) }
   const { node } = withNode(stream, 'sink', (context) => ({
     process: (record) => context.send(target, record),
   }))
@@ -100,11 +107,11 @@ export function repartition(
     options.name === undefined ? graph.uniqueName(`${label}-by-key`) : checkedName('name', options.name)
   const name = `~${base}-repartition`
   const formats = { key: forTopic(key, options.keyTopic), value }
-  const target: Sink = { topic: name, ...formats, partitioner }
+  const target: Sink = { topic: name, ...formats, partitioner, hasNullGroup: options.hasNullGroup }
 
   for (const stream of streams) {
     const { node } = withNode(stream, 'sink', (context) => {
-      const keepsNullKeys = options.keepsNullKeys ?? graph.needsNullKeys(node)
+      const keepsNullKeys = options.hasNullGroup || (options.keepsNullKeys ?? graph.needsNullKeys(node))
       return {
         process: (record) =>
           record.key === null && !keepsNullKeys ? context.drop('null-key') : context.send(target, record),
@@ -117,6 +124,7 @@ export function repartition(
   return {
     ...addSource(graph, label, { name, ...formats, partitionCount, orderOf: options.orderOf }),
     partitionedBy: key,
+    hasNullGroup: options.hasNullGroup,
   }
 }
 

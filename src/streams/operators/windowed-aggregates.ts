@@ -8,7 +8,7 @@ import type { NodeContext } from '../topology/graph.ts'
 import type { Windows } from '../windows.ts'
 import { type Aggregation, addAggregators, groupedInputs } from './aggregates.ts'
 import { routeQueries, storeName } from './materialized.ts'
-import { dropsNull, type RowReader, type TablePlan } from './plan.ts'
+import type { RowReader, TablePlan } from './plan.ts'
 import { addToSession } from './session-windows.ts'
 import { storedTable } from './tables.ts'
 import { addToSlidingWindows, addToTimeWindows } from './time-windows.ts'
@@ -95,7 +95,7 @@ export function aggregateWindows(aggregation: Aggregation, windows: Windows): Ta
       advanceTime: (timeMs) => streamTime.observe(timeMs),
       process(record) {
         // As in Kafka Streams, only sliding windows ignore null values.
-        if ((record.key === null || windows.kind === 'sliding') && dropsNull(record, context)) return
+        if (record.value === null && windows.kind === 'sliding') return context.drop('null-value')
         streamTime.observe(record.timestampMs)
         storage.add(input, record)
       },

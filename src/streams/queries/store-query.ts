@@ -10,7 +10,7 @@ import { RETRY_BACKOFF } from '../runtime/options.ts'
 import type { Row } from '../state/codecs.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
 import type { TimeRange } from '../state/window-store.ts'
-import type { KeyRouting } from '../topology/graph.ts'
+import { type KeyRouting, NULL_GROUP_PARTITION } from '../topology/graph.ts'
 import { mergedPages, type ReadRows } from './merged-pages.ts'
 import { compareRows, QUERY_ROWS_MAX, type RawQuery, type RawRow } from './raw-query.ts'
 
@@ -148,6 +148,7 @@ export class StoreQuery<Key, Value> {
     if (typeof chosen === 'number') return [chosen]
     if (chosen === 'all' || key === undefined || routing === undefined)
       return Array.from({ length: partitionCount }, (_, partition) => partition)
+    if (key === null) return [NULL_GROUP_PARTITION]
     return [
       partitionOfKey(
         await routing.key.serialize(key, { topic: routing.topic, field: 'key' }),

@@ -4,7 +4,7 @@ import type { ProducerRecord } from '../../client/index.ts'
 import { reportedElsewhere } from '../../common/errors.ts'
 import type { Span } from '../../runtime/tracing/tracer.ts'
 import type { StreamRecord } from '../record.ts'
-import { type Sink, topicOf } from '../topology/graph.ts'
+import { NULL_GROUP_PARTITION, type Sink, topicOf } from '../topology/graph.ts'
 
 export interface Output {
   readonly topic: string
@@ -50,7 +50,8 @@ export class Outbox {
       typeof sink.topic === 'string'
         ? this.#topicOf(sink, sink.topic)
         : sink.topic({ key, value, timestampMs, headers })
-    const partition = sink.partitioner && this.#partitionOf(sink, topic, key, value)
+    const fixedPartition = key === null && sink.hasNullGroup ? NULL_GROUP_PARTITION : undefined
+    const partition = sink.partitioner ? this.#partitionOf(sink, topic, key, value) : fixedPartition
     const keyBytes = key === null ? null : sink.key.serialize(key, { topic, field: 'key' })
     // If the value's serializer throws, the record fails with that error.
     if (keyBytes instanceof Promise) void reportedElsewhere(keyBytes)

@@ -87,7 +87,12 @@ export interface Sink {
   readonly partitioner?: Partitioner | undefined
   /** The key has changed since the task read the record. */
   readonly hasNewKey?: boolean
+  /** A null key is a group like any other, so its records go to one partition. */
+  readonly hasNullGroup?: boolean | undefined
 }
+
+/** A producer would spread the records without a key over all partitions. */
+export const NULL_GROUP_PARTITION = 0
 
 export interface SourceOptions<Key = unknown, Value = unknown> {
   /** Takes event time from the record instead of its timestamp. */

@@ -51,7 +51,10 @@ it.each([
   [`${FIRST} ASSERT NULL VALUES t KEY ('é');\n${FIRST}`, 'a.sql:6: There is no row 3 in table T'],
   ['ASSERT TABLE t (k STRING PRIMARY KEY, n INT);', 'The table T differs in its columns'],
   ["ASSERT STREAM s WITH (KAFKA_TOPIC='S');", 'differs in KAFKA_TOPIC'],
-  ['--@expected.message: x\nINSERT INTO s (n) VALUES (1);', 'Expected an error, but the statement succeeded'],
+  [
+    "--@expected.message: x\nINSERT INTO s (k) VALUES ('a');",
+    'Expected an error, but the statement succeeded',
+  ],
   ['--@expected.message: other\nDROP STREAM nope;', 'expected a message with: other'],
   ['--@expected.error: SqlError\nDROP STREAM typo;\nDROP STREAM nope;', 'a.sql:6: '],
   ['--@expected.error: SqlError\nASSERT VALUES t (n) VALUES (1);', 'differs in N'],

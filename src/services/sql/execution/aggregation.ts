@@ -1,6 +1,7 @@
 /** The aggregate step. A key's aggregate is one state per call. */
 import { messageOf } from '../../../common/errors.ts'
-import { type KGroupedStream, KStream, type KTable } from '../../../streams/dsl/fluent.ts'
+import { type KGroupedStream, KGroupedTable, KStream, type KTable } from '../../../streams/dsl/fluent.ts'
+import { regroup } from '../../../streams/operators/aggregates.ts'
 import type { TableOptions } from '../../../streams/operators/materialized.ts'
 import { transform } from '../../../streams/operators/stateless.ts'
 import { type Windows, windows } from '../../../streams/windows.ts'
@@ -13,7 +14,7 @@ import { printExpression } from '../syntax/expressions.ts'
 import type { Row } from '../types/sql-types.ts'
 import { printValue } from '../types/text.ts'
 import { failValue } from './failures.ts'
-import { boundsOfKey, type Key, keyOfRow, rowOfKey } from './keys.ts'
+import { boundsOfKey, groupOfRow, type Key, keyOfRow, rowOfKey } from './keys.ts'
 import { type Environment, guarded, projection, scopeOf } from './rows.ts'
 
 export type States = unknown[]
@@ -22,6 +23,10 @@ type Inputs = Row[]
 
 /** The state of a call that has missed a value. Its result is null from then on, because any other would be wrong. */
 const FAILED = '\0failed'
+
+/** Such records may be in every partition, and each task would have its own NULL group. */
+const KEYLESS =
+  'The record has no key, and a GROUP BY of the key does not bring the NULL group together. Group by an expression, such as COALESCE(key, NULL), or leave such records out with WHERE.'
 
 /** An aggregator receives the key without its window. */
 function describeGroup(key: Key, { keyTypes }: StepOf<'aggregate'>): string {
@@ -114,11 +119,12 @@ function windowsOf({
     : windows.hopping({ sizeMs, advanceMs, ...lifetime })
 }
 
-/** A row with a null in its group is dropped. */
+/** Returns null for a row that is dropped. */
 function grouping(step: StepOf<'aggregate'>, environment: Environment): (row: Row) => Key {
   const select = projection(step.groupBy, step.input, environment)
   return (row) => {
     const key = select(row)
+    if (step.hasNullGroups) return groupOfRow(key)
     return key.includes(null) ? null : keyOfRow(key)
   }
 }
@@ -137,9 +143,12 @@ export function aggregateTable(
   const { name } = step
   const { inputsOf, initial, add, remove, rowOf } = aggregateFunctions(step, environment)
   const keyOf = grouping(step, environment)
-  const aggregated = table
-    .groupBy((_key, row) => [keyOf(row), inputsOf(row)], { name })
-    .aggregate(initial, add, remove, { name, ...options, ...storageOf(environment) })
+  const changes = regroup(table.plan, (_key, row) => [keyOf(row as Row), inputsOf(row as Row)], { name })
+  const aggregated = new KGroupedTable<Key, Inputs>(changes).aggregate(initial, add, remove, {
+    name,
+    ...options,
+    ...storageOf(environment),
+  })
   return aggregated.mapValues(rowOf) as KTable<Key, Row>
 }
 
@@ -153,9 +162,12 @@ export function aggregateStream(
   const { inputsOf, initial, add, merge, rowOf } = aggregateFunctions(step, environment)
   const keyOf = grouping(step, environment)
   const rows = new KStream<Key, Row>(
-    transform(stream.plan, 'filter', (record, emit, context) =>
-      record.value === null ? context.drop('null-value') : emit(record),
-    ),
+    transform(stream.plan, 'filter', (record, emit, context) => {
+      if (record.value === null) return context.drop('null-value')
+      if (record.key === null && step.keepsKey && step.hasNullGroups)
+        failValue(environment, KEYLESS, undefined, 'failed')
+      emit(record)
+    }),
   )
   const grouped = (step.keepsKey ? rows : rows.selectKey((_key, row) => keyOf(row)))
     .mapValues(inputsOf)

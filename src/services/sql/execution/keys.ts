@@ -11,13 +11,24 @@ import type { Row, SqlValue } from '../types/sql-types.ts'
 
 export type Key = SqlValue | Windowed<SqlValue>
 
+/**
+ * The key of one column that is NULL, because null is the absence of a key. No text in UTF-8 has a lone surrogate. Stores hold it, so it
+ * must never change.
+ */
+export const NULL_GROUP = '\udc00NULL'
+
+export function groupOfRow(row: Row | null): SqlValue {
+  return keyOfRow(row) ?? NULL_GROUP
+}
+
 export function keyOfRow(row: Row | null): SqlValue {
   return row === null || row.length > 1 ? row : (row[0] ?? null)
 }
 
 export function rowOfKey(key: Key, { keyTypes, window }: Pick<Output, 'keyTypes' | 'window'>): Row {
   const inner = (window === null || key === null ? key : (key as Windowed<SqlValue>).key) as SqlValue
-  return keyTypes.length === 1 ? [inner] : ((inner ?? keyTypes.map(() => null)) as Row)
+  if (inner === null || inner === NULL_GROUP) return keyTypes.map(() => null)
+  return keyTypes.length === 1 ? [inner] : (inner as Row)
 }
 
 export function boundsOfKey(key: Key): Row {
@@ -25,14 +36,19 @@ export function boundsOfKey(key: Key): Row {
   return startMs === undefined || endMs === undefined ? [null, null] : [BigInt(startMs), BigInt(endMs)]
 }
 
+const columnsOfKey = (key: SqlValue, columnCount: number): Row =>
+  columnCount === 1 ? [key === NULL_GROUP ? null : key] : (key as Row)
+
+/** `read` makes the key of a deserialized row. */
 export function keySerializer(
   rows: RowSerializer,
   columnCount: number,
   window: KeyWindow | null,
+  read: typeof keyOfRow = keyOfRow,
 ): Serializer<Key> {
   const plain: Serializer<SqlValue> = {
-    serialize: (key, context) => rows.serialize(columnCount === 1 ? [key] : (key as Row), context),
-    deserialize: (bytes, context) => whenReady(rows.deserialize(bytes, context), keyOfRow),
+    serialize: (key, context) => rows.serialize(columnsOfKey(key, columnCount), context),
+    deserialize: (bytes, context) => whenReady(rows.deserialize(bytes, context), read),
   }
   if (window === null) return plain as Serializer<Key>
   return windowedSerializer(
@@ -42,18 +58,21 @@ export function keySerializer(
 }
 
 /** For `rows` that end with the window's start and end. */
-export function windowFieldsSerializer(rows: RowSerializer, columnCount: number): Serializer<Key> {
+export function windowFieldsSerializer(
+  rows: RowSerializer,
+  columnCount: number,
+  read: typeof keyOfRow,
+): Serializer<Key> {
   const keyOf = (row: Row | null): Key => {
     const [startMs, endMs] = row?.slice(columnCount) ?? []
     if (typeof startMs !== 'number' || typeof endMs !== 'number')
       throw new EvaluationError('A windowed key needs the fields WINDOWSTART and WINDOWEND')
-    return { key: keyOfRow((row as Row).slice(0, columnCount)), startMs, endMs }
+    return { key: read((row as Row).slice(0, columnCount)), startMs, endMs }
   }
   return {
     serialize(windowed, context) {
       const { key, startMs, endMs } = windowed as Windowed<SqlValue>
-      const columns = columnCount === 1 ? [key] : (key as Row)
-      return rows.serialize([...columns, startMs, endMs], context)
+      return rows.serialize([...columnsOfKey(key, columnCount), startMs, endMs], context)
     },
     deserialize: (bytes, context) => whenReady(rows.deserialize(bytes, context), keyOf),
   }

@@ -2,13 +2,14 @@
 import type { Topic } from '../../../client/index.ts'
 import { columnsOf, layoutOf, type Source, WINDOW_COLUMNS } from '../catalog/source.ts'
 import type { RowSerializer } from '../formats/format.ts'
+import { lacksNull, withNullKeys } from '../formats/null-keys.ts'
 import { noColumns } from '../formats/plain.ts'
 import type { SchemaStore } from '../formats/schema-store.ts'
 import { type Layout, openReader, openWriter } from '../formats/serializers.ts'
 import { openTableReader } from '../formats/truncates.ts'
 import type { InsertedRow } from '../planner/insert-values.ts'
 import { type Row, TIMESTAMP } from '../types/sql-types.ts'
-import { type Key, keyOfRow, keySerializer, windowFieldsSerializer } from './keys.ts'
+import { groupOfRow, type Key, keyOfRow, keySerializer, windowFieldsSerializer } from './keys.ts'
 
 export type RowTopic = Topic<Key, Row | null>
 
@@ -23,11 +24,20 @@ function keyLayoutOf(source: Source): Layout {
   return { ...layout, fields: [...layout.fields, ...bounds] }
 }
 
-function topicOf(source: Source, keys: RowSerializer, value: RowSerializer): RowTopic {
+/** Only a query writes the NULL group. In another topic, a key that reads as NULL has more likely not matched its column. */
+function mayHaveNullGroup(source: Source): boolean {
+  const { kind, isDerived, keyFormat } = source
+  const isDistinct = columnsOf(source, 'key').every(({ type }) => !lacksNull(keyFormat, type))
+  return kind === 'TABLE' && (isDerived || keyFormat.name === 'KAFKA') && isDistinct
+}
+
+function topicOf(source: Source, keyRows: RowSerializer, value: RowSerializer): RowTopic {
   const columnCount = columnsOf(source, 'key').length
+  const keys = withNullKeys(keyRows, source.keyFormat)
+  const read = columnCount === 1 && mayHaveNullGroup(source) ? groupOfRow : keyOfRow
   const key = hasWindowFields(source)
-    ? windowFieldsSerializer(keys, columnCount)
-    : keySerializer(keys, columnCount, source.window)
+    ? windowFieldsSerializer(keys, columnCount, read)
+    : keySerializer(keys, columnCount, source.window, read)
   return { name: source.topic, key, value }
 }
 

@@ -8,14 +8,15 @@ import type { Windowed } from '../../../streams/record.ts'
 import type { AsOf } from '../../../streams/state/history-store.ts'
 import type { Drops } from '../../../streams/tasks/drops.ts'
 import type { Topology } from '../../../streams/topology/topology.ts'
-import type { Source } from '../catalog/source.ts'
+import { layoutOf, type Source } from '../catalog/source.ts'
+import { checkGroupKey, lacksNull, withNullKeys } from '../formats/null-keys.ts'
 import type { SchemaStore } from '../formats/schema-store.ts'
 import { openReader } from '../formats/serializers.ts'
 import { isOrderedAggregate, type Plan, type Step, type StepOf, stepsOf } from '../planner/plan.ts'
 import type { Row, SqlValue } from '../types/sql-types.ts'
 import { aggregateStream, aggregateTable } from './aggregation.ts'
 import { haltUnlessSkipped, hasStoredRows, TimestampError, throwsOnInvalidTimestamps } from './failures.ts'
-import { type Key, keyOfRow, keySerializer, rowOfKey } from './keys.ts'
+import { groupOfRow, type Key, keyOfRow, keySerializer, NULL_GROUP, rowOfKey } from './keys.ts'
 import {
   baseOf,
   type Environment,
@@ -137,9 +138,10 @@ class Compiler {
       format === null
         ? undefined
         : keySerializer(
-            openReader({ format, fields, subject: name }, this.#environment.schemas),
+            withNullKeys(openReader({ format, fields, subject: name }, this.#environment.schemas), format),
             fields.length,
             null,
+            input.isTable ? groupOfRow : keyOfRow,
           )
 
     const sizeMs = window?.sizeMs ?? null
@@ -199,10 +201,17 @@ class Compiler {
     }
 
     const options = step === this.#queryable ? { name } : {}
-    if (type === 'RIGHT') return right.leftJoin(left, (b, a, key) => join(a, b, key), options)
-    if (type === 'INNER') return left.join(right, join, options)
-    return type === 'LEFT' ? left.leftJoin(right, join, options) : left.outerJoin(right, join, options)
+    // NULL equals nothing. Only a full join pairs the two NULL groups, because a table has one row for a key.
+    const matched = (row: Row | null, key: Key): Row | null => (isNullGroup(key, step) ? null : row)
+    if (type === 'RIGHT') return right.leftJoin(left, (b, a, key) => join(matched(a, key), b, key), options)
+    if (type === 'INNER') return left.join(right, (a, b, key) => matched(join(a, b, key), key), options)
+    if (type === 'LEFT') return left.leftJoin(right, (a, b, key) => join(a, matched(b, key), key), options)
+    return left.outerJoin(right, join, options)
   }
+}
+
+function isNullGroup(key: Key, { window }: Step): boolean {
+  return (window === null ? key : (key as Windowed<SqlValue>).key) === NULL_GROUP
 }
 
 function joinerOf(
@@ -230,9 +239,19 @@ async function writeTo(
   const choice = sink.isDerived ? 'own' : 'latest'
   const topic = (await writableTopic(sink, environment.schemas, choice)) as Topic<NonNullable<Key>, Row>
   const timestampOf = timestampReader(sink)
+  const keyLayout = layoutOf(sink, 'key')
+  const hasNullGroups = stepsOf(root).some((step) =>
+    step.kind === 'aggregate'
+      ? step.hasNullGroups
+      : step.kind === 'source' && step.isTable && step.source.isDerived,
+  )
+  const checksKeys =
+    hasNullGroups && root.isTable && keyLayout.fields.some(({ type }) => lacksNull(keyLayout.format, type))
+
   const stamped = rows.processValues<Row | null>(
     (context) => ({
       process(record) {
+        if (checksKeys) checkGroupKey(keyLayout, rowOfKey(record.key, root))
         try {
           const timestampMs = timestampOf?.(record as InputRecord) ?? record.timestampMs
           environment.onWrite?.(timestampMs)
@@ -258,7 +277,7 @@ async function writeTo(
     key === null
       ? 0
       : partitionOfKey(
-          inner.serialize(keyOfRow(rowOfKey(key, root)), { topic: sink.topic, field: 'key' }) as Buffer,
+          inner.serialize(groupOfRow(rowOfKey(key, root)), { topic: sink.topic, field: 'key' }) as Buffer,
           count,
         )
   stamped.to(topic, { partitioner })

@@ -139,9 +139,10 @@ export function planAggregate(
 
   const keyTypes = keyTypesOf(groupBy, 'GROUP BY', input, planning)
   const name = planning.stepName('aggregate')
-  // A query that is replaced keeps its types, and one that asks for ksqlDB's results gets ksqlDB's.
+  // A query that is replaced keeps its types and groups, and one that asks for ksqlDB's results gets ksqlDB's.
   const replaced = planning.replacedStep('aggregate', name)
   const widensSums = replaced === undefined ? !asksForNulls(config) : replaced.hasWideSums === true
+  const hasNullGroups = replaced === undefined ? !asksForNulls(config) : replaced.hasNullGroups
   let hasWideSums = false
   const results = calls.map((call) => {
     const { type, inputs, accumulator } = compileAggregate(
@@ -202,6 +203,7 @@ export function planAggregate(
       calls,
       emitsFinal,
       ...(hasWideSums ? { hasWideSums } : {}),
+      ...(hasNullGroups && { hasNullGroups }),
       windows: window && windowsOf(window, emitsFinal, graceMs),
       ...(inTimeOrder && { inTimeOrder }),
     },

@@ -58,6 +58,8 @@ export type Step =
       readonly emitsFinal: boolean
       /** A sum of INTs is a BIGINT. Absent up to release 0.6.0. */
       readonly hasWideSums?: true
+      /** NULL is a group. Absent up to release 0.7.0, whose state lacks those rows. */
+      readonly hasNullGroups?: true
       /** Each update has the value of its timestamp, as a join needs. Absent up to release 0.6.0. */
       readonly inTimeOrder?: boolean
     })

@@ -86,7 +86,8 @@ const OPERATORS = {
   'stream.process': processed,
   'stream.toTable': ({ from, options }) => from.toTable(options),
   'stream.aggregate'({ from, second, id, variant, options, numbers: [byKey] }) {
-    const grouped = byKey ? from.groupByKey() : from.groupBy((_key, value) => keyOf(id, value))
+    // Kafka Streams has no null group, and `groupByKey` has none either.
+    const grouped = (byKey ? from : from.selectKey((_key, value) => keyOf(id, value))).groupByKey()
     if (variant === 'count') return grouped.count(options).mapValues((count) => String(count))
     if (variant === 'reduce') return grouped.reduce((a, b) => valueFrom(a, b), options)
     return variant === 'aggregate'
@@ -106,7 +107,11 @@ const OPERATORS = {
   'table.suppress': ({ from, variant, numbers: [forMs] }) =>
     from.suppress({ forMs, maxRows: variant === 'bounded' ? 2 : undefined }).toStream(),
   'table.aggregate'({ from, id, variant, options }) {
-    const grouped = from.groupBy((_key, value) => [keyOf(id, value), valueFrom(value)])
+    // A null value leaves the row out, as a null group does in Kafka Streams.
+    const grouped = from.groupBy((_key, value) => {
+      const group = keyOf(id, value)
+      return [group, group === null ? null : valueFrom(value)]
+    })
     if (variant === 'count') return grouped.count(options).mapValues((count) => String(count))
     return variant === 'reduce'
       ? grouped.reduce(join, (a, b) => valueFrom(b, a), options)

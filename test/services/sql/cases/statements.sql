@@ -32,10 +32,11 @@ INSERT INTO s (ROWTIME, k, v) VALUES (9, 1, 'abc');
 ASSERT VALUES by_two VALUES (3, 9, 'abc', 1);
 ASSERT VALUES by_none VALUES ('abc', 1);
 
---@test: a group with a null in its key is ignored
+--@test: a group may have a null in its key
 CREATE TABLE t WITH (KEY_FORMAT='JSON') AS SELECT k, v, COUNT(*) AS n FROM s GROUP BY k, v;
 INSERT INTO s VALUES (1, NULL);
 INSERT INTO s VALUES (1, 'x');
+ASSERT VALUES t VALUES (1, NULL, 1);
 ASSERT VALUES t VALUES (1, 'x', 1);
 
 --@test: pseudo-columns, and the fields of a struct or of an aggregate
