@@ -379,6 +379,7 @@ describe.each(['incrementing', 'timestamp', 'timestamp+incrementing'])(
       const source = await start(database, configs)
       expect(await drain(source)).toHaveLength(60_000)
       database.sql(insertRange(20_001, 80_000, 2))
+      await database.clock.pass(600_000)
       expect(await drain(source)).toEqual(Array.from({ length: 30_000 }, (_, index) => 20_001 + 2 * index))
       expect([...source.offsets.values()][0].read.length).toBeLessThan(2000)
     }, 60_000)

@@ -18,6 +18,9 @@ import { type Batch, columnIndex, type OrderedScan, type Row, type Scan, type Sc
 /** The pause after a comparison grows with its rows, to a minute for a full range, and with the time that it took. */
 const PAUSE_PER_ROW_MS = 60_000 / CHECKED_ROWS
 const PAUSE_PER_MS = 20
+/** Most tables never have such a row, so a comparison that finds none is followed by a longer pause. */
+const QUIET_PAUSE_FACTOR = 10
+const PAUSE_MS_MAX = 600_000
 /** One comparison finds at least this many unread rows. The next one follows as soon as they are copied. */
 const UNREAD_ROWS_MAX = 20_000
 const RANKS_PER_QUERY_MAX = 1000
@@ -92,8 +95,9 @@ export class CheckedScan implements Scan {
     this.#unreadRanks = [...new Set(read.unreadAmong(found).map(({ rank }) => rank))]
 
     const nowMs = clock.monotonicMs()
-    this.#dueAtMs =
-      nowMs + Math.max(Math.floor(found.length * PAUSE_PER_ROW_MS), (nowMs - startMs) * PAUSE_PER_MS)
+    const pauseMs = Math.max(found.length * PAUSE_PER_ROW_MS, (nowMs - startMs) * PAUSE_PER_MS)
+    const factor = this.#unreadRanks.length > 0 ? 1 : QUIET_PAUSE_FACTOR
+    this.#dueAtMs = nowMs + Math.min(pauseMs * factor, PAUSE_MS_MAX)
     this.#rowsSinceComparison = isComplete ? 0 : Number.POSITIVE_INFINITY
   }
 
