@@ -129,8 +129,6 @@ it.each([
   const instance = start(counts(), { onError: { deadLetter: 'letters' }, topicConfigs })
   await until(() => instance.warnings().length === 1)
   const retentionOf = async (name) =>
-    (await admin('describeConfigs', [{ type: 'topic', name }]))[0].configs.find(
-      (config) => config.name === 'retention.ms',
-    ).value
+    (await admin('describeConfigs', [{ type: 'topic', name }]))[0].configs['retention.ms'].value
   expect([await retentionOf('letters'), await retentionOf(DROPPED)]).toEqual(['-1', retentionMs])
 })

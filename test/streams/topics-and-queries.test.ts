@@ -56,7 +56,7 @@ describe('internal topics', () => {
     }
     expect(layouts).toEqual([
       [4, 'compact', false, true],
-      [1, 'delete', false, true],
+      [1, 'delete', true, true],
       [4, 'delete', true, true],
       [1, 'compact', false, true],
       [1, 'delete', false, false],

@@ -85,5 +85,5 @@ it('reports each response, and each record that it skips', async () => {
     .poll(reports, { timeout: 60_000 })
     .toEqual(['out-error 1 got b', 'out-success 0 "got a"', 'out-success 2 "got c"'])
   const [{ configs }] = await client.admin.describeConfigs([{ type: 'topic', name: 'out-error' }])
-  expect(configs.find(({ name }) => name === 'retention.ms').value).toBe('-1')
+  expect(configs['retention.ms'].value).toBe('-1')
 }, 120_000)

@@ -127,7 +127,9 @@ describe.each(['AVRO', 'JSON_SR', 'PROTOBUF'])('a capture in %s', (format) => {
       const printed = await copied(format, one, '')
       if (printed?.startsWith('! ')) failed.push(`${one.name}: ${printed.slice(0, 170)}`)
     }
-    expect(failed).toEqual([])
+    // Only Protobuf's times are inferred as a type with milliseconds.
+    const refusals = format === 'PROTOBUF' ? ['TIME', 'TIMESTAMP'] : []
+    expect(failed).toEqual(refusals.map((type) => expect.stringContaining(`is finer than the milliseconds of a ${type}.`)))
   })
 })
 
