@@ -62,6 +62,8 @@ export class ProcessingLoop {
   /** Serializes the loop's steps with the consumer's callbacks. */
   #lock: Promise<unknown> = Promise.resolve()
   #isStopping = false
+  /** Ends the poll of an instance that was idle, which would delay its new tasks. */
+  #assigned = new AbortController()
   #hasRequestedRebalance = false
   #failures = 0
   /** Why uncommitted work was dropped since the last commit. */
@@ -88,7 +90,10 @@ export class ProcessingLoop {
   async run(): Promise<void> {
     const { consumer } = this.#parts.services
     while (!this.#isStopping) {
-      const batches = await consumer.poll({ timeoutMs: this.#pollTimeoutMs() }).catch((error: unknown) => {
+      if (this.#assigned.signal.aborted) this.#assigned = new AbortController()
+      const { signal } = this.#assigned
+      const batches = await consumer.poll({ timeoutMs: this.#pollTimeoutMs(), signal }).catch((error: unknown) => {
+        if (signal.aborted && error === signal.reason) return []
         if (!isRecoverable(error)) throw error
         return this.#changed.sleep(POLL_MS.idle).then(() => [])
       })
@@ -133,6 +138,7 @@ export class ProcessingLoop {
       services.config.onEvent({ type: 'assigned', active: assignment.active, standby: assignment.standby })
       this.#parts.onState('restoring')
       this.#startTasks()
+      this.#assigned.abort()
     })
   }
 

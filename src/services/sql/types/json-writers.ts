@@ -39,6 +39,8 @@ function presentWriter(type: SqlType, times: 'numbers' | 'text', spell: Spelling
     case 'BYTES':
       return (value: Buffer) => `"${value.toString('base64')}"`
     case 'ARRAY': {
+      // A collected array is written whole at each update, and one call is several times as fast as one per item.
+      if (['STRING', 'INTEGER', 'BOOLEAN'].includes(type.item.kind)) return JSON.stringify
       const write = jsonWriter(type.item, times, spell)
       return (items: SqlValue[]) => `[${items.map((item) => write(item)).join()}]`
     }
