@@ -23,6 +23,7 @@ async function startRelay(database) {
     body: JSON.stringify({
       'connector.class': 'io.debezium.connector.postgresql.PostgresConnector',
       'database.hostname': database.host,
+      'database.sslmode': database.ssl ? 'verify-full' : 'prefer',
       'database.port': database.port,
       'database.user': database.user,
       'database.password': database.password ?? '',

@@ -2,7 +2,7 @@
 
 import { excerpt } from '../../common/errors.ts'
 import type { Catalog } from './catalog/catalog.ts'
-import type { Config } from './catalog/declared-source.ts'
+import type { Config } from './catalog/config.ts'
 import { SqlError } from './errors.ts'
 import { FORMAT_NAMES } from './formats/format.ts'
 import type { Statement, StatementOf } from './syntax/ast.ts'

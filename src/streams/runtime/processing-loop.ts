@@ -92,11 +92,13 @@ export class ProcessingLoop {
     while (!this.#isStopping) {
       if (this.#assigned.signal.aborted) this.#assigned = new AbortController()
       const { signal } = this.#assigned
-      const batches = await consumer.poll({ timeoutMs: this.#pollTimeoutMs(), signal }).catch((error: unknown) => {
-        if (signal.aborted && error === signal.reason) return []
-        if (!isRecoverable(error)) throw error
-        return this.#changed.sleep(POLL_MS.idle).then(() => [])
-      })
+      const batches = await consumer
+        .poll({ timeoutMs: this.#pollTimeoutMs(), signal })
+        .catch((error: unknown) => {
+          if (signal.aborted && error === signal.reason) return []
+          if (!isRecoverable(error)) throw error
+          return this.#changed.sleep(POLL_MS.idle).then(() => [])
+        })
       await this.#exclusive(() => this.#step(batches))
     }
     await this.#exclusive(() => this.#commit())

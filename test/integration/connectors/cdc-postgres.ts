@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, it } from 'vitest'
+import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { createNodeClock } from '../../../src/runtime/node/timers/clock.ts'
 import { parseConfig, testSource } from '../../../src/services/connect/api/index.ts'
@@ -99,8 +99,10 @@ function replicationCase(server): void {
   it("runs the manual's replication example, which keeps a NULL beside a default", async () => {
     const { sql, port } = server()
     await sql(`CREATE EXTENSION IF NOT EXISTS hstore; CREATE TABLE public.customers (id int PRIMARY KEY, tier text DEFAULT 'basic', tags hstore);
+      CREATE TABLE public.orders (id int PRIMARY KEY);
       CREATE TABLE public.copy_of_customers (LIKE public.customers INCLUDING ALL);
       INSERT INTO public.customers VALUES (1, NULL, hstore(ARRAY['a"b', 'c\\d', 'e', NULL])), (2, 'gold', NULL)`)
+    onTestFinished(() => sql('DROP TABLE public.orders'))
     await using cluster = await startCluster()
     await using worker = await startWorker(cluster)
     const manual = readFileSync(MANUAL, 'utf8').replaceAll('"secret"', `"${PASSWORD}"`)

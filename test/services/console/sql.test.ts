@@ -57,6 +57,7 @@ it('runs statements only with ALTER on the cluster, and lists them with DESCRIBE
 it('pauses, resumes and terminates a query with the rights of those statements, and shows its warnings only with them', async () => {
   const [ada, bob] = await Promise.all(['ada', 'bob'].map((user) => logIn(user)))
   await ada.run(`CREATE STREAM nulls (k STRING) WITH (KAFKA_TOPIC='nulls', PARTITIONS=1, VALUE_FORMAT='JSON');
+    SET 'ksql.fail.on.error'='false';
     CREATE TABLE counted AS SELECT k, COUNT(*) AS n FROM nulls GROUP BY k; INSERT INTO nulls VALUES (NULL)`)
   const stepOf = async (user) =>
     (await user.get('pipelines')).body.steps.find(({ id }) => id.startsWith('query CTAS_COUNTED'))

@@ -129,7 +129,9 @@ describe.each(['AVRO', 'JSON_SR', 'PROTOBUF'])('a capture in %s', (format) => {
     }
     // Only Protobuf's times are inferred as a type with milliseconds.
     const refusals = format === 'PROTOBUF' ? ['TIME', 'TIMESTAMP'] : []
-    expect(failed).toEqual(refusals.map((type) => expect.stringContaining(`is finer than the milliseconds of a ${type}.`)))
+    expect(failed).toEqual(
+      refusals.map((type) => expect.stringContaining(`is finer than the milliseconds of a ${type}.`)),
+    )
   })
 })
 

@@ -8,10 +8,9 @@ import { typeOfSchema } from '../formats/serializers.ts'
 import type { ColumnDefinition, CreateSource } from '../syntax/ast.ts'
 import { BYTES, type Field, printType, quoteName, sameType } from '../types/sql-types.ts'
 import { checkSource, timestampOf } from './checks.ts'
+import type { Config } from './config.ts'
 import { columnsOf, HEADERS_TYPE, type Source, type SourceColumn } from './source.ts'
 import { formatNamed, SOURCE_PROPERTIES, WithClause } from './with-clause.ts'
-
-export type Config = ReadonlyMap<string, string>
 
 function declaredColumn(
   { name, type, constraint, headerKey }: ColumnDefinition,

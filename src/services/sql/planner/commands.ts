@@ -8,7 +8,8 @@ import {
   requireSource,
 } from '../catalog/catalog.ts'
 import { checkSource } from '../catalog/checks.ts'
-import { type Config, declaredSource } from '../catalog/declared-source.ts'
+import type { Config } from '../catalog/config.ts'
+import { declaredSource } from '../catalog/declared-source.ts'
 import { derivedSource } from '../catalog/derived-source.ts'
 import { columnsOf, describeKind, type Source } from '../catalog/source.ts'
 import { SINK_PROPERTIES, SOURCE_PROPERTIES, WithClause } from '../catalog/with-clause.ts'

@@ -1,7 +1,7 @@
 /** A step with what the planner knows about its key, and the steps that need no further decision. */
 import type { Catalog } from '../catalog/catalog.ts'
 import { checkKeyTypes } from '../catalog/checks.ts'
-import type { Config } from '../catalog/declared-source.ts'
+import type { Config } from '../catalog/config.ts'
 import { columnsOf, PSEUDO_COLUMNS, type Source, storedColumnsOf, WINDOW_COLUMNS } from '../catalog/source.ts'
 import { SqlError } from '../errors.ts'
 import { asksForNulls } from '../execution/failures.ts'

@@ -1,6 +1,6 @@
 /** Checks that CREATE OR REPLACE keeps what exists readable: the records of a topic, and the state of a query. */
 
-import type { Config } from '../catalog/declared-source.ts'
+import type { Config } from '../catalog/config.ts'
 import {
   columnsOf,
   describeKind,

@@ -1,6 +1,6 @@
 /** The server's configs, under ksqlDB's names. */
 import type { ServiceConfig } from '../../common/config.ts'
-import type { Config } from '../catalog/declared-source.ts'
+import type { Config } from '../catalog/config.ts'
 import { checkedProperty, PROPERTIES } from '../session.ts'
 
 export interface SqlConfig {

@@ -10,7 +10,7 @@ import {
   type PersistentQuery,
   requireSource,
 } from '../catalog/catalog.ts'
-import type { Config } from '../catalog/declared-source.ts'
+import type { Config } from '../catalog/config.ts'
 import { SqlError } from '../errors.ts'
 import { failurePolicy } from '../execution/failures.ts'
 import { registerSchemas } from '../execution/schemas.ts'

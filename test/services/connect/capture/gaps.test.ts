@@ -246,3 +246,15 @@ describe('signals through Kafka', () => {
     expect(await countReads(capture)).toBe(6)
   })
 })
+
+it.each([
+  [{}, 'delete'],
+  [{ 'topic.creation.default.cleanup.policy': 'compact' }, 'compact'],
+])('with %j, the topic of a table has the cleanup policy %s', async (config, policy) => {
+  await using capture = await startCapture(config)
+  const [{ configs }] = await capture.virtual.run(
+    capture.client.admin.describeConfigs([{ type: 'topic', name: 'p.db.t' }]),
+  )
+  expect([configs['cleanup.policy'].value, configs['retention.ms'].value]).toEqual([policy, '604800000'])
+  expect(await capture.events()).toHaveLength(4)
+})

@@ -1,0 +1,2 @@
+/** The properties under which a statement runs. */
+export type Config = ReadonlyMap<string, string>
