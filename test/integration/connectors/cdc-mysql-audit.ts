@@ -70,7 +70,9 @@ async function namesOmittedTables(server): Promise<void> {
   const lasting = [...(server.flavor === 'mariadb' ? ['child'] : []), 'mispelt', 'seen']
 
   const warnings = []
-  expect(await validate(server, config, (_, message) => warnings.push(message))).toBeUndefined()
+  expect(await validate(server, config, (_, message) => warnings.push(message))).toMatch(
+    /^There is no table shop.hidden, shop.seen, shop.mispelt /,
+  )
   expect(named(warnings.join())).toEqual([...lasting, 'hidden', 'partly', 'written'].sort())
   await using task = await startTask(config)
   expect(changesOf(await takeUntil(task, hasSnapshot))).toEqual(['r 0'])
