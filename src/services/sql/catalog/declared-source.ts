@@ -1,16 +1,16 @@
 /** Turns CREATE STREAM and CREATE TABLE into a source, with columns from the registry where none are declared. */
 import { excerpt } from '../../../common/errors.ts'
 import { SqlError } from '../errors.ts'
+import { asksForNulls } from '../execution/failures.ts'
 import { type Format, type Side, schemaTypeOf, wrappingsOf } from '../formats/format.ts'
 import type { SchemaStore } from '../formats/schema-store.ts'
 import { typeOfSchema } from '../formats/serializers.ts'
 import type { ColumnDefinition, CreateSource } from '../syntax/ast.ts'
 import { BYTES, type Field, printType, quoteName, sameType } from '../types/sql-types.ts'
 import { checkSource, timestampOf } from './checks.ts'
+import type { Config } from './config.ts'
 import { columnsOf, HEADERS_TYPE, type Source, type SourceColumn } from './source.ts'
 import { formatNamed, SOURCE_PROPERTIES, WithClause } from './with-clause.ts'
-
-export type Config = ReadonlyMap<string, string>
 
 function declaredColumn(
   { name, type, constraint, headerKey }: ColumnDefinition,
@@ -117,6 +117,9 @@ export async function declaredSource(
       ? declared.columns.filter(({ role }) => role !== 'key')
       : [...value.columns, ...columnsOf(declared, 'headers')]
   const columns = [...key.columns, ...others]
+  const exactSides = (['key', 'value'] as const).filter(
+    (side) => ({ key, value })[side].format.name === 'PROTOBUF' && columnsOf(declared, side).length === 0,
+  )
   return checkSource({
     name: statement.name,
     kind: statement.sourceKind,
@@ -129,6 +132,7 @@ export async function declaredSource(
     isReadOnly: statement.isReadOnly,
     isDerived: false,
     usesRecordSchemas: true,
+    ...(exactSides.length > 0 && !asksForNulls(config) && { exactSides }),
     statement: text,
   })
 }

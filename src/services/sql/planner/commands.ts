@@ -8,7 +8,8 @@ import {
   requireSource,
 } from '../catalog/catalog.ts'
 import { checkSource } from '../catalog/checks.ts'
-import { type Config, declaredSource } from '../catalog/declared-source.ts'
+import type { Config } from '../catalog/config.ts'
+import { declaredSource } from '../catalog/declared-source.ts'
 import { derivedSource } from '../catalog/derived-source.ts'
 import { columnsOf, describeKind, type Source } from '../catalog/source.ts'
 import { SINK_PROPERTIES, SOURCE_PROPERTIES, WithClause } from '../catalog/with-clause.ts'
@@ -98,7 +99,7 @@ function queryOf(
   writes: Source,
   { text, catalog, config }: CommandInput,
 ): PersistentQuery {
-  const { epoch = catalog.sequence, skipped } = catalog.queries.get(id) ?? {}
+  const { epoch = catalog.sequence, isPaused = false, skipped } = catalog.queries.get(id) ?? {}
   return {
     id,
     epoch,
@@ -107,7 +108,7 @@ function queryOf(
     reads: reads.map(({ name }) => name),
     writes: writes.name,
     properties: Object.fromEntries(config),
-    isPaused: false,
+    isPaused,
     ...(skipped && { skipped }),
   }
 }
@@ -217,7 +218,7 @@ async function createAsSelect(statement: CreateAsSelect, input: CommandInput): P
   )
   return {
     id: idOf(sink.kind, sink.name, 'create'),
-    message: `Created query with ID ${id}`,
+    message: `Created query with ID ${id}${query.isPaused ? `. It stays paused until RESUME ${id}.` : ''}`,
     newTopic,
     created: sink,
     query,

@@ -3,23 +3,10 @@ import { describe, expect, it } from 'vitest'
 import { parseConfig, testSource } from '../../../../src/services/connect/api/index.ts'
 import { jdbcSource } from '../../../../src/services/connect/connectors/jdbc/source/connector.ts'
 import { FakePostgres, LOGIN, serverError } from './fake-postgres.ts'
+import { start } from './jdbc-source.ts'
 
 const SERIAL = 'CREATE TABLE t (id INTEGER PRIMARY KEY, note TEXT);'
 const insert = (...ids) => `INSERT INTO t (id) VALUES (${ids.join('), (')})`
-
-async function start(database, configs, options = {}) {
-  const { clock, log } = database
-  const source = await testSource(
-    jdbcSource,
-    { ...LOGIN, 'batch.max.rows': '2', 'poll.interval.ms': '1000', ...configs },
-    { clock, log, ...options },
-  )
-  const records = () => clock.run(source.poll())
-  const poll = async () => (await records()).map(({ value }) => Number(value.id))
-  /** The ids of each poll. */
-  const polls = async (count) => (count === 0 ? [] : [await poll(), ...(await polls(count - 1))])
-  return { ...source, records, poll, polls }
-}
 
 describe('bulk mode', () => {
   it('reads each table to its end, and again after the poll interval', async () => {
@@ -73,7 +60,7 @@ describe('incrementing mode', () => {
   it('reads pages without a pause, and resumes after its offset', async () => {
     const database = new FakePostgres(`${SERIAL} ${insert(1, 2, 3, 4)}`)
     const source = await start(database, { mode })
-    expect((await source.records()).map(({ sourceOffset }) => sourceOffset)).toEqual([
+    expect((await source.records()).map(({ sourceOffset }) => sourceOffset)).toMatchObject([
       { incrementing: 1n },
       { incrementing: 2n },
     ])
@@ -203,7 +190,10 @@ describe('the timestamp modes', () => {
     )
     const own = { mode, 'timestamp.column.name': 'changed,at' }
     const first = await start(database, own)
-    expect([await first.poll(), [...first.offsets.values()]]).toEqual([[1, 2], [offset]])
+    expect([await first.poll(), [...first.offsets.values()]]).toEqual([
+      [1, 2],
+      [{ ...offset, read: expect.any(String) }],
+    ])
     const second = await start(database, own, { offsets: first.offsets })
     expect(await second.polls(3)).toEqual(rest)
     database.sql("UPDATE t SET changed = '2020-01-01 00:00:00.001004' WHERE id = 1")
@@ -508,6 +498,7 @@ describe('tables', () => {
 
 it.each([
   [{ query: 'query' }, { incrementing: 2n ** 60n, timestamp: 1, timestamp_nanos: 0 }, null],
+  [{ table: 't' }, { incrementing: 1, read: 'text' }, null],
   [{ table: 't' }, null, null],
   [{ protocol: '1' }, null, 'The partition must be'],
   [{ table: 't' }, { id: 1 }, 'may only hold the integers'],
