@@ -16,13 +16,12 @@ export function isDeadLetterTopic(name: string): boolean {
   return name.startsWith(DEAD_LETTER_TOPIC_PREFIX) || /(-dlt|\.DLT)$/.test(name)
 }
 
-/** The configs for a new topic. A dead letter topic keeps its letters, unless `configs` say how long to keep them. */
+/** The configs for a new topic. A dead letter topic has no limit of time or size but those in `configs`. */
 export function withLetterRetention(
   name: string,
   configs: Readonly<Record<string, string>> = {},
 ): Readonly<Record<string, string>> {
-  const hasRetention = Object.keys(DEAD_LETTER_RETENTION).some((config) => config in configs)
-  return isDeadLetterTopic(name) && !hasRetention ? { ...DEAD_LETTER_RETENTION, ...configs } : configs
+  return isDeadLetterTopic(name) ? { ...DEAD_LETTER_RETENTION, ...configs } : configs
 }
 
 /** For a group's topic. A letter is larger than its record, which may have been compressed. */

@@ -35,6 +35,16 @@ it('sends a source record once, whenever a replay has added letters for it', asy
   expect(await shop.json('dlq list')).toEqual([])
 })
 
+it("does not write a key's older letter over its newer one", async () => {
+  await using shop = await startWithTopic()
+  await shop.must('topic create state -c cleanup.policy=compact')
+  const at = (offset: number, ageMs: number) =>
+    letterOf(offset, { key: 'k', timestampMs: shop.world.nowMs - ageMs })
+  await shop.send('dlq.g', at(9, 1_000), at(5, 5_000))
+  expect(await shop.resend('--to state')).toMatchObject({ sent: 1, outdated: 1 })
+  expect(await shop.values('state')).toEqual(['v9'])
+})
+
 it('sends a record again that has failed again in a retry topic', async () => {
   await using shop = await startWithTopic()
   await shop.send('dlq.g', letterOf(1), letterOf(1))

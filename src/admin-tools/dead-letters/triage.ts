@@ -107,6 +107,9 @@ export class Triage {
   /** Null for a topic that is not compacted. Its records are events, and none replaces another. */
   readonly #versions = new Map<string, KeyVersions | null>()
 
+  /** The time of each key's last letter that goes to another compacted topic than its source. It may not be written yet. */
+  readonly #sentTimes = new Map<string, number>()
+
   private constructor(letters: LetterTopic, request: ResendRequest) {
     this.ranges = selectedRanges(letters, request)
     this.#request = request
@@ -185,7 +188,15 @@ export class Triage {
     const identity = identityOf(letter, target)
     if (identity !== null && this.#settled.has(identity)) return { kind: 'repeated', target }
     if (identity !== null) this.#settled.add(identity)
-    return { kind: this.#isOutdated(letter, target) ? 'outdated' : 'send', target }
+    if (this.#isOutdated(letter, target)) return { kind: 'outdated', target }
+
+    const { key } = letter.record
+    if (key !== null && target !== sourceTopicOf(letter.failure) && this.isCompacted(target)) {
+      const name = digestOf(`${target} `, key)
+      if ((this.#sentTimes.get(name) ?? 0) > timeOf(letter)) return { kind: 'outdated', target }
+      this.#sentTimes.set(name, timeOf(letter))
+    }
+    return { kind: 'send', target }
   }
 
   #isOutdated(letter: Letter, target: string): boolean {
