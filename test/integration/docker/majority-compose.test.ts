@@ -1,11 +1,12 @@
 /** A kafkajs application sends a file to the nodes of `docker-compose.yml`. All three are killed, and only two return. */
-import { readFileSync, writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
 import type { Kafka } from 'kafkajs'
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { freePortWith } from '../../cluster/support/free-port.ts'
 import { kafkaOf, startConsumer } from '../../cluster/support/kafkajs-client.ts'
+import { execute } from '../../support/processes.ts'
 import { until } from '../../support/wait.ts'
 import { ComposeProject, docker } from './docker-cli.ts'
 import { BUILD_TIMEOUT_MS, buildImage, hasDocker, IMAGE } from './docker-engine.ts'
@@ -17,7 +18,7 @@ const LINES_PER_SEND = 12
 const STALL_MS_MAX = 90_000
 
 /** The project's own file, with the image under test and free ports. */
-function composeProject(firstPort: number): ComposeProject {
+function composeProject(firstPort: number) {
   const directory = temporaryDirectory('sluice-compose-')
   const file = join(directory.path, 'docker-compose.yml')
   const text = readFileSync(join(ROOT, 'docker-compose.yml'), 'utf8')
@@ -29,7 +30,18 @@ function composeProject(firstPort: number): ComposeProject {
 
   const project = new ComposeProject(file)
   onTestFinished(() => project.remove().finally(() => directory.remove()))
-  return project
+
+  const script = join(directory.path, 'docker/cli')
+  mkdirSync(dirname(script))
+  writeFileSync(
+    script,
+    readFileSync(join(ROOT, 'docker/cli'), 'utf8').replace('set -- sluice', `set -- ${IMAGE}`),
+  )
+  const env = { ...process.env, COMPOSE_PROJECT_NAME: project.name }
+  /** The README's alias, run outside the project's directory. */
+  const sluice = (...words: string[]) =>
+    execute(['sh', script, ...words], { env, cwd: join(ROOT, 'examples') })
+  return { project, sluice }
 }
 
 /** Repeats a whole send after an error, as the manual advises for crashes. A line's key is its number. */
@@ -60,7 +72,7 @@ describe.skipIf(!hasDocker)('the Compose cluster', () => {
   }, async () => {
     const lines = readFileSync(join(ROOT, 'package-lock.json'), 'utf8').split('\n')
     const port = await freePortWith([0, 1, 2])
-    const project = composeProject(port)
+    const { project, sluice } = composeProject(port)
     const kafka = kafkaOf({ bootstrap: NODES.map((_, index) => `localhost:${port + index}`).join() })
     await project.up(...NODES)
     const containers = (await project.run('ps', '--quiet')).split('\n')
@@ -82,5 +94,10 @@ describe.skipIf(!hasDocker)('the Compose cluster', () => {
     await expect.poll(() => read().size, { timeout: STALL_MS_MAX }).toBe(lines.length)
     expect(read()).toEqual(new Map(lines.entries()))
     expect(await docker('inspect', '--format', '{{.State.Status}}', containers[0])).toBe('exited')
+
+    await sluice('topic', 'create', 'files', '--replication-factor', '2')
+    await sluice('produce', 'files', '--file', '../LICENSE')
+    expect(await sluice('consume', 'files')).toContain('Apache License')
+    expect(await sluice('__complete', '--', 'group', 'describe', 'read')).toBe('readers\n')
   })
 })
