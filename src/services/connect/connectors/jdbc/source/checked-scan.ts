@@ -23,16 +23,26 @@ const QUIET_PAUSE_FACTOR = 10
 const PAUSE_MS_MAX = 600_000
 /** One comparison finds at least this many unread rows. The next one follows as soon as they are copied. */
 const UNREAD_ROWS_MAX = 20_000
+const RESTORED_ROWS_MAX = 10 * CHECKED_ROWS
 const RANKS_PER_QUERY_MAX = 1000
 const FETCH_ROWS = 5000
 
 interface Range {
   readonly above: bigint | null
-  readonly upTo?: bigint
+  readonly upTo?: bigint | undefined
   readonly ranks?: readonly bigint[]
   /** What follows the rank in ORDER BY. */
   readonly suffix?: string
 }
+
+/** The rows that were read in a range, which ends at `upTo` or at the position. */
+interface Checked {
+  readonly read: ReadRows
+  readonly upTo?: bigint
+}
+
+const REMEDY =
+  'Stop the connector, and set this table\'s offset before those rows to copy them again, or remove "read" from the offset to go on without the new ones'
 
 export class CheckedScan implements Scan {
   readonly #target: ScanTarget
@@ -41,8 +51,10 @@ export class CheckedScan implements Scan {
   readonly #summary: Summary | null
   /** Null until the first pass has restored it. */
   #read: ReadRows | null = null
-  /** The ranks that have unread rows, in ascending order. */
-  #unreadRanks: bigint[] = []
+  /** The range as it was before a pass pushed rows out of it. Those get a last comparison after the pass, which occupies the connection. */
+  #leaving: Required<Checked> | null = null
+  /** What the last comparison found, in ascending order. */
+  #unread: RowKey[] = []
   #dueAtMs = Number.NEGATIVE_INFINITY
   #rowsSinceComparison = 0
   #hasScanStarted = false
@@ -64,19 +76,46 @@ export class CheckedScan implements Scan {
 
     // The scan's rows push others out of the range, so the comparison comes first.
     if (!this.#hasScanStarted) {
-      if (this.#unreadRanks.length === 0 && this.#isComparisonDue(isFirst)) await this.#compare(session, read)
-      if (this.#unreadRanks.length > 0) return await this.#copyUnread(session, read)
+      if (this.#unread.length === 0) await this.#compareLeaving(session, read)
+      if (this.#unread.length === 0 && this.#isComparisonDue(isFirst)) await this.#compare(session, read)
+      if (this.#unread.length > 0) return await this.#copyUnread(session, read)
     }
 
     const batch = await this.#scan.next(session, !this.#hasScanStarted)
     this.#hasScanStarted = true
     if (batch.rows.length === 0) return batch
     read.add(this.#keysOf(batch))
-    read.trim()
+    if (read.isFull) this.#trim(read)
     this.#rowsSinceComparison += batch.rows.length
     // One summary serves the whole batch: a restart at an earlier row reads the later ones again, whatever it says of them.
     const summary = this.#summarize(read)
     return { ...batch, offsets: batch.offsets.map((offset) => offset && { ...offset, ...summary }) }
+  }
+
+  #trim(read: ReadRows): void {
+    if (this.#leaving === null) {
+      // More rows of the highest rank may follow.
+      this.#leaving = { read: new ReadRows(read.floor), upTo: (read.keys.at(-1) as RowKey).rank - 1n }
+      this.#leaving.read.add(read.keys)
+    }
+    read.trim()
+  }
+
+  async #compareLeaving(session: Session, { floor }: ReadRows): Promise<void> {
+    if (this.#leaving === null) return
+    const { read, upTo } = this.#leaving
+    await this.#findUnread(session, { read, upTo: floor !== null && floor < upTo ? floor : upTo })
+    if (this.#unread.length === 0) this.#leaving = null
+  }
+
+  async #findUnread(
+    session: Session,
+    { read, upTo }: Checked,
+  ): Promise<{ found: RowKey[]; isComplete: boolean }> {
+    const limit = read.size + UNREAD_ROWS_MAX
+    const found = await this.#fetchKeys(session, { above: read.floor, upTo, suffix: `LIMIT ${limit}` })
+    this.#unread = read.unreadAmong(found)
+    return { found, isComplete: found.length < limit }
   }
 
   #isComparisonDue(isFirst: boolean): boolean {
@@ -88,32 +127,45 @@ export class CheckedScan implements Scan {
   async #compare(session: Session, read: ReadRows): Promise<void> {
     const { clock } = this.#target
     const startMs = clock.monotonicMs()
-    const limit = read.size + UNREAD_ROWS_MAX
-    const found = await this.#fetchKeys(session, { above: read.floor, suffix: `LIMIT ${limit}` })
-    const isComplete = found.length < limit
-    if (isComplete) read.markGone(found)
-    this.#unreadRanks = [...new Set(read.unreadAmong(found).map(({ rank }) => rank))]
+    const { found, isComplete } = await this.#findUnread(session, { read })
+    if (isComplete) read.markGone(found, this.#scan.hasIdentity)
 
     const nowMs = clock.monotonicMs()
     const pauseMs = Math.max(found.length * PAUSE_PER_ROW_MS, (nowMs - startMs) * PAUSE_PER_MS)
-    const factor = this.#unreadRanks.length > 0 ? 1 : QUIET_PAUSE_FACTOR
+    const factor = this.#unread.length > 0 ? 1 : QUIET_PAUSE_FACTOR
     this.#dueAtMs = nowMs + Math.min(pauseMs * factor, PAUSE_MS_MAX)
     this.#rowsSinceComparison = isComplete ? 0 : Number.POSITIVE_INFINITY
   }
 
   async #copyUnread(session: Session, read: ReadRows): Promise<Batch> {
-    const ranks = this.#unreadRanks.slice(0, Math.min(this.#target.batchRows, RANKS_PER_QUERY_MAX))
-    const pages = await Array.fromAsync(this.#select(session, '*', { above: null, ranks }))
-    const result = { columns: pages[0]?.columns ?? [], rows: pages.flatMap((page) => page.rows) }
-    const unread = read.unreadAmong(this.#keysOf(result))
-    // Rows that share a key, as a join's do, cannot be told apart. All are copied if one is new.
-    const hashes = new Set(unread.map(({ hash }) => hash))
-    const keyOf = this.#keyReader(result)
-    const rows = result.rows.filter((row) => hashes.has(keyOf(row)?.hash ?? -1))
+    const rankCount = Math.min(this.#target.batchRows, RANKS_PER_QUERY_MAX)
+    const ranks = new Set<bigint>()
+    const hashes = new Set<number>()
+    let takenCount = 0
+    for (const { rank, hash } of this.#unread) {
+      if (ranks.size === rankCount && !ranks.has(rank)) break
+      ranks.add(rank)
+      hashes.add(hash)
+      takenCount++
+    }
 
-    this.#unreadRanks = this.#unreadRanks.slice(ranks.length)
-    read.add(unread)
-    read.trim(ranks.at(-1))
+    // Rows that share a key, as a join's do, cannot be told apart. All are copied if one is new.
+    const result = { columns: [] as Result['columns'], rows: [] as Row[] }
+    for await (const page of this.#select(session, '*', { above: null, ranks: [...ranks] })) {
+      const keyOf = this.#keyReader(page)
+      result.columns = page.columns
+      result.rows.push(...page.rows.filter((row) => hashes.has(keyOf(row)?.hash ?? -1)))
+    }
+    const { rows } = result
+    const checked = this.#leaving?.read ?? read
+    const unread = checked.unreadAmong(this.#keysOf(result))
+    if (this.#target.isExactlyOnce && unread.length < rows.length) throw this.#sharedKey([...ranks])
+
+    const lastRank = (this.#unread[takenCount - 1] as RowKey).rank
+    this.#unread = this.#unread.slice(takenCount)
+    checked.add(unread)
+    // The comparison may have ended among the rows of the last rank.
+    checked.trim(lastRank - 1n)
     const offset = { ...this.#scan.position?.offset, ...this.#summarize(read) }
     const offsets = rows.map((_, index) => (index === rows.length - 1 ? offset : undefined))
     return { columns: result.columns, rows, offsets, isLast: false }
@@ -121,7 +173,7 @@ export class CheckedScan implements Scan {
 
   #summarize(read: ReadRows): SourceOffset {
     const { position } = this.#scan
-    return position === null ? {} : { read: read.summarize(this.#signature, position.rank) }
+    return position === null ? {} : { read: read.summarize(this.#signature, position.progress) }
   }
 
   /** Finds the rows of the stored summary in the table again. */
@@ -130,19 +182,22 @@ export class CheckedScan implements Scan {
     const summary = this.#summary
     if (position === null) return new ReadRows(null)
     // A position beyond the summary was set by a user, who wants the rows before it skipped.
-    if (summary === null || position.rank > summary.top) return await this.#assumeRead(session)
+    if (summary === null || position.progress > summary.progress) return await this.#assumeRead(session)
 
-    const { floor, split, count } = summary
+    const { floor, split, tally } = summary
     const read = new ReadRows(floor)
     if (split !== null) {
-      const counted = await this.#fetchKeys(session, {
+      const found = await this.#fetchKeys(session, {
         above: floor,
         upTo: split,
-        suffix: `LIMIT ${count + 1}`,
+        suffix: `LIMIT ${RESTORED_ROWS_MAX}`,
       })
-      // If there are more, the new ones are unknown, and so all of them count as unread.
-      if (counted.length <= count) read.add(counted)
-      else if (this.#target.isExactlyOnce) throw this.#unidentifiedRows(floor, split)
+      const matched = tally.match(found)
+      // Doubtful rows count as unread, and so do all if some of them were not fetched.
+      const isComplete = found.length < RESTORED_ROWS_MAX
+      if (isComplete) read.add(matched.read)
+      if (this.#target.isExactlyOnce && (!isComplete || matched.doubtful.length > 0))
+        throw this.#unidentifiedRows(floor, split)
     }
 
     const hashes = new HashCounts(summary.hashes)
@@ -162,8 +217,15 @@ export class CheckedScan implements Scan {
     const scan = this.#scan
     const range = `${floor === null ? '' : `above ${scan.formatRank(floor)} and `}up to ${scan.formatRank(split)}`
     return new Error(
-      `rows with ${scan.rankSql} ${range} have appeared behind the offset while the task was stopped, and copying that range again would repeat others. ` +
-        'Stop the connector, and set this table\'s offset before that range to copy it again, or remove "read" from the offset to go on without the new rows',
+      `rows with ${scan.rankSql} ${range} have appeared behind the offset since the last check, and copying them would repeat others. ${REMEDY}`,
+    )
+  }
+
+  #sharedKey(ranks: readonly bigint[]): Error {
+    const scan = this.#scan
+    return new Error(
+      `a new row shares its ${scan.rankSql}, ${scan.formatRank(ranks[0] as bigint)} or later, with rows that were copied, and copying it would repeat those. ` +
+        `Track a unique column. ${REMEDY}`,
     )
   }
 

@@ -18,6 +18,7 @@ const ROWS_PER_ID_MAX = 100_000
 
 export class IncrementingScan implements OrderedScan {
   readonly keyColumns: OrderedScan['keyColumns']
+  readonly hasIdentity = true
   readonly rankSql: string
   readonly #target: ScanTarget
   readonly #column: string
@@ -37,10 +38,10 @@ export class IncrementingScan implements OrderedScan {
   }
 
   get position(): OrderedScan['position'] {
-    const rank = this.#lastId
-    return rank === null
+    const id = this.#lastId
+    return id === null
       ? null
-      : { rank, offset: { incrementing: rank, ...this.#restartCheck?.filesAtOffset } }
+      : { progress: id, offset: { incrementing: id, ...this.#restartCheck?.filesAtOffset } }
   }
 
   async prepare(session: Session): Promise<void> {

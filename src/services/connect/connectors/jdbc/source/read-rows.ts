@@ -8,9 +8,10 @@
 export const CHECKED_ROWS = 50_000
 /** Entries are dropped in steps of this many, because each step copies the rest. */
 const TRIM_STEP = 5000
-/** An offset identifies this many of the highest rows, and only counts the others. */
-const STORED_ROWS = 200
+/** An offset has the hashes of this many of the highest rows, and a tally of the others. */
+const STORED_ROWS = 150
 const HASH_BYTES = 6
+const TALLY_CLASSES = 64
 
 export interface RowKey {
   /** The id or time by which the scan orders the row. */
@@ -27,10 +28,11 @@ interface Entry extends RowKey {
 /** What an offset says about the rows that were read. */
 export interface Summary {
   readonly floor: bigint | null
-  /** The rows above `floor` and up to this rank are counted, and those above it have hashes. Null if all have. */
+  /** The rows above `floor` and up to this rank are in `tally`, and those above it have hashes. Null if all have. */
   readonly split: bigint | null
-  readonly top: bigint
-  readonly count: number
+  /** Of the position that the summary was written for. */
+  readonly progress: bigint
+  readonly tally: Tally
   readonly hashes: readonly number[]
 }
 
@@ -63,18 +65,58 @@ export class HashCounts {
   }
 }
 
-const SUMMARY = /^(\w+):(-?\d*):(-?\d*):(-?\d+):(\d+):([\w-]*)$/
+/** The number of rows and the XOR of their hashes, for each class of hashes. That identifies one new row per class. */
+export class Tally {
+  readonly #bytes: Buffer
+
+  constructor(text = '') {
+    this.#bytes = Buffer.alloc(TALLY_CLASSES * 8)
+    this.#bytes.write(text, 'base64url')
+  }
+
+  static #placeOf(hash: number): number {
+    return (Math.floor(hash / 2 ** 32) % TALLY_CLASSES) * 8
+  }
+
+  add(hash: number, count: 1 | -1): void {
+    const place = Tally.#placeOf(hash)
+    this.#bytes.writeInt32BE(this.#bytes.readInt32BE(place) + count, place)
+    this.#bytes.writeInt32BE(this.#bytes.readInt32BE(place + 4) ^ hash, place + 4)
+  }
+
+  /** Sorts the rows that the table has now. Those in neither list are new. Of the `doubtful` ones, some are. */
+  match(found: readonly RowKey[]): { read: RowKey[]; doubtful: RowKey[] } {
+    const rest = new Tally(this.toString())
+    for (const { hash } of found) rest.add(hash, -1)
+    const result = { read: [] as RowKey[], doubtful: [] as RowKey[] }
+    for (const [place, keys] of Map.groupBy(found, ({ hash }) => Tally.#placeOf(hash))) {
+      const surplus = -rest.#bytes.readInt32BE(place)
+      const difference = rest.#bytes.readInt32BE(place + 4)
+      const added = surplus === 1 ? keys.findIndex(({ hash }) => (hash | 0) === difference) : -1
+      const list = surplus > 0 && added < 0 ? result.doubtful : result.read
+      if (surplus < keys.length)
+        for (const [index, key] of keys.entries()) if (index !== added) list.push(key)
+    }
+    return result
+  }
+
+  toString(): string {
+    return this.#bytes.toString('base64url')
+  }
+}
+
+const SUMMARY = /^(\w+):(-?\d*):(-?\d*):(-?\d+):([\w-]*):([\w-]*)$/
 
 /** Null if the text is malformed, or was written for other columns than those of `signature`. */
 export function parseSummary(text: unknown, signature: string): Summary | null {
-  const [, written, floor, split, top = '', count, encoded = ''] = SUMMARY.exec(String(text)) ?? []
+  const [, written, floor, split, progress = '', tally, encoded = ''] = SUMMARY.exec(String(text)) ?? []
   if (written !== signature) return null
   const bytes = Buffer.from(encoded, 'base64url')
   return {
     floor: floor ? BigInt(floor) : null,
     split: split ? BigInt(split) : null,
-    top: BigInt(top),
-    count: Number(count),
+    progress: BigInt(progress),
+    tally: new Tally(tally),
     hashes: Array.from({ length: Math.floor(bytes.length / HASH_BYTES) }, (_, index) =>
       bytes.readUIntBE(index * HASH_BYTES, HASH_BYTES),
     ),
@@ -86,7 +128,8 @@ const byRank = (a: RowKey, b: RowKey): number => (a.rank < b.rank ? -1 : a.rank 
 export class ReadRows {
   /** In the order of their ranks. */
   #entries: Entry[] = []
-  #goneCount = 0
+  /** Of the entries that are not gone. */
+  #tally = new Tally()
   #floor: bigint | null
 
   constructor(floor: bigint | null) {
@@ -102,24 +145,33 @@ export class ReadRows {
     return this.#entries.length
   }
 
+  get isFull(): boolean {
+    return this.size >= CHECKED_ROWS + TRIM_STEP
+  }
+
+  get keys(): readonly RowKey[] {
+    return this.#entries
+  }
+
   add(keys: readonly RowKey[]): void {
     let isSorted = true
     for (const { rank, hash } of keys) {
       if (this.#floor !== null && rank <= this.#floor) continue
       isSorted &&= rank >= (this.#entries.at(-1)?.rank ?? rank)
       this.#entries.push({ rank, hash, isGone: false })
+      this.#tally.add(hash, 1)
     }
     if (!isSorted) this.#entries.sort(byRank)
   }
 
   /** Drops the lowest entries beyond the bound. The floor does not pass `highestFloor`, above which unread rows wait. */
   trim(highestFloor?: bigint): void {
-    if (this.size < CHECKED_ROWS + TRIM_STEP) return
+    if (!this.isFull) return
     const { rank } = this.#entries[this.size - CHECKED_ROWS - 1] as Entry
     const floor = highestFloor !== undefined && highestFloor < rank ? highestFloor : rank
     this.#floor = floor
     this.#entries = this.#entries.filter((entry) => entry.rank > floor)
-    this.#countGone()
+    this.#recount()
   }
 
   /** Returns those of `found` that were not read. */
@@ -128,24 +180,30 @@ export class ReadRows {
     return found.filter(({ hash }) => !read.take(hash))
   }
 
-  /** `found` is all that the table has in the range. A deleted row that stayed in the summary's count would hide a new one. */
-  markGone(found: readonly RowKey[]): void {
+  /**
+   * `found` is all that the table has in the range. A deleted row that stayed in the tally would hide a new one.
+   * If keys have no identity, so would its entry.
+   */
+  markGone(found: readonly RowKey[], hasIdentity: boolean): void {
     const present = new HashCounts(found.map(({ hash }) => hash))
     for (const entry of this.#entries) entry.isGone = !present.take(entry.hash)
-    this.#countGone()
+    if (!hasIdentity) this.#entries = this.#entries.filter(({ isGone }) => !isGone)
+    this.#recount()
   }
 
-  /** The text that `parseSummary` reads. `position` is the rank of the scan's position. */
-  summarize(signature: string, position: bigint): string {
+  /** The text that `parseSummary` reads. */
+  summarize(signature: string, progress: bigint): string {
     const split = this.#entries[this.size - STORED_ROWS - 1]?.rank ?? null
     const stored = this.#entries.slice(-STORED_ROWS).filter(({ rank }) => split === null || rank > split)
-    const count = this.size - this.#goneCount - stored.filter(({ isGone }) => !isGone).length
+    const tally = new Tally(this.#tally.toString())
+    for (const { hash, isGone } of stored) if (!isGone) tally.add(hash, -1)
     const bytes = Buffer.alloc(stored.length * HASH_BYTES)
     for (const [index, { hash }] of stored.entries()) bytes.writeUIntBE(hash, index * HASH_BYTES, HASH_BYTES)
-    return [signature, this.#floor, split, position, count, bytes.toString('base64url')].join(':')
+    return [signature, this.#floor, split, progress, tally, bytes.toString('base64url')].join(':')
   }
 
-  #countGone(): void {
-    this.#goneCount = this.#entries.reduce((count, { isGone }) => count + Number(isGone), 0)
+  #recount(): void {
+    this.#tally = new Tally()
+    for (const { hash, isGone } of this.#entries) if (!isGone) this.#tally.add(hash, 1)
   }
 }

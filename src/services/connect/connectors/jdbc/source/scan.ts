@@ -23,9 +23,11 @@ export interface Scan {
 export interface OrderedScan extends Scan {
   /** The columns of the rank, and those that tell the rows of one rank apart. */
   readonly keyColumns: { readonly rank: readonly string[]; readonly others: readonly string[] }
+  /** Whether a key stands for the same row whenever it appears. A time alone does not. */
+  readonly hasIdentity: boolean
   readonly rankSql: string
-  /** The scan continues after it. Null before the first row. */
-  readonly position: { readonly offset: SourceOffset; readonly rank: bigint } | null
+  /** The scan continues after it. Null before the first row. `progress` orders offsets, and unlike a rank depends on no time zone. */
+  readonly position: { readonly offset: SourceOffset; readonly progress: bigint } | null
   /** Call it before each first batch, and before `position` is used. It leaves the connection free. */
   prepare(session: Session): Promise<void>
   /** The rank is null for an invalid date. */

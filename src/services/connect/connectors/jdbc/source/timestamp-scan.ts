@@ -81,6 +81,7 @@ function rankOf(parser: DatetimeParser, text: string): bigint | null {
 
 export class TimestampScan implements OrderedScan {
   readonly keyColumns: OrderedScan['keyColumns']
+  readonly hasIdentity: boolean
   readonly rankSql: string
   readonly #target: ScanTarget
   readonly #options: TimestampOptions
@@ -100,6 +101,7 @@ export class TimestampScan implements OrderedScan {
     const quoted = timeColumns.map(target.database.dialect.quote).join(', ')
     this.rankSql = timeColumns.length > 1 ? `COALESCE(${quoted})` : quoted
     this.keyColumns = { rank: timeColumns, others: idColumn === null ? primaryKey : [idColumn] }
+    this.hasIdentity = this.keyColumns.others.length > 0
     this.#target = target
     this.#options = options
     this.#commits = new CommitHorizon(target)
@@ -108,10 +110,7 @@ export class TimestampScan implements OrderedScan {
 
   get position(): OrderedScan['position'] {
     const offset = this.#position
-    if (offset === null) return null
-    const time = timeOf(offset)
-    const zoneMs = offset.timestamp === ZERO_DATE_MS ? 0 : this.#zone.offsetMsAt(offset.timestamp)
-    return { offset, rank: time.epochNanos + BigInt(zoneMs) * NANOS_PER_MS }
+    return offset && { offset, progress: timeOf(offset).epochNanos }
   }
 
   async prepare(session: Session): Promise<void> {
