@@ -2,8 +2,9 @@
 import { expect, it } from 'vitest'
 import { windowedSerializer } from '../../src/streams/encoding/windowed.ts'
 import { serializers, windows } from '../../src/streams/index.ts'
+import { manifestOf, updateManifest } from '../../src/streams/topics/manifest.ts'
 import { a, b, byWindow, driverOf, pair, tumbling } from './driver.ts'
-import { clicks, KEYS, out, simulated, topologyOf } from './support.ts'
+import { clicks, KEYS, ONE_PARTITION, out, simulated, topologyOf } from './support.ts'
 
 const groupOf = (_key, value) => (value === '-' ? undefined : value)
 
@@ -70,4 +71,32 @@ it('has one task for it, which a query finds, and one partition for its results'
   expect(received).toEqual(KEYS.map((_, index) => `null=${index + 1}`))
   expect(await world.settled(streams.query('counts').get(null))).toBe(KEYS.length)
   expect((await offsets('out')).slice(1)).toEqual([0, 0, 0])
+})
+
+it.each([
+  ['new state counts', (entry) => entry, ['null=1', 'null=0', 'x=1']],
+  ['the state of 0.7.0 goes on dropping', ({ hasNullGroup, ...entry }) => entry, ['x=1']],
+])("%s a table's null group", async (_, asStored, expected) => {
+  const { start, send, until, received, world, client } = await simulated(ONE_PARTITION)
+  const topology = topologyOf((builder) =>
+    builder
+      .table(clicks)
+      .groupBy((key, value) => [groupOf(key, value), 1])
+      .count()
+      .toStream()
+      .to(out),
+  )
+  const manifest = manifestOf(topology)
+  await world.settled(
+    client.admin.createTopics([{ name: 'app-topology', configs: { 'cleanup.policy': 'compact' } }]),
+  )
+  const entries = manifest.entries.map((entry) => ({ ...asStored(entry), topicId: null }))
+  await world.settled(updateManifest(client, 'app', null, { ...manifest, entries }))
+
+  const { streams } = start(topology)
+  await send(clicks, { key: 'k', value: '-' })
+  await until(() => received.length + streams.metrics().dropped['null-key'] > 0)
+  await send(clicks, { key: 'k', value: 'x' })
+  await until(() => received.includes('x=1'))
+  expect(received.toSorted()).toEqual(expected.toSorted())
 })

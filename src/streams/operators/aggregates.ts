@@ -166,18 +166,29 @@ export function regroup(
   options: Grouping,
 ): PartitionedPlan {
   table.requestOldValues(true)
-  const changes = withNode(table, 'group-by', (context) => regrouper(context, selector, options))
-  return repartition([changes], {
+  // State that has dropped the null group's rows goes on dropping them, or they would be subtracted without having been added.
+  const changes = withNode(
+    table,
+    'group-by',
+    (context): Operator =>
+      regrouper(
+        context,
+        selector,
+        options.hasNullGroup === true && regrouped.topics.every(context.hasNullGroup),
+      ),
+  )
+  const regrouped: PartitionedPlan = repartition([changes], {
     ...options,
     value: changeSerializer(options.value ?? defaultValueSerializer),
     orderOf: ({ value }) => (value as GroupChange).orderMs,
   })
+  return regrouped
 }
 
 function regrouper(
   context: NodeContext,
   selector: (key: unknown, value: unknown) => readonly [unknown, unknown],
-  { hasNullGroup = false }: Grouping,
+  hasNullGroup: boolean,
 ): Operator {
   const lacksGroup = (group: unknown): boolean => !hasNullGroup && (group ?? null) === null
   let orderMs = Math.max(0, context.streamTimeMs)

@@ -317,6 +317,7 @@ export class ActiveTask {
       time: this.#time,
       onRewind: () => this.watermark?.rewind(),
       spans: this.#services.spans,
+      hasNullGroup: (topic: string) => catalog.get(topic)?.hasNullGroup === true,
       partitionCountOf: (topic: string) => catalog.get(topic)?.partitionCount ?? 0,
       bytesOf: (definition: StoreDefinition) =>
         this.stores.find((store) => store.definition === definition)?.bytes ?? globalBytesOf(definition),

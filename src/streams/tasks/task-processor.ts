@@ -10,7 +10,14 @@ import type { BufferedStore } from '../state/buffered-store.ts'
 import { heldInputAmong } from '../state/held-input.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
 import { copyOfDropped } from '../topics/dropped-records.ts'
-import type { DropReason, GraphNode, NodeContext, Operator, RecordSource } from '../topology/graph.ts'
+import {
+  type DropReason,
+  type GraphNode,
+  type NodeContext,
+  type Operator,
+  type RecordSource,
+  topicOf,
+} from '../topology/graph.ts'
 import { type TimePaths, timePathsOf } from '../topology/time-paths.ts'
 import { AsyncLane } from './async-lane.ts'
 import { type Drops, dropOf, type LossReason } from './drops.ts'
@@ -46,6 +53,8 @@ export interface TaskHost extends OutboxOptions, FutureOptions, FailureOptions {
   readonly droppedTopic?: string | undefined
   bytesOf(definition: StoreDefinition): BufferedStore
   wallMs(): number
+  /** Without it, all state is new. */
+  hasNullGroup?(topic: string): boolean
   /** Called once for a record, however many windows it has missed. */
   onDrop?(drop: Drops): void
   /** The first record of the present has taken time back. */
@@ -467,6 +476,7 @@ export class TaskProcessor {
       store: (definition) => this.store(definition),
       eventTime: (definition, name) => host.bytesOf(definition).eventTime(name),
       mark: (definition, name) => host.bytesOf(definition).mark(name),
+      hasNullGroup: (topic) => host.hasNullGroup?.(topicOf(host.applicationId, topic)) ?? true,
       drop: (reason, cause) => this.#drop(reason, cause),
       send: (sink, record) => this.outbox.add(sink, record, this.#span, onLateFailure),
       schedule: (intervalMs, clock, callback) =>

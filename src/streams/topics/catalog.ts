@@ -16,6 +16,8 @@ export interface TopicFacts {
   readonly firstPartitionCount?: number | undefined
   /** For an input: the manifest knows that the group has committed it. */
   readonly hasOffsets?: boolean | undefined
+  /** For an internal topic: as in the manifest. */
+  readonly hasNullGroup?: boolean
 }
 
 /** By real name: every topic that the application reads or writes, unless a function chooses it. */

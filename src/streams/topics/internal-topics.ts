@@ -15,6 +15,7 @@ import { droppedTopicOf, prepareDroppedTopic } from './dropped-records.ts'
 import { checkOffsets, fetchCommittedTopics, withCommits } from './lost-offsets.ts'
 import { findLostTopics } from './lost-topics.ts'
 import {
+  continuing,
   identified,
   manifestOf,
   manifestTopicOf,
@@ -139,7 +140,7 @@ export async function prepareTopics(
       : NO_PLACEMENT
   const topology = rerouted(built, groups)
   const placed = guarded.flatMap(({ topics }) => topics)
-  const manifest = { ...manifestOf(topology), ...(placed.length > 0 && { placed }) }
+  const manifest = { ...continuing(previous, manifestOf(topology)), ...(placed.length > 0 && { placed }) }
   const orphans = [
     ...orphanedTopics(previous, manifest, config.discardState),
     // A producer may have created a lost topic again, with the wrong configs.
@@ -201,5 +202,11 @@ export async function prepareTopics(
       { ...facts, firstPartitionCount: first?.partitionCount, hasOffsets: first?.hasOffsets },
     ] as const
   })
-  return { topology, guarded, catalog: new Map([...outputs, ...withHistory, ...created, ...dropped]) }
+  const grouped = manifest.entries
+    .filter(({ hasNullGroup }) => hasNullGroup)
+    .map(({ topic }) => realName(`~${topic}`))
+  const internal = [...created].map(
+    ([name, facts]) => [name, { ...facts, hasNullGroup: grouped.includes(name) }] as const,
+  )
+  return { topology, guarded, catalog: new Map([...outputs, ...withHistory, ...internal, ...dropped]) }
 }

@@ -21,6 +21,8 @@ export interface ManifestEntry {
   readonly layout: string
   /** Null until the topic has been created. Release 0.1.0 omits it. */
   readonly topicId?: string | null
+  /** Set on a repartition topic that has carried the null group from its start. Releases up to 0.7.0 dropped those records. */
+  readonly hasNullGroup?: true
 }
 
 export interface Manifest {
@@ -48,13 +50,29 @@ export function manifestOf({ graph, subTopologies }: Topology): Manifest {
   const stores = subTopologies
     .flatMap(({ stores }) => stores)
     .map(({ name, layout }) => ({ name, topic: `${name}-changelog`, layout }))
-  const repartitions = [...graph.sources.keys()]
-    .filter(isInternal)
-    .map((name) => ({ name: name.slice(1), topic: name.slice(1), layout: 'repartition' }))
+  const grouped = graph.nodes.flatMap(({ sinks }) =>
+    sinks.filter((sink) => sink.hasNullGroup).map(({ topic }) => topic),
+  )
+  const repartitions = [...graph.sources.keys()].filter(isInternal).map((name) => ({
+    name: name.slice(1),
+    topic: name.slice(1),
+    layout: 'repartition',
+    ...(grouped.includes(name) && { hasNullGroup: true as const }),
+  }))
   return {
     version: STATE_FORMAT_VERSION,
     entries: [...stores, ...repartitions].sort((a, b) => (a.topic < b.topic ? -1 : 1)),
   }
+}
+
+/** A topic that `previous` lists without the null group does not gain it. */
+export function continuing(previous: Manifest | null, next: Manifest): Manifest {
+  const lacking =
+    previous?.entries.filter(({ hasNullGroup }) => !hasNullGroup).map(({ topic }) => topic) ?? []
+  const entries = next.entries.map(({ hasNullGroup, ...entry }) =>
+    hasNullGroup && !lacking.includes(entry.topic) ? { ...entry, hasNullGroup } : entry,
+  )
+  return { ...next, entries }
 }
 
 /** Null if the topic is empty. */

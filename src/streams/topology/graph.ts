@@ -42,6 +42,8 @@ export interface NodeContext {
   store<Store>(definition: StoreDefinition<Store>): Store
   eventTime(definition: StoreDefinition, name: string): EventTime
   mark(definition: StoreDefinition, name: string): Mark
+  /** Whether the state behind this repartition topic has counted the null group from its start. */
+  hasNullGroup(topic: TopicName): boolean
   /** `unprocessable` is for a failure that the operator has handled itself. */
   drop(reason: DropReason | 'unprocessable', cause?: unknown): void
   send(sink: Sink, record: StreamRecord): void

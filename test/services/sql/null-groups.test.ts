@@ -68,3 +68,19 @@ it("drops such rows with ksqlDB's setting, also once the query is replaced witho
     UNSET 'ksql.fail.on.error'; ${totals('country').replace('CREATE', 'CREATE OR REPLACE')} ${ROWS}`)
   expect(await rowsOf(sandbox, 'TOTALS')).toEqual([': 1', ': 2'])
 })
+
+it.each([
+  ['c.country', ['DE: 5', 'null: 1', 'null: 101', 'null: 111']],
+  ['s.country', ['DE: 5', ': 1', 'null: 100', 'null: 110']],
+])('has the NULL group of %s after a LEFT JOIN on it', async (key, expected) => {
+  const sandbox = await run(`${SALES} CREATE TABLE c (country STRING PRIMARY KEY, name STRING) ${on('c')};
+    CREATE TABLE totals AS SELECT ${key}, SUM(cents) AS total FROM sales s LEFT JOIN c ON s.country = c.country GROUP BY ${key};
+    INSERT INTO c (ROWTIME, country, name) VALUES (0, 'DE', 'Germany'); ${sell("'a', 'DE', 0, 5")} ${ROWS}`)
+  expect(await rowsOf(sandbox, 'TOTALS')).toEqual(expected)
+})
+
+it('does not take the empty text in a DELIMITED key of another query for a NULL group', async () => {
+  const sandbox = await run(`${SALES} ${totals('shop, country', "WITH (KEY_FORMAT='DELIMITED')")}
+    CREATE TABLE copied AS SELECT * FROM totals; ${sell("'a', '', 0, 1")}`)
+  expect(await rowsOf(sandbox, 'COPIED')).toHaveLength(1)
+})

@@ -6,7 +6,7 @@ import { type Lineage, lineageOf, mergeLineages } from './lineage.ts'
 import type { Source } from './source.ts'
 
 /** Raise it when a command or a plan gets a form that this version would misread. */
-export const COMMAND_VERSION = 3
+export const COMMAND_VERSION = 4
 
 export interface PersistentQuery {
   readonly id: string

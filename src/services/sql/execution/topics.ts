@@ -2,7 +2,7 @@
 import type { Topic } from '../../../client/index.ts'
 import { columnsOf, layoutOf, type Source, WINDOW_COLUMNS } from '../catalog/source.ts'
 import type { RowSerializer } from '../formats/format.ts'
-import { lacksNull, withNullKeys } from '../formats/null-keys.ts'
+import { lacksNulls, withNullKeys } from '../formats/null-keys.ts'
 import { noColumns } from '../formats/plain.ts'
 import type { SchemaStore } from '../formats/schema-store.ts'
 import { type Layout, openReader, openWriter } from '../formats/serializers.ts'
@@ -25,10 +25,9 @@ function keyLayoutOf(source: Source): Layout {
 }
 
 /** Only a query writes the NULL group. In another topic, a key that reads as NULL has more likely not matched its column. */
-function mayHaveNullGroup(source: Source): boolean {
+export function mayHaveNullGroup(source: Source): boolean {
   const { kind, isDerived, keyFormat } = source
-  const isDistinct = columnsOf(source, 'key').every(({ type }) => !lacksNull(keyFormat, type))
-  return kind === 'TABLE' && (isDerived || keyFormat.name === 'KAFKA') && isDistinct
+  return kind === 'TABLE' && (isDerived || keyFormat.name === 'KAFKA') && !lacksNulls(layoutOf(source, 'key'))
 }
 
 function topicOf(source: Source, keyRows: RowSerializer, value: RowSerializer): RowTopic {

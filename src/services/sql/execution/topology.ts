@@ -9,7 +9,7 @@ import type { AsOf } from '../../../streams/state/history-store.ts'
 import type { Drops } from '../../../streams/tasks/drops.ts'
 import type { Topology } from '../../../streams/topology/topology.ts'
 import { layoutOf, type Source } from '../catalog/source.ts'
-import { checkGroupKey, lacksNull, withNullKeys } from '../formats/null-keys.ts'
+import { checkGroupKey, lacksNulls, withNullKeys } from '../formats/null-keys.ts'
 import type { SchemaStore } from '../formats/schema-store.ts'
 import { openReader } from '../formats/serializers.ts'
 import { isOrderedAggregate, type Plan, type Step, type StepOf, stepsOf } from '../planner/plan.ts'
@@ -29,7 +29,7 @@ import {
   rowFunction,
   timestampReader,
 } from './rows.ts'
-import { readableTopic, recordValue, writableTopic } from './topics.ts'
+import { mayHaveNullGroup, readableTopic, recordValue, writableTopic } from './topics.ts'
 
 export type RowStream = KStream<Key, Row | null>
 type RowTable = KTable<Key, Row>
@@ -243,10 +243,9 @@ async function writeTo(
   const hasNullGroups = stepsOf(root).some((step) =>
     step.kind === 'aggregate'
       ? step.hasNullGroups
-      : step.kind === 'source' && step.isTable && step.source.isDerived,
+      : step.kind === 'source' && step.source.isDerived && mayHaveNullGroup(step.source),
   )
-  const checksKeys =
-    hasNullGroups && root.isTable && keyLayout.fields.some(({ type }) => lacksNull(keyLayout.format, type))
+  const checksKeys = hasNullGroups && root.isTable && lacksNulls(keyLayout)
 
   const stamped = rows.processValues<Row | null>(
     (context) => ({

@@ -9,10 +9,14 @@ import type { Format, RowLayout, RowSerializer } from './format.ts'
 const KAFKA_NULL = toBuffer(NULL_KEY_BYTES)
 
 /** Whether the format has no NULL in a key, or writes it as it writes an empty text or a zero. */
-export function lacksNull({ name, nullable, isUnwrapped }: Format, { kind }: SqlType): boolean {
+function lacksNull({ name, nullable, isUnwrapped }: Format, { kind }: SqlType): boolean {
   if (name === 'AVRO') return isUnwrapped
   if (name === 'DELIMITED') return kind === 'STRING' || kind === 'BYTES'
   return name.startsWith('PROTOBUF') && nullable === undefined
+}
+
+export function lacksNulls({ format, fields }: RowLayout): boolean {
+  return fields.some(({ type }) => lacksNull(format, type))
 }
 
 /** The format KAFKA has no NULL of its own. */

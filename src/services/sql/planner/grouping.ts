@@ -174,8 +174,15 @@ export function planAggregate(
       throw new SqlError(`${printExpression(part)} must be in GROUP BY, or inside an aggregate function`)
     })
 
+  // After such a join, a column may be NULL where the key is not, and a row may have no key.
+  const isPadded =
+    hasNullGroups && stepsOf(input).some((step) => step.kind === 'join' && step.type !== 'INNER')
   const keepsKey =
-    !input.isTable && input.window === null && relation.partitioning !== null && isKeyedBy(relation, groupBy)
+    !isPadded &&
+    !input.isTable &&
+    input.window === null &&
+    relation.partitioning !== null &&
+    isKeyedBy(relation, groupBy)
   const emitsFinal = clauses.emit === 'FINAL'
   const output = {
     keyTypes,
