@@ -12,7 +12,6 @@ import type { Connection } from '../../runtime/network.ts'
 import { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
 import { ANONYMOUS, type SecurityProtocol, usesSasl, usesTls } from '../../security/security-protocol.ts'
 import type { ConnectionRateQuotas } from '../quotas/connection-rate-quotas.ts'
-import type { AccessLease } from '../security/access-lease.ts'
 import type { AuditLog } from '../security/audit-log.ts'
 import type { ListenerTls, TlsSession } from '../security/listener-security.ts'
 import type { OpenLogins } from '../security/open-logins.ts'
@@ -34,7 +33,6 @@ export interface ListenerSecurity {
   readonly tls: ListenerTls
   readonly sasl: SaslEnvironment
   readonly logins: Pick<OpenLogins, 'onLogin'>
-  readonly access: Pick<AccessLease, 'admit'>
 }
 
 export interface AcceptorHost {
@@ -135,15 +133,12 @@ export class Acceptor {
 
     const onLogin = (): void => {
       endAuthentication()
-      if (accepted.connection === null) return
-      security.logins.onLogin(accepted.connection)
-      security.access.admit(accepted.connection)
+      if (accepted.connection !== null) security.logins.onLogin(accepted.connection)
     }
     const start = ({ connection, principal }: TlsSession): void => {
       const sasl = usesSasl(protocol) ? new SaslSession(security.sasl, listenerName, address, onLogin) : null
       if (sasl === null) endAuthentication()
       this.#start(accepted, connection, { principal, sasl })
-      if (sasl === null && accepted.connection !== null) security.access.admit(accepted.connection)
     }
     if (!usesTls(protocol)) start({ connection: socket, principal: ANONYMOUS })
     else

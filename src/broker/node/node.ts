@@ -406,7 +406,7 @@ export class Node {
     const listeners = createListeners(
       services,
       this.#options.handlers ?? handlers,
-      security.listeners,
+      security,
       parts.health.guard,
     )
     this.#resources.defer(() => listeners.close(STOP_GRACE_MS))

@@ -2,10 +2,18 @@
  * Ends the access of logged-in clients while a broker has no contact with the controller.
  *
  * Such a broker does not learn of deleted users, tokens and ACLs. It cannot tell whether the others have moved on or are down,
- * so it assumes the first. It closes connections and fails no login, because clients retry only after a closed connection.
+ * so it assumes the first. It closes connections, because clients retry only after that.
+ *
+ * It still completes a login and serves Metadata, and closes the connection at any other request. A kafkajs consumer stops for good if
+ * its login is cut short, and a new client needs the list of the other brokers.
+ *
  * Operators keep their access: the node's own config names them, and they must be able to repair the cluster.
  */
 
+import { apiVersions } from '../../protocol/messages/api-versions.ts'
+import { metadata } from '../../protocol/messages/metadata.ts'
+import { saslAuthenticate } from '../../protocol/messages/sasl-authenticate.ts'
+import { saslHandshake } from '../../protocol/messages/sasl-handshake.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Log } from '../../runtime/log.ts'
@@ -16,8 +24,17 @@ import type { LoggedInConnection } from './open-logins.ts'
 /** Several elections fit into this time. */
 const LEASE_MS_MIN = 10_000
 const REASON = 'this broker cannot confirm its login without the controller'
+const ALWAYS_SERVED: ReadonlySet<number> = new Set(
+  [apiVersions, saslHandshake, saslAuthenticate, metadata].map(({ key }) => key),
+)
 
 type Connection = Pick<LoggedInConnection, 'principal' | 'sasl' | 'socket' | 'close'>
+
+interface GuardedCall {
+  readonly api: { readonly key: number }
+  readonly connection: Connection
+  disconnect(reason: string): void
+}
 
 export interface LeaseSources {
   readonly clock: Pick<Clock, 'monotonicMs'>
@@ -55,18 +72,25 @@ export class AccessLease {
     const hadLapsed = this.#hasLapsed
     this.#hasLapsed =
       nowMs - this.#confirmedMs >= leaseMs && this.#failedChecks >= limits.staleMetadataChecksMin
-    if (this.#hasLapsed && !hadLapsed) for (const connection of connections) this.admit(connection)
+    if (this.#hasLapsed && !hadLapsed)
+      for (const connection of connections) if (this.#hasEnded(connection)) connection.close(REASON)
   }
 
-  /** Closes the connection if its access has ended. Call it whenever a connection gets its principal. */
-  admit(connection: Connection): void {
-    if (!this.#hasLapsed || !this.#isRevocable(connection)) return
+  /** As an interceptor of requests. */
+  onRequest(_request: unknown, call: GuardedCall): boolean {
+    if (!this.#hasLapsed || ALWAYS_SERVED.has(call.api.key) || !this.#hasEnded(call.connection)) return true
+    call.disconnect(REASON)
+    return false
+  }
+
+  #hasEnded(connection: Connection): boolean {
+    if (!this.#hasLapsed || !this.#isRevocable(connection)) return false
     if (!this.#hasWarned)
       this.#sources.log.warn(
-        'Refusing all logins but those of super users and nodes: this broker has no contact with the controller',
+        'Refusing all clients but super users and nodes: this broker has no contact with the controller',
       )
     this.#hasWarned = true
-    connection.close(REASON)
+    return true
   }
 
   /** Whether a change of the metadata could have ended this client's access. */

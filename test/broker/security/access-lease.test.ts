@@ -4,6 +4,7 @@ import { Client } from '../../../src/client/index.ts'
 import { Cluster, createNodeClientWorld } from '../../../src/client/internal.ts'
 import { type StartedCluster, startCluster } from '../../../src/embedded/testing.ts'
 import { describeHealth } from '../../../src/protocol/extensions/describe-health.ts'
+import { listGroups } from '../../../src/protocol/messages/list-groups.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 
 const USERS = { app: 'secret', operator: 'secret' }
@@ -15,7 +16,7 @@ async function logIn(cluster: StartedCluster, nodeId: number, user?: string, mec
   const own = new Cluster(createNodeClientWorld(), { bootstrap: [cluster.bootstrap[nodeId - 1]], sasl })
   onTestFinished(() => own.close())
   const connection = await own.connection(null).catch(() => null)
-  return async (api = metadata, request = { topics: [] }) =>
+  return async (api = listGroups, request = {}) =>
     (await connection?.request(api, request).catch(() => null)) != null
 }
 
@@ -38,12 +39,14 @@ it.each([
 
     await cluster.advance('5s')
     const operator = await logIn(cluster, 3, 'operator')
+    const anew = await logIn(cluster, 3, 'app', mechanism)
     expect({
       open: await isOpenServed(),
-      anew: await acceptsLogin(cluster, 3, 'app', mechanism),
+      metadata: await anew(metadata, { topics: [] }),
+      anew: await anew(),
       elsewhere: await acceptsLogin(cluster, 1, 'app', mechanism),
       operator: await operator(describeHealth, {}),
-    }).toEqual({ open: false, anew: false, elsewhere: true, operator: true })
+    }).toEqual({ open: false, metadata: true, anew: false, elsewhere: true, operator: true })
 
     await cluster.heal()
     await cluster.advance('10s')

@@ -8,18 +8,18 @@ import type { BrokerServices } from '../../handlers/common/services.ts'
 import { MemberRedirect } from '../../handlers/consumers/member-redirect.ts'
 import { SharedAdmission } from '../../handlers/routing/admission.ts'
 import type { StaleMetadataGuard } from '../../health/stale-metadata-guard.ts'
-import type { ListenerSecurity } from '../../network/acceptor.ts'
 import { type ConnectionLimits, Listeners } from '../../network/listeners.ts'
 import { ClientQuotas } from '../../quotas/client-quotas.ts'
 import { ConnectionRateQuotas } from '../../quotas/connection-rate-quotas.ts'
 import { changeAudit } from '../../requests/change-audit.ts'
 import { Dispatcher } from '../../requests/dispatcher.ts'
 import { Throttling } from '../../requests/throttling.ts'
+import type { NodeSecurity } from './node-security.ts'
 
 export function createListeners(
   services: BrokerServices,
   handlers: readonly Handler[],
-  security: ListenerSecurity,
+  { listeners: security, access }: NodeSecurity,
   guard: StaleMetadataGuard,
 ): Listeners {
   const { world, metrics, settings, quorum, authorizer, audit } = services
@@ -31,7 +31,15 @@ export function createListeners(
   const dispatcher = new Dispatcher(
     services,
     handlers,
-    [admission, guard, throttling, changeAudit(audit), services.clientReads, new MemberRedirect(services)],
+    [
+      access,
+      admission,
+      guard,
+      throttling,
+      changeAudit(audit),
+      services.clientReads,
+      new MemberRedirect(services),
+    ],
     anyErrorResponse,
   )
   return new Listeners(

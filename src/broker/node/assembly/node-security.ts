@@ -84,7 +84,6 @@ export async function openSecurity(context: SecurityContext): Promise<NodeSecuri
     access,
     listeners: {
       logins,
-      access,
       protocolOf,
       audit,
       tls,
