@@ -23,8 +23,8 @@ export const bugs = [
   },
   {
     name: 'topic delete --regex deletes without --execute',
-    file: 'src/cli/topics/delete.ts',
-    from: ' || (flags.regex && !flags.execute)',
+    file: 'src/cli/service-state.ts',
+    from: 'if (flags.regex && ask === undefined) return confirmPlan(terminal, flags)',
     to: '',
     tests: ['test/cli/habits.test.ts'],
   },

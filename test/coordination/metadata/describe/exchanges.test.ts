@@ -102,6 +102,8 @@ function withKafkasDefaults(
           ),
       )
       .map((row) => {
+        // Kafka needs a restart to change it.
+        if (row.name === 'auto.create.topics.enable') return { ...row, readOnly: true }
         const value = KAFKAS_DEFAULTS[row.name]
         if (value === undefined) return row
         return { ...row, value, synonyms: (row.synonyms ?? []).map((synonym) => ({ ...synonym, value })) }
