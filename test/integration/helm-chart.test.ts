@@ -363,6 +363,7 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
     [{ logins: { app: [] } }, 'logins needs security.enabled'],
     [{ logins: { admin: [] }, security: ON }, 'is a super user'],
     [{ backup: ON }, 'need objectStore.url'],
+    [{ backup: ON, objectStore: { url: 's3://lake/prod' } }, 'needs objectStore.keySecret'],
     [{ external: { ...ON, type: 'LoadBalancer' } }, 'external.host must contain {id}'],
     [{ shared: { ...ON, type: 'LoadBalancer', host: 'kafka' } }, 'shared.type=LoadBalancer needs security'],
     [{ shared: { ...ON, type: 'NodePort', port: 30_090 } }, 'shared.type=NodePort needs security'],

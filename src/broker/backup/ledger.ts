@@ -100,6 +100,8 @@ export class Ledger {
    * because it may be the last one. No manifest lists them, so the next term starts them again.
    */
   readonly #replacements = new Map<string, Replacement>()
+  /** The copies whose renewal has begun since the last point, by `partitionKey`, and their bytes. */
+  #renewals = { keys: new Set<string>(), sizeBytes: 0 }
   #catalog: Catalog
   /** Empty if there is no catalog yet. */
   #catalogKey: string
@@ -199,12 +201,24 @@ export class Ledger {
   /**
    * A copy keeps the values that compaction has since removed from the log. With an erasure deadline, it is replaced once
    * per retention. Its age counts up to the newest point, so that an upload which takes longer than that still completes.
+   *
+   * The next point waits for each renewal, so only as many begin between two points as take half an interval.
    */
   #needsRenewal(key: string): boolean {
     const copy = this.#growingCopyOf(key)
     if (copy === undefined || !this.#hasErasureDeadline(copy.topicId)) return false
     const ageMs = (this.#catalog.points.at(-1)?.timeMs ?? 0) - copy.renewedMs
-    return ageMs >= this.#env.services.settings.number('backup.retention.ms')
+    const { settings } = this.#env.services
+    if (ageMs < settings.number('backup.retention.ms')) return false
+
+    const renewals = this.#renewals
+    const budgetBytes =
+      (settings.number('backup.throttle.bytes.per.second') * settings.number('backup.interval.ms')) / 2_000
+    if (!renewals.keys.has(key) && renewals.sizeBytes < budgetBytes) {
+      renewals.keys.add(key)
+      renewals.sizeBytes += sizeOf(copy.extents)
+    }
+    return renewals.keys.has(key)
   }
 
   #hasErasureDeadline(topicId: string): boolean {
@@ -309,6 +323,7 @@ export class Ledger {
     this.#catalog = catalog
     this.#catalogKey = key
     this.#unsettledPoints = []
+    if (point !== null) this.#renewals = { keys: new Set(), sizeBytes: 0 }
     this.#sparsePackIds = sparsePackIds(packs, used)
     await this.listCatalogs()
     await term.commit({

@@ -13,6 +13,10 @@
   {{- fail "backup and tiering need objectStore.url, such as s3://BUCKET/PREFIX" }}
 {{- end }}
 
+{{- if and $values.backup.enabled (not $values.objectStore.keySecret) (ne (toString (get $values.config "backup.unencrypted.enable")) "true") }}
+  {{- fail "backup.enabled needs objectStore.keySecret. To back up without encryption, set backup.unencrypted.enable to true in config" }}
+{{- end }}
+
 {{- if ($values.restore).enabled }}
   {{- if not (or $values.restore.from $values.objectStore.url) }}
     {{- fail "restore.enabled needs objectStore.url or restore.from, such as s3://BUCKET/PREFIX" }}

@@ -7,6 +7,7 @@
  */
 import { crc32 } from 'node:zlib'
 import type { Client, ConsumerRecord, TopicPartition } from '../../../client/index.ts'
+import { partitionName } from '../../../client/internal.ts'
 import type { Link } from './link.ts'
 import type { OffsetMap, PageStore } from './offset-map.ts'
 import type { MirroredPartition } from './partitions.ts'
@@ -14,6 +15,8 @@ import type { MirroredPartition } from './partitions.ts'
 /** A partition with more keys is compared in several passes, each for a share of their hashes. */
 const KEYS_PER_PASS_MAX = 500_000
 const POLL_TIMEOUT_MS = 500
+/** About a minute. The partition is paused meanwhile, and a corrupt range may never be served. */
+const IDLE_POLLS_MAX = 120
 
 export interface Comparison {
   readonly link: Pick<Link, 'source' | 'target'>
@@ -48,12 +51,17 @@ async function scan(
     includeDelayed: true,
   })
   consumer.assign([partition])
-  for (;;) {
+  for (let [idleCount, lastPosition] = [0, -1]; ; idleCount++) {
     for (const { records } of await consumer.poll({ timeoutMs: POLL_TIMEOUT_MS, signal }))
       if (!records.every(visit)) return
     signal.throwIfAborted()
 
     const { position = null, lastStableOffset = null } = consumer.progress()[0] ?? {}
+    if (position !== null && position > lastPosition) [idleCount, lastPosition] = [0, position]
+    if (idleCount >= IDLE_POLLS_MAX)
+      throw new Error(
+        `${partitionName(partition)} serves no record from offset ${Math.max(0, lastPosition)} on`,
+      )
     if (position === null || lastStableOffset === null) continue
     if (position >= Math.max(lastStableOffset, end?.offset ?? 0)) return
   }

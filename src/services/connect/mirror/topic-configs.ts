@@ -44,6 +44,9 @@ function changesOf(
     const isInherited = (INHERITED.test(name) || isDeadline) && config['use.defaults.from'] === null
     if (isCopied(name) && (entry.source === 'topic' || isInherited)) wanted.set(name, entry.value)
   }
+  // A topic's own minimum outranks the deadline of its brokers, but a target refuses that pair as a topic's configs.
+  const [minLag, maxLag] = [wanted.get('min.compaction.lag.ms'), wanted.get('max.compaction.lag.ms')]
+  if (minLag && maxLag && BigInt(minLag) > BigInt(maxLag)) wanted.set('max.compaction.lag.ms', minLag)
   wanted.set('message.timestamp.type', 'CreateTime')
   for (const name of TIMESTAMP_LIMITS) if (name in target) wanted.set(name, NO_LIMIT)
   return new Map([...wanted].filter(([name, value]) => value !== (target[name]?.value ?? null)))
