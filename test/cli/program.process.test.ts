@@ -11,7 +11,7 @@ import { PROGRAM, sluiceCommand } from '../support/sluice.ts'
 
 /** What a command that succeeds may say. `test/cli/safeguards` checks the losses and the reversals. */
 const EXPECTED_NOTES =
-  /^(\d+ records? sent|To undo this|Warning: (topic \S+ did not exist|(in|from) (topic|partition)|group \S+ (skips|loses)|this commits|offset \d+ is|\S*retention\S+ means)).*\n/gm
+  /^(\d+ records? sent|To undo this|Warning: (topic \S+ did not exist|(in|from) (topic|partition)|group \S+ (skips|loses|gets)|this commits|offset \d+ is|\S*retention\S+ means)).*\n/gm
 
 let broker: BrokerProcess
 
