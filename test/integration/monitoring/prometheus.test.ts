@@ -39,8 +39,9 @@ test('every metric that an alert uses exists, and Prometheus evaluates the rules
     .poll(async () => (await rules()).filter(({ health }) => health !== 'ok'), { timeout: 10_000 })
     .toEqual([])
   const names = (await rules()).flatMap(({ query }) => query.match(/\b(kafka|sluice)_\w+/g))
-  // This series exists only for a corrupt range, and `corrupt-only-replica.test.ts` scrapes it.
-  const permanent = names.filter((name) => name !== 'sluice_log_corrupt_range_info')
+  // These series exist only for a corrupt range and a pause. `corrupt-only-replica.test.ts` and `group-holds.test.ts` scrape them.
+  const occasional = ['sluice_log_corrupt_range_info', 'sluice_group_paused_since_seconds']
+  const permanent = names.filter((name) => !occasional.includes(name))
   expect(await scraped.queriesWithoutData(permanent)).toEqual([])
   expect((await rules()).filter(({ state }) => state === 'firing')).toEqual([])
 })

@@ -194,6 +194,9 @@ const webConsole = [
     [DESCRIBE, 'READ group $', READ],
     { input: { ...group, offsets: [{ ...firstRecord, previousOffset: 0 }] } },
   ],
+  [/\/group\/pause$/, [DESCRIBE, GROUP, 'READ group $', READ], { input: { ...group, ...topic } }],
+  // The group is neither paused nor failing, so these change nothing.
+  [/\/group\/(resume|isolate)$/, [DESCRIBE, GROUP], { input: { ...group, ...firstRecord } }],
   [/\/group\/skip-plan$/, [DESCRIBE, GROUP, READ], { input: { ...group, ...firstRecord } }],
   [
     /\/group\/skip$/,

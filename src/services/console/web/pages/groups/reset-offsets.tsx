@@ -1,5 +1,5 @@
 /** Resets a group's offsets to those that its preview shows. */
-import { useState } from 'react'
+import { useEffect, useState } from 'react'
 import type { ResetInput } from '../../../api/endpoints.ts'
 import type { PlannedOffset } from '../../../api/views.ts'
 import { command, useApi } from '../../lib/api.ts'
@@ -55,7 +55,7 @@ function scopesOf(offsets: readonly { readonly topic: string; readonly partition
 }
 
 export function ResetOffsets({ groupId }: { readonly groupId: string }) {
-  const { type, offsets = [] } = useApi('group', { group: groupId }).data ?? {}
+  const { type, state, offsets = [] } = useApi('group', { group: groupId }).data ?? {}
   const [scope, setScope] = useState('')
   const [{ to, amount }, setTarget] = useState({ to: 'earliest' as ResetInput['to'], amount: '' })
   const [topic, partition] = scope.split('/')
@@ -70,6 +70,12 @@ export function ResetOffsets({ groupId }: { readonly groupId: string }) {
     at,
   }
   const plan = useApi('group/reset-plan', input, { refreshMs: false, enabled: isComplete })
+  // A share group's preview is refused until its members have left.
+  const { refetch } = plan
+  const hasStopped = isComplete && type === 'share' && state === 'Empty'
+  useEffect(() => {
+    if (hasStopped) refetch()
+  }, [hasStopped, refetch])
   const planned = isComplete && !plan.isFetching ? (plan.data?.offsets ?? []) : []
   const reset = async (): Promise<string> => {
     await command('group/reset', { group: groupId, offsets: planned })
