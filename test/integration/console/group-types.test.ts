@@ -42,6 +42,7 @@ it('shows, resets and deletes a share group, and shows the tasks of a streams gr
   expect(await visit.violations()).toEqual([])
   await consumer.close()
   await eventually(() => visit.cells('Preview')).toEqual([['jobs', '0', '1', '0', 'Repeats 1']])
+  for (const problem of visit.takeProblems()) expect(problem).toMatch(/409 .*reset-plan/)
   await visit.submit('Reset offsets', 'Reset 1 offset')
   expect(await client.admin.listShareGroupOffsets('workers')).toMatchObject([{ startOffset: 0, lag: 5 }])
   await visit.click('Delete group')

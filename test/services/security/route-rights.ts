@@ -194,7 +194,7 @@ const webConsole = [
     [DESCRIBE, 'READ group $', READ],
     { input: { ...group, offsets: [{ ...firstRecord, previousOffset: 0 }] } },
   ],
-  [/\/group\/pause$/, [DESCRIBE, GROUP, 'READ group $', READ], { input: { ...group, ...topic } }],
+  [/\/group\/pause$/, [DESCRIBE, GROUP, 'READ group $', READ], { input: { ...group, ...topic }, fails: 400 }],
   // The group is neither paused nor failing, so these change nothing.
   [/\/group\/(resume|isolate)$/, [DESCRIBE, GROUP], { input: { ...group, ...firstRecord } }],
   [/\/group\/skip-plan$/, [DESCRIBE, GROUP, READ], { input: { ...group, ...firstRecord } }],
