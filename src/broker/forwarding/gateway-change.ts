@@ -16,6 +16,7 @@ import {
   type ReleasedClient,
   releaseClients,
 } from '../../protocol/extensions/forward-request.ts'
+import type { ClientIdentity } from '../../protocol/extensions/groups/read-positions.ts'
 import { pause, settleWithin } from '../../runtime/scheduling/waiting.ts'
 import type { ClientReads } from '../fetch/reads/client-reads.ts'
 import type { ConnectionReads } from '../fetch/reads/connection-reads.ts'
@@ -38,6 +39,8 @@ const RELEASE_INTERVAL_MS = 240_000
 const ACTIVE_MS = { producer: 5_000, consumer: 300_000 }
 /** The default rebalance timeout of kafkajs. A member that gets no partitions never fetches again. */
 const JOIN_MS_MAX = 60_000
+/** Each client refreshes within kafkajs's `metadataMaxAge`, which shows a split that lasts. */
+const SPLIT_MS = 330_000
 const POLL_MS = 5
 
 interface Services extends ChannelServices {
@@ -45,7 +48,7 @@ interface Services extends ChannelServices {
   readonly legacyProducers: Pick<LegacyProducers, 'find'>
 }
 
-type Client = Omit<ReleasedClient, 'mayLeave' | 'endsFetches'>
+type Client = Omit<ReleasedClient, 'mayLeave' | 'endsFetches' | 'isSplit'>
 
 /** A connection on which a client writes or fetches. */
 interface Use {
@@ -58,6 +61,10 @@ interface Use {
   readonly hasQueue: boolean
   /** Its last fetch has failed so that it joins its group. */
   readonly isJoining: boolean
+}
+
+function keyOf({ clientHost, clientId }: ClientIdentity): string {
+  return `${clientHost} ${clientId}`
 }
 
 function producing(producer: LegacyProducer): Use {
@@ -104,6 +111,8 @@ export class GatewayChanges {
   /** When each connection was last released, or last failed to go quiet. */
   readonly #releasedMs = new WeakMap<ClientConnection, number>()
   readonly #failedMs = new WeakMap<ClientConnection, number>()
+  /** When each client was last found at several brokers, oldest first. */
+  readonly #splitMs = new Map<string, number>()
 
   constructor(services: () => Services) {
     this.#services = services
@@ -129,7 +138,12 @@ export class GatewayChanges {
     const queries = brokerIds.map(async (id) =>
       uses.set(
         id,
-        await this.#query(id, { ...client, mayLeave: leavingIds.includes(id), endsFetches: false }),
+        await this.#query(id, {
+          ...client,
+          mayLeave: leavingIds.includes(id),
+          endsFetches: false,
+          isSplit: false,
+        }),
       ),
     )
     await settleWithin(clock, RESPONSE_WAIT_MS, Promise.all(queries))
@@ -138,13 +152,34 @@ export class GatewayChanges {
     // Every responder ranks the brokers alike, so a client that has been given this one is there. A joining member cannot move at all.
     const ranked = [chosenId, ...usedIds].filter((id) => usedIds.includes(id))
     const gatewayId = ranked.find((id) => uses.get(id)?.isJoining) ?? ranked[0] ?? null
-    if (usedIds.length <= 1 || gatewayId === lastId) return gatewayId
+    if (usedIds.length <= 1) return gatewayId
 
     // The client may be one of those at the other brokers, where its requests must end first.
+    const mayMove = gatewayId !== lastId
     for (const id of usedIds)
-      if (id !== gatewayId) void this.#query(id, { ...client, mayLeave: false, endsFetches: true })
-    await pause(clock, RELEASE_WAIT_MS)
+      void this.#query(id, {
+        ...client,
+        mayLeave: false,
+        endsFetches: mayMove && id !== gatewayId,
+        isSplit: true,
+      })
+    if (mayMove) await pause(clock, RELEASE_WAIT_MS)
     return gatewayId
+  }
+
+  /** Whether the client's next refresh may name another gateway, whatever it is doing. */
+  isSplit(client: ClientIdentity): boolean {
+    const splitMs = this.#splitMs.get(keyOf(client)) ?? Number.NEGATIVE_INFINITY
+    return this.#services().world.clock.monotonicMs() - splitMs < SPLIT_MS
+  }
+
+  #noteSplit(client: ClientIdentity, nowMs: number): void {
+    for (const [key, splitMs] of this.#splitMs) {
+      if (nowMs - splitMs < SPLIT_MS) break
+      this.#splitMs.delete(key)
+    }
+    this.#splitMs.delete(keyOf(client))
+    this.#splitMs.set(keyOf(client), nowMs)
   }
 
   #query(brokerId: number, client: ReleasedClient): Promise<ClientUse | null> {
@@ -155,7 +190,9 @@ export class GatewayChanges {
 
   /** Whether the client uses this broker, and must go on doing so. */
   async findUse(client: ReleasedClient): Promise<ClientUse> {
-    const uses = this.#usesOf(client, this.#services().world.clock.monotonicMs())
+    const nowMs = this.#services().world.clock.monotonicMs()
+    const uses = this.#usesOf(client, nowMs)
+    if (client.isSplit) this.#noteSplit(client, nowMs)
     if (client.endsFetches) for (const { connection } of uses) connection.longPoll?.end()
     const [use] = uses
     const isJoining = uses.some((one) => one.isJoining)

@@ -63,6 +63,8 @@ export const releaseClients = api({
         mayLeave: bool(),
         // The client may be given another gateway, so the broker responds to its waiting fetches.
         endsFetches: bool(),
+        // Clients with this id are at several brokers.
+        isSplit: bool(),
       }),
     ),
   },

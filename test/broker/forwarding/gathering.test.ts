@@ -249,8 +249,8 @@ describe('a running client', () => {
     expect(await refresh()).toEqual({ gateway: 3, waits: false })
   })
 
-  it('stays while it joins after a failed fetch, because its other fetchers run on', async () => {
-    const { simulation, run, connect, connection, refresh, endOffset } = await elsewhere()
+  /** Resolves with the response to the client's fetch when its group starts to rebalance. */
+  async function rebalance({ simulation, run, connect, connection, endOffset }) {
     const groupId = 'g'
     const { nodeId } = await run(connect(1).request(findCoordinator, 2, { key: groupId }))
     await simulation.pass(200)
@@ -267,7 +267,22 @@ describe('a running client', () => {
 
     const fetch = connection.poll({ 0: endOffset })
     void join(connect(nodeId, 'newcomer')).catch(({ kind }) => kind)
-    expect(await run(fetch)).toEqual({ 0: 'NOT_LEADER_OR_FOLLOWER' })
+    return await run(fetch)
+  }
+
+  it('stops its fetchers before it joins if a client with its id is at another broker', async () => {
+    const cluster = await elsewhere()
+    const { run, connect, connection, refresh, endOffset } = cluster
+    for (const one of [connection, connect(3, 'old')]) await run(one.poll({ 0: endOffset }, { maxWaitMs: 0 }))
+    await run(connect(2, 'old').send('<a>', { partition: 1 }))
+    await refresh()
+    expect(await rebalance(cluster)).toEqual({ 0: 'REBALANCE_IN_PROGRESS' })
+  })
+
+  it('stays while it joins after a failed fetch, because its other fetchers run on', async () => {
+    const cluster = await elsewhere()
+    const { run, connect, connection, refresh, endOffset } = cluster
+    expect(await rebalance(cluster)).toEqual({ 0: 'NOT_LEADER_OR_FOLLOWER' })
     expect(await refresh()).toEqual({ gateway: 3, waits: false })
     await run(connect(2, 'old').send('<a>', { partition: 1 }))
     expect(await refresh()).toEqual({ gateway: 3, waits: true })

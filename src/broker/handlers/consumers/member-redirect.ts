@@ -12,7 +12,8 @@
  * Two errors make it join. After REBALANCE_IN_PROGRESS it waits for its other fetchers, which behind a gateway sleep for up to 5 s,
  * and emits REBALANCING. After NOT_LEADER_OR_FOLLOWER it refreshes its metadata and joins at once. But if that refresh, or a lost
  * connection, changes its list of brokers, it replaces its fetchers, and a `disconnect()` meanwhile makes its process spin for ever.
- * So that error is used only where it saves the wait and the list stays as it is.
+ * And if the refresh names another gateway, a fetcher handles records during the join. So that error is used only where it saves
+ * the wait, and the list and the gateway stay as they are.
  */
 import { assignedPartitions } from '../../../coordination/groups/consumer/classic-protocol.ts'
 import { errorCode } from '../../../protocol/errors.ts'
@@ -30,6 +31,7 @@ import type { Call } from '../../requests/call.ts'
 import type { RequestContext, RequestInterceptor } from '../../requests/interceptor.ts'
 import { errorResponses } from '../common/error-responses.ts'
 import type { BrokerServices } from '../common/services.ts'
+import { identityOf } from '../groups/read-positions.ts'
 
 /** A shorter time between a fetch response and the next fetch is no back-off. kafkajs backs off for at least 240 ms by default. */
 const MEMBER_REDIRECT_PAUSE_MS_MIN = 100
@@ -37,7 +39,7 @@ const NO_SESSION_EPOCH = -1
 /** The default of `metadataMaxAge`, after which a client has the present list of brokers. */
 const METADATA_AGE_MS_MAX = 300_000
 
-type Services = Pick<BrokerServices, 'world' | 'gateway' | 'absentMembers' | 'clientReads'>
+type Services = Pick<BrokerServices, 'world' | 'gateway' | 'gatewayChanges' | 'absentMembers' | 'clientReads'>
 
 /** Offsets that hold only transaction markers. kafkajs moves past them without a commit. */
 interface Markers {
@@ -207,7 +209,7 @@ export class MemberRedirect implements RequestInterceptor {
 
   /** Returns the error that makes the fetch's member join, or 0. */
   #takeRedirect(call: RequestContext, fetcher: Fetcher, mayBeLost: boolean): number {
-    const { gateway, world } = this.#services
+    const { gateway, gatewayChanges, world } = this.#services
     const hasSleepers = call.connection.view === 'gateway' && gateway.isForwarding
     if (hasSleepers && gateway.isStopping && !call.connection.isDirect && gateway.hasSuccessorFor(call))
       return errorCode.REBALANCE_IN_PROGRESS
@@ -218,7 +220,9 @@ export class MemberRedirect implements RequestInterceptor {
     const knowsBrokers =
       count === fetcher.brokerChangeCount || world.clock.monotonicMs() - lastMs > METADATA_AGE_MS_MAX
     const isQuick = hasSleepers && knowsBrokers && members.every((member) => 'positions' in member)
-    return isQuick ? errorCode.NOT_LEADER_OR_FOLLOWER : errorCode.REBALANCE_IN_PROGRESS
+    return isQuick && !gatewayChanges.isSplit(identityOf(call))
+      ? errorCode.NOT_LEADER_OR_FOLLOWER
+      : errorCode.REBALANCE_IN_PROGRESS
   }
 
   /** Returns the absent members that the fetch may belong to, if one has a redirect left, and counts that. */

@@ -43,7 +43,9 @@ export const reportPositionsHandler = serve(
   },
 )
 
-export function identityOf(call: Call<never>): ClientIdentity {
+export function identityOf(
+  call: Pick<Call<never>, 'forwardedFor' | 'connection' | 'clientId'>,
+): ClientIdentity {
   const { principal, address } = clientOf(call)
   return { principal, clientId: call.clientId ?? '', clientHost: `/${address}` }
 }
