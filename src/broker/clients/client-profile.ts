@@ -35,6 +35,8 @@ const NO_NEEDS = {
   sparseFetches: false,
   /** After NOT_COORDINATOR in OffsetFetch, the consumer stays in its group and never reads its partitions. */
   disconnectFromFormerCoordinator: false,
+  /** If its assignment changes while it looks up a partition's first offset, the consumer looks again later, and returns there. */
+  steadyAssignment: false,
   /** The client discards its brokers when all are down, and a transaction that commits offsets then hangs. */
   brokerAliases: false,
   /** The client uses Sluice's own APIs and tagged fields, so a broker infers nothing from its requests. */
@@ -55,7 +57,11 @@ const KAFKAJS: ClientNeeds = {
   fetchesOnDemand: true,
   sparseFetches: true,
 }
-const OLD_LIBRDKAFKA: ClientNeeds = { ...NO_NEEDS, disconnectFromFormerCoordinator: true }
+const OLD_LIBRDKAFKA: ClientNeeds = {
+  ...NO_NEEDS,
+  disconnectFromFormerCoordinator: true,
+  steadyAssignment: true,
+}
 const LIBRDKAFKA: ClientNeeds = { ...OLD_LIBRDKAFKA, brokerAliases: true }
 const SLUICE: ClientNeeds = { ...NO_NEEDS, extensions: true }
 

@@ -85,6 +85,8 @@ export interface ConsumerGroupHeartbeatCommand extends ClientRequest {
   readonly clientHost: string
   /** For a member of version 0 that joins without an id. */
   readonly newMemberId: string
+  /** The heartbeat computes no assignment shortly after the last one. */
+  readonly needsSteadyAssignment: boolean
   /** Whether the client is authorized to describe a topic that its regex matches. */
   readonly mayDescribe: (topic: string) => boolean
 }

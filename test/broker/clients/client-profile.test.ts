@@ -9,8 +9,12 @@ describe('the client profile', () => {
   it.each([
     ['apache-kafka-java', '4.3.1', []],
     ['sluice', '0.8.0', ['extensions']],
-    ['librdkafka', '2.9.0', ['disconnectFromFormerCoordinator']],
-    ['confluent-kafka-python', '2.9.0-rdkafka-2.10.1', ['disconnectFromFormerCoordinator', 'brokerAliases']],
+    ['librdkafka', '2.9.0', ['disconnectFromFormerCoordinator', 'steadyAssignment']],
+    [
+      'confluent-kafka-python',
+      '2.9.0-rdkafka-2.10.1',
+      ['disconnectFromFormerCoordinator', 'steadyAssignment', 'brokerAliases'],
+    ],
     ['unknown', 'unknown', ['gateway', 'sequenceRepair']],
   ])('gives %s %s its needs', (softwareName, softwareVersion, needs) => {
     expect(named(connectionNeeds({ softwareName, softwareVersion }))).toEqual(needs)

@@ -9,6 +9,7 @@ import {
   consumerGroupHeartbeat,
 } from '../../../protocol/messages/consumer-group-heartbeat.ts'
 import { randomUuid } from '../../../runtime/random.ts'
+import { connectionNeeds } from '../../clients/client-profile.ts'
 import { replyBody } from '../../coordinators/groups/group-coordinators.ts'
 import type { Permissions } from '../../security/authorizer.ts'
 import { allOf, needsAllTopics, needsGroup } from '../common/access.ts'
@@ -74,6 +75,7 @@ export const consumerGroupHeartbeatHandler = serve(
           clientId: call.clientId ?? '',
           clientHost: `/${call.connection.socket.remoteAddress}`,
           newMemberId: request.memberId || randomUuid(broker.world.random),
+          needsSteadyAssignment: connectionNeeds(call.connection).steadyAssignment,
           mayDescribe: (topic) => permissions.allows('DESCRIBE', 'Topic', topic),
         }),
         (reply) => respond(request, replyBody(reply, 'consumer-group-heartbeat'), call, permissions),

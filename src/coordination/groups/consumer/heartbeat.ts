@@ -99,6 +99,7 @@ function heartbeat(
     metadata: reportedMetadata(before, command),
     owned: request.topicPartitions && fromList(request.topicPartitions),
     mayDescribe: command.mayDescribe,
+    needsSteadyAssignment: command.needsSteadyAssignment,
     holds,
   })
 

@@ -18,6 +18,9 @@ import { reconcile } from './reconcile.ts'
 import { currentAssignmentRecord, memberMetadataRecord, memberTombstones, targetRecord } from './records.ts'
 import { resolveRegex, updateGroupEpoch, updateTargetAssignment } from './target-assignment.ts'
 
+/** Kafka's default of `consumer.assignment.interval.ms`. */
+const STEADY_ASSIGNMENT_MS = 1_000
+
 /** Finds a member. If the request has an instance id, the member must be that instance's current one. */
 export function findMember(
   group: ConsumerGroup,
@@ -75,6 +78,7 @@ export interface MemberUpdate {
   /** Null if the member did not report its partitions. */
   readonly owned: PartitionSet | null
   readonly mayDescribe: (topic: string) => boolean
+  readonly needsSteadyAssignment?: boolean
   readonly holds: Holds
 }
 
@@ -82,7 +86,7 @@ export interface MemberUpdate {
 export function updateMember(
   draft: ConsumerDraft,
   before: ConsumerMember,
-  { metadata, owned, mayDescribe, holds }: MemberUpdate,
+  { metadata, owned, mayDescribe, needsSteadyAssignment, holds }: MemberUpdate,
 ): ConsumerMember {
   const groupId = draft.group.id
   const member = { ...before, ...metadata }
@@ -91,11 +95,8 @@ export function updateMember(
 
   const hasOtherTopics = member.regex !== '' && resolveRegex(draft, member.regex, mayDescribe)
   updateGroupEpoch(draft, isChanged || hasOtherTopics)
-  updateTargetAssignment(draft)
-  assert(
-    draft.group.assignmentEpoch >= draft.group.epoch,
-    'members reconcile with the current target assignment',
-  )
+  const isTooSoon = Math.abs(draft.context.nowMs - draft.group.assignedMs) < STEADY_ASSIGNMENT_MS
+  if (!(needsSteadyAssignment && isTooSoon)) updateTargetAssignment(draft)
   const { topics } = draft.context
   // A new incarnation of a static member inherits an assignment, but has read none of its offsets.
   const read = member.epoch === JOIN_EPOCH ? noPartitions : member.assigned

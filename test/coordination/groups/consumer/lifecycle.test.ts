@@ -269,3 +269,17 @@ describe('a migrating group', () => {
     }
   })
 })
+
+it('keeps the assignment for a second if the members need it steady', () => {
+  const coordinator = new TestCoordinator({ orders: 4 })
+  const steady = { needsSteadyAssignment: true }
+  const first = coordinator.heartbeat('a', 0, onOrders, steady)
+  const second = coordinator.heartbeat('b', 0, onOrders, steady)
+  expect([countOf(first), countOf(second), second.heartbeatIntervalMs]).toEqual([4, 0, 200])
+
+  coordinator.advance(999)
+  coordinator.reload()
+  expect(coordinator.heartbeat('a', first.memberEpoch, {}, steady).assignment).toBeNull()
+  coordinator.advance(1)
+  expect(countOf(coordinator.heartbeat('a', first.memberEpoch, {}, steady))).toBe(2)
+})

@@ -31,20 +31,26 @@ function run(seed: number) {
   const serverAssignor = random.of(['uniform', 'range'])
   const subscriptions = [['a'], ['a', 'b'], ['b', 'c'], '[abc]']
   const clients = new Map()
+  const needsSteadyAssignment = seed % 2 === 0
 
   function heartbeat(client, isLost = false) {
     // A client gives up revoked partitions some time after it is told to.
     if (client.epoch === 0 || random.chance(0.7)) client.owned = client.epoch === 0 ? [] : client.assigned
     const { subscription, instanceId } = client
     const isRegex = typeof subscription === 'string'
-    const response = coordinator.heartbeat(client.id, client.epoch, {
-      instanceId,
-      serverAssignor,
-      rebalanceTimeoutMs: 3_600_000,
-      subscribedTopicNames: isRegex ? [] : subscription,
-      subscribedTopicRegex: isRegex ? subscription : '',
-      topicPartitions: listOf(client.owned),
-    })
+    const response = coordinator.heartbeat(
+      client.id,
+      client.epoch,
+      {
+        instanceId,
+        serverAssignor,
+        rebalanceTimeoutMs: 3_600_000,
+        subscribedTopicNames: isRegex ? [] : subscription,
+        subscribedTopicRegex: isRegex ? subscription : '',
+        topicPartitions: listOf(client.owned),
+      },
+      { needsSteadyAssignment },
+    )
     if (isLost || response.errorCode === errorCode.UNRELEASED_INSTANCE_ID) return
     if (response.errorCode !== 0) Object.assign(client, { epoch: 0, owned: [], assigned: [] })
     else {
