@@ -1,6 +1,7 @@
 /** The JDBC source compares the rows behind its position with the table. */
 import { describe, expect, it } from 'vitest'
 import { jdbcSource } from '../../../../src/services/connect/connectors/jdbc/source/connector.ts'
+import { hashOf } from '../../../../src/services/connect/connectors/jdbc/source/read-rows.ts'
 import { FakePostgres } from './fake-postgres.ts'
 import { start } from './jdbc-source.ts'
 
@@ -179,4 +180,8 @@ describe('rows that share a time', () => {
       ),
     ).toEqual([2])
   })
+})
+
+it('keeps the hash that stored offsets have', () => {
+  expect(hashOf('42\0a')).toBe(16929787502984)
 })
