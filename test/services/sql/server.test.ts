@@ -302,7 +302,7 @@ describe('a SQL server', () => {
       'source-2-changelog',
       'topology',
     ])
-    await send(topic, { key: 'next', value: '{"version": 4}' })
+    await send(topic, { key: 'next', value: '{"version": 5}' })
     await expect(virtual.run(api.failure)).rejects.toThrow('Upgrade it')
   })
 })
