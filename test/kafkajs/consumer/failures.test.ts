@@ -211,7 +211,7 @@ describe.concurrent("after a broker's error, a consumer", () => {
         await stage.cluster.restart(1)
         // Expires the member that could not leave.
         await committed(stage, topic)
-        await stage.cluster.advance('31s')
+        await stage.cluster.advance('31s', { expireMembers: true })
         await append(stage, topic, 1)
         await member.awaitRecords(2)
         expect(member.offsets).toEqual([0, 1])
