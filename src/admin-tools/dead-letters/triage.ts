@@ -53,7 +53,7 @@ function targetOf(
 }
 
 /**
- * Equal for the letters of one source record. The contents count, because a topic that is created anew uses its offsets again. The
+ * Equal for the letters of one source record. The contents count, because a recreated topic uses its offsets again. The
  * source reaches every group, but another topic may serve only one.
  */
 function identityOf({ failure, record: { key, value } }: Letter, target: string | null): string | null {

@@ -35,7 +35,7 @@ const NO_NEEDS = {
   sparseFetches: false,
   /** After NOT_COORDINATOR in OffsetFetch, the consumer stays in its group and never reads its partitions. */
   disconnectFromFormerCoordinator: false,
-  /** If its assignment changes while it looks up a partition's first offset, the consumer looks again later, and returns there. */
+  /** If its assignment changes during a ListOffsets request, the consumer repeats that request later, and seeks back to the result. */
   steadyAssignment: false,
   /** The client discards its brokers when all are down, and a transaction that commits offsets then hangs. */
   brokerAliases: false,

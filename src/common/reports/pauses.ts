@@ -1,4 +1,4 @@
-/** Says who has paused a group, in the words that `status`, `explain` and the console share. */
+/** Formats who has paused a group, for `status`, `explain` and the console. */
 
 export interface GroupPause {
   /** Null for all topics. */

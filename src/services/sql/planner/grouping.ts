@@ -174,7 +174,7 @@ export function planAggregate(
       throw new SqlError(`${printExpression(part)} must be in GROUP BY, or inside an aggregate function`)
     })
 
-  // After such a join, a column may be NULL where the key is not, and a row may have no key.
+  // After a left, right or full join, a column may be NULL where the key is not, and a row may have no key.
   const isPadded =
     hasNullGroups && stepsOf(input).some((step) => step.kind === 'join' && step.type !== 'INNER')
   const keepsKey =
