@@ -15,7 +15,8 @@ import { type Step, stepsOf } from './release/steps.ts'
 interface Pass {
   readonly commit: string
   readonly codeHash: string
-  readonly minutes: number
+  /** Null if CI has run the step. */
+  readonly minutes: number | null
 }
 
 /** Only the steps with `readsDocs` depend on these files. */
@@ -48,28 +49,25 @@ export class Release {
   #isInterrupted = false
 
   constructor(checkout: string) {
-    const git = (...args: string[]): string =>
-      execFileSync('git', args, { cwd: checkout, encoding: 'utf8', maxBuffer: 2 ** 26 }).trimEnd()
-    const changes = git('status', '--porcelain')
+    this.#checkout = checkout
+    const changes = this.#git('status', '--porcelain')
     if (changes !== '')
       throw new Error(`A release needs a clean checkout. Commit or remove these changes:\n${changes}`)
 
-    const code = git('ls-tree', '-r', 'HEAD')
-      .split('\n')
-      .filter((entry) => !DOCS.test(entry))
-    this.#checkout = checkout
-    this.#commit = git('rev-parse', 'HEAD')
-    this.#codeHash = createHash('sha256').update(code.join('\n')).digest('hex')
-    this.version = JSON.parse(git('show', 'HEAD:package.json')).version
+    this.#commit = this.#git('rev-parse', 'HEAD')
+    this.#codeHash = this.#hashCode(this.#commit)
+    this.version = JSON.parse(this.#git('show', 'HEAD:package.json')).version
     this.directory = join(checkout, 'release', this.version)
   }
 
   /** Throws if a step fails. Packages and a report remain only if every final step has passed on this commit. */
   async run(steps: readonly Step[]): Promise<void> {
+    fs.mkdirSync(this.directory, { recursive: true })
+    this.#adoptCiPasses(steps)
+
     const due = steps.filter((step) => !this.#hasPassed(step))
     const finals = steps.filter(({ isFinal }) => isFinal)
     for (const step of steps) if (!due.includes(step)) console.log(`${step.name}: passed earlier`)
-    fs.mkdirSync(this.directory, { recursive: true })
     if (due.length === 0) return
 
     const discardPackages = (): void => {
@@ -92,8 +90,40 @@ export class Release {
     for (const { pid } of this.#children) if (pid !== undefined) process.kill(-pid, 'SIGINT')
   }
 
-  #passOf({ name }: Step): Pass | null {
-    const path = join(this.directory, `${name}.passed`)
+  #git(...args: string[]): string {
+    const options = { cwd: this.#checkout, encoding: 'utf8', maxBuffer: 2 ** 26, stdio: 'pipe' } as const
+    return execFileSync('git', args, options).trimEnd()
+  }
+
+  #hashCode(commit: string): string {
+    const entries = this.#git('ls-tree', '-r', commit).split('\n')
+    const code = entries.filter((entry) => !DOCS.test(entry))
+    return createHash('sha256').update(code.join('\n')).digest('hex')
+  }
+
+  /** `.ci/run` lists the stages that have passed in a git note. It counts for this commit, and for its predecessors with the same code. */
+  #adoptCiPasses(steps: readonly Step[]): void {
+    for (const commit of this.#git('rev-list', '--first-parent', this.#commit).split('\n')) {
+      if (this.#hashCode(commit) !== this.#codeHash) return
+
+      const notes = this.#git('show', '--no-patch', '--notes=ci', '--format=%N', commit).split('\n')
+      for (const step of steps)
+        if (!this.#hasPassed(step) && step.ciNotes?.every((note) => notes.includes(note)))
+          this.#recordPass(step, commit, null)
+    }
+  }
+
+  #markerOf({ name }: Step): string {
+    return join(this.directory, `${name}.passed`)
+  }
+
+  #recordPass(step: Step, commit: string, minutes: number | null): void {
+    const pass: Pass = { commit, codeHash: this.#codeHash, minutes }
+    fs.writeFileSync(this.#markerOf(step), JSON.stringify(pass))
+  }
+
+  #passOf(step: Step): Pass | null {
+    const path = this.#markerOf(step)
     return fs.existsSync(path) ? JSON.parse(fs.readFileSync(path, 'utf8')) : null
   }
 
@@ -102,12 +132,12 @@ export class Release {
     return step.readsDocs ? pass?.commit === this.#commit : pass?.codeHash === this.#codeHash
   }
 
-  async #runStep({ name, command, runs }: Step): Promise<boolean> {
+  async #runStep(step: Step): Promise<boolean> {
     if (this.#isInterrupted) return false
+    const { name, command, runs } = step
     const log = join(this.directory, `${name}.log`)
-    const marker = join(this.directory, `${name}.passed`)
     console.log(`${name}: running, with its output in ${log}`)
-    fs.rmSync(marker, { force: true })
+    fs.rmSync(this.#markerOf(step), { force: true })
 
     const startMs = Date.now()
     const hasPassed = await this.#execute(
@@ -116,8 +146,7 @@ export class Release {
     )
     const minutes = Math.ceil((Date.now() - startMs) / 60_000)
     if (hasPassed) {
-      const pass: Pass = { commit: this.#commit, codeHash: this.#codeHash, minutes }
-      fs.writeFileSync(marker, JSON.stringify(pass))
+      this.#recordPass(step, this.#commit, minutes)
       console.log(`${name}: passed in ${minutes} min`)
     } else if (!this.#isInterrupted) {
       // A fault that depends on timing may not recur, so a later run must not overwrite its log.
@@ -157,7 +186,7 @@ export class Release {
   #report(steps: readonly Step[]): string {
     const rows = steps.map((step) => {
       const { commit, minutes } = this.#passOf(step) as Pass
-      return `| ${step.name} | ${commit.slice(0, 12)} | ${minutes} |`
+      return `| ${step.name} | ${commit.slice(0, 12)} | ${minutes ?? 'in CI'} |`
     })
     const seeds = join(this.directory, 'seeds.md')
     const failedLogs = fs.readdirSync(this.directory).filter((name) => FAILED_LOG.test(name))

@@ -17,21 +17,26 @@ describe('the steps', () => {
     expect(Math.abs(firstSeedOf('1.2.3') - firstSeedOf('1.2.4'))).toBeGreaterThan(600)
   })
 
-  it('overlap, but not with one that runs alone, is final or uses the same resource', async () => {
+  it.each([1, 2, 3])('fill %i cores, without steps that disturb each other', async (cores) => {
     const running = new Set()
     const together = []
-    const failed = await runSteps(steps, async (step) => {
+    const run = async (step) => {
       together.push([...running.add(step)])
       for (let turns = step.command.length; turns > 0; turns--) await null
       return running.delete(step)
-    })
+    }
+    const failed = await runSteps(steps, run, cores)
 
     expect({ failed, count: together.length }).toEqual({ failed: [], count: steps.length })
-    expect(Math.max(...together.map(({ length }) => length))).toBe(4)
+    expect(Math.max(...together.map(({ length }) => length))).toBe(cores)
     for (const group of together.filter(({ length }) => length > 1)) {
       const used = group.flatMap(({ uses = [] }) => uses)
       expect(used).toEqual([...new Set(used)])
-      expect(group.filter(({ runs, isFinal }) => runs === 'alone' || isFinal)).toEqual([])
+      expect(group.filter(({ isFinal }) => isFinal)).toEqual([])
+
+      const foreground = group.filter(({ runs }) => runs !== 'background')
+      expect(group.length - foreground.length).toBeLessThanOrEqual(1)
+      if (foreground.some(({ runs }) => runs === 'alone')) expect(foreground).toHaveLength(1)
     }
     expect(together.slice(-3).map(([{ name }]) => name)).toEqual(['seed-failures', 'pack', 'install'])
   })

@@ -68,6 +68,20 @@ it.each([
   expect(ran()).toEqual(steps)
 })
 
+it.each([
+  ['every stage of a step', 'unit\\ncheck', 'true', ['pack']],
+  ['every stage, before a change of the docs', 'unit\\ncheck', `touch README.md; ${COMMIT}`, ['pack']],
+  ['every stage, before a change of the code', 'unit\\ncheck', `touch a.ts; ${COMMIT}`, ['ci', 'pack']],
+  ['only some stages', 'check\\nunit with ALL_TESTS only', 'true', ['ci', 'pack']],
+])('after CI has passed %s, runs what is left', async (_name, note, change, steps) => {
+  const { run, release, ran, results } = checkout()
+  run(`printf '${note}' | git -c user.name=CI -c user.email=ci@localhost notes --ref ci append --file -`)
+  run(change)
+  await release([step('ci', '', { ciNotes: ['check', 'unit'] }), STEPS[2]])
+  expect(ran()).toEqual(steps)
+  expect(readFileSync(join(results, 'report.md'), 'utf8').includes('in CI')).toBe(!steps.includes('ci'))
+})
+
 it('leaves no packages of an earlier commit, or of a final step that failed', async () => {
   const { run, release, results } = checkout()
   await release()

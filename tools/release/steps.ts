@@ -13,8 +13,10 @@ export interface Step {
   /** For bash, in a clone of the commit. `$RESULTS` is the release's directory, and `$PACKAGES` that for the packages. */
   readonly command: string
   readonly uses?: readonly Resource[]
-  /** `alone` for a step whose tests need both cores. `background` for one that only computes, and takes the time that others leave. */
+  /** `background` for a step that only computes, and takes the time that others leave. `alone` for one that allows no other kind beside it. */
   readonly runs?: 'alone' | 'background'
+  /** The step need not run if `.ci/run` has noted all of these for the commit. */
+  readonly ciNotes?: readonly string[]
   /** The step runs again after any commit. The others run again only if the code has changed. */
   readonly readsDocs?: boolean
   /** The step starts only when every step before it has passed. */
@@ -51,18 +53,29 @@ function scenario(command: string, ...uses: Resource[]): Step {
   return { name: command.split(' ')[0] as string, command: `npm run faults -- ${command}`, uses }
 }
 
+/** Only the stages `simulation` and `integration` run more tests with `ALL_TESTS=1`. */
+function ciStep(version: string, name: string, stages: readonly string[], runsAll: boolean): Step {
+  return {
+    name,
+    command: `ALL_TESTS=${Number(runsAll)} COMMIT_SEED=${version} .ci/run ${stages.join(' ')}`,
+    ciNotes: stages.map((stage) => (runsAll ? `${stage} with ALL_TESTS` : stage)),
+  }
+}
+
 /** In the order of their start. The longest come first, so that no core idles at the end. */
 export function stepsOf(version: string): Step[] {
   const seed = firstSeedOf(version)
-  const ci = (stages: string): string => `ALL_TESTS=1 COMMIT_SEED=${version} .ci/run ${stages}`
+  const whole = (stage: string): Step => ciStep(version, stage, [stage], true)
   return [
-    { name: 'ci', command: ci('check unit cluster processes simulation integration'), runs: 'alone' },
+    { ...ciStep(version, 'ci', ['check', 'unit', 'cluster', 'processes'], false), runs: 'alone' },
+    { ...whole('integration'), runs: 'alone' },
     {
       name: 'seeds',
       command: `npm run simulate -- --seeds ${SEED_COUNT} --from ${seed} --results "$RESULTS/seeds.json"`,
       runs: 'background',
     },
-    { name: 'nightly', command: ci('nightly'), uses: ['mounts'] },
+    { ...whole('simulation'), runs: 'background' },
+    { ...whole('nightly'), uses: ['mounts'] },
     scenario('leader-moves'),
     scenario(`net-split --seed ${seed}`, 'bridge'),
     scenario(
