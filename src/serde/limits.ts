@@ -1,4 +1,4 @@
-/** The limits on schemas and payloads. docs/reference/schemas.md lists them. */
+/** The limits on schemas and payloads. docs/build/serde.md lists them. */
 
 export const SCHEMA_BYTES_MAX = 1024 * 1024
 /** Everything that a schema references. The registry has the same three limits, so that it stores only what serde can use. */

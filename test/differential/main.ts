@@ -1,4 +1,4 @@
-/** `npm run differential`: sends the same generated requests to Sluice and to a peer. See docs/contribute/verification.md. */
+/** `npm run differential`: sends the same generated requests to Sluice and to a peer. See test/README.md. */
 import { Command, InvalidArgumentError } from 'commander'
 import { startCluster } from '../../src/embedded/testing.ts'
 import { formatStep, signatureOf } from './report.ts'

@@ -1,4 +1,4 @@
-/** Each limit in docs/reference/schemas.md: the last input that passes, and the first that does not. */
+/** Each limit in docs/build/serde.md: the last input that passes, and the first that does not. */
 import { describe, expect, it } from 'vitest'
 import { Decimal, InvalidSchemaError } from '../../src/serde/index.ts'
 import { checkDepth, compactJson, parseJsonExactly } from '../../src/serde/json.ts'

@@ -54,13 +54,17 @@ function quotient(own?: Series, other?: Series): string {
   return own.samples.length < INTERVAL_ROUNDS_MIN ? formatNumber(ratio.value) : formatRange(ratio)
 }
 
+function isAhead(own: Series, other: Series): boolean {
+  const isHigher = estimate(own.samples).value > estimate(other.samples).value
+  return isHigher === isRate(own)
+}
+
 /** Bold where Kafka is ahead. */
 function besideKafka(find: Find): string {
   const own = find('Sluice')
   const kafka = find('Kafka')
   if (!kafka) return ''
-  const isHigher = estimate(own.samples).value > estimate(kafka.samples).value
-  return isHigher === isRate(own) ? quotient(own, kafka) : quotient(own, kafka).replace(/^\S+/, '**$&**')
+  return isAhead(own, kafka) ? quotient(own, kafka) : quotient(own, kafka).replace(/^\S+/, '**$&**')
 }
 
 const UNIT: Columns = { Unit: (find) => find('Sluice').unit }
@@ -98,6 +102,7 @@ const HEADLINES: Columns = {
   Sluice: (find) => withUnit(find('Sluice')),
   'Kafka, default': (find) => withUnit(find('Kafka')),
   'Kafka, syncing': (find) => withUnit(find('Kafka', 'syncing')),
+  Ahead: (find) => (isAhead(find('Sluice'), find('Kafka')) ? 'Sluice' : '**Kafka**'),
 }
 
 const MEASURED: Columns = { Measured: (find) => withUnit(find('Sluice')) }
@@ -132,8 +137,6 @@ function memoryLabels({ series }: Run): Labels {
 /** The sections of each page, by their names. */
 export const SECTIONS: Readonly<Record<string, Readonly<Record<string, (run: Run) => string>>>> = {
   'README.md': {
-    footprint: (run) =>
-      `${withUnit(finderOf(run, START)('Sluice'))}, and idles in ${withUnit(finderOf(run, IDLE_MEMORY)('Sluice'))}`,
     machine,
     headlines: (run) =>
       table(run, HEADLINES, {
@@ -141,7 +144,11 @@ export const SECTIONS: Readonly<Record<string, Readonly<Record<string, (run: Run
         [IDLE_MEMORY]: 'Idle memory',
         [`${KAFKAJS}, broker CPU`]: 'A single kafkajs send and its commit, on three nodes',
         [`${KAFKAJS}, acknowledgement p50`]: 'Time until that send is acknowledged, p50',
+        [`${KAFKAJS}, end-to-end p50`]: 'Time until its consumer has it, p50',
+        [`${KAFKAJS}, end-to-end p99`]: 'The same, p99',
         [`${KEYED_SENDS}, rate`]: 'kafkajs sends of 20 keyed records, on three nodes',
+        [`${BULK_WRITES}, rate`]: 'kafkajs writes in bulk',
+        [`${BACKLOG}, rate`]: 'kafkajs reads a backlog',
         [`${REBALANCE}, a member joins`]: 'A kafkajs group takes in a new member',
         [`${CAPACITY}, rate`]: 'Capacity of three nodes for single sends',
         [`${SMALL_BATCHES}, rate`]: 'Small batches to 100 partitions of one node',

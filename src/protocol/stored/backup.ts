@@ -1,4 +1,4 @@
-/** The catalog and the manifest of a backup. docs/contribute/backup-format.md describes how they fit together. */
+/** The catalog and the manifest of a backup. src/storage/backup/README.md describes how they fit together. */
 import { array, bool, bytes, float64, int32, string, struct, uuid, type Value } from '../schema/field.ts'
 import { message } from '../schema/message.ts'
 

@@ -1,4 +1,4 @@
-/** The objects of tiered storage and their keys. docs/contribute/tiered-format.md describes how they fit together. */
+/** The objects of tiered storage and their keys. src/storage/tiering/README.md describes how they fit together. */
 import { array, float64, int32, int64, string, struct, uuid, type Value } from '../schema/field.ts'
 import { message } from '../schema/message.ts'
 

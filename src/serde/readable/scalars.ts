@@ -1,5 +1,5 @@
 /**
- * The readable form is one JSON notation for the values of every schema format. docs/reference/schemas.md has its rules.
+ * The readable form is one JSON notation for the values of every schema format. docs/build/serde.md has its rules.
  *
  * This file has the notations of scalars. Each format's `readable.ts` applies them to its own types.
  */

@@ -1,4 +1,4 @@
-/** The console's limits. docs/reference/console.md lists them. */
+/** The console's limits. docs/services/console.md lists them. */
 
 const MINUTE_MS = 60_000
 

@@ -1,5 +1,5 @@
 /**
- * The bytes of a journal, version 1. `docs/contribute/internals.md` has the layout.
+ * The bytes of a journal, version 1. `src/storage/README.md` has the layout.
  *
  * The file consists of frames, each of which starts at a block. The first two are empty, and name the sequence number of
  * the oldest frame that a replay needs. The others form a ring, and hold the entries of one sync each.

@@ -1,4 +1,4 @@
-/** Runs the ACL matrix against another broker, to check its expected values. See docs/contribute/verification.md. */
+/** Runs the ACL matrix against another broker, to check its expected values. See test/README.md. */
 import { inspect } from 'node:util'
 import { Command } from 'commander'
 import { Matrix, rows, titleOf } from './matrix.ts'

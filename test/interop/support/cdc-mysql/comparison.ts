@@ -70,7 +70,7 @@ function dropTimesOfReading(payload): void {
   }
 }
 
-/** Changes an event of Debezium into ours, for each difference that docs/reference/cdc-mysql.md lists. */
+/** Changes an event of Debezium into ours, for each difference that docs/services/cdc-mysql.md lists. */
 function applyDifferences(topic: string, { schema, payload }): void {
   const columns = (name: string) =>
     schema.fields.slice(0, 2).map(({ fields }) => fields.find(({ field }) => field === name))
