@@ -7,13 +7,14 @@
 
 import type { ServiceName, ServiceOptions } from '../cli/services/services.ts'
 import { messageOf } from '../common/errors.ts'
-import { LOG_LEVELS, type Log } from '../runtime/log.ts'
+import type { Log } from '../runtime/log.ts'
 import { createNodeLog } from '../runtime/node/log.ts'
 import { createNodeClock } from '../runtime/node/timers/clock.ts'
 import { onSupervisorExit } from '../runtime/processes.ts'
 import { repeat } from '../runtime/scheduling/waiting.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import { ServiceConfig } from '../services/common/config.ts'
+import { SERVER_CONFIG } from '../services/common/http/server-config.ts'
 import type { RunningService, ServiceDefinition } from '../services/common/service.ts'
 import { nodeServiceWorld } from '../services/common/world.ts'
 import { defaultLogLevel } from './demo-logging.ts'
@@ -66,7 +67,10 @@ export async function serve(
   config: ServiceConfig,
   start: (log: Log) => Promise<RunningService>,
 ): Promise<void> {
-  const level = config.choice(['log.level'], LOG_LEVELS, defaultLogLevel(terminal))
+  const level =
+    config.text('log.level') === undefined
+      ? defaultLogLevel(terminal)
+      : config.get(SERVER_CONFIG, 'log.level')
   const log = await createNodeLog({ level }, terminal.errorIsTerminal, { service: name })
   // A service's timers keep no process alive, and it may wait for its brokers before it listens.
   repeat(createNodeClock({ keepsAlive: true }), KEEP_ALIVE_MS, () => {})

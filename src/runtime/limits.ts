@@ -316,8 +316,6 @@ export const limits = {
   followerContactMs: 1_500,
   /** The lowest bandwidth assumed for a response to a follower. */
   followerBytesPerMsMin: 50 * KiB,
-  /** Default and minimum of `replica.silence.timeout.ms`. It is well above ordinary GC and scheduler pauses. */
-  followerSilenceMsMin: 500,
   /** How long a legacy producer's write waits out a retriable error. The short time is for a leaving broker, and for clients other than kafkajs. */
   forwardWaitMsMax: 15_000,
   forwardWaitMsShort: 3_000,

@@ -1,7 +1,7 @@
 /** The checks of the production checklist that need only a node's configs. They apply to a running node and to a file alike. */
 import { MIN_ISR_CONFIG } from '../../common/reports/restart-impact.ts'
+import { parseAuthorizerConfig } from '../../coordination/configs/authorizer-config.ts'
 import { relaxesFlushing } from '../../coordination/configs/flush-policy.ts'
-import { parseAuthorizerConfig } from '../../coordination/configs/security/authorizer-configs.ts'
 import { brokerConfigWarning, isIrrelevantConfig } from '../../coordination/configs/unsupported-configs.ts'
 import { DEFAULT_REPLICAS } from '../../coordination/metadata/config-layers.ts'
 import type { Findings } from '../../protocol/extensions/check-node.ts'

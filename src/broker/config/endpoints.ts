@@ -1,5 +1,7 @@
 /** Parses and formats `[NAME://]HOST:PORT`, the syntax of `listeners` and related configs. */
+
 import { splitAddress } from '../../common/address.ts'
+import { staticDefault } from '../../coordination/configs/supported-configs.ts'
 import { configList } from './config-list.ts'
 
 export interface Address {
@@ -17,11 +19,13 @@ export type Parsed<T> =
 
 const ENDPOINT = /^(?:([\w.-]+):\/\/)?(.*)$/s
 
-export const DEFAULT_LISTENER: Endpoint = { name: 'PLAINTEXT', host: '127.0.0.1', port: 9092 }
+const parsedDefault = parseEndpoint(staticDefault('listeners'))
+if (!parsedDefault.ok) throw new Error(parsedDefault.message)
+export const DEFAULT_LISTENER: Endpoint = parsedDefault.value
 
 /** One endpoint; a missing name means PLAINTEXT. */
 export function parseEndpoint(text: string): Parsed<Endpoint> {
-  const [, name = DEFAULT_LISTENER.name, rest = ''] = ENDPOINT.exec(text.trim()) ?? []
+  const [, name = 'PLAINTEXT', rest = ''] = ENDPOINT.exec(text.trim()) ?? []
   const address = splitAddress(rest)
   if (address === null)
     return {

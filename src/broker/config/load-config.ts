@@ -2,12 +2,13 @@
 
 import { normalizePath } from '../../common/config/allowed-paths.ts'
 import { staticConfigProblems } from '../../coordination/configs/broker-rules.ts'
+import { staticDefault } from '../../coordination/configs/supported-configs.ts'
 import {
   brokerConfigWarning,
   isIrrelevantConfig,
   unsupportedStaticProblems,
 } from '../../coordination/configs/unsupported-configs.ts'
-import { type ContainerLimits, limits, UNLIMITED } from '../../runtime/limits.ts'
+import { type ContainerLimits, UNLIMITED } from '../../runtime/limits.ts'
 import type { BrokerConfig, HostSiblings } from './broker-config.ts'
 import { defaultGateways, dockerDesktopGateways } from './container-gateways.ts'
 import { DEFAULT_LISTENER, type Endpoint, endpointsOf } from './endpoints.ts'
@@ -31,7 +32,6 @@ export type LoadedConfig =
     }
   | { readonly ok: false; readonly problems: readonly string[] }
 
-const DEFAULT_NODE_ID = '1'
 const NO_SIBLINGS: HostSiblings = { staying: [], leaving: [], startLater: false }
 
 export function loadConfig(given: ConfigSources, container: ContainerLimits = UNLIMITED): LoadedConfig {
@@ -99,7 +99,7 @@ function buildConfig(
 
 function checkSilenceTimeout(statics: ReadonlyMap<string, string>, problems: string[]): void {
   const text = statics.get('replica.silence.timeout.ms')
-  const minMs = limits.followerSilenceMsMin
+  const minMs = Number(staticDefault('replica.silence.timeout.ms'))
   if (text !== undefined && !(/^\d{1,9}$/.test(text) && Number(text) >= minMs))
     problems.push(`replica.silence.timeout.ms: "${text}" is not an integer from ${minMs} to 999999999`)
 }
@@ -116,7 +116,7 @@ function hostIdOf(statics: ReadonlyMap<string, string>, problems: string[]): str
 
 function nodeIdOf(statics: ReadonlyMap<string, string>, problems: string[]): number {
   const brokerId = statics.get('broker.id')
-  const text = statics.get('node.id') ?? brokerId ?? DEFAULT_NODE_ID
+  const text = statics.get('node.id') ?? brokerId ?? staticDefault('node.id')
   const nodeId = Number(text)
   if (brokerId !== undefined && Number(brokerId) !== nodeId)
     problems.push(`node.id (${text}) and broker.id (${brokerId}) must be equal`)

@@ -4,7 +4,9 @@
  * Without voters or bootstrap servers the node is standalone. The default cluster id is derived from the voter list, so nodes
  * need nothing but the same list to form a cluster.
  */
+
 import { splitAddress } from '../../common/address.ts'
+import { staticDefault } from '../../coordination/configs/supported-configs.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import { configList } from './config-list.ts'
 import { type Address, type Endpoint, endpointsOf, type Parsed } from './endpoints.ts'
@@ -43,7 +45,8 @@ export interface QuorumConfig {
 
 const TLS_MODES = ['allow', 'prefer', 'require'] as const
 const TLS_MODE = 'controller.quorum.tls.mode'
-const DEFAULT_LISTENER_NAME = 'CONTROLLER'
+const DEFAULT_TLS_MODE = staticDefault(TLS_MODE) as QuorumTlsMode
+const DEFAULT_LISTENER_NAME = staticDefault('controller.listener.names')
 const VOTER = /^(\d{1,10})@(.*)$/
 /** Placeholder for a standalone voter, to which no node connects. */
 const STANDALONE_ADDRESS = { host: 'localhost', port: 0 }
@@ -143,14 +146,14 @@ function tlsModeOf(
   problems: string[],
 ): QuorumTlsMode {
   const text = statics.get(TLS_MODE)?.trim()
-  if (!text) return 'require'
+  if (!text) return DEFAULT_TLS_MODE
   const mode = TLS_MODES.find((known) => known === text)
   if (mode === undefined) problems.push(`${TLS_MODE}: "${text}" is not one of ${TLS_MODES.join(', ')}`)
   else if (protocol === 'PLAINTEXT')
     problems.push(
       `${TLS_MODE} is set, but the controller listener uses PLAINTEXT; map it to SSL in listener.security.protocol.map`,
     )
-  return mode ?? 'require'
+  return mode ?? DEFAULT_TLS_MODE
 }
 
 function rolesOf(text: string | undefined, votes: boolean, problems: string[]): NodeRole[] {

@@ -17,6 +17,7 @@ import {
   resolveBrokerConfig,
   resolveTopicConfig,
 } from '../../coordination/configs/resolve.ts'
+import { staticDefault } from '../../coordination/configs/supported-configs.ts'
 import { SAME_AS_TOTAL } from '../../coordination/configs/tiering-rules.ts'
 import { booleanValue, listValue, numberValue, textValue } from '../../coordination/configs/typed-value.ts'
 import { brokerLayers } from '../../coordination/metadata/config-layers.ts'
@@ -24,9 +25,9 @@ import { hostCount } from '../../coordination/metadata/hosts.ts'
 import { configsOf, emptyImage, type MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { LeaderSettings } from '../../coordination/replication/partition-leader.ts'
 import { type Scope, scopeOf } from '../../coordination/schemas/schema-ids.ts'
-import { limits } from '../../runtime/limits.ts'
 import type { CompressionType, LogConfig, TieringConfig } from '../../storage/log/log-config.ts'
 
+const SILENCE_MS = staticDefault('replica.silence.timeout.ms')
 const NO_CONFIGS: ConfigLookup = new Map<string, string>()
 /** The names of deleted topics must not pile up. */
 const CACHED_TOPICS_MAX = 100_000
@@ -139,7 +140,7 @@ export class Settings {
    */
   get followerSilenceMs(): number | null {
     if (this.isConfigured('replica.lag.time.max.ms')) return null
-    return Number(this.#statics.get('replica.silence.timeout.ms') ?? limits.followerSilenceMsMin)
+    return Number(this.#statics.get('replica.silence.timeout.ms') ?? SILENCE_MS)
   }
 
   #layersOf(image: MetadataImage): BrokerConfigLayers {

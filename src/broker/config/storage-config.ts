@@ -1,4 +1,5 @@
 /** The configs that locate and identify a node's data: `log.dirs`, `metadata.log.dir` and `cluster.id`. */
+import { staticDefault } from '../../coordination/configs/supported-configs.ts'
 import { decodeMetaProperties, type MetaProperties } from '../../storage/directories/meta-properties.ts'
 import type { BrokerConfig } from './broker-config.ts'
 import { configList } from './config-list.ts'
@@ -7,7 +8,7 @@ import type { QuorumConfig } from './quorum-config.ts'
 import type { ConfigEntries, ConfigEntry, Diagnostics, ReadFile } from './sources/config-entry.ts'
 import { CLUSTER_ID_VARIABLES } from './sources/environment.ts'
 
-export const DEFAULT_LOG_DIRECTORY = './data'
+export const DEFAULT_LOG_DIRECTORY = staticDefault('log.dir')
 
 /** Shell and YAML habits that a properties file takes literally. */
 const PATH_MISTAKES: readonly (readonly [RegExp, string])[] = [

@@ -1,5 +1,7 @@
 /** A listener's `ssl.*` configs. `listener.name.NAME.ssl.*` takes precedence over the config without a prefix. */
+
 import { messageOf } from '../../common/errors.ts'
+import { staticDefault } from '../../coordination/configs/supported-configs.ts'
 import type { ClientAuth } from '../../runtime/tls.ts'
 import type { SecurityProtocol } from '../../security/security-protocol.ts'
 import { parseTlsSettings, type TlsSettings } from '../../security/tls/tls-settings.ts'
@@ -40,7 +42,8 @@ export function tlsSettings(
     const value = {
       ...settings,
       clientAuth,
-      principalMappingRules: lookUp('ssl.principal.mapping.rules') ?? 'DEFAULT',
+      principalMappingRules:
+        lookUp('ssl.principal.mapping.rules') ?? staticDefault('ssl.principal.mapping.rules'),
       allowsDnChanges: isTrue('ssl.allow.dn.changes'),
       allowsSanChanges: isTrue('ssl.allow.san.changes'),
     }
@@ -51,7 +54,7 @@ export function tlsSettings(
 }
 
 function clientAuthOf(text: string | undefined): ClientAuth {
-  const value = text?.trim().toLowerCase() ?? 'none'
+  const value = text?.trim().toLowerCase() ?? staticDefault('ssl.client.auth')
   if (value === 'required' || value === 'requested' || value === 'none') return value
   throw new Error(`ssl.client.auth: "${text}" is not one of required, requested, none`)
 }

@@ -3,7 +3,7 @@
  * image.
  */
 
-import { policyConfigNames } from '../../coordination/configs/security/authorizer-configs.ts'
+import { policyConfigNames } from '../../coordination/configs/authorizer-config.ts'
 import { describeConfigs as describe } from '../../coordination/metadata/describe/describe-configs.ts'
 import {
   type DescribeConfigsRequest,

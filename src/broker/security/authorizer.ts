@@ -9,7 +9,7 @@ import {
   type Client,
 } from '../../coordination/acls/authorize.ts'
 import type { ServedResourceType } from '../../coordination/authorized-operations.ts'
-import { parseAuthorizerConfig } from '../../coordination/configs/security/authorizer-configs.ts'
+import { parseAuthorizerConfig } from '../../coordination/configs/authorizer-config.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { AuditLog } from './audit-log.ts'
 

@@ -31,7 +31,7 @@ import {
   parseAuthorizerConfig,
   policyConfigNames,
   STANDARD_AUTHORIZER,
-} from '../../coordination/configs/security/authorizer-configs.ts'
+} from '../../coordination/configs/authorizer-config.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import { commandLine } from '../command-line.ts'
 import { escapeControls, printRows } from '../output.ts'

@@ -4,11 +4,13 @@
  * Read-only configs cannot change dynamically, per-broker configs cannot be set cluster-wide, and security
  * configs need a listener prefix. Unknown names are accepted, because plugins may read them.
  */
+
 import { unitProblem } from '../../common/config/units.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { Problem } from '../problem.ts'
-import { brokerDefinition, listenerPrefixable } from './definition.ts'
+import { brokerDefinition } from './definition.ts'
 import { parseConfigValue } from './parse-value.ts'
+import { isTlsStoreConfig } from './supported-configs.ts'
 
 /** In order of precedence. */
 const RETENTION = ['log.retention.ms', 'log.retention.minutes', 'log.retention.hours']
@@ -63,7 +65,7 @@ export function brokerConfigProblem(
   const names = given.map(([name]) => name)
   const fixed = names.filter((name) => brokerDefinition(name)?.update === 'read-only')
   if (fixed.length > 0) return rejection(`Cannot update these configs dynamically: [${fixed.join(', ')}]`)
-  const bare = names.filter((name) => listenerPrefixable.has(name))
+  const bare = names.filter(isTlsStoreConfig)
   if (bare.length > 0) {
     const rule =
       'These security configs can be dynamically updated only per-listener using the listener prefix'

@@ -11,8 +11,11 @@ import {
   topicDefinitions,
   withoutListenerPrefix,
 } from './definition.ts'
-import { isReconfigurableTlsConfig } from './security/tls-configs.ts'
-import { isSupportedBrokerConfig, supportedTopicConfigs } from './supported-configs.ts'
+import {
+  isReconfigurableTlsConfig,
+  isSupportedBrokerConfig,
+  supportedTopicConfigs,
+} from './supported-configs.ts'
 
 /** Configs that are refused unless they are empty or at their default, with the consequence of ignoring them. */
 export const refusedConfigs: ReadonlyMap<string, string> = new Map([
@@ -130,6 +133,6 @@ export function dynamicBrokerConfigWarning(name: string, value: string): string 
 }
 
 export function topicConfigWarning(name: string, value: string): string | null {
-  if (Object.hasOwn(supportedTopicConfigs, name) || isDefault(topicDefinitions.get(name), value)) return null
+  if (supportedTopicConfigs.has(name) || isDefault(topicDefinitions.get(name), value)) return null
   return `${name} is not supported and has no effect`
 }

@@ -1,7 +1,7 @@
 /**
  * Config validators, with Kafka's error messages.
  *
- * The definition files use Kafka's notation, such as `[0,...]` and `[a, b]`. It is parsed at module load, so
+ * `valid` uses Kafka's notation, such as `[0,...]` and `[a, b]`. It is parsed at module load, so
  * an unknown notation fails immediately.
  */
 export type Validator =
@@ -22,17 +22,14 @@ export type ConfigValue = boolean | number | bigint | string | readonly string[]
 
 const RANGE = /^\[(-?[\d.]+),\.\.\.(?:,(-?[\d.]+))?\](?: or (-?\d+))?$/
 const ONE_OF = /^(\(case insensitive\) )?\[([^\]]+)\]$/
-const THROTTLED_REPLICAS = '[partitionId]:[brokerId],[partitionId]:[brokerId],...'
+export const THROTTLED_REPLICAS = '[partitionId]:[brokerId],[partitionId]:[brokerId],...'
 const THROTTLED_REPLICA = /^[0-9]+:[0-9]+$/
-const OFFSET_RESET = '[latest, earliest, by_duration:PnDTnHnMn.nS]'
+export const OFFSET_RESET = '[latest, earliest, by_duration:PnDTnHnMn.nS]'
 const DURATION = /^P(?=.)(\d+D)?(T(?=\d)(\d+H)?(\d+M)?(\d+(\.\d{1,9})?S)?)?$/i
 
 export function parseValidator(notation: string | undefined): Validator {
   switch (notation) {
     case undefined:
-    case '':
-    case 'non-null string':
-    case 'non-empty list':
       return { kind: 'anything' }
     case 'non-empty string':
       return { kind: 'non-empty-string' }

@@ -1,7 +1,7 @@
 /** Turns the security options of a test cluster into broker configs, users and ACLs. */
 import { Admin, brokerError, type Cluster, nameOfMechanism } from '../../client/internal.ts'
 import { CLUSTER_NAME, WILDCARD } from '../../coordination/acls/acl.ts'
-import { STANDARD_AUTHORIZER } from '../../coordination/configs/security/authorizer-configs.ts'
+import { STANDARD_AUTHORIZER } from '../../coordination/configs/authorizer-config.ts'
 import { aclOperation, aclPatternType, aclPermission, aclResourceType } from '../../protocol/acl-codes.ts'
 import { type CreateAclsRequestInput, createAcls } from '../../protocol/messages/create-acls.ts'
 import { scramMechanisms } from '../../protocol/scram-mechanisms.ts'

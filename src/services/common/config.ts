@@ -1,5 +1,6 @@
 /** The configs of a service, under the original's names: from properties files, then the environment, then `--set`. */
 
+import type { ConfigDefinition } from '../../common/config/keys.ts'
 import { parseProperties } from '../../common/config/properties.ts'
 import { resolveUnit } from '../../common/config/units.ts'
 import { configNameOf } from '../../common/config/variable-names.ts'
@@ -122,30 +123,33 @@ export class ServiceConfig {
     return candidates.find((value) => value !== undefined)?.trim()
   }
 
-  list(name: string): string[] {
-    return (this.text(name) ?? '').split(/\s*,\s*/).filter((item) => item !== '')
+  /**
+   * Reads one config. Only a config that was read counts as used, so read one that concerns security only where it takes effect.
+   * An empty value means the default, except for a boolean or a choice.
+   */
+  get<Config, Name extends keyof Config & string>(
+    { keys }: ConfigDefinition<Config>,
+    name: Name,
+    prefix = '',
+  ): Config[Name] {
+    const { type, choices, aliases = [], min = 0, default: preset, parse } = keys[name]
+    const text = this.text(...[name, ...aliases].map((one) => prefix + one))
+    const isChoice = type === 'BOOLEAN' || choices !== undefined
+    if (text === undefined || (text === '' && !isChoice)) return preset as Config[Name]
+
+    // Unlike a plugin, a service does not take Long.MAX_VALUE for "never".
+    if (type === 'LONG' && (!/^-?\d{1,15}$/.test(text) || Number(text) < min))
+      throw new Error(`${prefix}${name}: expected an integer of at least ${min}`)
+    try {
+      return parse(text)
+    } catch (error) {
+      throw new Error(`${prefix}${name}: ${messageOf(error)}`)
+    }
   }
 
-  integer(name: string, preset: number, min = 1): number {
-    const text = this.text(name) || String(preset)
-    if (!/^-?\d{1,15}$/.test(text) || Number(text) < min)
-      throw new Error(`${name}: expected an integer of at least ${min}`)
-    return Number(text)
-  }
-
-  boolean(name: string, preset: boolean): boolean {
-    return this.choice([name], ['true', 'false'], String(preset)) === 'true'
-  }
-
-  choice<Choice extends string>(
-    names: readonly string[],
-    choices: readonly Choice[],
-    preset: Choice,
-  ): Choice {
-    const text = (this.text(...names) ?? preset).toLowerCase()
-    const found = choices.find((choice) => choice.toLowerCase() === text)
-    if (found === undefined) throw new Error(`${names[0]}: expected one of ${choices.join(', ')}`)
-    return found
+  getAll<Config>(definition: ConfigDefinition<Config>, prefix = ''): Config {
+    const names = Object.keys(definition.keys) as (keyof Config & string)[]
+    return Object.fromEntries(names.map((name) => [name, this.get(definition, name, prefix)])) as Config
   }
 
   /** The configs under `prefix` whose remaining name matches `pattern`, without the prefix. */

@@ -1,6 +1,7 @@
 /** What every service receives and returns, and how it connects to Kafka. */
 
 import type { ClusterOptions } from '../../client/internal.ts'
+import { defineConfig, key } from '../../common/config/keys.ts'
 import { closeQuietly, Resources } from '../../common/resources.ts'
 import type { Log } from '../../runtime/log.ts'
 import { readHostFile } from '../../runtime/node/files/host-files.ts'
@@ -46,11 +47,30 @@ export interface ServiceDefinition {
   start(context: ServiceContext): Promise<RunningService>
 }
 
+/** Each service has it under its own prefix. */
+export const BOOTSTRAP_CONFIG = defineConfig({
+  'bootstrap.servers': key.list({
+    doc: "The cluster. Also `--bootstrap`. The default is the profile's, or else `localhost:9092`.",
+    default: [],
+  }),
+})
+
+export function bootstrapOf(
+  config: ServiceConfig,
+  prefix: string,
+  preset: KafkaConnection,
+): KafkaConnection['bootstrap'] {
+  const configured = config.get(BOOTSTRAP_CONFIG, 'bootstrap.servers', prefix)
+  return configured.length > 0
+    ? configured.map((address) => address.replace(/^\w+:\/\//, ''))
+    : preset.bootstrap
+}
+
 /** `prefix` precedes Kafka's client properties, as in `kafkastore.security.protocol`. `omitsLogin` is for a service whose callers log in. */
 export async function kafkaConnection(
   { config, connection, world }: Omit<ServiceContext, 'log'>,
   prefix: string,
-  bootstrapConfig = `${prefix}bootstrap.servers`,
+  bootstrapPrefix = prefix,
   { omitsLogin = false } = {},
 ): Promise<KafkaConnection> {
   const properties = config.section(
@@ -68,9 +88,8 @@ export async function kafkaConnection(
         })
   if (typeof ssl === 'object') config.addTls(ssl)
 
-  const configured = config.list(bootstrapConfig).map((address) => address.replace(/^\w+:\/\//, ''))
   return {
-    bootstrap: configured.length > 0 ? configured : connection.bootstrap,
+    bootstrap: bootstrapOf(config, bootstrapPrefix, connection),
     ssl,
     sasl: omitsLogin ? undefined : sasl,
   }

@@ -7,6 +7,7 @@ import { readConfigFile, type ServiceConfig } from '../common/config.ts'
 import { registryClientOf } from '../common/registry-client.ts'
 import type { ServiceContext } from '../common/service.ts'
 import { CLUSTERS_PATH } from './api/constants.ts'
+import { CONSOLE_CONFIG } from './config.ts'
 import { type CallConnect, loadConnectClient } from './connect/connect-client.ts'
 import { consoleLimits } from './limits.ts'
 import { type MaskRule, readMaskRules } from './records/masks.ts'
@@ -35,7 +36,7 @@ const LIST = 'additional.clusters'
 const CLUSTER_NAME = /^[a-z\d][a-z\d-]{0,39}$/
 
 function readPrices(config: ServiceConfig): PriceList | null {
-  const path = config.text(PRICE_FILE)
+  const path = config.get(CONSOLE_CONFIG, PRICE_FILE)
   try {
     return path ? parsePriceList(readConfigFile(path)) : null
   } catch (error) {
@@ -60,9 +61,9 @@ async function loadCluster(
     connect: await loadConnectClient(config, world.http),
     sql: sql && new SqlAccess(sql, world),
     prices: readPrices(config),
-    isReadOnly: config.boolean('read.only', false) || first?.isReadOnly === true,
+    isReadOnly: config.get(CONSOLE_CONFIG, 'read.only') || first?.isReadOnly === true,
     masks,
-    guardsServices: !config.boolean('mask.exempt.services', false) && masks.length > 0,
+    guardsServices: !config.get(CONSOLE_CONFIG, 'mask.exempt.services') && masks.length > 0,
   }
 }
 
@@ -83,8 +84,8 @@ async function loadAdditional(
 }
 
 export async function loadClusters(context: ServiceContext): Promise<[ServedCluster, ...ServedCluster[]]> {
-  const firstName = context.config.text('cluster.name') || 'default'
-  const names = context.config.list(LIST)
+  const firstName = context.config.get(CONSOLE_CONFIG, 'cluster.name')
+  const names = context.config.get(CONSOLE_CONFIG, LIST)
   if (!names.every((name) => CLUSTER_NAME.test(name)))
     throw new Error(`${LIST}: a name has at most 40 lower-case letters, digits and dashes`)
   if (new Set([firstName, ...names]).size <= names.length) throw new Error(`${LIST}: has a name twice`)

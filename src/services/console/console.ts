@@ -14,6 +14,7 @@ import {
 } from '../common/service.ts'
 import { addAssetRoutes } from './assets.ts'
 import { loadClusters, type ServedCluster } from './clusters.ts'
+import { CONSOLE_CONFIG } from './config.ts'
 import { Connectors } from './connect/connectors.ts'
 import { mapConsoleError, withHint } from './errors.ts'
 import { consoleLimits } from './limits.ts'
@@ -86,7 +87,7 @@ export function startConsole(context: ServiceContext): Promise<RunningService> {
   return runService(async (resources) => {
     const { config, log, world } = context
     const clusters = await loadClusters(context)
-    const hint = config.text('unreachable.service.hint')
+    const hint = config.get(CONSOLE_CONFIG, 'unreachable.service.hint') ?? undefined
 
     const server = resources.add(
       await createHttpServer(context, {

@@ -3,14 +3,15 @@
 import type { ServerAddress } from '../../runtime/http-client.ts'
 import type { ServiceConfig } from '../common/config.ts'
 import { basicAuthorizationOf } from '../common/http/authentication.ts'
+import { CONSOLE_CONFIG } from './config.ts'
 
 /** Null if `NAME.url` is not set. */
 export async function loadServiceAddress(
   config: ServiceConfig,
-  name: string,
+  name: 'connect' | 'sql',
   usualPort: number,
 ): Promise<ServerAddress | null> {
-  const address = config.text(`${name}.url`)
+  const address = config.get(CONSOLE_CONFIG, `${name}.url`)
   if (!address) return null
   const url = /^https?:\/\/[^,]+$/.test(address) && URL.canParse(address) ? new URL(address) : null
   if (url === null || url.username || url.password)

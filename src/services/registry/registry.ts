@@ -7,7 +7,6 @@ import { Resources } from '../../common/resources.ts'
 import { TimeSlicer } from '../../runtime/scheduling/slices.ts'
 import { timeoutSignal } from '../../runtime/scheduling/waiting.ts'
 import { ensureCompactedTopic, whenReachable } from '../common/compacted-topic.ts'
-import type { ServiceConfig } from '../common/config.ts'
 import { FencedWriter } from '../common/fenced-writer.ts'
 import * as s from '../common/http/api/schema.ts'
 import { Forwarder } from '../common/http/forward.ts'
@@ -22,6 +21,7 @@ import {
 } from '../common/service.ts'
 import { watchReplicas } from '../common/state-replicas.ts'
 import { TopicReader } from '../common/topic-reader.ts'
+import { registryOptionsOf } from './config.ts'
 import { mapRegistryError } from './errors.ts'
 import { registryLimits } from './limits.ts'
 import { rewriteContextPath } from './routes/context-path.ts'
@@ -30,26 +30,9 @@ import { addSchemaRoutes } from './routes/schemas.ts'
 import { addSettingsRoutes } from './routes/settings.ts'
 import { addSubjectRoutes } from './routes/subjects.ts'
 import { RegistryParser } from './schema-parser.ts'
-import { COMPATIBILITY_LEVELS, Settings } from './settings.ts'
+import { Settings } from './settings.ts'
 import { RegistryState } from './store/state.ts'
 import { RegistryStore } from './store/store.ts'
-
-function optionsOf(config: ServiceConfig) {
-  const levelNames = ['schema.compatibility.level', 'avro.compatibility.level']
-  return {
-    topic: config.text('kafkastore.topic') || '_schemas',
-    replicationFactor: config.integer('kafkastore.topic.replication.factor', 3),
-    startTimeoutMs: config.integer('kafkastore.init.timeout.ms', 60_000),
-    // Longer than a failover, so that a write survives one.
-    writeTimeoutMs: config.integer('kafkastore.timeout.ms', 15_000),
-    groupId: config.text('schema.registry.group.id') || 'schema-registry',
-    sessionTimeoutMs: config.integer('kafkagroup.session.timeout.ms', 6_000),
-    isEligible: config.boolean('leader.eligibility', config.boolean('master.eligibility', true)),
-    defaultLevel: config.choice(levelNames, COMPATIBILITY_LEVELS, 'BACKWARD'),
-    validatesNewSchemas: config.boolean('schema.validate.new.schemas', true),
-    isModeMutable: config.boolean('mode.mutability', true),
-  }
-}
 
 /** A record that no registry can have written is skipped, because nothing could remove it while the registry is down. */
 function readInto(
@@ -106,7 +89,7 @@ export function startRegistry(context: ServiceContext): Promise<RunningService> 
   return runService(async (resources) => {
     const { config, log, world } = context
     const { clock } = world
-    const { topic, groupId, ...options } = optionsOf(config)
+    const { topic, groupId, ...options } = registryOptionsOf(config)
     const connection = await kafkaConnection(context, 'kafkastore.')
     const cluster = resources.add(world.connect({ ...connection, clientId: 'sluice-registry' }))
     const client = resources.add(new Client(cluster))

@@ -3,24 +3,18 @@
 import type { ProducerOptions } from '../../client/index.ts'
 import type { ServiceConfig } from '../common/config.ts'
 import { authenticationMethodOf } from '../common/http/authentication.ts'
-import { callerMechanismOf, PASSWORD_MECHANISMS } from '../common/security/logins.ts'
+import { callerMechanismOf } from '../common/security/logins.ts'
 import { kafkaConnection, type ServiceContext } from '../common/service.ts'
 import type { KafkaAccess } from './callers.ts'
-
-/** Shorter than the client's default, because an HTTP request is waiting. */
-const DELIVERY_TIMEOUT_MS = 30_000
+import { REST_CONFIG } from './config.ts'
 
 function producerOptionsOf(config: ServiceConfig): ProducerOptions {
-  const acks = config.choice(['producer.acks'], ['all', '-1', '1', '0'], 'all')
+  const acks = config.get(REST_CONFIG, 'producer.acks')
   return {
     acks: acks === 'all' ? acks : (Number(acks) as -1 | 0 | 1),
-    compression: config.choice(
-      ['producer.compression.type'],
-      ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const,
-      'none',
-    ),
-    lingerMs: config.integer('producer.linger.ms', 0, 0),
-    deliveryTimeoutMs: config.integer('producer.delivery.timeout.ms', DELIVERY_TIMEOUT_MS),
+    compression: config.get(REST_CONFIG, 'producer.compression.type'),
+    lingerMs: config.get(REST_CONFIG, 'producer.linger.ms'),
+    deliveryTimeoutMs: config.get(REST_CONFIG, 'producer.delivery.timeout.ms'),
   }
 }
 
@@ -34,7 +28,7 @@ export async function loadKafkaAccess(context: ServiceContext): Promise<KafkaAcc
     config.text('authentication.method') !== undefined && authenticationMethodOf(config) !== 'KAFKA'
   if (!hasSasl || sharesLogin)
     return {
-      connection: await kafkaConnection(context, 'client.', 'bootstrap.servers'),
+      connection: await kafkaConnection(context, 'client.', ''),
       callerMechanism: null,
       producer,
     }
@@ -43,7 +37,7 @@ export async function loadKafkaAccess(context: ServiceContext): Promise<KafkaAcc
       "client.sasl.*: callers log in with their own credentials. To let them share the proxy's, set authentication.method to BASIC, BEARER or NONE.",
     )
   const own = callerMechanismOf(context.connection)
-  const mechanism = config.choice(['client.sasl.mechanism'], [...PASSWORD_MECHANISMS, 'oauthbearer'], own)
-  const connection = await kafkaConnection(context, 'client.', 'bootstrap.servers', { omitsLogin: true })
+  const mechanism = config.get(REST_CONFIG, 'client.sasl.mechanism') ?? own
+  const connection = await kafkaConnection(context, 'client.', '', { omitsLogin: true })
   return { connection, callerMechanism: mechanism === 'oauthbearer' ? own : mechanism, producer }
 }

@@ -11,6 +11,7 @@ import {
   type ServiceDefinition,
 } from '../common/service.ts'
 import { openCallers } from './callers.ts'
+import { REST_CONFIG } from './config.ts'
 import { mapRestError } from './errors.ts'
 import { loadKafkaAccess } from './kafka-access.ts'
 import { restLimits } from './limits.ts'
@@ -31,23 +32,15 @@ import { clusterIdLookup, clusterRoutes } from './v3/resources.ts'
 import { addTopicRoutes } from './v3/topics.ts'
 
 const V2_TYPE = 'application/vnd.kafka.v2+json'
-const OFFSET_RESET = 'consumer.auto.offset.reset'
 const V3_TYPE = 'application/json'
 const BODY_TYPES =
   /^application\/(json|vnd\.kafka(\.(binary|json|string|avro|jsonschema|protobuf))?\.v2\+json)\b/
 
 function consumerDefaultsOf(config: ServiceConfig): ConsumerDefaults {
   return {
-    timeoutMs: config.integer('consumer.request.timeout.ms', 1_000, 0),
-    offsetReset:
-      config.text(OFFSET_RESET) === undefined
-        ? null
-        : config.choice([OFFSET_RESET], ['earliest', 'latest', 'none'] as const, 'latest'),
-    isolation: config.choice(
-      ['consumer.isolation.level'],
-      ['read_committed', 'read_uncommitted'],
-      'read_committed',
-    ),
+    timeoutMs: config.get(REST_CONFIG, 'consumer.request.timeout.ms'),
+    offsetReset: config.get(REST_CONFIG, 'consumer.auto.offset.reset'),
+    isolation: config.get(REST_CONFIG, 'consumer.isolation.level'),
   }
 }
 
@@ -60,8 +53,8 @@ export function startRestProxy(context: ServiceContext): Promise<RunningService>
     const callers = resources.add(openCallers(access, world))
     const instances = resources.add(
       new ConsumerInstances(world, {
-        countMax: config.integer('consumer.instances.max', 500),
-        idleTimeoutMs: config.integer('consumer.instance.timeout.ms', 300_000),
+        countMax: config.get(REST_CONFIG, 'consumer.instances.max'),
+        idleTimeoutMs: config.get(REST_CONFIG, 'consumer.instance.timeout.ms'),
       }),
     )
     const defaults = consumerDefaultsOf(config)
@@ -86,7 +79,7 @@ export function startRestProxy(context: ServiceContext): Promise<RunningService>
     const parts = {
       callers,
       stopping: stopping.signal,
-      advertisedUrl: config.list('advertised.listeners')[0]?.replace(/\/$/, ''),
+      advertisedUrl: config.get(REST_CONFIG, 'advertised.listeners')[0]?.replace(/\/$/, ''),
     }
     const fetchClusterId = clusterIdLookup()
     await server.app.register(async (scope) => {

@@ -1,43 +1,15 @@
 /** The properties and variables of a sequence of statements. */
 
+import { type ConfigKey, keysOf } from '../../common/config/keys.ts'
 import { excerpt } from '../../common/errors.ts'
 import type { Catalog } from './catalog/catalog.ts'
-import type { Config } from './catalog/config.ts'
+import { type Config, propertyOf, SESSION_CONFIG } from './catalog/config.ts'
 import { SqlError } from './errors.ts'
-import { FORMAT_NAMES } from './formats/format.ts'
 import type { Statement, StatementOf } from './syntax/ast.ts'
 import { substituteVariables } from './syntax/lexer.ts'
 import { parseStatement } from './syntax/statement-parser.ts'
 
-const FLAG = /^(true|false)$/
-const COUNT = /^\d{1,15}$/
-const FORMAT = new RegExp(`^(${FORMAT_NAMES.join('|')})$`, 'i')
-
-/** What a session may set, and the values that each takes. The server's configs are their defaults. */
-export const PROPERTIES: ReadonlyMap<string, RegExp> = new Map([
-  ['auto.offset.reset', /^(earliest|latest)$/],
-  ['processing.guarantee', /^(at_least_once|exactly_once(_v2)?)$/],
-  ['commit.interval.ms', COUNT],
-  ['num.standby.replicas', COUNT],
-  ['ksql.idle.timeout.ms', COUNT],
-  ['ksql.fail.on.error', FLAG],
-  ['ksql.fail.on.deserialization.error', FLAG],
-  ['ksql.fail.on.production.error', FLAG],
-  ['ksql.timestamp.throw.on.invalid', FLAG],
-  ['ksql.timestamp.max.future.ms', COUNT],
-  ['ksql.query.row.budget', COUNT],
-  ['ksql.functions.max.items', COUNT],
-  ['ksql.functions.collect_list.limit', COUNT],
-  ['ksql.functions.collect_set.limit', COUNT],
-  ['ksql.output.topic.name.prefix', /^[\w.-]*$/],
-  ['ksql.persistence.default.format.key', FORMAT],
-  ['ksql.persistence.default.format.value', FORMAT],
-  ['ksql.persistence.wrap.single.values', FLAG],
-  ['ksql.query.pull.limit.clause.enabled', FLAG],
-  ['ksql.query.pull.range.scan.enabled', FLAG],
-  ['ksql.query.pull.table.scan.enabled', FLAG],
-  ['ksql.variable.substitution.enable', FLAG],
-])
+const ENTRIES: ReadonlyMap<string, ConfigKey> = new Map(keysOf(SESSION_CONFIG))
 
 /** Scripts for ksqlDB often set these. They tune what Sluice does differently, and change no result. */
 const WITHOUT_EFFECT = [
@@ -72,11 +44,21 @@ export function propertyName(written: string): string {
 
 export function isSettable(written: string): boolean {
   const name = propertyName(written)
-  return PROPERTIES.has(name) || ALWAYS_ON.includes(name) || hasNoEffect(name)
+  return ENTRIES.has(name) || ALWAYS_ON.includes(name) || hasNoEffect(name)
 }
 
 function hasNoEffect(name: string): boolean {
   return WITHOUT_EFFECT.includes(name) || name.startsWith(PREFIX_WITHOUT_EFFECT)
+}
+
+/** Commands store the text of a property, so it must be in the one form that every release reads. */
+function isCanonical({ type, parse }: ConfigKey, text: string): boolean {
+  if (type === 'LONG') return /^\d{1,15}$/.test(text)
+  try {
+    return String(parse(text)) === text
+  } catch {
+    return false
+  }
 }
 
 /** Returns null for a property that is accepted but has no effect. */
@@ -88,10 +70,10 @@ export function checkedProperty(written: string, value: string): [string, string
     throw new SqlError(`${name} can only be true`)
   }
 
-  const pattern = PROPERTIES.get(name)
-  if (pattern === undefined)
+  const entry = ENTRIES.get(name)
+  if (entry === undefined)
     throw new SqlError(`Unknown property ${excerpt(written)}. SHOW PROPERTIES lists them.`)
-  const accepted = [value, value.toLowerCase()].find((text) => pattern.test(text))
+  const accepted = [value, value.toLowerCase()].find((text) => isCanonical(entry, text))
   if (accepted === undefined) throw new SqlError(`${excerpt(value)} is not a valid value for ${name}`)
   return [name, accepted]
 }
@@ -112,10 +94,9 @@ export class Session {
 
   /** `text` is the statement after its variables have been substituted. */
   parse(written: string, { types }: Pick<Catalog, 'types'>): { statement: Statement; text: string } {
-    const text =
-      this.config.get('ksql.variable.substitution.enable') === 'false'
-        ? written
-        : substituteVariables(written, this.variables)
+    const text = propertyOf(this.config, 'ksql.variable.substitution.enable')
+      ? substituteVariables(written, this.variables)
+      : written
     return { statement: parseStatement(text, types), text }
   }
 

@@ -62,7 +62,7 @@ async function loadDependencies(context: ServiceContext, config: SqlConfig) {
   const { world } = context
   // Without `security.protocol`, the plain `ssl.*` configs are only the listener's.
   const clientPrefix = context.config.text('security.protocol') ? '' : 'ksql.streams.'
-  const connection = await kafkaConnection(context, clientPrefix, 'bootstrap.servers')
+  const connection = await kafkaConnection(context, clientPrefix, '')
   const registryConfig = context.config.alsoWithout('ksql.', /^schema\.registry\.(url|basic\.auth\.|ssl\.)/)
   const registry = await registryClientOf(registryConfig, world)
   const connect = await ConnectorStatements.open(config.connectUrl, context)

@@ -4,7 +4,9 @@ import { FOLLOWER_SILENCE_GRACE_MS, SilenceWatch } from '../../../src/broker/fet
 import { limits } from '../../../src/runtime/limits.ts'
 import { TestClock } from '../../storage/support/world.ts'
 
-function setUp(floorMs: number | null = limits.followerSilenceMsMin) {
+const FLOOR_MS = 500
+
+function setUp(floorMs: number | null = FLOOR_MS) {
   const clock = new TestClock()
   const reports: boolean[] = []
   const watch = new SilenceWatch(clock, floorMs, (isSilent) => reports.push(isSilent))
@@ -19,7 +21,7 @@ function setUp(floorMs: number | null = limits.followerSilenceMsMin) {
   return { clock, reports, watch, fetchAfter }
 }
 
-const SILENT_MS = limits.followerSilenceMsMin + FOLLOWER_SILENCE_GRACE_MS
+const SILENT_MS = FLOOR_MS + FOLLOWER_SILENCE_GRACE_MS
 
 it('reports a follower that does not fetch in time, and its return', () => {
   const { clock, reports, watch, fetchAfter } = setUp()
@@ -82,6 +84,6 @@ it('allows time to receive a large response', () => {
   const { reports, fetchAfter } = setUp()
   const sizeBytes = 8 * 1024 * 1024
   fetchAfter(2, 1_000)
-  fetchAfter(sizeBytes / limits.followerBytesPerMsMin + limits.followerSilenceMsMin - 1, 1, sizeBytes)
+  fetchAfter(sizeBytes / limits.followerBytesPerMsMin + FLOOR_MS - 1, 1, sizeBytes)
   expect(reports).toEqual([])
 })

@@ -6,7 +6,7 @@ import { type Acl, canonicalHost, type Operation } from '../../../src/coordinati
 import { everyAcl, matchesFilter } from '../../../src/coordination/acls/acl-filter.ts'
 import { AclIndex } from '../../../src/coordination/acls/acl-index.ts'
 import { authorize, authorizeByResourceType } from '../../../src/coordination/acls/authorize.ts'
-import { parseAuthorizerConfig } from '../../../src/coordination/configs/security/authorizer-configs.ts'
+import { parseAuthorizerConfig } from '../../../src/coordination/configs/authorizer-config.ts'
 import { emptyImage } from '../../../src/coordination/metadata/image/image.ts'
 import { aclOperation, MATCH } from '../../../src/protocol/acl-codes.ts'
 

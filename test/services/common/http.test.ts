@@ -1,4 +1,5 @@
 /** What all services share: configs, authentication, TLS, the browser guard and the operators' routes. */
+
 import { writeFileSync } from 'node:fs'
 import { request as httpRequest } from 'node:http'
 import { request as httpsRequest } from 'node:https'
@@ -6,6 +7,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { exportJWK, generateKeyPair, SignJWT } from 'jose'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { defineConfig, key } from '../../../src/common/config/keys.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
@@ -64,7 +66,7 @@ describe('configs', () => {
     }
     const config = ServiceConfig.load(sources, 'X_')
     expect(['a', 'b', 'c'].map((name) => config.text(name))).toEqual(['1', '2', '3'])
-    expect(config.integer('wait.ms', 1)).toBe(2_000)
+    expect(config.get(defineConfig({ 'wait.ms': key.long({ doc: '' }) }), 'wait.ms')).toBe(2_000)
     expect(config.checkUnused()).toEqual(['a_b-c.d'])
   })
 

@@ -2,6 +2,7 @@
 
 import { formatAddress } from '../../../common/address.ts'
 import { decodeHistory } from '../../../coordination/cluster-history.ts'
+import { staticDefault } from '../../../coordination/configs/supported-configs.ts'
 import { limits } from '../../../runtime/limits.ts'
 import { configList } from '../config-list.ts'
 import { type Address, DEFAULT_LISTENER, type Endpoint, endpointsOf } from '../endpoints.ts'
@@ -139,7 +140,9 @@ function securedListeners(
 ): (Endpoint & { readonly isSecured: boolean })[] {
   const statics = valuesOf(entries)
   const protocols = new SecurityProtocols(statics, { problems, warnings: [] })
-  const controllerNames = configList(statics.get('controller.listener.names')?.toUpperCase() ?? 'CONTROLLER')
+  const controllerNames = configList(
+    statics.get('controller.listener.names')?.toUpperCase() ?? staticDefault('controller.listener.names'),
+  )
   const listeners = endpointsOf(statics, 'listeners', problems)
     .filter(({ name }) => !controllerNames.includes(name))
     .map((listener) => ({

@@ -4,7 +4,7 @@
  *
  * A protection counts while any listener has it, because an operator adds and removes single listeners on purpose.
  */
-import { parseAuthorizerConfig } from '../../../coordination/configs/security/authorizer-configs.ts'
+import { parseAuthorizerConfig } from '../../../coordination/configs/authorizer-config.ts'
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import { allCredentials } from '../../../coordination/scram/credentials.ts'
 import { DiskError } from '../../../runtime/disk.ts'

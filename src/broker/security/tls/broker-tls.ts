@@ -1,9 +1,9 @@
 /** TLS for all listeners of a node: handshakes, principals, and the rotation of certificates. */
 
 import { messageOf } from '../../../common/errors.ts'
+import { parseAuthorizerConfig } from '../../../coordination/configs/authorizer-config.ts'
 import type { BrokerConfigLayers, ConfigLookup } from '../../../coordination/configs/resolve.ts'
-import { parseAuthorizerConfig } from '../../../coordination/configs/security/authorizer-configs.ts'
-import { isReconfigurableTlsConfig } from '../../../coordination/configs/security/tls-configs.ts'
+import { isReconfigurableTlsConfig } from '../../../coordination/configs/supported-configs.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
 import type { MetricsRegistry } from '../../../runtime/metrics/metrics.ts'

@@ -16,9 +16,9 @@ import {
   brokerDefinitions,
   clusterSetOnly,
   configResourceType,
+  documentationOf,
 } from '../../configs/definition.ts'
 import { type ConfigRow, describeRow, describeUnknownRow, isShown } from '../../configs/describe-row.ts'
-import { documentationOf } from '../../configs/documentation.ts'
 import {
   configSource,
   definitionsOfType,

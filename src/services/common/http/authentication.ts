@@ -1,23 +1,18 @@
 /** Basic, bearer and Kafka authentication, as `authentication.method` selects them. */
 
+import type { ConfigOf } from '../../../common/config/keys.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { readHostFile } from '../../../runtime/node/files/host-files.ts'
 import { OAuthEndpoint } from '../../../security/sasl/oauth-endpoint.ts'
 import { signedTokenValidator, type TokenValidator } from '../../../security/sasl/token-validator.ts'
 import { readConfigFile, type ServiceConfig } from '../config.ts'
-import {
-  type Credentials,
-  callerMechanismOf,
-  KafkaLogins,
-  type Lease,
-  Login,
-  PASSWORD_MECHANISMS,
-} from '../security/logins.ts'
+import { type Credentials, callerMechanismOf, KafkaLogins, type Lease, Login } from '../security/logins.ts'
 import { Rights } from '../security/rights.ts'
 import type { KafkaConnection, ServiceContext } from '../service.ts'
 import type { HttpCaller } from './caller.ts'
 import { HttpError } from './errors.ts'
 import { PasswordFile } from './password-file.ts'
+import { SERVER_CONFIG } from './server-config.ts'
 
 export interface Authenticator {
   /** The `WWW-Authenticate` header. */
@@ -43,7 +38,7 @@ export function credentialsOf(authorization: string | undefined): Credentials | 
 }
 
 function openPasswordFile(config: ServiceConfig): PasswordFile {
-  const path = config.text(PASSWORD_FILE)
+  const path = config.get(SERVER_CONFIG, PASSWORD_FILE)
   if (!path) throw new Error(`${PASSWORD_FILE}: required for BASIC. Each line is "name: password,role".`)
   try {
     return new PasswordFile(readConfigFile(path))
@@ -53,14 +48,14 @@ function openPasswordFile(config: ServiceConfig): PasswordFile {
 }
 
 function openTokenValidator({ config, log, world }: ServiceContext): Promise<TokenValidator> {
-  const url = config.text(JWKS_URL)
+  const url = config.get(SERVER_CONFIG, JWKS_URL)
   if (!url) throw new Error(`${JWKS_URL}: required for BEARER`)
   const rules = {
     keys: new OAuthEndpoint({ name: JWKS_URL, value: url }, { http: world.http, readFile: readHostFile }),
     timing: JWKS_TIMING,
-    issuer: config.text('oauthbearer.expected.issuer'),
-    audience: config.list('oauthbearer.expected.audience'),
-    subjectClaim: config.text('oauthbearer.sub.claim.name') || 'sub',
+    issuer: config.get(SERVER_CONFIG, 'oauthbearer.expected.issuer') ?? undefined,
+    audience: [...config.get(SERVER_CONFIG, 'oauthbearer.expected.audience')],
+    subjectClaim: config.get(SERVER_CONFIG, 'oauthbearer.sub.claim.name'),
     skewMs: CLOCK_SKEW_MS,
   }
   return signedTokenValidator(rules, { clock: world.clock, log })
@@ -76,11 +71,8 @@ function openKafkaLogins(
     )
 
   const clientId = 'sluice-caller'
-  const mechanism = config.choice(
-    ['authentication.sasl.mechanism'],
-    PASSWORD_MECHANISMS,
-    callerMechanismOf(connection),
-  )
+  const mechanism =
+    config.get(SERVER_CONFIG, 'authentication.sasl.mechanism') ?? callerMechanismOf(connection)
   const open = (own: KafkaConnection, identity: string): Login => new Login(world, own, identity, clientId)
   return new KafkaLogins(world, { connection, mechanism, open })
 }
@@ -93,15 +85,15 @@ export function basicAuthorizationOf(config: ServiceConfig, name: string): strin
   return `Basic ${Buffer.from(userInfo).toString('base64')}`
 }
 
-const METHODS = ['NONE', 'KAFKA', 'BASIC', 'BEARER', 'BASIC,BEARER'] as const
+type AuthenticationMethod = ConfigOf<typeof SERVER_CONFIG>['authentication.method']
 
-export type AuthenticationMethod = (typeof METHODS)[number]
-
+/** `preset` replaces the entry's default. */
 export function authenticationMethodOf(
   config: ServiceConfig,
-  preset: AuthenticationMethod = 'NONE',
+  preset?: AuthenticationMethod,
 ): AuthenticationMethod {
-  return config.choice(['authentication.method'], METHODS, preset)
+  if (preset !== undefined && config.text('authentication.method') === undefined) return preset
+  return config.get(SERVER_CONFIG, 'authentication.method')
 }
 
 /** `connection` is the service's own. */
@@ -111,7 +103,7 @@ export async function openAuthenticator(
   connection: KafkaConnection | undefined,
 ): Promise<Authenticator> {
   const { config } = context
-  const realm = (config.text('authentication.realm') || 'sluice').replace(/[^\w .-]/g, '')
+  const realm = config.get(SERVER_CONFIG, 'authentication.realm').replace(/[^\w .-]/g, '')
   if (method === 'KAFKA') {
     const logins = openKafkaLogins(context, connection)
     return {
@@ -123,7 +115,9 @@ export async function openAuthenticator(
 
   const passwords = method.includes('BASIC') ? openPasswordFile(config) : null
   const roles =
-    passwords === null ? [] : config.list('authentication.roles').filter((role) => !/^\*+$/.test(role))
+    passwords === null
+      ? []
+      : config.get(SERVER_CONFIG, 'authentication.roles').filter((role) => !/^\*+$/.test(role))
   const tokens = method.includes('BEARER') ? await openTokenValidator(context) : null
   const unauthorized = (): HttpError => new HttpError(401, 'Unauthorized')
   const named = (name: string): Lease<HttpCaller> => ({

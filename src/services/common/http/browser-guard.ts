@@ -11,8 +11,7 @@ import { isLoopback } from '../../../common/address.ts'
 import type { ServiceConfig } from '../config.ts'
 import { HttpError } from './errors.ts'
 import type { HttpListener } from './listener.ts'
-
-const METHODS = 'GET,POST,PUT,PATCH,DELETE,HEAD'
+import { SERVER_CONFIG } from './server-config.ts'
 
 export class BrowserGuard {
   /** Null if any name is accepted. */
@@ -22,14 +21,19 @@ export class BrowserGuard {
   readonly #headers: string
 
   constructor(config: ServiceConfig, listener: HttpListener) {
-    const hosts = config.list('allowed.hosts')
+    const hosts = config.get(SERVER_CONFIG, 'allowed.hosts')
     // Beyond loopback, only the operator knows the service's names.
     const isChecked = hosts.length > 0 ? !hosts.includes('*') : isLoopback(listener.host)
-    const names = [...hosts, 'localhost', listener.host, config.text('host.name') ?? 'localhost']
+    const names = [
+      ...hosts,
+      'localhost',
+      listener.host,
+      config.get(SERVER_CONFIG, 'host.name') ?? 'localhost',
+    ]
     this.#hosts = isChecked ? new Set(names.map((name) => name.toLowerCase())) : null
-    this.#origins = new Set(config.list('access.control.allow.origin'))
-    this.#methods = config.text('access.control.allow.methods') || METHODS
-    this.#headers = config.text('access.control.allow.headers') || 'authorization,content-type,accept'
+    this.#origins = new Set(config.get(SERVER_CONFIG, 'access.control.allow.origin'))
+    this.#methods = config.get(SERVER_CONFIG, 'access.control.allow.methods')
+    this.#headers = config.get(SERVER_CONFIG, 'access.control.allow.headers')
   }
 
   /** Throws if the request is refused. Returns true if it was a CORS preflight, which needs no further handling. */

@@ -1,9 +1,11 @@
 /** Where a service listens, from `listeners` and the `ssl.*` configs. */
+
 import { splitAddress } from '../../../common/address.ts'
 import { readHostFile } from '../../../runtime/node/files/host-files.ts'
 import type { TlsClientOptions, TlsServerOptions } from '../../../runtime/tls.ts'
 import { clientTlsOptions } from '../../../security/tls/client-options.ts'
 import type { ServiceConfig } from '../config.ts'
+import { LISTENER_TLS_CONFIG, SERVER_CONFIG } from './server-config.ts'
 
 export interface HttpListener {
   /** Without brackets. */
@@ -20,11 +22,11 @@ async function loadTls(config: ServiceConfig, prefix: string): Promise<HttpListe
   const { verifyHostName: _, cert, key, ...shared } = client
   if (cert === undefined || key === undefined)
     throw new Error(`${prefix}ssl.keystore.location: an https listener needs a certificate`)
-  const modes = ['none', 'requested', 'required'] as const
-  // Confluent's services write this config as a boolean, and Kafka Connect as a mode.
-  const older = config.choice([`${prefix}ssl.client.auth`], [...modes, 'true', 'false'], 'none')
-  const preset = older === 'true' ? 'required' : older === 'false' ? 'none' : older
-  const clientAuth = config.choice([`${prefix}ssl.client.authentication`], modes, preset)
+  const { 'ssl.client.authentication': mode, 'ssl.client.auth': older } = config.getAll(
+    LISTENER_TLS_CONFIG,
+    prefix,
+  )
+  const clientAuth = mode ?? (older === 'true' ? 'required' : older === 'false' ? 'none' : older)
   // Otherwise any certificate from a public authority would be accepted.
   if (clientAuth !== 'none' && client.ca === undefined)
     throw new Error(`${prefix}ssl.truststore.location: required to verify the certificates of clients`)
@@ -36,7 +38,7 @@ export async function listenerOf(
   defaultPort: number,
   tlsPrefix = '',
 ): Promise<HttpListener> {
-  const [text = `127.0.0.1:${defaultPort}`, ...others] = config.list('listeners')
+  const [text = `127.0.0.1:${defaultPort}`, ...others] = config.get(SERVER_CONFIG, 'listeners')
   if (others.length > 0)
     throw new Error('listeners: a service has one listener; start another instance for a second')
   const [, scheme, rest = ''] = LISTENER.exec(text) ?? []

@@ -25,6 +25,7 @@ import { HttpError, toHttpError } from './errors.ts'
 import { serveHttp2 } from './http2.ts'
 import { type HttpListener, listenerOf } from './listener.ts'
 import { addOperationsRoutes, HEALTH_PATHS } from './operations.ts'
+import { SERVER_CONFIG } from './server-config.ts'
 
 export interface HttpServerOptions {
   readonly title: string
@@ -99,7 +100,7 @@ function createApp(
   const app = fastify<Server>({
     ...(https && { https }),
     ...(rewriteUrl && { rewriteUrl: (request) => rewriteUrl(request.url ?? '/') }),
-    bodyLimit: config.integer('max.request.body.size', options.bodyBytesMax),
+    bodyLimit: config.get(SERVER_CONFIG, 'max.request.body.size') ?? options.bodyBytesMax,
     ...(options.hasStreamedRequests
       ? { connectionTimeout: SILENCE_TIMEOUT_MS }
       : { requestTimeout: REQUEST_TIMEOUT_MS }),
@@ -178,7 +179,7 @@ async function authenticatorFor(
   const lendsLogin = hasCredentials(connection) && tls?.server.clientAuth !== 'required'
   const method = authenticationMethodOf(
     context.config,
-    context.usesKafkaLogins && lendsLogin ? 'KAFKA' : 'NONE',
+    context.usesKafkaLogins && lendsLogin ? 'KAFKA' : undefined,
   )
   if (method === 'NONE' || (method === 'KAFKA' && hasOwnLogin)) return null
   return await openAuthenticator(context, method, connection)
@@ -201,7 +202,7 @@ export async function createHttpServer(
   ])
   guardBodies(app, world, app.initialConfig.bodyLimit ?? options.bodyBytesMax)
   const http2 = options.servesHttp2 ? serveHttp2(app, listener.tls !== null) : null
-  const guardsMetrics = config.boolean('metrics.authorization.enable', false)
+  const guardsMetrics = config.get(SERVER_CONFIG, 'metrics.authorization.enable')
   if (guardsMetrics && authenticator === null)
     throw new Error("metrics.authorization.enable needs the callers' logins; set authentication.method=KAFKA")
   const metrics = addOperationsRoutes(app, options.title, guardsMetrics)
@@ -209,7 +210,8 @@ export async function createHttpServer(
   const reloader = new TlsReloader(world.clock, log)
 
   const { host, tls } = listener
-  const advertisedHost = config.text('host.name') || (['0.0.0.0', '::'].includes(host) ? hostname() : host)
+  const advertisedHost =
+    config.get(SERVER_CONFIG, 'host.name') ?? (['0.0.0.0', '::'].includes(host) ? hostname() : host)
   const isAuthenticated =
     authenticator !== null || options.hasOwnLogin || tls?.server.clientAuth === 'required'
   return {

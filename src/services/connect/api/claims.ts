@@ -1,5 +1,5 @@
 /** What a built-in connector needs for itself alone, such as a replication slot. It is not part of the public API. */
-import type { Properties } from './config.ts'
+import type { Properties } from '../../../common/config/keys.ts'
 import type { Connector } from './connector.ts'
 
 export interface Claim {

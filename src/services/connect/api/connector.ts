@@ -5,11 +5,11 @@
  */
 
 import type { Client, PartitionOffset, RecordMetadata, TopicPartition } from '../../../client/index.ts'
+import type { ConfigDefinition, ConfigProblems, Properties } from '../../../common/config/keys.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import type { StreamingHttpClient } from '../../../runtime/http-client.ts'
 import type { Log } from '../../../runtime/log.ts'
 import type { Random } from '../../../runtime/random.ts'
-import type { ConfigDefinition, ConfigProblems, Properties } from './config.ts'
 import type { SinkRecord, SourceOffset, SourcePartition, SourceRecord } from './records.ts'
 
 export type Awaitable<T> = T | Promise<T>

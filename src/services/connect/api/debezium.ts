@@ -1,8 +1,8 @@
 /** Recognizes Debezium's change events, its logical types, and its placeholder for a value that the database did not send. */
 import { createHash } from 'node:crypto'
+import { key } from '../../../common/config/keys.ts'
 import type { Blame } from '../../../common/failures.ts'
 import { Decimal } from '../../../serde/values.ts'
-import { key } from './config.ts'
 import { DataError } from './errors.ts'
 import type { ConnectRecord } from './records.ts'
 import { type Data, getField, isStruct, type Schema, type StructSchema, schemas } from './schema.ts'

@@ -1,5 +1,7 @@
 /** The errors with which a plugin tells the worker how to react. Any other error fails the task. */
-import { type Blame, blameOf } from '../../../common/failures.ts'
+import { blameOf } from '../../../common/failures.ts'
+
+export { ConfigError } from '../../../common/config/keys.ts'
 
 /** The same call may succeed later. The worker retries it with back-off, or restarts the task. */
 export class RetriableError extends Error {
@@ -9,20 +11,6 @@ export class RetriableError extends Error {
 /** A record cannot be converted, transformed or written. The message must not contain the record's content. */
 export class DataError extends Error {
   override readonly name = 'DataError'
-}
-
-export class ConfigError extends Error {
-  override readonly name = 'ConfigError'
-  readonly key: string
-
-  constructor(key: string, reason: string) {
-    super(`${key}: ${reason}`)
-    this.key = key
-  }
-
-  get blame(): Blame {
-    return 'setup'
-  }
 }
 
 /** True for a RetriableError, a timeout or a network error, also as the cause of another error. */

@@ -3,13 +3,13 @@
 import { resolve } from 'node:path'
 import type { Client, PartitionOffset, TopicPartition } from '../../../client/index.ts'
 import { partitionName } from '../../../client/internal.ts'
+import { type Properties, parseConfig } from '../../../common/config/keys.ts'
 import { blameOf } from '../../../common/failures.ts'
 import { type Log, silentLog } from '../../../runtime/log.ts'
 import { nodeHttpClient } from '../../../runtime/node/http/client.ts'
 import { nodeRandom } from '../../../runtime/node/random.ts'
 import { createNodeClock } from '../../../runtime/node/timers/clock.ts'
 import type { Random } from '../../../runtime/random.ts'
-import { type Properties, parseConfig } from './config.ts'
 import type {
   Connector,
   OffsetReader,

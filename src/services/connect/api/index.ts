@@ -1,10 +1,6 @@
 /** `sluice/connect`: what connectors, transforms, predicates and converters are written against. */
 
 export type { PartitionOffset, RecordMetadata, TopicPartition } from '../../../client/index.ts'
-export type { Clock } from '../../../runtime/clock.ts'
-export type { StreamingHttpClient } from '../../../runtime/http-client.ts'
-export type { Log } from '../../../runtime/log.ts'
-export { Decimal, Timestamp } from '../../../serde/values.ts'
 export {
   type ConfigDefinition,
   type ConfigKey,
@@ -16,7 +12,11 @@ export {
   parseConfig,
   validateConfig,
   withPrefix,
-} from './config.ts'
+} from '../../../common/config/keys.ts'
+export type { Clock } from '../../../runtime/clock.ts'
+export type { StreamingHttpClient } from '../../../runtime/http-client.ts'
+export type { Log } from '../../../runtime/log.ts'
+export { Decimal, Timestamp } from '../../../serde/values.ts'
 export {
   type Awaitable,
   type Connector,

@@ -1,8 +1,8 @@
 /** The plugins that work on single records: transforms, predicates and converters. */
 
+import type { Properties } from '../../../common/config/keys.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
-import type { Properties } from './config.ts'
 import type { Awaitable, Plugin, PluginWorld } from './connector.ts'
 import type { ConnectRecord } from './records.ts'
 import type { Data, Schema, SchemaAndValue } from './schema.ts'

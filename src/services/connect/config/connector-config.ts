@@ -1,7 +1,7 @@
 /** Parses a connector's properties: its own keys, the worker's, and those of its converters, transforms and clients. */
 
 import type { ConsumerOptions, ProducerOptions } from '../../../client/index.ts'
-import { keysOf, UNKNOWN_KEY } from '../api/config.ts'
+import { keysOf, UNKNOWN_KEY } from '../../../common/config/keys.ts'
 import {
   type Awaitable,
   type ConfigDefinition,

@@ -2,8 +2,9 @@
  * Recognizes the undeclared keys that cannot change the result, because they are known to belong to something else. Kafka ignores
  * every undeclared key. Here any other is refused, since it may be a misspelling or a feature that the plugin lacks.
  */
+
+import { keysOf } from '../../../common/config/keys.ts'
 import { closestName } from '../../../common/options.ts'
-import { keysOf } from '../api/config.ts'
 import type { ConfigDefinition, Connector, ConverterPlugin, Properties } from '../api/index.ts'
 import { BUILT_IN_CONNECTORS } from '../connectors/built-in.ts'
 import { SINK_CONFIG, SOURCE_CONFIG } from './common-configs.ts'

@@ -9,13 +9,32 @@ import {
   placeholdersIn,
   replacePlaceholders,
 } from '../../../common/config/config-providers.ts'
+import { defineConfig, key, type Properties } from '../../../common/config/keys.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { realHostPath } from '../../../runtime/node/files/host-files.ts'
 import type { ServiceConfig } from '../../common/config.ts'
-import type { Properties } from '../api/config.ts'
 import { ConfigError } from '../api/errors.ts'
 import { type FileRules, type FileUse, refuseProtected } from './allowed-directories.ts'
 import { compilePattern } from './patterns.ts'
+
+export const PROVIDERS_CONFIG = defineConfig(
+  {
+    'config.providers': key.list({
+      doc: 'Names of the providers that resolve placeholders in configs.',
+      default: [],
+    }),
+  },
+  {
+    families: {
+      'config.providers.NAME.class':
+        '`EnvVarConfigProvider`, `FileConfigProvider` or `DirectoryConfigProvider`.',
+      'config.providers.NAME.param.allowlist.pattern':
+        'The variables that may be read. `EnvVarConfigProvider` requires it.',
+      'config.providers.NAME.param.allowed.paths':
+        'The paths that may be read. On a worker, the default is `allowed.directories`.',
+    },
+  },
+)
 
 const HOST: ProviderHost = {
   environment: process.env,
@@ -72,7 +91,7 @@ export class ConfigProviders {
     this.#files = files
     this.#providers = new Map(
       config
-        .list('config.providers')
+        .get(PROVIDERS_CONFIG, 'config.providers')
         .map((name) => [name, createProvider(config, name, files?.directories ?? ['/'])]),
     )
   }

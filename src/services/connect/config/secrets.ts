@@ -1,7 +1,7 @@
 /** Finds a connector's secrets in the definitions of its plugins. */
 
 import { ConnectorSecrets } from '../../../admin-tools/connector-secrets.ts'
-import { keysOf } from '../api/config.ts'
+import { keysOf } from '../../../common/config/keys.ts'
 import type { ConfigDefinition } from '../api/index.ts'
 
 export { HIDDEN, STILL_HIDDEN, scrub } from '../../../admin-tools/connector-secrets.ts'

@@ -44,22 +44,33 @@ export function keepsNames(config: Naming): boolean {
 
 export const FLOW_CONFIG = defineConfig(
   {
-    enabled: key.boolean({ doc: 'Whether the flow runs.', default: false }),
+    enabled: key.boolean({
+      doc: 'Whether the flow runs. Write it as `SOURCE->TARGET.enabled`.',
+      default: false,
+    }),
     'mirror.name': key.string({
-      doc: "Names the flow's state in the target.",
+      doc: "Names the flow's state in the target. The default is the source's alias, or without one its cluster id. Also `--name`.",
       default: null,
       check: aliasProblem,
     }),
-    topics: key.list({ doc: 'Patterns of the topics to copy.', default: ['.*'], check: namesProblem }),
+    topics: key.list({
+      doc: 'Regular expressions for the topics to copy. Also `--topics`.',
+      default: ['.*'],
+      check: namesProblem,
+    }),
     'topics.exclude': key.list({
       doc: 'Patterns of the topics to leave out.',
       default: ['.*\\.replica'],
       aliases: ['topics.blacklist'],
       check: namesProblem,
     }),
-    groups: key.list({ doc: 'Patterns of the groups to follow.', default: ['.*'], check: groupsProblem }),
+    groups: key.list({
+      doc: 'Regular expressions for the groups to follow. Also `--groups`.',
+      default: ['.*'],
+      check: groupsProblem,
+    }),
     'groups.exclude': key.list({
-      doc: 'Patterns of the groups to leave out.',
+      doc: 'Patterns of the groups to leave out. Without a config file, the default lacks `connect-.*`.',
       default: ['console-consumer-.*', 'connect-.*', '__.*'],
       aliases: ['groups.blacklist'],
       check: groupsProblem,
@@ -71,7 +82,7 @@ export const FLOW_CONFIG = defineConfig(
       check: namesProblem,
     }),
     'replication.policy.class': key.choice([PREFIX_POLICY, IDENTITY_POLICY], {
-      doc: "Whether a copy's name starts with the source's alias.",
+      doc: "Whether a copy's name starts with the source's alias. Without a config file, names are kept unless you pass `--prefix`.",
       default: PREFIX_POLICY,
     }),
     'replication.policy.separator': key.string({
@@ -80,26 +91,35 @@ export const FLOW_CONFIG = defineConfig(
       check: (text) => (/^[\w.-]*$/.test(text) ? undefined : 'must be valid in a topic name'),
     }),
     'replication.factor': key.int({
-      doc: "Of new topics. -1 is the broker's default.",
+      doc: "Of new topics. -1 is the target's default.",
       default: -1,
       min: -1,
     }),
     'tasks.max': key.int({ doc: 'The most tasks to run.', default: 1, min: 1, max: 1_000 }),
-    'refresh.topics.interval.seconds': seconds('How often topics, configs and ACLs are compared.', 10),
+    'refresh.topics.interval.seconds': seconds(
+      'How often topics, configs and ACLs are compared. Tasks restart when topics or partitions change.',
+      10,
+    ),
     'sync.topic.configs.enabled': key.boolean({ doc: 'Copies topic configs.', default: true }),
     'use.defaults.from': key.choice(['target'], {
       doc: "Leaves out the retention that a topic has from the source's brokers.",
       default: null,
     }),
     'sync.topic.acls.enabled': key.boolean({ doc: 'Copies ACLs.', default: true }),
-    'sync.acls.scope': key.choice(['read', 'all'], { doc: 'Which ACLs are copied.', default: 'read' }),
-    'sync.group.offsets.enabled': key.boolean({ doc: 'Commits translated offsets.', default: false }),
+    'sync.acls.scope': key.choice(['read', 'all'], {
+      doc: 'Which ACLs are copied. Also `--acls`.',
+      default: 'read',
+    }),
+    'sync.group.offsets.enabled': key.boolean({
+      doc: 'Commits translated offsets. Without a config file, the default is true.',
+      default: false,
+    }),
     'sync.group.offsets.interval.seconds': seconds('How often group offsets are translated.', 5),
     'offset.map.retention.bytes': key.long({ doc: 'Limits the offset map.', default: 2 ** 30, min: 2 ** 20 }),
     'emit.heartbeats.enabled': key.boolean({ doc: 'Has no effect.', default: false }),
     'emit.checkpoints.enabled': key.boolean({ doc: 'Has no effect.', default: false }),
     'source.cluster.alias': key.string({
-      doc: "Replaces the source's alias in the names of the copies.",
+      doc: "Replaces the source's alias in the names of the copies. If it and the separator are empty, names are kept.",
       default: null,
       check: (alias) => (alias === '' ? undefined : aliasProblem(alias)),
     }),
@@ -109,6 +129,15 @@ export const FLOW_CONFIG = defineConfig(
     }),
   },
   {
+    families: {
+      clusters: 'The aliases of the clusters, as in MirrorMaker 2.',
+      'ALIAS.bootstrap.servers, ALIAS.security.protocol, ALIAS.ssl.*, ALIAS.sasl.*':
+        'How the mirror connects to a cluster.',
+      'SOURCE.consumer.*, TARGET.producer.*':
+        "As on a Connect worker. `producer.compression.type` replaces the source's codec.",
+      'session.timeout.ms, heartbeat.interval.ms, rebalance.timeout.ms, task.*, *.storage.replication.factor, *.storage.partitions':
+        'As on a Connect worker.',
+    },
     // These tune work that the mirror does more often than MirrorMaker 2, or topics that it does not need.
     accepted: [
       /^(checkpoints|heartbeats|offset-syncs)\.topic\.replication\.factor$/,

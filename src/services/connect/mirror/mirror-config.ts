@@ -6,10 +6,10 @@
  */
 
 import { Client } from '../../../client/index.ts'
+import { splitList } from '../../../common/config/keys.ts'
 import { ServiceConfig } from '../../common/config.ts'
 import { type KafkaConnection, kafkaConnection } from '../../common/service.ts'
 import type { ServiceWorld } from '../../common/world.ts'
-import { splitList } from '../api/config.ts'
 import {
   type ConfigDefinition,
   ConfigError,

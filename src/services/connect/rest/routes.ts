@@ -1,11 +1,11 @@
 /** Kafka Connect's REST API. */
 
 import type { FastifyRequest } from 'fastify'
+import { keysOf, type Properties } from '../../../common/config/keys.ts'
 import { SOFTWARE_VERSION } from '../../../protocol/software-version.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { callerOf } from '../../common/http/caller.ts'
 import { HttpError } from '../../common/http/errors.ts'
-import { keysOf, type Properties } from '../api/config.ts'
 import { kindOf } from '../plugins/plugins.ts'
 import type { WorkerContext } from '../runtime/worker-context.ts'
 import { Connectors } from './connectors.ts'

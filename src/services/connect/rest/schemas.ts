@@ -1,8 +1,8 @@
 /** The bodies of Kafka Connect's REST API. The readers of requests refuse with Kafka's messages. */
 
+import type { Properties } from '../../../common/config/keys.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { HttpError } from '../../common/http/errors.ts'
-import type { Properties } from '../api/config.ts'
 import type { SourceOffset } from '../api/records.ts'
 import { isStruct } from '../api/schema.ts'
 import type { TargetState } from '../storage/config-state.ts'

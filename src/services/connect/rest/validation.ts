@@ -1,11 +1,11 @@
 /** Validates a submitted connector config, and describes config definitions as the REST API does. */
 
 import { abortable } from '../../../client/internal.ts'
+import { keysOf } from '../../../common/config/keys.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { claimOf } from '../api/claims.ts'
-import { keysOf } from '../api/config.ts'
 import { ConfigError, type ConfigKey, type Properties } from '../api/index.ts'
 import { type ConnectorConfig, type Inspection, inspectConnector } from '../config/connector-config.ts'
 import { HIDDEN, STILL_HIDDEN, scrub } from '../config/secrets.ts'

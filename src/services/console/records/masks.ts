@@ -5,6 +5,7 @@ import { nameMatcher } from '../../../common/config/name-patterns.ts'
 import { isFailureHeader } from '../../../common/dead-letter-headers.ts'
 import type { ServiceConfig } from '../../common/config.ts'
 import type { Payload } from '../api/records.ts'
+import { MASK_CONFIG } from '../config.ts'
 import { replaceValues } from './json-text.ts'
 
 const MASKED = '[masked]'
@@ -29,9 +30,7 @@ const SERVICES_RULE: MaskRule = {
 }
 
 function readRule(config: ServiceConfig, rule: string): MaskRule {
-  const topics = config.list(`${rule}.topics`)
-  const fields = config.list(`${rule}.fields`)
-  const hidesKey = config.boolean(`${rule}.key`, false)
+  const { topics, fields, key: hidesKey } = config.getAll(MASK_CONFIG, `${rule}.`)
   if (topics.length === 0 || !topics.every((pattern) => TOPIC_PATTERN.test(pattern)))
     throw new Error(`${rule}.topics: expected names or patterns such as orders-*, separated by commas`)
   if ((fields.length === 0 && !hidesKey) || !fields.every((name) => FIELD_NAME.test(name)))

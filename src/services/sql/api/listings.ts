@@ -3,6 +3,7 @@
 import { serviceOfTopic } from '../../../admin-tools/service-state.ts'
 import { existingOnly } from '../../../client/internal.ts'
 import { type PersistentQuery, requireSource } from '../catalog/catalog.ts'
+import { defaultProperty, PROPERTY_NAMES, type PropertyName } from '../catalog/config.ts'
 import { SqlError } from '../errors.ts'
 import { buildTopology } from '../execution/topology.ts'
 import type { SqlFunction } from '../functions/definition.ts'
@@ -21,19 +22,19 @@ import {
   redactorOf,
   visibleCatalog,
 } from '../server/authorization.ts'
-import { PROPERTIES } from '../session.ts'
 import type { Listing, SourceKind, Statement } from '../syntax/ast.ts'
 import type { StatementContext } from './context.ts'
 import { listedQuery, queryDescription, schemaInfo, sourceDescription, sourceInfo } from './descriptions.ts'
 import type { Entity, QueryDescription, RunningQuery } from './entities.ts'
 
 /** What applies to a property that neither the session nor the server sets. */
-const PRESETS: Readonly<Record<string, string>> = {
-  'auto.offset.reset': 'latest',
-  'processing.guarantee': 'exactly_once_v2',
-  'commit.interval.ms': '100',
-  'ksql.persistence.default.format.key': 'KAFKA',
-}
+/** SHOW PROPERTIES has the defaults of these, and null for any other property that is not set. */
+const SHOWN_DEFAULTS: readonly PropertyName[] = [
+  'auto.offset.reset',
+  'processing.guarantee',
+  'commit.interval.ms',
+  'ksql.persistence.default.format.key',
+]
 
 const isHidden = (topic: string): boolean => topic.startsWith('__') || serviceOfTopic(topic) !== null
 
@@ -136,10 +137,10 @@ async function listTopics(
 
 function listProperties({ engine, session }: StatementContext): Entity {
   const { config } = session
-  const properties = [...PROPERTIES.keys()].map((name) => ({
+  const properties = PROPERTY_NAMES.map((name) => ({
     name,
     scope: 'KSQL',
-    value: config.get(name) ?? PRESETS[name] ?? null,
+    value: config.get(name) ?? (SHOWN_DEFAULTS.includes(name) ? String(defaultProperty(name)) : null),
     editable: true,
     level: 'QUERY',
   }))
@@ -156,7 +157,7 @@ function listProperties({ engine, session }: StatementContext): Entity {
       ...properties,
     ],
     overwrittenProperties: [...session.properties.keys()],
-    defaultProperties: [...PROPERTIES.keys()].filter((name) => !config.has(name)),
+    defaultProperties: PROPERTY_NAMES.filter((name) => !config.has(name)),
   }
 }
 

@@ -1,4 +1,5 @@
 /** Turns CREATE STREAM and CREATE TABLE into a source, with columns from the registry where none are declared. */
+
 import { excerpt } from '../../../common/errors.ts'
 import { SqlError } from '../errors.ts'
 import { asksForNulls } from '../execution/failures.ts'
@@ -9,6 +10,7 @@ import type { ColumnDefinition, CreateSource } from '../syntax/ast.ts'
 import { BYTES, type Field, printType, quoteName, sameType } from '../types/sql-types.ts'
 import { checkSource, timestampOf } from './checks.ts'
 import type { Config } from './config.ts'
+import { propertyOf } from './config.ts'
 import { columnsOf, HEADERS_TYPE, type Source, type SourceColumn } from './source.ts'
 import { formatNamed, SOURCE_PROPERTIES, WithClause } from './with-clause.ts'
 
@@ -74,9 +76,8 @@ export async function declaredSource(
   checkDistinctHeaders(declared.columns)
 
   const resolve = async (side: Side): Promise<{ format: Format; columns: SourceColumn[] }> => {
-    const preset =
-      config.get(`ksql.persistence.default.format.${side}`) ?? (side === 'key' ? 'KAFKA' : undefined)
-    const name = clause.formatName(side) ?? (preset === undefined ? undefined : formatNamed(preset))
+    const preset = propertyOf(config, `ksql.persistence.default.format.${side}`)
+    const name = clause.formatName(side) ?? (preset === null ? undefined : formatNamed(preset))
     if (name === undefined) throw new SqlError("The WITH clause needs a VALUE_FORMAT, such as 'JSON'")
     const columns = columnsOf(declared, side)
     const infers = columns.length === 0 && schemaTypeOf({ name }) !== null

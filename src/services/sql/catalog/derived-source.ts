@@ -1,4 +1,5 @@
 /** The stream or table that AS SELECT creates. What its WITH clause does not set, it takes from the first source of its query. */
+
 import { SqlError } from '../errors.ts'
 import { AVRO_NAMESPACE } from '../formats/avro.ts'
 import { type Format, type Side, wrappingsOf } from '../formats/format.ts'
@@ -8,6 +9,7 @@ import type { CreateAsSelect } from '../syntax/ast.ts'
 import { type Field, printField, sameType } from '../types/sql-types.ts'
 import { checkSource, timestampOf } from './checks.ts'
 import type { Config } from './config.ts'
+import { propertyOf } from './config.ts'
 import { inferColumns } from './declared-source.ts'
 import type { Source, SourceColumn } from './source.ts'
 import { formatNamed, SINK_PROPERTIES, WithClause } from './with-clause.ts'
@@ -57,10 +59,10 @@ export async function derivedSource(
     )
 
   const clause = new WithClause(statement.properties, SINK_PROPERTIES)
-  const topic = clause.text('KAFKA_TOPIC') ?? (config.get('ksql.output.topic.name.prefix') ?? '') + name
+  const topic = clause.text('KAFKA_TOPIC') ?? propertyOf(config, 'ksql.output.topic.name.prefix') + name
   const inheritedKey =
     first.keyFormat.name === 'NONE' && keys.length > 0
-      ? formatNamed(config.get('ksql.persistence.default.format.key') ?? 'KAFKA')
+      ? formatNamed(propertyOf(config, 'ksql.persistence.default.format.key'))
       : first.keyFormat.name
   // Release 0.1.0 inherited the format even after PARTITION BY NULL.
   const keyName =

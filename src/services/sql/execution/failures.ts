@@ -4,11 +4,13 @@
  * A persistent query halts the task, and SKIP names the failure to go on without. A push or pull query, and a query that has
  * asked for it, skips the record or gives null, and reports that.
  */
+
 import { hash } from 'node:crypto'
 import { FutureTimestampError, RecordError, RefusedWriteError } from '../../../streams/errors.ts'
 import type { FailureAction } from '../../../streams/tasks/failures.ts'
 import type { RecordSource } from '../../../streams/topology/graph.ts'
 import type { Config } from '../catalog/config.ts'
+import { propertyOf } from '../catalog/config.ts'
 import { EvaluationError } from '../errors.ts'
 import { type Step, stepsOf } from '../planner/plan.ts'
 import type { SqlValue } from '../types/sql-types.ts'
@@ -42,7 +44,7 @@ class ValueError extends EvaluationError {
 class SkippedError extends EvaluationError {}
 
 export function asksForNulls(config: Config): boolean {
-  return config.get(FAIL_ON_ERROR) === 'false'
+  return !propertyOf(config, FAIL_ON_ERROR)
 }
 
 export function haltsOnError({ config, skipped }: FailureEnvironment): boolean {
@@ -145,7 +147,7 @@ function maySkip(error: RecordError, environment: FailureEnvironment): boolean {
   const { stage, cause } = error
   const { config, skipped } = environment
   if (skipped?.has(idOfRecord(error))) return true
-  if (cause instanceof RefusedWriteError) return config.get('ksql.fail.on.production.error') === 'false'
+  if (cause instanceof RefusedWriteError) return !propertyOf(config, 'ksql.fail.on.production.error')
   if (stage !== 'decode') return false
   // Setting the bound is the request to leave such records out.
   if (cause instanceof FutureTimestampError) return config.get('ksql.timestamp.throw.on.invalid') !== 'true'

@@ -1,5 +1,6 @@
 /** The aggregates that keep values. */
 
+import { propertyOf } from '../catalog/config.ts'
 import { EvaluationError, SqlError } from '../errors.ts'
 import { COLLECTED_ITEMS_DEFAULT } from '../limits.ts'
 import { arrayType, type SqlType, type SqlValue, type Struct, structType } from '../types/sql-types.ts'
@@ -26,10 +27,7 @@ const ITEMS_MAX_PROPERTY = 'ksql.functions.max.items'
 
 /** Returns a function that fails for a count beyond the limit. */
 function countCheck({ config }: AggregateSite): (count: number) => void {
-  const limit = checkedSize(
-    ITEMS_MAX_PROPERTY,
-    Number(config.get(ITEMS_MAX_PROPERTY) ?? COLLECTED_ITEMS_DEFAULT),
-  )
+  const limit = checkedSize(ITEMS_MAX_PROPERTY, propertyOf(config, ITEMS_MAX_PROPERTY))
   return (count) => {
     if (count > limit)
       throw new EvaluationError(

@@ -2,7 +2,9 @@
  * A plan: a tree of steps whose names are resolved and whose decisions are made. It is stored in the command topic, and a query is
  * always started from there. So a later planner cannot change the stores and topics of an existing query.
  */
+
 import type { AsOf } from '../../../streams/state/history-store.ts'
+import { propertyOf } from '../catalog/config.ts'
 import type { KeyWindow, Source } from '../catalog/source.ts'
 import type { Column } from '../expressions/compiled.ts'
 import type { Format } from '../formats/format.ts'
@@ -78,7 +80,7 @@ export function outputOf({ columns, keyTypes, window, isTable }: Output): Output
 
 /** A table is incomplete without its old records, so it starts at the earliest unless the user chose. */
 export function startOf({ isTable }: Step, config: ReadonlyMap<string, string>): 'earliest' | 'latest' {
-  return (config.get('auto.offset.reset') ?? (isTable ? 'earliest' : 'latest')) as 'earliest' | 'latest'
+  return isTable && !config.has('auto.offset.reset') ? 'earliest' : propertyOf(config, 'auto.offset.reset')
 }
 
 export function inputsOf(step: Step): Step[] {

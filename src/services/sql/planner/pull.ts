@@ -1,6 +1,8 @@
 /** Plans a pull query: which keys and windows to read, and what to do with the rows. */
+
 import { type PersistentQuery, queriesWriting, requireSource } from '../catalog/catalog.ts'
 import { checkDistinctNames } from '../catalog/checks.ts'
+import { propertyOf } from '../catalog/config.ts'
 import { columnsOf, type Source } from '../catalog/source.ts'
 import { SqlError } from '../errors.ts'
 import type { Column } from '../expressions/compiled.ts'
@@ -51,7 +53,7 @@ function checkClauses(query: Query, { config }: PlannerInput): void {
     throw new SqlError(`A pull query cannot have ${clause}. For a push query, add EMIT CHANGES.`)
   if (query.orderBy.length > 0 && (query.limit ?? Number.POSITIVE_INFINITY) > SORTED_ROWS_MAX)
     throw new SqlError(`ORDER BY needs a LIMIT of at most ${SORTED_ROWS_MAX}`)
-  if (query.limit !== null && config.get('ksql.query.pull.limit.clause.enabled') === 'false')
+  if (query.limit !== null && !propertyOf(config, 'ksql.query.pull.limit.clause.enabled'))
     throw new SqlError('LIMIT is disabled in pull queries by ksql.query.pull.limit.clause.enabled')
 }
 
@@ -158,12 +160,12 @@ export function planPull(query: Query, input: PlannerInput): PullPlan {
 
   const isRange =
     (keyBounds.from ?? keyBounds.to) !== null &&
-    input.config.get('ksql.query.pull.range.scan.enabled') !== 'false'
+    propertyOf(input.config, 'ksql.query.pull.range.scan.enabled')
   if (
     source.kind === 'TABLE' &&
     keys === null &&
     !isRange &&
-    input.config.get('ksql.query.pull.table.scan.enabled') === 'false'
+    !propertyOf(input.config, 'ksql.query.pull.table.scan.enabled')
   )
     throw new SqlError(
       'The query needs a table scan, which ksql.query.pull.table.scan.enabled forbids. Give every key column with = or IN.',

@@ -18,6 +18,7 @@ import type { ServiceContext } from '../../common/service.ts'
 import type { ServiceWorld } from '../../common/world.ts'
 import { type Catalog, EMPTY_CATALOG, type PersistentQuery } from '../catalog/catalog.ts'
 import type { Config } from '../catalog/config.ts'
+import { defaultProperty, propertyOf } from '../catalog/config.ts'
 import { FAIL_ON_ERROR, failurePolicy, rejectionOf } from '../execution/failures.ts'
 import { buildTopology, type RowStream, type TopologyEnvironment } from '../execution/topology.ts'
 import { type Plan, type Step, type StepOf, startOf, stepsOf } from '../planner/plan.ts'
@@ -27,9 +28,8 @@ import type { Peers } from './peers.ts'
 /** Until then, another server may be starting the query. */
 const TRANSIENT_START_MS = 600_000
 
-/** It is short, because pull queries see only committed state. */
 function commitIntervalMsOf(config: Config): number {
-  return Number(config.get('commit.interval.ms')) || 100
+  return propertyOf(config, 'commit.interval.ms') || defaultProperty('commit.interval.ms')
 }
 
 export class Applications {
@@ -119,10 +119,9 @@ export class Applications {
     consume?: (rows: RowStream) => void,
   ): Promise<Streams> {
     const { stateDir, storage, sessionTimeoutMs } = this.#config
-    const numberOf = (name: string): number | undefined => Number(environment.config.get(name)) || undefined
+    const { config } = environment
     const isExactlyOnce =
-      consume === undefined && environment.config.get('processing.guarantee') !== 'at_least_once'
-    const maxFutureMs = environment.config.get('ksql.timestamp.max.future.ms')
+      consume === undefined && propertyOf(config, 'processing.guarantee') !== 'at_least_once'
 
     const { brokers } = await this.#client.admin.describeCluster()
     const options: StreamsOptions = {
@@ -132,13 +131,13 @@ export class Applications {
       sessionTimeoutMs,
       client: this.cluster as Cluster,
       processingGuarantee: isExactlyOnce ? 'exactly-once' : 'at-least-once',
-      commitIntervalMs: commitIntervalMsOf(environment.config),
-      commitBudget: this.#budgetOf(environment.config),
-      standbyReplicas: consume === undefined ? numberOf('num.standby.replicas') : 0,
-      idleTimeoutMs: numberOf('ksql.idle.timeout.ms'),
+      commitIntervalMs: commitIntervalMsOf(config),
+      commitBudget: this.#budgetOf(config),
+      standbyReplicas: consume === undefined ? propertyOf(config, 'num.standby.replicas') : 0,
+      idleTimeoutMs: propertyOf(config, 'ksql.idle.timeout.ms') || undefined,
       replicationFactor: Math.min(this.#config.replicationFactor, replicationFactorMax(brokers)),
       wantedReplicas: this.#config.replicationFactor,
-      maxFutureMs: maxFutureMs === undefined ? undefined : Number(maxFutureMs),
+      maxFutureMs: propertyOf(config, 'ksql.timestamp.max.future.ms') ?? undefined,
       onError: failurePolicy(environment),
       reject: rejectionOf(environment, plan.root),
       onTaskError: 'halt',

@@ -1,6 +1,6 @@
 /** Configs as users bring them from Debezium. */
 import { expect, it } from 'vitest'
-import { validateConfig } from '../../../../src/services/connect/api/config.ts'
+import { validateConfig } from '../../../../src/common/config/keys.ts'
 import { scrub } from '../../../../src/services/connect/config/secrets.ts'
 import { Filters } from '../../../../src/services/connect/connectors/cdc/common/filters.ts'
 import { mysqlConfig } from '../../../../src/services/connect/connectors/cdc/mysql/config.ts'

@@ -1,5 +1,5 @@
 /** Finds the topics that a sink's routers merge. Their partitions and offsets identify a record only with its original topic. */
-import { splitList } from '../../api/config.ts'
+import { splitList } from '../../../../common/config/keys.ts'
 import {
   type ConnectRecord,
   type PluginContext,

@@ -1,6 +1,6 @@
 /** The configs of the Elasticsearch sink. */
 
-import { splitList } from '../../api/config.ts'
+import { splitList } from '../../../../common/config/keys.ts'
 import { placeholderKey } from '../../api/debezium.ts'
 import { type ConfigKey, type ConfigOf, defineConfig, key } from '../../api/index.ts'
 

@@ -33,7 +33,7 @@ const definition = defineConfig({
     check: (topic) => (/^[\w.-]{1,249}$/.test(topic) ? undefined : 'expected the name of one topic'),
   }),
   'file.encoding': key.string({
-    doc: 'The character set. auto is UTF-8, or UTF-16 with a byte order mark.',
+    doc: 'The character set, such as windows-1252. auto is UTF-8, or UTF-16 with a byte order mark.',
     default: 'auto',
     check: (name) =>
       name === 'auto' || standardEncodingName(name) !== null

@@ -11,7 +11,10 @@ const RESERVED_HEADER = /^(host|content-length|transfer-encoding|connection|upgr
 const isHeaderName = (name: string): boolean => HEADER_NAME.test(name) && !RESERVED_HEADER.test(name)
 const tlsSecret = key.password({ doc: 'As in a Kafka client.', default: null })
 const reportKeys = (what: string) => ({
-  name: key.string({ doc: `A topic in the worker's cluster for ${what}.`, default: '' }),
+  name: key.string({
+    doc: `A topic for ${what}. It is in the worker's cluster, whatever reporter.bootstrap.servers says. The headers input_record_* name the record.`,
+    default: '',
+  }),
   partitions: key.int({ doc: 'Its partitions, if it must be created.', default: 1, min: 1 }),
   replicas: key.int({ doc: "Its replicas. -1 is the broker's default.", default: -1, min: -1 }),
   format: key.choice(['json', 'string'], {
@@ -20,7 +23,9 @@ const reportKeys = (what: string) => ({
   }),
 })
 const RESULTS = reportKeys('the response to each record')
-const ERRORS = reportKeys('the reason why a record was skipped, or has halted its partition')
+const ERRORS = reportKeys(
+  'the reason why a record was skipped, or has halted its partition, which is kept for ever',
+)
 
 /** Names in lower case, with the templates of their values. */
 export function parseHeaders(text: string, separator: string): [string, string][] {
@@ -48,7 +53,7 @@ const REQUIRED_BY_AUTH = {
 export const httpConfig = defineConfig(
   {
     'http.api.url': key.string({
-      doc: `Its path and query may have \${topic}, \${key} or \${value.FIELD}.`,
+      doc: `Its path and query may have \${topic}, \${partition}, \${offset}, \${key}, \${key.FIELD} and \${value.FIELD}.`,
       importance: 'HIGH',
       check: urlProblem,
     }),
@@ -60,7 +65,10 @@ export const httpConfig = defineConfig(
       doc: "How a record's value is written.",
       default: 'string',
     }),
-    headers: key.password({ doc: 'NAME:VALUE, with placeholders as in the URL.', default: '' }),
+    headers: key.password({
+      doc: 'NAME:VALUE, separated by header.separator, with placeholders as in the URL.',
+      default: '',
+    }),
     'sensitive.headers': key.password({ doc: 'More headers.', default: '' }),
     'header.separator': key.string({
       doc: 'Separates headers.',
@@ -73,7 +81,7 @@ export const httpConfig = defineConfig(
       check: (name) => (name === '' || isHeaderName(name) ? undefined : 'must be the name of a header'),
     }),
     'behavior.on.null.values': key.choice(['ignore', 'log', 'delete', 'fail'], {
-      doc: 'For tombstones. delete sends a DELETE request.',
+      doc: 'For tombstones. fail makes one a bad record, delete sends a DELETE request, and ignore and log skip it.',
       default: 'fail',
     }),
     'behavior.on.error': key.choice(['fail', 'log', 'ignore'], {
@@ -84,7 +92,11 @@ export const httpConfig = defineConfig(
       doc: "Accepts an HTML page as the server's confirmation.",
       default: false,
     }),
-    'batch.max.size': key.int({ doc: 'The most records in one request.', default: 1, min: 1 }),
+    'batch.max.size': key.int({
+      doc: 'The most records in one request. A batch has consecutive records of one partition with the same URL and headers, and is full at 1 MiB.',
+      default: 1,
+      min: 1,
+    }),
     'batch.json.as.array': key.boolean({ doc: 'With json, the body is an array.', default: true }),
     'batch.prefix': key.string({ doc: 'Starts a body that is no JSON array.', default: '' }),
     'batch.separator': {
@@ -118,7 +130,7 @@ export const httpConfig = defineConfig(
       min: 1,
     }),
     'max.retries': key.int({
-      doc: 'The retries of one request. By default there is no limit.',
+      doc: 'The retries of one request. By default there is no limit. Past the limit, the partition halts. With a dead letter topic or an error topic, status 500 makes the record a bad one instead.',
       default: null,
       min: 0,
     }),
@@ -145,6 +157,7 @@ export const httpConfig = defineConfig(
     'https.ssl.key.password': tlsSecret,
   },
   {
+    families: { 'https.ssl.*': "Kafka's other `ssl.*` configs." },
     accepted: [
       /^https\.ssl\.((key|trust)store\.(location|type)|truststore\.certificates|keystore\.certificate\.chain)$/,
       /^https\.ssl\.(protocol|enabled\.protocols|cipher\.suites|endpoint\.identification\.algorithm)$/,

@@ -1,5 +1,5 @@
 /** The configs of the Iceberg sink, and what they require of its table. */
-import { splitList } from '../../api/config.ts'
+import { splitList } from '../../../../common/config/keys.ts'
 import { placeholderKey } from '../../api/debezium.ts'
 import { type ConfigOf, defineConfig, key, type Properties, withPrefix } from '../../api/index.ts'
 import { currentLayout, type Metadata } from './format/metadata.ts'
@@ -59,59 +59,62 @@ export const icebergConfig = defineConfig(
             : 'expected NAMESPACE.NAME, of letters, digits, _ and -',
     }),
     'iceberg.tables.auto-create-enabled': key.boolean({
-      doc: 'Create the table from the first record.',
+      doc: 'Create the table and its namespace from the first record.',
       default: false,
     }),
-    'iceberg.tables.evolve-schema-enabled': key.boolean({ doc: 'Add and widen columns.', default: false }),
+    'iceberg.tables.evolve-schema-enabled': key.boolean({
+      doc: 'Follow changes of the schema: add and widen columns.',
+      default: false,
+    }),
     'iceberg.tables.schema-force-optional': key.boolean({
       doc: 'Make every column optional.',
       default: false,
     }),
     'iceberg.tables.default-partition-by': key.list({
-      doc: 'For a new table, such as region,day(created).',
+      doc: 'The partitions of a new table, such as region,day(created).',
       default: [],
       check: checkPartitionTerms,
     }),
     'iceberg.tables.kafka-column': key.string({
-      doc: "A column for each record's topic, partition, offset, timestamp, key and headers.",
+      doc: "A column for each record's topic, partition, offset, timestamp, key and headers, as they were before any transform. It is refused together with DropHeaders or a $Key transform. Apache's sink does not have this key.",
       default: '',
       check: checkColumnName,
     }),
     'iceberg.tables.overflow-column': key.string({
-      doc: 'A column of JSON text for the values that fit no other.',
+      doc: "A column of JSON text for the values that fit no other. It makes every new column optional. Apache's sink does not have this key.",
       default: '',
       check: checkColumnName,
     }),
     'iceberg.tables.change-column': key.string({
-      doc: "A column for each change event's key, operation and order. It needs an overflow column.",
+      doc: "A column for each change event's key, operation and order. It needs an overflow column, and a table that has had it from its first row. Apache's sink does not have this key.",
       default: '',
       check: checkColumnName,
     }),
     'unavailable.value.placeholder': placeholderKey,
     'iceberg.tables.only-topic': key.string({
-      doc: 'Refuse a table that has records of another topic than this.',
+      doc: "Refuse a table that has records of another topic than this. Apache's sink does not have this key.",
       default: '',
     }),
     'iceberg.accepted-lost-offsets': key.int({
-      doc: 'Warn only if more offsets than this were deleted before the table had them.',
+      doc: "Warn only if more offsets than this were deleted before the table had them. Apache's sink does not have this key.",
       default: 0,
       min: 0,
     }),
     'behavior.on.null.values': key.choice(['ignore', 'write', 'fail'], {
-      doc: 'For tombstones.',
+      doc: "For tombstones. write adds a row with only the column of iceberg.tables.kafka-column, and makes every column optional. Apache's sink does not have this key.",
       default: 'ignore',
     }),
     'iceberg.start-from': key.choice(['earliest', 'group'], {
-      doc: 'Where to read a partition for which the table has no offset.',
+      doc: "Where to read a partition for which the table has no offset. If it is not set, that is earliest, and a table that only others have filled is refused. Apache's sink does not have this key.",
       default: null,
     }),
     'iceberg.control.commit.interval-ms': key.int({
-      doc: 'How often each task commits.',
+      doc: "How often each task commits. Apache's default is 300000.",
       default: 30_000,
       min: 1,
     }),
     'iceberg.maintenance.enabled': key.boolean({
-      doc: "Merge the sink's small files, and expire its snapshots.",
+      doc: "Merge the sink's small files, and expire its snapshots. Apache's sink does not have this key.",
       default: true,
     }),
     'iceberg.catalog.type': key.choice(['rest', 'hadoop'], {
@@ -166,13 +169,18 @@ export const icebergConfig = defineConfig(
       default: null,
     }),
     'iceberg.catalog.s3.access-key-id': key.string({
-      doc: "The default is the worker's environment.",
+      doc: "The key for S3. The default is the worker's environment. Keys that a catalog vends are not used.",
       default: '',
     }),
     'iceberg.catalog.s3.secret-access-key': secret('Belongs to s3.access-key-id.'),
     'iceberg.catalog.s3.session-token': secret('Belongs to s3.access-key-id.'),
   },
   {
+    families: {
+      'iceberg.tables.auto-create-props.*': 'The properties of a new table.',
+      'iceberg.table.TABLE.partition-by': 'Replaces `iceberg.tables.default-partition-by`.',
+      'iceberg.catalog.header.NAME': 'A header for each request to the REST catalog.',
+    },
     accepted: [
       'iceberg.catalog',
       /^iceberg\.tables\.auto-create-props\./,

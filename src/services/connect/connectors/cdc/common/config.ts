@@ -26,12 +26,12 @@ export const commonConfig = defineConfig({
   'database.user': key.string({ doc: 'The database user.', importance: 'HIGH' }),
   'database.password': key.password({ doc: "The user's password.", default: '', importance: 'HIGH' }),
   'table.include.list': optionalText(
-    'Regular expressions for the qualified names of the tables to capture.',
+    'Regular expressions for the whole qualified names of the tables to capture. The default is all.',
     'table.whitelist',
   ),
   'table.exclude.list': optionalText('Regular expressions for the tables not to capture.', 'table.blacklist'),
   'column.include.list': optionalText(
-    'Regular expressions for the qualified names of the columns in values.',
+    'Regular expressions for the whole qualified names of the columns in values. The default is all.',
     'column.whitelist',
   ),
   'column.exclude.list': optionalText(
@@ -39,7 +39,7 @@ export const commonConfig = defineConfig({
     'column.blacklist',
   ),
   'message.key.columns': optionalText(
-    'Keys other than the primary key, as TABLE:COLUMN,COLUMN;TABLE:COLUMN.',
+    'Keys other than the primary key, as TABLE:COLUMN,COLUMN;TABLE:COLUMN. On PostgreSQL, the columns must be in the replica identity.',
   ),
   'tombstones.on.delete': key.boolean({ doc: 'Follows each delete with a tombstone.', default: true }),
   'skipped.operations': key.list({
@@ -49,18 +49,18 @@ export const commonConfig = defineConfig({
       list.every((op) => /^([cudt]|none)$/.test(op)) ? undefined : 'expected c, u, d, t or none',
   }),
   'provide.transaction.metadata': key.boolean({
-    doc: 'Writes the start and end of each transaction to a topic, and numbers its events.',
+    doc: 'Writes the start and end of each transaction to the topic PREFIX.transaction, and numbers its events.',
     default: false,
   }),
   'topic.transaction': key.string({ doc: 'The last part of the transaction topic.', default: 'transaction' }),
   'heartbeat.interval.ms': key.int({
-    doc: 'The time between heartbeats. 0 writes none.',
+    doc: "The time between heartbeats. 0 writes none. PostgreSQL's slot advances without them.",
     default: 0,
     min: 0,
   }),
   'heartbeat.action.query': optionalText('A statement to run with each heartbeat.'),
   'topic.heartbeat.prefix': key.string({
-    doc: 'The first part of the heartbeat topic.',
+    doc: 'The first part of the heartbeat topic. topic.prefix follows it, after a dot.',
     default: '__debezium-heartbeat',
     aliases: ['heartbeat.topics.prefix'],
   }),
@@ -70,7 +70,11 @@ export const commonConfig = defineConfig({
     doc: 'When to read the existing rows. never is the old name of no_data.',
     default: 'initial',
   }),
-  'snapshot.fetch.size': key.int({ doc: 'The rows in one read of a snapshot.', default: 2048, min: 1 }),
+  'snapshot.fetch.size': key.int({
+    doc: 'The rows in one read of a snapshot, which it holds in memory. Lower it for large rows.',
+    default: 2048,
+    min: 1,
+  }),
   'snapshot.include.collection.list': optionalText('Regular expressions for the tables of the snapshot.'),
   'snapshot.select.statement.overrides': key.list({
     doc: 'Tables whose snapshot runs the query in snapshot.select.statement.overrides.TABLE.',
@@ -121,6 +125,11 @@ export const ACCEPTED_KEYS = [
   // The worker's own client reads the signals, and the status says so if its cluster lacks their topic.
   /^signal\.(kafka\.(bootstrap\.servers|groupId|poll\.timeout\.ms)$|consumer\.|poll\.interval\.ms$)/,
 ]
+
+export const KEY_FAMILIES = {
+  'column.mask.with.N.chars, column.truncate.to.N.chars':
+    'Text columns to mask or shorten in values. Keys are not masked. Nor are other types, and the status warns of those.',
+}
 
 export const UNSUPPORTED_KEYS = {
   converters: { reason: 'custom converters are Java classes' },

@@ -4,7 +4,14 @@ import { messageOf } from '../../../../../common/errors.ts'
 import { type ConfigOf, type ConfigProblems, defineConfig, key, type Properties } from '../../../api/index.ts'
 import type { ConnectionConfig } from '../../jdbc/database/config.ts'
 import { parseJdbcUrl } from '../../jdbc/database/url.ts'
-import { ACCEPTED_KEYS, checkCommon, commonConfig, optionalText, UNSUPPORTED_KEYS } from '../common/config.ts'
+import {
+  ACCEPTED_KEYS,
+  checkCommon,
+  commonConfig,
+  KEY_FAMILIES,
+  optionalText,
+  UNSUPPORTED_KEYS,
+} from '../common/config.ts'
 
 /** Debezium passes these to its driver. Here they become parameters of a JDBC URL, which refuses the unknown ones. */
 const DRIVER_KEY = /^(?:database|driver)\.([a-z]+)$/i
@@ -23,7 +30,7 @@ const keys = defineConfig({
     max: 2 ** 32 - 1,
   }),
   'database.include.list': optionalText(
-    'Regular expressions for the databases to capture.',
+    'Regular expressions for the databases to capture. System databases are never captured.',
     'database.whitelist',
   ),
   'database.exclude.list': optionalText(
@@ -31,7 +38,7 @@ const keys = defineConfig({
     'database.blacklist',
   ),
   'database.ssl.mode': key.string({
-    doc: "disabled, preferred, required, verify_ca or verify_identity, or MariaDB's names for them.",
+    doc: "disabled, preferred, required, verify_ca or verify_identity, or MariaDB's names for them. The default is preferred. It must be set for a server outside loopback. The verify modes check the certificate against database.ssl.truststore.",
     default: '',
   }),
   'database.ssl.truststore': optionalText("The file with the authority of the server's certificate."),
@@ -40,7 +47,7 @@ const keys = defineConfig({
   'database.ssl.keystore.password': optionalPassword("The key store's password."),
   'connect.timeout.ms': key.int({ doc: 'How long a login may take.', default: 30_000, min: 1, max: 999_999 }),
   'include.schema.changes': key.boolean({
-    doc: 'Writes DDL statements to the topic that topic.prefix names.',
+    doc: 'Writes the DDL statements of captured databases to the topic that topic.prefix names.',
     default: true,
   }),
   'snapshot.mode': {
@@ -52,7 +59,11 @@ const keys = defineConfig({
     doc: 'With minimal, MySQL blocks writes for the moment in which the snapshot starts. none needs GTIDs.',
     default: 'minimal',
   }),
-  'snapshot.lock.timeout.ms': key.int({ doc: 'How long to wait for that lock.', default: 10_000, min: 1 }),
+  'snapshot.lock.timeout.ms': key.int({
+    doc: 'How long the snapshot waits for that lock before it tries again.',
+    default: 10_000,
+    min: 1,
+  }),
   'time.precision.mode': key.choice(['adaptive_time_microseconds', 'connect'], {
     doc: "With connect, times have Kafka's own types, which end at milliseconds.",
     default: 'adaptive_time_microseconds',
@@ -115,6 +126,11 @@ function connectionProblems(config: MysqlConfig, properties: Properties): Config
 const only = (value: string, reason: string) => ({ reason, allowed: [value] })
 
 export const mysqlConfig = defineConfig(keys, {
+  families: {
+    ...KEY_FAMILIES,
+    'database.NAME, driver.NAME':
+      'A parameter that JDBC URLs take, such as `database.allowPublicKeyRetrieval`.',
+  },
   accepted: [
     ...ACCEPTED_KEYS,
     DRIVER_KEY,

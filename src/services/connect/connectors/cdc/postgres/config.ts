@@ -1,14 +1,21 @@
 /** The configs of the PostgreSQL connector. */
 
 import { type ConfigOf, defineConfig, key } from '../../../api/index.ts'
-import { ACCEPTED_KEYS, checkCommon, commonConfig, optionalText, UNSUPPORTED_KEYS } from '../common/config.ts'
+import {
+  ACCEPTED_KEYS,
+  checkCommon,
+  commonConfig,
+  KEY_FAMILIES,
+  optionalText,
+  UNSUPPORTED_KEYS,
+} from '../common/config.ts'
 
 const keys = {
   ...commonConfig.keys,
   'database.port': key.int({ doc: "The server's port.", default: 5432, min: 1, max: 65_535 }),
   'database.dbname': key.string({ doc: 'The database to capture.', importance: 'HIGH' }),
   'database.sslmode': key.choice(['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full'], {
-    doc: "As in libpq. Only the verify modes check the server's certificate.",
+    doc: "As in libpq. Only the verify modes check the server's certificate. It must be set for a server outside loopback.",
     default: 'prefer',
   }),
   'database.sslrootcert': optionalText('The file of the authorities to trust.'),
@@ -22,7 +29,7 @@ const keys = {
   ),
   'plugin.name': key.choice(['pgoutput'], { doc: 'The output plugin of the slot.', default: 'pgoutput' }),
   'slot.name': key.string({
-    doc: 'The replication slot. Each connector needs its own.',
+    doc: 'The replication slot. Each connector needs its own. Validation refuses the slot of another connector of this Connect cluster with the same host and port, also of a stopped one.',
     default: 'debezium',
     importance: 'HIGH',
     check: (name) => (/^[a-z0-9_]{1,63}$/.test(name) ? undefined : 'expected up to 63 of a-z, 0-9 and "_"'),
@@ -37,7 +44,7 @@ const keys = {
     min: 0,
   }),
   'status.update.interval.ms': key.int({
-    doc: 'How often the stored offset is confirmed to the slot, and the tables and the publication are checked.',
+    doc: 'How often the stored offset is confirmed to the slot, and the tables and the publication are checked. The stream waits for each check, so raise it for thousands of tables.',
     default: 10_000,
     min: 1,
   }),
@@ -84,6 +91,7 @@ const keys = {
 }
 
 export const postgresConfig = defineConfig(keys, {
+  families: KEY_FAMILIES,
   accepted: [
     ...ACCEPTED_KEYS,
     /^slot\.(max\.retries|retry\.delay\.ms)$/,

@@ -1,11 +1,5 @@
-/** The authorizer configs that Sluice applies. */
-import type { AuthorizerPolicy } from '../../acls/authorize.ts'
-
-export const authorizerConfigs: Readonly<Record<string, string>> = {
-  'allow.everyone.if.no.acl.found': 'Allows every operation on a resource that has no ACLs.',
-  'authorizer.class.name': '`StandardAuthorizer` enables [ACLs](../secure/acls.md).',
-  'super.users': 'Principals that ACLs do not restrict, separated by semicolons.',
-}
+/** Reads the authorizer's configs. */
+import type { AuthorizerPolicy } from '../acls/authorize.ts'
 
 /** The configs behind `AuthorizerPolicy`. */
 export const policyConfigNames: readonly string[] = ['super.users', 'allow.everyone.if.no.acl.found']

@@ -1,8 +1,27 @@
-/** Declares a plugin's configs, and parses and validates their values. */
+/**
+ * Declares configs, each with its type, default and text in one entry, and parses and validates their values.
+ *
+ * The broker, the services and Connect's plugins all declare theirs in this way. `tools/config-reference.ts` writes the manual's
+ * tables from the entries.
+ */
 
-import { resolveUnit } from '../../../common/config/units.ts'
-import { messageOf } from '../../../common/errors.ts'
-import { ConfigError } from './errors.ts'
+import { messageOf } from '../errors.ts'
+import type { Blame } from '../failures.ts'
+import { resolveUnit } from './units.ts'
+
+export class ConfigError extends Error {
+  override readonly name = 'ConfigError'
+  readonly key: string
+
+  constructor(key: string, reason: string) {
+    super(`${key}: ${reason}`)
+    this.key = key
+  }
+
+  get blame(): Blame {
+    return 'setup'
+  }
+}
 
 export type Properties = Readonly<Record<string, string>>
 
@@ -23,6 +42,8 @@ export interface KeyOptions<Value, Default> {
 export interface ConfigKey<Value = unknown> extends Omit<KeyOptions<never, Value>, 'check'> {
   readonly type: 'STRING' | 'PASSWORD' | 'INT' | 'LONG' | 'DOUBLE' | 'BOOLEAN' | 'LIST'
   readonly choices?: readonly string[]
+  readonly min?: number
+  readonly max?: number
   /** The message of what it throws never contains the text. */
   parse(text: string): Value
 }
@@ -31,6 +52,8 @@ export interface ConfigDefinition<Config = unknown> {
   readonly keys: { readonly [Name in keyof Config]: ConfigKey<Config[Name]> }
   /** Undeclared keys that are accepted: those that cannot change the result, or that the plugin reads from `properties`. */
   readonly accepted?: readonly (string | RegExp)[]
+  /** The texts of keys that have no fixed name, by a pattern for people, such as `header.NAME`. It does not make them accepted. */
+  readonly families?: Readonly<Record<string, string>>
   /** Keys of the original that are refused with `reason`, except with one of the values that `allowed` lists. */
   readonly unsupported?: Readonly<
     Record<string, { readonly reason: string; readonly allowed?: readonly string[] }>
@@ -58,8 +81,8 @@ function define<Value, Default>(
   return { ...options, type, parse } as Key<Value, Default>
 }
 
-function numeric(type: 'INT' | 'LONG' | 'DOUBLE', limit: number) {
-  return <Default extends number | null = never>(options: KeyOptions<number, Default> & Range) =>
+function numeric<More>(type: 'INT' | 'LONG' | 'DOUBLE', limit: number) {
+  return <Default extends number | null = never>(options: KeyOptions<number, Default> & Range & More) =>
     define<number, Default>(type, options, (text) => {
       const { min = -limit, max = limit } = options
       if (
@@ -87,28 +110,34 @@ export function splitList(text: string): string[] {
     .filter((item) => item !== '')
 }
 
-export const key = {
-  string: <Default extends string | null = never>(options: KeyOptions<string, Default>) =>
-    define<string, Default>('STRING', options, (text) => text.trim()),
-  /** The worker hides its value in responses, logs and traces. */
-  password: <Default extends string | null = never>(options: KeyOptions<string, Default>) =>
-    define<string, Default>('PASSWORD', options, (text) => text.trim()),
-  int: numeric('INT', 2 ** 31 - 1),
-  long: numeric('LONG', Number.MAX_SAFE_INTEGER),
-  double: numeric('DOUBLE', Number.MAX_VALUE),
-  boolean: <Default extends boolean | null = never>(options: KeyOptions<boolean, Default>) =>
-    define<boolean, Default>('BOOLEAN', options, (text) => choose(['true', 'false'], text) === 'true'),
-  list: <Default extends readonly string[] | null = never>(options: KeyOptions<readonly string[], Default>) =>
-    define<readonly string[], Default>('LIST', options, splitList),
-  /** Ignores case, and returns the declared spelling. */
-  choice: <const Choice extends string, Default extends NoInfer<Choice> | null = never>(
-    choices: readonly Choice[],
-    options: KeyOptions<Choice, Default>,
-  ): Key<Choice, Default> => ({
-    ...define<Choice, Default>('STRING', options, (text) => choose(choices, text)),
-    choices,
-  }),
+/** `More` has the options that only the reader of these entries knows. An entry keeps every option that it is given. */
+export function keyBuilders<More>() {
+  return {
+    string: <Default extends string | null = never>(options: KeyOptions<string, Default> & More) =>
+      define<string, Default>('STRING', options, (text) => text.trim()),
+    /** The worker hides its value in responses, logs and traces. */
+    password: <Default extends string | null = never>(options: KeyOptions<string, Default> & More) =>
+      define<string, Default>('PASSWORD', options, (text) => text.trim()),
+    int: numeric<More>('INT', 2 ** 31 - 1),
+    long: numeric<More>('LONG', Number.MAX_SAFE_INTEGER),
+    double: numeric<More>('DOUBLE', Number.MAX_VALUE),
+    boolean: <Default extends boolean | null = never>(options: KeyOptions<boolean, Default> & More) =>
+      define<boolean, Default>('BOOLEAN', options, (text) => choose(['true', 'false'], text) === 'true'),
+    list: <Default extends readonly string[] | null = never>(
+      options: KeyOptions<readonly string[], Default> & More,
+    ) => define<readonly string[], Default>('LIST', options, splitList),
+    /** Ignores case, and returns the declared spelling. */
+    choice: <const Choice extends string, Default extends NoInfer<Choice> | null = never>(
+      choices: readonly Choice[],
+      options: KeyOptions<Choice, Default> & More,
+    ): Key<Choice, Default> => ({
+      ...define<Choice, Default>('STRING', options, (text) => choose(choices, text)),
+      choices,
+    }),
+  }
 }
+
+export const key = keyBuilders<unknown>()
 
 /** Infers the type of the parsed config. */
 export function defineConfig<Config>(
