@@ -9,6 +9,7 @@
 
 import { type Backoff, backoffMs, withJitter } from '../common/backoff.ts'
 import { evictOldest } from '../common/collections/evict-oldest.ts'
+import { partitionName } from '../common/partitions.ts'
 import { errorCode } from '../protocol/errors.ts'
 import { findCoordinator } from '../protocol/messages/find-coordinator.ts'
 import { type MetadataResponse, metadata } from '../protocol/messages/metadata.ts'
@@ -436,7 +437,7 @@ export class Cluster {
         )
       if (found.leaderId < 0) {
         this.forget(topic)
-        throw noLeaderError(`${topic}-${partition}`, found)
+        throw noLeaderError(partitionName({ topic, partition }), found)
       }
       return found
     })

@@ -8,6 +8,7 @@
  * Prefer a method of `Admin`. The tidy test caps this list.
  */
 
+export { partitionName } from '../common/partitions.ts'
 export { codecOfCode, compress, decompress } from '../protocol/compression/compression.ts'
 export { type ErrorName, errorCode, isRetriable } from '../protocol/errors.ts'
 export { abortable } from './abort.ts'
@@ -148,7 +149,7 @@ export {
 } from './group/consumer-protocol.ts'
 export { isMembershipError } from './group/membership.ts'
 export { commitOffsets, committedOffsets } from './group/offsets.ts'
-export { byTopic, partitionName, without } from './group/partitions.ts'
+export { byTopic, without } from './group/partitions.ts'
 export { reportPositions } from './group/report-positions.ts'
 export { optionRemedies, type Remedies } from './network/remedies.ts'
 export { createApplicationCluster, createNodeClientWorld } from './node-world.ts'

@@ -1,9 +1,7 @@
 /** The types that the producer, the consumer and the admin client share. */
+import type { TopicPartition } from '../common/partitions.ts'
 
-export interface TopicPartition {
-  readonly topic: string
-  readonly partition: number
-}
+export type { TopicPartition }
 
 export interface PartitionOffset extends TopicPartition {
   /** The offset of the next record to consume. */

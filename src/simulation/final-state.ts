@@ -13,6 +13,7 @@ import {
   type PartitionDescription,
   quorumOf,
 } from '../client/internal.ts'
+import type { TopicPartition } from '../common/partitions.ts'
 import { metadata } from '../protocol/messages/metadata.ts'
 import { joinPath } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'
@@ -28,11 +29,6 @@ import { DATA, type SimulatedNode } from './simulated-node.ts'
 import type { Simulation } from './simulation.ts'
 import { labelOf } from './workload/numbered-producer.ts'
 import { REREADER } from './workload/tail-consumer.ts'
-
-export interface TopicPartition {
-  readonly topic: string
-  readonly partition: number
-}
 
 const POLL_MS = 100
 const TIME_LOOKUPS = 8

@@ -12,6 +12,7 @@
 
 import { Admin, type Cluster, ONCE, quorumOf } from '../client/internal.ts'
 import { stackOf } from '../common/errors.ts'
+import type { TopicPartition } from '../common/partitions.ts'
 import { configsOf } from './broker-configs.ts'
 import { sizeOf } from './cluster-size.ts'
 import * as final from './final-state.ts'
@@ -217,7 +218,7 @@ class SeedRun {
     this.#observer = new DiskObserver(simulation.machines, history, this.#observedPartitions())
   }
 
-  #observedPartitions(): (final.TopicPartition & { readonly isCompacted: boolean })[] {
+  #observedPartitions(): (TopicPartition & { readonly isCompacted: boolean })[] {
     return [
       ...this.#partitions(
         'plain',
@@ -238,7 +239,7 @@ class SeedRun {
   }
 
   /** The partitions that are not exempt from the checks, of the topics with these policies or of all. */
-  #partitions(...policies: readonly SimulatedTopic['policy'][]): readonly final.TopicPartition[] {
+  #partitions(...policies: readonly SimulatedTopic['policy'][]): readonly TopicPartition[] {
     const topics = this.#topics.filter(({ policy }) => policies.length === 0 || policies.includes(policy))
     return partitionsOf(topics).filter((partition) => !isPartitionExempt(this.#history, partition))
   }

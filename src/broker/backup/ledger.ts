@@ -10,7 +10,7 @@
  */
 
 import { assert } from '../../common/assert.ts'
-import { partitionKey } from '../../common/partition-key.ts'
+import { partitionKey } from '../../common/partitions.ts'
 import type { Expiry } from '../../coordination/backup/backup-state.ts'
 import { partialPointOf } from '../../coordination/backup/backup-status.ts'
 import {

@@ -1,6 +1,6 @@
 /** One broker's part of a cut (`coordination/backup/cut.ts`), from the hold until the last upload. */
 import { nameMatcher } from '../../common/config/name-patterns.ts'
-import { partitionKey } from '../../common/partition-key.ts'
+import { partitionKey } from '../../common/partitions.ts'
 import { type PhaseConfigs, phaseOf } from '../../coordination/backup/cut.ts'
 import { encodeTierState } from '../../coordination/tiering/tier-state.ts'
 import type { PartitionReport, StepRequest } from '../../protocol/extensions/backup.ts'

@@ -3,7 +3,7 @@
 import { nameMatcher } from '../../common/config/name-patterns.ts'
 import { bestEffort } from '../../common/errors.ts'
 import { listFirst } from '../../common/list-first.ts'
-import { partitionKey } from '../../common/partition-key.ts'
+import { partitionKey } from '../../common/partitions.ts'
 import { backupStateOf } from '../../coordination/backup/backup-state.ts'
 import {
   cutPhase,

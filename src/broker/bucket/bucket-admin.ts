@@ -1,7 +1,7 @@
 /** Executes `sluice bucket` on the backup leader: the decisions about objects that the cluster does not take by itself. */
 
 import { assert } from '../../common/assert.ts'
-import { partitionKey } from '../../common/partition-key.ts'
+import { partitionKey } from '../../common/partitions.ts'
 import { bucketEntry } from '../../coordination/object-store/bucket-state.ts'
 import { conflictText } from '../../coordination/object-store/bucket-status.ts'
 import { withLostRanges } from '../../coordination/tiering/segment-needs.ts'

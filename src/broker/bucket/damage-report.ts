@@ -1,6 +1,6 @@
 /** Says what the unreadable objects cost: which points do not restore, and which offsets of tiered partitions cannot be read. */
 
-import { partitionKey } from '../../common/partition-key.ts'
+import { partitionKey } from '../../common/partitions.ts'
 import { backupStateOf } from '../../coordination/backup/backup-state.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { bucketEntry, type Damage } from '../../coordination/object-store/bucket-state.ts'

@@ -1,5 +1,6 @@
 /** Explain (1003): Sluice's API for `sluice explain`. It reports this broker's history, leaders and coordinators. */
 
+import type { TopicPartition } from '../../common/partitions.ts'
 import { committedOffset } from '../../coordination/groups/state.ts'
 import { tierProblemOf } from '../../coordination/tiering/tier-state.ts'
 import { errorCode } from '../../protocol/errors.ts'
@@ -26,11 +27,6 @@ import type { BrokerServices } from './common/services.ts'
 /** After its handler has thrown, kafkajs waits for up to 5 s and a back-off before it fetches again. */
 const BUSY_MS_MIN = 8_000
 const BUSY_CONSUMERS_MAX = 100
-
-interface TopicPartition {
-  readonly topic: string
-  readonly partition: number
-}
 
 export const explainError = (_request: unknown, code: number, errorMessage: string | null) => ({
   throttleTimeMs: 0,

@@ -6,6 +6,7 @@
  * that a crash could lose.
  */
 
+import type { TopicPartition } from '../../common/partitions.ts'
 import {
   fetchOffsets,
   fetchOffsetsError,
@@ -14,7 +15,6 @@ import {
   type RequestedGroup,
   requestedGroups,
 } from '../../coordination/groups/describe/offset-fetch.ts'
-import type { TopicPartition } from '../../coordination/groups/start-offsets.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type OffsetFetchResponseInput, offsetFetch } from '../../protocol/messages/offset-fetch.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'

@@ -1,5 +1,6 @@
 /** The lag of the groups that this broker coordinates, in records and in time. The metrics, the CLI and the console all show this. */
 
+import { partitionName } from '../../common/partitions.ts'
 import { isDiscarded } from '../../coordination/explain/discarded-groups.ts'
 import { membersOf } from '../../coordination/explain/group-changes.ts'
 import { judgeProgress, type Refetch, type Verdict } from '../../coordination/explain/progress.ts'
@@ -13,7 +14,7 @@ import {
 import { type ListedGroup, listGroups } from '../../coordination/groups/describe/list-groups.ts'
 import { ownedPartitions } from '../../coordination/groups/holds/enforce.ts'
 import { holdsOf, isPaused } from '../../coordination/groups/holds/holds.ts'
-import { NO_OFFSET, type TopicPartition } from '../../coordination/groups/start-offsets.ts'
+import { NO_OFFSET } from '../../coordination/groups/start-offsets.ts'
 import type { GroupsState } from '../../coordination/groups/state.ts'
 import type { Pause } from '../../protocol/stored/groups/holds.ts'
 import { limits } from '../../runtime/limits.ts'
@@ -60,10 +61,6 @@ export interface GroupLag extends Group<PartitionLag> {
 const NO_FILTERS = { statesFilter: [], typesFilter: [] }
 const UNKNOWN: Verdict = { progress: 'unknown', standstillMs: -1, failure: null }
 
-function nameOf({ topic, partition }: TopicPartition): string {
-  return `${partition} ${topic}`
-}
-
 async function sharePositions(
   { shares, quorum, world }: LagServices,
   state: GroupsState,
@@ -93,7 +90,7 @@ async function sharePositions(
 function judge({ groups, world }: LagServices, backlogs: Backlogs) {
   const nowMs = world.clock.wallMs()
   const refetches = new Map<string, Refetch[]>()
-  for (const [name, ofPartition] of Map.groupBy(backlogs.refetches, nameOf))
+  for (const [name, ofPartition] of Map.groupBy(backlogs.refetches, partitionName))
     refetches.set(
       name,
       ofPartition.map((one) => ({
@@ -105,14 +102,14 @@ function judge({ groups, world }: LagServices, backlogs: Backlogs) {
       })),
     )
   const problems = new Map(
-    backlogs.deadLetterProblems.map((one) => [`${nameOf(one)} ${one.groupId}`, one.reason]),
+    backlogs.deadLetterProblems.map((one) => [`${partitionName(one)} ${one.groupId}`, one.reason]),
   )
 
   return ({ state, listed: { groupId } }: Group<Position>, position: Position): PartitionLag => {
     const { offset, reachedMs, owner, finishedCount } = position
     const backlog = finishedCount === null ? UNKNOWN_BACKLOG : backlogs.of(position)
     const { logStartOffset, endOffset } = backlog
-    const deadLetterProblem = problems.get(`${nameOf(position)} ${groupId}`) ?? null
+    const deadLetterProblem = problems.get(`${partitionName(position)} ${groupId}`) ?? null
     if (endOffset < 0n) return { ...position, ...UNKNOWN, backlog, lag: null, deadLetterProblem }
 
     const verdict = judgeProgress({
@@ -125,7 +122,7 @@ function judge({ groups, world }: LagServices, backlogs: Backlogs) {
       owner,
       departures: groups.owners.departuresFrom(state, groupId, position, nowMs),
       // A share group's members send no Fetch requests.
-      refetches: (finishedCount === undefined && refetches.get(nameOf(position))) || [],
+      refetches: (finishedCount === undefined && refetches.get(partitionName(position))) || [],
     })
     // Deleted records are no lag, and neither are markers at the end, which a consumer passes without a commit.
     const fromOffset =
@@ -143,10 +140,15 @@ function withPauses(
 ): readonly PartitionLag[] {
   const holds = holdsOf(state, groupId)
   if (holds.pauses.length === 0) return partitions
-  const owned = new Set(ownedPartitions(state, groupId, topics).map(nameOf))
+  const owned = new Set(ownedPartitions(state, groupId, topics).map(partitionName))
   return partitions.map((one) => {
     if (!isPaused(holds, one.topic)) return one
-    return { ...one, progress: owned.has(nameOf(one)) ? 'pausing' : 'paused', standstillMs: 0, failure: null }
+    return {
+      ...one,
+      progress: owned.has(partitionName(one)) ? 'pausing' : 'paused',
+      standstillMs: 0,
+      failure: null,
+    }
   })
 }
 

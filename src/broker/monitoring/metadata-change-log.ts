@@ -4,6 +4,7 @@
  */
 
 import { escapeControls } from '../../common/escape-controls.ts'
+import { partitionName } from '../../common/partitions.ts'
 import { listTopics } from '../../common/reports/restart-impact.ts'
 import { brokerDefinition, configResourceType } from '../../coordination/configs/definition.ts'
 import { impairmentsOf, replicaImpairment } from '../../coordination/health/impairments.ts'
@@ -141,7 +142,7 @@ export class MetadataChangeLog {
   #logLeader(image: MetadataImage, change: PartitionChange): void {
     const { topicName: topic, partition, before, after } = change
     if (before === undefined || after === undefined || before.leader === after.leader) return
-    const name = `${topic}-${partition}`
+    const name = partitionName({ topic, partition })
     const fields = { topic, partition, leaderEpoch: after.leaderEpoch }
     const reason = leaderChangeReason(image, before, after)
     const elected = `Changed the leader of ${name} from ${before.leader < 0 ? 'none' : before.leader} to ${after.leader}`

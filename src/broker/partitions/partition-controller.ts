@@ -6,6 +6,7 @@
  * leader lacks. A proposal with an unknown outcome is therefore retried. Its partition epoch makes the retry
  * idempotent.
  */
+import { partitionName } from '../../common/partitions.ts'
 import type { IsrChangeReason, IsrMember } from '../../coordination/replication/partition-leader.ts'
 
 export interface IsrProposal {
@@ -53,7 +54,7 @@ export interface PartitionController {
 /** For a standalone node, whose partitions have one replica and a fixed ISR. */
 export const noController: PartitionController = {
   proposeIsr(proposal) {
-    throw new Error(`Cannot change the ISR of ${proposal.topic}-${proposal.partition}: it has one replica`)
+    throw new Error(`Cannot change the ISR of ${partitionName(proposal)}: it has one replica`)
   },
   resign() {},
 }

@@ -5,7 +5,7 @@
  * records. A member that opens its session again keeps them.
  */
 
-import { partitionKey } from '../../common/partition-key.ts'
+import { partitionKey } from '../../common/partitions.ts'
 import type { SharePartitionId } from '../../coordination/share/coordinator/state.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { int32Counter } from '../../protocol/int32-counter.ts'

@@ -1,6 +1,6 @@
 /** Accounts for each listed object of tiered storage, by the metadata, the restore points and, where those do not say, its content. */
 
-import { partitionKey } from '../../common/partition-key.ts'
+import { partitionKey } from '../../common/partitions.ts'
 import { backupStateOf } from '../../coordination/backup/backup-state.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { deletedGenerations, generationName } from '../../coordination/object-store/bucket-state.ts'

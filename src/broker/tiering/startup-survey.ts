@@ -6,7 +6,7 @@
  * cluster, they count only if their writer knew this cluster's last mark, and has stopped.
  */
 import { messageOf } from '../../common/errors.ts'
-import { partitionKey } from '../../common/partition-key.ts'
+import { partitionKey } from '../../common/partitions.ts'
 import type { ClusterHistory } from '../../coordination/cluster-history.ts'
 import {
   bucketEntry,

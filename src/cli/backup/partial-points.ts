@@ -1,5 +1,7 @@
 /** How the commands describe a point that has only older copies of some partitions. */
+
 import type { RestorePointListing } from '../../client/internal.ts'
+import { partitionName } from '../../common/partitions.ts'
 import { countOf } from '../output.ts'
 
 const NAMED_PARTITIONS_MAX = 20
@@ -31,7 +33,7 @@ export function partialPointWarning({ staleCount, staleAsOfMs }: RestorePointLis
 }
 
 function consequenceOf({ topic, partition, endOffset, asOfMs }: StalePartition): string {
-  const name = `${topic}-${partition}`
+  const name = partitionName({ topic, partition })
   if (topic === '__transaction_state')
     return `${name} was offline, so a commit may have reached only some of its partitions.`
 

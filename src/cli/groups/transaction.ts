@@ -13,6 +13,7 @@ import {
   findHangingTransactions,
   listAllTransactions,
 } from '../../client/internal.ts'
+import { partitionName } from '../../common/partitions.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { collectNumbers, collectText } from '../grammar/repetition.ts'
@@ -81,7 +82,7 @@ async function describe(
     ...described,
     producerId: idCell(described.producerId),
     durationMs: runningSinceMs === null ? null : world.clock.wallMs() - runningSinceMs,
-    partitions: partitions.map(({ topic, partition }) => `${topic}-${partition}`).join(','),
+    partitions: partitions.map(partitionName).join(','),
   }
   await printRows(terminal, flags.output, [row], Object.keys(row))
 }

@@ -235,7 +235,7 @@ export function addDiscardCorrupt(parent: Command, context: CliContext): void {
                 },
               ),
           )
-          const lines = discardLines(`${topic}-${partition}`, report, { ...flags, execute })
+          const lines = discardLines(partitionName({ topic, partition }), report, { ...flags, execute })
           await printResult(context.terminal, flags.output, lines, {
             topic,
             partition,

@@ -2,12 +2,12 @@
  * Runs an admin operation on many items: one request per broker, retries for only the items that need them, and one
  * error that reports the outcome of every item.
  */
+import { partitionName } from '../../common/partitions.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { Api } from '../../protocol/schema/message.ts'
 import type { CallOptions } from '../abort.ts'
 import { brokerError, ClientError, type ClientErrorCode, isOutcomeUnknown } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
-import { partitionName } from '../group/partitions.ts'
 import type { TopicPartition } from '../types.ts'
 import { anyBroker, type Route } from './routes.ts'
 

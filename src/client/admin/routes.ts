@@ -1,5 +1,7 @@
 /** Finds the broker that serves each item of an admin operation. */
+
 import { reportedElsewhere } from '../../common/errors.ts'
+import { partitionName } from '../../common/partitions.ts'
 import { type ClientError, noLeaderError } from '../client-error.ts'
 import type { Cluster, CoordinatorType, TopicMetadata } from '../cluster.ts'
 import type { TopicPartition } from '../types.ts'
@@ -62,7 +64,7 @@ export const toLeader: Route<TopicPartition> = {
       const leader = (await leadersOf(topic)).get(partition) ?? (await cluster.leader(topic, partition))
       if (leader >= 0) return leader
       const known = cluster.cachedTopic(topic)?.partitions.find((one) => one.partitionIndex === partition)
-      throw noLeaderError(`${topic}-${partition}`, known)
+      throw noLeaderError(partitionName({ topic, partition }), known)
     }
   },
   onFailed(cluster, { topic }, error) {

@@ -4,6 +4,7 @@
  * A transaction hangs if a partition has it open but no coordinator will write its marker. It then holds back
  * the last stable offset, and with it every read_committed consumer and compaction.
  */
+import { partitionName } from '../../common/partitions.ts'
 import { describeProducers as describeProducersApi } from '../../protocol/messages/describe-producers.ts'
 import { describeTransactions as describeTransactionsApi } from '../../protocol/messages/describe-transactions.ts'
 import { initProducerId } from '../../protocol/messages/init-producer-id.ts'
@@ -240,7 +241,7 @@ export function abortTransaction(
     const result = response.markers[0]?.topics[0]?.partitions[0]
     if (result === undefined)
       throw new ClientError('BAD_ANSWER', 'the WriteTxnMarkers response contains no partition', false)
-    if (result.errorCode !== 0) throw brokerError(result.errorCode, `${topic}-${partition}`)
+    if (result.errorCode !== 0) throw brokerError(result.errorCode, partitionName({ topic, partition }))
   }
   return cluster.retrying(() => cluster.atLeader(topic, partition, send), retryMs, signal)
 }

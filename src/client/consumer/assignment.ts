@@ -1,5 +1,5 @@
 /** The assigned partitions, and the accounting of their prefetched data. */
-import { partitionName } from '../group/partitions.ts'
+import { partitionName } from '../../common/partitions.ts'
 import type { TopicPartition } from '../types.ts'
 import type { ConsumerRecord } from './consumer-record.ts'
 import { PartitionState, type SeekTarget } from './partition-state.ts'

@@ -1,11 +1,12 @@
 /** Commits a consumer's offsets, one request at a time so that an older offset never overwrites a newer one. */
+
 import { bestEffort, reportedElsewhere } from '../../common/errors.ts'
+import { partitionName } from '../../common/partitions.ts'
 import { limits } from '../../runtime/limits.ts'
 import { ClientError } from '../client-error.ts'
 import { Condition, isRetriableError } from '../group/condition.ts'
 import { isMembershipError, type Membership } from '../group/membership.ts'
 import { commitOffsets, fetchOffsets } from '../group/offsets.ts'
-import { partitionName } from '../group/partitions.ts'
 import { reportPositions } from '../group/report-positions.ts'
 import type { GroupMetadata, OffsetToCommit } from '../types.ts'
 import type { ConsumerContext } from './consumer-context.ts'

@@ -1,9 +1,10 @@
 /** Routes each assigned partition to the fetch loop of its broker, and loads the committed offsets to start from. */
+import { partitionName } from '../../common/partitions.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { brokerError, ClientError } from '../client-error.ts'
 import { Condition } from '../group/condition.ts'
 import { fetchOffsetsById } from '../group/offsets.ts'
-import { byTopic, partitionName } from '../group/partitions.ts'
+import { byTopic } from '../group/partitions.ts'
 import { BrokerFetcher } from './broker-fetcher.ts'
 import type { ConsumerContext } from './consumer-context.ts'
 import { NO_NODE, type PartitionState } from './partition-state.ts'

@@ -1,5 +1,6 @@
 /** Looks up a single offset. */
 
+import { partitionName } from '../../common/partitions.ts'
 import { listOffsets } from '../../protocol/messages/list-offsets.ts'
 import { brokerError, ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
@@ -31,7 +32,7 @@ export async function lookUpOffset(
       const found = response.topics[0]?.partitions[0]
       if (found === undefined)
         throw new ClientError('BAD_ANSWER', 'the ListOffsets response contains no partition', false)
-      if (found.errorCode !== 0) throw brokerError(found.errorCode, `${topic}-${partition}`)
+      if (found.errorCode !== 0) throw brokerError(found.errorCode, partitionName({ topic, partition }))
       return Number(found.offset)
     }),
   )

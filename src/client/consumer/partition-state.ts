@@ -3,8 +3,8 @@
  *
  * A partition that is revoked and assigned again gets a new state, so identity proves uninterrupted ownership.
  */
+import { partitionName } from '../../common/partitions.ts'
 import type { CompressionCodec } from '../../protocol/compression/compression.ts'
-import { partitionName } from '../group/partitions.ts'
 import type { OffsetToCommit, TopicPartition } from '../types.ts'
 import type { ConsumerRecord } from './consumer-record.ts'
 import type { Deserialized } from './deserialize.ts'

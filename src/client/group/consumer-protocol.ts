@@ -1,11 +1,12 @@
 /** The subscriptions and assignments that consumers exchange inside JoinGroup and SyncGroup, and the leader's work. */
+import { partitionName } from '../../common/partitions.ts'
 import { compile, encodeToBuffer } from '../../protocol/codec/compile.ts'
 import { consumerProtocolAssignment, consumerProtocolSubscription } from '../../protocol/consumer-protocol.ts'
 import { ClientError } from '../client-error.ts'
 import type { TopicPartition } from '../types.ts'
 import type { Assignor, MemberAssignment, MemberSubscription } from './assignor.ts'
 import type { JoinedGroup } from './classic-member.ts'
-import { byTopic, partitionName } from './partitions.ts'
+import { byTopic } from './partitions.ts'
 
 export const CONSUMER_PROTOCOL_TYPE = 'consumer'
 /** Versions only append fields, so every client can read the part that it knows. */

@@ -1,5 +1,6 @@
 /** Reads and writes a group's committed offsets. */
 
+import { partitionName } from '../../common/partitions.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { startOffsetTag } from '../../protocol/extensions/groups/group-tags.ts'
 import { offsetCommit } from '../../protocol/messages/offset-commit.ts'
@@ -10,7 +11,7 @@ import type { Cluster } from '../cluster.ts'
 import type { BrokerConnection } from '../network/connection.ts'
 import type { GroupMetadata, OffsetToCommit, PartitionOffset, TopicPartition } from '../types.ts'
 import { coordinatorError } from './coordinator-link.ts'
-import { byTopic, partitionName, without } from './partitions.ts'
+import { byTopic, without } from './partitions.ts'
 import { findReplaced } from './topic-ids.ts'
 
 /** The last version with a single group per request. */

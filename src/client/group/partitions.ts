@@ -1,10 +1,6 @@
 /** Helpers for lists of partitions. */
+import { partitionName } from '../../common/partitions.ts'
 import type { TopicPartition } from '../types.ts'
-
-/** Kafka's notation. It is unique, because the partition number follows the last dash. */
-export function partitionName({ topic, partition }: TopicPartition): string {
-  return `${topic}-${partition}`
-}
 
 /** Copies only the two fields. */
 export function topicPartition({ topic, partition }: TopicPartition): TopicPartition {

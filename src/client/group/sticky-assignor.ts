@@ -2,9 +2,9 @@
  * The cooperative-sticky assignor (KIP-54, KIP-429). Members keep what they own, unowned partitions go to the least
  * loaded subscriber, and then partitions move until no subscriber has two fewer than the owner.
  */
+import { partitionName } from '../../common/partitions.ts'
 import type { TopicPartition } from '../types.ts'
 import type { Assignor, AssignorInput, GroupAssignment, MemberSubscription } from './assignor.ts'
-import { partitionName } from './partitions.ts'
 
 interface Share {
   readonly member: MemberSubscription

@@ -1,10 +1,10 @@
 /** Keeps the offsets of a deleted topic from being committed for a new topic of the same name. */
+import { partitionName } from '../../common/partitions.ts'
 import { metadata } from '../../protocol/messages/metadata.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
 import { ClientError } from '../client-error.ts'
 import type { BrokerConnection } from '../network/connection.ts'
 import type { OffsetToCommit, TopicPartition } from '../types.ts'
-import { partitionName } from './partitions.ts'
 
 /**
  * For requests that cannot name topics by id: returns the offsets whose topic name now has another id. Pass the

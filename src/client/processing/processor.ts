@@ -6,13 +6,14 @@
  */
 
 import { nameFrame } from '../../common/await-chain.ts'
+import { partitionName } from '../../common/partitions.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import type { ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { Consumer } from '../consumer/consumer.ts'
 import type { ConsumerBatch, ConsumerRecord } from '../consumer/consumer-record.ts'
 import { Condition } from '../group/condition.ts'
-import { partitionName, without } from '../group/partitions.ts'
+import { without } from '../group/partitions.ts'
 import type { TopicPartition } from '../types.ts'
 import { isTransient, type Lifetime } from './lifetime.ts'
 import { type ProcessHandler, type ProcessOptions, topicNames } from './processing-options.ts'

@@ -1,10 +1,11 @@
 /** Reports what `process` and `transform` would otherwise pass over in silence: lost input, and records that do not finish. */
+
 import { messageOf } from '../../common/errors.ts'
+import { partitionName } from '../../common/partitions.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { repeat } from '../../runtime/scheduling/waiting.ts'
 import type { Cluster } from '../cluster.ts'
 import { type ConsumerRecord, describeReset, type PositionReset } from '../consumer/consumer-record.ts'
-import { partitionName } from '../group/partitions.ts'
 import type { ProcessingOptions } from './processing-options.ts'
 
 const CHECK_INTERVAL_MS = 5_000

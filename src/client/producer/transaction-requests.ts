@@ -4,6 +4,7 @@
  * The request versions select the protocol. In the classic one the client adds partitions itself and keeps its
  * epoch. In KIP-890's the broker adds them, and every EndTxn returns a new epoch.
  */
+import { partitionName } from '../../common/partitions.ts'
 import { errorCode as errorCodes } from '../../protocol/errors.ts'
 import { addOffsetsToTxn } from '../../protocol/messages/add-offsets-to-txn.ts'
 import { addPartitionsToTxn } from '../../protocol/messages/add-partitions-to-txn.ts'
@@ -12,7 +13,6 @@ import { initProducerId } from '../../protocol/messages/init-producer-id.ts'
 import { txnOffsetCommit } from '../../protocol/messages/txn-offset-commit.ts'
 import { brokerError, isOutcomeUnknown } from '../client-error.ts'
 import type { Cluster, CoordinatorType } from '../cluster.ts'
-import { partitionName } from '../group/partitions.ts'
 import { findReplaced, replacedTopicError } from '../group/topic-ids.ts'
 import type { GroupMetadata, OffsetToCommit, TopicPartition } from '../types.ts'
 import type { ProducerEpoch } from './batch-encoder.ts'

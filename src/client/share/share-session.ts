@@ -5,7 +5,7 @@
  * the session has its own connection, and any failure of it loses every lock.
  */
 
-import { partitionKey } from '../../common/partition-key.ts'
+import { partitionKey, partitionName } from '../../common/partitions.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { int32Counter } from '../../protocol/int32-counter.ts'
 import { shareAcknowledge } from '../../protocol/messages/share-acknowledge.ts'
@@ -13,7 +13,6 @@ import { type ShareFetchResponse, shareFetch } from '../../protocol/messages/sha
 import { brokerError, ClientError } from '../client-error.ts'
 import type { Cluster, Lane } from '../cluster.ts'
 import { Condition } from '../group/condition.ts'
-import { partitionName } from '../group/partitions.ts'
 import type { BrokerConnection } from '../network/connection.ts'
 import { acknowledgementBatches, nestByTopicId, type SharePartition } from './acknowledgements.ts'
 import { acquiredRecords } from './acquired-records.ts'

@@ -11,7 +11,7 @@
  *
  * A partition that has no leader from before step 1 until step 4 is left out (`stale-copies.ts`).
  */
-import { partitionKey } from '../../common/partition-key.ts'
+import { partitionKey } from '../../common/partitions.ts'
 import type { PartitionReport, StepRequest } from '../../protocol/extensions/backup.ts'
 import type { MetadataImage } from '../metadata/image/image.ts'
 import { isInternalTopic } from '../metadata/topic-name.ts'

@@ -4,7 +4,7 @@
  * A restored log assigns the offsets above its copy again. A group that stayed ahead would skip the records that get them.
  */
 
-import { partitionKey } from '../../common/partition-key.ts'
+import { partitionKey } from '../../common/partitions.ts'
 import type { PartitionCopy } from '../../protocol/stored/backup.ts'
 import type { ShareStateRecord } from '../../protocol/stored/share-state.ts'
 import type { GroupRecord } from '../groups/record.ts'

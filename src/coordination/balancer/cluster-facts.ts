@@ -1,6 +1,6 @@
 /** Combines the metadata image with the brokers' load reports into the planner's input. */
 
-import { partitionKey } from '../../common/partition-key.ts'
+import { partitionKey } from '../../common/partitions.ts'
 import type { ReportLoadRequest } from '../../protocol/extensions/report-load.ts'
 import { impairmentsOf, isWhollyImpaired } from '../health/impairments.ts'
 import { hostsOf } from '../metadata/hosts.ts'

@@ -1,6 +1,6 @@
 /** Describes the balancer's running moves and a plan to a client. */
 
-import { partitionKey } from '../../common/partition-key.ts'
+import { partitionKey } from '../../common/partitions.ts'
 import type { BalanceResponseInput } from '../../protocol/extensions/balance.ts'
 import { coordinationLimits } from '../limits.ts'
 import type { MetadataImage } from '../metadata/image/image.ts'

@@ -4,7 +4,7 @@
  * None of it is stored. A new controller starts every timer again, which only delays the balancer.
  */
 
-import { partitionKey } from '../../common/partition-key.ts'
+import { partitionKey } from '../../common/partitions.ts'
 import type { ReportLoadRequest } from '../../protocol/extensions/report-load.ts'
 import { coordinationLimits } from '../limits.ts'
 import type { MetadataImage } from '../metadata/image/image.ts'

@@ -8,6 +8,7 @@
  * Every offset record also has the topic's partition count from when the group began to read it. A partition beyond that count
  * has no records from before the group's time, so the group starts at its beginning.
  */
+import type { TopicPartition } from '../../common/partitions.ts'
 import {
   partitionCountTag,
   skippedFromTag,
@@ -35,11 +36,6 @@ import {
 export const NO_OFFSET = -1n
 /** kafkajs commits this to reset a partition to its beginning, but then ignores it unless `fromBeginning` is set. */
 export const EARLIEST = -2n
-
-export interface TopicPartition {
-  readonly topic: string
-  readonly partition: number
-}
 
 export type StartContext = Pick<GroupsContext, 'topics' | 'config'>
 

@@ -3,8 +3,8 @@
  *
  * Clients and coordinators may read those batches. So a workload whose results depend on the partition is exempt too.
  */
+import type { TopicPartition } from '../../common/partitions.ts'
 import { SHARE_STATE_TOPIC } from '../../coordination/share/coordinator/state.ts'
-import type { TopicPartition } from '../final-state.ts'
 import { History } from '../history.ts'
 import { parseTopicPartition } from '../nemesis/partition-copies.ts'
 import { DEAD_JOBS, JOBS } from '../share-history.ts'

@@ -6,6 +6,7 @@
  */
 
 import { recover } from '../../broker/node/offline/recover.ts'
+import type { TopicPartition } from '../../common/partitions.ts'
 import { METADATA_LOG_NAME } from '../../storage/directories/partition-dir-names.ts'
 import { alterationsInPlace } from '../altered-batches.ts'
 import type { CorruptionHistory } from '../corruption-history.ts'
@@ -17,8 +18,6 @@ export const LOST_MAJORITY = 'lost majority'
 const CONFUSION_MS_MAX = 4_000
 const COPY_MS_MAX = 30_000
 const POLL_MS = 250
-
-type TopicPartition = { readonly topic: string; readonly partition: number }
 
 /** A garbled batch or snapshot that the node has not read yet would leave no copy. One flipped bit is corrected. */
 function hasWholeMetadata(node: SimulatedNode, { garbledSnapshots }: CorruptionHistory): boolean {

@@ -1,11 +1,11 @@
 /** The copies of one partition's batches that the disks hold at one moment. */
 
+import type { TopicPartition } from '../../common/partitions.ts'
 import { configResourceType } from '../../coordination/configs/definition.ts'
 import { configsOf, type PartitionImage, topicByName } from '../../coordination/metadata/image/image.ts'
 import { joinPath } from '../../runtime/disk.ts'
 import { decodePartitionOffsets } from '../../storage/checkpoint-format.ts'
 import { alterationsInPlace } from '../altered-batches.ts'
-import type { TopicPartition } from '../final-state.ts'
 import { endOf, type ObservedBatch } from '../history.ts'
 import { batchAt } from '../invariants/lookups.ts'
 import type { AlteredBatch } from '../observers/observed-batch.ts'

@@ -1,8 +1,10 @@
 /** Reads from a replica's files what a read_committed consumer of a compacted partition would end up with. */
+
 import { decodeRecordSet } from '../../client/internal.ts'
+import type { TopicPartition } from '../../common/partitions.ts'
 import { batchSizeBytes, isControl, isTransactional, producerId } from '../../protocol/records/batch.ts'
 import { readTransactionMarker } from '../../storage/producers/transaction-marker.ts'
-import { replicaNodesOf, type TopicPartition } from '../final-state.ts'
+import { replicaNodesOf } from '../final-state.ts'
 import type { CommittedState } from '../history.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 import { validBatches } from './replica-tracker.ts'

@@ -16,6 +16,7 @@ import type {
 } from '../../client/index.ts'
 import type { ConsumerSpans } from '../../client/internal.ts'
 import { without } from '../../client/internal.ts'
+import { partitionName } from '../../common/partitions.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import { RecordError, TopologyError } from '../errors.ts'
@@ -566,9 +567,7 @@ export class ActiveTask {
     this.#hasWarnedOfFuture = true
     const position = raw && { topic: raw.topic, partition: raw.partition, offset: raw.offset }
     const culprit =
-      raw === null
-        ? 'An earlier record'
-        : `The record at offset ${raw.offset} of ${raw.topic}-${raw.partition}`
+      raw === null ? 'An earlier record' : `The record at offset ${raw.offset} of ${partitionName(raw)}`
     const message = `${culprit} has an event time in the future. Beside records of the present, it closes no window of task ${this.id} until the clock reaches it.`
     const { status } = this.#services
     if (raw !== null) status.warnOnce({ kind: 'future-timestamp', message, ...position })

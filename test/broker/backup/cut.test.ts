@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest'
 import { CommitHold } from '../../../src/broker/coordinators/transactions/commit-hold.ts'
 import { handlers as brokerHandlers } from '../../../src/broker/handlers/index.ts'
-import { partitionKey } from '../../../src/common/partition-key.ts'
+import { partitionKey } from '../../../src/common/partitions.ts'
 import { backupStateRecord, NO_BACKUP } from '../../../src/coordination/backup/backup-state.ts'
 import { backupStatus, backupWarnings } from '../../../src/coordination/backup/backup-status.ts'
 import { cutPhase, hasOutdatedTier, isCutValid } from '../../../src/coordination/backup/cut.ts'

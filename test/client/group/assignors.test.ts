@@ -1,9 +1,10 @@
 /** The built-in assignors, and the leader's withholding of partitions that move. */
+
 import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { assignors } from '../../../src/client/group/assignors.ts'
 import { assignPartitions, decodeAssignment } from '../../../src/client/group/consumer-protocol.ts'
-import { partitionName } from '../../../src/client/group/partitions.ts'
+import { partitionName } from '../../../src/common/partitions.ts'
 
 const memberOf = (memberId, topics, more = {}) => ({
   memberId,

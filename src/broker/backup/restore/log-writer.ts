@@ -2,6 +2,7 @@
 
 import { assert } from '../../../common/assert.ts'
 import { bestEffort, reportedElsewhere } from '../../../common/errors.ts'
+import { partitionName } from '../../../common/partitions.ts'
 import type { Loss } from '../../../common/reports/restore-losses.ts'
 import { memberRemovals, offsetRemovals } from '../../../coordination/backup/restored-groups.ts'
 import { sizeOf } from '../../../coordination/backup/upload-plan.ts'
@@ -120,12 +121,12 @@ export class LogWriter {
         log.logEndOffset < endOffset ||
         log.logStartOffset > copy.startOffset
       ) {
-        const earlier = losses.filter(({ topic, partition }) => kept.has(`${topic}-${partition}`))
+        const earlier = losses.filter(({ topic, partition }) => kept.has(partitionName({ topic, partition })))
         this.#progress = { ...NO_PROGRESS.logs, copyIndex: index, losses: earlier }
         this.#env.save(this.#progress)
         return
       }
-      kept.add(`${log.topic}-${log.partition}`)
+      kept.add(partitionName(log))
     }
   }
 
@@ -236,7 +237,7 @@ async function resetGroups(
   log: PartitionLog,
   leaderEpoch: number,
 ): Promise<void> {
-  const name = `${log.topic}-${log.partition}`
+  const name = partitionName(log)
   const loaded = await new Promise<LoadResult<typeof groupReplayer.emptyState>>((done) =>
     loadState(log, clock, groupReplayer, done),
   )

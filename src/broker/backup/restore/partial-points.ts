@@ -1,4 +1,5 @@
 /** What a restore does about the stale copies of a partial point (`coordination/backup/stale-copies.ts`). */
+import { partitionName } from '../../../common/partitions.ts'
 import { isStale } from '../../../coordination/backup/stale-copies.ts'
 import { groupRewinds, positionLimitOf, shareRewinds } from '../../../coordination/backup/stale-positions.ts'
 import { SHARE_STATE_TOPIC } from '../../../coordination/share/coordinator/state.ts'
@@ -32,8 +33,7 @@ export function stalePartitionsOf({ manifest, image }: SavedState): StalePartiti
 
 async function load<State>(log: PartitionLog, clock: Clock, replayer: Replayer<State>): Promise<State> {
   const loaded = await new Promise<LoadResult<State>>((done) => loadState(log, clock, replayer, done))
-  if (!loaded.ok)
-    throw new Error(`Cannot read the positions in ${log.topic}-${log.partition}: ${loaded.reason}`)
+  if (!loaded.ok) throw new Error(`Cannot read the positions in ${partitionName(log)}: ${loaded.reason}`)
   return loaded.state
 }
 
@@ -66,5 +66,5 @@ export async function rewindPositions(
   const nowMs = clock.wallMs()
   const batches = buildBatches(records, nowMs, log.config.maxMessageBytes)
   const outcome = log.append(batches, { origin: 'coordinator', leaderEpoch, nowMs })
-  if (!outcome.ok) throw new Error(`Cannot write to ${log.topic}-${log.partition}: ${outcome.message}`)
+  if (!outcome.ok) throw new Error(`Cannot write to ${partitionName(log)}: ${outcome.message}`)
 }

@@ -1,6 +1,6 @@
 /** Finds and opens the restore points in a bucket. It needs no cluster, and writes nothing. */
 
-import { partitionKey } from '../../../common/partition-key.ts'
+import { partitionKey, partitionName } from '../../../common/partitions.ts'
 import { isAcceptable, type Loss, refusalText } from '../../../common/reports/restore-losses.ts'
 import { type BackupRole, backupRoles } from '../../../coordination/backup/backup-roles.ts'
 import { isComplete } from '../../../coordination/backup/upload-plan.ts'
@@ -138,5 +138,5 @@ export async function openPoint(store: BackupStore, point: ListedPoint): Promise
 export function checkLosses(losses: readonly Loss[], acceptsLoss: boolean): void {
   const loss = losses.find((one) => !acceptsLoss || !isAcceptable(one))
   if (loss !== undefined)
-    throw new BackupError(errorCode.CORRUPT_MESSAGE, refusalText(`${loss.topic}-${loss.partition}`, loss))
+    throw new BackupError(errorCode.CORRUPT_MESSAGE, refusalText(partitionName(loss), loss))
 }

@@ -1,4 +1,5 @@
 /** Logs and remembers every committed ISR change of the partitions that this broker leads, with its reason. */
+import { partitionName } from '../../../common/partitions.ts'
 import { impairmentsOf, replicaImpairment } from '../../../coordination/health/impairments.ts'
 import type { MetadataDelta } from '../../../coordination/metadata/image/delta.ts'
 import type { MetadataImage, PartitionImage } from '../../../coordination/metadata/image/image.ts'
@@ -53,17 +54,17 @@ export class IsrChangeLog {
   }
 
   historyOf(topic: string, partition: number): readonly PartitionEvent[] {
-    return this.#history.of(`${topic}-${partition}`)
+    return this.#history.of(partitionName({ topic, partition }))
   }
 
   onProposed(proposal: IsrProposal): void {
-    this.#proposals.set(`${proposal.topic}-${proposal.partition}`, proposal)
+    this.#proposals.set(partitionName(proposal), proposal)
   }
 
   onCommitted(image: MetadataImage, { partitionsChanged }: MetadataDelta): void {
     const timeMs = this.#world.clock.wallMs()
     for (const { topicName: topic, partition, before, after } of partitionsChanged) {
-      const name = `${topic}-${partition}`
+      const name = partitionName({ topic, partition })
       const proposal = this.#proposals.get(name)
       this.#proposals.delete(name)
       if (before === undefined || after === undefined) this.#history.delete(name)

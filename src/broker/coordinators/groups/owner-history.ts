@@ -1,8 +1,9 @@
 /** Remembers which members gave up a partition without advancing in it, and since when each group has had members. */
+import type { TopicPartition } from '../../../common/partitions.ts'
 import { type GroupChangeEvent, membersOf } from '../../../coordination/explain/group-changes.ts'
 import type { Departure } from '../../../coordination/explain/progress.ts'
 import type { GroupsContext } from '../../../coordination/groups/decision.ts'
-import { assignmentOf, NO_OFFSET, type TopicPartition } from '../../../coordination/groups/start-offsets.ts'
+import { assignmentOf, NO_OFFSET } from '../../../coordination/groups/start-offsets.ts'
 import { committedOffset, type GroupsState } from '../../../coordination/groups/state.ts'
 import { EventHistory } from '../../../runtime/history/event-history.ts'
 

@@ -1,6 +1,6 @@
 /** Requests the beginning and the end of partitions from their leaders. The end is that of a read_committed consumer. */
+import type { TopicPartition } from '../../../common/partitions.ts'
 import type { PartitionBounds } from '../../../coordination/groups/decision.ts'
-import type { TopicPartition } from '../../../coordination/groups/start-offsets.ts'
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { listOffsets } from '../../../protocol/messages/list-offsets.ts'
 import { pause } from '../../../runtime/scheduling/waiting.ts'

@@ -5,6 +5,7 @@
  * While it runs, they follow it at a distance of minutes. After a crash the group gets those again, because the member may have been
  * about to commit them.
  */
+import { partitionName, type TopicPartition } from '../../../common/partitions.ts'
 import { membersOf } from '../../../coordination/explain/group-changes.ts'
 import type { StartUpdate } from '../../../coordination/groups/decision.ts'
 import {
@@ -18,7 +19,6 @@ import {
   hasCommits,
   NO_OFFSET,
   positionsOf,
-  type TopicPartition,
 } from '../../../coordination/groups/start-offsets.ts'
 import type { GroupsState } from '../../../coordination/groups/state.ts'
 import type {
@@ -63,13 +63,13 @@ interface ReadPartition extends TopicPartition {
 
 interface Member extends MemberId {
   readonly client: ClientIdentity
-  /** Its latest reports, by `nameOf`. Null if its positions are inferred from fetches. */
+  /** Its latest reports, by `partitionName`. Null if its positions are inferred from fetches. */
   readonly reported: Map<string, ReportedPosition> | null
   /** It is the same until the group moves to another coordinator. */
   readonly coordinator: unknown
-  /** The partitions that it may have fetched, by `nameOf`. */
+  /** The partitions that it may have fetched, by `partitionName`. */
   readonly partitions: Map<string, ReadPartition>
-  /** Its latest assignment, by `nameOf`. */
+  /** Its latest assignment, by `partitionName`. */
   assigned: ReadonlySet<string>
   /** The partitions of that assignment whose offsets it has yet to request. */
   unrequested: Set<string>
@@ -91,10 +91,6 @@ interface Sample {
   readonly starts: StartUpdate[]
   readonly positions: StartUpdate[]
   readonly provenOffsets: Map<string, bigint>
-}
-
-function nameOf({ topic, partition }: TopicPartition): string {
-  return `${partition} ${topic}`
 }
 
 export class ReadPositions {
@@ -126,7 +122,7 @@ export class ReadPositions {
       reported: reportsPositions ? new Map() : null,
       coordinator: groups.of(groupId),
       partitions: new Map(),
-      assigned: new Set(assignment.map(nameOf)),
+      assigned: new Set(assignment.map(partitionName)),
       unrequested: new Set(),
       provenOffsets: new Map(),
       checkpoints: [],
@@ -142,7 +138,7 @@ export class ReadPositions {
     const member = this.#find(id)
     const state = this.#services().groups.stateOf(id.groupId)
     if (member === undefined || typeof state === 'number') return
-    member.assigned = new Set(this.#assignmentOf(state, member).map(nameOf))
+    member.assigned = new Set(this.#assignmentOf(state, member).map(partitionName))
     member.unrequested = new Set(member.assigned)
   }
 
@@ -164,7 +160,7 @@ export class ReadPositions {
     const starts = []
     for (const member of this.#groups.get(groupId)?.values() ?? []) {
       if (member.unrequested.size === 0 || !isSameClient(member.client, client)) continue
-      for (const id of requested.filter((one) => member.unrequested.delete(nameOf(one)))) {
+      for (const id of requested.filter((one) => member.unrequested.delete(partitionName(one)))) {
         const { topicId } = this.#addPartition(member, id, world.clock.monotonicMs())
         const position = positionOf(id)
         const startsThere = position.kind === 'start' && position.policy === 'end'
@@ -185,7 +181,10 @@ export class ReadPositions {
     const member = this.#find(id)
     const { topics } = this.#services().groups.context()
     for (const position of positions) {
-      const name = nameOf({ topic: topics.nameOf(position.topicId) ?? '', partition: position.partition })
+      const name = partitionName({
+        topic: topics.nameOf(position.topicId) ?? '',
+        partition: position.partition,
+      })
       if (member?.partitions.has(name)) member.reported?.set(name, position)
     }
   }
@@ -200,7 +199,9 @@ export class ReadPositions {
       member.checkpoints = []
       // A cooperative member gives up a partition only after the assignment that omits it.
       const state = this.#services().groups.stateOf(member.groupId)
-      const assigned = new Set(typeof state === 'number' ? [] : this.#assignmentOf(state, member).map(nameOf))
+      const assigned = new Set(
+        typeof state === 'number' ? [] : this.#assignmentOf(state, member).map(partitionName),
+      )
       for (const name of member.partitions.keys())
         if (!assigned.has(name)) {
           member.partitions.delete(name)
@@ -234,7 +235,7 @@ export class ReadPositions {
   provenOffsetsOf(groupId: string): (id: TopicPartition) => bigint | undefined {
     const members = [...(this.#groups.get(groupId)?.values() ?? [])]
     const offsets = new Map(members.flatMap(({ provenOffsets }) => [...provenOffsets]))
-    return (id) => offsets.get(nameOf(id))
+    return (id) => offsets.get(partitionName(id))
   }
 
   /** How many groups have assigned each queried partition to a member with this client, whose fetches the brokers follow. */
@@ -249,7 +250,7 @@ export class ReadPositions {
     const { topics } = this.#services().groups.context()
     return query.queried.flatMap((id) => {
       const count = groupIds.get(
-        nameOf({ topic: topics.nameOf(id.topicId) ?? '', partition: id.partition }),
+        partitionName({ topic: topics.nameOf(id.topicId) ?? '', partition: id.partition }),
       )?.size
       return count === undefined ? [] : { ...id, count }
     })
@@ -284,8 +285,8 @@ export class ReadPositions {
   #addPartition(member: Member, { topic, partition }: TopicPartition, sinceMs: number): ReadPartition {
     const topicId = this.#services().groups.context().topics.idOf(topic) ?? ''
     const added = { topic, partition, topicId, sinceMs }
-    member.partitions.set(nameOf(added), added)
-    member.reported?.delete(nameOf(added))
+    member.partitions.set(partitionName(added), added)
+    member.reported?.delete(partitionName(added))
     return added
   }
 
@@ -328,7 +329,7 @@ export class ReadPositions {
       const { reads = [], groupCount = 0 } = found.get(partitionKey(id)) ?? {}
       // A cooperative member still reads a partition that its assignment omits.
       const hasPartition = ({ client, assigned }: Member): boolean =>
-        assigned.has(nameOf(id)) && isSameClient(client, member.client)
+        assigned.has(partitionName(id)) && isSameClient(client, member.client)
       const isCounted = hasPartition(member) || peers?.values().some(hasPartition)
       const elapsedMs = world.clock.monotonicMs() - sinceMs
       const candidates = candidateReads(
@@ -352,7 +353,7 @@ export class ReadPositions {
     const facts = { hasCommits: hasCommits(state, groupId), isStopping }
     for (const { id, elapsedMs, candidates } of found) {
       const proven = provenOffset(candidates)
-      if (proven !== null) sample.provenOffsets.set(nameOf(id), proven)
+      if (proven !== null) sample.provenOffsets.set(partitionName(id), proven)
 
       const shown = shownStart(candidates, elapsedMs)
       if (shown !== null) sample.starts.push({ ...id, ...shown })
@@ -423,10 +424,14 @@ function fromReports(
   partitions: readonly ReadPartition[],
 ): Sample {
   const positions = partitions.flatMap((id) => {
-    const report = reported.get(nameOf(id))
+    const report = reported.get(partitionName(id))
     return report?.topicId === id.topicId ? { ...id, offset: report.offset } : []
   })
-  return { starts: [], positions, provenOffsets: new Map(positions.map((one) => [nameOf(one), one.offset])) }
+  return {
+    starts: [],
+    positions,
+    provenOffsets: new Map(positions.map((one) => [partitionName(one), one.offset])),
+  }
 }
 
 function isSameClient(a: ClientIdentity, b: ClientIdentity): boolean {

@@ -1,12 +1,12 @@
 /** Stores a group's start offsets before a member gets its assignment. `coordination/groups/start-offsets.ts` has the rules. */
 
 import { listFirst } from '../../../common/list-first.ts'
+import { partitionName, type TopicPartition } from '../../../common/partitions.ts'
 import { pausedPartitions } from '../../../coordination/groups/holds/pause.ts'
 import {
   assignmentOf,
   firstOfNewTopics,
   NO_OFFSET,
-  type TopicPartition,
   withoutStart,
 } from '../../../coordination/groups/start-offsets.ts'
 import { BOUNDS_WAIT_MS_MAX, fetchBounds } from '../../coordinators/groups/partition-bounds.ts'
@@ -91,10 +91,7 @@ export async function storeStarts(
     return false
   if (unknown.length === 0) return (await new Promise((resolve) => coordinator.whenCommitted(resolve))) === 0
 
-  const names = listFirst(
-    unknown.map(({ topic, partition }) => `${topic}-${partition}`),
-    PARTITIONS_LISTED_MAX,
-  )
+  const names = listFirst(unknown.map(partitionName), PARTITIONS_LISTED_MAX)
   world.log.warn(
     `Group ${JSON.stringify(groupId)} cannot start yet: no leader has reported the end of ${names} within ${BOUNDS_WAIT_MS_MAX} ms`,
   )

@@ -1,5 +1,5 @@
 /** AlterShareGroupOffsets (91) and DeleteShareGroupOffsets (92), version 0: reset or delete the state of an empty share group. */
-import { partitionKey } from '../../../common/partition-key.ts'
+import { partitionKey } from '../../../common/partitions.ts'
 import { isProblem, type Problem } from '../../../coordination/problem.ts'
 import { errorMessage } from '../../../protocol/error-messages.ts'
 import { errorCode } from '../../../protocol/errors.ts'

@@ -4,7 +4,7 @@
  * A partition in which the group has no position, or that does not exist, has offset -1 and no error.
  */
 
-import { partitionKey } from '../../../common/partition-key.ts'
+import { partitionKey } from '../../../common/partitions.ts'
 import {
   contains,
   eachPartition,

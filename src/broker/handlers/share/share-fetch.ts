@@ -4,7 +4,7 @@
  * Both changes go into one write of the share state, which the response waits for. A response has a partition only if
  * it is new to the session, was acknowledged, has records, or has or just had an error.
  */
-import { partitionKey } from '../../../common/partition-key.ts'
+import { partitionKey } from '../../../common/partitions.ts'
 import type { SharePartitionId } from '../../../coordination/share/coordinator/state.ts'
 import { shareLimits } from '../../../coordination/share/limits.ts'
 import { invalidRequest, type ShareError } from '../../../coordination/share/partition/acknowledgements.ts'

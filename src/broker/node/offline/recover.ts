@@ -6,6 +6,7 @@
  */
 
 import { sharesHost } from '../../../common/hosts.ts'
+import { partitionName } from '../../../common/partitions.ts'
 import { type ClusterHistory, decodeHistory, LEGACY_HISTORY } from '../../../coordination/cluster-history.ts'
 import { awaitedVotersRecord } from '../../../coordination/metadata/awaited-voters.ts'
 import { unsupportedLevelProblem } from '../../../coordination/metadata/feature-support.ts'
@@ -249,7 +250,7 @@ function describePartitions(
   const topics = [...image.topics.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
   return topics.flatMap(({ name: topic, partitions }) =>
     [...partitions].map(([partition, assigned]) => {
-      const path = paths.get(`${topic}-${partition}`)
+      const path = paths.get(partitionName({ topic, partition }))
       const log = path === undefined ? null : new OfflineLogReader(disk, path)
       return {
         topic,

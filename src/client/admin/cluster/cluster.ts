@@ -6,6 +6,7 @@
  */
 
 import { type Hosts, hostsOfBrokers } from '../../../common/hosts.ts'
+import { partitionName } from '../../../common/partitions.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { readHostId, writeThrottle } from '../../../protocol/extensions/admin-tags.ts'
 import { computedAssignmentTag } from '../../../protocol/extensions/index.ts'
@@ -26,7 +27,6 @@ import { removeRaftVoter } from '../../../protocol/messages/remove-raft-voter.ts
 import { unregisterBroker } from '../../../protocol/messages/unregister-broker.ts'
 import { brokerError, ClientError } from '../../client-error.ts'
 import type { Cluster } from '../../cluster.ts'
-import { partitionName } from '../../group/partitions.ts'
 import type { TopicPartition } from '../../types.ts'
 import {
   type BatchOptions,

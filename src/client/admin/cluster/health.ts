@@ -1,5 +1,6 @@
 /** Asks a Sluice broker for the health of its cluster. */
 
+import { partitionName } from '../../../common/partitions.ts'
 import { corruptionRemedy, corruptionText } from '../../../common/reports/corruption.ts'
 import { listTopics } from '../../../common/reports/restart-impact.ts'
 import { type DescribeHealthResponse, describeHealth } from '../../../protocol/extensions/describe-health.ts'
@@ -100,7 +101,7 @@ function affected(
 ): string {
   const names = impairedPartitions
     .filter((one) => one.brokerId === nodeId && one.cause === cause)
-    .map(({ topic, partition }) => `${topic}-${partition}`)
+    .map(partitionName)
   if (names.length === 0) return ''
   return ` Affected: ${names.slice(0, LISTED_MAX).join(', ')}${names.length > LISTED_MAX ? ' and more' : ''}.`
 }

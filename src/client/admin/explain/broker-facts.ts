@@ -1,4 +1,5 @@
 /** Collects the Explain responses of all brokers. */
+import { partitionName } from '../../../common/partitions.ts'
 import {
   EXPLAIN_PARTITIONS_MAX,
   type ExplainResponse,
@@ -6,7 +7,6 @@ import {
 } from '../../../protocol/extensions/explain.ts'
 import { ClientError } from '../../client-error.ts'
 import type { Cluster } from '../../cluster.ts'
-import { partitionName } from '../../group/partitions.ts'
 import type { TopicPartition } from '../../types.ts'
 import { checked, nestByTopic } from '../batch.ts'
 import { type Finding, findingOf } from './explanation.ts'

@@ -1,9 +1,9 @@
 /** Explains a group: why it rebalanced, and why it lags. */
 
+import { partitionName } from '../../../common/partitions.ts'
 import { pauseText } from '../../../common/reports/pauses.ts'
 import { durationText } from '../../../protocol/durations.ts'
 import type { Cluster } from '../../cluster.ts'
-import { partitionName } from '../../group/partitions.ts'
 import { describeGroup, type GroupDescription, lagTotals } from '../groups/group-lag.ts'
 import type { GroupDetails } from '../groups/groups.ts'
 import type { BrokerFacts } from './broker-facts.ts'

@@ -1,8 +1,8 @@
 /** Why a group lags in one partition. It compares the appends and the commits of about the last minute. */
 
 import { listFirst } from '../../../common/list-first.ts'
+import { partitionName } from '../../../common/partitions.ts'
 import { durationText } from '../../../protocol/durations.ts'
-import { partitionName } from '../../group/partitions.ts'
 import type { GroupDescription, PartitionProgress } from '../groups/group-lag.ts'
 import type { GroupMember } from '../groups/groups.ts'
 import type { BrokerFacts, LeaderFacts } from './broker-facts.ts'

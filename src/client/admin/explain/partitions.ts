@@ -1,11 +1,12 @@
 /** Explains partitions: their ISR, what holds back `read_committed`, and what retention waits for. */
+
+import { partitionName } from '../../../common/partitions.ts'
 import { corruptionRemedy, corruptionText } from '../../../common/reports/corruption.ts'
 import { durationText } from '../../../protocol/durations.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { ExplainResponse } from '../../../protocol/extensions/explain.ts'
 import { brokerError } from '../../client-error.ts'
 import type { Cluster } from '../../cluster.ts'
-import { partitionName } from '../../group/partitions.ts'
 import type { TopicPartition } from '../../types.ts'
 import { type BrokerFacts, collectFacts, type LeaderFacts } from './broker-facts.ts'
 import { type Cause, type Explanation, type Finding, findingOf } from './explanation.ts'

@@ -2,6 +2,7 @@
  * How far groups are behind, in records and in time. Sluice's coordinators report that. From Kafka, only the records can be
  * counted.
  */
+import { partitionName } from '../../../common/partitions.ts'
 import type { GroupPause } from '../../../common/reports/pauses.ts'
 import {
   type DescribeLagResponse,
@@ -10,7 +11,6 @@ import {
 } from '../../../protocol/extensions/groups/group-lag.ts'
 import { ClientError } from '../../client-error.ts'
 import type { Cluster } from '../../cluster.ts'
-import { partitionName } from '../../group/partitions.ts'
 import type { TopicPartition } from '../../types.ts'
 import { AdminError, type BatchOptions, byTopicAndPartition, checked } from '../batch.ts'
 import type { GroupDetails, GroupListing } from './group-details.ts'

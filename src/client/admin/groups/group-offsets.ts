@@ -1,9 +1,9 @@
 /** Admin operations on the committed offsets of a group. As in Kafka, only an empty group's offsets can be altered freely. */
+import { partitionName } from '../../../common/partitions.ts'
 import { offsetCommit } from '../../../protocol/messages/offset-commit.ts'
 import { offsetDelete } from '../../../protocol/messages/offset-delete.ts'
 import type { Cluster } from '../../cluster.ts'
 import { fetchOffsets } from '../../group/offsets.ts'
-import { partitionName } from '../../group/partitions.ts'
 import type { PartitionOffset, TopicPartition } from '../../types.ts'
 import {
   AdminError,

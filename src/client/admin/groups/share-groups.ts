@@ -1,4 +1,5 @@
 /** Admin operations on share groups (KIP-932). Only an empty group's offsets can be altered or deleted. */
+import { partitionName } from '../../../common/partitions.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { alterShareGroupOffsets as alterApi } from '../../../protocol/messages/alter-share-group-offsets.ts'
 import { deleteShareGroupOffsets as deleteApi } from '../../../protocol/messages/delete-share-group-offsets.ts'
@@ -8,7 +9,6 @@ import {
   shareGroupDescribe,
 } from '../../../protocol/messages/share-group-describe.ts'
 import type { Cluster } from '../../cluster.ts'
-import { partitionName } from '../../group/partitions.ts'
 import type { PartitionOffset, TopicPartition } from '../../types.ts'
 import {
   type BatchOptions,

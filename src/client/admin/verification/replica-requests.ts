@@ -1,11 +1,11 @@
 /** Sends requests to single replicas. They can take minutes, so they have connections of their own. */
 
+import { partitionName } from '../../../common/partitions.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { Fields, StructInput, StructValue } from '../../../protocol/schema/field.ts'
 import type { Api } from '../../../protocol/schema/message.ts'
 import { brokerError, ClientError } from '../../client-error.ts'
 import type { Cluster, Lane } from '../../cluster.ts'
-import { partitionName } from '../../group/partitions.ts'
 import type { TopicPartition } from '../../types.ts'
 import { checked } from '../batch.ts'
 import { type PlacedPartition, placesOf } from '../reassignment/plan.ts'

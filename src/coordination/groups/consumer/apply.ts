@@ -5,7 +5,7 @@
  * members may therefore seem to own one partition or instance id. The later record wins.
  */
 
-import { partitionKey } from '../../../common/partition-key.ts'
+import { partitionKey } from '../../../common/partitions.ts'
 import type { OrderedMap } from '../../ordered-map.ts'
 import {
   type ConsumerGroup,

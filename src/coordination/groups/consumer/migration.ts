@@ -6,7 +6,7 @@
  * downgrades the group when the last such member leaves.
  */
 
-import { partitionKey } from '../../../common/partition-key.ts'
+import { partitionKey } from '../../../common/partitions.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { Problem } from '../../problem.ts'
 import {

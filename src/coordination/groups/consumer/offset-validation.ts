@@ -1,6 +1,6 @@
 /** Fences the offset commits and fetches of a member whose epoch is out of date. */
 
-import { partitionKey } from '../../../common/partition-key.ts'
+import { partitionKey } from '../../../common/partitions.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { CurrentAssignment } from './consumer-group.ts'
 import type { TopicIdPartition } from './partitions.ts'

@@ -5,7 +5,7 @@
  * revocation or has been removed. So a partition never has two owners.
  */
 
-import { partitionKey } from '../../../common/partition-key.ts'
+import { partitionKey } from '../../../common/partitions.ts'
 import { type ConsumerGroup, type ConsumerMember, isReconciled } from './consumer-group.ts'
 import {
   contains,

@@ -1,6 +1,6 @@
 /** Converts the parts of a consumer group to Kafka's records and back. */
 
-import { partitionKey } from '../../../common/partition-key.ts'
+import { partitionKey } from '../../../common/partitions.ts'
 import type {
   ConsumerGroupCurrentMemberAssignmentValue,
   ConsumerGroupMemberMetadataValue,

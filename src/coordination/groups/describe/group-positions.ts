@@ -1,4 +1,5 @@
 /** What a coordinator knows of a group's place in each partition of the topics that it reads. */
+import type { TopicPartition } from '../../../common/partitions.ts'
 import { membersOf } from '../../explain/group-changes.ts'
 import type { Consumer } from '../../explain/progress.ts'
 import { pausedPartitions } from '../holds/pause.ts'
@@ -8,7 +9,6 @@ import {
   NO_OFFSET,
   positionsOf,
   type StartContext,
-  type TopicPartition,
 } from '../start-offsets.ts'
 import { type GroupsState, isOfDeletedTopic } from '../state.ts'
 import { inputTopicsOf } from '../streams/streams-group.ts'

@@ -1,5 +1,6 @@
 /** Makes a group's members follow its holds. Consumer and share groups apply them when they reconcile a member. */
 
+import type { TopicPartition } from '../../../common/partitions.ts'
 import { isStreamProcessor } from '../../../protocol/consumer-protocol.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { Problem } from '../../problem.ts'
@@ -12,7 +13,6 @@ import { draftOf, type GroupDraft, noChange, toDecision } from '../draft.ts'
 import { groupNotFound } from '../group-type.ts'
 import { prepareRebalance } from '../rebalance.ts'
 import { groupEpochRecord as shareGroupEpochRecord } from '../share/records.ts'
-import type { TopicPartition } from '../start-offsets.ts'
 import type { GroupsState } from '../state.ts'
 import { type Holds, holdsRecord, isMoved, isPaused, nextHoldsTimer, noHolds, withMoved } from './holds.ts'
 

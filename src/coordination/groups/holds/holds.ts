@@ -6,17 +6,13 @@
  * - A **moved** partition has a new offset. A consumer reads the offset only when it is assigned the partition, so it stays out until
  *   its owner has given it up.
  */
+import type { TopicPartition } from '../../../common/partitions.ts'
 import type { GroupHoldsValue } from '../../../protocol/stored/groups/holds.ts'
 import { type TimerChange, timerKey } from '../decision.ts'
 import type { GroupRecord } from '../record.ts'
 import type { GroupsState, Holds } from '../state.ts'
 
 export type { Holds }
-
-interface TopicPartition {
-  readonly topic: string
-  readonly partition: number
-}
 
 export const noHolds: Holds = { pauses: [], moved: new Map(), needsRebalance: false }
 

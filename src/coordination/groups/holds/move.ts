@@ -9,6 +9,7 @@
  *
  * So the holds name the partition, and such a commit is ignored.
  */
+import type { TopicPartition } from '../../../common/partitions.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { MoveGroupRequest } from '../../../protocol/extensions/groups/group-holds.ts'
 import { membersOf } from '../../explain/group-changes.ts'
@@ -17,7 +18,7 @@ import type { GroupsContext, GroupsDecision, MoveGroupCommand, TopicLookup } fro
 import { noChange, replyOnly } from '../draft.ts'
 import { groupNotFound } from '../group-type.ts'
 import type { OffsetRecord } from '../record.ts'
-import { findOffsetRecord, partitionCounts, positionRecord, type TopicPartition } from '../start-offsets.ts'
+import { findOffsetRecord, partitionCounts, positionRecord } from '../start-offsets.ts'
 import { exceedsKeyLimit, type GroupsState, hasPendingOffset } from '../state.ts'
 import { offsetTombstone } from '../tombstones.ts'
 import { enforceHolds, holdReply, ownedPartitions, whyUnholdable } from './enforce.ts'

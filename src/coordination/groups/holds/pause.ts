@@ -1,11 +1,11 @@
 /** Pauses and resumes a group, for `sluice group pause` and `resume`. */
+import type { TopicPartition } from '../../../common/partitions.ts'
 import type { Pause } from '../../../protocol/stored/groups/holds.ts'
 import { invalidRequest, isProblem, type Problem } from '../../problem.ts'
 import { subscribedTopics } from '../classic-group.ts'
 import { subscribedTopicsOf } from '../consumer/consumer-group.ts'
 import type { GroupsContext, GroupsDecision, PauseGroupCommand, TopicLookup } from '../decision.ts'
 import { noChange, replyOnly } from '../draft.ts'
-import type { TopicPartition } from '../start-offsets.ts'
 import type { GroupsState } from '../state.ts'
 import { enforceHolds, holdReply, rebalanceIfStable, whyUnholdable } from './enforce.ts'
 import { holdsOf, holdsRecord, isPaused, nextHoldsTimer } from './holds.ts'

@@ -7,7 +7,9 @@
  * 2. The coordinator has waited 20 s for the old id when it moves to another broker.
  * 3. The next coordinator would wait 30 s more. So the absence of 20 s is stored, and it waits only 10 s.
  */
+
 import { assert } from '../../../common/assert.ts'
+import type { TopicPartition } from '../../../common/partitions.ts'
 import { ANY_OFFSET } from '../../../protocol/extensions/groups/absent-members.ts'
 import { absentMsTag, removableTag } from '../../../protocol/extensions/groups/group-tags.ts'
 import { coordinationLimits } from '../../limits.ts'
@@ -16,7 +18,7 @@ import { assignedPartitions } from '../consumer/classic-protocol.ts'
 import { type GroupsContext, type GroupsDecision, type TimerChange, timerKey } from '../decision.ts'
 import { draftOf, type GroupDraft, noChange, store, toDecision } from '../draft.ts'
 import { holdsOf, isMoved } from '../holds/holds.ts'
-import { positionsOf, type TopicPartition } from '../start-offsets.ts'
+import { positionsOf } from '../start-offsets.ts'
 import type { GroupsState } from '../state.ts'
 
 export function markPresent(draft: GroupDraft, memberId: string): void {

@@ -5,7 +5,7 @@
  * task in any role only when its process has released the task's state directory.
  */
 
-import { partitionKey } from '../../../common/partition-key.ts'
+import { partitionKey } from '../../../common/partitions.ts'
 import { isReconciled } from '../consumer/consumer-group.ts'
 import { contains, eachPartition, filter, isSubset, overlaps, union } from '../consumer/partitions.ts'
 import type { StreamsGroup, StreamsMember } from './streams-group.ts'

@@ -1,6 +1,6 @@
 /** Converts the parts of a streams group to Kafka's records, and applies those records. */
 
-import { partitionKey } from '../../../common/partition-key.ts'
+import { partitionKey } from '../../../common/partitions.ts'
 import type { StreamsGroupCurrentMemberAssignmentValue } from '../../../protocol/stored/groups.ts'
 import { memberStates } from '../consumer/consumer-group.ts'
 import type { GroupsContext } from '../decision.ts'

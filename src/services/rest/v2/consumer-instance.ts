@@ -143,10 +143,7 @@ export class ConsumerInstance {
   seek(positions: readonly (TopicPartition & { readonly offset: number | 'earliest' | 'latest' })[]): void {
     const [stranger] = without(positions, this.assignment)
     if (stranger !== undefined)
-      throw restError(
-        'illegalState',
-        `No current assignment for partition ${stranger.topic}-${stranger.partition}.`,
-      )
+      throw restError('illegalState', `No current assignment for partition ${partitionName(stranger)}.`)
     for (const position of positions) this.consumer.seek(position)
   }
 
@@ -168,7 +165,7 @@ export class ConsumerInstance {
         bytes += (record.key?.length ?? 0) + (record.value?.length ?? 0)
         if (bytes > bytesMax && texts.length > 0) break
         const text = await recordText(this.options.format, record).catch((error: Error) => {
-          const where = `offset ${record.offset} of ${record.topic}-${record.partition}`
+          const where = `offset ${record.offset} of ${partitionName(record)}`
           if (texts.length > 0) return null
           if (mapRestError(error)?.status === 408) throw error
           throw restError(

@@ -7,6 +7,7 @@
 
 import type { Client, PartitionOffset } from '../../../client/index.ts'
 import { type Backoff, backoffMs } from '../../../common/backoff.ts'
+import { partitionName } from '../../../common/partitions.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { pause, timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import { decodeCommitMetadata } from '../../../streams/runtime/commit-metadata.ts'
@@ -124,8 +125,11 @@ export class CatchUp {
     const dueMs = new Map<string, number>()
     const isPassed = (commit: PartitionOffset): boolean => {
       const { streamTimeMs, watermarkMs } = decodeCommitMetadata([commit.metadata ?? ''])
-      dueMs.set(nameOf(commit), Math.min(streamTimeMs, dueMs.get(nameOf(commit)) ?? streamTimeMs))
-      return watermarkMs >= (dueMs.get(nameOf(commit)) as number)
+      dueMs.set(
+        partitionName(commit),
+        Math.min(streamTimeMs, dueMs.get(partitionName(commit)) ?? streamTimeMs),
+      )
+      return watermarkMs >= (dueMs.get(partitionName(commit)) as number)
     }
     return this.#awaitCommits((commits) => !commits.map(isPassed).includes(false), deadlineMs)
   }
@@ -157,7 +161,7 @@ export class CatchUp {
     const starts = offsetsByPartition(await admin.listOffsets(topics, 'earliest'))
     const ends = await admin.listOffsets(topics, 'latest', { isolation: 'read_committed' })
     return {
-      ends: ends.filter((end) => end.offset > (starts.get(nameOf(end)) ?? 0)),
+      ends: ends.filter((end) => end.offset > (starts.get(partitionName(end)) ?? 0)),
       isUnused: ends.every(({ offset }) => offset === 0),
     }
   }
@@ -165,11 +169,9 @@ export class CatchUp {
 
 function hasReached(commits: readonly PartitionOffset[], ends: readonly PartitionOffset[]): boolean {
   const committed = offsetsByPartition(commits)
-  return ends.every((end) => (committed.get(nameOf(end)) ?? 0) >= end.offset)
+  return ends.every((end) => (committed.get(partitionName(end)) ?? 0) >= end.offset)
 }
 
-const nameOf = ({ topic, partition }: PartitionOffset): string => `${topic}-${partition}`
-
 function offsetsByPartition(offsets: readonly PartitionOffset[]): Map<string, number> {
-  return new Map(offsets.map((entry) => [nameOf(entry), entry.offset]))
+  return new Map(offsets.map((entry) => [partitionName(entry), entry.offset]))
 }

@@ -5,6 +5,7 @@
  * may have missed a tombstone, and may restart from an empty log. The leader epochs of the final log identify the
  * committed records, since a deposed leader must truncate its divergent ones.
  */
+import { partitionName } from '../../../common/partitions.ts'
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { LEADER_EPOCH_FILE } from '../../../storage/log/metadata-files.ts'
 import type { Alteration } from '../../corruption-history.ts'
@@ -43,12 +44,15 @@ export function noCommittedTruncation(history: History): string[] {
   for (const { atMs, replicas } of history.observations) {
     const state = stateAt(atMs)
     for (const replica of replicas.filter(({ purgedOffset }) => purgedOffset !== undefined)) {
-      purged.set(keyOf(replica), Math.max(purged.get(keyOf(replica)) ?? 0, replica.purgedOffset ?? 0))
+      purged.set(
+        partitionName(replica),
+        Math.max(purged.get(partitionName(replica)) ?? 0, replica.purgedOffset ?? 0),
+      )
       epochs.observe(replica)
     }
     for (const replica of replicas) {
       const { node, directoryId, isIntact } = replica
-      const key = keyOf(replica)
+      const key = partitionName(replica)
       const disk = `${key} on node ${node} (${directoryId})`
       if (hasLoss(replica, atMs) || isRemoved(replica, atMs)) {
         kept.delete(disk)
@@ -95,10 +99,6 @@ function isInIsr(state: MetadataState | undefined, { topic, partition, node }: R
   )
 }
 
-function keyOf({ topic, partition }: Pick<ReplicaObservation, 'topic' | 'partition'>): string {
-  return `${topic}-${partition}`
-}
-
 /**
  * Where each leader epoch began, by the final replicas. Compaction may have removed an epoch's first records before all of
  * them were copied, so the batches that a compacted partition held earlier count too.
@@ -109,13 +109,14 @@ class EpochStarts {
 
   constructor({ stoppedReplicas }: History) {
     for (const replica of stoppedReplicas)
-      for (const { epoch, startOffset } of replica.epochs) this.#add(keyOf(replica), epoch, startOffset)
+      for (const { epoch, startOffset } of replica.epochs)
+        this.#add(partitionName(replica), epoch, startOffset)
   }
 
   observe(replica: ReplicaObservation): void {
     let previous = -1
     for (const { leaderEpoch, baseOffset } of replica.batches.slice(0, replica.count)) {
-      if (leaderEpoch !== previous) this.#add(keyOf(replica), leaderEpoch, baseOffset)
+      if (leaderEpoch !== previous) this.#add(partitionName(replica), leaderEpoch, baseOffset)
       previous = leaderEpoch
     }
   }
@@ -123,7 +124,7 @@ class EpochStarts {
   /** Whether the replica's record at `offset` is the one in the final log. */
   hasFinal(replica: ReplicaObservation, offset: number): boolean {
     let latest = -1
-    for (const [epoch, startOffset] of this.#starts.get(keyOf(replica)) ?? [])
+    for (const [epoch, startOffset] of this.#starts.get(partitionName(replica)) ?? [])
       if (startOffset <= offset) latest = Math.max(latest, epoch)
     return batchAt(replica.batches, offset, replica.count)?.leaderEpoch === latest
   }

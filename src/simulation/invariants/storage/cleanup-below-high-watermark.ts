@@ -4,6 +4,7 @@
  *
  * Unregistered log directories are exempt, and so is a replica that a fault shortened, until it rejoins the ISR.
  */
+import { partitionName } from '../../../common/partitions.ts'
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { endOf, type History, type MetadataState, type ReplicaObservation } from '../../history.ts'
 import { afterLoss } from '../exemptions.ts'
@@ -18,25 +19,21 @@ export function cleanupBelowHighWatermark(history: History): string[] {
     if (state === undefined) continue
     const furthestCleaned = new Map<string, ReplicaObservation>()
     for (const replica of replicas) {
-      const most = furthestCleaned.get(keyOf(replica))
+      const most = furthestCleaned.get(partitionName(replica))
       if (most === undefined || cleanedBelow(replica) > cleanedBelow(most))
-        furthestCleaned.set(keyOf(replica), replica)
+        furthestCleaned.set(partitionName(replica), replica)
     }
     for (const replica of replicas) {
-      const most = furthestCleaned.get(keyOf(replica))
+      const most = furthestCleaned.get(partitionName(replica))
       if (most === undefined || !replica.isIntact || !isInSync(state, replica)) continue
       const endOffset = endOf(replica)
       if (endOffset >= cleanedBelow(most) || hasLoss(replica, atMs)) continue
       violations.push(
-        `${keyOf(replica)} was deleted or cleaned below ${cleanedBelow(most)} on node ${most.node} at ${atMs} ms, but ISR member ${replica.node} ended at ${endOffset}`,
+        `${partitionName(replica)} was deleted or cleaned below ${cleanedBelow(most)} on node ${most.node} at ${atMs} ms, but ISR member ${replica.node} ended at ${endOffset}`,
       )
     }
   }
   return violations
-}
-
-function keyOf({ topic, partition }: ReplicaObservation): string {
-  return `${topic}-${partition}`
 }
 
 function cleanedBelow({ startOffset, cleanedOffset }: ReplicaObservation): number {

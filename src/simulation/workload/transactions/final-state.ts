@@ -1,6 +1,8 @@
 /** Waits for the last transactions to end, drains the pipeline, and records the final state of the transactions. */
+
 import { ClientError, type PartitionOffset } from '../../../client/index.ts'
 import { type Cluster, decodeRecordSet, LATEST, lookUpOffset, Producer } from '../../../client/internal.ts'
+import type { TopicPartition } from '../../../common/partitions.ts'
 import {
   BATCH_HEADER_BYTES,
   batchSizeBytes,
@@ -11,7 +13,7 @@ import {
 } from '../../../protocol/records/batch.ts'
 import { controlTypeOf } from '../../../protocol/records/control.ts'
 import { decodeRecords } from '../../../protocol/records/record.ts'
-import { replicaNodesOf, type TopicPartition } from '../../final-state.ts'
+import { replicaNodesOf } from '../../final-state.ts'
 import { validBatches } from '../../observers/replica-tracker.ts'
 import type { Simulation } from '../../simulation.ts'
 import {

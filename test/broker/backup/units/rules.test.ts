@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { partitionKey } from '../../../../src/common/partition-key.ts'
+import { partitionKey } from '../../../../src/common/partitions.ts'
 import { backupRoles } from '../../../../src/coordination/backup/backup-roles.ts'
 import { backupStatus, backupWarnings } from '../../../../src/coordination/backup/backup-status.ts'
 import { hasOutdatedTier, isCutValid } from '../../../../src/coordination/backup/cut.ts'

@@ -1,6 +1,6 @@
 /** The balance and stickiness of the server-side assignors. */
 import { expect, it } from 'vitest'
-import { partitionKey } from '../../../../src/common/partition-key.ts'
+import { partitionKey } from '../../../../src/common/partitions.ts'
 import { assignRanges } from '../../../../src/coordination/groups/consumer/assignors/range.ts'
 import { assignUniformly } from '../../../../src/coordination/groups/consumer/assignors/uniform.ts'
 import { contains, eachPartition } from '../../../../src/coordination/groups/consumer/partitions.ts'

@@ -1,6 +1,6 @@
 /** The share assignor, on random groups. */
 import { expect, it } from 'vitest'
-import { partitionKey } from '../../../../src/common/partition-key.ts'
+import { partitionKey } from '../../../../src/common/partitions.ts'
 import {
   eachPartition,
   fromList,

@@ -1,6 +1,6 @@
 /** The sticky task assignor. */
 import { expect, it } from 'vitest'
-import { partitionKey } from '../../../../src/common/partition-key.ts'
+import { partitionKey } from '../../../../src/common/partitions.ts'
 import { eachPartition } from '../../../../src/coordination/groups/consumer/partitions.ts'
 import { assignTasks } from '../../../../src/coordination/groups/streams/assignor.ts'
 import { noTasks } from '../../../../src/coordination/groups/streams/tasks.ts'
