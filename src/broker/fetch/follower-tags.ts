@@ -1,5 +1,6 @@
 /** The tagged fields that Sluice adds to a follower's Fetch and to its response. */
 
+import { PRIVATE_TAGS } from '../../protocol/private-tags.ts'
 import { hasTag, type UnknownTaggedField } from '../../protocol/schema/field.ts'
 import { readTaggedInt64, writeTaggedInt64 } from '../../protocol/tagged-int64.ts'
 import type { ArrivalMark } from '../../storage/arrival/arrival-times.ts'
@@ -15,16 +16,19 @@ import { decodeProducerSnapshot, encodeProducerSnapshot } from '../../storage/pr
  * partition would then never rejoin the ISR. The leader accepts every fetch that lacks the field.
  */
 export function writeFetchSequence(sequence: number): readonly UnknownTaggedField[] {
-  return writeTaggedInt64(sequence)
+  return writeTaggedInt64(PRIVATE_TAGS.fetchRequest.sequence, sequence)
 }
 
 /** Returns 0 if the field is absent. */
 export function readFetchSequence(fields: readonly UnknownTaggedField[] | undefined): number {
-  return Number(readTaggedInt64(fields) ?? 0n)
+  return Number(readTaggedInt64(PRIVATE_TAGS.fetchRequest.sequence, fields) ?? 0n)
 }
 
 /** In a follower's Fetch: the leader may use ReplicaPush until it responds. */
-export const ACCEPTS_PUSHES: UnknownTaggedField = { tag: 10_002, data: Buffer.alloc(0) }
+export const ACCEPTS_PUSHES: UnknownTaggedField = {
+  tag: PRIVATE_TAGS.fetchRequest.acceptsPushes,
+  data: Buffer.alloc(0),
+}
 
 export function acceptsPushes(fields: readonly UnknownTaggedField[] | undefined): boolean {
   return hasTag(fields, ACCEPTS_PUSHES.tag)
@@ -42,7 +46,9 @@ export function writePersistedOffset(
   persistedOffset: number,
   fetchOffset: number,
 ): readonly UnknownTaggedField[] | undefined {
-  return persistedOffset >= fetchOffset ? undefined : writeTaggedInt64(persistedOffset)
+  return persistedOffset >= fetchOffset
+    ? undefined
+    : writeTaggedInt64(PRIVATE_TAGS.fetchPartition.persistedOffset, persistedOffset)
 }
 
 /** Defaults to the fetch offset and never exceeds it. */
@@ -50,11 +56,10 @@ export function readPersistedOffset(
   fields: readonly UnknownTaggedField[] | undefined,
   fetchOffset: bigint,
 ): bigint {
-  const reported = readTaggedInt64(fields)
+  const reported = readTaggedInt64(PRIVATE_TAGS.fetchPartition.persistedOffset, fields)
   return reported !== null && reported < fetchOffset ? reported : fetchOffset
 }
 
-const PURGE_MARK_TAG = 10_001
 /** The offset and the count, as int64. */
 const PURGE_MARK_BYTES = 16
 
@@ -66,24 +71,26 @@ export function writePurgeMark({ offset, count }: PurgeMark): readonly UnknownTa
   const data = Buffer.allocUnsafe(PURGE_MARK_BYTES)
   data.writeBigInt64BE(BigInt(offset), 0)
   data.writeBigInt64BE(BigInt(count), 8)
-  return [{ tag: PURGE_MARK_TAG, data }]
+  return [{ tag: PRIVATE_TAGS.fetchResponsePartition.purgeMark, data }]
 }
 
 /** Returns null if the field is absent or has the wrong size. */
 export function readPurgeMark(fields: readonly UnknownTaggedField[] | undefined): PurgeMark | null {
-  const data = fields?.find(({ tag }) => tag === PURGE_MARK_TAG)?.data
+  const data = fields?.find(({ tag }) => tag === PRIVATE_TAGS.fetchResponsePartition.purgeMark)?.data
   if (data?.length !== PURGE_MARK_BYTES) return null
   return { offset: Number(data.readBigInt64BE(0)), count: Number(data.readBigInt64BE(8)) }
 }
 
 /** In a Fetch response's partition: the follower's log has reached the start of the leader's epoch, and should store that. */
-export const EPOCH_REACHED: UnknownTaggedField = { tag: 10_003, data: Buffer.alloc(0) }
+export const EPOCH_REACHED: UnknownTaggedField = {
+  tag: PRIVATE_TAGS.fetchResponsePartition.epochReached,
+  data: Buffer.alloc(0),
+}
 
 export function hasReachedEpoch(fields: readonly UnknownTaggedField[] | undefined): boolean {
   return hasTag(fields, EPOCH_REACHED.tag)
 }
 
-const ARRIVALS_TAG = 10_004
 /** The end offset and the time, as float64. */
 const ARRIVAL_BYTES = 16
 
@@ -92,12 +99,12 @@ export function writeArrivals(marks: readonly ArrivalMark[]): UnknownTaggedField
   const data = Buffer.allocUnsafe(marks.length * ARRIVAL_BYTES)
   for (const [index, { endOffset, timeMs }] of marks.entries())
     data.writeDoubleBE(timeMs, data.writeDoubleBE(endOffset, index * ARRIVAL_BYTES))
-  return { tag: ARRIVALS_TAG, data }
+  return { tag: PRIVATE_TAGS.fetchResponsePartition.arrivals, data }
 }
 
 /** Returns undefined if the field is absent or has the wrong size. */
 export function readArrivals(fields: readonly UnknownTaggedField[] | undefined): ArrivalMark[] | undefined {
-  const data = fields?.find(({ tag }) => tag === ARRIVALS_TAG)?.data
+  const data = fields?.find(({ tag }) => tag === PRIVATE_TAGS.fetchResponsePartition.arrivals)?.data
   if (data === undefined || data.length % ARRIVAL_BYTES !== 0) return undefined
   return Array.from({ length: data.length / ARRIVAL_BYTES }, (_, index) => ({
     endOffset: data.readDoubleBE(index * ARRIVAL_BYTES),
@@ -105,7 +112,6 @@ export function readArrivals(fields: readonly UnknownTaggedField[] | undefined):
   }))
 }
 
-const RESTART_TAG = 10_002
 /** The offset as int64. A producer snapshot follows. */
 const RESTART_OFFSET_BYTES = 8
 
@@ -124,12 +130,12 @@ export interface LogRestart {
 export function writeRestart({ offset, producers }: LogRestart): UnknownTaggedField {
   const data = Buffer.concat([Buffer.alloc(RESTART_OFFSET_BYTES), encodeProducerSnapshot(producers)])
   data.writeBigInt64BE(BigInt(offset), 0)
-  return { tag: RESTART_TAG, data }
+  return { tag: PRIVATE_TAGS.fetchResponsePartition.restart, data }
 }
 
 /** Returns null if the field is absent or malformed. */
 export function readRestart(fields: readonly UnknownTaggedField[] | undefined): LogRestart | null {
-  const data = fields?.find(({ tag }) => tag === RESTART_TAG)?.data
+  const data = fields?.find(({ tag }) => tag === PRIVATE_TAGS.fetchResponsePartition.restart)?.data
   const producers = data === undefined ? null : decodeProducerSnapshot(data.subarray(RESTART_OFFSET_BYTES))
   return data === undefined || producers === null
     ? null

@@ -13,6 +13,7 @@ import {
   type DescribeLogDirsResponseInput,
   describeLogDirs,
 } from '../../protocol/messages/describe-log-dirs.ts'
+import { PRIVATE_TAGS } from '../../protocol/private-tags.ts'
 import { writeTaggedInt64 } from '../../protocol/tagged-int64.ts'
 import type {
   DirectoryDescription,
@@ -52,7 +53,12 @@ function topicsOf(image: MetadataImage, replicas: readonly ReplicaDescription[])
       partitionSize: BigInt(replica.sizeBytes),
       offsetLag: BigInt(replica.offsetLag),
       isFutureKey: replica.isFuture,
-      ...(tier !== null && { _unknownTaggedFields: writeTaggedInt64(tier.sizeBytes) }),
+      ...(tier !== null && {
+        _unknownTaggedFields: writeTaggedInt64(
+          PRIVATE_TAGS.describeLogDirsPartition.remoteBytes,
+          tier.sizeBytes,
+        ),
+      }),
     })
   }
   return [...byTopic].map(([name, partitions]) => ({ name, partitions }))

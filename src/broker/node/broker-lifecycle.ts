@@ -20,6 +20,7 @@ import {
   type BrokerRegistrationRequest,
   brokerRegistration,
 } from '../../protocol/messages/broker-registration.ts'
+import { PRIVATE_TAGS } from '../../protocol/private-tags.ts'
 import { readTaggedInt64 } from '../../protocol/tagged-int64.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { randomUuid } from '../../runtime/random.ts'
@@ -168,7 +169,12 @@ export class BrokerLifecycle {
     this.#setFenced(reply.isFenced ?? true)
     // A response from this node's own controller does not prove contact with the quorum.
     if (!this.#fenced && !wasController && !quorum.isActive)
-      lease.renew(sentMs, Number(readTaggedInt64(reply._unknownTaggedFields) ?? 0n))
+      lease.renew(
+        sentMs,
+        Number(
+          readTaggedInt64(PRIVATE_TAGS.brokerHeartbeatResponse.leaseOffset, reply._unknownTaggedFields) ?? 0n,
+        ),
+      )
     return reply
   }
 

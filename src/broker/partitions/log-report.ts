@@ -2,11 +2,13 @@
  * A follower's `LogReport`, in a tagged field of its Fetch partition. A follower sends it until it has synced the leader's
  * epoch, so its presence also tells the leader not to count the follower yet.
  */
+
 import type { LogReport } from '../../coordination/replication/leader-candidacy.ts'
 import type { LogPosition } from '../../coordination/replication/log-position.ts'
+import { PRIVATE_TAGS } from '../../protocol/private-tags.ts'
 import { hasTag, type UnknownTaggedField } from '../../protocol/schema/field.ts'
 
-const TAG = 10_003
+const TAG = PRIVATE_TAGS.fetchPartition.logReport
 /** An int32 epoch and an int64 offset. */
 const POSITION_BYTES = 12
 

@@ -5,6 +5,7 @@
  * new record version must therefore be tied to a new level here.
  */
 
+import { PRIVATE_TAGS } from '../../protocol/private-tags.ts'
 import { encodeMetadataRecord } from '../../protocol/stored/metadata.ts'
 import { ELIGIBLE_LEADERS_FEATURE, METADATA_VERSION, RETIRED_FEATURES } from './features.ts'
 import type { MetadataImage } from './image/image.ts'
@@ -26,7 +27,7 @@ const CORDONS_LEVEL = 30
  * Sluice's tagged field for a broker's directory ids, in record versions that have no field for them. Without
  * the ids, the controller could elect a broker that has lost its disk.
  */
-const DIRECTORIES_TAG = 10_001
+const DIRECTORIES_TAG = PRIVATE_TAGS.registerBrokerRecord.directories
 
 export function recordVersion(type: MetadataRecord['type'], features: FinalizedLevels): number {
   // Only the first batch of a new cluster is written without a level.

@@ -1,4 +1,5 @@
 /** Converts between a transactional id's metadata and its record in `__transaction_state`. */
+import { PRIVATE_TAGS } from '../../protocol/private-tags.ts'
 import type { TransactionLogValue, TransactionRecord } from '../../protocol/stored/transaction-log.ts'
 import { readTaggedInt64, writeTaggedInt64 } from '../../protocol/tagged-int64.ts'
 import { noPartitions } from './partition-set.ts'
@@ -36,7 +37,12 @@ function toValue(transaction: TransactionMetadata): TransactionLogValue {
     transactionLastUpdateTimestampMs: BigInt(transaction.updatedMs),
     transactionStartTimestampMs: BigInt(transaction.startMs),
     clientTransactionVersion: transaction.transactionVersion,
-    ...(isRenewed && { _unknownTaggedFields: writeTaggedInt64(lastProducerEpoch) }),
+    ...(isRenewed && {
+      _unknownTaggedFields: writeTaggedInt64(
+        PRIVATE_TAGS.transactionRecord.lastProducerEpoch,
+        lastProducerEpoch,
+      ),
+    }),
   }
 }
 
@@ -65,7 +71,11 @@ export function fromValue(value: TransactionLogValue): TransactionMetadata | nul
  * bump, it is the epoch before the bump.
  */
 function lastEpochOf(value: TransactionLogValue, status: TransactionStatus): number {
-  if (status === 'Empty') return Number(readTaggedInt64(value._unknownTaggedFields) ?? NO_PRODUCER_EPOCH)
+  if (status === 'Empty')
+    return Number(
+      readTaggedInt64(PRIVATE_TAGS.transactionRecord.lastProducerEpoch, value._unknownTaggedFields) ??
+        NO_PRODUCER_EPOCH,
+    )
   if (status === 'Ongoing' || value.clientTransactionVersion < EPOCH_BUMP_VERSION) return NO_PRODUCER_EPOCH
   const isRotated =
     value.previousProducerId !== NO_PRODUCER_ID && value.previousProducerId !== value.producerId

@@ -1,8 +1,9 @@
 /** Sluice-specific tagged fields of admin requests and responses. */
+import { PRIVATE_TAGS } from '../private-tags.ts'
 import type { UnknownTaggedField } from '../schema/field.ts'
 
 /** Of a broker in the DescribeCluster response: its `broker.host.id`. */
-const HOST_TAG = 10_001
+const HOST_TAG = PRIVATE_TAGS.describeClusterBroker.hostId
 
 export function writeHostId(hostId: string): readonly UnknownTaggedField[] {
   return [{ tag: HOST_TAG, data: Buffer.from(hostId) }]
@@ -16,7 +17,7 @@ export function readHostId(fields: readonly UnknownTaggedField[] | undefined): s
  * Of AlterPartitionReassignments: the bytes per second at which the request's reassignments copy. The response repeats it if
  * every broker obeys it.
  */
-const THROTTLE_TAG = 10_002
+const THROTTLE_TAG = PRIVATE_TAGS.alterPartitionReassignments.throttle
 const SIZE_BYTES = 8
 
 export function writeThrottle(bytesPerSecond: number): UnknownTaggedField {

@@ -1,5 +1,7 @@
 /** The tagged fields of a request that a broker forwards for a client. Brokers of earlier releases ignore them. */
+
 import { compile, encodeToBuffer } from '../codec/compile.ts'
+import { PRIVATE_TAGS } from '../private-tags.ts'
 import {
   array,
   bool,
@@ -46,13 +48,7 @@ export interface ForwardedClient {
   readonly principal: string
 }
 
-const TAG = 10_001
-const ATTEMPTS_TAG = 10_002
-/** Release 0.4 takes every write with `ATTEMPTS_TAG` for one without a producer id, and would skip its checks of sequences. */
-const IDEMPOTENT_ATTEMPTS_TAG = 10_003
-/** A follower's Fetch uses the lower tags for other things. */
-const FETCH_CLIENT_TAG = 10_004
-const FETCH_READ_TAG = 10_005
+const PARTITION_TAGS = PRIVATE_TAGS.producePartition
 
 const forwardContext = message({
   name: 'ForwardContext',
@@ -99,12 +95,12 @@ const appendAttempts = message({
 /** An attempt that may have appended a write. */
 export type AppendAttempt = Value<typeof appendAttempts>['attempts'][number]
 
-function tagData({ _unknownTaggedFields: fields }: Tagged, wanted = TAG): Buffer | undefined {
+function tagData({ _unknownTaggedFields: fields }: Tagged, wanted: number): Buffer | undefined {
   return fields?.find(({ tag }) => tag === wanted)?.data
 }
 
 function clientTagOf(apiName: string): number {
-  return apiName === 'Fetch' ? FETCH_CLIENT_TAG : TAG
+  return apiName === 'Fetch' ? PRIVATE_TAGS.fetchRequest.client : PRIVATE_TAGS.forwardedRequest.client
 }
 
 /** In the request. */
@@ -126,50 +122,55 @@ export interface ForwardedRead {
 }
 
 export function writeForwardedRead(read: ForwardedRead | null): Tags {
-  return read === null ? [] : [{ tag: FETCH_READ_TAG, data: Buffer.of(Number(read.atLeastOneBatch)) }]
+  return read === null
+    ? []
+    : [{ tag: PRIVATE_TAGS.fetchRequest.forwardedRead, data: Buffer.of(Number(read.atLeastOneBatch)) }]
 }
 
 export function readForwardedRead(request: Tagged): ForwardedRead | null {
-  const data = tagData(request, FETCH_READ_TAG)
+  const data = tagData(request, PRIVATE_TAGS.fetchRequest.forwardedRead)
   return data === undefined ? null : { atLeastOneBatch: data[0] === 1 }
 }
 
 /** Of a forwarded Fetch: the memory that the gateway has for the response. Not even the first batch may exceed it. */
-export const allowedBytesTag: CountTag = countTag(10_006)
+export const allowedBytesTag: CountTag = countTag(PRIVATE_TAGS.fetchRequest.allowedBytes)
 
 /** Of the response: the size of the largest batch that was left out for that reason. */
-export const neededBytesTag: CountTag = countTag(10_006)
+export const neededBytesTag: CountTag = countTag(PRIVATE_TAGS.fetchResponse.neededBytes)
 
 /** In a topic of a Produce request, which holds one write. */
 export function writeForwardContext(context: Value<typeof forwardContext>): Tags {
-  return [{ tag: TAG, data: encodeToBuffer(forwardContext, 0, context) }]
+  return [{ tag: PRIVATE_TAGS.produceTopic.forwardContext, data: encodeToBuffer(forwardContext, 0, context) }]
 }
 
 export function readForwardContext(topic: Tagged): Value<typeof forwardContext> | null {
-  const data = tagData(topic)
+  const data = tagData(topic, PRIVATE_TAGS.produceTopic.forwardContext)
   const decoded = data === undefined ? null : compile(forwardContext, 0).decode(data)
   return decoded?.ok === true ? decoded.value : null
 }
 
 /** In a partition of a Produce request or response. */
 export function writeAppendPosition(position: AppendPosition | null): Tags {
-  return position === null ? [] : [{ tag: TAG, data: encodeToBuffer(appendPosition, 0, position) }]
+  return position === null
+    ? []
+    : [{ tag: PARTITION_TAGS.appendPosition, data: encodeToBuffer(appendPosition, 0, position) }]
 }
 
 export function readAppendPosition(struct: Tagged): AppendPosition | null {
-  const data = tagData(struct)
+  const data = tagData(struct, PARTITION_TAGS.appendPosition)
   const decoded = data === undefined ? null : compile(appendPosition, 0).decode(data)
   return decoded?.ok === true ? decoded.value : null
 }
 
 /** In a partition of a Produce request, where the last one is the request's own, or of its response. */
 export function writeAppendAttempts(attempts: readonly AppendAttempt[], isIdempotent: boolean): Tags {
-  const tag = isIdempotent ? IDEMPOTENT_ATTEMPTS_TAG : ATTEMPTS_TAG
+  const tag = isIdempotent ? PARTITION_TAGS.idempotentAttempts : PARTITION_TAGS.attempts
   return attempts.length === 0 ? [] : [{ tag, data: encodeToBuffer(appendAttempts, 0, { attempts }) }]
 }
 
 export function readAppendAttempts(partition: Tagged): readonly AppendAttempt[] | null {
-  const data = tagData(partition, ATTEMPTS_TAG) ?? tagData(partition, IDEMPOTENT_ATTEMPTS_TAG)
+  const data =
+    tagData(partition, PARTITION_TAGS.attempts) ?? tagData(partition, PARTITION_TAGS.idempotentAttempts)
   const decoded = data === undefined ? null : compile(appendAttempts, 0).decode(data)
   return decoded?.ok === true ? decoded.value.attempts : null
 }

@@ -1,9 +1,10 @@
 /** Sluice-specific tagged fields of a connection's first ApiVersions exchange. Both are lists of int32. */
+import { PRIVATE_TAGS } from '../private-tags.ts'
 import type { UnknownTaggedField } from '../schema/field.ts'
 
 type Tags = readonly UnknownTaggedField[]
 
-const TAGS = { namedNode: 10_001, incarnations: 10_002 }
+const TAGS = PRIVATE_TAGS.apiVersions
 const INT32_BYTES = 4
 
 function write(tag: number, values: readonly number[]): Tags {

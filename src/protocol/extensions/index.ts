@@ -3,6 +3,7 @@
  * the broker's version from the list. Keys 1009 and 1026 are retired, and must not be reused.
  */
 
+import { PRIVATE_TAGS } from '../private-tags.ts'
 import type { UnknownTaggedField } from '../schema/field.ts'
 import type { Api } from '../schema/message.ts'
 import { backup, backupStep, updateBackup } from './backup.ts'
@@ -78,4 +79,7 @@ export function isExtension(api: { readonly key: number }): boolean {
 }
 
 /** In AlterPartitionReassignments: a tool chose the brokers, so the balancer may move these partitions later. */
-export const computedAssignmentTag: UnknownTaggedField = { tag: 10_001, data: Buffer.alloc(0) }
+export const computedAssignmentTag: UnknownTaggedField = {
+  tag: PRIVATE_TAGS.alterPartitionReassignments.computedAssignment,
+  data: Buffer.alloc(0),
+}

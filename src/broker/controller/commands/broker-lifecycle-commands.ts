@@ -13,6 +13,7 @@ import { allocateProducerIds } from '../../../protocol/messages/allocate-produce
 import { assignReplicasToDirs } from '../../../protocol/messages/assign-replicas-to-dirs.ts'
 import { brokerHeartbeat } from '../../../protocol/messages/broker-heartbeat.ts'
 import { brokerRegistration } from '../../../protocol/messages/broker-registration.ts'
+import { PRIVATE_TAGS } from '../../../protocol/private-tags.ts'
 import { writeTaggedInt64 } from '../../../protocol/tagged-int64.ts'
 import { readBrokerReport, readRelaxedFlush } from './broker-tags.ts'
 import { decisionCommand } from './command.ts'
@@ -55,7 +56,13 @@ export const brokerRegistrationCommand: typeof registrationDecision = {
 const heartbeatDecision = decisionCommand(brokerHeartbeat, {
   decide(image, request, { node }, nextOffset) {
     const decision = decideBrokerHeartbeat(image, request, node)
-    return { ...decision, reply: { ...decision.reply, _unknownTaggedFields: writeTaggedInt64(nextOffset) } }
+    return {
+      ...decision,
+      reply: {
+        ...decision.reply,
+        _unknownTaggedFields: writeTaggedInt64(PRIVATE_TAGS.brokerHeartbeatResponse.leaseOffset, nextOffset),
+      },
+    }
   },
   errorResponse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, shouldShutDown: false }),
   timeoutMs: ({ wantShutDown }) => (wantShutDown ? SHUTDOWN_TIMEOUT_MS : TIMEOUT_MS),

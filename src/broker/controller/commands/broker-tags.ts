@@ -6,6 +6,7 @@ import type { BrokerReport } from '../../../coordination/health/broker-report.ts
 import { impairmentCauses } from '../../../coordination/health/impairments.ts'
 import { compile, encodeToBuffer } from '../../../protocol/codec/compile.ts'
 import { corruptionFields } from '../../../protocol/extensions/verification.ts'
+import { PRIVATE_TAGS } from '../../../protocol/private-tags.ts'
 import {
   array,
   hasTag,
@@ -16,8 +17,6 @@ import {
   uuid,
 } from '../../../protocol/schema/field.ts'
 import { message } from '../../../protocol/schema/message.ts'
-
-const BROKER_REPORT_TAG = 10_001
 
 const brokerReport = message({
   name: 'BrokerReport',
@@ -48,7 +47,7 @@ export function writeBrokerReport(report: BrokerReport): readonly UnknownTaggedF
   const diskDelayMs = Math.min(report.diskDelayMs, INT32_MAX)
   return [
     {
-      tag: BROKER_REPORT_TAG,
+      tag: PRIVATE_TAGS.brokerHeartbeatRequest.report,
       data: encodeToBuffer(brokerReport, 0, { ...report, diskStalledMs, diskDelayMs }),
     },
   ]
@@ -56,7 +55,7 @@ export function writeBrokerReport(report: BrokerReport): readonly UnknownTaggedF
 
 /** Null if the broker sent none. Causes that only a later version knows are dropped. */
 export function readBrokerReport(fields: readonly UnknownTaggedField[] | undefined): BrokerReport | null {
-  const data = fields?.find(({ tag }) => tag === BROKER_REPORT_TAG)?.data
+  const data = fields?.find(({ tag }) => tag === PRIVATE_TAGS.brokerHeartbeatRequest.report)?.data
   const decoded = data === undefined ? null : compile(brokerReport, 0).decode(data)
   if (decoded?.ok !== true) return null
   const problems = decoded.value.problems.flatMap(
@@ -74,7 +73,6 @@ export function readBrokerReport(fields: readonly UnknownTaggedField[] | undefin
   return { ...decoded.value, problems }
 }
 
-const LOST_REPLICAS_TAG = 10_001
 const ID_BYTES = 4
 
 /**
@@ -87,24 +85,28 @@ export function writeLostReplicas(brokerIds: readonly number[]): readonly Unknow
   if (brokerIds.length === 0) return undefined
   const data = Buffer.alloc(brokerIds.length * ID_BYTES)
   for (const [index, id] of brokerIds.entries()) data.writeInt32BE(id, index * ID_BYTES)
-  return [{ tag: LOST_REPLICAS_TAG, data }]
+  return [{ tag: PRIVATE_TAGS.alterPartitionPartition.lostReplicas, data }]
 }
 
 export function readLostReplicas(fields: readonly UnknownTaggedField[] | undefined): readonly number[] {
-  const data = fields?.find(({ tag }) => tag === LOST_REPLICAS_TAG)?.data ?? Buffer.alloc(0)
+  const data =
+    fields?.find(({ tag }) => tag === PRIVATE_TAGS.alterPartitionPartition.lostReplicas)?.data ??
+    Buffer.alloc(0)
   const ids: number[] = []
   for (let at = 0; at + ID_BYTES <= data.length; at += ID_BYTES) ids.push(data.readInt32BE(at))
   return ids
 }
 
 /** In AlterPartition: the leader hands over to a replica that is ahead, and stays eligible. Earlier releases ignore it. */
-export const HAND_OVER: UnknownTaggedField = { tag: 10_002, data: Buffer.alloc(0) }
+export const HAND_OVER: UnknownTaggedField = {
+  tag: PRIVATE_TAGS.alterPartitionPartition.handOver,
+  data: Buffer.alloc(0),
+}
 
 export function isHandOver(fields: readonly UnknownTaggedField[] | undefined): boolean {
   return hasTag(fields, HAND_OVER.tag)
 }
 
-const RELAXED_FLUSH_TAG = 10_001
 const NO_TOPIC_CONFIGS: ConfigLookup = new Map<string, string>()
 
 /**
@@ -115,10 +117,10 @@ const NO_TOPIC_CONFIGS: ConfigLookup = new Map<string, string>()
  */
 export function writeRelaxedFlush(statics: ConfigLookup): readonly UnknownTaggedField[] | undefined {
   return relaxesFlushing(NO_TOPIC_CONFIGS, { ...emptyLayers, static: statics })
-    ? [{ tag: RELAXED_FLUSH_TAG, data: Buffer.alloc(0) }]
+    ? [{ tag: PRIVATE_TAGS.brokerRegistrationRequest.relaxedFlush, data: Buffer.alloc(0) }]
     : undefined
 }
 
 export function readRelaxedFlush(fields: readonly UnknownTaggedField[] | undefined): boolean {
-  return hasTag(fields, RELAXED_FLUSH_TAG)
+  return hasTag(fields, PRIVATE_TAGS.brokerRegistrationRequest.relaxedFlush)
 }

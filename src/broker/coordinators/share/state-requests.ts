@@ -1,4 +1,5 @@
 /** Sends share state commands to another broker's coordinators, as the five ShareGroupState APIs. */
+
 import type { ShareStateCommand, ShareStateResult } from '../../../coordination/share/coordinator/decide.ts'
 import { UNSET } from '../../../coordination/share/coordinator/state.ts'
 import {
@@ -12,6 +13,7 @@ import { initializeShareGroupState } from '../../../protocol/messages/initialize
 import { readShareGroupState } from '../../../protocol/messages/read-share-group-state.ts'
 import { readShareGroupStateSummary } from '../../../protocol/messages/read-share-group-state-summary.ts'
 import { writeShareGroupState } from '../../../protocol/messages/write-share-group-state.ts'
+import { PRIVATE_TAGS } from '../../../protocol/private-tags.ts'
 import { writeTaggedInt64 } from '../../../protocol/tagged-int64.ts'
 import type { BrokerConnection } from '../../peers/broker-channel.ts'
 
@@ -68,7 +70,10 @@ function toWire(command: ShareStateCommand) {
     partition: command.id.partition,
     stateEpoch,
     // DeleteShareGroupState has no field for the epoch.
-    _unknownTaggedFields: command.type === 'delete' ? writeTaggedInt64(stateEpoch) : undefined,
+    _unknownTaggedFields:
+      command.type === 'delete'
+        ? writeTaggedInt64(PRIVATE_TAGS.deleteShareGroupStatePartition.stateEpoch, stateEpoch)
+        : undefined,
     leaderEpoch: 'leaderEpoch' in command ? command.leaderEpoch : UNSET,
     startOffset: BigInt('startOffset' in command ? command.startOffset : UNSET),
     deliveryCompleteCount: command.type === 'write' ? command.deliveryCompleteCount : UNSET,

@@ -4,6 +4,7 @@
  *
  * A response has the partitions in request order, and is sent when all their results have committed.
  */
+
 import {
   errorResult,
   type ShareStateCommand,
@@ -16,6 +17,7 @@ import { initializeShareGroupState } from '../../../protocol/messages/initialize
 import { readShareGroupState } from '../../../protocol/messages/read-share-group-state.ts'
 import { readShareGroupStateSummary } from '../../../protocol/messages/read-share-group-state-summary.ts'
 import { writeShareGroupState } from '../../../protocol/messages/write-share-group-state.ts'
+import { PRIVATE_TAGS } from '../../../protocol/private-tags.ts'
 import { readTaggedInt64 } from '../../../protocol/tagged-int64.ts'
 import { needsCluster } from '../common/access.ts'
 import { type Call, type Handler, replyAsync, serve } from '../common/handler.ts'
@@ -95,7 +97,9 @@ export const shareGroupStateHandlers: readonly Handler[] = [
     submitEach(request, call, (id, { _unknownTaggedFields: fields }) => ({
       type: 'delete',
       id,
-      stateEpoch: Number(readTaggedInt64(fields) ?? UNSET),
+      stateEpoch: Number(
+        readTaggedInt64(PRIVATE_TAGS.deleteShareGroupStatePartition.stateEpoch, fields) ?? UNSET,
+      ),
     })),
   ),
   serve(readShareGroupStateSummary, needsCluster('CLUSTER_ACTION', stateErrorResponse), (request, call) =>

@@ -8,6 +8,7 @@
 
 import { type ClusterHistory, decodeHistory, encodeHistory } from '../../../coordination/cluster-history.ts'
 import type { Voter } from '../../../coordination/raft/message.ts'
+import { PRIVATE_TAGS } from '../../../protocol/private-tags.ts'
 import type { ControlRecordInput } from '../../../protocol/records/control.ts'
 import type { VotersRecord } from '../../../protocol/records/control-schemas.ts'
 import { hasTag } from '../../../protocol/schema/field.ts'
@@ -15,9 +16,9 @@ import { hasTag } from '../../../protocol/schema/field.ts'
 /** The `kraft.version` in which a voter is identified by node id and directory id (KIP-853). */
 export const KRAFT_VERSION = 1
 /** Sluice's tagged field for a set whose removed voter lost its disk and will be added again. */
-const RENEWAL_TAG = 10_001
+const RENEWAL_TAG = PRIVATE_TAGS.votersRecord.renewal
 /** Sluice's tagged field for the encoded cluster history. */
-const HISTORY_TAG = 10_002
+const HISTORY_TAG = PRIVATE_TAGS.votersRecord.history
 
 /**
  * Always version 0: Kafka reads the record as that version, and fails to start on a log with another. The Raft node does not

@@ -2,6 +2,7 @@
 
 import { errorName } from '../../../protocol/errors.ts'
 import { alterReplicaLogDirs as alterReplicaLogDirsApi } from '../../../protocol/messages/alter-replica-log-dirs.ts'
+import { PRIVATE_TAGS } from '../../../protocol/private-tags.ts'
 import { readTaggedInt64 } from '../../../protocol/tagged-int64.ts'
 import type { ClientErrorCode } from '../../client-error.ts'
 import type { Cluster } from '../../cluster.ts'
@@ -59,7 +60,12 @@ export async function describeLogDirs(
               topic: name,
               partition: replica.partitionIndex,
               sizeBytes: Number(replica.partitionSize),
-              remoteBytes: numberOrNull(readTaggedInt64(replica._unknownTaggedFields) ?? -1n),
+              remoteBytes: numberOrNull(
+                readTaggedInt64(
+                  PRIVATE_TAGS.describeLogDirsPartition.remoteBytes,
+                  replica._unknownTaggedFields,
+                ) ?? -1n,
+              ),
               offsetLag: Number(replica.offsetLag),
               isFuture: replica.isFutureKey,
             })),

@@ -1,4 +1,5 @@
 /** Converts the parts of a share group to Kafka's records, and applies those records. */
+import { PRIVATE_TAGS } from '../../../protocol/private-tags.ts'
 import { readTaggedInt64, writeTaggedInt64 } from '../../../protocol/tagged-int64.ts'
 import { fromList, type PartitionSet, toList, union } from '../consumer/partitions.ts'
 import type { GroupsContext, TopicLookup } from '../decision.ts'
@@ -59,7 +60,10 @@ export function applyToShareGroup(group: ShareGroup, { type, key, value }: Share
       const initialized = fromList(initializedTopics)
       const originalCounts = impliedCounts({ initializing, initialized })
       for (const { topicId, _unknownTaggedFields: fields } of [...initializingTopics, ...initializedTopics]) {
-        const count = readTaggedInt64(fields)
+        const count = readTaggedInt64(
+          PRIVATE_TAGS.shareGroupStatePartitionMetadataTopic.partitionCount,
+          fields,
+        )
         if (count !== null) originalCounts.set(topicId, Number(count))
       }
       const deleting = new Set(deletingTopics.map(({ topicId }) => topicId))
@@ -123,7 +127,15 @@ export function stateIndexRecord(
     toList(partitions).map((topic) => {
       const count = index.originalCounts.get(topic.topicId)
       const isImplied = count === undefined || count === implied.get(topic.topicId)
-      return isImplied ? topic : { ...topic, _unknownTaggedFields: writeTaggedInt64(count) }
+      return isImplied
+        ? topic
+        : {
+            ...topic,
+            _unknownTaggedFields: writeTaggedInt64(
+              PRIVATE_TAGS.shareGroupStatePartitionMetadataTopic.partitionCount,
+              count,
+            ),
+          }
     })
   const value = {
     initializingTopics: named(tagged(index.initializing)),

@@ -1,14 +1,15 @@
 /** Sluice-specific tagged fields in the records of `__consumer_offsets` and in the requests of groups. Kafka and earlier releases skip them. */
+import { PRIVATE_TAGS } from '../../private-tags.ts'
 import { type CountTag, countTag, type Tagged } from '../forwarding-tags.ts'
 
 /** Of a member in GroupMetadata: how long the member has been absent. */
-export const absentMsTag: CountTag = countTag(10_001)
+export const absentMsTag: CountTag = countTag(PRIVATE_TAGS.groupMetadataMember.absentMs)
 
 /** Of a member in GroupMetadata: 1 if its client holds no lease on its partitions, so that it may be removed before its session ends. */
-export const removableTag: CountTag = countTag(10_002)
+export const removableTag: CountTag = countTag(PRIVATE_TAGS.groupMetadataMember.removable)
 
 /** Of an OffsetCommit: the partitions from this index on did not exist when the group began to read the topic. */
-export const partitionCountTag: CountTag = countTag(10_001)
+export const partitionCountTag: CountTag = countTag(PRIVATE_TAGS.offsetCommitRecord.partitionCount)
 
 const INT64_BYTES = 8
 
@@ -34,16 +35,16 @@ function offsetTag(tag: number): OffsetTag {
 }
 
 /** Of an OffsetCommit, and of a partition in an OffsetFetch response: the group's start offset. */
-export const startOffsetTag: OffsetTag = offsetTag(10_002)
+export const startOffsetTag: OffsetTag = offsetTag(PRIVATE_TAGS.offsetCommitRecord.startOffset)
 
 /** Of an OffsetCommit with a start offset: its index in `START_POLICIES`. */
-export const startPolicyTag: CountTag = countTag(10_003)
+export const startPolicyTag: CountTag = countTag(PRIVATE_TAGS.offsetCommitRecord.startPolicy)
 
-/** Of an OffsetCommit that skipped records: the first of them. Tag 10005 is retired. */
-export const skippedFromTag: OffsetTag = offsetTag(10_004)
+/** Of an OffsetCommit that skipped records: the first of them. */
+export const skippedFromTag: OffsetTag = offsetTag(PRIVATE_TAGS.offsetCommitRecord.skippedFrom)
 
 /** Of SyncGroup and ConsumerGroupHeartbeat: 1 if the member starts at the end of partitions, and so needs the group's start offsets. */
-export const usesStartsTag: CountTag = countTag(10_002)
+export const usesStartsTag: CountTag = countTag(PRIVATE_TAGS.assignmentRequest.usesStarts)
 
 /** Of JoinGroup: 1 if an empty group should not wait for other members, because a later one interrupts little. */
-export const startsAtOnceTag: CountTag = countTag(10_001)
+export const startsAtOnceTag: CountTag = countTag(PRIVATE_TAGS.joinGroupRequest.startsAtOnce)
