@@ -60,6 +60,17 @@ export class ConnectorSecrets {
     )
   }
 
+  /** The keys whose `[hidden]` stands for no stored value, or for one that `restore` withholds because an address has changed. */
+  findLost(submitted: Properties, stored: Properties): Map<string, 'not-stored' | 'address-changed'> {
+    const lost = new Map<string, 'not-stored' | 'address-changed'>()
+    for (const [name, text] of Object.entries(submitted)) {
+      if (!text.includes(HIDDEN)) continue
+      if (this.hide(name, stored[name] ?? '') !== text) lost.set(name, 'not-stored')
+      else if (this.changesAddress(submitted, stored)) lost.set(name, 'address-changed')
+    }
+    return lost
+  }
+
   changesAddress(submitted: Properties, stored: Properties): boolean {
     const hidden = this.hideAll(stored)
     return Object.keys({ ...stored, ...submitted }).some(

@@ -103,14 +103,11 @@ async function fetchSecrets(
 
 /** `[hidden]`, which an export has, keeps a stored secret. It must not send that secret to another host. */
 function secretProblems(secrets: ConnectorSecrets, config: Config, stored: Config): [string, string][] {
+  const lost = secrets.findLost(config, stored)
   return Object.entries(config).flatMap(([key, value]): [string, string][] => {
     if (secrets.hide(key, value) !== value) return [[key, 'has a secret, which must not be in the file']]
-    if (!value.includes(HIDDEN)) return []
-    if (secrets.hide(key, stored[key] ?? '') !== value)
-      return [[key, `has ${HIDDEN}, but the worker has no such value`]]
-    return secrets.changesAddress(config, stored)
-      ? [[key, `cannot stay ${HIDDEN} when an address changes`]]
-      : []
+    if (lost.get(key) === 'not-stored') return [[key, `has ${HIDDEN}, but the worker has no such value`]]
+    return lost.has(key) ? [[key, `cannot stay ${HIDDEN} when an address changes`]] : []
   })
 }
 

@@ -323,11 +323,7 @@ export class Connectors {
       : {}
     const secrets = isHidden ? await this.#secretsOf(stored) : new Secrets([])
     // Sluice's worker hides the passwords itself, and puts them back by the same rule.
-    const shown = secrets.hideAll(stored)
-    const isMoved = secrets.changesAddress(submitted, stored)
-    const lost = Object.keys(submitted).find(
-      (own) => submitted[own]?.includes(HIDDEN) && (isMoved || submitted[own] !== shown[own]),
-    )
+    const [lost] = secrets.findLost(submitted, stored).keys()
     if (lost !== undefined) throw new HttpError(400, `${lost}: ${STILL_HIDDEN}.`)
 
     const config: ConnectorConfig = { ...secrets.restore(submitted, stored), name }
