@@ -18,6 +18,11 @@ export function requirePackage<Package>(name: string): Package {
   return loaded.get(name) as Package
 }
 
+/** RE2 matches the patterns that users write, in linear time. */
+export function loadRe2(): typeof import('re2js') {
+  return requirePackage('re2js')
+}
+
 /** Null if the package is not installed, is not in the application's bundle, or has no binary for this platform. */
 export function optionalPackage<Package>(name: string): Package | null {
   if (failures.has(name)) return null

@@ -3,7 +3,7 @@
  * engine backtracks, so one pattern could block the broker for hours.
  */
 import type { RE2JS } from 're2js'
-import { loadRe2 } from '../../protocol/lazy-modules.ts'
+import { loadRe2 } from '../../common/packages.ts'
 import { limits } from '../../runtime/limits.ts'
 
 /** Flags, a quotation, an escape, a character class, a counted repetition or one character. */

@@ -1,7 +1,7 @@
 /** A cluster file holds no password, only a placeholder of one of Kafka's config providers. */
 import { ConfigProvider, type Placeholder, placeholdersIn } from '../../common/config/config-providers.ts'
 import { messageOf } from '../../common/errors.ts'
-import { loadRe2 } from '../../protocol/lazy-modules.ts'
+import { loadRe2 } from '../../common/packages.ts'
 import { passwordLine } from '../access/user.ts'
 import type { CliContext } from '../context.ts'
 import type { FileValue } from './file-value.ts'

@@ -8,8 +8,12 @@ import {
   X509Certificate,
 } from 'node:crypto'
 import type { Extension, GeneralName, Name } from '@peculiar/asn1-x509'
-import { loadAsn1, loadX509 } from '../../protocol/lazy-modules.ts'
+import { requirePackage } from '../../common/packages.ts'
 import { toPem } from './pem.ts'
+
+/** These two stay at version 2: version 3 is an ES module, which jest cannot load without flags. */
+const loadAsn1 = (): typeof import('@peculiar/asn1-schema') => requirePackage('@peculiar/asn1-schema')
+const loadX509 = (): typeof import('@peculiar/asn1-x509') => requirePackage('@peculiar/asn1-x509')
 
 /** Both are PEM. The key is unencrypted PKCS #8. */
 export interface KeyPair {

@@ -2,7 +2,7 @@
 
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { compileClientPattern } from '../../../src/broker/coordinators/client-pattern.ts'
-import { loadRe2 } from '../../../src/protocol/lazy-modules.ts'
+import { loadRe2 } from '../../../src/common/packages.ts'
 
 const TEXTS = ['', 'a', 'ab', 'aab', 'abab', 'b', 'tx-1', 'tx-12', 'tx-123', 'tx.1', 'é', 'a{']
 

@@ -6,9 +6,9 @@ import {
   replacePlaceholders,
 } from '../../../common/config/config-providers.ts'
 import { messageOf } from '../../../common/errors.ts'
+import { loadRe2 } from '../../../common/packages.ts'
 import { brokerDefinition } from '../../../coordination/configs/definition.ts'
 import { isSupportedBrokerConfig } from '../../../coordination/configs/supported-configs.ts'
-import { loadRe2 } from '../../../protocol/lazy-modules.ts'
 import { configList } from '../config-list.ts'
 import type { ConfigEntries, ConfigEntry, ReadFile } from './config-entry.ts'
 
