@@ -140,12 +140,12 @@ it('lists all pages, and deletes what is missing', async () => {
   using s3 = await startMockS3(({ method, url }) => {
     if (method === 'DELETE')
       return url.endsWith('/gone') ? refusal(404, 'NoSuchKey') : refusal(403, 'AccessDenied')
-    if (url.endsWith('token=t')) return page('<Key>p/d/b&amp;&#99;</Key>')
+    if (url.endsWith('token=t')) return page('<Key>p/d/b&amp;&#99;&#x9;&#x1F600;&#128512;&#x110000;</Key>')
     return page(
       '<Key>p/d/a</Key><IsTruncated>true</IsTruncated><NextContinuationToken>t</NextContinuationToken>',
     )
   })
-  expect(await s3.open().list('d/')).toEqual(['d/a', 'd/b&c'])
+  expect(await s3.open().list('d/')).toEqual(['d/a', 'd/b&c\t\u{1F600}\u{1F600}&#x110000;'])
   await s3.open().delete('gone')
   await expect(s3.open().delete('locked')).rejects.toThrow('AccessDenied')
 })

@@ -86,9 +86,11 @@ const elementOf = (xml: string, name: string): string | undefined =>
 const XML_ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" }
 
 const unescapeXml = (text: string): string =>
-  text.replace(/&(?:#(\d{1,5})|(\w{2,4}));/g, (entity, code, name) =>
-    code === undefined ? (XML_ENTITIES[name] ?? entity) : String.fromCodePoint(Number(code)),
-  )
+  text.replace(/&(?:#(\d{1,7}|x[\da-fA-F]{1,6})|(\w{2,4}));/g, (entity, digits, name) => {
+    if (digits === undefined) return XML_ENTITIES[name] ?? entity
+    const code = Number(`0${digits}`)
+    return code <= 0x10ffff ? String.fromCodePoint(code) : entity
+  })
 
 const etagOf = ({ headers, body }: HttpResponse<string>): string | undefined =>
   typeof headers.etag === 'string' && body.trim() === '' ? headers.etag : undefined
