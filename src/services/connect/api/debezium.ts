@@ -58,9 +58,11 @@ export function isKeyChange({ headers = [] }: ConnectRecord): boolean {
   return headers.some((header) => header.key === '__debezium.oldkey')
 }
 
+export const DEFAULT_PLACEHOLDER = '__debezium_unavailable_value'
+
 export const placeholderKey = key.string({
   doc: "What Debezium's source sends for a large value that an update did not change.",
-  default: '__debezium_unavailable_value',
+  default: DEFAULT_PLACEHOLDER,
   check: (text) => (text === '' ? 'must not be empty' : undefined),
 })
 

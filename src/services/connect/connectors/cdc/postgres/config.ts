@@ -1,5 +1,6 @@
 /** The configs of the PostgreSQL connector. */
 
+import { DEFAULT_PLACEHOLDER } from '../../../api/debezium.ts'
 import { type ConfigOf, defineConfig, key } from '../../../api/index.ts'
 import {
   ACCEPTED_KEYS,
@@ -85,7 +86,7 @@ const keys = {
   }),
   'unavailable.value.placeholder': key.string({
     doc: 'Stands for a large value that an update has not changed.',
-    default: '__debezium_unavailable_value',
+    default: DEFAULT_PLACEHOLDER,
     check: (text) => (text.startsWith('hex:') ? 'must be text; the hex: form is not supported' : undefined),
   }),
 }
