@@ -33,6 +33,7 @@ export type SubjectNameStrategy =
 export interface SerializerOptions {
   /** The text, or for Avro and JSON Schema the parsed JSON. Without it, the subject's latest version encodes. */
   readonly schema?: string | object | undefined
+  /** The registered schemas that `schema` uses. */
   readonly references?: readonly SchemaReference[] | undefined
   /** If false, `schema` must be registered already. Default: true. */
   readonly autoRegister?: boolean | undefined
@@ -40,8 +41,9 @@ export interface SerializerOptions {
   readonly useLatest?: boolean | undefined
   /** Encodes with the schema that has this id. */
   readonly id?: number | undefined
+  /** Ignores differences of order when it registers or looks up `schema`. Default: false. */
   readonly normalize?: boolean | undefined
-  /** Default: `topic`, which gives `TOPIC-key` and `TOPIC-value`. */
+  /** Default: `topic`, which gives `TOPIC-key` and `TOPIC-value`. `record` gives the record's name, and `topic-record` `TOPIC-NAME`. */
   readonly subjectNameStrategy?: SubjectNameStrategy | undefined
   /** The Protobuf message to encode. Default: the first. */
   readonly message?: string | undefined

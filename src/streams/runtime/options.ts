@@ -28,24 +28,34 @@ export interface StreamsOptions {
   readonly applicationId: string
   /** The options of `new Client()`, or the client of a simulated cluster. */
   readonly client: ClientOptions | Cluster
+  /** Default: `exactly-once`, for which readers of the output need `read_committed`. */
   readonly processingGuarantee?: 'exactly-once' | 'at-least-once' | undefined
+  /** Each repartitioning adds this much latency to a watermark, and with exactly once to every record. Default: 100, or 1,000 with `at-least-once` and no watermark. */
   readonly commitIntervalMs?: number | undefined
   readonly onError?: FailurePolicy | undefined
   /** For a task's failure that `onError` does not decide, because no record is at fault. Default: `halt` if `onError` is, else `fail`. */
   readonly onTaskError?: 'fail' | 'halt' | undefined
   /** A record whose event time is further ahead of the clock goes to `onError`. */
   readonly maxFutureMs?: number | undefined
+  /** Default: `rocksdb`. `memory` restores in full at every start. */
   readonly storage?: Storage | undefined
+  /** Default: `.sluice-streams`. */
   readonly stateDir?: string | undefined
+  /** Half caches reads, so raise it if a join's window holds more. Half holds uncommitted writes, and forces a commit when it is full. Default: 32 MiB. */
   readonly cacheBytes?: number | undefined
+  /** Copies of each task's state on other instances, ready to take over. Default: 0. */
   readonly standbyReplicas?: number | undefined
+  /** After this time without input, stream time follows the clock. */
   readonly idleTimeoutMs?: number | undefined
+  /** How long a crashed instance keeps its tasks. Default: 10,000. */
   readonly sessionTimeoutMs?: number | undefined
+  /** For the internal topics that it creates. Default: the broker's. */
   readonly replicationFactor?: number | undefined
   /** For the internal topics that it creates. */
   readonly topicConfigs?: Readonly<Record<string, string | number | boolean>> | undefined
   /** Stores and repartition topics whose data may be dropped, because the topology no longer has them in the same form, or their topic has lost it. */
   readonly discardState?: readonly string[] | undefined
+  /** `transactionTimeoutMs` defaults to 10,000 plus the commit interval. */
   readonly producer?:
     | Pick<ProducerOptions, 'compression' | 'compressionLevel' | 'batchBytes' | 'transactionTimeoutMs'>
     | undefined

@@ -125,7 +125,7 @@ export const groupEntries = {
     default: 4096,
   }),
   'offsets.commit.delay.ms': key.int({
-    doc: 'Acknowledges commits at once, and [stores them within this time](groups.md#delayed-commits). A crash can then repeat records.',
+    doc: 'Acknowledges commits at once, and [stores them within this time](../build/consumer-groups.md#delayed-commits). A crash can then repeat records.',
     default: 0,
     min: 0,
     max: 60_000,
