@@ -11,7 +11,7 @@ import {
 } from '../../protocol/extensions/explain.ts'
 import { recentWindowStartMs } from '../../runtime/history/recent-values.ts'
 import { explainCompaction } from '../explain/compaction.ts'
-import { explainDelay } from '../explain/delay.ts'
+import { explainDelay, nextDueMsOf } from '../explain/delay.ts'
 import { explainReplicas, explainReplication } from '../explain/replication.ts'
 import { explainRetention } from '../explain/retention.ts'
 import { explainTiering } from '../explain/tiering.ts'
@@ -112,6 +112,7 @@ function leaderOf(broker: BrokerServices, id: TopicPartition, nowMs: number): Ex
       recentRecords: BigInt(log.recentRecordCount(nowMs)),
       findings,
       brokerId: broker.config.nodeId,
+      nextDueMs: BigInt(Math.ceil(nextDueMsOf(partition, nowMs) ?? -1)),
       ...openProducerOf(log, nowMs),
     },
   ]

@@ -52,6 +52,8 @@ export const explain = api({
         /** The records below it are only in tiered storage. -1 if there are none. */
         localStartOffset: int64({ tag: 0, default: -1n }),
         brokerId: int32({ tag: 1, default: -1 }),
+        /** When the first record that `delivery.delay.ms` holds back is due. -1 if there is none. */
+        nextDueMs: int64({ tag: 2, default: -1n }),
       }),
       { default: [] },
     ),
