@@ -1,5 +1,5 @@
 /** Reads the letters of a dead letter topic, each with its cause and whether it has been sent again. */
-import type { Client, ConsumerRecord } from '../../client/index.ts'
+import type { Admin, Client, ConsumerRecord } from '../../client/index.ts'
 import { readFailure, type StatedFailure } from '../../common/dead-letter-headers.ts'
 import { type OffsetRange, rangesOf, readRanges } from '../records/range-reader.ts'
 import { Refusal } from '../refusal.ts'
@@ -30,7 +30,18 @@ export function causeOf({ errorName, errorMessage }: StatedFailure): string {
   return [errorName, errorMessage].filter(Boolean).join(': ')
 }
 
-/** `requireStable` waits for the marks of a transaction that is ending. */
+/** By partition, for those with marks. `requireStable` waits for the marks of a transaction that is ending. */
+export async function fetchSentOffsets(
+  admin: Admin,
+  topic: string,
+  requireStable = false,
+): Promise<Map<number, SentOffsets>> {
+  const committed = await admin.listGroupOffsets(resendGroupOf(topic), { requireStable })
+  return new Map(
+    committed.filter((one) => one.topic === topic).map((one) => [one.partition, new SentOffsets(one)]),
+  )
+}
+
 export async function describeLetterTopic(
   { admin }: Client,
   topic: string,
@@ -40,13 +51,8 @@ export async function describeLetterTopic(
   if (offlinePartitions.length > 0)
     throw new Refusal(`partition ${topic}-${offlinePartitions[0]} is offline`, 'conflict')
 
-  const committed = (await admin.listGroupOffsets(resendGroupOf(topic), { requireStable })).filter(
-    (one) => one.topic === topic,
-  )
-  const sent = ranges.map(
-    ({ partition }) =>
-      [partition, new SentOffsets(committed.find((one) => one.partition === partition))] as const,
-  )
+  const marked = await fetchSentOffsets(admin, topic, requireStable)
+  const sent = ranges.map(({ partition }) => [partition, marked.get(partition) ?? new SentOffsets()] as const)
   return { topic, ranges, sent: new Map(sent) }
 }
 

@@ -8,7 +8,7 @@ import { orUnknown } from '../impact/record-counter.ts'
 import { Refusal } from '../refusal.ts'
 import { resendGroupOf } from '../service-state.ts'
 import { describeLetterTopic, readLetters } from './letters.ts'
-import { fetchPartitionCount } from './resend.ts'
+import { fetchPartitionCount, LEFT_OUT_REASONS } from './resend.ts'
 import { nameOfPosition, type Position, type ResendRequest, Triage } from './triage.ts'
 
 export interface ResendPlan {
@@ -112,9 +112,13 @@ export async function planResend(
   }
 }
 
+export function sendCountOf({ targets }: ResendPlan): number {
+  return targets.reduce((sum, { count }) => sum + count, 0)
+}
+
 /** The letters that a run marks as done, whether it sends them or not. */
-export function settledCountOf({ targets, repeatedCount, outdatedCount }: ResendPlan): number {
-  return targets.reduce((sum, { count }) => sum + count, repeatedCount + outdatedCount)
+export function settledCountOf(plan: ResendPlan): number {
+  return sendCountOf(plan) + plan.repeatedCount + plan.outdatedCount
 }
 
 /** The preview, in the words that the CLI and the console share. */
@@ -133,11 +137,8 @@ export function describeResend(plan: ResendPlan): string[] {
         `${countOf(count, 'dead letter')} to topic ${topic}; ${readersText(groups)}`,
     ),
     ...leftOut(plan.sentCount, 'sent before'),
-    ...leftOut(plan.repeatedCount, 'another letter stands for the same record'),
-    ...leftOut(plan.outdatedCount, 'the key has a newer value in its compacted topic, or was erased'),
-    ...leftOut(
-      plan.unaddressedCount,
-      'no contents, or no source topic that may be written. Choose a topic for them',
-    ),
+    ...leftOut(plan.repeatedCount, LEFT_OUT_REASONS.repeated),
+    ...leftOut(plan.outdatedCount, LEFT_OUT_REASONS.outdated),
+    ...leftOut(plan.unaddressedCount, `${LEFT_OUT_REASONS.unaddressed}. Choose a topic for them`),
   ]
 }

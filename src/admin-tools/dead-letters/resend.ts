@@ -15,7 +15,7 @@ import { Refusal } from '../refusal.ts'
 import { resendGroupOf } from '../service-state.ts'
 import { describeLetterTopic, type Letter, readLetters, sourceTopicOf } from './letters.ts'
 import type { SentOffsets } from './sent-offsets.ts'
-import { type ResendRequest, Triage, timeOf } from './triage.ts'
+import { type Contents, type Position, type ResendRequest, Triage, timeOf, type Verdict } from './triage.ts'
 
 /** A killed run holds back the `read_committed` consumers of its partition for this long. */
 const TRANSACTION_TIMEOUT_MS = 5_000
@@ -24,6 +24,12 @@ const WINDOW_LETTERS_MAX = 400
 /** Below the producer's batch size. */
 const WINDOW_BYTES_MAX = 200_000
 const RECORD_OVERHEAD_BYTES = 32
+
+export const LEFT_OUT_REASONS: Readonly<Record<Exclude<Verdict['kind'], 'send'>, string>> = {
+  repeated: 'another letter stands for the same record',
+  outdated: 'the key has a newer value in its compacted topic, or was erased',
+  unaddressed: 'no contents, or no source topic that may be written',
+}
 
 /** A letter that the run marks as done. */
 interface Step {
@@ -109,11 +115,48 @@ async function commitSteps(producer: Producer, sent: SentOffsets, steps: readonl
   return records.length
 }
 
+/** The edit keeps the letter's partition only with its key, so that the records of each key stay together. */
+function editedOf(
+  original: ProducerRecord,
+  letter: Letter,
+  edit: Contents,
+  partitionCount: number,
+): ProducerRecord {
+  const { key } = edit
+  const staysInPartition = key === null || letter.record.key?.equals(key)
+  return { ...edit, partition: staysInPartition ? original.partition : partitionOfKey(key, partitionCount) }
+}
+
 /** Calls `onSent` with the size of each transaction that has committed. After a failure or an abort, another call continues. */
-export async function resend(
+export function resend(
   client: Client,
   request: ResendRequest,
   onSent: (count: number) => void,
+): Promise<void> {
+  return sendLetters(client, request, onSent, null)
+}
+
+/** Sends `edit` to a letter's source in place of the letter's own contents, and marks the letter as sent. */
+export async function resendEdited(
+  client: Client,
+  request: Pick<ResendRequest, 'topic' | 'signal' | 'checkTarget'>,
+  letter: Position,
+  edit: Contents,
+): Promise<void> {
+  let sentCount = 0
+  await sendLetters(client, { ...request, positions: [letter] }, (count) => (sentCount += count), edit)
+  if (sentCount === 0)
+    throw new Refusal(
+      'The edit was not sent: the letter has been sent before, or no longer exists.',
+      'conflict',
+    )
+}
+
+async function sendLetters(
+  client: Client,
+  request: ResendRequest,
+  onSent: (count: number) => void,
+  edit: Contents | null,
 ): Promise<void> {
   const { topic, signal } = request
   const producer = client.producer({
@@ -133,10 +176,12 @@ export async function resend(
     const recordOf = async (letter: Letter, target: string): Promise<ProducerRecord> => {
       const partitionCount = partitionCounts.get(target) ?? (await fetchPartitionCount(client, target))
       partitionCounts.set(target, partitionCount)
+      const original = originalOf(letter, target, partitionCount)
+      if (edit !== null) return editedOf(original, letter, edit, partitionCount)
       // With the present time, the copy would make the key's later letters look outdated.
       const keepsTime = target !== sourceTopicOf(letter.failure) && triage.isCompacted(target)
       return {
-        ...originalOf(letter, target, partitionCount),
+        ...original,
         timestampMs: keepsTime ? timeOf(letter) : undefined,
       }
     }
@@ -152,6 +197,9 @@ export async function resend(
           readOffsets.set(partition, letter.record.offset + 1)
           if (letter.isSent) sent.add(from, letter.record.offset + 1)
           const verdict = triage.isPending(letter) ? triage.decide(letter) : null
+          // To mark the letter would discard the edit.
+          if (edit !== null && verdict !== null && verdict.kind !== 'send')
+            throw new Refusal(`The edit was not sent: ${LEFT_OUT_REASONS[verdict.kind]}.`, 'conflict')
           if (verdict === null || verdict.kind === 'unaddressed') continue
           const { kind, target } = verdict
           steps.push({

@@ -59,6 +59,11 @@ export class SentOffsets {
     return this.#offset
   }
 
+  /** The offsets that have been sent. They ascend. */
+  get ranges(): Range[] {
+    return this.#offset === 0 ? [...this.#ranges] : [[0, this.#offset], ...this.#ranges]
+  }
+
   has(offset: number): boolean {
     return offset < this.#offset || this.#ranges.some(([from, to]) => from <= offset && offset < to)
   }

@@ -1,6 +1,6 @@
 /** Decides which letters are sent again, and where. The preview and the sending share it. */
 
-import { type Client, ClientError, type ResourceConfigs } from '../../client/index.ts'
+import { type Client, ClientError, type ConsumerRecord, type ResourceConfigs } from '../../client/index.ts'
 import { originalHeaders } from '../../common/dead-letter-headers.ts'
 import type { OffsetRange } from '../records/range-reader.ts'
 import { Refusal } from '../refusal.ts'
@@ -13,6 +13,8 @@ export interface Position {
   readonly partition: number
   readonly offset: number
 }
+
+export type Contents = Pick<ConsumerRecord, 'key' | 'value' | 'headers'>
 
 export interface ResendRequest {
   readonly topic: string

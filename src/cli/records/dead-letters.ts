@@ -7,7 +7,12 @@ import {
   unsentRanges,
 } from '../../admin-tools/dead-letters/letters.ts'
 import { resend } from '../../admin-tools/dead-letters/resend.ts'
-import { describeResend, planResend, settledCountOf } from '../../admin-tools/dead-letters/resend-plan.ts'
+import {
+  describeResend,
+  planResend,
+  sendCountOf,
+  settledCountOf,
+} from '../../admin-tools/dead-letters/resend-plan.ts'
 import type { RecordTexts } from '../../admin-tools/records/record-texts.ts'
 import { Client } from '../../client/index.ts'
 import type { Cluster } from '../../client/internal.ts'
@@ -124,7 +129,7 @@ async function sendAgain(
   const client = Client.untraced(cluster)
   const request = { topic, to, positions: offsets?.map((offset) => ({ partition, offset })) }
   const plan = await planResend(client, cluster, request)
-  const plannedCount = plan.targets.reduce((sum, { count }) => sum + count, 0)
+  const plannedCount = sendCountOf(plan)
   for (const line of describeResend(plan)) warn(terminal, line)
   const hasWork = settledCountOf(plan) > 0
   if (!hasWork && plan.unaddressedCount > 0)
