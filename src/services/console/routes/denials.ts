@@ -47,11 +47,23 @@ async function clusterDenials(session: Session, router: Router): Promise<Denials
   }
 }
 
+/**
+ * DELETE on the cluster allows deleting any topic. A broker reports only the DESCRIBE that it implies, which allows reading the ACLs.
+ * If none of them names the user, the right comes from elsewhere, and may include DELETE.
+ */
+async function mayDeleteAnyTopic({ client, user }: Session, onCluster: number): Promise<boolean> {
+  if (!allows(onCluster, 'DESCRIBE')) return false
+  const acls = (await client.admin.describeAcls({ resourceType: 'cluster' }).catch(orNull)) ?? []
+  const own = acls.filter(
+    ({ principal }) => [`User:${user}`, 'User:*'].includes(principal) || !principal.startsWith('User:'),
+  )
+  return own.length === 0 || own.some(({ operation }) => operation === 'DELETE' || operation === 'ALL')
+}
+
 async function topicDenials(session: Session, name: string): Promise<Denials> {
   const [bits, onCluster] = await Promise.all([fetchBits(session, name), fetchBits(session, CLUSTER)])
   const unless = (operation: Operation): string | undefined => denialOf(bits, operation, `topic ${name}`)
-  // DELETE on the cluster allows deleting any topic. A broker reports only the DESCRIBE that it implies.
-  const mayDeleteAny = allows(onCluster, 'DESCRIBE')
+  const mayDeleteAny = unless('DELETE') !== undefined && (await mayDeleteAnyTopic(session, onCluster))
   return {
     'topic:read': unless('READ'),
     'topic:write': unless('WRITE'),
