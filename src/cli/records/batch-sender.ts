@@ -1,5 +1,5 @@
 /** Sends the records of `produce` in batches, and tracks which of them failed, so that the user can resume. */
-import { DeliveryError } from '../../client/index.ts'
+import { failuresOfSend, type SendFailure } from '../../admin-tools/records/import.ts'
 import type { InputRecord } from '../../formats/record-json.ts'
 import type { Clock, Timer } from '../../runtime/clock.ts'
 
@@ -10,18 +10,12 @@ const BATCH_BYTES_MAX = 1_000_000
 /** The longest that a record waits for its batch to fill. */
 const LINGER_MS = 100
 
-export interface Failure {
-  /** The number of the line or record in the input. */
-  readonly position: number
-  readonly error: unknown
-}
-
 export class BatchSender {
   /** Counts only acknowledged records. */
   sentCount = 0
   /** Of the record that was added last. */
   lastPosition = 0
-  readonly failures: Failure[] = []
+  readonly failures: SendFailure[] = []
   readonly #clock: Clock
   readonly #send: (records: readonly InputRecord[]) => Promise<unknown>
   readonly #onFailure: () => void
@@ -89,13 +83,9 @@ export class BatchSender {
   }
 
   #onBatchFailed(batchError: unknown, positions: readonly number[]): void {
-    const results = batchError instanceof DeliveryError ? batchError.results : undefined
-    for (const [index, position] of positions.entries()) {
-      const result = results?.[index]
-      if (result === undefined || result instanceof Error)
-        this.failures.push({ position, error: result ?? batchError })
-      else this.sentCount++
-    }
+    const failures = failuresOfSend(batchError, positions)
+    this.failures.push(...failures)
+    this.sentCount += positions.length - failures.length
     this.#onFailure()
   }
 }

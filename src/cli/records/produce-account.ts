@@ -1,22 +1,9 @@
 /** What `produce` says when it ends early: the records that are stored, those that are not, and where to resume. */
-import { DeliveryError } from '../../client/index.ts'
+import { mayBeStored } from '../../admin-tools/records/import.ts'
+import { rangesText } from '../../formats/amounts.ts'
 import { countOf } from '../output.ts'
 import type { BatchSender } from './batch-sender.ts'
 import type { RecordInput } from './record-input.ts'
-
-/** Formats numbers as `1-3, 7`. The records in flight bound its length. */
-function rangesText(unsorted: readonly number[]): string {
-  const numbers = unsorted.toSorted((a, b) => a - b)
-  const starts = numbers.filter((number, index) => numbers[index - 1] !== number - 1)
-  const ends = numbers.filter((number, index) => numbers[index + 1] !== number + 1)
-  return starts
-    .map((start, index) => (start === ends[index] ? `${start}` : `${start}-${ends[index]}`))
-    .join(', ')
-}
-
-export function mayBeStored(error: unknown): boolean {
-  return error instanceof DeliveryError && error.mayHaveBeenWritten
-}
 
 /**
  * Batches to different partitions fail independently, so stored records can follow a missing one. The resumption

@@ -5,6 +5,7 @@
  */
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { mayBeStored } from '../../admin-tools/records/import.ts'
 import { ClientError, type ProducerRecord, type RecordHeaders } from '../../client/index.ts'
 import { type Cluster, Producer, roundRobinPartitioner } from '../../client/internal.ts'
 import {
@@ -26,7 +27,7 @@ import { SIGNAL_EXIT_CODES } from '../unfinished-work.ts'
 import { BatchSender } from './batch-sender.ts'
 import { unescaped } from './bytes.ts'
 import { type CodecFlags, codecsOf, withCodecFlags, withWriterSchemaFlags } from './field-codec.ts'
-import { mayBeStored, produceAccount } from './produce-account.ts'
+import { produceAccount } from './produce-account.ts'
 import { type InputFlags, RecordInput } from './record-input.ts'
 import { parseInputEncoding } from './text-input.ts'
 

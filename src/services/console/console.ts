@@ -25,6 +25,7 @@ import { addConnectRoutes } from './routes/connect.ts'
 import { addDeadLetterRoutes } from './routes/dead-letters.ts'
 import { addDenialsRoute } from './routes/denials.ts'
 import { addGroupRoutes } from './routes/groups.ts'
+import { addImportRoutes } from './routes/imports.ts'
 import { addLoginRoutes } from './routes/login.ts'
 import { addPipelinesRoute } from './routes/pipelines.ts'
 import { addRecordRoutes } from './routes/records.ts'
@@ -66,8 +67,9 @@ function addRoutes(
   addDenialsRoute(router)
   addTopicRoutes(asUser, masks)
   addRecordRoutes(asUser, scans, guard)
+  addImportRoutes(asUser)
   addScanRoutes(asUser, scans)
-  addDeadLetterRoutes(asUser, scans)
+  addDeadLetterRoutes(asUser, scans, guard)
   addGroupRoutes(asUser, scans)
   addAdministrationRoutes(asUser)
   addUsageRoutes(asUser, prices)

@@ -27,6 +27,8 @@ export const consoleLimits = {
   scansMax: 16,
   scansPerSessionMax: 4,
   pageRecordsMax: 500,
+  /** Of a session's imports, and of its exports. */
+  rememberedTransfersMax: 100,
   previewLengthMax: 400,
   /** Of the fields that a row of the list can show as columns. */
   previewFieldsMax: 40,

@@ -104,7 +104,7 @@ describe('a form is executed once', { timeout: 60_000 }, () => {
       .getByLabel('File')
       .setInputFiles({ name: 'records.jsonl', mimeType: 'text/plain', buffer })
     await visit.click('Import')
-    await visit.see('The lines before line 5001 were imported')
+    await visit.see('5,000 records imported so far, and 10 lines without a response')
     await visit.submit('Import', 'Imported 5,010 records')
     expect(await recordCount('imported')).toBe(5_010)
   })

@@ -230,9 +230,9 @@ describe('records', () => {
       async () => (await shop.client.admin.listOffsets(['orders.dead-letters'], 'latest'))[0].offset,
     ).toBe(1)
     await visit.goTo('/topics/orders.dead-letters')
-    await visit.click('Send dead letters back')
+    await visit.click('Send all of the topic')
     await visit.see('1 dead letter to topic copy')
-    await visit.submit('Send', 'Sent 1 dead letter again')
+    await visit.submit('Send 1 letter', 'Sent 1 dead letter again')
     await eventually(() => received).toEqual([
       ['source', 'trace-id'],
       ['source', 'trace-id'],

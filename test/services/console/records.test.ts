@@ -108,7 +108,7 @@ describe('a scan', () => {
     [{ topic: 'absent' }, /absent/],
     [{ partition: 3 }, /no partition 3/],
     [{ limit: 501 }, /limit: expected an integer from 1 to 500/],
-    [{ from: 'offset' }, /at: expected an integer/],
+    [{ from: 'offset' }, /Offset: expected an integer/],
     [{ filter: 'value.n ==' }, /The filter is invalid/],
   ])('refuses %j', async (input, message) => {
     expect((await api.scan({ topic: 'numbers', ...input })).message).toMatch(message)
@@ -303,16 +303,21 @@ describe('contents', () => {
     const exported = async (name: string, format: string) =>
       (await fetch(`${service.url}/api/records/export?topic=${name}&from=oldest&format=${format}`)).text()
     const file = await exported(topic, 'jsonl')
-    const input = {
-      topic: await topicWith('copy', 2),
-      lines: file.split('\n'),
-      firstLine: 1,
-      keepPartition: true,
-    }
-    expect(
-      (await api.post('records/import', { ...input, lines: [...input.lines, '{"valeu":1}'] })).body.message,
-    ).toMatch(/^Line 5: unknown field "valeu"/)
-    expect((await api.post('records/import', input)).body).toEqual({ count: 3 })
+    const lines = file
+      .trim()
+      .split('\n')
+      .map((text, index) => ({ number: index + 1, text }))
+    const input = { topic: await topicWith('copy', 2), lines, keepPartition: true }
+    const misspelt = [...lines, { number: 5, text: '{"valeu":1}' }]
+    expect((await api.post('records/import', { ...input, lines: misspelt })).body.message).toMatch(
+      /^Line 5: unknown field "valeu"/,
+    )
+    expect((await api.post('records/import', { ...input, topicId: 'earlier' })).status).toBe(409)
+    expect((await api.post('records/import', input)).body).toEqual({
+      unsent: [],
+      unconfirmed: [],
+      error: null,
+    })
     expect(await exported('copy', 'jsonl')).toBe(file.replaceAll('"original"', '"copy"'))
     const csv = await exported(topic, 'csv')
     expect(csv).toContain(`"'=1+1","fe00"`)
@@ -331,8 +336,7 @@ describe('contents', () => {
     const { ends } = (await api.get('dead-letters/plan', { topic })).body
     await api.post('records/import', {
       topic,
-      lines: [JSON.stringify({ value: 'later', headers })],
-      firstLine: 1,
+      lines: [{ number: 1, text: JSON.stringify({ value: 'later', headers }) }],
     })
     expect((await api.post('dead-letters/resend', { topic, ends })).body).toEqual({ count: 1 })
     expect((await api.get('dead-letters/plan', { topic })).body).toMatchObject({ count: 1 })

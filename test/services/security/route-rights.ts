@@ -134,6 +134,7 @@ const sql = [
 
 const topic = { topic: '$' }
 const group = { group: '$' }
+const importedLine = { ...topic, lines: [{ number: 1, text: '{"value":"a"}' }] }
 const firstRecord = { ...topic, partition: 0, offset: 0 }
 const webConsole = [
   [/\/denials$/, [], { input: { scope: 'cluster' } }],
@@ -177,7 +178,17 @@ const webConsole = [
     { input: { ...topic, from: 'oldest', format: 'jsonl' }, lists: 'classified' },
   ],
   [/\/records\/produce$/, [WRITE], { input: { ...topic, key: null, value: null, headers: [] } }],
-  [/\/records\/import$/, [WRITE], { input: { ...topic, lines: ['{"value":"a"}'], firstLine: 1 } }],
+  // A session knows only its own exports and imports.
+  [/\/records\/(export-status|import-start)$/, [], { input: { id: 'none' } }],
+  [/\/records\/import-check$/, [DESCRIBE], { input: importedLine }],
+  [/\/records\/import$/, [WRITE], { input: importedLine }],
+  [/\/dead-letters\/sent$/, ['DESCRIBE group sluice-resend-$'], { input: topic, lists: 'current' }],
+  // The topic's record is no dead letter.
+  [
+    /\/dead-letters\/replace$/,
+    ['WRITE transactionalId sluice-resend-$', 'DESCRIBE group sluice-resend-$', READ],
+    { input: { ...topic, letter: { partition: 0, offset: 0 }, headers: [] }, fails: 409 },
+  ],
   [/\/dead-letters\/plan$/, [READ, 'DESCRIBE group sluice-resend-$'], { input: topic }],
   [
     /\/dead-letters\/resend$/,

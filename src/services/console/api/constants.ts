@@ -5,8 +5,8 @@ export const CSRF_HEADER = 'x-csrf-token'
 export const SUBMISSION_HEADER = 'x-submission-id'
 /** The `error_code` after which the browser fetches its session again, because the console may have restarted. */
 export const STALE_CSRF_TOKEN = 40_310
-/** The `error_code` of an import that was refused before any of its lines was sent. */
-export const INVALID_LINE = 40_010
+/** The `error_code` for an import that the session does not know, so that it cannot tell whether a batch was written. */
+export const UNKNOWN_IMPORT = 40_910
 
 /** The pages and the API of an additional cluster are under this path and its name. */
 export const CLUSTERS_PATH = '/clusters'

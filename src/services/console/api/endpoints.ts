@@ -5,7 +5,7 @@ import * as s from '../../common/http/api/schema.ts'
 import { verificationReport } from '../../common/http/api/verification.ts'
 import * as connect from './connect.ts'
 import { ABILITY_SCOPES, COMPATIBILITY_LEVELS } from './constants.ts'
-import { at, connectorName, name, partition, strings, subject, text } from './fields.ts'
+import { at, connectorName, name, nameOfAtMost, partition, strings, subject, text } from './fields.ts'
 import { pipelinesView } from './pipelines.ts'
 import { reading } from './readings.ts'
 import * as records from './records.ts'
@@ -13,7 +13,6 @@ import * as sql from './sql.ts'
 import * as views from './views.ts'
 
 const OFFSETS_MAX = 100_000
-const IMPORT_LINES_MAX = 10_000
 const ACLS_MAX = 100
 const LINES = ['application/x-ndjson']
 
@@ -58,6 +57,7 @@ const edit = {
   ),
 }
 const count = s.object({ count: s.integer })
+const transferId = nameOfAtMost(100)
 const topicEnds = s.array(views.partitionOffset)
 
 const resetInput = {
@@ -191,26 +191,39 @@ export const ENDPOINTS = {
   'records/export': {
     ...query(
       'Download all matching records',
-      { ...records.selectionInput, format: s.choice(['jsonl', 'csv']) },
+      { ...records.selectionInput, format: s.choice(['jsonl', 'csv']), id: s.optional(transferId) },
       s.string,
     ),
     produces: [...LINES, 'text/csv'],
   },
+  'records/export-status': query('Get the outcome of an export', { id: transferId }, records.exportStatus),
   'records/produce': command('Produce a record', records.recordInput, records.producedRecord),
+  'records/import-check': command('Check JSON lines against a topic', records.importInput),
+  'records/import-start': command('Get the id for an import', {}, s.object({ id: s.string })),
   'records/import': command(
-    'Produce records from JSON lines',
-    {
-      ...topic,
-      lines: s.array(s.rewritten(String, s.string), IMPORT_LINES_MAX),
-      firstLine: s.natural,
-      keepPartition: s.flag,
-    },
-    count,
+    'Produce records from JSON lines. With an id, a batch that arrives again gets its first result.',
+    { ...records.importInput, id: s.optional(transferId), sequence: s.withDefault(s.natural, 0) },
+    records.importResult,
+  ),
+  'dead-letters/sent': query(
+    'List the dead letters that have been sent',
+    topic,
+    reading(records.sentLetters),
+  ),
+  'dead-letters/replace': command(
+    "Send an edited record to a dead letter's source, and mark the letter as sent",
+    records.editedLetterInput,
+    s.object({ warnings: strings }),
   ),
   'dead-letters/plan': query(
     'Preview sending dead letters again',
     records.resendInput,
-    s.object({ count: s.integer, preview: strings, ends: s.array(records.recordPosition) }),
+    s.object({
+      count: s.integer,
+      sendCount: s.integer,
+      preview: strings,
+      ends: s.array(records.recordPosition),
+    }),
   ),
   'dead-letters/resend': command(
     'Send dead letters again, each once',

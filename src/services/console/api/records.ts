@@ -3,10 +3,11 @@
 import * as s from '../../common/http/api/schema.ts'
 import { consoleLimits } from '../limits.ts'
 import { DECODERS } from './constants.ts'
-import { at, integers, name, nameOfAtMost, partition, stringOrNull, text } from './fields.ts'
+import { at, integerOrNull, integers, name, nameOfAtMost, partition, stringOrNull, text } from './fields.ts'
 
 const HEADERS_MAX = 1_000
 const PARTITIONS_MAX = 100_000
+const IMPORT_LINES_MAX = 10_000
 
 const format = s.choice(['text', 'json', 'binary', 'number', 'avro', 'protobuf', 'json-schema'])
 
@@ -54,6 +55,30 @@ export type PayloadInput = s.Infer<typeof payloadInput>
 export const recordPosition = s.named('RecordPosition', s.object({ partition, offset: s.natural }))
 export type RecordPosition = s.Infer<typeof recordPosition>
 
+/** A reader's place. A null offset stands for the end of a partition that was offline when the reader started. */
+const cursor = s.named(
+  'Cursor',
+  s.object({
+    topicId: s.string,
+    positions: s.array(s.object({ partition, offset: s.nullable(s.natural) }), PARTITIONS_MAX),
+  }),
+)
+export type Cursor = s.Infer<typeof cursor>
+
+/** The counts are distances of offsets, which include compacted records and transaction markers. */
+export const recordAccount = s.named(
+  'RecordAccount',
+  s.object({
+    readableCount: s.integer,
+    /** In or behind an open transaction. */
+    heldCount: s.integer,
+    /** Not due yet, under `delivery.delay.ms`. */
+    delayedCount: s.integer,
+    nextDueMs: integerOrNull,
+  }),
+)
+export type RecordAccount = s.Infer<typeof recordAccount>
+
 export const producedRecord = s.object({
   ...recordPosition.fields,
   /** Likely mistakes in the text, which was encoded nevertheless. */
@@ -91,19 +116,43 @@ export type RecordPreview = s.Infer<typeof recordPreview>
 
 export const recordView = s.object({
   ...recordPreview.fields,
-  headers: s.array(s.object({ key: s.string, value: s.nullable(payload) })),
+  headers: s.array(
+    s.object({
+      key: s.string,
+      value: s.nullable(payload),
+      /** Set if the writer of a dead letter has added it. */
+      isFailure: s.optional(s.boolean),
+    }),
+  ),
   isMasked: s.boolean,
 })
 export type RecordView = s.Infer<typeof recordView>
 
-export const recordInput = {
-  topic: name,
-  partition: s.optional(partition),
+const contentsInput = {
   key: s.nullable(payloadInput),
   value: s.nullable(payloadInput),
   headers: s.array(s.object({ key: text, value: s.nullable(payloadInput) }), HEADERS_MAX),
 }
+export type ContentsInput = s.InferFields<typeof contentsInput>
+
+export const recordInput = { topic: name, partition: s.optional(partition), ...contentsInput }
 export type RecordInput = s.InferFields<typeof recordInput>
+
+export const importInput = {
+  topic: name,
+  topicId: s.described('If the topic has another, the response is 409.', s.optional(s.string)),
+  keepPartition: s.flag,
+  lines: s.array(s.object({ number: s.natural, text }), IMPORT_LINES_MAX),
+}
+
+/** Every line in neither list was written. */
+export const importResult = s.object({ unsent: integers, unconfirmed: integers, error: stringOrNull })
+export type ImportResult = s.Infer<typeof importResult>
+
+export const editedLetterInput = { topic: name, letter: recordPosition, ...contentsInput }
+
+/** By partition, the ranges of offsets whose letters have been sent. `to` is exclusive. */
+export const sentLetters = s.array(s.object({ partition, from: s.natural, to: s.natural }))
 
 export const resendInput = {
   topic: name,
@@ -123,10 +172,7 @@ export const selectionInput = {
   topic: name,
   from: s.choice(['newest', 'oldest', 'offset', 'time', 'live']),
   at: s.described('The offset, or the time in milliseconds.', at),
-  until: s.described(
-    'Each partition ends before the first record of this time, in milliseconds.',
-    s.optional(s.natural),
-  ),
+  until: s.described('Only records with an earlier timestamp match. In milliseconds.', s.optional(s.integer)),
   partition: s.optional(s.natural),
   search: s.described(
     'A text in the key, the value or a header, ignoring case.',
@@ -142,8 +188,8 @@ export const scanInput = {
   withFields: s.optional(s.flag),
   limit: s.optional(s.between(1, consoleLimits.pageRecordsMax)),
   cursor: s.described(
-    'That of the previous page, or of a live tail that has stopped.',
-    s.optional(s.array(recordPosition, PARTITIONS_MAX)),
+    'That of the previous page or of a live tail that has stopped, or the origin of an earlier scan.',
+    s.optional(cursor),
   ),
 }
 export type ScanInput = s.InferFields<typeof scanInput>
@@ -161,9 +207,22 @@ const scanProgress = s.object({
   /** The records that could not be decoded with their schema, so that a search may have missed them. */
   undecodedCount: s.integer,
   firstUndecoded: stringOrNull,
+  /** Of the selected partitions that are online. */
+  account: recordAccount,
+  /** The offsets that were deleted before the scan reached them. */
+  deletedCount: s.integer,
   offlinePartitions: integers,
 })
 export type ScanProgress = s.Infer<typeof scanProgress>
+
+export const exportStatus = s.object({
+  state: s.choice(['unknown', 'running', 'done', 'failed']),
+  count: s.integer,
+  /** Set when it is done. */
+  progress: s.nullable(scanProgress),
+  error: stringOrNull,
+})
+export type ExportStatus = s.Infer<typeof exportStatus>
 
 /** One line of a scan's response. `page` replaces the earlier records of this scan, and `live` adds newer ones. */
 export const scanEvent = s.union(
@@ -171,9 +230,13 @@ export const scanEvent = s.union(
     type: s.choice(['page', 'live']),
     records: s.array(recordPreview),
     progress: scanProgress,
-    cursor: s.described('Where a live tail resumes.', s.optional(s.array(recordPosition))),
+    origin: s.described(
+      'Where the scan has started. The first line has it, and so has the first of a topic that was created again.',
+      s.optional(cursor),
+    ),
+    cursor: s.described('Where a live tail resumes.', s.optional(cursor)),
   }),
-  s.object({ type: s.choice(['end']), cursor: s.nullable(s.array(recordPosition)) }),
+  s.object({ type: s.choice(['end']), cursor: s.nullable(cursor) }),
   s.object({ type: s.choice(['error']), message: s.string }),
 )
 export type ScanEvent = s.Infer<typeof scanEvent>

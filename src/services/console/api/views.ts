@@ -1,6 +1,7 @@
 /** What the console's API returns of a cluster. */
 import * as s from '../../common/http/api/schema.ts'
 import { integerOrNull, integers, name, stringOrNull, strings, subject, text } from './fields.ts'
+import { recordAccount } from './records.ts'
 
 export const MECHANISMS = ['scram-sha-512', 'scram-sha-256', 'plain', 'oauthbearer'] as const
 export type Mechanism = (typeof MECHANISMS)[number]
@@ -130,6 +131,7 @@ const partitionView = s.named(
     replicas: integers,
     isr: integers,
     startOffset: integerOrNull,
+    /** The high watermark, also if consumers stop before it. */
     endOffset: integerOrNull,
     /** On disk, of the largest replica. */
     sizeBytes: integerOrNull,
@@ -142,6 +144,7 @@ export type PartitionLayout = Pick<PartitionView, 'partition' | 'leader' | 'repl
 
 export const topicSummary = s.object({
   name: s.string,
+  topicId: s.string,
   isInternal: s.boolean,
   service,
   partitionCount: s.integer,
@@ -152,8 +155,10 @@ export const topicSummary = s.object({
   underReplicatedCount: s.integer,
   /** The partitions that have a leader, but refuse writes with acks=all. They may be under-replicated too. */
   notWritableCount: s.integer,
-  /** The distance between the first and last offsets, which includes compacted records and transaction markers. */
+  /** The offsets that can be read, which include compacted records and transaction markers. Null if a partition is offline. */
   recordCount: integerOrNull,
+  /** Of the partitions that are online. */
+  account: recordAccount,
   sizeBytes: integerOrNull,
   /** In tiered storage. Null if a partition is not tiered. */
   remoteBytes: integerOrNull,

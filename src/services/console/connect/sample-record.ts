@@ -14,7 +14,7 @@ const TIMEOUT_MS = 5_000
 
 /** A new sink starts at the oldest records. A tombstone says nothing about the values. */
 async function readOldest({ client, clock }: Session, topic: string): Promise<ConsumerRecord | null> {
-  const { ranges } = await rangesOf(client.admin, { topic, from: 'oldest' })
+  const { ranges } = await rangesOf(client.admin, { topic })
   const reader = new RangeReader(client, topic, false)
   try {
     for await (const records of reader.read(ranges, timeoutSignal(clock, TIMEOUT_MS))) {

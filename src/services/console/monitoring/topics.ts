@@ -1,6 +1,7 @@
 /** Reads the brokers and the topics that a user may describe, with their offsets and sizes. */
 
-import { availableOffsets, succeeded, sum, sumOrNull } from '../../../admin-tools/partial-results.ts'
+import { succeeded, sum, sumOrNull } from '../../../admin-tools/partial-results.ts'
+import { fetchAccounts, type PartitionAccount, totalOf } from '../../../admin-tools/records/account.ts'
 import { serviceOfTopic } from '../../../admin-tools/service-state.ts'
 import type { LogDir } from '../../../client/index.ts'
 import {
@@ -28,7 +29,11 @@ export interface TopicsSnapshot {
 const REGISTRY_TOPIC = '_schemas'
 
 /** By partition name. */
-type Amounts = Readonly<Record<'starts' | 'ends' | 'sizes' | 'remoteSizes', ReadonlyMap<string, number>>>
+interface Amounts {
+  readonly accounts: ReadonlyMap<string, PartitionAccount>
+  readonly sizes: ReadonlyMap<string, number>
+  readonly remoteSizes: ReadonlyMap<string, number>
+}
 
 export const isUserTopic = ({ isInternal, service }: TopicView): boolean => !isInternal && !service
 
@@ -44,7 +49,7 @@ function sizesOf(directories: readonly LogDir[], field: 'sizeBytes' | 'remoteByt
 
 function topicView(
   metadata: TopicMetadata,
-  { starts, ends, sizes, remoteSizes }: Amounts,
+  { accounts, sizes, remoteSizes }: Amounts,
   notWritableCount: number,
 ): TopicView {
   const topic = metadata.name ?? ''
@@ -56,16 +61,19 @@ function topicView(
         leader: numberOrNull(leaderId),
         replicas: replicaNodes,
         isr: isrNodes,
-        startOffset: starts.get(name) ?? null,
-        endOffset: ends.get(name) ?? null,
+        startOffset: accounts.get(name)?.start ?? null,
+        endOffset: accounts.get(name)?.end ?? null,
         sizeBytes: sizes.get(name) ?? null,
         remoteBytes: remoteSizes.get(name) ?? null,
       }
     })
     .sort((a, b) => a.partition - b.partition)
   const online = partitions.filter(({ leader }) => leader !== null)
+  const known = partitions.flatMap(({ partition }) => accounts.get(partitionName({ topic, partition })) ?? [])
+  const account = totalOf(known)
   return {
     name: topic,
+    topicId: metadata.topicId,
     isInternal: metadata.isInternal || topic === REGISTRY_TOPIC,
     service: serviceOfTopic(topic),
     partitionCount: partitions.length,
@@ -74,11 +82,8 @@ function topicView(
     unavailableCount: online.filter(({ endOffset }) => endOffset === null).length,
     underReplicatedCount: online.filter(({ isr, replicas }) => isr.length < replicas.length).length,
     notWritableCount,
-    recordCount: sumOrNull(
-      partitions.map(({ startOffset, endOffset }) =>
-        startOffset === null || endOffset === null ? null : endOffset - startOffset,
-      ),
-    ),
+    recordCount: known.length === partitions.length ? account.readableCount : null,
+    account,
     sizeBytes: sumOrNull(partitions.map(({ sizeBytes }) => sizeBytes)),
     remoteBytes: sumOrNull(partitions.map(({ remoteBytes }) => remoteBytes)),
     partitions,
@@ -126,19 +131,21 @@ export async function loadTopics(cluster: Cluster, names: readonly string[] | nu
   const led = found.flatMap(({ name, partitions }) =>
     partitions
       .filter(({ leaderId }) => leaderId >= 0)
-      .map(({ partitionIndex }) => ({ topic: name ?? '', partition: partitionIndex })),
+      .map(({ partitionIndex, leaderId }) => ({
+        topic: name ?? '',
+        partition: partitionIndex,
+        leader: leaderId,
+      })),
   )
   const brokerIds = response.brokers.map(({ nodeId }) => nodeId)
   const timeMs = cluster.world.clock.wallMs()
-  const [ends, starts, directories, notWritable] = await Promise.all([
-    availableOffsets(admin, led, 'latest'),
-    availableOffsets(admin, led, 'earliest'),
+  const [accounts, directories, notWritable] = await Promise.all([
+    fetchAccounts(cluster, led, ONCE),
     succeeded(admin.describeLogDirs(brokerIds, ONCE)),
     fetchNotWritableCounts(cluster, found),
   ])
   const amounts = {
-    starts,
-    ends,
+    accounts,
     sizes: sizesOf(directories, 'sizeBytes'),
     remoteSizes: sizesOf(directories, 'remoteBytes'),
   }

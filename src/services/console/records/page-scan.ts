@@ -7,15 +7,14 @@
  */
 
 import { sum } from '../../../admin-tools/partial-results.ts'
-import type { OffsetRange, RangeReader } from '../../../admin-tools/records/range-reader.ts'
+import type { OffsetRange } from '../../../admin-tools/records/range-reader.ts'
 import type { ConsumerRecord } from '../../../client/index.ts'
 import type { RecordPosition, RecordPreview } from '../api/records.ts'
 import type { Payloads } from './payloads.ts'
-import type { Selection } from './selection.ts'
+import type { TopicReader } from './topic-reader.ts'
 
 export interface PageScanOptions {
-  readonly reader: RangeReader
-  readonly selection: Selection
+  readonly reader: TopicReader
   readonly payloads: Payloads
   readonly isBackwards: boolean
   readonly limit: number
@@ -64,7 +63,7 @@ export class PageScan {
     this.#direction = options.isBackwards ? -1 : 1
     const windowSize = Math.ceil((2 * options.limit) / Math.max(2, ranges.length))
     this.#scans = ranges.map((whole) => ({ whole, rest: whole, windowSize, rank: -Infinity, matchCount: 0 }))
-    options.selection.counts.offsetCount = sum(ranges.map(({ start, end }) => end - start))
+    options.reader.counts.offsetCount = sum(ranges.map(({ start, end }) => end - start))
   }
 
   get records(): RecordPreview[] {
@@ -72,7 +71,7 @@ export class PageScan {
   }
 
   /** Where the next page starts in each partition. Null if this page is the last. */
-  get cursor(): RecordPosition[] | null {
+  get positions(): RecordPosition[] | null {
     if (!this.#hasDropped && this.#scans.every(({ rest }) => rest.start >= rest.end)) return null
     const { isBackwards } = this.#options
     const last = new Map(
@@ -119,7 +118,7 @@ export class PageScan {
   }
 
   async #addBatch(window: Window, records: readonly ConsumerRecord[]): Promise<void> {
-    const { selection, payloads, reader, isBackwards, limit } = this.#options
+    const { payloads, reader, isBackwards, limit } = this.#options
     const first = records[0] as ConsumerRecord
     const last = records.at(-1) as ConsumerRecord
     window.furthestTimestampMs = isBackwards
@@ -129,14 +128,14 @@ export class PageScan {
     this.#advance(window, last.offset + 1)
     const nearest = <Item>(items: readonly Item[]): Item[] =>
       isBackwards ? items.slice(-limit) : items.slice(0, limit)
-    const matches = await selection.select(records)
+    const matches = await reader.select(records)
     this.#hasDropped ||= window.matches.length + matches.length >= limit
     window.matches = nearest([...window.matches, ...(await payloads.previews(nearest(matches)))])
     if (!isBackwards && window.matches.length === limit) reader.finish(first.partition)
   }
 
   #advance(window: Window, offset: number): void {
-    this.#options.selection.counts.passedCount += offset - window.readOffset
+    this.#options.reader.counts.passedCount += offset - window.readOffset
     window.readOffset = offset
   }
 

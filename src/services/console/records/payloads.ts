@@ -5,7 +5,7 @@ import { decodeAs, plainPayload } from '../../../admin-tools/records/decoders.ts
 import { type Part, RecordTexts } from '../../../admin-tools/records/record-texts.ts'
 import { SchemaDecoder } from '../../../admin-tools/records/schema-decoder.ts'
 import type { ConsumerRecord } from '../../../client/index.ts'
-import { readFailure } from '../../../common/dead-letter-headers.ts'
+import { originalHeaders, readFailure } from '../../../common/dead-letter-headers.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
 import type { Decoder, DecodingInput, Payload, RecordPreview, RecordView } from '../api/records.ts'
@@ -79,7 +79,15 @@ export class Payloads extends RecordTexts {
 
   async view(record: ConsumerRecord): Promise<RecordView> {
     await this.schemas.load([record.key, record.value])
-    return { ...this.#describe(record), headers: this.#headersOf(record), isMasked: this.isMasked(record) }
+    const own = new Set(
+      readFailure(record.headers) === null ? record.headers : originalHeaders(record.headers),
+    )
+    const headers = this.#headersOf(record).map((header, index) =>
+      own.has(record.headers[index] as ConsumerRecord['headers'][number])
+        ? header
+        : { ...header, isFailure: true },
+    )
+    return { ...this.#describe(record), headers, isMasked: this.isMasked(record) }
   }
 
   protected override isPlain(record: ConsumerRecord, part: Part): boolean {

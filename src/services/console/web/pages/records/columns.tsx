@@ -102,6 +102,8 @@ function fieldColumn(path: string, index: number): Column<RecordPreview> {
 const CAUSE_COLUMN: Column<RecordPreview> = {
   title: 'Cause',
   width: 240,
+  isOptional: true,
+  priority: 5,
   cell: ({ cause = '' }) => <div className="two-lines">{visible(cause)}</div>,
 }
 
@@ -120,6 +122,7 @@ export function recordColumns(
   fields: readonly string[],
   expanded: ReadonlySet<string>,
   onToggle: (id: string) => void,
+  leading: readonly Column<RecordPreview>[],
 ): Column<RecordPreview>[] {
   const toggle = (record: RecordPreview) => (
     <Button
@@ -148,6 +151,7 @@ export function recordColumns(
   }
   return [
     { title: 'Details', kind: 'actions', width: 40, cell: toggle },
+    ...leading,
     {
       title: 'Time',
       width: 205,
@@ -168,6 +172,9 @@ export function recordColumns(
       title: 'Key',
       kind: 'code',
       width: keyWidth(records),
+      // A phone has room for a dead letter's value only without it.
+      isOptional: hasCauses,
+      priority: 4,
       cell: ({ key }) => <Preview payload={key} />,
     },
     ...(fields.length === 0 ? [value] : fields.map(fieldColumn)),

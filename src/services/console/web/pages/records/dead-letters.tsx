@@ -14,6 +14,12 @@ interface SendBackProps {
   readonly records?: readonly RecordPosition[] | undefined
 }
 
+/** The letters that are left out are only marked. */
+function submitLabelOf(plan: { readonly count: number; readonly sendCount: number } | undefined): string {
+  if (!plan?.count) return 'Send'
+  return plan.sendCount === 0 ? 'Mark as sent' : `Send ${countOf(plan.sendCount, 'letter')}`
+}
+
 export function SendBackDialog({ topic, records }: SendBackProps) {
   const [to, setTo] = useState('')
   const topics = useApi('topics', {}, { refreshMs: false }).data ?? []
@@ -34,8 +40,8 @@ export function SendBackDialog({ topic, records }: SendBackProps) {
 
   return (
     <FormDialog
-      title={`Send ${records ? countOf(records.length, 'dead letter') : 'the dead letters'} of ${topic} again?`}
-      submitLabel="Send"
+      title={`Send ${records ? countOf(records.length, 'dead letter') : 'all unsent dead letters'} of ${topic} again?`}
+      submitLabel={submitLabelOf(plan.data)}
       canSubmit={!plan.isFetching && Boolean(plan.data?.count)}
       onSubmit={send}
     >

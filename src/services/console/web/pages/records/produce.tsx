@@ -1,8 +1,14 @@
-/** Produces a new record, or an edited copy of one. */
+/** Produces a new record, an edited copy of one, or an edit in place of a dead letter. */
 
 import { Plus, X } from 'lucide-react'
-import { useState } from 'react'
-import type { Payload, PayloadInput, RecordPosition, RecordView } from '../../../api/records.ts'
+import { type ReactNode, useState } from 'react'
+import type {
+  ContentsInput,
+  Payload,
+  PayloadInput,
+  RecordPosition,
+  RecordView,
+} from '../../../api/records.ts'
 import type { TopicSchema, TopicView } from '../../../api/views.ts'
 import { command, lastKnown, useApi, useFeature, useFeatures } from '../../lib/api.ts'
 import { indentJson } from '../../lib/format.ts'
@@ -157,15 +163,28 @@ interface Start {
   readonly warning?: string | undefined
 }
 
-function ProduceForm({ topic, start }: { readonly topic: TopicView; readonly start: Start }) {
+/** The fields of a record's key, value and headers, and what they hold. `topic` names the subjects. */
+function useContents(topic: string, start: Start): [ContentsInput, ReactNode] {
   const [key, setKey] = useState(start.key)
   const [value, setValue] = useState(start.value)
   const [headers, setHeaders] = useState<Header[]>(
     start.headers?.map((header, id) => ({ id, key: header.key, value: inputOf(header.value) })) ?? [],
   )
+  const fields = (
+    <>
+      <PayloadField label="Key" topic={topic} value={key} onChange={setKey} />
+      <PayloadField label="Value" topic={topic} value={value} onChange={setValue} />
+      <HeaderFields headers={headers} onChange={setHeaders} />
+    </>
+  )
+  return [{ key, value, headers }, fields]
+}
+
+function ProduceForm({ topic, start }: { readonly topic: TopicView; readonly start: Start }) {
+  const [contents, fields] = useContents(topic.name, start)
   const produce = async (values: FormValues): Promise<string> => {
     const partition = values('partition') === '' ? undefined : Number(values('partition'))
-    const written = await command('records/produce', { topic: topic.name, partition, key, value, headers })
+    const written = await command('records/produce', { topic: topic.name, partition, ...contents })
     navigate(urlWith({ record: '' }), { replace: true })
     onRecordsWritten()
     const outcome = `Produced offset ${written.offset} of ${topic.name}-${written.partition}`
@@ -174,9 +193,7 @@ function ProduceForm({ topic, start }: { readonly topic: TopicView; readonly sta
   return (
     <FormDialog title={`Produce to ${topic.name}`} shape="wide" submitLabel="Produce" onSubmit={produce}>
       {start.warning && <Notice tone="warning">{start.warning}</Notice>}
-      <PayloadField label="Key" topic={topic.name} value={key} onChange={setKey} />
-      <PayloadField label="Value" topic={topic.name} value={value} onChange={setValue} />
-      <HeaderFields headers={headers} onChange={setHeaders} />
+      {fields}
       <div className="row">
         <SelectField
           label="Partition"
@@ -186,6 +203,30 @@ function ProduceForm({ topic, start }: { readonly topic: TopicView; readonly sta
         />
         <span />
       </div>
+    </FormDialog>
+  )
+}
+
+interface LetterFormProps {
+  readonly topic: string
+  readonly letter: RecordPosition
+  readonly source: string
+  readonly start: Start
+}
+
+function LetterForm({ topic, letter, source, start }: LetterFormProps) {
+  const [contents, fields] = useContents(source, start)
+  const send = async (): Promise<string> => {
+    const { warnings } = await command('dead-letters/replace', { topic, letter, ...contents })
+    navigate(urlWith({ record: '' }), { replace: true })
+    return [`Sent the edited record to ${source}`, ...warnings].join('. Warning: ')
+  }
+  return (
+    <FormDialog title={`Send an edited record to ${source}`} shape="wide" submitLabel="Send" onSubmit={send}>
+      <p className="muted">
+        Every group that reads {source} gets it in place of the dead letter, which then counts as sent.
+      </p>
+      {fields}
     </FormDialog>
   )
 }
@@ -235,8 +276,15 @@ export function ResendDialog({
       </Dialog>
     )
 
-  const { key, value, headers } = record
+  const { key, value, headers, sourceTopic } = record
+  const start = { key: inputOf(key), value: inputOf(value), headers, partition }
+  if (sourceTopic === null) return <ProduceForm topic={topic} start={start} />
   return (
-    <ProduceForm topic={topic} start={{ key: inputOf(key), value: inputOf(value), headers, partition }} />
+    <LetterForm
+      topic={topic.name}
+      letter={{ partition, offset }}
+      source={sourceTopic}
+      start={{ ...start, headers: headers.filter(({ isFailure }) => !isFailure) }}
+    />
   )
 }

@@ -5,8 +5,10 @@ import type { TopicDetails } from '../../../api/views.ts'
 import { useApi } from '../../lib/api.ts'
 import { bytes, localTime } from '../../lib/format.ts'
 import { Action, Dialog } from '../../ui/dialogs.tsx'
+import { Badge } from '../../ui/layout.tsx'
 import { Loaded } from '../../ui/states.tsx'
 import { SendBackDialog } from './dead-letters.tsx'
+import { useSentLetters } from './letter-list.tsx'
 import { ResendDialog } from './produce.tsx'
 import { Headers, PayloadSection } from './record-contents.tsx'
 
@@ -27,14 +29,17 @@ function useRecord({
 
 /** A copy of a masked record would hold the mask instead of its fields. */
 function Actions({ topic, record }: { readonly topic: TopicDetails; readonly record: RecordView }) {
+  const { sourceTopic } = record
+  const { isSent } = useSentLetters(topic.name, sourceTopic !== null)
+  if (sourceTopic !== null && isSent(record)) return <Badge tone="good">Sent</Badge>
   return (
     <>
-      {record.sourceTopic !== null && (
+      {sourceTopic !== null && (
         <Action
-          label={`Send back to ${record.sourceTopic}`}
+          label={`Send back to ${sourceTopic}`}
           icon={Undo2}
           needs="topic:write"
-          on={record.sourceTopic}
+          on={sourceTopic}
           dialog={<SendBackDialog topic={topic.name} records={[record]} />}
         />
       )}
@@ -43,7 +48,7 @@ function Actions({ topic, record }: { readonly topic: TopicDetails; readonly rec
           label="Edit and resend"
           icon={Pencil}
           needs="topic:write"
-          on={topic.name}
+          on={sourceTopic ?? topic.name}
           dialog={<ResendDialog topic={topic} position={record} />}
         />
       )}

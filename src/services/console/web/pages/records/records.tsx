@@ -1,36 +1,35 @@
 /** The records of a topic. */
-import { Download, Play, Square, Undo2, Upload } from 'lucide-react'
+import { Download, Play, Square, Upload } from 'lucide-react'
 import { useState } from 'react'
 import type { ScanInput } from '../../../api/records.ts'
 import type { TopicDetails } from '../../../api/views.ts'
-import { count, countOf } from '../../lib/format.ts'
+import { count, countOf, visible } from '../../lib/format.ts'
 import { useParameter } from '../../lib/location.ts'
 import { Button } from '../../ui/controls.tsx'
 import { Action, GuardedButton, openDialog } from '../../ui/dialogs.tsx'
 import { Badge, Card } from '../../ui/layout.tsx'
 import { Empty, Failure, Loading, Notice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
+import { Omissions, waitingPhrases } from './account.tsx'
 import { FieldChooser, idOf, recordColumns, useFieldChoice } from './columns.tsx'
-import { SendBackDialog } from './dead-letters.tsx'
+import { ExportDialog } from './export.tsx'
+import { ImportDialog } from './import.tsx'
+import { LetterBar, letterColumn, useLetterList } from './letter-list.tsx'
 import { ExpandedRecord, RecordDrawer } from './record-views.tsx'
 import { ScanForm, useScanInput } from './scan-form.tsx'
-import { ExportDialog, ImportDialog } from './transfer.tsx'
-import { type Scan, useScan } from './use-scan.ts'
-
-/** Their positions travel in a URL. */
-const SELECTED_LETTERS_MAX = 500
+import { RECORDS_MAX, type Scan, useScan } from './use-scan.ts'
 
 function statusText(
-  { records, progress, status, cursor, olderCount, earlierSkippedCount }: Scan,
-  { from, search, filter }: ScanInput,
+  { records, progress, status, cursor, olderCount }: Scan,
+  { search, filter }: ScanInput,
 ): string {
-  const skippedCount = earlierSkippedCount + (progress?.skippedCount ?? 0)
   const parts = [
     status === 'stopped' && 'Stopped',
-    `${cursor === null || from === 'live' ? '' : 'The first '}${countOf(records.length, 'record')}`,
+    `${status === 'done' && cursor !== null ? 'The first ' : ''}${countOf(records.length, 'record')}`,
     (search || filter) && progress && `${count(progress.scannedCount)} scanned`,
     olderCount && `${count(olderCount)} older no longer shown`,
-    skippedCount && `${count(skippedCount)} skipped to keep up`,
+    progress?.skippedCount && `${count(progress.skippedCount)} skipped to keep up`,
+    ...(progress ? waitingPhrases(progress.account) : []),
   ]
   return parts.filter(Boolean).join(' · ')
 }
@@ -38,18 +37,15 @@ function statusText(
 function StatusBar({
   scan,
   input,
-  isMasked,
+  topic,
 }: {
   readonly scan: Scan
   readonly input: ScanInput
-  readonly isMasked: boolean
+  readonly topic: TopicDetails
 }) {
   const { status, progress } = scan
+  const { isMasked } = topic
   const isLive = input.from === 'live'
-  const isSearch = (input.search ?? input.filter) !== undefined
-  const deadLetters = scan.records
-    .filter(({ sourceTopic }) => sourceTopic !== null)
-    .slice(0, SELECTED_LETTERS_MAX)
   return (
     <div className="scan-status">
       {isLive &&
@@ -72,25 +68,13 @@ function StatusBar({
       )}
       {isMasked && <Badge tone="info">Masked</Badge>}
       <span className="end" />
-      {deadLetters.length > 0 && (
-        <Action
-          label={
-            isSearch ? `Send ${countOf(deadLetters.length, 'dead letter')} back` : 'Send dead letters back'
-          }
-          icon={Undo2}
-          variant="quiet"
-          needs="topic:write"
-          on={deadLetters[0]?.sourceTopic ?? undefined}
-          dialog={<SendBackDialog topic={input.topic} records={isSearch ? deadLetters : undefined} />}
-        />
-      )}
       <Action
         label="Import"
         icon={Upload}
         variant="quiet"
         needs="topic:write"
         on={input.topic}
-        dialog={<ImportDialog topic={input.topic} />}
+        dialog={<ImportDialog topic={topic} />}
       />
       <GuardedButton
         label="Export"
@@ -98,38 +82,29 @@ function StatusBar({
         on={input.topic}
         icon={Download}
         variant="quiet"
-        onClick={() => openDialog(<ExportDialog input={input} isMasked={isMasked} />)}
+        onClick={() =>
+          openDialog(<ExportDialog input={input} isMasked={isMasked} account={progress?.account} />)
+        }
       />
     </div>
   )
 }
 
-function Warnings({ scan: { progress, error, records } }: { readonly scan: Scan }) {
-  const {
-    failedCount = 0,
-    firstFailure,
-    undecodedCount = 0,
-    firstUndecoded,
-    offlinePartitions = [],
-  } = progress ?? {}
+function Warnings({ scan: { progress, error, records, isRecreated } }: { readonly scan: Scan }) {
+  const problems = records.flatMap(({ key, value }) => value?.problem ?? key?.problem ?? [])
   return (
     <>
       {error !== null && records.length > 0 && <Notice tone="bad">{error.message}</Notice>}
-      {offlinePartitions.length > 0 && (
+      {isRecreated && (
         <Notice tone="warning">
-          These partitions are offline, so their records are missing: {offlinePartitions.join(', ')}
+          The topic was deleted and created again. The list now has the records of the new topic.
         </Notice>
       )}
-      {undecodedCount > 0 && (
+      {progress && <Omissions progress={progress} />}
+      {problems[0] !== undefined && !progress?.undecodedCount && (
         <Notice tone="warning">
-          {countOf(undecodedCount, 'record')} could not be decoded, so a match may have been missed.{' '}
-          {firstUndecoded}
-        </Notice>
-      )}
-      {failedCount > 0 && (
-        <Notice tone="info">
-          The filter failed on {countOf(failedCount, 'record')}, which do not match. The first error:{' '}
-          {firstFailure}
+          Shown as bytes: {countOf(problems.length, 'record')} that could not be decoded.{' '}
+          {visible(problems[0])}
         </Notice>
       )}
     </>
@@ -141,6 +116,16 @@ function NoRecords({ scan, input }: { readonly scan: Scan; readonly input: ScanI
     return <Failure error={scan.error} onRetry={input.from === 'live' ? scan.loadMore : scan.restart} />
   if (scan.status !== 'running' && scan.progress?.undecodedCount)
     return <Empty title="The search is incomplete" />
+  const { delayedCount = 0, heldCount = 0 } = scan.progress?.account ?? {}
+  if (scan.status !== 'running' && delayedCount + heldCount > 0)
+    return (
+      <Empty
+        title={input.filter || input.search ? 'No readable record matches' : 'No record can be read yet'}
+      >
+        {delayedCount > 0 && <p>The topic's delivery.delay.ms holds each record back until it is due.</p>}
+        {heldCount > 0 && <p>"Include uncommitted records" shows those in and behind an open transaction.</p>}
+      </Empty>
+    )
   const title = input.filter
     ? 'No record matches the filter'
     : input.search
@@ -152,7 +137,8 @@ function NoRecords({ scan, input }: { readonly scan: Scan; readonly input: ScanI
 
 export function Records({ topic }: { readonly topic: TopicDetails }) {
   const input = useScanInput(topic.name)
-  const scan = useScan(input)
+  const scan = useScan(input, topic.topicId)
+  const letters = useLetterList(topic.name, topic.topicId, scan.records)
   const [opened, setOpened] = useParameter('record')
   const [partition = 0, offset = 0] = opened.split('-').map(Number)
   const choice = useFieldChoice(scan.records)
@@ -164,12 +150,19 @@ export function Records({ topic }: { readonly topic: TopicDetails }) {
     <Card>
       <ScanForm topic={topic} input={input} onRepeat={scan.restart} />
       <FieldChooser choice={choice} />
-      <StatusBar scan={scan} input={input} isMasked={topic.isMasked} />
+      <StatusBar scan={scan} input={input} topic={topic} />
+      <LetterBar topic={topic.name} list={letters} />
       <Warnings scan={scan} />
       <Table
         label="Records"
         rows={scan.records}
-        columns={recordColumns(scan.records, choice.chosen, expanded, toggle)}
+        columns={recordColumns(
+          scan.records,
+          choice.chosen,
+          expanded,
+          toggle,
+          letters.letters.length > 0 ? [letterColumn(letters)] : [],
+        )}
         expansion={{
           keys: expanded,
           detailOf: (record) => <ExpandedRecord topic={topic} position={record} decoding={input} />,
@@ -179,10 +172,17 @@ export function Records({ topic }: { readonly topic: TopicDetails }) {
       />
       {scan.status === 'done' && scan.cursor !== null && (
         <footer>
-          <Button
-            label={input.from === 'newest' ? 'Load older records' : 'Load newer records'}
-            onClick={scan.loadMore}
-          />
+          {scan.records.length < RECORDS_MAX ? (
+            <Button
+              label={input.from === 'newest' ? 'Load older records' : 'Load newer records'}
+              onClick={scan.loadMore}
+            />
+          ) : (
+            <p className="muted">
+              A list holds {count(RECORDS_MAX)} records. For the others, choose a time or an offset, or export
+              them.
+            </p>
+          )}
         </footer>
       )}
       {opened !== '' && (

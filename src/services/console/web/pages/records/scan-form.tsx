@@ -3,7 +3,6 @@ import { Search, SlidersHorizontal } from 'lucide-react'
 import { type ChangeEvent, useState } from 'react'
 import type { Decoder, ScanInput } from '../../../api/records.ts'
 import type { TopicDetails, TopicView } from '../../../api/views.ts'
-import { localTime } from '../../lib/format.ts'
 import { navigate, urlWith, useParameters } from '../../lib/location.ts'
 import { Button, Checkbox, type Option, SelectField, TextField } from '../../ui/controls.tsx'
 
@@ -45,7 +44,8 @@ export function useScanInput(topic: string): ScanInput {
     topic,
     from: (parameters.get('from') ?? 'newest') as ScanInput['from'],
     at: number('at'),
-    until: number('until'),
+    // A live view has no such field.
+    until: parameters.get('from') === 'live' ? undefined : number('until'),
     partition: number('partition'),
     search: parameters.get('text') || undefined,
     filter: parameters.get('filter') || undefined,
@@ -62,7 +62,7 @@ export function partitionOptions({ partitions }: TopicView, none: string): Optio
 }
 
 function fieldTime(ms: number): string {
-  return localTime(ms).slice(0, 19).replace(' ', 'T')
+  return new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toJSON()?.slice(0, 19) ?? ''
 }
 
 export function TimeField({

@@ -1,10 +1,11 @@
 /** The page of one topic. */
 
 import { Eraser, Plus, Send, Trash } from 'lucide-react'
+import { useEffect, useRef } from 'react'
 import type { PartitionView, TopicDetails, TopicView } from '../../../api/views.ts'
-import { flatten, useApi, useFeature } from '../../lib/api.ts'
+import { ApiError, flatten, type Query, useApi, useFeature } from '../../lib/api.ts'
 import { bytes, count, retentionText } from '../../lib/format.ts'
-import { pathOf } from '../../lib/location.ts'
+import { pathOf, useParameter } from '../../lib/location.ts'
 import { ChartCard } from '../../ui/chart.tsx'
 import { Action } from '../../ui/dialogs.tsx'
 import { Card, Figures, Meter, Page, type Tab, Tabs } from '../../ui/layout.tsx'
@@ -14,11 +15,14 @@ import { Replica, ReplicaLegend } from '../cluster/replicas.tsx'
 import { Configs } from '../configs.tsx'
 import { Findings, History } from '../explanation.tsx'
 import { GroupTable } from '../groups/groups.tsx'
+import { RecordCount } from '../records/account.tsx'
 import { ProduceDialog } from '../records/produce.tsx'
 import { Records } from '../records/records.tsx'
 import { AddPartitions, DeleteTopic, EmptyTopic } from './topic-dialogs.tsx'
 import { TopicSchemas } from './topic-schemas.tsx'
 import { TIERED_COLUMN, TopicHealth } from './topics.tsx'
+
+const MISSING_REFRESH_MS = 1_000
 
 function partitionColumns({ partitions, remoteBytes }: TopicView): Column<PartitionView>[] {
   const largest = partitions.reduce((max, { sizeBytes }) => Math.max(max, sizeBytes ?? 0), 0)
@@ -115,8 +119,28 @@ function tabsOf(topic: TopicDetails, hasRegistry: boolean, canExplain: boolean):
   ]
 }
 
-export function TopicPage({ name, tab }: { readonly name: string; readonly tab: string }) {
+/** A live view outlasts the deletion of its topic, so that it can follow a new one of that name. */
+function useTopic(name: string): Query<TopicDetails> {
   const query = useApi('topic', { topic: name })
+  const [from] = useParameter('from')
+  const last = useRef<{ readonly value: TopicDetails; readonly readMs: number }>(null)
+  if (query.data !== undefined) last.current = { value: query.data, readMs: Date.now() }
+
+  const { error, refetch } = query
+  const isMissing = error instanceof ApiError && error.status === 404
+  const awaited = isMissing && from === 'live' && last.current?.value.name === name ? last.current : null
+  useEffect(() => {
+    const timer = awaited === null ? undefined : setInterval(refetch, MISSING_REFRESH_MS)
+    return () => clearInterval(timer)
+  }, [awaited, refetch])
+  if (awaited === null) return query
+
+  const reason = `Topic ${name} has been deleted. The live view continues if it is created again.`
+  return { ...query, status: 'stale', value: awaited.value, ageMs: Date.now() - awaited.readMs, reason }
+}
+
+export function TopicPage({ name, tab }: { readonly name: string; readonly tab: string }) {
+  const query = useTopic(name)
   const retention = flatten(useApi('topic/retention', { topic: name }, { refreshMs: false }))
   const warnings = useApi('topic/warnings', { topic: name }, { refreshMs: false }).data
   const hasRegistry = useFeature('registry')
@@ -168,7 +192,7 @@ export function TopicPage({ name, tab }: { readonly name: string; readonly tab: 
             ))}
             <Figures
               items={{
-                Records: count(topic.recordCount),
+                Records: <RecordCount topic={topic} />,
                 ...(topic.remoteBytes === null
                   ? { Size: bytes(topic.sizeBytes) }
                   : { Local: bytes(topic.sizeBytes), Tiered: bytes(topic.remoteBytes) }),

@@ -11,6 +11,7 @@ import { Empty, Loaded } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
 import { InternalCheckbox, useShowsInternal } from '../internal.tsx'
 import { NameLink } from '../links.tsx'
+import { RecordCount } from '../records/account.tsx'
 import { CreateTopic } from './topic-dialogs.tsx'
 
 export function TopicHealth({
@@ -66,10 +67,11 @@ const COLUMNS: readonly Column<Row>[] = [
   {
     title: 'Records',
     kind: 'number',
-    width: 130,
+    width: 150,
     isOptional: true,
     priority: 1,
     value: ({ recordCount }) => recordCount,
+    cell: (topic) => <RecordCount topic={topic} isBrief />,
   },
   {
     title: 'Size',
