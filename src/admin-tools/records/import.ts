@@ -124,13 +124,16 @@ export async function checkLines(
   const records: InputRecord[] = []
   for (const { number, text } of lines)
     try {
+      if (!text.trimStart().startsWith('{'))
+        throw new SyntaxError(`it starts with ${JSON.stringify(text.slice(0, 10))}`)
       const { partition, ...record } = await parseRecord(Buffer.from(text), { key: RAW, value: RAW }, topic)
       if (keepPartition && (partition ?? 0) >= current.partitions.length)
         throw new Error(`${topic} has no partition ${partition}`)
       checkRecord(record, topic, rules)
       records.push(keepPartition ? { ...record, partition } : record)
     } catch (error) {
-      throw new Refusal(`Line ${number}: ${messageOf(error)}`)
+      const expected = error instanceof SyntaxError ? 'expected one JSON object on each line: ' : ''
+      throw new Refusal(`Line ${number}: ${expected}${messageOf(error)}`)
     }
   return records
 }

@@ -121,6 +121,10 @@ export class RangeReader {
       .flatMap(({ partition, position }) => (position === null ? [] : { partition, offset: position }))
   }
 
+  get isReplaced(): boolean {
+    return this.#isReplaced
+  }
+
   isReading(partition: number): boolean {
     return this.#ends.has(partition)
   }

@@ -82,6 +82,9 @@ describe("a topic's account", OPTIONS, () => {
     expect(await download()).toBe('')
     await visit.see('Exported 0 records')
     await visit.see('Not in the file: 3 not due yet')
+
+    await client.admin.alterConfigs([{ type: 'topic', name: 'delayed', set: { 'delivery.delay.ms': '0' } }])
+    await eventually(status).toBe('3 records')
   })
 
   it('has the records that an open transaction holds back', async () => {

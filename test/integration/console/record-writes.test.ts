@@ -88,7 +88,8 @@ describe('an import', OPTIONS, () => {
     const sized = (length: number) => JSON.stringify({ key: 'k', value: 'x'.repeat(length) })
     await openImport(visit, 'checked', lines)
     for (const [file, reason] of [
-      [withLast('{"value":'), 'JSON'],
+      [withLast('{"value":'), 'one JSON object on each line'],
+      [withLast('[{"key":"k","value":"v"}]'), 'it starts with'],
       [withLast('{"value":"v"}'), 'no key'],
       [withLast(sized(99_928)), '100001 bytes.*max.message.bytes'],
       [withLast('{"key":"k","value":"v","timestamp":"2999-01-01T00:00Z"}'), 'message.timestamp.after.max.ms'],
@@ -98,6 +99,9 @@ describe('an import', OPTIONS, () => {
       await visit.click('Import')
       await visit.see(new RegExp(`^Line 5003: .*${reason}.* Nothing was imported\\.$`))
     }
+    await choose(visit, [''])
+    await visit.click('Import')
+    await visit.see('The file has no records.')
     expect(await valuesIn('checked')).toEqual([])
 
     await choose(visit, Buffer.from(`\ufeff${withLast(sized(99_927)).join('\r\n')}`, 'utf16le'))

@@ -210,12 +210,16 @@ export class TopicReader {
 
   async #applySurvey(survey: Survey): Promise<void> {
     this.#survey = survey
-    if (survey.topicId !== this.#origin.topicId) {
-      const replaced = this.#ranges
-      this.#ranges = this.#createRangeReader()
+    const isRecreated = survey.topicId !== this.#origin.topicId
+    if (isRecreated) {
       this.#origin = { topicId: survey.topicId, positions: [] }
       this.#deletedCount = 0
       this.counts.skippedCount = 0
+    }
+    // A consumer that has started with stale metadata finds the new topic later than the survey, and then returns no records.
+    if (isRecreated || this.#ranges.isReplaced) {
+      const replaced = this.#ranges
+      this.#ranges = this.#createRangeReader()
       await replaced.close()
     }
     this.#takeRanges()

@@ -101,7 +101,7 @@ function fieldColumn(path: string, index: number): Column<RecordPreview> {
 
 const CAUSE_COLUMN: Column<RecordPreview> = {
   title: 'Cause',
-  width: 240,
+  width: 200,
   isOptional: true,
   priority: 5,
   cell: ({ cause = '' }) => <div className="two-lines">{visible(cause)}</div>,

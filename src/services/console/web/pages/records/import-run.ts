@@ -131,11 +131,14 @@ export class ImportRun {
         `This file lacks lines that were imported from ${fileName}, or has them under other numbers. To omit a line, leave it empty`,
       )
 
+    let isEmpty = takenCountOf(this.#progress) === 0
     for await (const lines of batchesOf(linesOfFile(file), isOpen)) {
+      isEmpty = false
       this.#stopIfCancelled()
       onStatus(`Checking line ${lines[0]?.number}…`)
       await this.#post('records/import-check', { lines })
     }
+    if (isEmpty) throw new Error('The file has no records')
   }
 
   async #repeatInFlight(): Promise<void> {

@@ -68,7 +68,7 @@ export function letterColumn({ isSent, chosen, choose }: LetterList): Column<Rec
       />
     )
   }
-  return { title: 'Send', width: 84, cell }
+  return { title: 'Send', width: 76, cell }
 }
 
 export function LetterBar({ topic, list }: { readonly topic: string; readonly list: LetterList }) {

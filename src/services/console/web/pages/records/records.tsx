@@ -1,6 +1,6 @@
 /** The records of a topic. */
 import { Download, Play, Square, Upload } from 'lucide-react'
-import { useState } from 'react'
+import { useEffect, useEffectEvent, useState } from 'react'
 import type { ScanInput } from '../../../api/records.ts'
 import type { TopicDetails } from '../../../api/views.ts'
 import { count, countOf, visible } from '../../lib/format.ts'
@@ -135,9 +135,22 @@ function NoRecords({ scan, input }: { readonly scan: Scan; readonly input: ScanI
   return input.from === 'live' ? <Empty title="Waiting for records" /> : <Loading />
 }
 
+/** "No record can be read yet" must end when the topic's figures say otherwise. */
+function useRescanWhenReadable(scan: Scan, input: ScanInput, { account }: TopicDetails): void {
+  const onAccountChanged = useEffectEvent(() => {
+    const wasWaiting = scan.progress !== null && waitingPhrases(scan.progress.account).length > 0
+    // A search may take long, so the user repeats it.
+    const isSearch = (input.search ?? input.filter ?? input.until ?? input.at) !== undefined
+    if (scan.status === 'done' && scan.records.length === 0 && wasWaiting && !isSearch) scan.restart()
+  })
+  // biome-ignore lint/correctness/useExhaustiveDependencies: the count triggers it
+  useEffect(() => onAccountChanged(), [account.readableCount])
+}
+
 export function Records({ topic }: { readonly topic: TopicDetails }) {
   const input = useScanInput(topic.name)
   const scan = useScan(input, topic.topicId)
+  useRescanWhenReadable(scan, input, topic)
   const letters = useLetterList(topic.name, topic.topicId, scan.records)
   const [opened, setOpened] = useParameter('record')
   const [partition = 0, offset = 0] = opened.split('-').map(Number)
