@@ -148,8 +148,10 @@ describe('the list', OPTIONS, () => {
     )
     onTestFinished(() => visit.page.unrouteAll())
     await visit.goTo('/topics/long?from=oldest')
-    for (let page = 1; page < 20; page++)
+    for (let count = 500; count < 10_000; count += 500) {
+      await visit.see(`The first ${count.toLocaleString('en-US')} records`)
       await visit.page.getByText('Load newer records').dispatchEvent('click')
+    }
     await visit.see('A list holds 10,000 records')
     expect({ status: await status(), first: (await values())[0] }).toEqual({
       status: 'The first 10,000 records',
