@@ -1,6 +1,6 @@
 /**
  * `npm run release` checks one clean commit, and writes its packages and a report to release/VERSION/. It publishes nothing.
- * A second run continues with the steps that have not passed. `npm run release -- STEP...` runs only the named checks.
+ * A second run continues with the steps that have not passed. `npm run release -- STEP...` runs only the named checks, even if they have passed.
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
@@ -61,11 +61,9 @@ export class Release {
   }
 
   /** Throws if a step fails. Packages and a report remain only if every final step has passed on this commit. */
-  async run(steps: readonly Step[]): Promise<void> {
+  async run(steps: readonly Step[], { repeats = false } = {}): Promise<void> {
     fs.mkdirSync(this.directory, { recursive: true })
-    this.#adoptCiPasses(steps)
-
-    const due = steps.filter((step) => !this.#hasPassed(step))
+    const due = steps.filter((step) => repeats || this.#passOf(step) === null)
     const finals = steps.filter(({ isFinal }) => isFinal)
     for (const step of steps) if (!due.includes(step)) console.log(`${step.name}: passed earlier`)
     if (due.length === 0) return
@@ -101,35 +99,38 @@ export class Release {
     return createHash('sha256').update(code.join('\n')).digest('hex')
   }
 
-  /** `.ci/run` lists the stages that have passed in a git note. It counts for this commit, and for its predecessors with the same code. */
-  #adoptCiPasses(steps: readonly Step[]): void {
-    for (const commit of this.#git('rev-list', '--first-parent', this.#commit).split('\n')) {
-      if (this.#hashCode(commit) !== this.#codeHash) return
-
-      const notes = this.#git('show', '--no-patch', '--notes=ci', '--format=%N', commit).split('\n')
-      for (const step of steps)
-        if (!this.#hasPassed(step) && step.ciNotes?.every((note) => notes.includes(note)))
-          this.#recordPass(step, commit, null)
-    }
-  }
-
   #markerOf({ name }: Step): string {
     return join(this.directory, `${name}.passed`)
   }
 
-  #recordPass(step: Step, commit: string, minutes: number | null): void {
-    const pass: Pass = { commit, codeHash: this.#codeHash, minutes }
-    fs.writeFileSync(this.#markerOf(step), JSON.stringify(pass))
+  #failedLogs(): string[] {
+    return fs.readdirSync(this.directory).filter((name) => FAILED_LOG.test(name))
   }
 
+  /** Null if the step must run. */
   #passOf(step: Step): Pass | null {
     const path = this.#markerOf(step)
-    return fs.existsSync(path) ? JSON.parse(fs.readFileSync(path, 'utf8')) : null
+    const pass: Pass | null = fs.existsSync(path) ? JSON.parse(fs.readFileSync(path, 'utf8')) : null
+    const isCurrent = step.readsDocs ? pass?.commit === this.#commit : pass?.codeHash === this.#codeHash
+    return isCurrent ? pass : this.#ciPassOf(step)
   }
 
-  #hasPassed(step: Step): boolean {
-    const pass = this.#passOf(step)
-    return step.readsDocs ? pass?.commit === this.#commit : pass?.codeHash === this.#codeHash
+  /**
+   * `.ci/run` lists the outcomes of its stages in a git note. That counts for this commit, and for its predecessors with the same code.
+   * It outweighs no failure: CI takes other seeds than a release, and a fault may not recur.
+   */
+  #ciPassOf({ name, ciNotes }: Step): Pass | null {
+    if (ciNotes === undefined || this.#failedLogs().some((log) => log.startsWith(`${name}.`))) return null
+
+    for (const commit of this.#git('rev-list', '--first-parent', this.#commit).split('\n')) {
+      if (this.#hashCode(commit) !== this.#codeHash) break
+
+      const notes = this.#git('show', '--no-patch', '--notes=ci', '--format=%N', commit).split('\n')
+      if (ciNotes.some((note) => notes.includes(`${note.split(' ')[0]} FAILED`))) break
+      if (ciNotes.every((note) => notes.includes(note)))
+        return { commit, codeHash: this.#codeHash, minutes: null }
+    }
+    return null
   }
 
   async #runStep(step: Step): Promise<boolean> {
@@ -146,7 +147,8 @@ export class Release {
     )
     const minutes = Math.ceil((Date.now() - startMs) / 60_000)
     if (hasPassed) {
-      this.#recordPass(step, this.#commit, minutes)
+      const pass: Pass = { commit: this.#commit, codeHash: this.#codeHash, minutes }
+      fs.writeFileSync(this.#markerOf(step), JSON.stringify(pass))
       console.log(`${name}: passed in ${minutes} min`)
     } else if (!this.#isInterrupted) {
       // A fault that depends on timing may not recur, so a later run must not overwrite its log.
@@ -189,7 +191,6 @@ export class Release {
       return `| ${step.name} | ${commit.slice(0, 12)} | ${minutes ?? 'in CI'} |`
     })
     const seeds = join(this.directory, 'seeds.md')
-    const failedLogs = fs.readdirSync(this.directory).filter((name) => FAILED_LOG.test(name))
     return [
       `# Sluice ${this.version}, commit ${this.#commit.slice(0, 12)}\n`,
       '| Step | Passed on | Minutes |',
@@ -197,7 +198,9 @@ export class Release {
       ...rows,
       '',
       fs.existsSync(seeds) ? fs.readFileSync(seeds, 'utf8') : '',
-      ...failedLogs.map((name) => `A step passed only after it had failed. Read ${name} before you publish.`),
+      ...this.#failedLogs().map(
+        (name) => `A step passed only after it had failed. Read ${name} before you publish.`,
+      ),
     ].join('\n')
   }
 }
@@ -208,8 +211,9 @@ if (import.meta.main) {
     const release = new Release(resolve(import.meta.dirname, '..'))
     const steps = stepsOf(release.version)
     for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => release.interrupt())
-    await release.run(names.length === 0 ? steps : selectSteps(steps, names))
-    if (names.length === 0) {
+    if (names.length > 0) await release.run(selectSteps(steps, names), { repeats: true })
+    else {
+      await release.run(steps)
       console.log(fs.readFileSync(join(release.directory, 'report.md'), 'utf8'))
       console.log(`The release is in ${join(release.directory, 'packages')}`)
     }

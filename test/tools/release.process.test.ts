@@ -31,7 +31,9 @@ function checkout() {
     path,
     run,
     results,
-    release: (steps = STEPS) => new Release(path).run(steps),
+    release: (steps = STEPS, options = {}) => new Release(path).run(steps, options),
+    note: (text) =>
+      run(`printf '${text}' | git -c user.name=CI -c user.email=ci@localhost notes --ref ci append --file -`),
     /** The steps since the last call. */
     ran: () => run('cat ran 2>/dev/null || true; rm -f ran').split('\n').filter(Boolean),
     hasPackages: () => existsSync(join(results, 'packages')),
@@ -72,14 +74,36 @@ it.each([
   ['every stage of a step', 'unit\\ncheck', 'true', ['pack']],
   ['every stage, before a change of the docs', 'unit\\ncheck', `touch README.md; ${COMMIT}`, ['pack']],
   ['every stage, before a change of the code', 'unit\\ncheck', `touch a.ts; ${COMMIT}`, ['ci', 'pack']],
+  ['a stage that has also failed', 'unit FAILED\\nunit\\ncheck', 'true', ['ci', 'pack']],
   ['only some stages', 'check\\nunit with ALL_TESTS only', 'true', ['ci', 'pack']],
-])('after CI has passed %s, runs what is left', async (_name, note, change, steps) => {
-  const { run, release, ran, results } = checkout()
-  run(`printf '${note}' | git -c user.name=CI -c user.email=ci@localhost notes --ref ci append --file -`)
+])('after CI has passed %s, runs what is left', async (_name, stages, change, steps) => {
+  const { run, note, release, ran, results } = checkout()
+  note(stages)
   run(change)
   await release([step('ci', '', { ciNotes: ['check', 'unit'] }), STEPS[2]])
   expect(ran()).toEqual(steps)
   expect(readFileSync(join(results, 'report.md'), 'utf8').includes('in CI')).toBe(!steps.includes('ci'))
+})
+
+it('takes no pass from CI after a later failure there', async () => {
+  const { run, note, release, ran } = checkout()
+  const steps = [step('ci', '', { ciNotes: ['unit with ALL_TESTS'] }), STEPS[2]]
+  note('unit with ALL_TESTS')
+  await release(steps)
+  expect(ran()).toEqual(['pack'])
+
+  run(`touch README.md; ${COMMIT}`)
+  note('unit FAILED')
+  await release(steps)
+  expect(ran()).toEqual(['ci', 'pack'])
+})
+
+it('repeats a named step that CI has passed, and then takes no pass from CI for it', async () => {
+  const { note, release } = checkout()
+  const failing = step('ci', 'exit 1', { ciNotes: ['unit'] })
+  note('unit')
+  await expect(release([failing], { repeats: true })).rejects.toThrow('did not pass: ci.')
+  await expect(release([failing, STEPS[2]])).rejects.toThrow('did not pass: ci')
 })
 
 it('leaves no packages of an earlier commit, or of a final step that failed', async () => {

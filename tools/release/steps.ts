@@ -94,7 +94,8 @@ export function stepsOf(version: string): Step[] {
     scenario('transfers'),
     {
       name: 'docs',
-      command: 'npm run --silent build && npx vitest run test/docs',
+      command:
+        'npm run --silent build && npx vitest run test/docs test/tools/config-reference test/services/sql/reference test/cli/kafka-tools',
       runs: 'alone',
       readsDocs: true,
     },
