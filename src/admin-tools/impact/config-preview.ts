@@ -6,26 +6,43 @@ import {
   existingOnly,
   fetchConfigs,
 } from '../../client/internal.ts'
+import {
+  brokerDefinitions,
+  type ConfigDefinition,
+  topicDefinitions,
+} from '../../coordination/configs/definition.ts'
 
-/** For each config, its default and the broker configs that supply it, in order of precedence. */
-const TOPIC_CONFIGS = {
-  'cleanup.policy': ['delete', 'log.cleanup.policy'],
-  'retention.ms': ['604800000', 'log.retention.ms', 'log.retention.minutes', 'log.retention.hours'],
-  'retention.basis': ['arrival'],
-  'retention.bytes': ['-1', 'log.retention.bytes'],
-  'min.compaction.lag.ms': ['0', 'log.cleaner.min.compaction.lag.ms'],
-  'delete.retention.ms': ['86400000', 'log.cleaner.delete.retention.ms'],
-  'remote.storage.enable': ['false'],
-  'min.insync.replicas': ['1', 'min.insync.replicas'],
-  'unclean.leader.election.enable': ['false', 'unclean.leader.election.enable'],
-  'flush.messages': ['', 'log.flush.interval.messages'],
-  'flush.ms': ['', 'log.flush.interval.ms'],
-} as const
-const BROKER_CONFIGS = {
-  'backup.enable': ['false', 'backup.enable'],
-  'backup.retention.ms': ['604800000', 'backup.retention.ms'],
-  'backup.exclude.topics': ['', 'backup.exclude.topics'],
-} as const
+type ConfigTable = Readonly<Record<string, ConfigDefinition>>
+
+function tableOf<Name extends string>(
+  definitions: ReadonlyMap<string, ConfigDefinition>,
+  names: readonly Name[],
+): Readonly<Record<Name, ConfigDefinition>> {
+  return Object.fromEntries(names.map((name) => [name, definitions.get(name)])) as Record<
+    Name,
+    ConfigDefinition
+  >
+}
+
+/** Flushing is relaxed by setting one of these at all, so their value is empty while they have their default. */
+const FLUSH_CONFIGS = ['flush.messages', 'flush.ms'] as const
+const TOPIC_CONFIGS = tableOf(topicDefinitions, [
+  'cleanup.policy',
+  'retention.ms',
+  'retention.basis',
+  'retention.bytes',
+  'min.compaction.lag.ms',
+  'delete.retention.ms',
+  'remote.storage.enable',
+  'min.insync.replicas',
+  'unclean.leader.election.enable',
+  ...FLUSH_CONFIGS,
+])
+const BROKER_CONFIGS = tableOf(brokerDefinitions, [
+  'backup.enable',
+  'backup.retention.ms',
+  'backup.exclude.topics',
+])
 
 export type TopicValues = Readonly<Record<keyof typeof TOPIC_CONFIGS, string>>
 export type BrokerValues = Readonly<Record<keyof typeof BROKER_CONFIGS, string>>
@@ -42,8 +59,6 @@ export interface ConfigOwner {
   readonly name: string
 }
 
-type ConfigTable = Readonly<Record<string, readonly [fallback: string, ...brokerNames: string[]]>>
-
 /** A value at one level. DescribeConfigs numbers the levels in their order of precedence. */
 interface Layer {
   readonly source: number
@@ -52,10 +67,6 @@ interface Layer {
 }
 
 const SOURCES = { topic: 1, broker: 2, allBrokers: 3, default: 5 }
-const UNIT_MS: Readonly<Record<string, number>> = {
-  'log.retention.minutes': 60_000,
-  'log.retention.hours': 3_600_000,
-}
 
 function sourceOf({ type, name }: ConfigOwner): number {
   if (type === 'topic') return SOURCES.topic
@@ -63,7 +74,7 @@ function sourceOf({ type, name }: ConfigOwner): number {
 }
 
 function brokerNamesOf(table: ConfigTable): string[] {
-  return Object.values(table).flatMap(([, ...names]) => names)
+  return Object.values(table).flatMap(({ synonyms }) => synonyms.map(({ name }) => name))
 }
 
 /** Whether a change of this config can show in a preview. */
@@ -98,21 +109,23 @@ function resolve<Table extends ConfigTable>(
   source: number,
   changes: readonly ConfigChange[],
 ): Record<keyof Table, string> {
-  const entries = Object.entries(table).map(([config, [fallback, ...brokerNames]]) => {
+  const entries = Object.entries(table).map(([config, definition]) => {
+    const hidesDefault = FLUSH_CONFIGS.some((name) => name === config)
+    const fallback = hidesDefault ? '' : (definition.default ?? '')
     const valueAt = (level: number, name: string): string | null => {
       const current = layers.find((layer) => layer.source === level && layer.name === name)?.value ?? null
       const change = level === source ? changes.find((one) => one.name === name) : undefined
       return change === undefined ? current : changedValue(change, current ?? fallback)
     }
-    // Flushing is relaxed by setting a config at all, so those two keep their empty fallback.
-    const lastLevel = fallback === '' ? SOURCES.default - 1 : SOURCES.default
+    const lastLevel = hidesDefault ? SOURCES.default - 1 : SOURCES.default
 
     for (let level = SOURCES.topic; level <= lastLevel; level++)
-      for (const name of level === SOURCES.topic ? [config] : brokerNames) {
+      for (const { name, factor } of level === SOURCES.topic
+        ? [{ name: config, factor: 1n }]
+        : definition.synonyms) {
         const value = valueAt(level, name)?.trim()
-        const unitMs = UNIT_MS[name]
         if (value !== undefined)
-          return [config, unitMs === undefined ? value : String(Number(value) * unitMs)]
+          return [config, factor === 1n ? value : String(Number(value) * Number(factor))]
       }
     return [config, fallback]
   })

@@ -1,12 +1,18 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { expect, it } from 'vitest'
+import { configResourceType, documentationOf } from '../../../src/coordination/configs/definition.ts'
 import {
   brokerEntriesBySubject,
   supportedTopicConfigs,
 } from '../../../src/coordination/configs/supported-configs.ts'
 
 const ROOT = resolve(import.meta.dirname, '../../..')
+
+it('has the text of a config only for its own kind of resource', () => {
+  expect(documentationOf(configResourceType.broker, 'num.partitions')).toMatch(/partition/i)
+  expect(documentationOf(configResourceType.clientMetrics, 'num.partitions')).toBeNull()
+})
 
 it('lists only configs that the source refers to', () => {
   const source = readdirSync(join(ROOT, 'src'), { recursive: true, encoding: 'utf8' })

@@ -14,7 +14,7 @@ export const SERVER_CONFIG = defineConfig({
   }),
   'log.level': key.choice(LOG_LEVELS, { doc: 'The least severe messages that are logged.', default: 'info' }),
   'max.request.body.size': key.long({
-    doc: 'In bytes. A larger body gets status 413. The default is 512 KiB for Connect, 2 MiB for SQL, 4 MiB for the registry, and otherwise 8 MiB.',
+    doc: 'In bytes. A larger body gets status 413. The default is 512 KiB for Connect, 2 MiB for SQL, 4 MiB for the registry, and 8 MiB for the REST Proxy and the console.',
     default: null,
     min: 1,
   }),

@@ -3,6 +3,7 @@
 import type { RecordHeaders } from '../../../client/index.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { UTC } from '../../common/java/time-zone.ts'
+import { propertyOf } from '../catalog/config.ts'
 import { columnsOf, type Source } from '../catalog/source.ts'
 import { EvaluationError } from '../errors.ts'
 import { BudgetError, RowBudget, VALUE_COST } from '../expressions/budget.ts'
@@ -51,7 +52,7 @@ const ROW_COST = 4 * VALUE_COST
 const explosionBudgets = new WeakMap<Step, RowBudget>()
 
 function newBudget({ config }: Environment): RowBudget {
-  return new RowBudget(Number(config.get('ksql.query.row.budget')) || undefined)
+  return new RowBudget(Number(propertyOf(config, 'ksql.query.row.budget')))
 }
 
 /** The rows that table functions make of one row share a budget, up to the next step with state. Null if the step has no such rows. */
