@@ -7,6 +7,7 @@ export interface NodeVerdict {
   readonly id: number
   readonly hostId: string | null
   readonly isBroker: boolean
+  /** Without a quorum no broker is fenced, so only one that has responded counts. */
   readonly isUp: boolean
   readonly roles: string
   /** `up` or `down`, followed by whatever else applies, such as `cordoned`. */
@@ -27,7 +28,7 @@ export interface HealthVerdict {
 /** With the start of its process, the CLI has the verdict within 5 s. */
 const TIMEOUT_MS = 4_000
 
-function nodeVerdict(node: HealthReport['nodes'][number]): NodeVerdict {
+function nodeVerdict(node: HealthReport['nodes'][number], hasQuorum: boolean): NodeVerdict {
   const { nodeId: id, hostId, isBroker, isUp, outOfSyncCount } = node
   const state = [
     isUp ? 'up' : 'down',
@@ -43,7 +44,8 @@ function nodeVerdict(node: HealthReport['nodes'][number]): NodeVerdict {
     interruptsWrites: node.interruptedTopicCount > 0,
     verdict: restartVerdict(node),
   }
-  return { id, hostId, isBroker, isUp, roles, state, outOfSyncCount, restart }
+  const isConfirmed = hasQuorum || node.isReachable !== false
+  return { id, hostId, isBroker, isUp: isUp && isConfirmed, roles, state, outOfSyncCount, restart }
 }
 
 /** Rejects if no broker responds, on Apache Kafka, and without DESCRIBE on the cluster. */
@@ -53,7 +55,7 @@ export async function fetchHealthVerdict(cluster: Cluster): Promise<HealthVerdic
   return {
     problems: healthProblems(report),
     warnings: report.warnings,
-    nodes: [...byHost.values()].flat().map(nodeVerdict),
+    nodes: [...byHost.values()].flat().map((node) => nodeVerdict(node, report.quorumProblem === null)),
     report,
   }
 }

@@ -42,3 +42,23 @@ it.each([1, 2, 3])('reports a lost quorum within 5 s on node %i', async (survivo
   expect((await run('cluster brokers')).errors).toContain('may be stale')
   expect(await run('log dirs')).toMatchObject({ exitCode: 1, output: expect.stringContaining('unreachable') })
 })
+
+it('warns a user without rights on the cluster that the metadata is stale', async () => {
+  const configs = { 'authorizer.class.name': 'StandardAuthorizer', 'allow.everyone.if.no.acl.found': true }
+  await using world = await startSimulation({
+    nodes: 3,
+    configs,
+    topics: [{ name: 'orders', replicationFactor: 3 }],
+  })
+  const run = (words) => sluiceIn(world, `${words} --bootstrap node-1:9092`)
+  await run('acl add ANONYMOUS --cluster --operation cluster-action,describe-configs')
+  expect((await run('cluster health')).errors).toContain('You need DESCRIBE')
+  expect((await run('topic list')).errors).toBe('')
+
+  for (const id of [2, 3]) await world.kill(id)
+  await world.advance('5s')
+  for (const words of ['cluster info', 'cluster brokers', 'topic list', 'topic describe orders'])
+    expect((await run(words)).errors).toContain(
+      'Node 1 has no working controller quorum. Its metadata may be stale.',
+    )
+})

@@ -160,7 +160,7 @@ export class ClusterHealth {
     const { rejoiningIds } = status
     const downVoters = this.#downVoters()
     const ableVoters = voters.filter((id) => !downVoters.includes(id) && !rejoiningIds.includes(id))
-    const quorumProblem = this.#quorumProblem()
+    const quorumProblem = this.quorumProblem()
     const corruptions = corruptionsOf(image, impairments)
     const repairSources = lastRepairSources(image, corruptions)
 
@@ -246,7 +246,7 @@ export class ClusterHealth {
     const { clock, log } = this.#world
     this.#timer = clock.schedule(QUORUM_CHECK_MS, () => {
       this.#checkCommits()
-      const problem = this.#quorumProblem()
+      const problem = this.quorumProblem()
       if (problem === null && failedChecks > 1) log.info('The controller quorum is available again')
       if (problem !== null && failedChecks % limits.quorumChecksPerWarning === 1) log.warn(problem)
       this.#watchQuorum(problem === null ? 0 : failedChecks + 1)
@@ -284,7 +284,7 @@ export class ClusterHealth {
       .map(({ id }) => id)
   }
 
-  #quorumProblem(): string | null {
+  quorumProblem(): string | null {
     const { status, leaderContactMs, peerVersions } = this.#quorum
     const total = status.voters.length
     const down = this.#downVoters()

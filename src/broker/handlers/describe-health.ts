@@ -2,6 +2,8 @@
  * DescribeHealth (1002): Sluice's API for `sluice cluster health`. A broker responds from what it knows, unless it knows
  * that its metadata is stale. It then forwards the request to the controller.
  */
+
+import { CLUSTER_NAME } from '../../coordination/acls/acl.ts'
 import type { PartitionState } from '../../coordination/metadata/describe/partition-health.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { describeHealth } from '../../protocol/extensions/describe-health.ts'
@@ -9,8 +11,8 @@ import type { Input } from '../../protocol/schema/field.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { HealthReport } from '../controller/cluster-health.ts'
 import type { ControllerCommand } from '../controller/commands/command.ts'
-import { needsNamedRight } from './common/access.ts'
-import { continueAfter, serve } from './common/handler.ts'
+import { dependsOn, needsNamedRight, publicAccess } from './common/access.ts'
+import { type AccessTo, continueAfter, serve } from './common/handler.ts'
 
 type Response = Input<typeof describeHealth.response>
 
@@ -78,19 +80,37 @@ export const describeHealthCommand: ControllerCommand<
     listing(responseOf(context.node.nodeId, context.describeHealth()), () => true),
 }
 
-export const describeHealthHandler = serve(
-  describeHealth,
-  needsNamedRight('DESCRIBE', describeHealthError),
-  (request, call, permissions) => {
-    const { health, config, controller } = call.broker
-    const reply = (response: Response = responseOf(config.nodeId, health.report())): void =>
-      call.reply(listing(response, (topic) => permissions.allows('DESCRIBE', 'Topic', topic)))
-    if (!health.isStale) reply()
-    else
-      continueAfter(
-        call,
-        controller.call(describeHealthCommand, describeHealth.versions.max, request),
-        (forwarded) => reply(forwarded.errorCode === errorCode.NONE ? forwarded : undefined),
-      )
-  },
+/** Every client gets metadata, so every client may know that it is stale. Which voters are down is part of the report. */
+function quorumResponse(nodeId: number, problem: string | null, mayDescribe: boolean): Response {
+  return {
+    ...describeHealthError(null, errorCode.NONE, null),
+    reportingNodeId: nodeId,
+    quorumProblem:
+      problem === null || mayDescribe ? problem : `Node ${nodeId} has no working controller quorum.`,
+  }
+}
+
+const access: AccessTo<typeof describeHealth> = dependsOn(({ isQuorumOnly }) =>
+  isQuorumOnly ? publicAccess() : needsNamedRight('DESCRIBE', describeHealthError),
 )
+
+export const describeHealthHandler = serve(describeHealth, access, (request, call, permissions) => {
+  const { health, config, controller } = call.broker
+  const reply = (response: Response = responseOf(config.nodeId, health.report())): void =>
+    call.reply(listing(response, (topic) => permissions.allows('DESCRIBE', 'Topic', topic)))
+  if (request.isQuorumOnly)
+    call.reply(
+      quorumResponse(
+        config.nodeId,
+        health.quorumProblem(),
+        permissions.allows('DESCRIBE', 'Cluster', CLUSTER_NAME),
+      ),
+    )
+  else if (!health.isStale) reply()
+  else
+    continueAfter(
+      call,
+      controller.call(describeHealthCommand, describeHealth.versions.max, request),
+      (forwarded) => reply(forwarded.errorCode === errorCode.NONE ? forwarded : undefined),
+    )
+})

@@ -36,7 +36,7 @@ function command(
 
 async function info(cluster: Cluster, context: CliContext, flags: ClusterFlags) {
   await cluster.refresh([])
-  warnIfStale(context.terminal, await healthIfServed(cluster))
+  await warnIfStale(context.terminal, cluster)
   if (flags.output === 'table') await context.terminal.write(`cluster ${cluster.clusterId}\n\n`)
   const rows = cluster.nodes.map((node) => ({
     broker: node.nodeId,
@@ -54,7 +54,7 @@ async function brokers(cluster: Cluster, { terminal }: CliContext) {
   const topics = await describeTopics(cluster, null)
   const partitions = topics.flatMap((topic) => topic.partitions)
   const health = await healthIfServed(cluster)
-  warnIfStale(terminal, health)
+  await warnIfStale(terminal, cluster)
 
   // Without the health report, only a running broker can tell whether it is cordoned.
   const cordons = await Promise.all(

@@ -1,4 +1,5 @@
 /** Reports a lost controller quorum to the commands that would otherwise hang or show stale metadata. */
+import { fetchStaleWarning } from '../../admin-tools/stale-metadata.ts'
 import { type Cluster, clusterHealth } from '../../client/internal.ts'
 import { type DescribeHealthResponse, describeHealth } from '../../protocol/extensions/describe-health.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
@@ -15,9 +16,9 @@ export async function healthIfServed(cluster: Cluster): Promise<DescribeHealthRe
   return clusterHealth(cluster, HEALTH_TIMEOUT_MS).catch(() => null)
 }
 
-export function warnIfStale(terminal: Terminal, health: DescribeHealthResponse | null): void {
-  if (health?.quorumProblem)
-    warn(terminal, `${health.quorumProblem} The metadata of node ${health.reportingNodeId} may be stale.`)
+export async function warnIfStale(terminal: Terminal, cluster: Cluster): Promise<void> {
+  const warning = await fetchStaleWarning(cluster)
+  if (warning !== null) warn(terminal, warning)
 }
 
 /** Runs `read`, which needs the controller. Rejects if it is still pending while the broker sees no quorum. */
@@ -56,7 +57,7 @@ export async function withQuorum<T>(
   try {
     const result = await Promise.race([reading, watch()])
     // A controller that has lost its followers still responds until it resigns.
-    if (first.quorumProblem !== null) warnIfStale(terminal, await healthIfServed(cluster))
+    if (first.quorumProblem !== null) await warnIfStale(terminal, cluster)
     return result
   } finally {
     await lane.close()

@@ -12,6 +12,7 @@ import {
   type PartitionDescription,
 } from '../../client/internal.ts'
 import { fetchConfigs } from '../cluster/config-changes.ts'
+import { warnIfStale } from '../cluster/quorum-watch.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withAliases, withClusterFlags } from '../grammar/flags.ts'
 import { countOf, printResult, printRows, type Row, warn } from '../output.ts'
@@ -164,6 +165,8 @@ export function addDescribe(parent: Command, context: CliContext): void {
     '--unavailable-partitions': '--offline',
   }).action((given: string[], flags: DescribeFlags) =>
     withCluster(context, flags, async (cluster) => {
+      // First, because the offsets of a dead leader fail the command.
+      await warnIfStale(context.terminal, cluster)
       const descriptions: Description[] = []
       for (const name of await selectTopics(cluster, given, flags))
         descriptions.push(await describe(context, cluster, name, flags))

@@ -15,6 +15,7 @@ import {
   warnOfMissingUnits,
   warnOfRestarts,
 } from '../cluster/config-changes.ts'
+import { warnIfStale } from '../cluster/quorum-watch.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withAliases, withClusterFlags } from '../grammar/flags.ts'
 import { collectPair, collectText } from '../grammar/repetition.ts'
@@ -67,6 +68,7 @@ function addList(topic: Command, context: CliContext): void {
           flags.regex && patterns.length > 0,
         )
         const topics = await describeTopics(cluster, null)
+        await warnIfStale(context.terminal, cluster)
         const partitions = topics.flatMap((info) => info.partitions)
         const sizesOf = flags.sizes ? await fetchSizes(context, cluster, partitions) : null
         const rows = topics

@@ -10,7 +10,10 @@ export const describeHealth = api({
   versions: [4, 4],
   flexibleSince: 0,
   listeners: ['broker', 'controller'],
-  request: {},
+  request: {
+    /** Requests only `reportingNodeId` and `quorumProblem`, which needs no right. */
+    isQuorumOnly: bool({ tag: 0, default: false }),
+  },
   response: {
     throttleTimeMs: int32(),
     errorCode: int16(),
