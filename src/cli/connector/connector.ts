@@ -1,6 +1,7 @@
 /** `sluice connector`: the commands for Connect's REST API. */
 
 import type { Command } from 'commander'
+import { type SinkRecordPosition, skippableRecords } from '../../admin-tools/connector-skip.ts'
 import { overallState } from '../../admin-tools/connector-state.ts'
 import { describeConnectorDeletion } from '../../admin-tools/impact/losses.ts'
 import { parseProperties } from '../../common/config/properties.ts'
@@ -14,6 +15,7 @@ import { confirmChange, confirmLosses, type PlanFlags, withLossFlags } from '../
 import { readText } from '../schema/schema-file.ts'
 import { type CallConnect, type ConnectFlags, connectOf, withConnectFlags } from './connect-client.ts'
 import { compareOffsets } from './offsets.ts'
+import { addSkipCommand } from './skip.ts'
 import { addVerifyCommand } from './verify.ts'
 
 interface Flags extends ConnectFlags, PlanFlags {
@@ -36,7 +38,12 @@ interface State {
   readonly trace?: string
   readonly last_commit_age_ms?: number
   readonly figures?: { readonly skipped_records?: number; readonly last_skipped?: string }
-  readonly problems?: readonly { readonly kind: string; readonly subject: string; readonly message: string }[]
+  readonly problems?: readonly {
+    readonly kind: string
+    readonly subject: string
+    readonly message: string
+    readonly record?: SinkRecordPosition
+  }[]
 }
 
 interface Status {
@@ -160,6 +167,10 @@ async function status({ terminal, connect, flags }: Call, name: string): Promise
   const ages = rows.flatMap((row) => row.lastCommitAgeMs ?? [])
   if (flags.output === 'table' && ages.length > 0)
     await terminal.write(`Last commit: ${Math.round(Math.min(...ages) / 1_000)} s ago\n`)
+  if (flags.output === 'table' && tasks.flatMap(skippableRecords).length > 0)
+    await terminal.write(
+      'To go on, fix the cause and run sluice connector restart, or leave the record out with sluice connector skip.\n',
+    )
   if (rows.some(({ state }) => state === 'FAILED')) terminal.setExitCode(1)
 }
 
@@ -341,6 +352,7 @@ export function addConnectorCommands(program: Command, context: CliContext): voi
     ),
   )
   withLossFlags(add('reset-offsets <name>', 'make a stopped connector start over', changeOffsets))
+  addSkipCommand(connector, context)
   addVerifyCommand(connector, context)
   add('plugins [plugin]', "list the connector plugins, or one plugin's configs", plugins).option(
     '--all',

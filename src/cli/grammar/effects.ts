@@ -44,6 +44,7 @@ export const COMMANDS_BY_EFFECT: Readonly<Record<Effect, readonly string[]>> = {
     'recover',
     'schema delete',
     'connector delete',
+    'connector skip',
     'connector set-offsets',
     'connector reset-offsets',
     'connector verify',

@@ -51,6 +51,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'connector resume': ['orders-sink'],
   'connector stop': ['orders-sink'],
   'connector restart': ['orders-sink --failed'],
+  'connector skip': ['orders-sink'],
   'connector delete': ['orders-sink'],
   'connector offsets': ['orders-sink'],
   'connector set-offsets': ['orders-sink offsets.json'],

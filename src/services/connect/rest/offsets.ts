@@ -10,6 +10,7 @@ import { fenceOldTasks } from '../runtime/connector-runner.ts'
 import type { WorkerContext } from '../runtime/worker-context.ts'
 import { type StoredConnector, splitTaskKey } from '../storage/config-state.ts'
 import type { OffsetEntry } from '../storage/offset-state.ts'
+import { forgetSkips } from './skips.ts'
 
 const TIMEOUT_MS = 30_000
 const STATUS_POLL_MS = 20
@@ -115,7 +116,10 @@ export async function alterOffsets(
   requireStopped()
   const { plugin, config, consumer } = await loadStoredConfig(worker, stored)
   await awaitStoppedTasks(worker, name)
-  if (plugin.type === 'sink') return await alterSinkOffsets(worker, consumer.groupId ?? '', entries)
+  if (plugin.type === 'sink') {
+    await forgetSkips(worker, term, name)
+    return await alterSinkOffsets(worker, consumer.groupId ?? '', entries)
+  }
 
   await fenceOldTasks(worker, name, term)
   const changes =

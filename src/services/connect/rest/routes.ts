@@ -13,6 +13,7 @@ import { alterOffsets, listOffsets } from './offsets.ts'
 import { addRecordTrialRoute } from './record-trial.ts'
 import type { Router } from './router.ts'
 import * as api from './schemas.ts'
+import { skipRecords } from './skips.ts'
 import { describeKey, describeValidation, validateConnector } from './validation.ts'
 import { addVerificationRoutes } from './verification.ts'
 
@@ -201,6 +202,16 @@ function addProgressRoutes({ reads, writes }: Router, connectors: Connectors, wo
       await alterOffsets(worker, term, connectors.get(params.name), body)
       return { message: 'The offsets for this connector have been altered successfully' }
     },
+  )
+  writes.add(
+    'POST /connectors/:name/skip',
+    {
+      id: 'skipRecords',
+      summary: 'Skip the records at which a sink has halted',
+      body: api.skipRequest,
+      statuses: [202],
+    },
+    ({ params, body, term }) => skipRecords(worker, term, connectors.get(params.name), body.records),
   )
   writes.add(
     'DELETE /connectors/:name/offsets',

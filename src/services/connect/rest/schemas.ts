@@ -5,7 +5,7 @@ import { HttpError } from '../../common/http/errors.ts'
 import type { Properties } from '../api/config.ts'
 import type { SourceOffset } from '../api/records.ts'
 import { isStruct } from '../api/schema.ts'
-import type { TargetState } from '../storage/config-state.ts'
+import { SKIPS_KEPT, type TargetState } from '../storage/config-state.ts'
 import type { OffsetEntry } from '../storage/offset-state.ts'
 import { PROBLEM_KINDS } from '../storage/status-state.ts'
 
@@ -93,9 +93,17 @@ export const connector = s.named(
   s.object({ name: s.string, config, tasks: s.array(taskId), type: s.string }),
 )
 
+const recordPosition = s.object({ topic: s.string, partition: s.natural, offset: s.natural })
+export const skipRequest = s.object({ records: s.array(recordPosition, SKIPS_KEPT) })
+
 const problem = s.named(
   'Problem',
-  s.object({ kind: s.choice(PROBLEM_KINDS), subject: s.string, message: s.string }),
+  s.object({
+    kind: s.choice(PROBLEM_KINDS),
+    subject: s.string,
+    message: s.string,
+    record: s.optional(s.object({ ...recordPosition.fields, timestamp: s.integer })),
+  }),
 )
 const figures = s.named(
   'TaskFigures',

@@ -7,7 +7,13 @@
 import type { Clock, Timer } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { scrub } from '../config/secrets.ts'
-import { PROBLEM_KINDS, type Problem, type ProblemKind, type State } from '../storage/status-state.ts'
+import {
+  type HaltedRecord,
+  PROBLEM_KINDS,
+  type Problem,
+  type ProblemKind,
+  type State,
+} from '../storage/status-state.ts'
 
 export type Report = (
   state: State,
@@ -65,8 +71,8 @@ export class RunHealth {
   }
 
   /** `subject` stays stopped until `onResumed`, or the end of the run. */
-  onHalted(subject: string, error: Error): void {
-    if (this.#set('halted', subject, error.message, traceOf(error)))
+  onHalted(subject: string, error: Error, record?: HaltedRecord): void {
+    if (this.#set('halted', subject, error.message, traceOf(error), record))
       this.#log.error(`Halted ${subject}: ${error.message}`)
   }
 
@@ -106,10 +112,19 @@ export class RunHealth {
   }
 
   /** Returns whether anything has changed. */
-  #set(kind: ProblemKind, subject: string, message: string | null, trace = message): boolean {
+  #set(
+    kind: ProblemKind,
+    subject: string,
+    message: string | null,
+    trace = message,
+    record?: HaltedRecord,
+  ): boolean {
     const key = `${kind} ${subject}`
     const clean = (text: string): string => publicMessage(text, this.#secrets)
-    const problem = message === null ? null : { kind, subject: clean(subject), message: clean(message) }
+    const problem =
+      message === null
+        ? null
+        : { kind, subject: clean(subject), message: clean(message), ...(record && { record }) }
     if (problem?.message === this.#entries.get(key)?.problem.message) return false
 
     if (problem === null) this.#entries.delete(key)

@@ -6,6 +6,7 @@ import { messageOf, reportedElsewhere } from '../../../common/errors.ts'
 import { nextTurn } from '../../../runtime/scheduling/waiting.ts'
 import {
   type Awaitable,
+  DataError,
   isRetriable,
   type PartitionOffset,
   type SinkConnector,
@@ -15,6 +16,8 @@ import {
   type TopicPartition,
 } from '../api/index.ts'
 import { TopicPattern } from '../config/patterns.ts'
+import type { RequestedSkip } from '../storage/config-state.ts'
+import type { HaltedRecord } from '../storage/status-state.ts'
 import { createDeadLetterTopic, SinkDeadLetters } from './dead-letters.ts'
 import type { Step } from './pipeline.ts'
 import { RETRY_REPORT_MS, SinkInput } from './sink-input.ts'
@@ -150,14 +153,40 @@ export class SinkRunner {
     if (record.offset >= this.#partitions.haltedAt(record)) return 'halted'
     const failure = this.#skipIfTolerated(record, step, error)
     if (failure === null) return 'skipped'
-    this.#halt(record, failure)
+    const { topic, partition, offset, timestampMs: timestamp } = record
+    // After a failure of the set-up, a skip would lose a valid record and halt at the next.
+    this.#halt(
+      record,
+      failure,
+      failure instanceof DataError ? { topic, partition, offset, timestamp } : undefined,
+    )
     return 'halted'
   }
 
-  #halt({ topic, partition, offset }: PartitionOffset, error: Error): void {
+  /**
+   * Returns whether an operator has skipped the record. The task never receives it, because a task that expects a halt holds back
+   * the rest of its batch, which would then be committed without being written.
+   */
+  #skipIfRequested(record: ConsumerRecord, skips: readonly RequestedSkip[]): boolean {
+    const skip = skips.find(
+      ({ offset, timestamp }) => offset === record.offset && timestamp === record.timestampMs,
+    )
+    if (skip === undefined) return false
+    const { errors, config } = this.#env
+    const error = new DataError(`Skipped by an operator. ${skip.cause}`)
+    errors.onSkipped(error.message, config.sink['errors.deadletterqueue.topic.name'] !== '')
+    this.#deadLetters.write(
+      record,
+      { stage: 'TASK_PUT', className: config.plugin.name, unclaimed: 'record' },
+      error,
+    )
+    return true
+  }
+
+  #halt({ topic, partition, offset }: PartitionOffset, error: Error, skippable?: HaltedRecord): void {
     if (!this.#partitions.halt({ topic, partition, offset })) return
     this.#consumer.pause([{ topic, partition }])
-    this.#env.run.health.onHalted(partitionName({ topic, partition }), error)
+    this.#env.run.health.onHalted(partitionName({ topic, partition }), error, skippable)
     // The group's lag then shows exactly what is held back.
     this.#commitDueMs = 0
   }
@@ -218,10 +247,19 @@ export class SinkRunner {
     trackTopic(batch.topic)
     metrics.count('records_read_total', batch.records.length)
 
+    const skips = this.#env
+      .requestedSkips()
+      .filter(
+        ({ topic, topicId, partition }) =>
+          topic === batch.topic && partition === batch.partition && topicId === (batch.topicId ?? topicId),
+      )
     let isHalted = false
     const records = await errors.convertAll(
       batch.records,
-      (record) => (isHalted ? null : pipeline.decode(record, batch.topicId)),
+      (record) =>
+        isHalted || (skips.length > 0 && this.#skipIfRequested(record, skips))
+          ? null
+          : pipeline.decode(record, batch.topicId),
       (record, error) => {
         isHalted = this.#handleFailure(record, pipeline.step, error) === 'halted'
       },

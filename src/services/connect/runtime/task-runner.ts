@@ -69,6 +69,7 @@ export async function runTask(
       errors: new ErrorPolicy(config, run, metrics, skipped, worker.world.clock),
       metrics,
       trackTopic: topicTracker(worker, spec),
+      requestedSkips: () => worker.configs.skips.get(connector) ?? [],
       isCurrent: () => worker.configs.connectors.get(connector)?.tasks === configs,
     }
     return plugin.type === 'source' ? runSource(plugin, environment) : new SinkRunner(environment).run(plugin)

@@ -2,6 +2,7 @@
 import type { VerificationRequest } from '../../../admin-tools/connector-verification.ts'
 import type { StateRecord } from '../../common/fenced-writer.ts'
 import type { Properties } from '../api/index.ts'
+import type { HaltedRecord } from './status-state.ts'
 
 export type TargetState = 'STARTED' | 'PAUSED' | 'STOPPED'
 
@@ -22,8 +23,18 @@ export interface RestartRequest {
   readonly onlyFailed: boolean
 }
 
+/** A record that an operator has told a sink to leave out. */
+export interface RequestedSkip extends HaltedRecord {
+  readonly topicId: string
+  /** Why the sink had halted. */
+  readonly cause: string
+}
+
+/** For each connector. With their causes they fit into one record. A sink that meets a forgotten one again halts there. */
+export const SKIPS_KEPT = 200
+
 const KEY =
-  /^(connector|tasks-fencing|task|commit|target-state|restart-connector|restart-task|verification)-(.*)$/s
+  /^(connector|tasks-fencing|task|commit|target-state|restart-connector|restart-task|verification|skips)-(.*)$/s
 
 export const taskKey = (connector: string, task: number): string => `${connector}-${task}`
 
@@ -50,6 +61,8 @@ export const configRecords = {
   /** Null cancels it. */
   verification: (name: string, request: VerificationRequest | null) =>
     record(`verification-${name}`, request),
+  skips: (name: string, skips: readonly RequestedSkip[]) =>
+    record(`skips-${name}`, skips.length === 0 ? null : { skips }),
   restart: ({ connector, task, includeTasks, onlyFailed }: RestartRequest) =>
     task === undefined
       ? record(`restart-connector-${connector}`, { 'include-tasks': includeTasks, 'only-failed': onlyFailed })
@@ -61,6 +74,8 @@ export class ConfigState {
   /** The last one that was requested for each connector. */
   readonly verifications = new Map<string, VerificationRequest>()
   readonly verificationListeners = new Set<() => void>()
+  /** By connector, the oldest first. */
+  readonly skips = new Map<string, readonly RequestedSkip[]>()
   onChange: () => void = () => {}
   onRestart: (request: RestartRequest) => void = () => {}
   readonly #targetStates = new Map<string, TargetState>()
@@ -95,6 +110,7 @@ export class ConfigState {
       `commit-${name}`,
       ...tasks.map((key) => `task-${key}`),
       ...(this.verifications.has(name) ? [`verification-${name}`] : []),
+      ...(this.skips.has(name) ? [`skips-${name}`] : []),
     ]
     return keys.map((key) => record(key, null))
   }
@@ -105,6 +121,7 @@ export class ConfigState {
     if (type === 'verification') this.#setVerification(name, fields)
     else if (fields === null) this.#remove(type, name)
     else if (type === 'connector') this.#putConnector(name, fields.properties)
+    else if (type === 'skips') this.skips.set(name, fields.skips)
     else if (type === 'task') this.#taskConfigs.set(name, fields.properties)
     else if (type === 'commit') this.#commitTasks(name, fields.tasks)
     else if (type === 'target-state') this.#targetStates.set(name, fields['state.v2'] ?? fields.state)
@@ -132,6 +149,7 @@ export class ConfigState {
   #remove(type: string | undefined, name: string): void {
     if (type === 'task') this.#taskConfigs.delete(name)
     if (type === 'target-state') this.#targetStates.delete(name)
+    if (type === 'skips') this.skips.delete(name)
     if (type !== 'connector') return
     this.connectors.delete(name)
     this.#earlyTasks.delete(name)

@@ -9,11 +9,21 @@ export type State = 'UNASSIGNED' | 'RUNNING' | 'PAUSED' | 'STOPPED' | 'FAILED' |
 export const PROBLEM_KINDS = ['halted', 'retrying', 'stalled', 'warning'] as const
 export type ProblemKind = (typeof PROBLEM_KINDS)[number]
 
+/** The timestamp tells it from another record at this offset, as after a truncation of the log. */
+export interface HaltedRecord {
+  readonly topic: string
+  readonly partition: number
+  readonly offset: number
+  readonly timestamp: number
+}
+
 export interface Problem {
   readonly kind: ProblemKind
   /** A partition, a table, or what the task is waiting for. */
   readonly subject: string
   readonly message: string
+  /** Only if a sink has halted by a record's own fault. That record can be skipped. */
+  readonly record?: HaltedRecord
 }
 
 /** What a task has done since it started. */

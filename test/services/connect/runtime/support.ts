@@ -119,6 +119,7 @@ export class TaskBench {
         context: { connectorName: 'c', taskId: 3, client, clock, signal: attempt.signal },
         run: attempt,
         pipeline: await Pipeline.open(config, worker.world, run.log),
+        requestedSkips: () => [],
         errors: new ErrorPolicy(config, attempt, metrics, { add() {} }, clock),
         metrics,
         trackTopic() {},
