@@ -172,7 +172,7 @@ function protectionCases({ sql, start, validate }): void {
     await source.take(6)
     await sql('DELETE FROM cdc.orders WHERE id = 1')
     expect((await source.take(2)).map(summaryOf)).toEqual(['d 1', null])
-    expect((await validate({ 'database.password': 'wrong' }))['database.hostname']).toMatch(
+    expect((await validate({ 'database.password': 'wrong' }))['database.password']).toMatch(
       /authentication failed/,
     )
   })

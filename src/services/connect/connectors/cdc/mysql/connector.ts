@@ -10,7 +10,7 @@ import type {
   SourceTask,
   SourceTaskContext,
 } from '../../../api/index.ts'
-import { Database } from '../../jdbc/database/database.ts'
+import { Database, isLoginRefused } from '../../jdbc/database/database.ts'
 import { unverifiedServerProblem } from '../../jdbc/database/url.ts'
 import { Filters } from '../common/filters.ts'
 import { defineCapture, startCapture } from '../common/task.ts'
@@ -43,7 +43,7 @@ async function validate(config: MysqlConfig, context: ValidationContext): Promis
     const server = await Server.connect(database, context.signal)
     return await validateOn(server, config, context)
   } catch (error) {
-    return { 'database.hostname': messageOf(error) }
+    return { [isLoginRefused(error) ? 'database.password' : 'database.hostname']: messageOf(error) }
   } finally {
     database.close()
   }

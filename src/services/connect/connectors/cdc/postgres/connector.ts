@@ -3,6 +3,7 @@
 import { messageOf } from '../../../../../common/errors.ts'
 import type { ClaimingConnector } from '../../../api/claims.ts'
 import type { ConfigProblems, SourceTask, SourceTaskContext, ValidationContext } from '../../../api/index.ts'
+import { isLoginRefused } from '../../jdbc/database/database.ts'
 import { AdaptiveDeadline } from '../../jdbc/database/deadline.ts'
 import { unverifiedServerProblem } from '../../jdbc/database/url.ts'
 import { EventBuilder } from '../common/events.ts'
@@ -36,7 +37,7 @@ async function validate(config: PostgresConfig, context: ValidationContext): Pro
       'table.include.list': missingTablesProblem(context.properties, existing, 'SCHEMA.TABLE'),
     }
   } catch (error) {
-    return { 'database.hostname': messageOf(error) }
+    return { [isLoginRefused(error) ? 'database.password' : 'database.hostname']: messageOf(error) }
   } finally {
     sql?.close()
   }

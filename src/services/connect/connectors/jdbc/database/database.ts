@@ -177,6 +177,11 @@ export function translateError(error: Error, dialect: Dialect, label: string, pa
   return Object.assign(isTransient ? new RetriableError(message) : new Error(message), { errno })
 }
 
+/** For an error of `translateError`. Neither server says whether the user or the password is wrong. */
+export function isLoginRefused(error: unknown): boolean {
+  return /\((SQLSTATE 28P01|error 1045)\)$/.test(messageOf(error))
+}
+
 export async function loadTlsPolicy(
   { tlsMode: mode, tlsStores, tlsIdentity }: Pick<JdbcUrl, 'tlsMode' | 'tlsStores' | 'tlsIdentity'>,
   context: PluginContext,
@@ -208,7 +213,8 @@ export async function validateLogin(
     await check?.(database, session)
     return {}
   } catch (error) {
-    return { 'connection.url': messageOf(error) }
+    const isOfPassword = isLoginRefused(error) && config['connection.password'] !== null
+    return { [isOfPassword ? 'connection.password' : 'connection.url']: messageOf(error) }
   } finally {
     database.close()
   }
