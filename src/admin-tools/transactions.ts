@@ -1,5 +1,10 @@
 /** Aborts the transaction that an operator has seen, and never its producer's next one. */
-import type { Admin, TransactionDescription } from '../client/index.ts'
+import type { ActiveProducer, TopicPartition, TransactionDescription } from '../client/index.ts'
+import { Admin, type Cluster, findHangingTransactions, partitionName } from '../client/internal.ts'
+import { errorCode } from '../protocol/errors.ts'
+import { endTxn } from '../protocol/messages/end-txn.ts'
+import { describeAmount } from './impact/losses.ts'
+import { withCounter } from './impact/record-counter.ts'
 import { Refusal } from './refusal.ts'
 
 export const OPEN_STATES = ['Ongoing', 'PrepareCommit', 'PrepareAbort', 'PrepareEpochFence']
@@ -36,4 +41,59 @@ export async function abortOngoing(
   if (current.startTimeMs !== startTimeMs)
     throw notOpen(transactionalId, 'has ended, and a newer one is open')
   await admin.fenceProducers([transactionalId])
+}
+
+/**
+ * Whether the caller has WRITE on the id, which no API reports. A broker checks that right first, and then refuses this request,
+ * because no producer has the id -1.
+ */
+export async function mayAbort(cluster: Cluster, transactionalId: string): Promise<boolean> {
+  const request = { transactionalId, producerId: -1n, producerEpoch: -1, committed: false }
+  const response = await cluster.request(null, endTxn, request, { versionMax: 4 })
+  return response.errorCode !== errorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
+}
+
+/** The open transactions that no coordinator lists for the caller, however recent. A coordinator lists only the ids that it may describe. */
+export async function findUnlisted(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+): Promise<ActiveProducer[]> {
+  const found = await findHangingTransactions(cluster, partitions, { idleMs: Number.NEGATIVE_INFINITY })
+  if (found.length === 0) return []
+
+  // A transaction that has ended during the search is unlisted too.
+  const keyOf = (one: ActiveProducer): string => `${partitionName(one)} ${one.producerId} ${one.startOffset}`
+  const affected = new Map(
+    found.map(({ topic, partition }) => [partitionName({ topic, partition }), { topic, partition }]),
+  )
+  const open = new Set((await new Admin(cluster).describeProducers([...affected.values()])).map(keyOf))
+  return found.filter((one) => open.has(keyOf(one)))
+}
+
+export interface PartitionAbort {
+  readonly producer: ActiveProducer
+  readonly losses: readonly string[]
+  execute(): Promise<void>
+}
+
+/** For a hanging transaction. It is aborted in this partition only, and without its coordinator. */
+export async function planPartitionAbort(
+  cluster: Cluster,
+  { topic, partition, startOffset: from }: TopicPartition & { readonly startOffset: number },
+): Promise<PartitionAbort> {
+  const admin = new Admin(cluster)
+  const producer = (await admin.describeProducers([{ topic, partition }])).find(
+    ({ startOffset }) => startOffset === from,
+  )
+  if (producer === undefined)
+    throw new Refusal(`no open transaction starts at offset ${from} of ${topic}-${partition}`, 'missing')
+
+  const amount = await withCounter(cluster, (counter) =>
+    describeAmount(counter, [{ topic, partition, from }]),
+  )
+  return {
+    producer,
+    losses: [`this discards what producer ${producer.producerId} wrote in that transaction: up to ${amount}`],
+    execute: () => admin.abortTransaction(producer),
+  }
 }

@@ -1,10 +1,12 @@
 /** `sluice transaction …`: list, describe, describe-producers, find-hanging, abort. Modelled on kafka-transactions. */
 
 import type { Command } from 'commander'
-import { describeAmount } from '../../admin-tools/impact/losses.ts'
-import { withCounter } from '../../admin-tools/impact/record-counter.ts'
-import { Refusal } from '../../admin-tools/refusal.ts'
-import { abortOngoing, fetchOngoing, OPEN_STATES } from '../../admin-tools/transactions.ts'
+import {
+  abortOngoing,
+  fetchOngoing,
+  OPEN_STATES,
+  planPartitionAbort,
+} from '../../admin-tools/transactions.ts'
 import type { ActiveProducer, TopicPartition, TransactionDescription } from '../../client/index.ts'
 import {
   Admin,
@@ -185,17 +187,13 @@ async function abortHanging({ terminal }: CliContext, cluster: Cluster, flags: A
   if (topic === undefined || partition === undefined || from === undefined)
     throw new Error('name a transactional id, or give --topic, --partition and --start-offset')
   const where = `offset ${from} of ${topic}-${partition}`
-  const producer = (await new Admin(cluster).describeProducers([{ topic, partition }])).find(
-    ({ startOffset }) => startOffset === from,
-  )
-  if (producer === undefined) throw new Refusal(`no open transaction starts at ${where}`, 'missing')
-
-  const amount = await withCounter(cluster, (counter) =>
-    describeAmount(counter, [{ topic, partition, from }]),
-  )
-  const loss = `this discards what producer ${producer.producerId} wrote in that transaction: up to ${amount}`
-  const aborts = await confirmLosses(terminal, flags, [loss])
-  if (aborts) await new Admin(cluster).abortTransaction(producer)
+  const { producer, losses, execute } = await planPartitionAbort(cluster, {
+    topic,
+    partition,
+    startOffset: from,
+  })
+  const aborts = await confirmLosses(terminal, flags, losses)
+  if (aborts) await execute()
   if (flags.output === 'table')
     await terminal.write(
       `${aborts ? 'Aborted the transaction' : 'Would abort the transaction'} of producer ${producer.producerId} at ${where}\n`,
