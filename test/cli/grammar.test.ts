@@ -51,7 +51,7 @@ const SINGLE = [
   /^(topic )?produce --(topic|partition)$/,
   /^(topic |perf )?consume --group$/,
   /^topic (create|alter) --partitions$/,
-  /^(transaction abort|group skip|dlq resend) /,
+  /^(transaction abort|(group|connector) skip|dlq resend) /,
   /^deploy [\w-]+ --host$/,
   /^(schema types --file|restore --data-dir|acl check --host|token create --owner)$/,
 ]

@@ -7,13 +7,8 @@
 import type { Clock, Timer } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { scrub } from '../config/secrets.ts'
-import {
-  type HaltedRecord,
-  PROBLEM_KINDS,
-  type Problem,
-  type ProblemKind,
-  type State,
-} from '../storage/status-state.ts'
+import type { HaltedRecord } from '../storage/config-state.ts'
+import { PROBLEM_KINDS, type Problem, type ProblemKind, type State } from '../storage/status-state.ts'
 
 export type Report = (
   state: State,

@@ -16,8 +16,7 @@ import {
   type TopicPartition,
 } from '../api/index.ts'
 import { TopicPattern } from '../config/patterns.ts'
-import type { RequestedSkip } from '../storage/config-state.ts'
-import type { HaltedRecord } from '../storage/status-state.ts'
+import type { HaltedRecord, RequestedSkip } from '../storage/config-state.ts'
 import { createDeadLetterTopic, SinkDeadLetters } from './dead-letters.ts'
 import type { Step } from './pipeline.ts'
 import { RETRY_REPORT_MS, SinkInput } from './sink-input.ts'

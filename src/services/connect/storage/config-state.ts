@@ -2,7 +2,6 @@
 import type { VerificationRequest } from '../../../admin-tools/connector-verification.ts'
 import type { StateRecord } from '../../common/fenced-writer.ts'
 import type { Properties } from '../api/index.ts'
-import type { HaltedRecord } from './status-state.ts'
 
 export type TargetState = 'STARTED' | 'PAUSED' | 'STOPPED'
 
@@ -21,6 +20,14 @@ export interface RestartRequest {
   readonly task?: number
   readonly includeTasks: boolean
   readonly onlyFailed: boolean
+}
+
+/** The timestamp tells it from another record at this offset, as after a truncation of the log. */
+export interface HaltedRecord {
+  readonly topic: string
+  readonly partition: number
+  readonly offset: number
+  readonly timestamp: number
 }
 
 /** A record that an operator has told a sink to leave out. */

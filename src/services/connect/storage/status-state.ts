@@ -1,21 +1,13 @@
 /** The states of connectors and tasks and the topics they use, in the records of Kafka Connect's status topic. */
 import type { VerificationReport } from '../../../admin-tools/connector-verification.ts'
 import type { StateRecord } from '../../common/fenced-writer.ts'
-import { taskKey } from './config-state.ts'
+import { type HaltedRecord, taskKey } from './config-state.ts'
 
 export type State = 'UNASSIGNED' | 'RUNNING' | 'PAUSED' | 'STOPPED' | 'FAILED' | 'RESTARTING'
 
 /** The worst first. */
 export const PROBLEM_KINDS = ['halted', 'retrying', 'stalled', 'warning'] as const
 export type ProblemKind = (typeof PROBLEM_KINDS)[number]
-
-/** The timestamp tells it from another record at this offset, as after a truncation of the log. */
-export interface HaltedRecord {
-  readonly topic: string
-  readonly partition: number
-  readonly offset: number
-  readonly timestamp: number
-}
 
 export interface Problem {
   readonly kind: ProblemKind
